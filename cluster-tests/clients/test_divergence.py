@@ -1,4 +1,4 @@
-"""Follows "Diverged nodes" in docs/operating/trouble.md."""
+"""Follows "Diverged nodes" in docs/operating/troubleshooting.md."""
 
 import hashlib
 import os

@@ -25,8 +25,8 @@ impl Browser {
     #[track_caller]
     pub fn logged_in(node: &Node) -> Self {
         let mut browser = Self::new(node);
-        let answer = browser.log_in("admin", PASSWORD);
-        assert_eq!(answer.status, 303, "{}", answer.text());
+        let response = browser.log_in("admin", PASSWORD);
+        assert_eq!(response.status, 303, "{}", response.text());
         browser
     }
 
@@ -56,30 +56,30 @@ impl Browser {
 
     /// Requests a page by its path relative to `/console/`.
     pub fn open(&mut self, page: &str) -> Response {
-        let answer = self
+        let response = self
             .client()
             .absolute("GET", &format!("/console/{page}"), None);
-        self.keep(&answer);
-        answer
+        self.store_cookies(&response);
+        response
     }
 
     /// Returns the body of a page, asserting status 200.
     #[track_caller]
     pub fn page(&mut self, page: &str) -> String {
-        let answer = self.open(page);
-        assert_eq!(answer.status, 200, "{page}: {}", answer.text());
-        answer.text()
+        let response = self.open(page);
+        assert_eq!(response.status, 200, "{page}: {}", response.text());
+        response.text()
     }
 
     /// Posts exactly these form fields.
     pub fn send(&mut self, page: &str, fields: &[(&str, &str)]) -> Response {
         let body = encoded(fields);
         let body = Some(("application/x-www-form-urlencoded", body.as_bytes()));
-        let answer = self
+        let response = self
             .client()
             .absolute("POST", &format!("/console/{page}"), body);
-        self.keep(&answer);
-        answer
+        self.store_cookies(&response);
+        response
     }
 
     /// Loads a page and submits one of its forms, including the hidden fields.
@@ -98,8 +98,8 @@ impl Browser {
         self.send(&to, &all)
     }
 
-    fn keep(&mut self, answer: &Response) {
-        for (_, cookie) in answer
+    fn store_cookies(&mut self, response: &Response) {
+        for (_, cookie) in response
             .headers
             .iter()
             .filter(|(name, _)| name == "set-cookie")

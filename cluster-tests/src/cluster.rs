@@ -11,7 +11,7 @@ use std::time::Duration;
 use tempfile::TempDir;
 pub use views::wait_for;
 
-use crate::dice::Dice;
+use crate::dice::SeededRng;
 use crate::node::{Launched, Node, SECRET, serve_at};
 use crate::proxy::{Network, ip};
 use crate::rest::Client;
@@ -20,7 +20,7 @@ use crate::rest::Client;
 pub const CLUSTER_SECRET: &str = "test-cluster-secret-0123";
 
 /// How long a test waits for the cluster to reach a state.
-pub const PATIENCE: Duration = Duration::from_secs(60);
+pub const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// The nodes of one cluster. Those that run are killed when this is dropped.
 pub struct Cluster {
@@ -45,7 +45,7 @@ struct Member {
     data: PathBuf,
     process: Process,
     /// The logs of its earlier processes.
-    past: String,
+    past_logs: String,
 }
 
 enum Process {
@@ -56,7 +56,7 @@ enum Process {
 
 impl Cluster {
     /// Prepares a cluster of `nodes` seed nodes with this configuration, without starting it.
-    pub fn planned(nodes: usize, config: &str, dice: Dice) -> Self {
+    pub fn planned(nodes: usize, config: &str, dice: SeededRng) -> Self {
         let dir = tempfile::tempdir().expect("a temporary directory");
         let file = dir.path().join("hearth.toml");
         std::fs::write(&file, config).expect("a configuration file");
@@ -81,7 +81,7 @@ impl Cluster {
     }
 
     /// Starts a cluster and waits until all nodes serve and agree.
-    pub fn start(nodes: usize, config: &str, dice: Dice) -> Self {
+    pub fn start(nodes: usize, config: &str, dice: SeededRng) -> Self {
         let mut cluster = Self::planned(nodes, config, dice);
         cluster.start_all();
         cluster
@@ -90,8 +90,8 @@ impl Cluster {
     /// Starts every node that does not run, and waits until all serve and agree.
     pub fn start_all(&mut self) {
         (0..self.members.len()).for_each(|node| self.launch(node));
-        (0..self.members.len()).for_each(|node| self.serving(node));
-        self.settled();
+        (0..self.members.len()).for_each(|node| self.wait_until_serving(node));
+        self.wait_until_settled();
     }
 
     /// Prepares one more node. Returns its number.
@@ -110,7 +110,7 @@ impl Cluster {
             rest,
             data,
             process: Process::None,
-            past: String::new(),
+            past_logs: String::new(),
         });
         node
     }
@@ -146,10 +146,10 @@ impl Cluster {
     }
 
     /// Waits until a started node serves.
-    pub fn serving(&mut self, node: usize) {
+    pub fn wait_until_serving(&mut self, node: usize) {
         let process = std::mem::replace(&mut self.members[node].process, Process::None);
         self.members[node].process = match process {
-            Process::Launched(launched) => Process::Serving(launched.serving()),
+            Process::Launched(launched) => Process::Serving(launched.wait_until_serving()),
             other => other,
         };
     }
@@ -157,7 +157,7 @@ impl Cluster {
     /// Starts a node and waits until it serves.
     pub fn restart(&mut self, node: usize) {
         self.launch(node);
-        self.serving(node);
+        self.wait_until_serving(node);
     }
 
     /// Kills a node.
@@ -169,8 +169,8 @@ impl Cluster {
     pub fn stop(&mut self, node: usize) -> ExitStatus {
         match std::mem::replace(&mut self.members[node].process, Process::None) {
             Process::Serving(running) => {
-                let (status, log) = running.stop_and_tell();
-                self.members[node].past.push_str(&log);
+                let (status, log) = running.stop_with_log();
+                self.members[node].past_logs.push_str(&log);
                 status
             }
             _ => panic!("node {node} does not serve"),
@@ -181,7 +181,7 @@ impl Cluster {
     fn take(&mut self, node: usize) -> Process {
         let log = self.log(node);
         let member = &mut self.members[node];
-        member.past = log;
+        member.past_logs = log;
         std::mem::replace(&mut member.process, Process::None)
     }
 
@@ -227,18 +227,18 @@ impl Cluster {
             Process::Launched(launched) => launched.log(),
             Process::None => String::new(),
         };
-        format!("{}{now}", member.past)
+        format!("{}{now}", member.past_logs)
     }
 
     /// Nodes that exited unexpectedly, with their logs.
-    pub fn fallen(&mut self) -> Vec<(usize, String)> {
+    pub fn crashed(&mut self) -> Vec<(usize, String)> {
         let ended = self
             .members
             .iter_mut()
             .enumerate()
             .filter_map(|(node, member)| match &mut member.process {
                 Process::Serving(running) => running
-                    .ended()
+                    .exit_status()
                     .map(|status| (node, format!("{status}\n{}", running.log()))),
                 _ => None,
             });
@@ -302,7 +302,7 @@ fn free_port(address: IpAddr) -> u16 {
 }
 
 /// How many lines of each log are shown when a test fails.
-const SHOWN: usize = 60;
+const LOG_TAIL_LINES: usize = 60;
 
 impl Drop for Cluster {
     fn drop(&mut self) {
@@ -318,7 +318,7 @@ impl Drop for Cluster {
             );
             lines
                 .iter()
-                .skip(lines.len().saturating_sub(SHOWN))
+                .skip(lines.len().saturating_sub(LOG_TAIL_LINES))
                 .for_each(|line| eprintln!("{line}"));
         }
     }

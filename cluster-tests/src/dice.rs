@@ -2,9 +2,9 @@
 
 /// A random number generator. It prints its seed, and `HEARTH_TEST_SEED` sets it.
 #[derive(Clone, Debug)]
-pub struct Dice(u64);
+pub struct SeededRng(u64);
 
-impl Dice {
+impl SeededRng {
     /// The name is printed with the seed.
     pub fn new(name: &str) -> Self {
         let clock = || {
@@ -31,11 +31,11 @@ impl Dice {
 
     /// Derives an independent generator, for another thread.
     pub fn split(&mut self) -> Self {
-        Self(self.roll(u64::MAX - 1) | 1)
+        Self(self.below(u64::MAX - 1) | 1)
     }
 
     /// A number below `bound`.
-    pub fn roll(&mut self, bound: u64) -> u64 {
+    pub fn below(&mut self, bound: u64) -> u64 {
         // splitmix64
         self.0 = self.0.wrapping_add(0x9E37_79B9_7F4A_7C15);
         let z = (self.0 ^ (self.0 >> 30)).wrapping_mul(0xBF58_476D_1CE4_E5B9);
@@ -44,11 +44,11 @@ impl Dice {
     }
 
     pub fn pick<T: Copy>(&mut self, from: &[T]) -> T {
-        from[usize::try_from(self.roll(from.len() as u64)).unwrap()]
+        from[usize::try_from(self.below(from.len() as u64)).unwrap()]
     }
 
     /// A duration of at most `max`, in whole milliseconds.
-    pub fn time(&mut self, most: std::time::Duration) -> std::time::Duration {
-        std::time::Duration::from_millis(self.roll(u64::try_from(most.as_millis()).unwrap() + 1))
+    pub fn duration(&mut self, max: std::time::Duration) -> std::time::Duration {
+        std::time::Duration::from_millis(self.below(u64::try_from(max.as_millis()).unwrap() + 1))
     }
 }

@@ -20,7 +20,7 @@ pub mod traffic;
 pub mod xmpp;
 
 pub use cluster::{Cluster, wait_for};
-pub use dice::Dice;
+pub use dice::SeededRng;
 pub use node::{Launched, Node, PASSWORD};
 pub use rest::{Client, Response};
 pub use skipped::skip;

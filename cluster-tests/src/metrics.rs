@@ -22,7 +22,7 @@ pub struct Metric {
 #[derive(Clone, Debug, PartialEq)]
 pub struct Series {
     /// The suffix of the name: nothing, `_bucket`, `_sum` or `_count`.
-    pub ending: String,
+    pub suffix: String,
     pub labels: Vec<(String, String)>,
     pub value: f64,
 }
@@ -34,13 +34,13 @@ impl Scrape {
     /// If the request fails or the page is malformed.
     #[track_caller]
     pub fn of(address: &str) -> Self {
-        let answer = Client::new(address).absolute("GET", "/metrics", None);
-        assert_eq!(answer.status, 200, "{}", answer.text());
+        let response = Client::new(address).absolute("GET", "/metrics", None);
+        assert_eq!(response.status, 200, "{}", response.text());
         assert_eq!(
-            answer.header("content-type"),
+            response.header("content-type"),
             Some("text/plain; version=0.0.4; charset=utf-8")
         );
-        Self::parse(&answer.text()).unwrap_or_else(|fault| panic!("{fault}"))
+        Self::parse(&response.text()).unwrap_or_else(|fault| panic!("{fault}"))
     }
 
     /// The value of a series such as `hearth_users` or `hearth_disk_bytes{part="log"}`.
@@ -50,11 +50,11 @@ impl Scrape {
             Some((name.strip_prefix(metric.as_str())?, described))
         });
         found
-            .flat_map(|(ending, metric)| {
+            .flat_map(|(suffix, metric)| {
                 metric
                     .series
                     .iter()
-                    .filter(move |series| series.ending == ending)
+                    .filter(move |series| series.suffix == suffix)
             })
             .find(|s| s.labels == labels)
             .map(|s| s.value)
@@ -76,7 +76,7 @@ impl Scrape {
         match page
             .metrics
             .iter()
-            .find(|(_, metric)| metric.kind == "histogram" && !whole(&metric.series))
+            .find(|(_, metric)| metric.kind == "histogram" && !is_valid_histogram(&metric.series))
         {
             Some((name, metric)) => Err(format!("{name} is no histogram: {:?}", metric.series)),
             None => Ok(page),
@@ -108,23 +108,23 @@ impl Scrape {
         }
         let (series, value) = line.rsplit_once(' ')?;
         let (name, labels) = split(series)?;
-        let ending = name.strip_prefix(current.as_str())?;
-        let endings: &[&str] = if metric.kind == "histogram" {
+        let suffix = name.strip_prefix(current.as_str())?;
+        let suffixes: &[&str] = if metric.kind == "histogram" {
             &["_bucket", "_sum", "_count"]
         } else {
             &[""]
         };
         let series = Series {
-            ending: ending.to_owned(),
+            suffix: suffix.to_owned(),
             labels,
             value: value.parse().ok()?,
         };
         let is_new = !metric
             .series
             .iter()
-            .any(|other| (&other.ending, &other.labels) == (&series.ending, &series.labels));
+            .any(|other| (&other.suffix, &other.labels) == (&series.suffix, &series.labels));
         metric.series.push(series);
-        (is_new && endings.contains(&ending)).then_some(())
+        (is_new && suffixes.contains(&suffix)).then_some(())
     }
 }
 
@@ -146,11 +146,11 @@ fn split(series: &str) -> Option<(&str, Vec<(String, String)>)> {
 }
 
 /// Checks histograms: buckets never shrink, the last one equals `_count`, and there is a sum.
-fn whole(series: &[Series]) -> bool {
+fn is_valid_histogram(series: &[Series]) -> bool {
     let mut last = (Vec::new(), 0.0, 0.0);
     series.iter().all(|series| {
         let mut labels = series.labels.clone();
-        match series.ending.as_str() {
+        match series.suffix.as_str() {
             "_bucket" => {
                 let Some(("le", bound)) = labels
                     .pop()
@@ -176,7 +176,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_page_is_read() {
+    fn a_valid_page_is_parsed() {
         let page = Scrape::parse(
             "# HELP a Some.\n# TYPE a gauge\na 1\na{x=\"y\",z=\"1\"} 2.5\n# HELP b_total B.\n# TYPE b_total counter\nb_total 7\n",
         );
@@ -193,7 +193,7 @@ mod tests {
     }
 
     #[test]
-    fn a_bad_page_is_found() {
+    fn a_malformed_page_is_rejected() {
         let head = "# HELP a Some.\n# TYPE a histogram\n";
         let good = "a_bucket{le=\"1\"} 1\na_bucket{le=\"+Inf\"} 2\na_sum 5\na_count 2\n";
         assert!(Scrape::parse(&format!("{head}{good}")).is_ok());

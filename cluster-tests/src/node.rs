@@ -18,7 +18,7 @@ pub const SECRET: &str = "test-secret-0123";
 pub const DOMAIN: &str = "example.org";
 
 /// How long a node may take to start or stop.
-const PATIENCE: Duration = Duration::from_secs(60);
+const START_STOP_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// A running node. It is killed when dropped.
 pub struct Node {
@@ -54,11 +54,11 @@ pub fn serve(data: &Path) -> Command {
 
 /// Like [`serve`], at this address.
 pub fn serve_at(data: &Path, address: &str) -> Command {
-    serve_by(&binary(), data, address)
+    serve_with_binary(&binary(), data, address)
 }
 
 /// Like [`serve_at`], with this binary, which may be another release.
-pub fn serve_by(program: &Path, data: &Path, address: &str) -> Command {
+pub fn serve_with_binary(program: &Path, data: &Path, address: &str) -> Command {
     let mut command = Command::new(program);
     command
         .args([
@@ -114,7 +114,7 @@ impl Node {
 
     /// Runs `command` and waits until it serves.
     pub fn spawn(command: Command, data: &Path) -> Self {
-        Launched::new(command, data).serving()
+        Launched::new(command, data).wait_until_serving()
     }
 
     pub fn data(&self) -> &Path {
@@ -143,7 +143,7 @@ impl Node {
     }
 
     /// The exit status, if the process has exited.
-    pub fn ended(&mut self) -> Option<ExitStatus> {
+    pub fn exit_status(&mut self) -> Option<ExitStatus> {
         self.process.try_wait().expect("a child's status")
     }
 
@@ -153,7 +153,7 @@ impl Node {
     }
 
     /// A client without credentials.
-    pub fn stranger(&self) -> Client {
+    pub fn anonymous_client(&self) -> Client {
         Client::new(&self.address)
     }
 
@@ -166,7 +166,7 @@ impl Node {
     }
 
     /// Like [`Node::stop`], but also returns the whole log.
-    pub fn stop_and_tell(self) -> (ExitStatus, String) {
+    pub fn stop_with_log(self) -> (ExitStatus, String) {
         let log = Arc::clone(&self.log);
         let status = self.stop();
         let log = log.lock().unwrap_or_else(PoisonError::into_inner).clone();
@@ -178,10 +178,10 @@ impl Node {
         self.signal("TERM");
         let since = Instant::now();
         loop {
-            if let Some(status) = self.ended() {
+            if let Some(status) = self.exit_status() {
                 return status;
             }
-            assert!(since.elapsed() < PATIENCE, "hearth does not stop");
+            assert!(since.elapsed() < START_STOP_TIMEOUT, "hearth does not stop");
             std::thread::sleep(Duration::from_millis(10));
         }
     }
@@ -199,22 +199,22 @@ pub struct Launched {
     process: Option<Child>,
     data: PathBuf,
     log: Arc<Mutex<String>>,
-    told: mpsc::Receiver<Result<String, String>>,
+    receiver: mpsc::Receiver<Result<String, String>>,
 }
 
 impl Launched {
     pub fn new(mut command: Command, data: &Path) -> Self {
         let mut process = command.spawn().expect("hearth starts");
         let lines = BufReader::new(process.stderr.take().expect("its log is piped"));
-        let (tell, told) = mpsc::channel();
+        let (sender, receiver) = mpsc::channel();
         let log = Arc::<Mutex<String>>::default();
-        let page = Arc::clone(&log);
-        std::thread::spawn(move || follow(lines, &tell, &page));
+        let log_buffer = Arc::clone(&log);
+        std::thread::spawn(move || collect_log(lines, &sender, &log_buffer));
         Self {
             process: Some(process),
             data: data.to_owned(),
             log,
-            told,
+            receiver,
         }
     }
 
@@ -227,8 +227,8 @@ impl Launched {
     }
 
     /// Waits until it serves.
-    pub fn serving(mut self) -> Node {
-        match self.told.recv_timeout(PATIENCE) {
+    pub fn wait_until_serving(mut self) -> Node {
+        match self.receiver.recv_timeout(START_STOP_TIMEOUT) {
             Ok(Ok(address)) => {
                 let process = self.process.take().expect("it was started");
                 Node {
@@ -240,7 +240,10 @@ impl Launched {
                 }
             }
             Ok(Err(log)) => panic!("hearth ended instead of serving:\n{log}"),
-            Err(_) => panic!("hearth does not serve after {PATIENCE:?}:\n{}", self.log()),
+            Err(_) => panic!(
+                "hearth does not serve after {START_STOP_TIMEOUT:?}:\n{}",
+                self.log()
+            ),
         }
     }
 }
@@ -265,49 +268,53 @@ pub fn signal(pid: u32, name: &str) {
 }
 
 /// Runs a command that must fail. Returns its exit code and output.
-pub fn refused(mut command: Command) -> (Option<i32>, String) {
+pub fn run_expecting_failure(mut command: Command) -> (Option<i32>, String) {
     let mut process = command.spawn().expect("hearth starts");
     let mut stderr = process.stderr.take().expect("its log is piped");
-    let (tell, told) = mpsc::channel();
+    let (sender, receiver) = mpsc::channel();
     std::thread::spawn(move || {
-        let mut said = String::new();
-        let _ = stderr.read_to_string(&mut said);
-        let _ = tell.send(said);
+        let mut output = String::new();
+        let _ = stderr.read_to_string(&mut output);
+        let _ = sender.send(output);
     });
-    match told.recv_timeout(PATIENCE) {
-        Ok(said) => (process.wait().expect("it ends").code(), said),
+    match receiver.recv_timeout(START_STOP_TIMEOUT) {
+        Ok(output) => (process.wait().expect("it ends").code(), output),
         Err(_) => {
             let _ = process.kill();
-            let said = told.recv().unwrap_or_default();
-            panic!("hearth runs although it should refuse to:\n{said}");
+            let output = receiver.recv().unwrap_or_default();
+            panic!("hearth runs although it should refuse to:\n{output}");
         }
     }
 }
 
 /// How many bytes of a log are kept.
-const LOG_KEPT: usize = 64 << 20;
+const MAX_LOG_BYTES: usize = 64 << 20;
 
 /// Reads the log of a process, so that its pipe never fills up. Sends the address when the log
 /// names it, or the whole log if that never happens.
-fn follow(lines: impl BufRead, tell: &mpsc::Sender<Result<String, String>>, page: &Mutex<String>) {
+fn collect_log(
+    lines: impl BufRead,
+    sender: &mpsc::Sender<Result<String, String>>,
+    log_buffer: &Mutex<String>,
+) {
     let mut serving = false;
     for line in lines.lines().map_while(Result::ok) {
         if std::env::var_os("HEARTH_TEST_LOG").is_some() {
             eprintln!("{line}");
         }
-        let mut log = page.lock().unwrap_or_else(PoisonError::into_inner);
-        if log.len() < LOG_KEPT {
+        let mut log = log_buffer.lock().unwrap_or_else(PoisonError::into_inner);
+        if log.len() < MAX_LOG_BYTES {
             log.push_str(&line);
             log.push('\n');
         }
         drop(log);
         if let Some((_, rest)) = line.split_once("serving http://").filter(|_| !serving) {
             serving = true;
-            let _ = tell.send(Ok(rest.split('/').next().unwrap_or_default().to_owned()));
+            let _ = sender.send(Ok(rest.split('/').next().unwrap_or_default().to_owned()));
         }
     }
     if !serving {
-        let _ = tell.send(Err(page
+        let _ = sender.send(Err(log_buffer
             .lock()
             .unwrap_or_else(PoisonError::into_inner)
             .clone()));

@@ -13,7 +13,7 @@ use tempfile::TempDir;
 const IMAGE_BYTES: u64 = 96 << 20;
 
 /// How often to try copying the image. The file system may still be writing to it.
-const COPIES: u32 = 100;
+const MAX_COPY_ATTEMPTS: u32 = 100;
 
 /// A directory whose power can be cut. It is unmounted when dropped.
 pub struct Disk {
@@ -39,7 +39,7 @@ impl Disk {
         File::create(&image)
             .and_then(|file| file.set_len(IMAGE_BYTES))
             .map_err(|error| error.to_string())?;
-        tool("mkfs.ext4", &["-q".as_ref(), "-F".as_ref(), image.as_ref()])?;
+        run_tool("mkfs.ext4", &["-q".as_ref(), "-F".as_ref(), image.as_ref()])?;
         disk.attach()?;
         fs::remove_dir(at.join("lost+found")).map_err(|error| error.to_string())?;
         Ok(disk)
@@ -52,7 +52,7 @@ impl Disk {
         self.mounted += 1;
         // Copy first: unmounting would sync.
         assert!(
-            (0..COPIES).any(|_| self.copied(&before)),
+            (0..MAX_COPY_ATTEMPTS).any(|_| self.try_copy(&before)),
             "the device kept changing during every copy"
         );
         self.detach().expect("nobody uses the directory");
@@ -62,14 +62,14 @@ impl Disk {
 
     /// Copies the device and returns whether it stayed unchanged meanwhile. A power cut would not
     /// leave a mixture of old and new blocks.
-    fn copied(&self, device: &Path) -> bool {
+    fn try_copy(&self, device: &Path) -> bool {
         let copy = self.image(self.mounted);
-        tool(
+        run_tool(
             "cp",
             &["--sparse=always".as_ref(), device.as_ref(), copy.as_ref()],
         )
         .expect("a copy of the device");
-        tool(
+        run_tool(
             "cmp",
             &["--silent".as_ref(), device.as_ref(), copy.as_ref()],
         )
@@ -82,7 +82,7 @@ impl Disk {
 
     fn attach(&self) -> Result<(), String> {
         // The journal is committed late, so that unsynced writes are really lost.
-        tool(
+        run_tool(
             "mount",
             &[
                 "-o".as_ref(),
@@ -94,20 +94,20 @@ impl Disk {
     }
 
     fn detach(&self) -> Result<(), String> {
-        tool("umount", &[self.at.as_ref()])
+        run_tool("umount", &[self.at.as_ref()])
     }
 }
 
 impl Drop for Disk {
     fn drop(&mut self) {
         if self.detach().is_err() {
-            let _ = tool("umount", &["-l".as_ref(), self.at.as_ref()]);
+            let _ = run_tool("umount", &["-l".as_ref(), self.at.as_ref()]);
         }
     }
 }
 
 /// Runs a tool and returns its error output.
-fn tool(name: &str, arguments: &[&OsStr]) -> Result<(), String> {
+fn run_tool(name: &str, arguments: &[&OsStr]) -> Result<(), String> {
     let output = Command::new(name)
         .args(arguments)
         .output()

@@ -18,11 +18,11 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::runtime::{Builder, Runtime};
 use tokio::sync::watch;
 
-use crate::dice::Dice;
+use crate::dice::SeededRng;
 
 /// The state of one direction between two nodes.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum Way {
+pub enum LinkState {
     /// Bytes pass at once.
     #[default]
     Open,
@@ -37,13 +37,13 @@ pub enum Way {
 }
 
 /// The maximum size of a chunk.
-pub const PIECE: usize = 64 * 1024;
+pub const CHUNK_BYTES: usize = 64 * 1024;
 /// The longest stall in a lossy direction.
-pub const STALL: Duration = Duration::from_millis(500);
+pub const MAX_STALL: Duration = Duration::from_millis(500);
 /// One in this many chunks stalls in a lossy direction.
-const STALLS: u64 = 10;
+const STALL_ONE_IN: u64 = 10;
 /// One in this many chunks breaks its connection in a lossy direction.
-const BREAKS: u64 = 200;
+const BREAK_ONE_IN: u64 = 200;
 
 /// The address from which a node connects, and at which it listens behind its proxy.
 pub fn ip(node: usize) -> IpAddr {
@@ -63,32 +63,32 @@ fn caller(address: IpAddr) -> Option<usize> {
 /// The proxies of all nodes.
 pub struct Network {
     runtime: Runtime,
-    ways: Arc<Ways>,
+    links: Arc<Links>,
     nodes: usize,
 }
 
 /// The state of every direction.
-struct Ways {
-    states: Mutex<HashMap<(usize, usize), watch::Sender<Way>>>,
-    dice: Mutex<Dice>,
-    strangers: AtomicUsize,
+struct Links {
+    states: Mutex<HashMap<(usize, usize), watch::Sender<LinkState>>>,
+    dice: Mutex<SeededRng>,
+    unknown_connections: AtomicUsize,
 }
 
 impl Network {
-    pub fn new(dice: Dice) -> Self {
+    pub fn new(dice: SeededRng) -> Self {
         let runtime = Builder::new_multi_thread()
             .worker_threads(1)
             .enable_all()
             .build()
             .expect("a runtime");
-        let ways = Ways {
+        let links = Links {
             states: Mutex::default(),
             dice: Mutex::new(dice),
-            strangers: AtomicUsize::new(0),
+            unknown_connections: AtomicUsize::new(0),
         };
         Self {
             runtime,
-            ways: Arc::new(ways),
+            links: Arc::new(links),
             nodes: 0,
         }
     }
@@ -101,59 +101,59 @@ impl Network {
             .set_nonblocking(true)
             .expect("a listener that does not block");
         let address = listener.local_addr().expect("a bound address");
-        let (ways, node) = (Arc::clone(&self.ways), self.nodes);
+        let (links, node) = (Arc::clone(&self.links), self.nodes);
         self.nodes += 1;
         self.runtime.spawn(async move {
             let listener = TcpListener::from_std(listener).expect("a listener of this runtime");
-            ways.serve(&listener, node, target).await;
+            links.serve(&listener, node, target).await;
         });
         address
     }
 
     /// Sets the state of one direction.
-    pub fn set(&self, from: usize, to: usize, way: Way) {
-        self.ways.state(from, to).send_replace(way);
+    pub fn set(&self, from: usize, to: usize, link_state: LinkState) {
+        self.links.state(from, to).send_replace(link_state);
     }
 
     /// Sets both directions between two nodes.
-    pub fn set_both(&self, one: usize, other: usize, way: Way) {
-        self.set(one, other, way);
-        self.set(other, one, way);
+    pub fn set_both(&self, one: usize, other: usize, link_state: LinkState) {
+        self.set(one, other, link_state);
+        self.set(other, one, link_state);
     }
 
     /// Sets all directions between a node and the others.
-    pub fn isolate(&self, node: usize, way: Way) {
+    pub fn isolate(&self, node: usize, link_state: LinkState) {
         (0..self.nodes)
             .filter(|other| *other != node)
-            .for_each(|other| self.set_both(node, other, way));
+            .for_each(|other| self.set_both(node, other, link_state));
     }
 
     /// Heals every direction.
     pub fn heal(&self) {
         for state in self
-            .ways
+            .links
             .states
             .lock()
             .unwrap_or_else(PoisonError::into_inner)
             .values()
         {
-            state.send_replace(Way::Open);
+            state.send_replace(LinkState::Open);
         }
     }
 
     /// How many connections came from unknown addresses. They are closed, since no fault would
     /// affect them.
-    pub fn strangers(&self) -> usize {
-        self.ways.strangers.load(Ordering::Relaxed)
+    pub fn unknown_connections(&self) -> usize {
+        self.links.unknown_connections.load(Ordering::Relaxed)
     }
 }
 
-impl Ways {
-    fn state(&self, from: usize, to: usize) -> watch::Sender<Way> {
+impl Links {
+    fn state(&self, from: usize, to: usize) -> watch::Sender<LinkState> {
         let mut states = self.states.lock().unwrap_or_else(PoisonError::into_inner);
         states
             .entry((from, to))
-            .or_insert_with(|| watch::Sender::new(Way::Open))
+            .or_insert_with(|| watch::Sender::new(LinkState::Open))
             .clone()
     }
 
@@ -163,7 +163,7 @@ impl Ways {
                 Some(from) => drop(tokio::spawn(
                     Arc::clone(&self).connect(inbound, from, node, target),
                 )),
-                None => drop(self.strangers.fetch_add(1, Ordering::Relaxed)),
+                None => drop(self.unknown_connections.fetch_add(1, Ordering::Relaxed)),
             }
         }
     }
@@ -192,7 +192,10 @@ impl Ways {
         }
         let ((read, write), (far_read, far_write)) = (inbound.into_split(), outbound.into_split());
         // If one direction breaks, the whole connection does.
-        let _ = tokio::try_join!(carry(read, far_write, there), carry(far_read, write, back));
+        let _ = tokio::try_join!(
+            forward(read, far_write, there),
+            forward(far_read, write, back)
+        );
     }
 
     fn gate(&self, from: usize, to: usize) -> Gate {
@@ -202,7 +205,7 @@ impl Ways {
             .unwrap_or_else(PoisonError::into_inner)
             .split();
         Gate {
-            way: self.state(from, to).subscribe(),
+            link_state: self.state(from, to).subscribe(),
             dice,
         }
     }
@@ -210,29 +213,29 @@ impl Ways {
 
 /// One direction of one connection.
 struct Gate {
-    way: watch::Receiver<Way>,
-    dice: Dice,
+    link_state: watch::Receiver<LinkState>,
+    dice: SeededRng,
 }
 
 impl Gate {
     fn is_refused(&self) -> bool {
-        *self.way.borrow() == Way::Refused
+        *self.link_state.borrow() == LinkState::Refused
     }
 
     /// Waits until a chunk may pass. An error breaks the connection.
     async fn pass(&mut self) -> io::Result<()> {
-        let way = *self
-            .way
-            .wait_for(|way| !matches!(way, Way::Silent | Way::Refused))
+        let link_state = *self
+            .link_state
+            .wait_for(|link_state| !matches!(link_state, LinkState::Silent | LinkState::Refused))
             .await
             .map_err(io::Error::other)?;
-        match way {
-            Way::Slow(delay) => tokio::time::sleep(delay).await,
-            Way::Lossy if self.dice.roll(BREAKS) == 0 => {
+        match link_state {
+            LinkState::Slow(delay) => tokio::time::sleep(delay).await,
+            LinkState::Lossy if self.dice.below(BREAK_ONE_IN) == 0 => {
                 return Err(io::ErrorKind::ConnectionReset.into());
             }
-            Way::Lossy if self.dice.roll(STALLS) == 0 => {
-                tokio::time::sleep(self.dice.time(STALL)).await
+            LinkState::Lossy if self.dice.below(STALL_ONE_IN) == 0 => {
+                tokio::time::sleep(self.dice.duration(MAX_STALL)).await
             }
             _ => {}
         }
@@ -241,16 +244,20 @@ impl Gate {
 }
 
 /// Forwards the bytes of one direction, including EOF.
-async fn carry(mut from: OwnedReadHalf, mut to: OwnedWriteHalf, mut gate: Gate) -> io::Result<()> {
-    let mut piece = vec![0; PIECE];
+async fn forward(
+    mut from: OwnedReadHalf,
+    mut to: OwnedWriteHalf,
+    mut gate: Gate,
+) -> io::Result<()> {
+    let mut chunk = vec![0; CHUNK_BYTES];
     loop {
-        let read = from.read(&mut piece).await;
+        let read = from.read(&mut chunk).await;
         gate.pass().await?;
         let length = read?;
         if length == 0 {
             return to.shutdown().await;
         }
-        if to.write_all(&piece[..length]).await.is_err() {
+        if to.write_all(&chunk[..length]).await.is_err() {
             // The sender notices through the other direction.
             return Ok(());
         }

@@ -14,14 +14,14 @@ use crate::cluster::wait_for;
 pub const BASE: &str = "/plugins/restapi/v1";
 
 /// The default response timeout.
-const PATIENCE: Duration = Duration::from_secs(60);
+const DEFAULT_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// A client of one node. Every request has its own connection.
 #[derive(Clone, Debug)]
 pub struct Client {
     address: String,
     headers: Vec<(String, String)>,
-    patience: Duration,
+    timeout: Duration,
 }
 
 /// A streaming response.
@@ -33,10 +33,10 @@ impl Stream {
     pub fn until(&mut self, text: &str) -> String {
         let mut read = String::new();
         while !read.contains(text) {
-            let mut piece = [0; 4096];
-            let length = self.0.read(&mut piece).expect("more of the response");
+            let mut chunk = [0; 4096];
+            let length = self.0.read(&mut chunk).expect("more of the response");
             assert!(length > 0, "the response ended: {read}");
-            read.push_str(&String::from_utf8_lossy(&piece[..length]));
+            read.push_str(&String::from_utf8_lossy(&chunk[..length]));
         }
         read
     }
@@ -54,13 +54,13 @@ pub struct Response {
 /// Retries a request while the response is 503. On a slow machine a node may briefly lose its
 /// quorum lease.
 #[track_caller]
-pub fn served(mut ask: impl FnMut() -> Response) -> Response {
-    wait_for("a node to serve", PATIENCE, || {
-        let answer = ask();
-        if answer.status == 503 {
-            Err(answer.text())
+pub fn retry_while_unavailable(mut request: impl FnMut() -> Response) -> Response {
+    wait_for("a node to serve", DEFAULT_TIMEOUT, || {
+        let response = request();
+        if response.status == 503 {
+            Err(response.text())
         } else {
-            Ok(answer)
+            Ok(response)
         }
     })
 }
@@ -70,7 +70,7 @@ impl Client {
         Self {
             address: address.to_owned(),
             headers: Vec::new(),
-            patience: PATIENCE,
+            timeout: DEFAULT_TIMEOUT,
         }
     }
 
@@ -83,8 +83,8 @@ impl Client {
 
     /// Sets the timeout for each read and write.
     #[must_use]
-    pub fn patience(mut self, patience: Duration) -> Self {
-        self.patience = patience;
+    pub fn timeout(mut self, timeout: Duration) -> Self {
+        self.timeout = timeout;
         self
     }
 
@@ -177,7 +177,7 @@ impl Client {
     pub fn open(&self, target: &str) -> Stream {
         let mut stream = TcpStream::connect(&self.address).expect("a connection");
         stream
-            .set_read_timeout(Some(self.patience))
+            .set_read_timeout(Some(self.timeout))
             .expect("a timeout");
         let headers = self
             .headers
@@ -198,29 +198,31 @@ impl Client {
     /// The connection broke before the response was complete.
     pub fn raw(&self, request: &[u8], head: bool) -> std::io::Result<Response> {
         let mut stream = TcpStream::connect(&self.address)?;
-        stream.set_read_timeout(Some(self.patience))?;
-        stream.set_write_timeout(Some(self.patience))?;
+        stream.set_read_timeout(Some(self.timeout))?;
+        stream.set_write_timeout(Some(self.timeout))?;
         // A server may reject a long body before all of it is sent. Its response still counts.
         let sent = stream.write_all(request);
-        let mut answer = Vec::new();
-        match stream.read_to_end(&mut answer) {
+        let mut received = Vec::new();
+        match stream.read_to_end(&mut received) {
             Ok(_) => {}
-            Err(_) if !answer.is_empty() => {}
+            Err(_) if !received.is_empty() => {}
             Err(error) => return Err(sent.err().unwrap_or(error)),
         }
-        parse(&answer, head).ok_or_else(|| {
+        parse(&received, head).ok_or_else(|| {
             std::io::Error::other(format!(
                 "not an answer: {:?}",
-                String::from_utf8_lossy(&answer)
+                String::from_utf8_lossy(&received)
             ))
         })
     }
 }
 
 /// Parses a response; `None` if it is incomplete. `HEAD` gets no body, whatever its headers say.
-pub fn parse(answer: &[u8], head: bool) -> Option<Response> {
-    let end = answer.windows(4).position(|window| window == b"\r\n\r\n")?;
-    let mut lines = std::str::from_utf8(&answer[..end]).ok()?.split("\r\n");
+pub fn parse(received: &[u8], head: bool) -> Option<Response> {
+    let end = received
+        .windows(4)
+        .position(|window| window == b"\r\n\r\n")?;
+    let mut lines = std::str::from_utf8(&received[..end]).ok()?.split("\r\n");
     let status = lines.next()?.split(' ').nth(1)?.parse().ok()?;
     let header = |line: &str| {
         line.split_once(':')
@@ -231,7 +233,7 @@ pub fn parse(answer: &[u8], head: bool) -> Option<Response> {
         headers: lines.filter_map(header).collect(),
         body: Vec::new(),
     };
-    let rest = &answer[end + 4..];
+    let rest = &received[end + 4..];
     response.body = if response.header("transfer-encoding") == Some("chunked") && !head {
         dechunk(rest)?
     } else {
@@ -277,7 +279,7 @@ impl Response {
 
     /// Expects this status and no body.
     #[track_caller]
-    pub fn is(&self, status: u16) -> &Self {
+    pub fn assert_status(&self, status: u16) -> &Self {
         assert_eq!(
             self.status,
             status,
@@ -293,7 +295,7 @@ impl Response {
 
     /// Expects 200 with exactly this body and the matching media type.
     #[track_caller]
-    pub fn says(&self, body: &str) -> &Self {
+    pub fn assert_body(&self, body: &str) -> &Self {
         assert_eq!((self.status, self.text().as_str()), (200, body));
         let kind = if body.starts_with('<') {
             "application/xml"
@@ -306,7 +308,13 @@ impl Response {
 
     /// Expects this error in the standard error body.
     #[track_caller]
-    pub fn fails(&self, status: u16, exception: &str, message: &str, resource: &str) -> &Self {
+    pub fn assert_error(
+        &self,
+        status: u16,
+        exception: &str,
+        message: &str,
+        resource: &str,
+    ) -> &Self {
         assert_eq!(
             self.status,
             status,

@@ -8,8 +8,8 @@ use std::panic::Location;
 
 /// Notes that a test does not run here, and why.
 #[track_caller]
-pub fn skip(why: impl Display) {
-    let line = format!("{}: {why}\n", Location::caller().file());
+pub fn skip(reason: impl Display) {
+    let line = format!("{}: {reason}\n", Location::caller().file());
     eprint!("skipped: {line}");
     if let Some(list) = std::env::var_os("SKIPPED") {
         let list = OpenOptions::new().append(true).create(true).open(list);

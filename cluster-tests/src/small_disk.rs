@@ -33,13 +33,13 @@ impl SmallDisk {
     /// Fills it up to the last byte.
     pub fn fill(&self) {
         let mut file = fs::File::create(self.ballast()).unwrap();
-        let piece = vec![7; 1 << 16];
-        while file.write_all(&piece).is_ok() {}
-        while file.write_all(&piece[..1]).is_ok() {}
+        let chunk = vec![7; 1 << 16];
+        while file.write_all(&chunk).is_ok() {}
+        while file.write_all(&chunk[..1]).is_ok() {}
     }
 
     /// Frees this many kibibytes by shrinking the ballast file.
-    pub fn spare(&self, kibibytes: u64) {
+    pub fn free_kibibytes(&self, kibibytes: u64) {
         let file = fs::OpenOptions::new().write(true).open(self.ballast());
         let file = file.unwrap();
         let length = file.metadata().unwrap().len();
@@ -48,7 +48,7 @@ impl SmallDisk {
     }
 
     /// Removes the ballast file.
-    pub fn make_room(&self) {
+    pub fn free_all(&self) {
         fs::remove_file(self.ballast()).unwrap();
     }
 }

@@ -52,12 +52,12 @@ pub struct Client {
     pub incoming: Incoming,
     pub outgoing: WriteHalf<TlsStream<TcpStream>>,
     /// The number of round trips since it connected.
-    pub waits: u32,
+    pub round_trips: u32,
 }
 
 impl Incoming {
     /// Waits for more bytes and appends them to the buffer.
-    pub async fn more(&mut self) -> io::Result<()> {
+    pub async fn read_more(&mut self) -> io::Result<()> {
         match self.stream.read_buf(&mut self.read).await? {
             0 => Err(io::ErrorKind::UnexpectedEof.into()),
             _ => Ok(()),
@@ -71,7 +71,7 @@ impl Incoming {
                 let text: Vec<u8> = self.read.drain(..at + end.len()).collect();
                 return String::from_utf8(text).map_err(io::Error::other);
             }
-            self.more().await?;
+            self.read_more().await?;
         }
     }
 }
@@ -86,28 +86,28 @@ pub fn find(bytes: &[u8], text: &str) -> Option<usize> {
 impl Client {
     /// Logs in the user with this number and establishes a session.
     pub async fn log_in(server: &Server, number: usize) -> io::Result<Self> {
-        Self::connect(server, number).await?.begin().await
+        Self::connect(server, number).await?.start_session().await
     }
 
     /// Like [`Client::log_in`], with SASL PLAIN (RFC 4616), as LDAP users do.
     pub async fn log_in_plain(server: &Server, number: usize) -> io::Result<Self> {
         let mut client = Self::open(server, number).await?;
-        client.ask(&header(), "</stream:features>").await?;
+        client.request(&header(), "</stream:features>").await?;
         let auth = format!(
             "<auth xmlns='urn:ietf:params:xml:ns:xmpp-sasl' mechanism='PLAIN'>{}</auth>",
             STANDARD.encode(format!("\0{}\0{PASSWORD}", user(number)))
         );
-        client.ask(&auth, "<success").await?;
-        client.ask(&header(), "</stream:features>").await?;
-        client.begin().await
+        client.request(&auth, "<success").await?;
+        client.request(&header(), "</stream:features>").await?;
+        client.start_session().await
     }
 
-    async fn begin(mut self) -> io::Result<Self> {
+    async fn start_session(mut self) -> io::Result<Self> {
         let bind = "<iq type='set' id='b'><bind xmlns='urn:ietf:params:xml:ns:xmpp-bind'/></iq>";
-        self.ask(bind, "</iq>").await?;
+        self.request(bind, "</iq>").await?;
         // The server echoes the client's presence. From then on, the client also receives stanzas
         // that are not archived.
-        self.ask("<presence/>", "/>").await?;
+        self.request("<presence/>", "/>").await?;
         Ok(self)
     }
 
@@ -124,7 +124,7 @@ impl Client {
         Ok(Self {
             incoming: Incoming { stream, read },
             outgoing,
-            waits: 0,
+            round_trips: 0,
         })
     }
 
@@ -139,7 +139,7 @@ impl Client {
     /// Enables stream resumption (XEP-0198). Returns the resumption id.
     pub async fn enable_resumption(&mut self) -> io::Result<String> {
         let enable = "<enable xmlns='urn:xmpp:sm:3' resume='true'/>";
-        self.ask(enable, "<enabled").await?;
+        self.request(enable, "<enabled").await?;
         let enabled = self.incoming.until("/>").await?;
         let id = enabled.split(" id='").nth(1);
         let id = id.and_then(|rest| rest.split('\'').next());
@@ -150,7 +150,7 @@ impl Client {
     /// Resumes the session with this id, acknowledging no stanzas.
     pub async fn resume(&mut self, id: &str) -> io::Result<()> {
         let resume = format!("<resume xmlns='urn:xmpp:sm:3' h='0' previd='{id}'/>");
-        self.ask(&resume, "<resumed").await.map(drop)
+        self.request(&resume, "<resumed").await.map(drop)
     }
 
     pub async fn send(&mut self, text: &str) -> io::Result<()> {
@@ -158,8 +158,8 @@ impl Client {
         self.outgoing.flush().await
     }
 
-    pub async fn ask(&mut self, text: &str, end: &str) -> io::Result<String> {
-        self.waits += 1;
+    pub async fn request(&mut self, text: &str, end: &str) -> io::Result<String> {
+        self.round_trips += 1;
         self.send(text).await?;
         self.incoming.until(end).await
     }
@@ -167,20 +167,20 @@ impl Client {
     /// SCRAM (RFC 5802), with the password that all benchmark users share.
     async fn authenticate(&mut self, user: &str) -> io::Result<()> {
         let header = header();
-        self.ask(&header, "</stream:features>").await?;
+        self.request(&header, "</stream:features>").await?;
         let first = format!("n={user},r=a-client-nonce");
         let auth = format!(
             "<auth xmlns='urn:ietf:params:xml:ns:xmpp-sasl' mechanism='SCRAM-SHA-1'>{}</auth>",
             STANDARD.encode(format!("n,,{first}"))
         );
-        let challenge = text_of(&self.ask(&auth, "</challenge>").await?)?;
-        let last = answer(&first, &challenge).ok_or(io::ErrorKind::InvalidData)?;
+        let challenge = text_of(&self.request(&auth, "</challenge>").await?)?;
+        let last = client_final_message(&first, &challenge).ok_or(io::ErrorKind::InvalidData)?;
         let response = format!(
             "<response xmlns='urn:ietf:params:xml:ns:xmpp-sasl'>{}</response>",
             STANDARD.encode(last)
         );
-        self.ask(&response, "</success>").await?;
-        self.ask(&header, "</stream:features>").await?;
+        self.request(&response, "</success>").await?;
+        self.request(&header, "</stream:features>").await?;
         Ok(())
     }
 }
@@ -212,7 +212,7 @@ fn mac(key: &[u8], text: &str) -> Option<[u8; 20]> {
     Some(mac.finalize().into_bytes().into())
 }
 
-fn answer(first: &str, challenge: &str) -> Option<String> {
+fn client_final_message(first: &str, challenge: &str) -> Option<String> {
     let field = |name: &str| challenge.split(',').find_map(|one| one.strip_prefix(name));
     let salt = STANDARD.decode(field("s=")?).ok()?;
     let (nonce, rounds) = (field("r=")?, field("i=")?.parse().ok()?);

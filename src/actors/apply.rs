@@ -10,7 +10,7 @@ use hearth_state::{Applied, CollectionId, Event, LogEntry, State, Transaction};
 use tokio::sync::Mutex;
 
 use super::mailboxes::Mailboxes;
-use super::marks::Marks;
+use super::pinned_snapshots::PinnedSnapshots;
 use super::replica::{BatchObserver, FatalError};
 use super::updates::{Subscriber, Update, Updates};
 
@@ -23,7 +23,7 @@ pub struct ApplyContext {
     mailboxes: Mailboxes,
     pending: Mutex<PendingBatch>,
     pub views: Views,
-    pub marks: Marks,
+    pub pinned_snapshots: PinnedSnapshots,
 }
 
 /// Changes that are applied but not yet published.
@@ -42,7 +42,7 @@ impl ApplyContext {
             mailboxes,
             pending: Mutex::default(),
             views: Views::default(),
-            marks: Marks::default(),
+            pinned_snapshots: PinnedSnapshots::default(),
         }
     }
 
@@ -52,7 +52,7 @@ impl ApplyContext {
         entries: Vec<(u64, Bytes)>,
         upto: u64,
         mut observer: O,
-    ) -> Result<O::Rest, FatalError> {
+    ) -> Result<O::Output, FatalError> {
         let mut pending = self.pending.lock().await;
         let mut applied = Vec::with_capacity(entries.len());
         for (index, payload) in entries {
@@ -83,7 +83,7 @@ impl ApplyContext {
         let mut applied = transaction.finish(&mut pending.requests);
         if applied.events.contains(&Event::Marked) {
             let state = self.state(pending, index).await?;
-            self.marks.add(state);
+            self.pinned_snapshots.add(state);
         }
         let events = applied.events.drain(..).map(|event| (index, event));
         pending.events.extend(events);
@@ -105,7 +105,7 @@ impl ApplyContext {
         self.views
             .store(Arc::new(self.state(pending, index).await?));
         pending.changed.clear();
-        self.marks.tidy(index);
+        self.pinned_snapshots.prune(index);
         let events = std::mem::take(&mut pending.events);
         let state = self.views.load_full();
         let update = Update::Applied { events, state };
@@ -115,7 +115,7 @@ impl ApplyContext {
 
     /// Health check: makes a round trip to every actor, serialized with log entries.
     pub async fn check(&self) -> Result<(), FatalError> {
-        let _turn = self.pending.lock().await;
+        let _guard = self.pending.lock().await;
         let all = CollectionId::ALL.iter().copied().collect();
         self.mailboxes.copy(&all, &mut State::default()).await
     }

@@ -11,12 +11,12 @@ use std::sync::mpsc;
 use bytes::Bytes;
 use hearth_state::files::FileHash;
 use hearth_state::messages::Erased;
-use hearth_state::{Ledger, State};
+use hearth_state::{State, Table};
 use tokio::sync::oneshot;
 
 use super::apply::{ApplyContext, Views};
 use super::mailboxes::Mailboxes;
-use super::marks::Marks;
+use super::pinned_snapshots::PinnedSnapshots;
 use super::replica::{BatchObserver, FatalError, FrozenState, Replica};
 use super::updates::Updates;
 
@@ -62,8 +62,8 @@ impl Actors {
     }
 
     /// The pinned snapshots.
-    pub fn marks(&self) -> Marks {
-        self.context.marks.clone()
+    pub fn pinned_snapshots(&self) -> PinnedSnapshots {
+        self.context.pinned_snapshots.clone()
     }
 
     /// Returns the current state and all later updates. There is only one subscriber: subscribing
@@ -94,11 +94,11 @@ impl Actors {
         let run = async move {
             let _ = done.send(work.await); // the receiver is dropped on shutdown
         };
-        let gone = || FatalError("the actor thread has stopped".into());
+        let stopped = || FatalError("the actor thread has stopped".into());
         if !self.system.arbiter().spawn(run) {
-            return Err(gone());
+            return Err(stopped());
         }
-        result.await.map_err(|_| gone())?
+        result.await.map_err(|_| stopped())?
     }
 }
 
@@ -113,8 +113,8 @@ impl FrozenState for Arc<State> {
         State::records(self)
     }
 
-    fn ledger_keys(&self, ledger: Ledger) -> Range<u64> {
-        State::ledger_keys(self, ledger)
+    fn table_keys(&self, table: Table) -> Range<u64> {
+        State::table_keys(self, table)
     }
 
     fn erased(&self) -> Erased {
@@ -144,13 +144,13 @@ impl Replica for Actors {
         entries: Vec<(u64, Bytes)>,
         upto: u64,
         observer: O,
-    ) -> Result<O::Rest, FatalError> {
+    ) -> Result<O::Output, FatalError> {
         self.run(|context| async move { context.apply_batch(entries, upto, observer).await })
             .await
     }
 
-    fn ledger_keys(&self, ledger: Ledger) -> Range<u64> {
-        self.context.views.load().ledger_keys(ledger)
+    fn table_keys(&self, table: Table) -> Range<u64> {
+        self.context.views.load().table_keys(table)
     }
 
     fn freeze(&self) -> Arc<State> {

@@ -14,7 +14,7 @@ mod actor;
 mod apply;
 mod handle;
 mod mailboxes;
-mod marks;
+mod pinned_snapshots;
 mod replica;
 #[cfg(test)]
 mod tests;
@@ -22,6 +22,6 @@ mod updates;
 
 pub use apply::Views;
 pub use handle::Actors;
-pub use marks::Marks;
+pub use pinned_snapshots::PinnedSnapshots;
 pub use replica::{Applied, BatchObserver, FatalError, FrozenState, Replica};
 pub use updates::{Update, Updates};

@@ -29,20 +29,20 @@ macro_rules! mailboxes {
                 match step {
                     $(Step::$Collection(task) => self.$module.send(Perform(cx, task)).await,)*
                 }
-                .map_err(gone)
+                .map_err(actor_stopped)
             }
 
             /// Copies some of the collections to `state`.
             pub async fn copy(&self, which: &BTreeSet<CollectionId>, state: &mut State) -> Result<(), FatalError> {
                 $(if which.contains(&CollectionId::$Collection) {
-                    state.$module = self.$module.send(Copy(PhantomData)).await.map_err(gone)?;
+                    state.$module = self.$module.send(Copy(PhantomData)).await.map_err(actor_stopped)?;
                 })*
                 Ok(())
             }
 
             /// Replaces all collections with those of `state`.
             pub async fn replace(&self, state: &State) -> Result<(), FatalError> {
-                $(self.$module.send(Replace(state.$module.clone())).await.map_err(gone)?;)*
+                $(self.$module.send(Replace(state.$module.clone())).await.map_err(actor_stopped)?;)*
                 Ok(())
             }
         }
@@ -51,6 +51,6 @@ macro_rules! mailboxes {
 
 collections!(mailboxes);
 
-fn gone(error: MailboxError) -> FatalError {
+fn actor_stopped(error: MailboxError) -> FatalError {
     FatalError(format!("an actor has stopped: {error}"))
 }

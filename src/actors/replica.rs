@@ -8,7 +8,7 @@ use std::ops::Range;
 
 use bytes::Bytes;
 pub use hearth_state::Applied;
-use hearth_state::Ledger;
+use hearth_state::Table;
 use hearth_state::files::FileHash;
 use hearth_state::messages::Erased;
 
@@ -23,7 +23,7 @@ pub trait FrozenState: Send + 'static {
     fn records(&self) -> Box<dyn Iterator<Item = (u8, Vec<u8>)> + Send + '_>;
 
     /// The range of keys in a table that this state refers to.
-    fn ledger_keys(&self, ledger: Ledger) -> Range<u64>;
+    fn table_keys(&self, table: Table) -> Range<u64>;
 
     /// The erased messages within that range.
     fn erased(&self) -> Erased;
@@ -33,7 +33,7 @@ pub trait FrozenState: Send + 'static {
         Erased::default()
     }
 
-    /// The keys of [`Ledger::Payloads`] that this state actually refers to, in order. The table may
+    /// The keys of [`Table::Payloads`] that this state actually refers to, in order. The table may
     /// have unreferenced keys between them.
     fn payloads(&self) -> Vec<u64>;
 
@@ -47,13 +47,13 @@ pub trait FrozenState: Send + 'static {
 /// waking another thread. It must not block.
 pub trait BatchObserver: Send + 'static {
     /// The value returned by [`Replica::apply_batch`].
-    type Rest: Send + 'static;
+    type Output: Send + 'static;
 
     /// The batch is applied, but readers do not see it yet.
     fn applied(&mut self, applied: Vec<Applied>);
 
     /// Readers see the batch.
-    fn published(self) -> Self::Rest;
+    fn published(self) -> Self::Output;
 }
 
 /// The replicated state machine. Calls are never concurrent.
@@ -69,10 +69,10 @@ pub trait Replica: Send + Sync + 'static {
         entries: Vec<(u64, Bytes)>,
         upto: u64,
         observer: O,
-    ) -> impl Future<Output = Result<O::Rest, FatalError>> + Send;
+    ) -> impl Future<Output = Result<O::Output, FatalError>> + Send;
 
     /// The range of keys in a table that the state refers to.
-    fn ledger_keys(&self, ledger: Ledger) -> Range<u64>;
+    fn table_keys(&self, table: Table) -> Range<u64>;
 
     /// The state that readers see.
     fn freeze(&self) -> Self::FrozenState;

@@ -12,10 +12,10 @@ use tokio::runtime::{Builder, Runtime};
 use super::{Actors, Applied, BatchObserver, Replica, Update, Updates};
 
 /// Collects the results of a batch.
-struct Keep(Vec<Applied>);
+struct Collector(Vec<Applied>);
 
-impl BatchObserver for Keep {
-    type Rest = Vec<Applied>;
+impl BatchObserver for Collector {
+    type Output = Vec<Applied>;
 
     fn applied(&mut self, applied: Vec<Applied>) {
         self.0 = applied;
@@ -38,7 +38,7 @@ async fn apply(actors: &Actors, first: u64, proposals: &[Proposal]) -> Vec<Appli
     };
     let entries: Vec<_> = (first..).zip(proposals).map(entry).collect();
     let last = first + proposals.len() as u64 - 1;
-    let applied = actors.apply_batch(entries, last, Keep(Vec::new()));
+    let applied = actors.apply_batch(entries, last, Collector(Vec::new()));
     applied.await.unwrap()
 }
 
@@ -72,7 +72,7 @@ fn actors_and_plain_collections_give_the_same_state() {
                 let index = plain.index + 1;
                 let same = plain.apply(index, proposal.clone().into());
                 prop_assert_eq!(applied.outcome, same.outcome);
-                prop_assert_eq!(applied.ledger, same.ledger);
+                prop_assert_eq!(applied.table, same.table);
                 expected.extend(same.events.into_iter().map(|event| (index, event)));
             }
             prop_assert_eq!(runtime.block_on(events(&mut updates)), expected);
@@ -90,7 +90,7 @@ fn create(user: &str) -> Proposal {
 }
 
 #[test]
-fn the_subscriber_has_the_events_before_the_proposer_has_an_answer() {
+fn the_subscriber_gets_events_before_the_proposer_gets_a_response() {
     runtime().block_on(async {
         let actors = Actors::start().unwrap();
         let (state, mut updates) = actors.subscribe().await;

@@ -9,7 +9,7 @@ use std::sync::Arc;
 use hearth_state::{Event, State};
 use tokio::sync::mpsc;
 
-const WAITING_MAX: usize = 64;
+const QUEUE_CAPACITY: usize = 64;
 
 /// A notification for the subscriber. Delivered in log order.
 #[derive(Debug)]
@@ -34,7 +34,7 @@ pub struct Subscriber(Option<mpsc::Sender<Update>>);
 impl Subscriber {
     /// Starts a new queue. The previous one closes once it is drained.
     pub fn subscribe(&mut self) -> Updates {
-        let (sender, receiver) = mpsc::channel(WAITING_MAX);
+        let (sender, receiver) = mpsc::channel(QUEUE_CAPACITY);
         self.0 = Some(sender);
         receiver
     }

@@ -9,7 +9,7 @@ use ipnet::IpNet;
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct AddressList {
     networks: Vec<IpNet>,
-    unreadable: Vec<String>,
+    invalid_entries: Vec<String>,
 }
 
 impl AddressList {
@@ -27,20 +27,20 @@ impl AddressList {
         {
             match network(entry) {
                 Some(network) => list.networks.push(network),
-                None => list.unreadable.push(entry.to_owned()),
+                None => list.invalid_entries.push(entry.to_owned()),
             }
         }
         list
     }
 
     /// The entries that could not be parsed.
-    pub fn unreadable(&self) -> &[String] {
-        &self.unreadable
+    pub fn invalid_entries(&self) -> &[String] {
+        &self.invalid_entries
     }
 
     /// True if there is no entry, not even an invalid one.
     pub fn is_empty(&self) -> bool {
-        self.networks.is_empty() && self.unreadable.is_empty()
+        self.networks.is_empty() && self.invalid_entries.is_empty()
     }
 
     /// An IPv4 address equals its IPv6-mapped form.
@@ -65,19 +65,19 @@ impl AddressList {
 
 /// Ranges that are not on the public internet (IANA special-purpose registries), or that translate
 /// from IPv6 to arbitrary IPv4 addresses.
-const SPECIAL: &str = "0.0.0.0/8, 10.0.0.0/8, 100.64.0.0/10, 127.0.0.0/8, 169.254.0.0/16, \
+const SPECIAL_PURPOSE_RANGES: &str = "0.0.0.0/8, 10.0.0.0/8, 100.64.0.0/10, 127.0.0.0/8, 169.254.0.0/16, \
     172.16.0.0/12, 192.0.0.0/24, 192.0.2.0/24, 192.88.99.0/24, 192.168.0.0/16, 198.18.0.0/15, \
     198.51.100.0/24, 203.0.113.0/24, 224.0.0.0/3, \
     2001::/23, 2001:db8::/32, 2002::/16, 3fff::/20";
 /// The global unicast range, which contains all public IPv6 addresses.
-const UNICAST: &str = "2000::/3";
+const IPV6_GLOBAL_UNICAST: &str = "2000::/3";
 
 /// Whether an address is on the public internet, as opposed to a loopback, link-local, private or
 /// other special-purpose address.
 pub fn is_public(address: IpAddr) -> bool {
-    static SPECIAL_ONES: LazyLock<[AddressList; 2]> =
-        LazyLock::new(|| [SPECIAL, UNICAST].map(AddressList::parse));
-    let [special, unicast] = &*SPECIAL_ONES;
+    static RANGES: LazyLock<[AddressList; 2]> =
+        LazyLock::new(|| [SPECIAL_PURPOSE_RANGES, IPV6_GLOBAL_UNICAST].map(AddressList::parse));
+    let [special, unicast] = &*RANGES;
     let address = address.to_canonical();
     !special.contains(address) && (address.is_ipv4() || unicast.contains(address))
 }
@@ -230,16 +230,19 @@ mod tests {
                 .iter()
                 .all(|address| !list.contains(ip(address)))
         );
-        assert!(list.unreadable().is_empty());
+        assert!(list.invalid_entries().is_empty());
     }
 
     #[test]
-    fn an_empty_list_lets_everyone_in_and_a_broken_one_nobody() {
+    fn an_empty_list_allows_all_and_an_invalid_one_allows_none() {
         assert!(AddressList::parse("").allows(ip("192.0.2.1")));
         assert!(AddressList::parse(" , ").allows(ip("192.0.2.1")));
         let broken = AddressList::parse("192.0.2.256, 10.0.0.0/33, *");
         assert!(!broken.allows(ip("192.0.2.1")));
-        assert_eq!(broken.unreadable(), ["192.0.2.256", "10.0.0.0/33", "*"]);
+        assert_eq!(
+            broken.invalid_entries(),
+            ["192.0.2.256", "10.0.0.0/33", "*"]
+        );
     }
 
     fn client(trusted: &str, peer: &str, headers: &[&str]) -> String {

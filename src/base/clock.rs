@@ -13,20 +13,20 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 /// How far the local clock may differ from cluster time, in milliseconds.
-const TOLERANCE: i64 = 2_000;
+const MAX_CLOCK_SKEW_MS: i64 = 2_000;
 
 /// Cluster time at the origin of this process's monotonic clock, or [`UNSYNCED`]. A step of the
 /// local clock does not change it.
-static BEGAN: AtomicI64 = AtomicI64::new(ALONE);
-const ALONE: i64 = i64::MIN;
+static MONOTONIC_ORIGIN: AtomicI64 = AtomicI64::new(UNSYNCED);
+const UNSYNCED: i64 = i64::MIN;
 
 /// How far the local clock is ahead of cluster time, in milliseconds.
-static AHEAD: AtomicI64 = AtomicI64::new(0);
+static OFFSET_MS: AtomicI64 = AtomicI64::new(0);
 
 /// Milliseconds on a monotonic clock, counted from the first call.
 pub fn monotonic() -> i64 {
-    static BEGIN: LazyLock<Instant> = LazyLock::new(Instant::now);
-    millis(BEGIN.elapsed())
+    static START: LazyLock<Instant> = LazyLock::new(Instant::now);
+    millis(START.elapsed())
 }
 
 fn millis(span: Duration) -> i64 {
@@ -34,11 +34,11 @@ fn millis(span: Duration) -> i64 {
 }
 
 /// Records the current cluster time.
-pub fn agree_on(time: Timestamp) {
-    let ahead = Timestamp::of_machine().0.saturating_sub(time.0);
-    let before = AHEAD.swap(ahead, Ordering::Relaxed);
-    BEGAN.store(time.0.saturating_sub(monotonic()), Ordering::Relaxed);
-    match (is_wrong(before), is_wrong(ahead)) {
+pub fn set_cluster_time(time: Timestamp) {
+    let ahead = Timestamp::local_now().0.saturating_sub(time.0);
+    let before = OFFSET_MS.swap(ahead, Ordering::Relaxed);
+    MONOTONIC_ORIGIN.store(time.0.saturating_sub(monotonic()), Ordering::Relaxed);
+    match (is_skewed(before), is_skewed(ahead)) {
         (false, true) => tracing::warn!(
             seconds = ahead / 1000,
             "the local clock differs from cluster time, which is used instead: correct the clock and enable NTP"
@@ -49,13 +49,13 @@ pub fn agree_on(time: Timestamp) {
 }
 
 /// Whether an offset from cluster time, in milliseconds, exceeds the tolerance.
-pub fn is_wrong(ahead: i64) -> bool {
-    ahead.saturating_abs() > TOLERANCE
+pub fn is_skewed(ahead: i64) -> bool {
+    ahead.saturating_abs() > MAX_CLOCK_SKEW_MS
 }
 
 /// How far the local clock is ahead of cluster time, in milliseconds.
 pub fn ahead() -> i64 {
-    AHEAD.load(Ordering::Relaxed)
+    OFFSET_MS.load(Ordering::Relaxed)
 }
 
 /// Milliseconds since 1970-01-01T00:00:00Z, negative before.
@@ -82,16 +82,16 @@ impl Timestamp {
     /// The replicated state must never call this. Commands carry their time, so that a replay has
     /// the same effect.
     pub fn now() -> Self {
-        let own = Self::of_machine();
-        match BEGAN.load(Ordering::Relaxed) {
-            ALONE => own,
-            began => own.unless_far_from(Self(began.saturating_add(monotonic()))),
+        let own = Self::local_now();
+        match MONOTONIC_ORIGIN.load(Ordering::Relaxed) {
+            UNSYNCED => own,
+            origin => own.unless_far_from(Self(origin.saturating_add(monotonic()))),
         }
     }
 
     /// Prefers the local clock, which is more precise, unless it is skewed.
     fn unless_far_from(self, agreed: Self) -> Self {
-        match is_wrong(self.0.saturating_sub(agreed.0)) {
+        match is_skewed(self.0.saturating_sub(agreed.0)) {
             true => agreed,
             false => self,
         }
@@ -102,7 +102,7 @@ impl Timestamp {
         clippy::disallowed_methods,
         reason = "this is the one place that reads the wall clock"
     )]
-    pub fn of_machine() -> Self {
+    pub fn local_now() -> Self {
         match SystemTime::now().duration_since(SystemTime::UNIX_EPOCH) {
             Ok(since) => Self(millis(since)),
             Err(before) => Self(-millis(before.duration())),
@@ -158,7 +158,7 @@ mod tests {
     }
 
     #[test]
-    fn a_clock_that_is_wrong_does_not_count() {
+    fn a_skewed_clock_is_ignored() {
         let (own, day) = (Timestamp(1_800_000_000_000), 24 * 3600 * 1000);
         for (agreed, time) in [
             (own.0 + 5, own.0),

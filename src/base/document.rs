@@ -10,7 +10,7 @@ use quick_xml::events::{BytesStart, Event};
 use quick_xml::name::{Namespace, ResolveResult};
 use quick_xml::reader::NsReader;
 
-use super::xml::{Place, escape};
+use super::xml::{EscapeContext, escape};
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Element {
@@ -22,9 +22,9 @@ pub struct Element {
     /// Names as written, excluding the default namespace declaration. Values are unescaped.
     pub attributes: Vec<(String, String)>,
     /// The byte range of the whole element.
-    pub whole: Range<usize>,
+    pub range: Range<usize>,
     /// The byte range of its content; `None` if it is self-closing.
-    pub inside: Option<Range<usize>>,
+    pub content_range: Option<Range<usize>>,
     pub children: Vec<Self>,
 }
 
@@ -44,7 +44,7 @@ impl Element {
                 Event::Start(tag) => {
                     let element = Self::begin(&reader, &tag, at)?;
                     open.push(Self {
-                        inside: Some(end..end),
+                        content_range: Some(end..end),
                         ..element
                     });
                     continue;
@@ -52,13 +52,13 @@ impl Element {
                 Event::Empty(tag) => Self::begin(&reader, &tag, at)?,
                 Event::End(_) => {
                     let mut element = open.pop()?;
-                    element.inside.as_mut()?.end = at;
+                    element.content_range.as_mut()?.end = at;
                     element
                 }
                 _ => continue,
             };
             let closed = Self {
-                whole: closed.whole.start..end,
+                range: closed.range.start..end,
                 ..closed
             };
             match open.last_mut() {
@@ -93,15 +93,15 @@ impl Element {
             name: name.as_ref().to_owned(),
             namespace: namespace.to_owned(),
             attributes,
-            whole: at..at,
+            range: at..at,
             ..Self::default()
         })
     }
 
     /// The first child that has this name and the same namespace as this element.
     pub fn child(&self, name: &str) -> Option<&Self> {
-        let is_it = |child: &&Self| child.name == name && child.namespace == self.namespace;
-        self.children.iter().find(is_it)
+        let is_match = |child: &&Self| child.name == name && child.namespace == self.namespace;
+        self.children.iter().find(is_match)
     }
 
     pub fn attribute(&self, name: &str) -> Option<&str> {
@@ -111,13 +111,13 @@ impl Element {
 
     /// The element's content, as a slice of the document's text.
     pub fn content<'t>(&self, text: &'t str) -> &'t str {
-        let inside = self.inside.clone().unwrap_or_default();
-        text.get(inside).unwrap_or_default()
+        let content_range = self.content_range.clone().unwrap_or_default();
+        text.get(content_range).unwrap_or_default()
     }
 
     /// The whole element, as a slice of the document's text.
-    pub fn written<'t>(&self, text: &'t str) -> &'t str {
-        text.get(self.whole.clone()).unwrap_or_default()
+    pub fn source<'t>(&self, text: &'t str) -> &'t str {
+        text.get(self.range.clone()).unwrap_or_default()
     }
 }
 
@@ -126,7 +126,7 @@ pub fn write_attribute(out: &mut String, name: &str, value: &str) {
     out.push(' ');
     out.push_str(name);
     out.push_str("='");
-    escape(out, value, Place::Attribute);
+    escape(out, value, EscapeContext::Attribute);
     out.push('\'');
 }
 
@@ -136,22 +136,22 @@ mod tests {
     use super::*;
 
     #[test]
-    fn parts_are_found_where_they_stand() {
+    fn elements_are_located_by_byte_range() {
         let text =
             "<?xml version='1.0'?>\n<v:a xmlns:v='n' x='1 &amp; 2'>t<v:b>in &lt;</v:b><c/></v:a>";
         let root = Element::parse(text).unwrap();
         assert_eq!((root.name.as_str(), root.namespace.as_str()), ("a", "n"));
         assert_eq!(root.attribute("x"), Some("1 & 2"));
         let child = root.child("b").unwrap();
-        assert_eq!(child.written(text), "<v:b>in &lt;</v:b>");
+        assert_eq!(child.source(text), "<v:b>in &lt;</v:b>");
         assert_eq!(child.content(text), "in &lt;");
         let empty = &root.children[1];
-        assert_eq!((empty.written(text), &empty.inside), ("<c/>", &None));
+        assert_eq!((empty.source(text), &empty.content_range), ("<c/>", &None));
         assert!(root.child("c").is_none(), "it has another namespace");
     }
 
     #[test]
-    fn what_is_no_document_is_refused() {
+    fn malformed_documents_are_rejected() {
         for text in [
             "",
             "x",

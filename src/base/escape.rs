@@ -107,7 +107,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn an_escaped_text_can_be_read_again(text in "[ -~é]{0,24}") {
+        fn escaping_round_trips(text in "[ -~é]{0,24}") {
             prop_assert_eq!(unescape_node(&escape_node(&text)), text);
         }
 

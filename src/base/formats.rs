@@ -34,7 +34,7 @@ thread_local! {
     /// The format that this thread is currently encoding or decoding.
     static CURRENT: Cell<u8> = const { Cell::new(NEWEST) };
     /// The format required by the last value that could not be encoded.
-    static MISSING: Cell<Option<u8>> = const { Cell::new(None) };
+    static REQUIRED: Cell<Option<u8>> = const { Cell::new(None) };
 }
 
 /// The format that this thread is currently encoding or decoding.
@@ -43,21 +43,21 @@ pub fn current() -> u8 {
 }
 
 /// Runs `work` with `format` as the current format.
-pub fn within<T>(format: u8, work: impl FnOnce() -> T) -> T {
+pub fn with_format<T>(format: u8, work: impl FnOnce() -> T) -> T {
     /// Restores the previous format, even after a panic, because the thread may keep running.
-    struct Before(u8);
-    impl Drop for Before {
+    struct RestoreGuard(u8);
+    impl Drop for RestoreGuard {
         fn drop(&mut self) {
             CURRENT.set(self.0);
         }
     }
-    let _before = Before(CURRENT.replace(format));
+    let _guard = RestoreGuard(CURRENT.replace(format));
     work()
 }
 
 /// Takes the format required by the last value that this thread could not encode.
-pub fn take_missing() -> Option<u8> {
-    MISSING.take()
+pub fn take_required() -> Option<u8> {
+    REQUIRED.take()
 }
 
 /// Serde adapter for fields and variants that were added in `FORMAT`.
@@ -68,7 +68,7 @@ impl<const FORMAT: u8> Since<FORMAT> {
         if current() >= FORMAT {
             return Ok(());
         }
-        MISSING.set(Some(FORMAT));
+        REQUIRED.set(Some(FORMAT));
         Err(E::custom(format_args!("needs format {FORMAT}")))
     }
 

@@ -76,7 +76,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn every_name_is_decoded_again(name in "\\PC{1,50}") {
+        fn every_name_round_trips(name in "\\PC{1,50}") {
             let jid = encode(&name, &Domain::parse("example.org").unwrap());
             prop_assert_eq!(&Jid::parse(&jid.to_string()).unwrap(), &jid);
             prop_assert_eq!(decode(&jid), Some(name));

@@ -89,7 +89,7 @@ mod tests {
     }
 
     #[test]
-    fn every_letter_is_equally_likely() {
+    fn every_character_is_equally_likely() {
         let letters: Vec<char> = (0..=255).filter_map(letter).collect();
         assert_eq!(letters.len(), 4 * 62);
         assert!(

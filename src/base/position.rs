@@ -12,22 +12,22 @@ use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 use uuid::Uuid;
 
-const LIFE: usize = 6;
+const EPOCH_LEN: usize = 6;
 
 /// A cluster epoch: a short digest of the cluster id.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Life([u8; LIFE]);
+pub struct Epoch([u8; EPOCH_LEN]);
 
-impl Life {
+impl Epoch {
     /// `cluster` is the id of the cluster.
     pub fn of(cluster: Uuid) -> Self {
         let text = BASE32_DNSSEC.encode(&Sha256::digest(cluster.as_bytes()));
-        let mut letters = text.bytes();
-        Self(std::array::from_fn(|_| letters.next().unwrap_or(b'0')))
+        let mut chars = text.bytes();
+        Self(std::array::from_fn(|_| chars.next().unwrap_or(b'0')))
     }
 }
 
-impl fmt::Display for Life {
+impl fmt::Display for Epoch {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(std::str::from_utf8(&self.0).unwrap_or_default())
     }
@@ -36,7 +36,7 @@ impl fmt::Display for Life {
 /// A position in the Raft log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Position {
-    pub life: Life,
+    pub life: Epoch,
     /// After the log entry with this index.
     pub index: u64,
     /// After this event of the log entry, which may have more.
@@ -71,7 +71,7 @@ impl FromStr for Position {
         let mut parts = text.split('-');
         let life = parts.next().map(str::as_bytes);
         let life = life.and_then(|life| life.try_into().ok());
-        let life: [u8; LIFE] = life.ok_or(BadPosition)?;
+        let life: [u8; EPOCH_LEN] = life.ok_or(BadPosition)?;
         if !life.iter().all(u8::is_ascii_alphanumeric) {
             return Err(BadPosition);
         }
@@ -80,7 +80,7 @@ impl FromStr for Position {
         match parts.next() {
             Some(_) => Err(BadPosition),
             None => Ok(Self {
-                life: Life(life),
+                life: Epoch(life),
                 index,
                 event,
             }),
@@ -100,8 +100,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_position_is_read_as_it_is_written() {
-        let life = Life::of(Uuid::from_u128(7));
+    fn a_position_round_trips() {
+        let life = Epoch::of(Uuid::from_u128(7));
         for event in [None, Some(0), Some(12)] {
             let position = Position {
                 life,
@@ -110,11 +110,11 @@ mod tests {
             };
             assert_eq!(position.to_string().parse(), Ok(position));
         }
-        assert_ne!(life, Life::of(Uuid::from_u128(8)));
+        assert_ne!(life, Epoch::of(Uuid::from_u128(8)));
     }
 
     #[test]
-    fn other_texts_are_no_positions() {
+    fn malformed_positions_are_rejected() {
         for text in [
             "",
             "5",

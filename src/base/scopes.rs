@@ -104,7 +104,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_scope_is_read_as_it_is_written() {
+    fn a_scope_round_trips() {
         for (area, _) in Area::ALL {
             for writes in [false, area.is_writable()] {
                 let scope = Scope { area, writes };

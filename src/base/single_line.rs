@@ -8,13 +8,13 @@ pub fn one_line(text: String) -> String {
 }
 
 /// The text with every character escaped for which `needs_escape` is true.
-pub fn escaped(text: String, is_odd: impl Fn(char) -> bool) -> String {
-    if !text.contains(&is_odd) {
+pub fn escaped(text: String, needs_escape: impl Fn(char) -> bool) -> String {
+    if !text.contains(&needs_escape) {
         return text;
     }
     let mut line = String::with_capacity(text.len() + 8);
     for c in text.chars() {
-        match is_odd(c) {
+        match needs_escape(c) {
             true => line.extend(c.escape_default()),
             false => line.push(c),
         }

@@ -1,7 +1,7 @@
 //! Stanzas that the server writes and stores as text.
 
 use super::jid::{BareJid, Jid};
-use super::xml::{Place, escaped};
+use super::xml::{EscapeContext, escaped};
 
 /// A mediated invitation from the room itself or from an occupant (XEP-0045 §7.8.2), without `from`
 /// and `to`.
@@ -13,9 +13,9 @@ pub fn invitation(
     reason: Option<&str>,
     password: Option<&str>,
 ) -> String {
-    let text = |text: &str| escaped(text, Place::Text);
-    let room = escaped(room, Place::Attribute);
-    let by = by.map(|by| escaped(&by.to_string(), Place::Attribute).to_string());
+    let text = |text: &str| escaped(text, EscapeContext::Text);
+    let room = escaped(room, EscapeContext::Attribute);
+    let by = by.map(|by| escaped(&by.to_string(), EscapeContext::Attribute).to_string());
     let by = by.as_deref().unwrap_or(&room);
     let reason = reason
         .filter(|reason| !reason.is_empty())
@@ -32,8 +32,8 @@ pub fn invitation(
 }
 
 /// A message from the server, without `from` and `to`.
-pub fn note(text: &str) -> String {
-    let text = escaped(text, Place::Text);
+pub fn server_message(text: &str) -> String {
+    let text = escaped(text, EscapeContext::Text);
     format!("<message><body>{text}</body></message>")
 }
 
@@ -42,15 +42,15 @@ pub fn note(text: &str) -> String {
 mod tests {
     use super::*;
 
-    fn made(reason: Option<&str>, password: Option<&str>) -> String {
+    fn build(reason: Option<&str>, password: Option<&str>) -> String {
         let room = BareJid::parse("tea@conference.example.org").unwrap();
         invitation(&room, None, reason, password)
     }
 
     #[test]
-    fn an_invitation_is_that_of_the_specification() {
+    fn an_invitation_matches_the_specification() {
         assert_eq!(
-            made(Some("Tea is served"), Some("kettle")),
+            build(Some("Tea is served"), Some("kettle")),
             "<message><x xmlns='http://jabber.org/protocol/muc#user'>\
              <invite from='tea@conference.example.org'><reason>Tea is served</reason></invite><password>kettle</password></x>\
              <x xmlns='jabber:x:conference' jid='tea@conference.example.org'/></message>"
@@ -60,7 +60,7 @@ mod tests {
     #[test]
     fn an_empty_reason_or_password_is_left_out() {
         for (reason, password) in [(None, None), (Some(""), Some("")), (Some(""), Some("  "))] {
-            let text = made(reason, password);
+            let text = build(reason, password);
             assert!(
                 text.contains("<invite from='tea@conference.example.org'></invite></x>"),
                 "{text}"
@@ -70,7 +70,7 @@ mod tests {
 
     #[test]
     fn text_cannot_become_markup() {
-        let text = made(Some("</reason>&\u{0}\u{fffe}é"), Some("\"<p>'"));
+        let text = build(Some("</reason>&\u{0}\u{fffe}é"), Some("\"<p>'"));
         assert!(
             text.contains("<reason>&lt;/reason&gt;&amp;é</reason>"),
             "{text}"

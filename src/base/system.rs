@@ -14,7 +14,7 @@ use rustix::time::{ClockId, clock_gettime};
 const BACKLOG: i32 = 1024;
 
 /// Paths of the system CA bundle on common distributions.
-pub const TRUSTED_CERTIFICATES: [&str; 3] = [
+pub const CA_BUNDLE_PATHS: [&str; 3] = [
     "/etc/ssl/certs/ca-certificates.crt",
     "/etc/pki/tls/certs/ca-bundle.crt",
     "/etc/ssl/cert.pem",
@@ -59,11 +59,11 @@ pub fn spawn<T: Send + 'static, F: Future<Output = io::Result<()>>>(
 ) -> io::Result<(T, JoinHandle<()>)> {
     let (started, starting) = mpsc::sync_channel(1);
     let run = move || async move {
-        let (made, run) = match start() {
+        let (value, run) = match start() {
             Ok(both) => both,
             Err(error) => return drop(started.send(Err(error))),
         };
-        let _ = started.send(Ok(made)); // it is awaited below
+        let _ = started.send(Ok(value)); // it is awaited below
         if let Err(error) = run.await {
             tracing::error!(%error, "the {name} thread ended");
         }
@@ -71,8 +71,8 @@ pub fn spawn<T: Send + 'static, F: Future<Output = io::Result<()>>>(
     let thread = thread::Builder::new()
         .name(name.to_owned())
         .spawn(move || System::new().block_on(run()))?;
-    let made = starting.recv().map_err(io::Error::other)??;
-    Ok((made, thread))
+    let value = starting.recv().map_err(io::Error::other)??;
+    Ok((value, thread))
 }
 
 #[cfg(test)]
@@ -84,7 +84,7 @@ mod tests {
 
     #[cfg(target_os = "linux")]
     #[test]
-    fn the_uptime_is_that_of_the_kernel() {
+    fn the_uptime_matches_the_kernel() {
         let text = std::fs::read_to_string("/proc/uptime").unwrap();
         let kernel: f64 = text.split(' ').next().unwrap().parse().unwrap();
         let own = uptime().as_secs_f64();
@@ -95,7 +95,7 @@ mod tests {
     }
 
     #[test]
-    fn clients_that_come_all_at_once_find_room() {
+    fn a_burst_of_connections_fits_in_the_backlog() {
         let listener = listen("127.0.0.1:0".parse().unwrap()).unwrap();
         let address = listener.local_addr().unwrap();
         let waiting: Vec<_> = (0..500)

@@ -4,7 +4,7 @@ use std::ops::Range;
 
 /// The context that text is written in, which determines what must be escaped.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Place {
+pub enum EscapeContext {
     Text,
     /// In single quotes.
     Attribute,
@@ -16,9 +16,9 @@ pub fn is_allowed(c: char) -> bool {
 }
 
 /// Appends text so that it cannot become markup. Characters that XML 1.0 cannot hold are left out.
-pub fn escape(out: &mut String, text: &str, place: Place) {
+pub fn escape(out: &mut String, text: &str, context: EscapeContext) {
     let mut written = 0;
-    for (range, replacement) in replacements(text, place) {
+    for (range, replacement) in replacements(text, context) {
         out.push_str(&text[written..range.start]);
         out.push_str(replacement);
         written = range.end;
@@ -27,27 +27,30 @@ pub fn escape(out: &mut String, text: &str, place: Place) {
 }
 
 /// Like [`escape`], but returns a new string.
-pub fn escaped(text: &str, place: Place) -> String {
+pub fn escaped(text: &str, context: EscapeContext) -> String {
     let mut out = String::with_capacity(text.len());
-    escape(&mut out, text, place);
+    escape(&mut out, text, context);
     out
 }
 
 /// The length of [`escaped`] text, without escaping it.
-pub fn escaped_len(text: &str, place: Place) -> usize {
-    let replaced = replacements(text, place);
+pub fn escaped_len(text: &str, context: EscapeContext) -> usize {
+    let replaced = replacements(text, context);
     replaced.fold(text.len(), |len, (range, new)| {
         len + new.len() - range.len()
     })
 }
 
 /// The characters that cannot be written literally, each with its replacement.
-fn replacements(text: &str, place: Place) -> impl Iterator<Item = (Range<usize>, &'static str)> {
+fn replacements(
+    text: &str,
+    context: EscapeContext,
+) -> impl Iterator<Item = (Range<usize>, &'static str)> {
     // Fast path: most text consists of letters, which never need escaping.
     let candidates = text.bytes().enumerate();
     let candidates = candidates.filter(|(_, byte)| *byte <= b'>' && *byte != b' ' || *byte == 0xef);
     candidates.filter_map(move |(at, byte)| {
-        let (width, new) = replacement(byte, &text.as_bytes()[at..], place)?;
+        let (width, new) = replacement(byte, &text.as_bytes()[at..], context)?;
         Some((at..at + width, new))
     })
 }
@@ -55,16 +58,16 @@ fn replacements(text: &str, place: Place) -> impl Iterator<Item = (Range<usize>,
 /// The width and replacement of the character that begins with `byte`, if it cannot be written
 /// literally. Parsers normalise white space in an attribute to spaces, so it is escaped too.
 #[inline]
-fn replacement(byte: u8, rest: &[u8], place: Place) -> Option<(usize, &'static str)> {
-    let replacement = match (byte, place) {
+fn replacement(byte: u8, rest: &[u8], context: EscapeContext) -> Option<(usize, &'static str)> {
+    let replacement = match (byte, context) {
         (b'&', _) => "&amp;",
         (b'<', _) => "&lt;",
         (b'>', _) => "&gt;",
         (b'\r', _) => "&#13;",
-        (b'\'', Place::Attribute) => "&apos;",
-        (b'\t', Place::Attribute) => "&#9;",
-        (b'\n', Place::Attribute) => "&#10;",
-        (b'\t' | b'\n', Place::Text) => return None,
+        (b'\'', EscapeContext::Attribute) => "&apos;",
+        (b'\t', EscapeContext::Attribute) => "&#9;",
+        (b'\n', EscapeContext::Attribute) => "&#10;",
+        (b'\t' | b'\n', EscapeContext::Text) => return None,
         (..b' ', _) => "",
         (0xef, _) if rest.starts_with("\u{fffe}".as_bytes()) => return Some((3, "")),
         (0xef, _) if rest.starts_with("\u{ffff}".as_bytes()) => return Some((3, "")),

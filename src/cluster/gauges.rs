@@ -11,10 +11,10 @@ pub struct Gauges {
 
 /// Indexes are 0 while there is no such entry.
 #[derive(Clone, Debug, Default)]
-pub struct Reading {
+pub struct RaftReading {
     pub term: u64,
     pub leader: Option<NodeId>,
-    pub leads: bool,
+    pub is_leader: bool,
     pub voters: usize,
     pub learners: usize,
     pub last_log: u64,
@@ -31,18 +31,19 @@ pub struct Reading {
 impl Gauges {
     /// Also starts counting leader changes until the node stops. Must be called on a tokio runtime.
     pub fn start(node: Node) -> Self {
-        let mut seldom = node.raft().server_metrics();
+        let mut server_metrics = node.raft().server_metrics();
         tokio::spawn(async move {
-            let mut leader = seldom.borrow_watched().current_leader;
-            while seldom.changed().await.is_ok() {
-                let known = std::mem::replace(&mut leader, seldom.borrow_watched().current_leader);
+            let mut leader = server_metrics.borrow_watched().current_leader;
+            while server_metrics.changed().await.is_ok() {
+                let known =
+                    std::mem::replace(&mut leader, server_metrics.borrow_watched().current_leader);
                 LEADER_CHANGES.add(u64::from(known != leader));
             }
         });
         Self { node }
     }
 
-    pub fn read(&self) -> Reading {
+    pub fn read(&self) -> RaftReading {
         let metrics = self.node.raft().metrics();
         let metrics = metrics.borrow_watched();
         let last_log = metrics.last_log_index.unwrap_or(0);
@@ -50,10 +51,10 @@ impl Gauges {
         let lag = |(node, confirmed): (&NodeId, &Option<_>)| {
             (*node, last_log.saturating_sub(index(confirmed)))
         };
-        Reading {
+        RaftReading {
             term: metrics.current_term,
             leader: metrics.current_leader,
-            leads: metrics.current_leader == Some(metrics.id),
+            is_leader: metrics.current_leader == Some(metrics.id),
             voters: members.voter_ids().count(),
             learners: members.learner_ids().count(),
             last_log,

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use hearth_actors::{Marks, Views};
+use hearth_actors::{PinnedSnapshots, Views};
 use hearth_base::config;
 use hearth_base::formats;
 use hearth_raft::{Node, NodeId};
@@ -38,16 +38,16 @@ use super::rpc::batching::CoalescedQuery;
 use super::uploads::Uploads;
 
 /// How long clients wait for this node's startup to be recorded in the log.
-const ANNOUNCING: Duration = Duration::from_secs(5);
+const ANNOUNCE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// This node's view of its cluster, which may consist of itself alone. Clones share it.
 #[derive(Clone)]
 pub struct Cluster {
     pub(super) group: OpenraftGroup,
     pub(super) views: Views,
-    pub(super) marks: Marks,
+    pub(super) pinned_snapshots: PinnedSnapshots,
     /// Listings that start at the same time share one pinned snapshot.
-    pub(super) moments: CoalescedQuery<Option<u64>>,
+    pub(super) pin_query: CoalescedQuery<Option<u64>>,
     pub(super) heartbeats: HeartbeatTable,
     pub(super) admin: MembershipAdmin,
     pub(super) own: LocalNode,
@@ -83,7 +83,12 @@ impl LocalNode {
 
 impl Cluster {
     /// Nothing runs until [`Cluster::start`].
-    pub fn new(group: OpenraftGroup, views: Views, marks: Marks, own: LocalNode) -> Self {
+    pub fn new(
+        group: OpenraftGroup,
+        views: Views,
+        pinned_snapshots: PinnedSnapshots,
+        own: LocalNode,
+    ) -> Self {
         let heartbeats = HeartbeatTable::default();
         let admin = MembershipAdmin::new(group.clone(), views.clone(), heartbeats.clone());
         let (incarnation, stopped) = (watch::channel(None).0, watch::channel(None).0);
@@ -91,8 +96,8 @@ impl Cluster {
             file_guard: FileGuard::new(group.clone(), views.clone()),
             group,
             views,
-            marks,
-            moments: CoalescedQuery::default(),
+            pinned_snapshots,
+            pin_query: CoalescedQuery::default(),
             heartbeats,
             admin,
             own,
@@ -170,7 +175,7 @@ impl Cluster {
 
     /// Records the startup of a standalone node in the log, and raises the format to the newest
     /// that it supports.
-    pub async fn announce_alone(&self) -> Result<(), RaftCallError> {
+    pub async fn announce_standalone(&self) -> Result<(), RaftCallError> {
         if self.views.load().nodes.format() < self.own.formats.1 {
             self.write(Nodes::Raise(self.own.formats.1), Some(self.own.formats.1))
                 .await?;
@@ -214,7 +219,11 @@ impl Cluster {
     pub async fn incarnation(&self) -> Option<u64> {
         let mut incarnation = self.incarnation.subscribe();
         let announced = incarnation.wait_for(|incarnation| incarnation.is_some());
-        timeout(ANNOUNCING, announced).await.ok()?.ok()?.to_owned()
+        timeout(ANNOUNCE_TIMEOUT, announced)
+            .await
+            .ok()?
+            .ok()?
+            .to_owned()
     }
 
     /// Whether the replicated state lists this incarnation as up.
@@ -232,7 +241,7 @@ impl Cluster {
             .wait_for(Option::is_some)
             .await
             .ok()
-            .and_then(|why| why.clone())
+            .and_then(|reason| reason.clone())
             .unwrap_or_default()
     }
 
@@ -243,21 +252,21 @@ impl Cluster {
         to: Option<NodeId>,
         forwarded: bool,
     ) -> Result<NodeId, AdminError> {
-        let Some(leader) = self.elsewhere(forwarded)? else {
+        let Some(leader) = self.forward_target(forwarded)? else {
             return self.admin.transfer_leadership(to).await;
         };
         let request = TransferRequest {
             to: to.unwrap_or(0),
             forwarded: true,
         };
-        let (calls, at) = self.way(leader)?;
-        let answer = calls
+        let (calls, at) = self.route_to_leader(leader)?;
+        let response = calls
             .transfer(leader, &at, request)
             .await
-            .map_err(|status| AdminError::NotNow(status.message().to_owned()))?;
-        answer
+            .map_err(|status| AdminError::Temporary(status.message().to_owned()))?;
+        response
             .refused
-            .map_or(Ok(answer.to), |why| Err(AdminError::Refused(why)))
+            .map_or(Ok(response.to), |reason| Err(AdminError::Refused(reason)))
     }
 
     /// Permanently removes a node from the cluster. A follower forwards the request to the leader.
@@ -268,7 +277,7 @@ impl Cluster {
         force: bool,
         forwarded: bool,
     ) -> Result<(), AdminError> {
-        let Some(leader) = self.elsewhere(forwarded)? else {
+        let Some(leader) = self.forward_target(forwarded)? else {
             let removal = self.admin.remove_node(node);
             return match force {
                 true => removal.await,
@@ -279,8 +288,8 @@ impl Cluster {
         if !force {
             self.file_guard.check(Change::removal(node)).await?;
         }
-        let (calls, at) = self.way(leader)?;
-        let answer = calls
+        let (calls, at) = self.route_to_leader(leader)?;
+        let response = calls
             .remove(
                 leader,
                 &at,
@@ -291,18 +300,19 @@ impl Cluster {
                 },
             )
             .await;
-        let answer = answer.map_err(|status| AdminError::NotNow(status.message().to_owned()))?;
-        answer
+        let response =
+            response.map_err(|status| AdminError::Temporary(status.message().to_owned()))?;
+        response
             .refused
-            .map_or(Ok(()), |why| Err(AdminError::Refused(why)))
+            .map_or(Ok(()), |reason| Err(AdminError::Refused(reason)))
     }
 
     /// Drains a member before it is stopped, or undrains it. Returns its UUID.
     pub async fn drain_member(&self, node: NodeId, draining: bool) -> Result<Uuid, AdminError> {
         let unknown = || AdminError::Refused(format!("there is no node {node}"));
         let at = self.group.address_of(node).ok_or_else(unknown)?;
-        let not_now = |why: &str| AdminError::NotNow(format!("node {node} {why}"));
-        let calls = self.group.calls();
+        let not_now = |reason: &str| AdminError::Temporary(format!("node {node} {reason}"));
+        let calls = self.group.peer_client();
         let calls = calls.map_err(|_| not_now("cannot be reached"))?;
         match calls.drain(node, &at, DrainRequest { draining }).await {
             Ok(_) => Ok(at.uuid),
@@ -313,23 +323,26 @@ impl Cluster {
         }
     }
 
-    fn elsewhere(&self, forwarded: bool) -> Result<Option<NodeId>, AdminError> {
+    fn forward_target(&self, forwarded: bool) -> Result<Option<NodeId>, AdminError> {
         match self.group.leader() {
             Some(leader) if leader == self.group.me() => Ok(None),
             Some(leader) if !forwarded => Ok(Some(leader)),
-            _ => Err(AdminError::NotNow("no leader is known".to_owned())),
+            _ => Err(AdminError::Temporary("no leader is known".to_owned())),
         }
     }
 
-    fn way(&self, leader: NodeId) -> Result<(&PeerClient, hearth_raft::Address), AdminError> {
-        let not_now = || AdminError::NotNow("the leader cannot be reached".to_owned());
+    fn route_to_leader(
+        &self,
+        leader: NodeId,
+    ) -> Result<(&PeerClient, hearth_raft::MemberAddress), AdminError> {
+        let not_now = || AdminError::Temporary("the leader cannot be reached".to_owned());
         Ok((
-            self.group.calls().map_err(|_| not_now())?,
+            self.group.peer_client().map_err(|_| not_now())?,
             self.group.address_of(leader).ok_or_else(not_now)?,
         ))
     }
 
-    fn leaving(&self) -> GracefulShutdown {
+    fn graceful_shutdown(&self) -> GracefulShutdown {
         GracefulShutdown {
             group: self.group.clone(),
             views: self.views.clone(),
@@ -343,7 +356,7 @@ impl Cluster {
     /// member.
     pub async fn set_draining(&self, draining: bool) {
         match draining {
-            true => self.leaving().resign_leadership().await,
+            true => self.graceful_shutdown().resign_leadership().await,
             false => self.own.draining.store(false, Ordering::Relaxed),
         }
     }
@@ -359,7 +372,7 @@ impl Cluster {
         }
         let incarnation = *self.incarnation.borrow();
         if let Some(incarnation) = incarnation {
-            self.leaving().announce_stop(incarnation).await;
+            self.graceful_shutdown().announce_stop(incarnation).await;
         }
     }
 }

@@ -12,7 +12,7 @@ use hearth_base::telemetry::health::{Check, Finding, Severity, expires_soon};
 use hearth_raft::NodeId;
 
 use super::checksums::{Comparison, compare};
-use super::restart::BEHIND_MAX;
+use super::restart::MAX_LAG;
 use super::status::{MemberStatus, NodeReport, Overview};
 
 /// A disk is low on space when less than this percentage is free.
@@ -73,11 +73,11 @@ impl Verdict {
     /// Runs all checks. `has_quorum` is false if the queried node knows that it has none.
     pub fn of(overview: &Overview, has_quorum: bool, now: Timestamp) -> Self {
         let members = &overview.members;
-        let names = overview.names();
-        let views: Vec<MemberView> = members.iter().zip(&names).map(view).collect();
+        let display_names = overview.names();
+        let views: Vec<MemberView> = members.iter().zip(&display_names).map(view).collect();
         let mut verdict = Self::of_replication(&views, has_quorum);
         let mut versions = BTreeSet::new();
-        for (member, name) in members.iter().zip(names) {
+        for (member, name) in members.iter().zip(display_names) {
             let Some(report) = &member.report else {
                 continue;
             };
@@ -101,17 +101,19 @@ impl Verdict {
     pub fn of_replication(members: &[MemberView], has_quorum: bool) -> Self {
         let named = |matches: fn(&MemberView) -> bool| {
             let matching = members.iter().filter(|member| matches(member));
-            matching.map(|one| one.name.as_str()).collect::<Vec<_>>()
+            matching
+                .map(|member| member.name.as_str())
+                .collect::<Vec<_>>()
         };
-        let voters = named(|one| one.voter).len();
-        let lost_voters = named(|one| one.voter && !one.reachable);
-        let lost_learners = named(|one| !one.voter && !one.reachable);
-        let lagging = named(|one| one.lag > BEHIND_MAX);
+        let voters = named(|member| member.voter).len();
+        let lost_voters = named(|member| member.voter && !member.reachable);
+        let lost_learners = named(|member| !member.voter && !member.reachable);
+        let lagging = named(|member| member.lag > MAX_LAG);
         let (up, quorum) = (voters - lost_voters.len(), voters / 2 + 1);
         let mut verdict = Self {
             problems: Vec::new(),
             members: members.len(),
-            reachable: named(|one| one.reachable).len(),
+            reachable: named(|member| member.reachable).len(),
             tolerated_failures: up.saturating_sub(quorum),
         };
         let mut add = |check, severity, message: String| {
@@ -138,14 +140,18 @@ impl Verdict {
                 true => Severity::Critical,
                 false => Severity::Degraded,
             };
-            add(Check::Members, severity, are(&lost_voters, "unreachable"));
+            add(
+                Check::Members,
+                severity,
+                describe_nodes(&lost_voters, "unreachable"),
+            );
         }
         if !lost_learners.is_empty() {
-            let message = are(&lost_learners, "unreachable (non-voting)");
+            let message = describe_nodes(&lost_learners, "unreachable (non-voting)");
             add(Check::Members, Severity::Warning, message);
         }
         if !lagging.is_empty() && members.len() > 1 {
-            let message = are(&lagging, &format!("more than {BEHIND_MAX} entries behind"));
+            let message = describe_nodes(&lagging, &format!("more than {MAX_LAG} entries behind"));
             add(Check::ReplicationLag, Severity::Degraded, message);
         }
         verdict.sorted()
@@ -196,9 +202,13 @@ impl Verdict {
     }
 }
 
-fn are(names: &[&str], what: &str) -> String {
-    let verb = if names.len() == 1 { "is" } else { "are" };
-    format!("{} {verb} {what}", names.join(", "))
+fn describe_nodes(display_names: &[&str], what: &str) -> String {
+    let verb = if display_names.len() == 1 {
+        "is"
+    } else {
+        "are"
+    };
+    format!("{} {verb} {what}", display_names.join(", "))
 }
 
 fn view((member, name): (&MemberStatus, &String)) -> MemberView {
@@ -258,7 +268,7 @@ pub fn disk_space(report: &NodeReport) -> Option<Finding> {
 }
 
 fn clock_skew(report: &NodeReport) -> Option<Finding> {
-    let ahead = Some(report.clock_ahead).filter(|ahead| clock::is_wrong(*ahead))?;
+    let ahead = Some(report.clock_ahead).filter(|ahead| clock::is_skewed(*ahead))?;
     let seconds = ahead.saturating_abs() / 1000;
     let side = if ahead > 0 { "ahead of" } else { "behind" };
     let message = format!("the clock is {seconds} s {side} the cluster; synchronize it with NTP");
@@ -268,7 +278,7 @@ fn clock_skew(report: &NodeReport) -> Option<Finding> {
 /// Releases without workers report no findings, but they send the expiry time.
 fn certificate_of_older_release(report: &NodeReport, now: Timestamp) -> Option<Finding> {
     let end = report
-        .certificate_end
+        .certificate_expiry
         .filter(|_| report.workers.is_empty())?;
     let (severity, verb) = match end <= now {
         true => (Severity::Critical, "expired"),
@@ -282,7 +292,7 @@ fn certificate_of_older_release(report: &NodeReport, now: Timestamp) -> Option<F
 pub type NodeLocation<'n> = (Option<&'n str>, Option<&'n str>, u64);
 
 /// Display names for nodes: the host name, with the port if several nodes share a host.
-pub fn names(nodes: &[NodeLocation]) -> Vec<String> {
+pub fn display_names(nodes: &[NodeLocation]) -> Vec<String> {
     let name = |&(host, address, id): &NodeLocation| {
         let port = address.and_then(|address| address.rsplit(':').next());
         let is_shared = nodes.iter().filter(|other| other.0 == host).count() > 1;
@@ -316,7 +326,7 @@ mod tests {
             uuid: Uuid::nil(),
             address: None,
             host: Some(format!("n{id}")),
-            place: None,
+            seniority: None,
             incarnation: None,
             joined: None,
             voter: true,
@@ -330,7 +340,7 @@ mod tests {
         change(&mut members);
         let overview = Overview {
             cluster: Uuid::nil(),
-            asked: 1,
+            queried_node: 1,
             role: String::new(),
             term: 1,
             leader: None,
@@ -389,7 +399,7 @@ mod tests {
         use Severity::{Critical, Degraded, Warning};
         let cases: [(Check, Severity, Change); 11] = [
             (Check::ReplicationLag, Degraded, |all| {
-                second(all).lag = BEHIND_MAX + 1;
+                second(all).lag = MAX_LAG + 1;
             }),
             (Check::Divergence, Critical, |all| {
                 second(all).checksum = Some((1, vec![8].into()));
@@ -405,10 +415,10 @@ mod tests {
             }),
             (Check::Clock, Warning, |all| second(all).clock_ahead = -3000),
             (Check::Certificate, Warning, |all| {
-                second(all).certificate_end = Some(NOW.later(DAY));
+                second(all).certificate_expiry = Some(NOW.later(DAY));
             }),
             (Check::Certificate, Critical, |all| {
-                second(all).certificate_end = Some(NOW.earlier(DAY));
+                second(all).certificate_expiry = Some(NOW.earlier(DAY));
             }),
             (Check::Workers, Warning, |all| {
                 second(all).workers = failing(60)
@@ -422,15 +432,15 @@ mod tests {
         ];
         for (check, severity, change) in cases {
             let verdict = verdict(3, change);
-            let found = verdict.problems.iter().map(|one| &one.finding);
-            let found: Vec<_> = found.map(|one| (&one.check[..], one.severity)).collect();
+            let found = verdict.problems.iter().map(|item| &item.finding);
+            let found: Vec<_> = found.map(|item| (&item.check[..], item.severity)).collect();
             assert_eq!(found, [(check.name(), severity)]);
             assert_eq!(verdict.is_healthy(), severity == Warning, "{check:?}");
         }
     }
 
     #[test]
-    fn a_brief_failure_of_a_worker_is_no_problem() {
+    fn a_brief_worker_failure_is_not_reported() {
         assert_eq!(
             verdict(3, |all| second(all).workers = failing(2)).problems,
             []
@@ -438,7 +448,7 @@ mod tests {
     }
 
     #[test]
-    fn nodes_on_one_machine_are_told_apart_by_their_ports() {
+    fn nodes_on_one_host_are_distinguished_by_port() {
         let nodes = [
             (Some("a"), Some("a:1"), 1),
             (Some("a"), Some("a:2"), 2),
@@ -446,6 +456,6 @@ mod tests {
             (None, Some("c:1"), 4),
             (None, None, 5),
         ];
-        assert_eq!(names(&nodes), ["a:1", "a:2", "b", "c:1", "node 5"]);
+        assert_eq!(display_names(&nodes), ["a:1", "a:2", "b", "c:1", "node 5"]);
     }
 }

@@ -41,7 +41,7 @@ mod uploads;
 
 pub use client::propose::Proposer;
 pub use client::read::Reads;
-pub use files::{FetchError, FileService, Pieces};
+pub use files::{ChunkStream, FetchError, FileService};
 pub use gauges::Gauges;
 pub use handle::Cluster;
 pub use liveness::lease::MajorityLease;
@@ -56,16 +56,16 @@ pub use relay::{Delivery, RelayError, RelayService};
 pub use rpc::client::PeerClient;
 pub use server::ClusterService;
 pub use status::{MemberStatus, Overview, Upgrade};
-pub use uploads::NotKept;
+pub use uploads::StoreFileError;
 
 /// Why the cluster cannot serve a request right now. A write may or may not have been executed, so
 /// a retry must use the same request id.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Unavailable {
     #[error("no contact with a majority")]
-    NoMajority,
+    NoQuorum,
     #[error("the log did not answer in time")]
-    TooSlow,
+    TimedOut,
     #[error("this node has stopped: {0}")]
     Stopped(String),
     #[error(transparent)]

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use hearth_base::system::uptime;
-use hearth_raft::{Address, ElectionHints, Node, NodeId, Payload, PeerAddresses};
+use hearth_raft::{ElectionHints, MemberAddress, Node, NodeId, Payload, PeerAddresses};
 use hearth_transport::cluster::{HeartbeatRequest, JoinRequest, JoinResponse};
 use openraft::async_runtime::WatchReceiver;
 use openraft::impls::BasicNode;
@@ -19,45 +19,45 @@ use uuid::Uuid;
 use super::liveness::lease::MajorityLease;
 use super::raft_group::{
     GroupMember, HeartbeatError, MembershipChange, RaftCallError, RaftCandidate, RaftClient,
-    RaftMember, RaftStatus, call_error, heard_on,
+    RaftMember, RaftStatus, call_error, hang_if_stopped,
 };
 use super::rpc::batching::CoalescedQuery;
 use super::rpc::client::PeerClient;
 
 /// The maximum wait in [`RaftClient::backoff`].
-const BACKOFF: Duration = Duration::from_millis(25);
+const MAX_BACKOFF: Duration = Duration::from_millis(25);
 
 /// A Raft group backed by openraft. Clones share the same state.
 #[derive(Clone)]
 pub struct OpenraftGroup {
     node: Node,
-    calls: Option<PeerClient>,
+    peer_client: Option<PeerClient>,
     lease: MajorityLease,
-    rounds: CoalescedQuery<Result<u64, RaftCallError>>,
+    read_index_rounds: CoalescedQuery<Result<u64, RaftCallError>>,
     /// When this node started, on the [`uptime`] clock.
-    begun: Duration,
+    started_at: Duration,
 }
 
 impl OpenraftGroup {
     /// Creates the group for a standalone node.
-    pub fn alone(node: Node) -> Self {
+    pub fn standalone(node: Node) -> Self {
         Self {
             node,
-            calls: None,
+            peer_client: None,
             lease: MajorityLease::unlimited(),
-            rounds: CoalescedQuery::default(),
-            begun: uptime(),
+            read_index_rounds: CoalescedQuery::default(),
+            started_at: uptime(),
         }
     }
 
     /// Creates the group for a cluster member, which starts without a majority lease.
-    pub fn among(node: Node, calls: PeerClient) -> Self {
+    pub fn clustered(node: Node, peer_client: PeerClient) -> Self {
         Self {
             node,
-            calls: Some(calls),
-            lease: MajorityLease::expected(),
-            rounds: CoalescedQuery::default(),
-            begun: uptime(),
+            peer_client: Some(peer_client),
+            lease: MajorityLease::awaiting_first_contact(),
+            read_index_rounds: CoalescedQuery::default(),
+            started_at: uptime(),
         }
     }
 
@@ -75,13 +75,13 @@ impl OpenraftGroup {
     ///
     /// # Errors
     /// This node is standalone.
-    pub fn calls(&self) -> Result<&PeerClient, RaftCallError> {
-        self.calls.as_ref().ok_or(RaftCallError::Retry)
+    pub fn peer_client(&self) -> Result<&PeerClient, RaftCallError> {
+        self.peer_client.as_ref().ok_or(RaftCallError::Retry)
     }
 
     /// The id of the member with this UUID.
     pub fn id_of(&self, uuid: Uuid) -> Option<NodeId> {
-        let is_it = |member: &GroupMember| {
+        let has_uuid = |member: &GroupMember| {
             member
                 .address
                 .as_ref()
@@ -89,19 +89,19 @@ impl OpenraftGroup {
         };
         self.members()
             .into_iter()
-            .find(is_it)
+            .find(has_uuid)
             .map(|member| member.id)
     }
 
     /// Waits until `leader` is no longer the known leader, so that an RPC to it can be abandoned.
-    async fn replaced(&self, leader: NodeId) {
+    async fn leader_changed(&self, leader: NodeId) {
         let mut metrics = self.node.raft().server_metrics();
         while metrics.borrow_watched().current_leader == Some(leader) {
-            heard_on(metrics.changed().await).await;
+            hang_if_stopped(metrics.changed().await).await;
         }
     }
 
-    async fn confirm(node: Node) -> Result<u64, RaftCallError> {
+    async fn confirm_leadership(node: Node) -> Result<u64, RaftCallError> {
         match node.raft().get_read_linearizer(ReadPolicy::ReadIndex).await {
             Ok(read) => Ok(read.read_log_id().index()),
             Err(error) => Err(call_error(error)),
@@ -126,10 +126,10 @@ impl RaftClient for OpenraftGroup {
         let (before, mut metrics) = (self.leader(), self.node.raft().server_metrics());
         let changed = async {
             while metrics.borrow_watched().current_leader == before {
-                heard_on(metrics.changed().await).await;
+                hang_if_stopped(metrics.changed().await).await;
             }
         };
-        let _ = timeout(BACKOFF, changed).await;
+        let _ = timeout(MAX_BACKOFF, changed).await;
     }
 
     async fn write(&self, payload: Bytes) -> Result<u64, RaftCallError> {
@@ -142,8 +142,8 @@ impl RaftClient for OpenraftGroup {
     async fn write_at(&self, leader: NodeId, payload: Bytes) -> Result<u64, RaftCallError> {
         let address = self.address_of(leader).ok_or(RaftCallError::Retry)?;
         tokio::select! {
-            written = self.calls()?.propose(leader, &address, payload) => written,
-            () = self.replaced(leader) => Err(RaftCallError::Retry),
+            written = self.peer_client()?.propose(leader, &address, payload) => written,
+            () = self.leader_changed(leader) => Err(RaftCallError::Retry),
         }
     }
 
@@ -154,14 +154,16 @@ impl RaftClient for OpenraftGroup {
             return Ok(self.applied());
         }
         let node = self.node.clone();
-        self.rounds.join(move || Self::confirm(node)).await
+        self.read_index_rounds
+            .join(move || Self::confirm_leadership(node))
+            .await
     }
 
     async fn read_index_at(&self, leader: NodeId) -> Result<u64, RaftCallError> {
         let address = self.address_of(leader).ok_or(RaftCallError::Retry)?;
         tokio::select! {
-            read = self.calls()?.read_index(leader, &address) => read,
-            () = self.replaced(leader) => Err(RaftCallError::Retry),
+            read = self.peer_client()?.read_index(leader, &address) => read,
+            () = self.leader_changed(leader) => Err(RaftCallError::Retry),
         }
     }
 
@@ -186,7 +188,7 @@ impl RaftClient for OpenraftGroup {
     }
 }
 
-fn told(error: impl std::fmt::Display) -> String {
+fn stringify_error(error: impl std::fmt::Display) -> String {
     error.to_string()
 }
 
@@ -196,11 +198,11 @@ impl RaftMember for OpenraftGroup {
     }
 
     fn now(&self) -> Duration {
-        uptime().saturating_sub(self.begun)
+        uptime().saturating_sub(self.started_at)
     }
 
     fn set_lease(&self, end: Option<Duration>) {
-        self.lease.set(end.map(|end| self.begun + end));
+        self.lease.set(end.map(|end| self.started_at + end));
     }
 
     fn has_lease(&self) -> bool {
@@ -232,12 +234,12 @@ impl RaftMember for OpenraftGroup {
         let metrics = self.node.raft().server_metrics();
         let membership = metrics.borrow_watched().membership_config.clone();
         let voters: Vec<NodeId> = membership.voter_ids().collect();
-        let listed = |(id, node): (&NodeId, _)| GroupMember {
+        let to_member = |(id, node): (&NodeId, _)| GroupMember {
             id: *id,
-            address: Address::of(node),
+            address: MemberAddress::of(node),
             voter: voters.contains(id),
         };
-        membership.nodes().map(listed).collect()
+        membership.nodes().map(to_member).collect()
     }
 
     fn peer_addresses(&self) -> &PeerAddresses {
@@ -248,12 +250,12 @@ impl RaftMember for OpenraftGroup {
         let metrics = self.node.raft().metrics();
         let metrics = metrics.borrow_watched();
         let replication = metrics.replication.as_ref()?;
-        let has = |id: NodeId| replication.get(&id).copied().flatten().map(|at| at.index);
+        let matched_index = |id: NodeId| replication.get(&id).copied().flatten().map(|at| at.index);
         metrics
             .membership_config
             .voter_ids()
             .filter(|id| *id != self.me())
-            .max_by_key(|id| has(*id))
+            .max_by_key(|id| matched_index(*id))
     }
 
     async fn write_noop(&self) -> Result<u64, String> {
@@ -262,18 +264,18 @@ impl RaftMember for OpenraftGroup {
             .raft()
             .write_blank()
             .await
-            .map_err(told)?
+            .map_err(stringify_error)?
             .log_id
             .index)
     }
 
-    async fn add_learner(&self, id: NodeId, address: &Address) -> Result<(), String> {
+    async fn add_learner(&self, id: NodeId, address: &MemberAddress) -> Result<(), String> {
         self.node
             .raft()
             .add_learner(id, address.node(), false)
             .await
             .map(drop)
-            .map_err(told)
+            .map_err(stringify_error)
     }
 
     async fn change(&self, change: ChangeMembers<NodeId, BasicNode>) -> Result<(), String> {
@@ -282,7 +284,7 @@ impl RaftMember for OpenraftGroup {
             .change_membership(change, false)
             .await
             .map(drop)
-            .map_err(told)
+            .map_err(stringify_error)
     }
 
     async fn transfer(&self, to: NodeId) -> Result<(), String> {
@@ -291,7 +293,7 @@ impl RaftMember for OpenraftGroup {
             .trigger()
             .transfer_leader(to)
             .await
-            .map_err(told)
+            .map_err(stringify_error)
     }
 
     async fn heartbeat(
@@ -299,16 +301,17 @@ impl RaftMember for OpenraftGroup {
         leader: NodeId,
         heartbeat: HeartbeatRequest,
     ) -> Result<u64, HeartbeatError> {
-        let for_now = |error: &dyn std::fmt::Debug| HeartbeatError::Temporary(format!("{error:?}"));
+        let temporary =
+            |error: &dyn std::fmt::Debug| HeartbeatError::Temporary(format!("{error:?}"));
         let address = self
             .address_of(leader)
-            .ok_or_else(|| for_now(&"the leader has no address"))?;
-        let calls = self.calls().map_err(|error| for_now(&error))?;
-        let answer = tokio::select! {
-            answer = calls.heartbeat(leader, &address, heartbeat) => answer,
-            () = self.replaced(leader) => return Err(for_now(&"the leader has changed")),
+            .ok_or_else(|| temporary(&"the leader has no address"))?;
+        let peer_client = self.peer_client().map_err(|error| temporary(&error))?;
+        let response = tokio::select! {
+            response = peer_client.heartbeat(leader, &address, heartbeat) => response,
+            () = self.leader_changed(leader) => return Err(temporary(&"the leader has changed")),
         };
-        answer.map_err(|status| match status.code() {
+        response.map_err(|status| match status.code() {
             Code::FailedPrecondition => HeartbeatError::Removed(status.message().to_owned()),
             _ => {
                 self.node.peer_addresses().forget_report(leader);
@@ -318,22 +321,28 @@ impl RaftMember for OpenraftGroup {
     }
 
     async fn ping(&self, node: NodeId) -> Result<(), io::ErrorKind> {
-        let (Ok(calls), Some(address)) = (self.calls(), self.address_of(node)) else {
+        let (Ok(peer_client), Some(address)) = (self.peer_client(), self.address_of(node)) else {
             return Err(io::ErrorKind::NotFound);
         };
-        let answer = calls.ping(node, &address).await;
-        answer.map_err(|status| io_error(&status))
+        let response = peer_client.ping(node, &address).await;
+        response.map_err(|status| io_error(&status))
     }
 
     async fn join(&self, member: NodeId, request: JoinRequest) -> Result<JoinResponse, String> {
         let address = self.address_of(member).ok_or("the node has no address")?;
-        let calls = self.calls().map_err(|error| format!("{error:?}"))?;
-        calls.join(member, &address, request).await.map_err(told)
+        let peer_client = self.peer_client().map_err(|error| format!("{error:?}"))?;
+        peer_client
+            .join(member, &address, request)
+            .await
+            .map_err(stringify_error)
     }
 
     async fn join_via(&self, at: &str, request: JoinRequest) -> Result<JoinResponse, String> {
-        let calls = self.calls().map_err(|error| format!("{error:?}"))?;
-        calls.join_via(at, request).await.map_err(told)
+        let peer_client = self.peer_client().map_err(|error| format!("{error:?}"))?;
+        peer_client
+            .join_via(at, request)
+            .await
+            .map_err(stringify_error)
     }
 }
 
@@ -355,8 +364,8 @@ impl RaftCandidate for OpenraftGroup {
     }
 
     async fn suspects(&self, voter: NodeId, leader: NodeId) -> bool {
-        match (self.calls(), self.address_of(voter)) {
-            (Ok(calls), Some(address)) => calls.suspects(voter, &address, leader).await,
+        match (self.peer_client(), self.address_of(voter)) {
+            (Ok(peer_client), Some(address)) => peer_client.suspects(voter, &address, leader).await,
             _ => false,
         }
     }
@@ -374,7 +383,7 @@ impl RaftCandidate for OpenraftGroup {
     async fn wait_for_leader(&self, condition: impl Fn(Option<NodeId>, u64) -> bool + Send) {
         let mut changes = self.node.raft().server_metrics();
         while !condition(self.leader(), self.term()) {
-            heard_on(changes.changed().await).await;
+            hang_if_stopped(changes.changed().await).await;
         }
     }
 
@@ -411,15 +420,17 @@ mod tests {
         let node = hearth_raft::open(dir.path(), &store, actors, StartMode::Standalone)
             .await
             .unwrap();
-        let members = OpenraftGroup::alone(node.clone());
+        let members = OpenraftGroup::standalone(node.clone());
         let leader = members.leader().unwrap();
         node.close().await.unwrap();
         let since = Instant::now();
         members.backoff().await;
-        assert!(since.elapsed() >= BACKOFF);
+        assert!(since.elapsed() >= MAX_BACKOFF);
         if members.leader() == Some(leader) {
             assert!(
-                timeout(BACKOFF, members.replaced(leader)).await.is_err(),
+                timeout(MAX_BACKOFF, members.leader_changed(leader))
+                    .await
+                    .is_err(),
                 "no other leader is known"
             );
         }

@@ -9,7 +9,7 @@ use std::io;
 use std::time::Duration;
 
 use bytes::Bytes;
-use hearth_raft::{Address, ElectionHints, NodeId, PeerAddresses};
+use hearth_raft::{ElectionHints, MemberAddress, NodeId, PeerAddresses};
 use hearth_transport::cluster::{HeartbeatRequest, JoinRequest, JoinResponse};
 use openraft::errors::RaftError;
 use openraft::impls::BasicNode;
@@ -21,7 +21,7 @@ use uuid::Uuid;
 pub struct GroupMember {
     pub id: NodeId,
     /// `None` for a standalone node.
-    pub address: Option<Address>,
+    pub address: Option<MemberAddress>,
     pub voter: bool,
 }
 
@@ -105,7 +105,7 @@ pub trait RaftClient: Clone + Send + Sync + 'static {
     ) -> impl Future<Output = Result<u64, RaftCallError>> + Send;
 
     /// Writes through the current leader, local or remote. Makes a single attempt.
-    fn write_anywhere(
+    fn write_via_leader(
         &self,
         payload: Bytes,
     ) -> impl Future<Output = Result<u64, RaftCallError>> + Send {
@@ -173,7 +173,7 @@ pub trait RaftMember: RaftClient {
     fn add_learner(
         &self,
         id: NodeId,
-        address: &Address,
+        address: &MemberAddress,
     ) -> impl Future<Output = Result<(), String>> + Send;
 
     /// Changes the membership. An empty change completes one that is in its joint configuration.
@@ -211,19 +211,22 @@ pub trait RaftMember: RaftClient {
     /// listens at that address any more.
     fn ping(&self, node: NodeId) -> impl Future<Output = Result<(), io::ErrorKind>> + Send;
 
-    fn address_of(&self, id: NodeId) -> Option<Address> {
-        let Address { uuid, at } = self
+    fn address_of(&self, id: NodeId) -> Option<MemberAddress> {
+        let MemberAddress {
+            uuid,
+            host_port: at,
+        } = self
             .members()
             .into_iter()
             .find(|member| member.id == id)?
             .address?;
-        Some(Address {
+        Some(MemberAddress {
             uuid,
-            at: self.peer_addresses().get(id).unwrap_or(at),
+            host_port: self.peer_addresses().get(id).unwrap_or(at),
         })
     }
 
-    fn until(&self, time: Duration) -> impl Future<Output = ()> + Send {
+    fn sleep_until(&self, time: Duration) -> impl Future<Output = ()> + Send {
         async move {
             let _ = self
                 .within(time.saturating_sub(self.now()), future::pending::<()>())
@@ -252,7 +255,7 @@ pub trait RaftCandidate: RaftMember {
 }
 
 /// The read index, if this node is the leader and a quorum confirms it.
-pub async fn confirmed(group: &impl RaftClient) -> Option<u64> {
+pub async fn confirmed_read_index(group: &impl RaftClient) -> Option<u64> {
     if group.leader() != Some(group.me()) {
         return None;
     }
@@ -260,7 +263,7 @@ pub async fn confirmed(group: &impl RaftClient) -> Option<u64> {
 }
 
 /// Never completes if Raft has stopped, so that callers waiting for a change do not busy-loop.
-pub async fn heard_on<E>(changed: Result<(), E>) {
+pub async fn hang_if_stopped<E>(changed: Result<(), E>) {
     if changed.is_err() {
         future::pending().await
     }

@@ -14,7 +14,7 @@ use super::Cluster;
 use super::raft_group::{RaftClient, RaftMember};
 
 /// Each share is the remaining budget divided by this, rounded up.
-const PART: u32 = 32;
+const SHARE_DIVISOR: u32 = 32;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Quota {
@@ -24,7 +24,7 @@ pub struct Quota {
 
 /// The remainder of a quota: of the cluster-wide total on the leader, or of a share on any node.
 #[derive(Clone, Copy, Debug)]
-struct Left {
+struct Budget {
     quota: Quota,
     requests: u32,
     /// When the window ends, in the monotonic time of this process.
@@ -34,78 +34,91 @@ struct Left {
 }
 
 #[derive(Debug, PartialEq, Eq)]
-enum Spent {
-    Yes,
+enum SpendResult {
+    Allowed,
     /// The quota is exhausted for this long.
-    No(Duration),
+    Exhausted(Duration),
     /// The local share is used up, but the leader may have more.
-    Ask,
+    NeedsShare,
 }
 
 /// Budgets by quota name. Expired entries are removed on insertion, so there is one entry per name
 /// in use.
-type Table = Arc<Mutex<HashMap<String, Left>>>;
+type Budgets = Arc<Mutex<HashMap<String, Budget>>>;
 
 /// This node's quota budgets. Clones share the same state.
 #[derive(Clone, Debug, Default)]
 pub struct Quotas {
     /// The cluster-wide budgets from which this node grants shares while it is the leader.
-    whole: Table,
-    shares: Table,
+    totals: Budgets,
+    shares: Budgets,
 }
 
-fn lock(table: &Table) -> MutexGuard<'_, HashMap<String, Left>> {
+fn lock(table: &Budgets) -> MutexGuard<'_, HashMap<String, Budget>> {
     table.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-impl Left {
-    fn is_of(&self, quota: Quota, now: Duration) -> bool {
+impl Budget {
+    fn is_current(&self, quota: Quota, now: Duration) -> bool {
         self.quota == quota && now < self.end
     }
 }
 
 impl Quotas {
     /// Grants a share of the cluster-wide budget. Returns its size and the time left in the window.
-    fn hand_out(&self, name: &str, quota: Quota, now: Duration) -> (u32, Duration) {
-        let mut whole = lock(&self.whole);
-        let open = whole.get(name).filter(|left| left.is_of(quota, now));
-        let mut left = open.copied().unwrap_or(Left {
+    fn grant_share(&self, name: &str, quota: Quota, now: Duration) -> (u32, Duration) {
+        let mut totals = lock(&self.totals);
+        let open = totals
+            .get(name)
+            .filter(|budget| budget.is_current(quota, now));
+        let mut budget = open.copied().unwrap_or(Budget {
             quota,
             requests: quota.requests,
             end: now + quota.window,
             is_last: false,
         });
-        let share = left.requests.div_ceil(PART);
-        left.requests -= share;
-        whole.retain(|_, left| now < left.end);
-        whole.insert(name.to_owned(), left);
-        (share, left.end - now)
+        let share = budget.requests.div_ceil(SHARE_DIVISOR);
+        budget.requests -= share;
+        totals.retain(|_, budget| now < budget.end);
+        totals.insert(name.to_owned(), budget);
+        (share, budget.end - now)
     }
 
-    fn spend(&self, name: &str, quota: Quota, now: Duration) -> Spent {
+    fn spend(&self, name: &str, quota: Quota, now: Duration) -> SpendResult {
         let mut shares = lock(&self.shares);
-        match shares.get_mut(name).filter(|left| left.is_of(quota, now)) {
-            Some(left) if left.requests > 0 => {
-                left.requests -= 1;
-                Spent::Yes
+        match shares
+            .get_mut(name)
+            .filter(|budget| budget.is_current(quota, now))
+        {
+            Some(budget) if budget.requests > 0 => {
+                budget.requests -= 1;
+                SpendResult::Allowed
             }
-            Some(left) if left.is_last => Spent::No(left.end - now),
-            _ => Spent::Ask,
+            Some(budget) if budget.is_last => SpendResult::Exhausted(budget.end - now),
+            _ => SpendResult::NeedsShare,
         }
     }
 
     /// Adds a share granted by the leader.
-    fn receive(&self, name: &str, quota: Quota, now: Duration, (more, lasts): (u32, Duration)) {
+    fn add_share(
+        &self,
+        name: &str,
+        quota: Quota,
+        now: Duration,
+        (granted, valid_for): (u32, Duration),
+    ) {
         let mut shares = lock(&self.shares);
-        shares.retain(|_, left| now < left.end);
-        let before = shares.get(name).filter(|left| left.is_of(quota, now));
-        let left = Left {
+        shares.retain(|_, budget| now < budget.end);
+        let before = shares
+            .get(name)
+            .filter(|budget| budget.is_current(quota, now));
+        let budget = Budget {
             quota,
-            requests: before.map_or(0, |left| left.requests) + more,
-            end: now + lasts,
-            is_last: more == 0,
+            requests: before.map_or(0, |budget| budget.requests) + granted,
+            end: now + valid_for,
+            is_last: granted == 0,
         };
-        shares.insert(name.to_owned(), left);
+        shares.insert(name.to_owned(), budget);
     }
 }
 
@@ -117,29 +130,32 @@ impl Cluster {
     pub async fn spend(&self, name: &str, quota: Quota) -> Option<Duration> {
         loop {
             match self.quotas.spend(name, quota, self.group.now()) {
-                Spent::Yes => return None,
-                Spent::No(wait) => return Some(wait),
-                Spent::Ask => {}
+                SpendResult::Allowed => return None,
+                SpendResult::Exhausted(wait) => return Some(wait),
+                SpendResult::NeedsShare => {}
             }
-            let share = self.ask_for_share(name, quota).await?;
-            self.quotas.receive(name, quota, self.group.now(), share);
+            let share = self.request_share(name, quota).await?;
+            self.quotas.add_share(name, quota, self.group.now(), share);
         }
     }
 
-    async fn ask_for_share(&self, name: &str, quota: Quota) -> Option<(u32, Duration)> {
+    async fn request_share(&self, name: &str, quota: Quota) -> Option<(u32, Duration)> {
         let leader = self.group.leader()?;
         if leader == self.group.me() {
-            return Some(self.quotas.hand_out(name, quota, self.group.now()));
+            return Some(self.quotas.grant_share(name, quota, self.group.now()));
         }
         let request = ShareRequest {
             name: name.to_owned(),
             requests: quota.requests,
             window_ms: millis(quota.window),
         };
-        let (calls, at) = (self.group.calls().ok()?, self.group.address_of(leader)?);
+        let (calls, at) = (
+            self.group.peer_client().ok()?,
+            self.group.address_of(leader)?,
+        );
         let share = calls.share(leader, &at, request).await.ok()?;
-        let lasts = Duration::from_millis(share.lasts_ms);
-        share.requests.map(|requests| (requests, lasts))
+        let valid_for = Duration::from_millis(share.lasts_ms);
+        share.requests.map(|requests| (requests, valid_for))
     }
 
     /// Handles another node's request for a share.
@@ -152,10 +168,10 @@ impl Cluster {
             window: Duration::from_millis(request.window_ms),
         };
         let now = self.group.now();
-        let (requests, lasts) = self.quotas.hand_out(&request.name, quota, now);
+        let (requests, valid_for) = self.quotas.grant_share(&request.name, quota, now);
         ShareResponse {
             requests: Some(requests),
-            lasts_ms: millis(lasts),
+            lasts_ms: millis(valid_for),
         }
     }
 }
@@ -174,13 +190,15 @@ mod tests {
     };
 
     /// Returns how many requests, up to `max`, this node allows before it throttles.
-    fn drain(leader: &Quotas, node: &Quotas, now: Duration, most: u32) -> u32 {
+    fn drain(leader: &Quotas, node: &Quotas, now: Duration, max: u32) -> u32 {
         let mut passed = 0;
-        while passed < most {
+        while passed < max {
             match node.spend("k", QUOTA, now) {
-                Spent::Yes => passed += 1,
-                Spent::No(_) => break,
-                Spent::Ask => node.receive("k", QUOTA, now, leader.hand_out("k", QUOTA, now)),
+                SpendResult::Allowed => passed += 1,
+                SpendResult::Exhausted(_) => break,
+                SpendResult::NeedsShare => {
+                    node.add_share("k", QUOTA, now, leader.grant_share("k", QUOTA, now))
+                }
             }
         }
         passed
@@ -202,12 +220,12 @@ mod tests {
     }
 
     #[test]
-    fn who_has_spent_all_waits_for_the_next_window() {
+    fn an_exhausted_quota_resets_with_the_next_window() {
         let leader = Quotas::default();
         let now = Duration::from_secs(5);
         assert_eq!(drain(&leader, &leader, now, 1000), 600);
         let later = now + Duration::from_secs(20);
-        let wait = Spent::No(Duration::from_secs(40));
+        let wait = SpendResult::Exhausted(Duration::from_secs(40));
         assert_eq!(leader.spend("k", QUOTA, later), wait);
         assert_eq!(drain(&leader, &leader, now + QUOTA.window, 1), 1);
     }

@@ -21,17 +21,17 @@ use uuid::Uuid;
 
 use super::Cluster;
 use super::raft_group::{RaftClient, RaftMember};
-use super::rpc::client::LONGEST_MESSAGE;
+use super::rpc::client::MAX_MESSAGE_BYTES;
 use super::server::for_member;
 
 /// The maximum number of parcels queued for one node.
-const PARCELS_MAX: usize = 4096;
+const MAX_QUEUED_PARCELS: usize = 4096;
 /// The maximum number of bytes queued for one node.
-const BYTES_MAX: usize = 4 << 20;
+const MAX_QUEUED_BYTES: usize = 4 << 20;
 /// The maximum number of parcels in one gRPC message.
-const TOGETHER_MAX: usize = 256;
+const MAX_BATCH_SIZE: usize = 256;
 /// The capacity of the queue of incoming deliveries.
-const DELIVERIES_MAX: usize = 16;
+const MAX_QUEUED_DELIVERIES: usize = 16;
 
 /// Why a parcel could not be queued.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
@@ -59,7 +59,7 @@ pub struct Relay {
 
 impl Default for Relay {
     fn default() -> Self {
-        let (deliver, deliveries) = mpsc::channel(DELIVERIES_MAX);
+        let (deliver, deliveries) = mpsc::channel(MAX_QUEUED_DELIVERIES);
         Self {
             outboxes: Arc::default(),
             deliver,
@@ -72,26 +72,26 @@ impl Default for Relay {
 #[derive(Clone)]
 struct Outbox {
     incarnation: u64,
-    queue: mpsc::Sender<Waiting>,
-    room: Arc<Semaphore>,
+    queue: mpsc::Sender<QueuedParcel>,
+    capacity: Arc<Semaphore>,
 }
 
-struct Waiting {
+struct QueuedParcel {
     content: Bytes,
-    _room: OwnedSemaphorePermit,
+    _permit: OwnedSemaphorePermit,
 }
 
 impl Outbox {
     fn push(&self, content: Bytes) -> Result<(), RelayError> {
         let size = u32::try_from(content.len()).map_err(|_| RelayError::Full)?;
-        let room = Arc::clone(&self.room)
+        let capacity = Arc::clone(&self.capacity)
             .try_acquire_many_owned(size)
             .map_err(|_| RelayError::Full)?;
-        let waiting = Waiting {
+        let queued = QueuedParcel {
             content,
-            _room: room,
+            _permit: capacity,
         };
-        self.queue.try_send(waiting).map_err(|error| match error {
+        self.queue.try_send(queued).map_err(|error| match error {
             mpsc::error::TrySendError::Full(_) => RelayError::Full,
             mpsc::error::TrySendError::Closed(_) => RelayError::Gone,
         })
@@ -134,7 +134,7 @@ impl Cluster {
 
     /// Waits until another node is unreachable. A connection can break spuriously, so this takes
     /// two consecutive failed pings.
-    pub async fn lost(&self, node: Uuid) {
+    pub async fn wait_unreachable(&self, node: Uuid) {
         let mut failed = 0;
         while let Some(id) = self.group.id_of(node)
             && failed < 2
@@ -147,12 +147,12 @@ impl Cluster {
     }
 
     fn connect(&self, node: Uuid, incarnation: u64) -> Option<Outbox> {
-        let calls = self.group.calls().ok()?;
+        let calls = self.group.peer_client().ok()?;
         let id = self.group.id_of(node)?;
         let channel = calls.channel(id, &self.group.address_of(id)?);
-        let mut client = RelayClient::new(channel).max_encoding_message_size(LONGEST_MESSAGE);
-        let (queue, waiting) = mpsc::channel(PARCELS_MAX);
-        let parcels = self.pack(incarnation, waiting);
+        let mut client = RelayClient::new(channel).max_encoding_message_size(MAX_MESSAGE_BYTES);
+        let (queue, queued) = mpsc::channel(MAX_QUEUED_PARCELS);
+        let parcels = self.pack(incarnation, queued);
         calls.runtime().spawn(async move {
             if let Err(status) = client.deliver(parcels).await {
                 tracing::debug!(%node, %status, "the relay connection failed");
@@ -161,21 +161,21 @@ impl Cluster {
         Some(Outbox {
             incarnation,
             queue,
-            room: Arc::new(Semaphore::new(BYTES_MAX)),
+            capacity: Arc::new(Semaphore::new(MAX_QUEUED_BYTES)),
         })
     }
 
     fn pack(
         &self,
         incarnation: u64,
-        waiting: mpsc::Receiver<Waiting>,
+        queued: mpsc::Receiver<QueuedParcel>,
     ) -> impl Stream<Item = Parcels> + Send + 'static {
-        let members = self.group.clone();
-        let together = ReceiverStream::new(waiting).ready_chunks(TOGETHER_MAX);
-        together.map(move |some| Parcels {
+        let group = self.group.clone();
+        let batches = ReceiverStream::new(queued).ready_chunks(MAX_BATCH_SIZE);
+        batches.map(move |batch| Parcels {
             incarnation,
-            applied: members.applied(),
-            contents: some.into_iter().map(|waiting| waiting.content).collect(),
+            applied: group.applied(),
+            contents: batch.into_iter().map(|queued| queued.content).collect(),
         })
     }
 
@@ -204,7 +204,7 @@ pub struct RelayService {
 impl RelayService {
     /// Serves `cluster` as soon as it is set.
     pub fn new(cluster: Arc<OnceLock<Cluster>>) -> RelayServer<Self> {
-        RelayServer::new(Self { cluster }).max_decoding_message_size(LONGEST_MESSAGE)
+        RelayServer::new(Self { cluster }).max_decoding_message_size(MAX_MESSAGE_BYTES)
     }
 }
 

@@ -6,7 +6,7 @@
 use hearth_base::telemetry::health::{Check, Severity};
 
 /// The maximum lag, in log entries, of a node that counts as caught up.
-pub const BEHIND_MAX: u64 = 1000;
+pub const MAX_LAG: u64 = 1000;
 
 /// Whether a health finding says that uploaded files are still being replicated.
 pub fn awaits_files(check: &str, severity: &str) -> bool {
@@ -17,10 +17,10 @@ pub fn awaits_files(check: &str, severity: &str) -> bool {
 #[derive(Clone, Debug)]
 pub struct Candidate {
     /// Its seniority rank; `None` while it is down.
-    pub place: Option<u64>,
+    pub seniority: Option<u64>,
     pub voter: bool,
     /// Whether it responds to status requests.
-    pub answers: bool,
+    pub reachable: bool,
     pub draining: bool,
     /// How many log entries it has not applied yet.
     pub lag: u64,
@@ -30,9 +30,9 @@ pub struct Candidate {
 
 /// Why no node can be restarted now.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Obstacle {
+pub enum RestartBlocker {
     /// The cluster has only this many voters.
-    FewVoters(usize),
+    TooFewVoters(usize),
     NoLeader,
     /// The node at this index in the list has to come back or catch up first. The string describes
     /// its state.
@@ -42,30 +42,32 @@ pub enum Obstacle {
 /// The index of the longest-running node, if the cluster stays available without it.
 ///
 /// # Errors
-/// See [`Obstacle`].
-pub fn next(nodes: &[Candidate], has_leader: bool) -> Result<usize, Obstacle> {
+/// See [`RestartBlocker`].
+pub fn next(nodes: &[Candidate], has_leader: bool) -> Result<usize, RestartBlocker> {
     let voters = nodes.iter().filter(|node| node.voter).count();
     if voters < 3 {
-        return Err(Obstacle::FewVoters(voters));
+        return Err(RestartBlocker::TooFewVoters(voters));
     }
     for (at, node) in nodes.iter().enumerate() {
-        if let Some(why) = node.is_missing() {
-            return Err(Obstacle::Node(at, why));
+        if let Some(reason) = node.unready_reason() {
+            return Err(RestartBlocker::Node(at, reason));
         }
     }
-    let longest = (0..nodes.len()).min_by_key(|at| nodes[*at].place);
-    longest.filter(|_| has_leader).ok_or(Obstacle::NoLeader)
+    let longest = (0..nodes.len()).min_by_key(|at| nodes[*at].seniority);
+    longest
+        .filter(|_| has_leader)
+        .ok_or(RestartBlocker::NoLeader)
 }
 
 impl Candidate {
-    fn is_missing(&self) -> Option<&'static str> {
-        if self.place.is_none() {
+    fn unready_reason(&self) -> Option<&'static str> {
+        if self.seniority.is_none() {
             Some("is down")
-        } else if !self.answers {
+        } else if !self.reachable {
             Some("does not answer")
         } else if self.draining {
             Some("is about to stop")
-        } else if self.lag > BEHIND_MAX {
+        } else if self.lag > MAX_LAG {
             Some("has not caught up")
         } else if self.awaits_files {
             Some("reports uploaded files that are not replicated yet")
@@ -80,10 +82,10 @@ mod tests {
     use super::*;
 
     fn three() -> Vec<Candidate> {
-        let node = |place| Candidate {
-            place: Some(place),
+        let node = |seniority| Candidate {
+            seniority: Some(seniority),
             voter: true,
-            answers: true,
+            reachable: true,
             draining: false,
             lag: 0,
             awaits_files: false,
@@ -94,23 +96,29 @@ mod tests {
     #[test]
     fn the_node_that_has_run_longest_is_next() {
         assert_eq!(next(&three(), true), Ok(1));
-        assert_eq!(next(&three(), false), Err(Obstacle::NoLeader));
-        assert_eq!(next(&three()[..2], true), Err(Obstacle::FewVoters(2)));
+        assert_eq!(next(&three(), false), Err(RestartBlocker::NoLeader));
+        assert_eq!(
+            next(&three()[..2], true),
+            Err(RestartBlocker::TooFewVoters(2))
+        );
     }
 
     #[test]
-    fn no_node_is_next_while_another_is_missing() {
+    fn no_node_is_next_while_another_is_not_ready() {
         let changes: [fn(&mut Candidate); 5] = [
             |node| node.awaits_files = true,
-            |node| node.place = None,
-            |node| node.answers = false,
+            |node| node.seniority = None,
+            |node| node.reachable = false,
             |node| node.draining = true,
-            |node| node.lag = BEHIND_MAX + 1,
+            |node| node.lag = MAX_LAG + 1,
         ];
         for change in changes {
             let mut nodes = three();
             change(&mut nodes[2]);
-            assert!(matches!(next(&nodes, true), Err(Obstacle::Node(2, _))));
+            assert!(matches!(
+                next(&nodes, true),
+                Err(RestartBlocker::Node(2, _))
+            ));
         }
     }
 }

@@ -10,8 +10,8 @@ use hearth_base::telemetry::recent;
 use hearth_raft::{Identity, NodeId, Payload};
 use hearth_transport::cluster::cluster_server::{Cluster as Calls, ClusterServer};
 use hearth_transport::cluster::{
-    Answer, Answers, DrainRequest, DrainResponse, HeartbeatRequest, HeartbeatResponse, JoinRequest,
-    JoinResponse, PingRequest, PingResponse, ProbeRequest, ProbeResponse, Proposals,
+    Answer, DrainRequest, DrainResponse, HeartbeatRequest, HeartbeatResponse, JoinRequest,
+    JoinResponse, Answers, PingRequest, PingResponse, ProbeRequest, ProbeResponse, Proposals,
     ReadIndexRequest, ReadIndexResponse, RemoveRequest, RemoveResponse, ShareRequest,
     ShareResponse, StatusRequest, StatusResponse, SuspectsRequest, SuspectsResponse,
     TransferRequest, TransferResponse, join_response,
@@ -22,18 +22,18 @@ use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Request, Response, Status, Streaming};
 use uuid::Uuid;
 
-use super::liveness::failover::{answer_ping, answer_suspects};
+use super::liveness::failover::{handle_ping, handle_suspects};
 use super::membership::admin::AdminError;
 use super::membership::heartbeats::{DUPLICATE_PROCESS, receive_heartbeat};
-use super::raft_group::{HeartbeatError, RaftClient, RaftMember, confirmed};
-use super::rpc::client::LONGEST_MESSAGE;
+use super::raft_group::{HeartbeatError, RaftClient, RaftMember, confirmed_read_index};
+use super::rpc::client::MAX_MESSAGE_BYTES;
 use super::{Cluster, OpenraftGroup};
 
 /// How many batches of proposal responses may be queued for sending.
-const WAITING: usize = 64;
-const TOGETHER: usize = 256;
+const RESPONSE_QUEUE_CAPACITY: usize = 64;
+const MAX_BATCH_SIZE: usize = 256;
 /// How long this node may take to reach the index of a checksum.
-const MARKED: Duration = Duration::from_secs(5);
+const CHECKSUM_INDEX_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The cluster gRPC service. Until the node has joined a cluster, it serves only `Probe`.
 pub struct ClusterService {
@@ -45,7 +45,7 @@ pub struct ClusterService {
     format: u8,
 }
 
-type Done<T> = Result<Response<T>, Status>;
+type RpcResult<T> = Result<Response<T>, Status>;
 
 impl ClusterService {
     /// Serves `cluster` as soon as it is set. `identity` is set earlier: a node that has data and
@@ -66,8 +66,8 @@ impl ClusterService {
             format,
         };
         ClusterServer::new(service)
-            .max_decoding_message_size(LONGEST_MESSAGE)
-            .max_encoding_message_size(LONGEST_MESSAGE)
+            .max_decoding_message_size(MAX_MESSAGE_BYTES)
+            .max_encoding_message_size(MAX_MESSAGE_BYTES)
     }
 
     fn for_member<T>(&self, request: &Request<T>) -> Result<(&Cluster, NodeId), Status> {
@@ -105,17 +105,17 @@ fn unavailable(error: impl std::fmt::Debug) -> Status {
 
 /// A refusal goes into the response body. A temporary error becomes a gRPC status, which the caller
 /// retries.
-fn told<T>(done: Result<T, AdminError>) -> Result<Result<T, String>, Status> {
-    match done {
-        Ok(done) => Ok(Ok(done)),
-        Err(AdminError::Refused(why)) => Ok(Err(why)),
-        Err(AdminError::NotNow(why)) => Err(Status::unavailable(why)),
+fn split_admin_error<T>(result: Result<T, AdminError>) -> Result<Result<T, String>, Status> {
+    match result {
+        Ok(result) => Ok(Ok(result)),
+        Err(AdminError::Refused(reason)) => Ok(Err(reason)),
+        Err(AdminError::Temporary(reason)) => Err(Status::unavailable(reason)),
     }
 }
 
 #[tonic::async_trait]
 impl Calls for ClusterService {
-    async fn probe(&self, _: Request<ProbeRequest>) -> Done<ProbeResponse> {
+    async fn probe(&self, _: Request<ProbeRequest>) -> RpcResult<ProbeResponse> {
         let identity = self.identity.get();
         Ok(Response::new(ProbeResponse {
             cluster: identity.map(|identity| identity.cluster_id.into_bytes().to_vec().into()),
@@ -131,11 +131,11 @@ impl Calls for ClusterService {
         }))
     }
 
-    async fn join(&self, request: Request<JoinRequest>) -> Done<JoinResponse> {
+    async fn join(&self, request: Request<JoinRequest>) -> RpcResult<JoinResponse> {
         if let Ok((cluster, from)) = self.for_member(&request)
             && from == request.get_ref().node
         {
-            if is_copy(&cluster.group, request.get_ref()).await {
+            if is_duplicate_process(&cluster.group, request.get_ref()).await {
                 return Ok(Response::new(JoinResponse {
                     result: Some(join_response::Result::Refused(DUPLICATE_PROCESS.to_owned())),
                 }));
@@ -147,12 +147,12 @@ impl Calls for ClusterService {
                 .report(from, &request.get_ref().address);
         }
         let (cluster, request) = (joined(&self.cluster)?, request.into_inner());
-        let (members, me) = (&cluster.group, cluster.group.me());
-        let leader = members
+        let (group, me) = (&cluster.group, cluster.group.me());
+        let leader = group
             .leader()
             .ok_or_else(|| Status::unavailable("no leader is known"))?;
         if leader != me {
-            let at = members
+            let at = group
                 .address_of(leader)
                 .filter(|_| !request.forwarded)
                 .ok_or_else(|| Status::unavailable("not the leader"))?;
@@ -160,38 +160,45 @@ impl Calls for ClusterService {
                 forwarded: true,
                 ..request
             };
-            return members
-                .calls()
+            return group
+                .peer_client()
                 .map_err(unavailable)?
                 .join(leader, &at, request)
                 .await
                 .map(Response::new);
         }
-        let answer = cluster.admin.answer(request).await;
+        let answer = cluster.admin.handle_join(request).await;
         answer
             .map(Response::new)
-            .map_err(|undone| Status::unavailable(undone.to_string()))
+            .map_err(|error| Status::unavailable(error.to_string()))
     }
 
     type ProposeStream = Pin<Box<dyn Stream<Item = Result<Answers, Status>> + Send>>;
 
-    async fn propose(&self, request: Request<Streaming<Proposals>>) -> Done<Self::ProposeStream> {
+    async fn propose(
+        &self,
+        request: Request<Streaming<Proposals>>,
+    ) -> RpcResult<Self::ProposeStream> {
         let (cluster, _) = self.for_member(&request)?;
-        let (answers, outgoing) = mpsc::channel(WAITING);
-        tokio::spawn(take(cluster.group.clone(), request.into_inner(), answers));
+        let (answers, outgoing) = mpsc::channel(RESPONSE_QUEUE_CAPACITY);
+        tokio::spawn(serve_proposals(
+            cluster.group.clone(),
+            request.into_inner(),
+            answers,
+        ));
         Ok(Response::new(Box::pin(
             ReceiverStream::new(outgoing).map(Ok),
         )))
     }
 
-    async fn read_index(&self, request: Request<ReadIndexRequest>) -> Done<ReadIndexResponse> {
+    async fn read_index(&self, request: Request<ReadIndexRequest>) -> RpcResult<ReadIndexResponse> {
         let (cluster, _) = self.for_member(&request)?;
         Ok(Response::new(ReadIndexResponse {
-            index: confirmed(&cluster.group).await,
+            index: confirmed_read_index(&cluster.group).await,
         }))
     }
 
-    async fn heartbeat(&self, request: Request<HeartbeatRequest>) -> Done<HeartbeatResponse> {
+    async fn heartbeat(&self, request: Request<HeartbeatRequest>) -> RpcResult<HeartbeatResponse> {
         let (cluster, from) = self.for_member(&request)?;
         match receive_heartbeat(
             &cluster.group,
@@ -206,98 +213,100 @@ impl Calls for ClusterService {
                 let time = index.is_some().then_some(time.0);
                 Ok(Response::new(HeartbeatResponse { index, time }))
             }
-            Err(HeartbeatError::Removed(why)) => Err(Status::failed_precondition(why)),
-            Err(HeartbeatError::Temporary(why)) => Err(Status::unavailable(why)),
+            Err(HeartbeatError::Removed(reason)) => Err(Status::failed_precondition(reason)),
+            Err(HeartbeatError::Temporary(reason)) => Err(Status::unavailable(reason)),
         }
     }
 
-    async fn ping(&self, request: Request<PingRequest>) -> Done<PingResponse> {
+    async fn ping(&self, request: Request<PingRequest>) -> RpcResult<PingResponse> {
         let (cluster, _) = self.for_member(&request)?;
-        answer_ping(&cluster.group).await;
+        handle_ping(&cluster.group).await;
         Ok(Response::new(PingResponse {}))
     }
 
-    async fn suspects(&self, request: Request<SuspectsRequest>) -> Done<SuspectsResponse> {
+    async fn suspects(&self, request: Request<SuspectsRequest>) -> RpcResult<SuspectsResponse> {
         let (cluster, _) = self.for_member(&request)?;
         let leader = request.into_inner().leader;
-        let suspects = answer_suspects(&cluster.group, &cluster.suspicion, leader).await;
+        let suspects = handle_suspects(&cluster.group, &cluster.suspicion, leader).await;
         Ok(Response::new(SuspectsResponse { suspects }))
     }
 
-    async fn share(&self, request: Request<ShareRequest>) -> Done<ShareResponse> {
+    async fn share(&self, request: Request<ShareRequest>) -> RpcResult<ShareResponse> {
         let (cluster, _) = self.for_member(&request)?;
         Ok(Response::new(cluster.share(request.get_ref())))
     }
 
-    async fn status(&self, request: Request<StatusRequest>) -> Done<StatusResponse> {
+    async fn status(&self, request: Request<StatusRequest>) -> RpcResult<StatusResponse> {
         let (cluster, _) = self.for_member(&request)?;
         let StatusRequest {
             checksum_at,
             warnings,
         } = request.into_inner();
-        let mut status = cluster.own_status(checksum_at, MARKED).await;
+        let mut status = cluster
+            .own_status(checksum_at, CHECKSUM_INDEX_TIMEOUT)
+            .await;
         if warnings {
             status.warnings = recent::warnings();
         }
         Ok(Response::new(status))
     }
 
-    async fn transfer(&self, request: Request<TransferRequest>) -> Done<TransferResponse> {
+    async fn transfer(&self, request: Request<TransferRequest>) -> RpcResult<TransferResponse> {
         let (cluster, _) = self.for_member(&request)?;
         let to = request.into_inner().to;
         Ok(Response::new(
-            match told(
+            match split_admin_error(
                 cluster
                     .transfer_leadership((to > 0).then_some(to), true)
                     .await,
             )? {
                 Ok(to) => TransferResponse { refused: None, to },
-                Err(why) => TransferResponse {
-                    refused: Some(why),
+                Err(reason) => TransferResponse {
+                    refused: Some(reason),
                     to: 0,
                 },
             },
         ))
     }
 
-    async fn drain(&self, request: Request<DrainRequest>) -> Done<DrainResponse> {
+    async fn drain(&self, request: Request<DrainRequest>) -> RpcResult<DrainResponse> {
         let (cluster, _) = self.for_member(&request)?;
         cluster.set_draining(request.get_ref().draining).await;
         Ok(Response::new(DrainResponse {}))
     }
 
-    async fn remove(&self, request: Request<RemoveRequest>) -> Done<RemoveResponse> {
+    async fn remove(&self, request: Request<RemoveRequest>) -> RpcResult<RemoveResponse> {
         let (cluster, _) = self.for_member(&request)?;
         let RemoveRequest { node, force, .. } = request.into_inner();
         Ok(Response::new(RemoveResponse {
-            refused: told(cluster.remove_node(node, force, true).await)?.err(),
+            refused: split_admin_error(cluster.remove_node(node, force, true).await)?.err(),
         }))
     }
 }
 
 /// Whether another process is still running as this member at its previous address.
-async fn is_copy(members: &OpenraftGroup, request: &JoinRequest) -> bool {
+async fn is_duplicate_process(group: &OpenraftGroup, request: &JoinRequest) -> bool {
     if request.process.is_empty() {
         return false; // older releases send no process id
     }
-    if request.node == members.me() {
+    if request.node == group.me() {
         return request.process != process().as_bytes()[..];
     }
-    let (Ok(calls), Some(known)) = (members.calls(), members.address_of(request.node)) else {
+    let (Ok(calls), Some(known)) = (group.peer_client(), group.address_of(request.node)) else {
         return false;
     };
-    if known.at == request.address {
+    if known.host_port == request.address {
         return false;
     }
-    calls.probe(&known.at).await.is_ok_and(|found| {
+    calls.probe(&known.host_port).await.is_ok_and(|found| {
         found.uuid == request.uuid && !found.process.is_empty() && found.process != request.process
     })
 }
 
 /// Appends proposals to the log in order, and responds as they are applied. Several batches may be
 /// in flight.
-async fn take(
-    members: OpenraftGroup,
+async fn serve_proposals(
+    group: OpenraftGroup,
     mut incoming: Streaming<Proposals>,
     answers: mpsc::Sender<Answers>,
 ) {
@@ -305,9 +314,9 @@ async fn take(
         let (tickets, payloads): (Vec<u64>, Vec<Payload>) = message
             .proposals
             .into_iter()
-            .map(|one| (one.ticket, Payload(one.payload)))
+            .map(|proposal| (proposal.ticket, Payload(proposal.payload)))
             .unzip();
-        let Ok(written) = members.node().raft().client_write_many(payloads).await else {
+        let Ok(written) = group.node().raft().client_write_many(payloads).await else {
             return;
         };
         let written = futures_util::stream::iter(tickets)
@@ -321,9 +330,13 @@ async fn take(
             });
         let answers = answers.clone();
         tokio::spawn(async move {
-            let mut together = written.ready_chunks(TOGETHER);
-            while let Some(some) = together.next().await {
-                if answers.send(Answers { answers: some }).await.is_err() {
+            let mut batches = written.ready_chunks(MAX_BATCH_SIZE);
+            while let Some(batch) = batches.next().await {
+                if answers
+                    .send(Answers { answers: batch })
+                    .await
+                    .is_err()
+                {
                     return;
                 }
             }

@@ -10,7 +10,7 @@ use hearth_base::clock::{self, Timestamp};
 use hearth_base::formats;
 use hearth_base::telemetry::health::{Finding, Findings, Severity};
 use hearth_base::telemetry::metrics::process;
-use hearth_base::telemetry::metrics::xmpp::CERTIFICATE_END;
+use hearth_base::telemetry::metrics::xmpp::CERTIFICATE_EXPIRY;
 use hearth_base::telemetry::recent;
 use hearth_base::worker::{WorkerStatus, Workers};
 use hearth_raft::NodeId;
@@ -27,11 +27,11 @@ use super::raft_group::{GroupMember, RaftClient, RaftMember};
 use super::{Cluster, RaftCallError, health_report, local_node};
 
 /// How long a node may take to respond.
-const PATIENCE: Duration = Duration::from_secs(2);
+const STATUS_TIMEOUT: Duration = Duration::from_secs(2);
 /// The extra time allowed when it has to compute a checksum.
-const SUMMING: Duration = Duration::from_secs(30);
+const CHECKSUM_TIMEOUT: Duration = Duration::from_secs(30);
 /// The timeout for committing a `Mark` entry, and again for applying it locally.
-const MARKING: Duration = Duration::from_secs(5);
+const PIN_TIMEOUT: Duration = Duration::from_secs(5);
 
 #[derive(Clone, Debug)]
 pub struct MemberStatus {
@@ -41,7 +41,7 @@ pub struct MemberStatus {
     /// `None` while it is down.
     pub host: Option<String>,
     /// Its seniority rank, starting at 1; `None` while it is down.
-    pub place: Option<usize>,
+    pub seniority: Option<usize>,
     /// The log index at which its process joined; `None` while it is down.
     pub incarnation: Option<u64>,
     /// When its process joined; `None` while it is down.
@@ -73,7 +73,7 @@ pub struct NodeReport {
     /// How far its clock is ahead of cluster time, in milliseconds.
     pub clock_ahead: i64,
     /// When its TLS certificate for XMPP clients expires, if it has one.
-    pub certificate_end: Option<Timestamp>,
+    pub certificate_expiry: Option<Timestamp>,
     /// What its own health checks have found. Older releases send none.
     pub findings: Vec<Finding>,
     /// Its background tasks. Older releases send none.
@@ -92,7 +92,7 @@ impl NodeReport {
 #[derive(Clone, Debug)]
 pub struct Overview {
     pub cluster: Uuid,
-    pub asked: NodeId,
+    pub queried_node: NodeId,
     /// leader, follower, candidate, learner or stopped
     pub role: String,
     pub term: u64,
@@ -117,8 +117,9 @@ impl Overview {
     /// The display names of the members, in order.
     pub fn names(&self) -> Vec<String> {
         let members = self.members.iter();
-        let nodes = members.map(|one| (one.host.as_deref(), one.address.as_deref(), one.id));
-        health_report::names(&nodes.collect::<Vec<_>>())
+        let nodes =
+            members.map(|member| (member.host.as_deref(), member.address.as_deref(), member.id));
+        health_report::display_names(&nodes.collect::<Vec<_>>())
     }
 
     /// The next store format upgrade; `None` if no member supports a newer format.
@@ -127,7 +128,7 @@ impl Overview {
         let format = u32::from(self.format) + 1;
         let newest = self.members.iter().filter_map(known).max()?;
         let waits_for = self.members.iter().filter_map(|member| {
-            let why = match &member.report {
+            let reason = match &member.report {
                 None => "it does not answer".to_owned(),
                 Some(own) if own.formats[1] >= format => return None,
                 Some(own) if own.known_format >= format => {
@@ -135,7 +136,7 @@ impl Overview {
                 }
                 Some(own) => format!("it runs {}, which does not know it", own.version),
             };
-            Some((member.id, why))
+            Some((member.id, reason))
         });
         (newest >= format).then(|| Upgrade {
             format,
@@ -197,7 +198,7 @@ impl Cluster {
             warnings: Vec::new(),
             clock_ahead: clock::ahead(),
             known_format: formats::NEWEST.into(),
-            certificate_end: CERTIFICATE_END.get().map(Timestamp::millis),
+            certificate_end: CERTIFICATE_EXPIRY.get().map(Timestamp::millis),
             findings: findings.into_iter().map(encode_finding).collect(),
             workers: workers.into_iter().map(encode_worker).collect(),
         }
@@ -205,7 +206,7 @@ impl Cluster {
 
     async fn checksum(&self, index: u64, limit: Duration) -> Option<[u8; 32]> {
         timeout(limit, self.group.wait_applied(index)).await.ok()?;
-        let state = self.marks.get(index)?;
+        let state = self.pinned_snapshots.get(index)?;
         tokio::task::spawn_blocking(move || state.checksum())
             .await
             .ok()
@@ -214,38 +215,40 @@ impl Cluster {
     /// Asks every member for its status. With `checksums`, each also sends the checksum of its
     /// state at one log index, so that they can be compared.
     pub async fn overview(&self, checksums: bool) -> Overview {
-        let marked = if checksums {
-            timeout(MARKING, self.mark())
+        let pinned_index = if checksums {
+            timeout(PIN_TIMEOUT, self.mark())
                 .await
                 .ok()
                 .and_then(Result::ok)
         } else {
             None
         };
-        let limit = if marked.is_some() {
-            PATIENCE + SUMMING
+        let limit = if pinned_index.is_some() {
+            STATUS_TIMEOUT + CHECKSUM_TIMEOUT
         } else {
-            PATIENCE
+            STATUS_TIMEOUT
         };
-        let mut asked: FuturesOrdered<_> = self
+        let mut requests: FuturesOrdered<_> = self
             .group
             .members()
             .into_iter()
-            .map(|member| self.ask(member, marked, limit))
+            .map(|member| self.request_status(member, pinned_index, limit))
             .collect();
-        let mut answers = Vec::new();
-        while let Some(answer) = asked.next().await {
-            answers.push(answer);
+        let mut responses = Vec::new();
+        while let Some(response) = requests.next().await {
+            responses.push(response);
         }
-        let last = answers
+        let last = responses
             .iter()
             .filter_map(|(_, own)| own.as_ref())
             .map(|own| own.last_log)
             .max()
             .unwrap_or(0);
-        let mut members: Vec<_> = answers
+        let mut members: Vec<_> = responses
             .into_iter()
-            .map(|(listed, own)| self.member(listed, own.map(|own| report(own, last, marked))))
+            .map(|(listed, own)| {
+                self.member(listed, own.map(|own| report(own, last, pinned_index)))
+            })
             .collect();
         members.sort_by_key(|member| member.incarnation.unwrap_or(u64::MAX));
         let identity = self.group.node().identity();
@@ -263,7 +266,7 @@ impl Cluster {
         );
         Overview {
             cluster: identity.cluster_id,
-            asked: identity.node_id,
+            queried_node: identity.node_id,
             role,
             term,
             leader,
@@ -283,9 +286,12 @@ impl Cluster {
             checksum_at: None,
             warnings: true,
         };
-        let (calls, address) = (self.group.calls().ok()?, self.group.address_of(of)?);
-        let answer = calls.status(of, &address, request, PATIENCE).await.ok()?;
-        Some(answer.warnings)
+        let (calls, address) = (self.group.peer_client().ok()?, self.group.address_of(of)?);
+        let response = calls
+            .status(of, &address, request, STATUS_TIMEOUT)
+            .await
+            .ok()?;
+        Some(response.warnings)
     }
 
     /// Writes a `Mark` entry to the log, which makes every node pin a snapshot of its state at that
@@ -293,41 +299,43 @@ impl Cluster {
     async fn mark(&self) -> Result<u64, RaftCallError> {
         let payload =
             local_node::encode(&self.group, &self.views, Uuid::new_v4(), Nodes::Mark, None)?;
-        self.group.write_anywhere(payload).await
+        self.group.write_via_leader(payload).await
     }
 
     /// The snapshot pinned at this log index, if any. Reading it keeps it pinned.
-    pub fn moment(&self, index: u64) -> Option<Arc<State>> {
-        self.marks.read(index)
+    pub fn pinned_snapshot(&self, index: u64) -> Option<Arc<State>> {
+        self.pinned_snapshots.read(index)
     }
 
     /// The snapshot at this log index, if it was pinned recently enough for a new listing to share
     /// it.
-    pub fn recent_moment(&self, index: u64) -> Option<Arc<State>> {
-        self.marks.get_recent(index)
+    pub fn recent_pinned_snapshot(&self, index: u64) -> Option<Arc<State>> {
+        self.pinned_snapshots.get_recent(index)
     }
 
     /// Pins a new snapshot on every node. `None` if the log write fails or times out.
-    pub async fn new_moment(&self) -> Option<Arc<State>> {
+    pub async fn pin_snapshot(&self) -> Option<Arc<State>> {
         let cluster = self.clone();
         let mark = move || async move { cluster.mark().await.ok() };
-        let index = timeout(MARKING, self.moments.join(mark)).await.ok()??;
-        timeout(MARKING, self.group.wait_applied(index))
+        let index = timeout(PIN_TIMEOUT, self.pin_query.join(mark))
+            .await
+            .ok()??;
+        timeout(PIN_TIMEOUT, self.group.wait_applied(index))
             .await
             .ok()?;
-        self.marks.get(index)
+        self.pinned_snapshots.get(index)
     }
 
-    async fn ask(
+    async fn request_status(
         &self,
         listed: GroupMember,
         checksum_at: Option<u64>,
         limit: Duration,
     ) -> (GroupMember, Option<StatusResponse>) {
         let own = if listed.id == self.group.me() {
-            Some(self.own_status(checksum_at, MARKING).await)
+            Some(self.own_status(checksum_at, PIN_TIMEOUT).await)
         } else {
-            match (self.group.calls(), self.group.address_of(listed.id)) {
+            match (self.group.peer_client(), self.group.address_of(listed.id)) {
                 (Ok(calls), Some(address)) => calls
                     .status(
                         listed.id,
@@ -362,9 +370,9 @@ impl Cluster {
         MemberStatus {
             id,
             uuid,
-            address: address.map(|address| address.at),
+            address: address.map(|address| address.host_port),
             host: up.map(|(_, member)| member.host.clone()),
-            place: up.map(|(place, _)| place + 1),
+            seniority: up.map(|(seniority, _)| seniority + 1),
             incarnation: up.map(|(_, member)| member.incarnation),
             joined: up.map(|(_, member)| member.joined),
             voter,
@@ -374,7 +382,7 @@ impl Cluster {
 }
 
 /// `last` is the highest log index of any member.
-fn report(own: StatusResponse, last: u64, marked: Option<u64>) -> NodeReport {
+fn report(own: StatusResponse, last: u64, pinned_index: Option<u64>) -> NodeReport {
     NodeReport {
         version: own.version,
         formats: [own.oldest_format, own.newest_format],
@@ -387,8 +395,8 @@ fn report(own: StatusResponse, last: u64, marked: Option<u64>) -> NodeReport {
         memory: own.memory,
         disk: [own.disk_free, own.disk_size],
         clock_ahead: own.clock_ahead,
-        certificate_end: own.certificate_end.map(Timestamp),
-        checksum: marked.zip(own.checksum),
+        certificate_expiry: own.certificate_end.map(Timestamp),
+        checksum: pinned_index.zip(own.checksum),
         findings: own.findings.into_iter().map(decode_finding).collect(),
         workers: own.workers.into_iter().map(decode_worker).collect(),
     }
@@ -450,7 +458,7 @@ mod tests {
             uuid: Uuid::nil(),
             address: None,
             host: None,
-            place: None,
+            seniority: None,
             incarnation: None,
             joined: None,
             voter: true,
@@ -461,7 +469,7 @@ mod tests {
     fn next(format: u8, members: Vec<MemberStatus>) -> Option<Upgrade> {
         let overview = Overview {
             cluster: Uuid::nil(),
-            asked: 1,
+            queried_node: 1,
             role: String::new(),
             term: 1,
             leader: None,

@@ -13,7 +13,7 @@ use futures_util::{Stream, StreamExt};
 use hearth_base::ids::random_bytes;
 use hearth_raft::NodeId;
 use hearth_state::files::FileHash;
-use hearth_store::NotReceived;
+use hearth_store::ReceiveError;
 use hearth_transport::files::TakeRequest;
 use tokio::sync::mpsc;
 use tokio::time::sleep;
@@ -21,44 +21,44 @@ use tokio_stream::wrappers::ReceiverStream;
 use tonic::Status;
 
 use super::Cluster;
-use super::files::{KEEPING, Pieces, keeping_time, name};
+use super::files::{ChunkStream, FETCH_BASE_TIMEOUT, fetch_timeout, name};
 use super::raft_group::{RaftClient, RaftMember};
 
 /// How many chunks of an upload are buffered for the other node.
-const WAITING: usize = 4;
+const BUFFERED_CHUNKS: usize = 4;
 /// How long the other node waits on a stalled upload. It exceeds the one minute allowed to a
 /// client.
-const STANDSTILL: Duration = Duration::from_secs(90);
+const STALL_TIMEOUT: Duration = Duration::from_secs(90);
 
 /// Why an upload was not stored on a quorum.
 #[derive(Debug, thiserror::Error)]
-pub enum NotKept<E> {
+pub enum StoreFileError<E> {
     #[error("cannot receive the file: {0}")]
-    NotReceived(#[from] NotReceived<E>),
+    NotReceived(#[from] ReceiveError<E>),
     #[error("too few nodes are available to store the file")]
-    NoMajority,
+    NoQuorum,
 }
 
 /// Uploads that another node can fetch from this one, under unguessable names. Clones share them.
 #[derive(Clone, Default)]
-pub struct Uploads(Arc<Mutex<HashMap<FileHash, Pieces>>>);
+pub struct Uploads(Arc<Mutex<HashMap<FileHash, ChunkStream>>>);
 
 /// An upload offered to nodes with disk space. Dropping this withdraws the offer.
 struct Offer(Uploads, FileHash);
 
 impl Uploads {
-    fn lock(&self) -> MutexGuard<'_, HashMap<FileHash, Pieces>> {
+    fn lock(&self) -> MutexGuard<'_, HashMap<FileHash, ChunkStream>> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn offer(&self, pieces: Pieces) -> Option<Offer> {
+    fn offer(&self, chunks: ChunkStream) -> Option<Offer> {
         let name = FileHash(random_bytes().ok()?);
-        self.lock().insert(name, pieces);
+        self.lock().insert(name, chunks);
         Some(Offer(self.clone(), name))
     }
 
     /// Claims the stream of an upload. Only the first caller gets it.
-    pub fn take(&self, name: &FileHash) -> Option<Pieces> {
+    pub fn take(&self, name: &FileHash) -> Option<ChunkStream> {
         self.lock().remove(name)
     }
 }
@@ -79,94 +79,93 @@ impl Cluster {
     /// Stores a new file. On success, a quorum has it on disk.
     ///
     /// # Errors
-    /// See [`NotKept`].
-    pub async fn take_file<E>(
+    /// See [`StoreFileError`].
+    pub async fn store_upload<E>(
         &self,
         size: u64,
-        pieces: impl Stream<Item = Result<Bytes, E>> + Unpin,
-    ) -> Result<FileHash, NotKept<E>> {
-        match self.files().has_room(size) {
-            true => self.take_file_here(size, pieces).await,
-            false => self.pass_on(size, pieces).await,
+        chunks: impl Stream<Item = Result<Bytes, E>> + Unpin,
+    ) -> Result<FileHash, StoreFileError<E>> {
+        match self.files().has_space(size) {
+            true => self.store_upload_locally(size, chunks).await,
+            false => self.forward_upload(size, chunks).await,
         }
     }
 
-    async fn take_file_here<E>(
+    async fn store_upload_locally<E>(
         &self,
         size: u64,
-        pieces: impl Stream<Item = Result<Bytes, E>> + Unpin,
-    ) -> Result<FileHash, NotKept<E>> {
-        let hash = self.files().receive(size, pieces).await?;
-        let has_majority = self.spread_file(hash, size).await;
-        has_majority.then_some(hash).ok_or(NotKept::NoMajority)
+        chunks: impl Stream<Item = Result<Bytes, E>> + Unpin,
+    ) -> Result<FileHash, StoreFileError<E>> {
+        let hash = self.files().receive(size, chunks).await?;
+        let has_quorum = self.replicate_file(hash, size).await;
+        has_quorum.then_some(hash).ok_or(StoreFileError::NoQuorum)
     }
 
-    async fn pass_on<E>(
+    async fn forward_upload<E>(
         &self,
         size: u64,
-        mut pieces: impl Stream<Item = Result<Bytes, E>> + Unpin,
-    ) -> Result<FileHash, NotKept<E>> {
-        let (feed, fed) = mpsc::channel(WAITING);
+        mut chunks: impl Stream<Item = Result<Bytes, E>> + Unpin,
+    ) -> Result<FileHash, StoreFileError<E>> {
+        let (feed, fed) = mpsc::channel(BUFFERED_CHUNKS);
         let fed = ReceiverStream::new(fed).map(Ok).boxed();
-        let offer = self.uploads.offer(fed).ok_or(NotKept::NoMajority)?;
+        let offer = self.uploads.offer(fed).ok_or(StoreFileError::NoQuorum)?;
         let feeding = async move {
-            while let Some(piece) = pieces.next().await {
-                let piece = piece.map_err(NotReceived::Broken)?;
-                if feed.send_timeout(piece, KEEPING).await.is_err() {
+            while let Some(chunk) = chunks.next().await {
+                let chunk = chunk.map_err(ReceiveError::Stream)?;
+                if feed.send_timeout(chunk, FETCH_BASE_TIMEOUT).await.is_err() {
                     break; // the other node has stopped reading, and its response has the reason
                 }
             }
             drop(feed);
-            sleep(keeping_time(size)).await;
-            Err(NotKept::NoMajority)
+            sleep(fetch_timeout(size)).await;
+            Err(StoreFileError::NoQuorum)
         };
         tokio::select! {
             biased;
-            taken = self.find_room(&offer, size) => taken,
+            taken = self.find_node_with_space(&offer, size) => taken,
             failed = feeding => failed,
         }
     }
 
     /// Offers the upload to one node after another until one accepts it.
-    async fn find_room<E>(&self, offer: &Offer, size: u64) -> Result<FileHash, NotKept<E>> {
+    async fn find_node_with_space<E>(
+        &self,
+        offer: &Offer,
+        size: u64,
+    ) -> Result<FileHash, StoreFileError<E>> {
         let members = self.group.members().into_iter();
         for member in members.filter(|member| member.id != self.group.me()) {
-            match self.ask_to_take(member.id, offer, size).await {
+            match self.offer_to(member.id, offer, size).await {
                 Ok(hash) => return Ok(hash),
                 Err(status) if offer.is_taken() => {
                     tracing::warn!(%status, "cannot forward an upload to another node");
-                    return Err(NotKept::NoMajority);
+                    return Err(StoreFileError::NoQuorum);
                 }
                 Err(_) => {} // it is out of space too, or unreachable
             }
         }
-        Err(NotReceived::NoRoom.into())
+        Err(ReceiveError::NoSpace.into())
     }
 
-    async fn ask_to_take(
-        &self,
-        node: NodeId,
-        offer: &Offer,
-        size: u64,
-    ) -> Result<FileHash, Status> {
+    async fn offer_to(&self, node: NodeId, offer: &Offer, size: u64) -> Result<FileHash, Status> {
         let upload = offer.1.to_string();
-        let mut client = self.files_at(node)?;
+        let mut client = self.files_client(node)?;
         let taken = client.take(TakeRequest { upload, size }).await?;
         name(&taken.get_ref().name)
     }
 
     /// Stores an upload forwarded by a node that is out of disk space.
-    pub(super) async fn take_from(
+    pub(super) async fn store_forwarded(
         &self,
         node: NodeId,
         request: &TakeRequest,
     ) -> Result<FileHash, Status> {
         let TakeRequest { upload, size } = request;
-        if !self.files().has_room(*size) {
+        if !self.files().has_space(*size) {
             return Err(Status::resource_exhausted("not enough disk space"));
         }
-        let pieces = self.read_file_at(node, name(upload)?, 0, *size, STANDSTILL);
-        let taken = self.take_file_here(*size, pieces.await?).await;
+        let chunks = self.read_file_at(node, name(upload)?, 0, *size, STALL_TIMEOUT);
+        let taken = self.store_upload_locally(*size, chunks.await?).await;
         taken.map_err(|error| Status::unavailable(error.to_string()))
     }
 }

@@ -31,10 +31,10 @@ pub static ICON: LazyLock<Asset> = LazyLock::new(|| {
 });
 
 impl Asset {
-    fn new(name: &str, ending: &str, content_type: &'static str, content: &'static str) -> Self {
+    fn new(name: &str, extension: &str, content_type: &'static str, content: &'static str) -> Self {
         let hash = HEXLOWER.encode(&Sha256::digest(content));
         Self {
-            name: format!("{name}-{}.{ending}", &hash[..12]),
+            name: format!("{name}-{}.{extension}", &hash[..12]),
             content_type,
             content,
         }

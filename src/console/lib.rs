@@ -9,5 +9,5 @@ mod pages;
 mod server;
 mod ui;
 
-pub use server::router::Door;
+pub use server::router::ConsoleRouter;
 pub use server::state::Console;

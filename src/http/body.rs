@@ -16,7 +16,7 @@ use futures_util::StreamExt;
 use super::connections::Connection;
 
 /// The body of a request, shared with the server.
-pub type Shared = Rc<RefCell<dev::Payload>>;
+pub type SharedPayload = Rc<RefCell<dev::Payload>>;
 
 /// Shares a chunked request body between the handler and the server.
 ///
@@ -25,29 +25,29 @@ pub type Shared = Rc<RefCell<dev::Payload>>;
 pub async fn share(
     request: &HttpRequest,
     payload: Payload,
-) -> actix_web::Result<(Option<Shared>, Payload)> {
+) -> actix_web::Result<(Option<SharedPayload>, Payload)> {
     if !request.headers().contains_key(header::TRANSFER_ENCODING) {
         return Ok((None, payload));
     }
     let shared = Rc::new(RefCell::new(payload.into_inner()));
     let read = Rc::clone(&shared);
-    let pieces = futures_util::stream::poll_fn(move |cx| read.borrow_mut().poll_next_unpin(cx));
+    let chunks = futures_util::stream::poll_fn(move |cx| read.borrow_mut().poll_next_unpin(cx));
     let mut forwarded: dev::Payload = dev::Payload::Stream {
-        payload: Box::pin(pieces),
+        payload: Box::pin(chunks),
     };
     let payload = Payload::from_request(request, &mut forwarded).await?;
     Ok((Some(shared), payload))
 }
 
 /// A response body that holds guards until it has been sent.
-pub struct Guarded<T> {
+pub struct GuardedBody<T> {
     pub body: BoxBody,
     /// Marked as active each time the client reads a chunk.
     pub connection: Option<Arc<Connection>>,
     pub _guards: T,
 }
 
-impl<T: Unpin + 'static> MessageBody for Guarded<T> {
+impl<T: Unpin + 'static> MessageBody for GuardedBody<T> {
     type Error = Box<dyn std::error::Error>;
 
     fn size(&self) -> BodySize {
@@ -60,7 +60,7 @@ impl<T: Unpin + 'static> MessageBody for Guarded<T> {
     ) -> Poll<Option<Result<Bytes, Self::Error>>> {
         let this = self.get_mut();
         if let Some(connection) = &this.connection {
-            connection.get_on();
+            connection.touch();
         }
         Pin::new(&mut this.body).poll_next(cx)
     }

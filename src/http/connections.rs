@@ -17,14 +17,14 @@ use hearth_base::telemetry::metrics::Bound;
 use tokio_rustls::server::TlsStream;
 
 /// How often to check for idle connections.
-const ROUND: Duration = Duration::from_secs(1);
+const IDLE_CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
 /// An open connection.
 #[derive(Debug)]
 pub struct Connection {
     socket: TcpStream,
     /// When the last request was served, or the client last read part of a response.
-    used: Mutex<Instant>,
+    last_active: Mutex<Instant>,
     /// Requests being served, including streaming responses.
     serving: AtomicUsize,
     open: Arc<AtomicUsize>,
@@ -38,29 +38,35 @@ impl Drop for Connection {
 
 impl Connection {
     /// Keeps the connection open until the guard is dropped, however long the response takes.
-    pub fn serve(self: &Arc<Self>) -> Serving {
+    pub fn serve(self: &Arc<Self>) -> ServingGuard {
         self.serving.fetch_add(1, Ordering::Relaxed);
-        Serving(Arc::clone(self))
+        ServingGuard(Arc::clone(self))
     }
 
     /// Resets the idle timer.
-    pub fn get_on(&self) {
-        *self.used.lock().unwrap_or_else(PoisonError::into_inner) = Instant::now();
+    pub fn touch(&self) {
+        *self
+            .last_active
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner) = Instant::now();
     }
 
-    fn is_idle(&self, patience: Duration) -> bool {
-        let used = *self.used.lock().unwrap_or_else(PoisonError::into_inner);
-        self.serving.load(Ordering::Relaxed) == 0 && used.elapsed() > patience
+    fn is_idle(&self, idle_timeout: Duration) -> bool {
+        let last_active = *self
+            .last_active
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner);
+        self.serving.load(Ordering::Relaxed) == 0 && last_active.elapsed() > idle_timeout
     }
 }
 
 /// A request that is being served.
 #[derive(Debug)]
-pub struct Serving(Arc<Connection>);
+pub struct ServingGuard(Arc<Connection>);
 
-impl Drop for Serving {
+impl Drop for ServingGuard {
     fn drop(&mut self) {
-        self.0.get_on();
+        self.0.touch();
         self.0.serving.fetch_sub(1, Ordering::Relaxed);
     }
 }
@@ -70,16 +76,16 @@ impl Drop for Serving {
 pub struct Connections {
     list: Arc<Mutex<Vec<Weak<Connection>>>>,
     open: Arc<AtomicUsize>,
-    pub(super) most: usize,
+    pub(super) max: usize,
 }
 
 impl Connections {
     /// Allows `max` connections at a time.
-    pub fn new(most: usize) -> Self {
+    pub fn new(max: usize) -> Self {
         Self {
             list: Arc::default(),
             open: Arc::default(),
-            most,
+            max,
         }
     }
 
@@ -94,12 +100,12 @@ impl Connections {
         let socket = io.downcast_ref().or(encrypted.map(|io| io.get_ref().0));
         let socket = socket.and_then(|io: &Socket| io.as_fd().try_clone_to_owned().ok());
         let Some(socket) = socket else { return };
-        if self.open.fetch_add(1, Ordering::Relaxed) + 1 >= self.most {
+        if self.open.fetch_add(1, Ordering::Relaxed) + 1 >= self.max {
             Bound::Connections.hit();
         }
         let connection = Arc::new(Connection {
             socket: socket.into(),
-            used: Mutex::new(Instant::now()),
+            last_active: Mutex::new(Instant::now()),
             serving: AtomicUsize::new(0),
             open: Arc::clone(&self.open),
         });
@@ -111,16 +117,16 @@ impl Connections {
     }
 
     /// Runs for ever, closing connections that have been idle for longer than `idle_timeout`.
-    pub(super) async fn watch(self, patience: Duration) {
-        let mut round = tokio::time::interval(ROUND);
+    pub(super) async fn close_idle(self, idle_timeout: Duration) {
+        let mut ticker = tokio::time::interval(IDLE_CHECK_INTERVAL);
         loop {
-            round.tick().await;
+            ticker.tick().await;
             let mut all = self.list.lock().unwrap_or_else(PoisonError::into_inner);
             all.retain(|connection| {
                 let Some(connection) = connection.upgrade() else {
                     return false;
                 };
-                let idle = connection.is_idle(patience);
+                let idle = connection.is_idle(idle_timeout);
                 if idle {
                     let _ = connection.socket.shutdown(Shutdown::Both); // it may already be closed
                 }

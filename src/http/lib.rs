@@ -20,7 +20,7 @@ use actix_web::{HttpRequest, HttpResponse};
 pub use connections::Connections;
 use futures_util::future::LocalBoxFuture;
 pub use local::LocalUser;
-pub use server::{Encryption, Listener, Server, Settings};
+pub use server::{Listener, Server, Settings, TlsAcceptorFactory};
 
 /// A service that handles some paths of a [`Server`].
 ///
@@ -30,5 +30,5 @@ pub trait HttpService: Send + Sync {
     /// Whether the service handles this path. The first one that does gets the request.
     fn serves(&self, path: &str) -> bool;
 
-    fn answer(&self, request: HttpRequest, payload: Payload) -> LocalBoxFuture<'_, HttpResponse>;
+    fn handle(&self, request: HttpRequest, payload: Payload) -> LocalBoxFuture<'_, HttpResponse>;
 }

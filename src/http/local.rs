@@ -36,7 +36,7 @@ pub struct LocalUser {
 
 impl LocalUser {
     /// Stores the peer of a new connection in `data`, where its requests find it.
-    pub(super) fn note(io: &dyn Any, data: &mut Extensions) {
+    pub(super) fn attach(io: &dyn Any, data: &mut Extensions) {
         if let Some(io) = io.downcast_ref::<actix_web::rt::net::UnixStream>() {
             let uid = io.peer_cred().ok().map(|peer| peer.uid());
             data.insert(Self { uid });
@@ -44,7 +44,7 @@ impl LocalUser {
     }
 
     /// The user's name, if it is root or the owner of this process.
-    pub fn trusted(&self) -> Option<String> {
+    pub fn trusted_name(&self) -> Option<String> {
         let owner = rustix::process::geteuid().as_raw();
         let uid = self.uid.filter(|uid| [ROOT, owner].contains(uid))?;
         Some(name(uid))
@@ -89,10 +89,10 @@ mod tests {
 
     #[test]
     fn root_and_the_owner_of_the_process_are_trusted() {
-        let trusted = |uid| LocalUser { uid }.trusted().is_some();
+        let trusted_name = |uid| LocalUser { uid }.trusted_name().is_some();
         let owner = rustix::process::geteuid().as_raw();
-        assert!(trusted(Some(ROOT)) && trusted(Some(owner)));
-        assert!(!trusted(Some(owner + 1)) && !trusted(None));
+        assert!(trusted_name(Some(ROOT)) && trusted_name(Some(owner)));
+        assert!(!trusted_name(Some(owner + 1)) && !trusted_name(None));
     }
 
     #[test]

@@ -14,7 +14,7 @@ use tokio::time::timeout;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum BodyError {
     TooLarge,
-    TooLate,
+    TimedOut,
     /// The client sent invalid HTTP, or closed the connection.
     Broken,
 }
@@ -26,45 +26,45 @@ pub enum BodyError {
 pub async fn read(
     request: &HttpRequest,
     payload: Payload,
-    most: usize,
-    patience: Duration,
+    max_bytes: usize,
+    time_limit: Duration,
 ) -> Result<Bytes, BodyError> {
     let announced = request.headers().get(header::CONTENT_LENGTH);
     let announced = announced.and_then(|length| length.to_str().ok()?.parse::<usize>().ok());
-    if announced.is_some_and(|length| length > most) {
+    if announced.is_some_and(|length| length > max_bytes) {
         Bound::Body.hit();
         return Err(BodyError::TooLarge);
     }
-    read_unannounced(payload, most, patience).await
+    read_payload(payload, max_bytes, time_limit).await
 }
 
 /// Like [`read`], without checking `Content-Length` first.
 ///
 /// # Errors
 /// See [`BodyError`].
-pub async fn read_unannounced(
+pub async fn read_payload(
     payload: Payload,
-    most: usize,
-    patience: Duration,
+    max_bytes: usize,
+    time_limit: Duration,
 ) -> Result<Bytes, BodyError> {
-    let read = timeout(patience, collect(payload, most)).await;
-    let read = read.unwrap_or(Err(BodyError::TooLate));
+    let read = timeout(time_limit, collect(payload, max_bytes)).await;
+    let read = read.unwrap_or(Err(BodyError::TimedOut));
     match read {
         Err(BodyError::TooLarge) => Bound::Body.hit(),
-        Err(BodyError::TooLate) => Bound::RequestTime.hit(),
+        Err(BodyError::TimedOut) => Bound::RequestTime.hit(),
         _ => {}
     }
     read
 }
 
-async fn collect(mut payload: Payload, most: usize) -> Result<Bytes, BodyError> {
+async fn collect(mut payload: Payload, max_bytes: usize) -> Result<Bytes, BodyError> {
     let mut body = BytesMut::new();
-    while let Some(piece) = payload.next().await {
-        let piece = piece.map_err(|_| BodyError::Broken)?;
-        if body.len() + piece.len() > most {
+    while let Some(chunk) = payload.next().await {
+        let chunk = chunk.map_err(|_| BodyError::Broken)?;
+        if body.len() + chunk.len() > max_bytes {
             return Err(BodyError::TooLarge);
         }
-        body.extend_from_slice(&piece);
+        body.extend_from_slice(&chunk);
     }
     Ok(body.freeze())
 }

@@ -22,12 +22,12 @@ const CAUSES: [(&str, &str); 3] = [
 ];
 
 /// The response with an explanatory body, if it is one of the library's.
-pub fn with_cause(answer: &[u8]) -> Option<Vec<u8>> {
-    let is_this = |(status, _): &&(&str, &str)| answer.starts_with(status.as_bytes());
-    let (status, cause) = CAUSES.iter().find(is_this)?;
-    let others = answer.get(status.len()..)?.strip_prefix(EMPTY)?;
+pub fn with_cause(response: &[u8]) -> Option<Vec<u8>> {
+    let has_status = |(status, _): &&(&str, &str)| response.starts_with(status.as_bytes());
+    let (status, cause) = CAUSES.iter().find(has_status)?;
+    let other_headers = response.get(status.len()..)?.strip_prefix(EMPTY)?;
     let length = cause.len();
     let head = format!("{status}\r\ncontent-type: text/plain\r\ncontent-length: {length}\r\n");
-    let is_whole = others.ends_with(b"\r\n\r\n");
-    is_whole.then(|| [head.as_bytes(), others, cause.as_bytes()].concat())
+    let is_complete = other_headers.ends_with(b"\r\n\r\n");
+    is_complete.then(|| [head.as_bytes(), other_headers, cause.as_bytes()].concat())
 }

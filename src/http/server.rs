@@ -24,7 +24,7 @@ use tokio_rustls::TlsAcceptor;
 use tokio_rustls::server::TlsStream;
 
 use super::HttpService;
-use super::body::{Guarded, share};
+use super::body::{GuardedBody, share};
 use super::connections::{Connection, Connections};
 use super::local::LocalUser;
 use super::stream::Stream;
@@ -32,18 +32,18 @@ use super::stream::Stream;
 /// The name of the listener in logs.
 const NAME: &str = "http";
 /// How long a client may take to send the request headers.
-const HEAD_TIME: Duration = Duration::from_secs(10);
+const HEADER_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long a connection may take to close.
-const CLOSING_TIME: Duration = Duration::from_secs(1);
+const DISCONNECT_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// How long a client may take for the TLS handshake.
-const HANDSHAKE_TIME: Duration = Duration::from_secs(10);
+const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(10);
 /// A response of at least this many bytes keeps its connection active as long as the client makes
 /// progress.
-const LONG: u64 = 64 * 1024;
+const LARGE_RESPONSE_BYTES: u64 = 64 * 1024;
 
 /// How long the acceptor may need to stop accepting connections.
-const PAUSING: Duration = Duration::from_millis(10);
+const ACCEPT_PAUSE_DELAY: Duration = Duration::from_millis(10);
 
 /// The limits of a server.
 #[derive(Clone, Debug)]
@@ -54,17 +54,17 @@ pub struct Settings {
     /// How long a connection is kept without a request. Zero closes it after each response.
     pub idle: Duration,
     /// The request timeout. A stopping server waits this long for requests in flight.
-    pub request_time: Duration,
+    pub request_timeout: Duration,
 }
 
 /// Returns the TLS acceptor for the next connection, since the certificate may be reloaded.
-pub type Encryption = Arc<dyn Fn() -> TlsAcceptor + Send + Sync>;
+pub type TlsAcceptorFactory = Arc<dyn Fn() -> TlsAcceptor + Send + Sync>;
 
 /// Where a server accepts connections.
 pub enum Listener {
     Port(TcpListener),
     /// A TCP port with TLS.
-    Encrypted(TcpListener, Encryption),
+    Encrypted(TcpListener, TlsAcceptorFactory),
     /// Requests find a [`LocalUser`] in the data of their connection.
     Socket(UnixListener),
 }
@@ -104,10 +104,10 @@ impl Server {
         let listener = listener.into();
         let start = move || {
             // A connection is idle once every timeout that could apply to it has passed.
-            let patience = settings.idle + settings.request_time + HEAD_TIME;
+            let idle_timeout = settings.idle + settings.request_timeout + HEADER_TIMEOUT;
             let connections = settings.connections.clone();
             let server = listen(listener, services, settings)?;
-            actix_web::rt::spawn(connections.watch(patience));
+            actix_web::rt::spawn(connections.close_idle(idle_timeout));
             Ok((server.handle(), server))
         };
         let (handle, thread) = system::spawn(name, start)?;
@@ -119,18 +119,18 @@ impl Server {
         // A connection accepted while the workers shut down would be lost and logged as an error.
         // The acceptor thread notices the pause with a short delay.
         self.handle.pause().await;
-        tokio::time::sleep(PAUSING).await;
+        tokio::time::sleep(ACCEPT_PAUSE_DELAY).await;
         self.handle.stop(true).await;
         let _ = tokio::task::spawn_blocking(move || self.thread.join()).await; // it ended either way
     }
 }
 
 fn listen(listener: Listener, services: Services, settings: Settings) -> io::Result<dev::Server> {
-    let per_worker = settings.connections.most.div_ceil(settings.workers).max(1);
+    let per_worker = settings.connections.max.div_ceil(settings.workers).max(1);
     let server = dev::Server::build()
         .workers(settings.workers)
         .max_concurrent_connections(per_worker)
-        .shutdown_timeout(settings.request_time.as_secs())
+        .shutdown_timeout(settings.request_timeout.as_secs())
         .disable_signals();
     let protocol = Http {
         services: Data::new(services),
@@ -154,7 +154,7 @@ fn listen(listener: Listener, services: Services, settings: Settings) -> io::Res
         })?,
         Listener::Encrypted(listener, encryption) => server.listen(NAME, listener, move || {
             let encryption = Arc::clone(&encryption);
-            let accept = move |io: TcpStream| encrypt(io, encryption());
+            let accept = move |io: TcpStream| accept_tls(io, encryption());
             fn_service(accept).and_then(protocol.clone().service())
         })?,
         Listener::Socket(listener) => server.listen_uds(NAME, listener, move || {
@@ -165,13 +165,13 @@ fn listen(listener: Listener, services: Services, settings: Settings) -> io::Res
     Ok(server.run())
 }
 
-async fn encrypt(
+async fn accept_tls(
     io: TcpStream,
     tls: TlsAcceptor,
 ) -> Result<Accepted<TlsStream<TcpStream>>, DispatchError> {
     let _ = io.set_nodelay(true); // fails only if already closed
     let peer = io.peer_addr().ok();
-    let io = timeout(HANDSHAKE_TIME, tls.accept(io)).await;
+    let io = timeout(HANDSHAKE_TIMEOUT, tls.accept(io)).await;
     let io = io.map_err(|_| DispatchError::SlowRequestTimeout)??;
     Ok((Stream::new(io, peer), Protocol::Http1, peer))
 }
@@ -206,26 +206,26 @@ impl Http {
         } = self;
         let app = App::new()
             .app_data(services)
-            .default_service(web::to(answer))
+            .default_service(web::to(response))
             .into_factory()
             .map_err(|error: actix_web::Error| error.error_response());
         actix_http::HttpService::build()
             .on_connect_ext(move |stream: &Stream<T>, data: &mut Extensions| {
                 connections.accept(&stream.io, data);
-                LocalUser::note(&stream.io, data);
+                LocalUser::attach(&stream.io, data);
             })
             .graceful_shutdown_signal(move || {
                 let stopping = stopping.clone();
                 async move { stopping.notified().await }
             })
             .keep_alive(self.keep_alive)
-            .client_request_timeout(HEAD_TIME)
-            .client_disconnect_timeout(CLOSING_TIME)
+            .client_request_timeout(HEADER_TIMEOUT)
+            .client_disconnect_timeout(DISCONNECT_TIMEOUT)
             .finish(map_config(app, |()| AppConfig::default()))
     }
 }
 
-async fn answer(
+async fn response(
     request: HttpRequest,
     payload: Payload,
     services: Data<Services>,
@@ -237,16 +237,16 @@ async fn answer(
         return Ok(HttpResponse::NotFound().finish());
     };
     let (body, payload) = share(&request, payload).await?;
-    let answer = service.answer(request, payload).await;
-    let size = answer.body().size();
+    let response = service.handle(request, payload).await;
+    let size = response.body().size();
     let serving = serving.filter(|_| size == BodySize::Stream);
-    let connection = connection.filter(|_| matches!(size, BodySize::Sized(LONG..)));
+    let connection = connection.filter(|_| matches!(size, BodySize::Sized(LARGE_RESPONSE_BYTES..)));
     if body.is_none() && serving.is_none() && connection.is_none() {
-        return Ok(answer);
+        return Ok(response);
     }
     let _guards = (body, serving);
-    Ok(answer
-        .map_body(|_, body| Guarded {
+    Ok(response
+        .map_body(|_, body| GuardedBody {
             body,
             connection,
             _guards,

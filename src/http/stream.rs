@@ -9,16 +9,16 @@ use bytes::{Buf, Bytes};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
 use super::refusal;
-use super::target::Targets;
+use super::target::TargetEscaper;
 
 /// A connection that percent-encodes request targets and adds explanations to the parser's error
 /// responses.
 #[derive(Debug)]
 pub struct Stream<T> {
     pub io: T,
-    targets: Targets,
+    targets: TargetEscaper,
     /// Escaped bytes that did not fit into the read buffer yet.
-    waiting: Bytes,
+    pending: Bytes,
     peer: Option<SocketAddr>,
     /// The unwritten rest of an error response.
     refusal: Bytes,
@@ -28,8 +28,8 @@ impl<T> Stream<T> {
     pub fn new(io: T, peer: Option<SocketAddr>) -> Self {
         Self {
             io,
-            targets: Targets::default(),
-            waiting: Bytes::new(),
+            targets: TargetEscaper::default(),
+            pending: Bytes::new(),
             peer,
             refusal: Bytes::new(),
         }
@@ -43,7 +43,7 @@ impl<T: AsyncRead + Unpin> AsyncRead for Stream<T> {
         buffer: &mut ReadBuf<'_>,
     ) -> Poll<io::Result<()>> {
         let this = self.get_mut();
-        if this.waiting.is_empty() {
+        if this.pending.is_empty() {
             let before = buffer.filled().len();
             ready!(Pin::new(&mut this.io).poll_read(cx, buffer))?;
             let read = buffer.filled().get(before..).unwrap_or_default();
@@ -51,11 +51,11 @@ impl<T: AsyncRead + Unpin> AsyncRead for Stream<T> {
                 return Poll::Ready(Ok(()));
             };
             buffer.set_filled(before);
-            this.waiting = escaped.into();
+            this.pending = escaped.into();
         }
-        let length = this.waiting.len().min(buffer.remaining());
-        buffer.put_slice(this.waiting.get(..length).unwrap_or_default());
-        this.waiting.advance(length);
+        let length = this.pending.len().min(buffer.remaining());
+        buffer.put_slice(this.pending.get(..length).unwrap_or_default());
+        this.pending.advance(length);
         Poll::Ready(Ok(()))
     }
 }
@@ -95,9 +95,9 @@ impl<T: AsyncWrite + Unpin> AsyncWrite for Stream<T> {
     fn poll_write_vectored(
         self: Pin<&mut Self>,
         cx: &mut Context<'_>,
-        pieces: &[io::IoSlice<'_>],
+        slices: &[io::IoSlice<'_>],
     ) -> Poll<io::Result<usize>> {
-        Pin::new(&mut self.get_mut().io).poll_write_vectored(cx, pieces)
+        Pin::new(&mut self.get_mut().io).poll_write_vectored(cx, slices)
     }
 
     fn is_write_vectored(&self) -> bool {

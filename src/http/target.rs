@@ -8,11 +8,11 @@
 use std::io::Write;
 
 /// How many bytes of a header line are examined.
-const LINE_MAX: usize = 64;
+const MAX_LINE_BYTES: usize = 64;
 
 /// Which part of a request the next byte belongs to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Place {
+enum ScanState {
     Method,
     Target,
     /// In the rest of the request line, or in a header.
@@ -24,12 +24,12 @@ enum Place {
     /// After the last chunk.
     Trailer,
     /// The start of the next request is unknown, so all further bytes pass through unchanged.
-    Lost,
+    PassThrough,
 }
 
 /// The body length according to the headers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Length {
+enum BodyLength {
     None,
     Known(u64),
     Chunked,
@@ -39,48 +39,48 @@ enum Length {
 
 /// Tracks the request boundaries of one connection.
 #[derive(Debug)]
-pub struct Targets {
-    place: Place,
+pub struct TargetEscaper {
+    state: ScanState,
     /// The start of the current method or line.
     line: Vec<u8>,
-    length: Length,
+    length: BodyLength,
 }
 
-impl Default for Targets {
+impl Default for TargetEscaper {
     fn default() -> Self {
         Self {
-            place: Place::Method,
+            state: ScanState::Method,
             line: Vec::new(),
-            length: Length::None,
+            length: BodyLength::None,
         }
     }
 }
 
-impl Targets {
+impl TargetEscaper {
     /// The bytes with every target escaped; `None` if nothing needs escaping.
     pub fn escape(&mut self, bytes: &[u8]) -> Option<Vec<u8>> {
         let mut escaped = Vec::new();
         let (mut rest, mut kept) = (bytes, bytes);
         while !rest.is_empty() {
-            if self.place == Place::Target
+            if self.state == ScanState::Target
                 && let Some(at) = rest
                     .iter()
-                    .position(|&byte| ends_target(byte) || is_odd(byte))
-                && let Some((&byte, behind)) = rest.get(at..).and_then(<[u8]>::split_first)
+                    .position(|&byte| ends_target(byte) || needs_escape(byte))
+                && let Some((&byte, tail)) = rest.get(at..).and_then(<[u8]>::split_first)
             {
-                rest = behind;
+                rest = tail;
                 if ends_target(byte) {
-                    self.place = Place::Head;
+                    self.state = ScanState::Head;
                     continue;
                 }
-                let before = kept.len() - behind.len() - 1;
+                let before = kept.len() - tail.len() - 1;
                 escaped.extend_from_slice(kept.get(..before).unwrap_or_default());
                 let _ = write!(escaped, "%{byte:02X}"); // writing to a Vec cannot fail
-                kept = behind;
+                kept = tail;
                 continue;
             }
-            let taken = self.pass(rest);
-            rest = rest.get(taken..).unwrap_or_default();
+            let consumed = self.pass(rest);
+            rest = rest.get(consumed..).unwrap_or_default();
         }
         if kept.len() == bytes.len() {
             return None;
@@ -91,12 +91,18 @@ impl Targets {
 
     /// Skips bytes that stay unchanged. Returns how many, at least one.
     fn pass(&mut self, bytes: &[u8]) -> usize {
-        match self.place {
-            Place::Target | Place::Lost => bytes.len(),
-            Place::Body(left) => self.pass_body(bytes, left, Place::Body, Place::Method),
-            Place::Chunk(left) => self.pass_body(bytes, left, Place::Chunk, Place::ChunkSize),
-            Place::Method => self.pass_line(bytes, b' '),
-            Place::Head | Place::ChunkSize | Place::Trailer => self.pass_line(bytes, b'\n'),
+        match self.state {
+            ScanState::Target | ScanState::PassThrough => bytes.len(),
+            ScanState::Body(left) => {
+                self.pass_body(bytes, left, ScanState::Body, ScanState::Method)
+            }
+            ScanState::Chunk(left) => {
+                self.pass_body(bytes, left, ScanState::Chunk, ScanState::ChunkSize)
+            }
+            ScanState::Method => self.pass_line(bytes, b' '),
+            ScanState::Head | ScanState::ChunkSize | ScanState::Trailer => {
+                self.pass_line(bytes, b'\n')
+            }
         }
     }
 
@@ -104,26 +110,26 @@ impl Targets {
         &mut self,
         bytes: &[u8],
         left: u64,
-        within: fn(u64) -> Place,
-        then: Place,
+        within: fn(u64) -> ScanState,
+        then: ScanState,
     ) -> usize {
-        let taken = usize::try_from(left).map_or(bytes.len(), |left| left.min(bytes.len()));
-        self.place = match left - taken as u64 {
+        let consumed = usize::try_from(left).map_or(bytes.len(), |left| left.min(bytes.len()));
+        self.state = match left - consumed as u64 {
             0 => then,
             left => within(left),
         };
-        taken
+        consumed
     }
 
     fn pass_line(&mut self, bytes: &[u8], end: u8) -> usize {
         let found = bytes.iter().position(|&byte| byte == end);
         let part = bytes.get(..found.unwrap_or(bytes.len())).unwrap_or(bytes);
-        let room = LINE_MAX - self.line.len();
+        let room = MAX_LINE_BYTES - self.line.len();
         self.line
             .extend_from_slice(part.get(..room).unwrap_or(part));
         if found.is_some() {
             let line = std::mem::take(&mut self.line);
-            self.place = self.after(line.trim_ascii(), line.len() == LINE_MAX);
+            self.state = self.next_state(line.trim_ascii(), line.len() == MAX_LINE_BYTES);
             self.line = line;
             self.line.clear();
         }
@@ -131,37 +137,39 @@ impl Targets {
     }
 
     /// The state after a line. `is_truncated` means that the line may have been longer.
-    fn after(&mut self, line: &[u8], is_cut: bool) -> Place {
-        match self.place {
+    fn next_state(&mut self, line: &[u8], is_truncated: bool) -> ScanState {
+        match self.state {
             // What follows CONNECT is not HTTP.
-            Place::Method if line == b"CONNECT" => Place::Lost,
-            Place::Method => {
-                self.length = Length::None;
-                Place::Target
+            ScanState::Method if line == b"CONNECT" => ScanState::PassThrough,
+            ScanState::Method => {
+                self.length = BodyLength::None;
+                ScanState::Target
             }
-            Place::Head if line.is_empty() => match self.length {
-                Length::None | Length::Known(0) => Place::Method,
-                Length::Known(length) => Place::Body(length),
-                Length::Chunked => Place::ChunkSize,
-                Length::Unknown => Place::Lost,
+            ScanState::Head if line.is_empty() => match self.length {
+                BodyLength::None | BodyLength::Known(0) => ScanState::Method,
+                BodyLength::Known(length) => ScanState::Body(length),
+                BodyLength::Chunked => ScanState::ChunkSize,
+                BodyLength::Unknown => ScanState::PassThrough,
             },
-            Place::Head => {
-                self.length = length(line, self.length, is_cut);
-                Place::Head
+            ScanState::Head => {
+                self.length = length(line, self.length, is_truncated);
+                ScanState::Head
             }
-            Place::ChunkSize => match chunk_size(line) {
-                Some(0) => Place::Trailer,
-                Some(size) => size.checked_add(2).map_or(Place::Lost, Place::Chunk),
-                None => Place::Lost,
+            ScanState::ChunkSize => match chunk_size(line) {
+                Some(0) => ScanState::Trailer,
+                Some(size) => size
+                    .checked_add(2)
+                    .map_or(ScanState::PassThrough, ScanState::Chunk),
+                None => ScanState::PassThrough,
             },
-            Place::Trailer if line.is_empty() => Place::Method,
+            ScanState::Trailer if line.is_empty() => ScanState::Method,
             other => other,
         }
     }
 }
 
 /// The body length after taking this header into account.
-fn length(header: &[u8], known: Length, is_cut: bool) -> Length {
+fn length(header: &[u8], known: BodyLength, is_truncated: bool) -> BodyLength {
     let Some((name, value)) = std::str::from_utf8(header)
         .ok()
         .and_then(|header| header.split_once(':'))
@@ -169,18 +177,18 @@ fn length(header: &[u8], known: Length, is_cut: bool) -> Length {
         return known;
     };
     let (is, value) = (|other| name.eq_ignore_ascii_case(other), value.trim());
-    let said = if is("content-length") {
-        value.parse().map_or(Length::Unknown, Length::Known)
+    let declared = if is("content-length") {
+        value.parse().map_or(BodyLength::Unknown, BodyLength::Known)
     } else if is("transfer-encoding") && value.eq_ignore_ascii_case("chunked") {
-        Length::Chunked
+        BodyLength::Chunked
     } else if is("transfer-encoding") || is("upgrade") && value.eq_ignore_ascii_case("websocket") {
-        Length::Unknown
+        BodyLength::Unknown
     } else {
         return known;
     };
     match known {
-        Length::None if !is_cut => said,
-        _ => Length::Unknown,
+        BodyLength::None if !is_truncated => declared,
+        _ => BodyLength::Unknown,
     }
 }
 
@@ -195,7 +203,7 @@ fn ends_target(byte: u8) -> bool {
 }
 
 /// Whether this byte is illegal in a URL but commonly sent anyway.
-fn is_odd(byte: u8) -> bool {
+fn needs_escape(byte: u8) -> bool {
     matches!(byte, b'"' | b'<' | b'>' | b'`' | 0x80..)
 }
 
@@ -205,23 +213,23 @@ mod tests {
 
     /// Escapes the input, checking that every chunk size gives the same result.
     fn escaped(bytes: &str) -> String {
-        let in_pieces = |size: usize| {
-            let mut targets = Targets::default();
-            let pieces = bytes.as_bytes().chunks(size);
-            let escaped = pieces.flat_map(|piece| targets.escape(piece).unwrap_or(piece.to_vec()));
+        let in_chunks = |size: usize| {
+            let mut targets = TargetEscaper::default();
+            let chunks = bytes.as_bytes().chunks(size);
+            let escaped = chunks.flat_map(|chunk| targets.escape(chunk).unwrap_or(chunk.to_vec()));
             String::from_utf8_lossy(&escaped.collect::<Vec<_>>()).into_owned()
         };
-        let whole = in_pieces(bytes.len());
+        let whole = in_chunks(bytes.len());
         for size in 1..bytes.len() {
-            assert_eq!(in_pieces(size), whole, "chunks of {size}");
+            assert_eq!(in_chunks(size), whole, "chunks of {size}");
         }
         whole
     }
 
     #[test]
-    fn letters_are_escaped_in_the_target_of_every_request() {
+    fn non_ascii_characters_are_escaped_in_every_request_target() {
         let plain = "GET /a?b=%C3%BC HTTP/1.1\r\nX: ü\r\n\r\n";
-        assert_eq!(Targets::default().escape(plain.as_bytes()), None);
+        assert_eq!(TargetEscaper::default().escape(plain.as_bytes()), None);
         let odd = "GET /ü?b=\"李\" HTTP/1.1\r\nX: ü\r\n\r\n";
         let right = "GET /%C3%BC?b=%22%E6%9D%8E%22 HTTP/1.1\r\nX: ü\r\n\r\n";
         for between in [

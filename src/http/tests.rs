@@ -15,7 +15,7 @@ impl HttpService for Echo {
         path.starts_with("/ws/")
     }
 
-    fn answer(&self, _: HttpRequest, payload: Payload) -> LocalBoxFuture<'_, HttpResponse> {
+    fn handle(&self, _: HttpRequest, payload: Payload) -> LocalBoxFuture<'_, HttpResponse> {
         let mut response = HttpResponse::SwitchingProtocols();
         let response = response.upgrade("websocket").streaming(payload);
         Box::pin(std::future::ready(response))
@@ -30,7 +30,7 @@ impl HttpService for Named {
         path != "/nothing"
     }
 
-    fn answer(&self, _: HttpRequest, _: Payload) -> LocalBoxFuture<'_, HttpResponse> {
+    fn handle(&self, _: HttpRequest, _: Payload) -> LocalBoxFuture<'_, HttpResponse> {
         Box::pin(std::future::ready(HttpResponse::Ok().body(self.0)))
     }
 }
@@ -45,7 +45,7 @@ fn start() -> (Server, SocketAddr) {
         workers: 1,
         connections: Connections::new(10),
         idle: Duration::from_secs(60),
-        request_time: Duration::from_secs(1),
+        request_timeout: Duration::from_secs(1),
     };
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let address = listener.local_addr().unwrap();
@@ -74,23 +74,23 @@ fn read_until(stream: &mut TcpStream, end: &str) -> String {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_first_service_whose_path_it_is_answers() {
+async fn the_first_matching_service_handles_the_request() {
     let (server, address) = start();
     for (path, status, body) in [("/a", "200 OK", "first"), ("/nothing", "404 Not Found", "")] {
         let mut stream = connect(address, &format!("GET {path} HTTP/1.0"));
-        let mut answer = String::new();
-        stream.read_to_string(&mut answer).unwrap();
+        let mut response = String::new();
+        stream.read_to_string(&mut response).unwrap();
         assert!(
-            answer.starts_with(&format!("HTTP/1.0 {status}")),
-            "{answer}"
+            response.starts_with(&format!("HTTP/1.0 {status}")),
+            "{response}"
         );
-        assert!(answer.ends_with(&format!("\r\n\r\n{body}")), "{answer}");
+        assert!(response.ends_with(&format!("\r\n\r\n{body}")), "{response}");
     }
     server.stop().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn what_is_no_http_request_is_refused_with_the_cause() {
+async fn invalid_http_is_rejected_with_an_explanation() {
     let (server, address) = start();
     for (head, status, cause) in [
         (
@@ -110,32 +110,32 @@ async fn what_is_no_http_request_is_refused_with_the_cause() {
         ),
     ] {
         let mut stream = connect(address, head);
-        let mut answer = String::new();
-        stream.read_to_string(&mut answer).unwrap();
+        let mut response = String::new();
+        stream.read_to_string(&mut response).unwrap();
         assert!(
-            answer.starts_with(&format!("HTTP/1.1 {status}\r\n")),
-            "{answer}"
+            response.starts_with(&format!("HTTP/1.1 {status}\r\n")),
+            "{response}"
         );
-        let (head, body) = answer.split_once("\r\n\r\n").unwrap();
-        assert!(body.contains(cause), "{answer}");
+        let (head, body) = response.split_once("\r\n\r\n").unwrap();
+        assert!(body.contains(cause), "{response}");
         assert!(
             head.contains(&format!("content-length: {}", body.len())),
-            "{answer}"
+            "{response}"
         );
     }
     server.stop().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_service_can_take_a_connection_over() {
+async fn a_service_can_upgrade_a_connection() {
     let (server, address) = start();
     let head = "GET /ws/ HTTP/1.1\r\nConnection: Upgrade\r\nUpgrade: websocket";
     let mut stream = connect(address, head);
-    let answer = read_until(&mut stream, "\r\n\r\n");
-    assert!(answer.starts_with("HTTP/1.1 101 "), "{answer}");
-    for said in ["ping", "and more"] {
-        stream.write_all(said.as_bytes()).unwrap();
-        assert_eq!(read_until(&mut stream, said), said);
+    let response = read_until(&mut stream, "\r\n\r\n");
+    assert!(response.starts_with("HTTP/1.1 101 "), "{response}");
+    for sent in ["ping", "and more"] {
+        stream.write_all(sent.as_bytes()).unwrap();
+        assert_eq!(read_until(&mut stream, sent), sent);
     }
     drop(stream);
     server.stop().await;

@@ -3,7 +3,7 @@
 use std::path::Path;
 use std::sync::Arc;
 
-use hearth_base::system::TRUSTED_CERTIFICATES;
+use hearth_base::system::CA_BUNDLE_PATHS;
 use ureq::tls::{PemItem, RootCerts, TlsConfig, parse_pem};
 
 /// Trusts the certificates in the file `ca`, or else the system's.
@@ -11,7 +11,7 @@ use ureq::tls::{PemItem, RootCerts, TlsConfig, parse_pem};
 /// # Errors
 /// There are none, or the file cannot be read.
 pub fn certificates(ca: Option<&Path>) -> Result<TlsConfig, String> {
-    let system = || TRUSTED_CERTIFICATES.map(Path::new).into_iter();
+    let system = || CA_BUNDLE_PATHS.map(Path::new).into_iter();
     let file = ca
         .or_else(|| system().find(|file| file.exists()))
         .ok_or("no system CA bundle was found")?;

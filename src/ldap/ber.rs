@@ -8,7 +8,7 @@ pub const SEQUENCE: u8 = 0x30;
 pub const SET: u8 = 0x31;
 
 /// The maximum size of a length field, in bytes.
-const LENGTH_MAX: usize = 4;
+const MAX_LENGTH_BYTES: usize = 4;
 
 /// The bytes are not a valid BER element.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -28,7 +28,7 @@ fn header(bytes: &[u8]) -> Result<Option<(u8, usize, usize)>, Malformed> {
         return Ok(Some((*tag, 2, 2 + usize::from(*length))));
     }
     let size = usize::from(length & 0x7f);
-    if !(1..=LENGTH_MAX).contains(&size) {
+    if !(1..=MAX_LENGTH_BYTES).contains(&size) {
         return Err(Malformed);
     }
     let Some(length) = rest.get(..size) else {
@@ -52,7 +52,7 @@ pub struct Reader<'b>(pub &'b [u8]);
 
 impl<'b> Reader<'b> {
     /// The tag and contents of the next element. `None` after the last one.
-    pub fn next(&mut self) -> Result<Option<(u8, &'b [u8])>, Malformed> {
+    pub fn next_element(&mut self) -> Result<Option<(u8, &'b [u8])>, Malformed> {
         if self.0.is_empty() {
             return Ok(None);
         }
@@ -64,7 +64,7 @@ impl<'b> Reader<'b> {
 
     /// The contents of the next element, which has this tag.
     pub fn take(&mut self, tag: u8) -> Result<&'b [u8], Malformed> {
-        match self.next()? {
+        match self.next_element()? {
             Some((found, contents)) if found == tag => Ok(contents),
             _ => Err(Malformed),
         }
@@ -108,7 +108,7 @@ pub fn element(tag: u8, contents: &[u8]) -> Vec<u8> {
 }
 
 /// Encodes a constructed element.
-pub fn group(tag: u8, parts: &[Vec<u8>]) -> Vec<u8> {
+pub fn constructed(tag: u8, parts: &[Vec<u8>]) -> Vec<u8> {
     element(tag, &parts.concat())
 }
 
@@ -151,7 +151,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_element_is_refused() {
+    fn malformed_elements_are_rejected() {
         for bytes in [
             &[0x30, 0x80, 0, 0][..],
             &[0x30, 0x85, 1, 1, 1, 1, 1],
@@ -159,7 +159,7 @@ mod tests {
             &[0x04, 5, 1],
             &[0x04],
         ] {
-            assert_eq!(Reader(bytes).next(), Err(Malformed), "{bytes:?}");
+            assert_eq!(Reader(bytes).next_element(), Err(Malformed), "{bytes:?}");
         }
         assert_eq!(Reader(&[2, 1, 0x80]).number(INTEGER), Err(Malformed));
         assert_eq!(length(&[0x30, 0x82, 1]), Ok(None));
@@ -167,10 +167,10 @@ mod tests {
 
     proptest! {
         #[test]
-        fn every_element_is_read_again(contents in proptest::collection::vec(any::<u8>(), 0..400)) {
+        fn elements_round_trip(contents in proptest::collection::vec(any::<u8>(), 0..400)) {
             let bytes = element(OCTETS, &contents);
             prop_assert_eq!(length(&bytes), Ok(Some(bytes.len())));
-            prop_assert_eq!(Reader(&bytes).next(), Ok(Some((OCTETS, &contents[..]))));
+            prop_assert_eq!(Reader(&bytes).next_element(), Ok(Some((OCTETS, &contents[..]))));
         }
     }
 }

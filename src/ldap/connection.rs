@@ -17,7 +17,7 @@ use super::{Entry, LdapError, ber, filter};
 
 /// The largest response that is accepted. An entry with a photo is a few hundred kilobytes, and a
 /// group with 100,000 members a few megabytes.
-const ANSWER_MAX: usize = 64 << 20;
+const MAX_RESPONSE_BYTES: usize = 64 << 20;
 
 type Result<T> = std::result::Result<T, LdapError>;
 
@@ -38,9 +38,9 @@ pub struct Server {
     pub port: u16,
     pub security: Security,
     /// How long connecting may take.
-    pub connect_time: Duration,
+    pub connect_timeout: Duration,
     /// How long a response may take.
-    pub answer_time: Duration,
+    pub response_timeout: Duration,
 }
 
 trait Stream: AsyncRead + AsyncWrite + Send + Unpin {}
@@ -51,8 +51,8 @@ pub struct Connection {
     stream: Box<dyn Stream>,
     read: BytesMut,
     /// The message id of the last request.
-    last: u32,
-    answer_time: Duration,
+    last_id: u32,
+    response_timeout: Duration,
     /// The address of the server.
     pub peer: IpAddr,
 }
@@ -66,22 +66,22 @@ pub struct Search<'s> {
     pub filter: &'s str,
     pub attributes: Vec<String>,
     /// The page size.
-    pub page: u32,
+    pub page_size: u32,
 }
 
 impl Connection {
     /// # Errors
     /// The server cannot be reached, or its certificate is not trusted.
     pub async fn open(server: &Server, tls: &Arc<ClientConfig>) -> Result<Self> {
-        let opened = Self::open_patiently(server, tls);
-        let opened = timeout(server.connect_time + server.answer_time, opened).await;
-        opened.map_err(|_| LdapError::Silent)?
+        let opened = Self::open_without_deadline(server, tls);
+        let opened = timeout(server.connect_timeout + server.response_timeout, opened).await;
+        opened.map_err(|_| LdapError::Timeout)?
     }
 
-    async fn open_patiently(server: &Server, tls: &Arc<ClientConfig>) -> Result<Self> {
+    async fn open_without_deadline(server: &Server, tls: &Arc<ClientConfig>) -> Result<Self> {
         let address = (server.host.as_str(), server.port);
-        let connected = timeout(server.connect_time, TcpStream::connect(address)).await;
-        let tcp = connected.map_err(|_| LdapError::Silent)?;
+        let connected = timeout(server.connect_timeout, TcpStream::connect(address)).await;
+        let tcp = connected.map_err(|_| LdapError::Timeout)?;
         let tcp = tcp.map_err(LdapError::Connection)?;
         let peer = tcp.peer_addr().map_err(LdapError::Connection)?.ip();
         let _ = tcp.set_nodelay(true); // only an optimisation
@@ -98,17 +98,17 @@ impl Connection {
         Self {
             stream,
             read: BytesMut::new(),
-            last: 0,
-            answer_time: server.answer_time,
+            last_id: 0,
+            response_timeout: server.response_timeout,
             peer,
         }
     }
 
     async fn start_tls(&mut self) -> Result<()> {
-        self.last += 1;
-        let id = self.last;
-        self.ask(&message::start_tls(id)).await?;
-        self.succeed(id).await?;
+        self.last_id += 1;
+        let id = self.last_id;
+        self.send(&message::start_tls(id)).await?;
+        self.expect_success(id).await?;
         // Bytes that followed the StartTLS response arrived in plain text and must not be trusted.
         match self.read.is_empty() {
             true => Ok(()),
@@ -119,41 +119,41 @@ impl Connection {
     /// Performs the TLS handshake.
     async fn secure(self, server: &Server, tls: &Arc<ClientConfig>) -> Result<Self> {
         let name = ServerName::try_from(server.host.clone());
-        let name = name.map_err(|why| LdapError::Tls(why.to_string()))?;
+        let name = name.map_err(|error| LdapError::Tls(error.to_string()))?;
         let connector = TlsConnector::from(Arc::clone(tls));
         let stream = connector.connect(name, self.stream).await;
-        let stream = Box::new(stream.map_err(LdapError::of_handshake)?);
+        let stream = Box::new(stream.map_err(LdapError::from_handshake)?);
         Ok(Self { stream, ..self })
     }
 
-    async fn ask(&mut self, request: &[u8]) -> Result<()> {
+    async fn send(&mut self, request: &[u8]) -> Result<()> {
         let sent = async {
             self.stream.write_all(request).await?;
             self.stream.flush().await
         };
-        let sent = timeout(self.answer_time, sent).await;
-        sent.map_err(|_| LdapError::Silent)?
+        let sent = timeout(self.response_timeout, sent).await;
+        sent.map_err(|_| LdapError::Timeout)?
             .map_err(LdapError::Connection)
     }
 
     /// Reads the next response to the request with this id.
-    async fn answer(&mut self, id: u32) -> Result<Response> {
+    async fn receive(&mut self, id: u32) -> Result<Response> {
         loop {
-            let whole = ber::length(&self.read)?;
-            if whole.is_some_and(|length| length > ANSWER_MAX) {
+            let total_len = ber::length(&self.read)?;
+            if total_len.is_some_and(|length| length > MAX_RESPONSE_BYTES) {
                 return Err(LdapError::TooLarge);
             }
-            if let Some(length) = whole.filter(|length| self.read.len() >= *length) {
-                let (of, answer) = message::read(&self.read.split_to(length))?;
-                match (of, answer) {
-                    (of, answer) if of == id => return Ok(answer),
+            if let Some(length) = total_len.filter(|length| self.read.len() >= *length) {
+                let (response_id, receive) = message::read(&self.read.split_to(length))?;
+                match (response_id, receive) {
+                    (response_id, receive) if response_id == id => return Ok(receive),
                     // Notice of disconnection (RFC 4511 §4.4.1).
                     (0, Response::Done { outcome, .. }) => return Err(LdapError::Refused(outcome)),
                     _ => continue,
                 }
             }
-            let read = timeout(self.answer_time, self.stream.read_buf(&mut self.read)).await;
-            let read = read.map_err(|_| LdapError::Silent)?;
+            let read = timeout(self.response_timeout, self.stream.read_buf(&mut self.read)).await;
+            let read = read.map_err(|_| LdapError::Timeout)?;
             if read.map_err(LdapError::Connection)? == 0 {
                 let ended = std::io::ErrorKind::UnexpectedEof;
                 return Err(LdapError::Connection(ended.into()));
@@ -161,8 +161,8 @@ impl Connection {
         }
     }
 
-    async fn succeed(&mut self, id: u32) -> Result<()> {
-        match self.answer(id).await? {
+    async fn expect_success(&mut self, id: u32) -> Result<()> {
+        match self.receive(id).await? {
             Response::Done { outcome, .. } if outcome.code == 0 => Ok(()),
             Response::Done { outcome, .. } => Err(LdapError::Refused(outcome)),
             _ => Err(LdapError::Malformed),
@@ -175,33 +175,33 @@ impl Connection {
     /// # Errors
     /// [`LdapError::Refused`] if the password is wrong.
     pub async fn bind(&mut self, dn: &str, password: &str) -> Result<()> {
-        self.last += 1;
-        let id = self.last;
-        self.ask(&message::bind(id, dn, password)).await?;
-        self.succeed(id).await
+        self.last_id += 1;
+        let id = self.last_id;
+        self.send(&message::bind(id, dn, password)).await?;
+        self.expect_success(id).await
     }
 
     /// Starts a search.
     ///
     /// # Errors
     /// The filter is invalid, or the server cannot be reached.
-    pub async fn search(&mut self, search: Search<'_>) -> Result<Results<'_>> {
+    pub async fn search(&mut self, search: Search<'_>) -> Result<SearchResults<'_>> {
         let text = search.filter;
         let request = SearchRequest {
             base: search.base.to_owned(),
             scope: search.scope,
             filter: filter::encode(text).map_err(LdapError::filter(text))?,
             attributes: search.attributes,
-            page: search.page,
+            page_size: search.page_size,
         };
-        self.last += 1;
-        let asked = message::search(self.last, &request, &[]);
-        self.ask(&asked).await?;
-        let is_over = false;
-        Ok(Results {
+        self.last_id += 1;
+        let encoded = message::search(self.last_id, &request, &[]);
+        self.send(&encoded).await?;
+        let is_done = false;
+        Ok(SearchResults {
             connection: self,
             request,
-            is_over,
+            is_done,
             references: Vec::new(),
         })
     }
@@ -214,39 +214,39 @@ impl std::fmt::Debug for Connection {
 }
 
 /// How many continuation references of a search are kept.
-const REFERENCES_MAX: usize = 16;
+const MAX_REFERENCES: usize = 16;
 
 /// The results of a search, entry by entry. The next page is requested on demand.
 #[derive(Debug)]
-pub struct Results<'c> {
+pub struct SearchResults<'c> {
     connection: &'c mut Connection,
     request: SearchRequest,
-    is_over: bool,
+    is_done: bool,
     /// The URLs of the first continuation references (RFC 4511 §4.5.3). They are not followed.
     pub references: Vec<String>,
 }
 
-impl Results<'_> {
+impl SearchResults<'_> {
     /// The next entry; `None` after the last one.
     ///
     /// # Errors
     /// The server did not return all entries.
     pub async fn next(&mut self) -> Result<Option<Entry>> {
-        while !self.is_over {
-            match self.connection.answer(self.connection.last).await? {
+        while !self.is_done {
+            match self.connection.receive(self.connection.last_id).await? {
                 Response::Entry(entry) => return Ok(Some(entry)),
-                Response::Reference(url) if self.references.len() < REFERENCES_MAX => {
+                Response::Reference(url) if self.references.len() < MAX_REFERENCES => {
                     self.references.push(url);
                 }
                 Response::Reference(_) => {}
                 Response::Done { outcome, .. } if outcome.code != 0 => {
                     return Err(LdapError::Refused(outcome));
                 }
-                Response::Done { cookie, .. } if cookie.is_empty() => self.is_over = true,
+                Response::Done { cookie, .. } if cookie.is_empty() => self.is_done = true,
                 Response::Done { cookie, .. } => {
-                    self.connection.last += 1;
-                    let next = message::search(self.connection.last, &self.request, &cookie);
-                    self.connection.ask(&next).await?;
+                    self.connection.last_id += 1;
+                    let next = message::search(self.connection.last_id, &self.request, &cookie);
+                    self.connection.send(&next).await?;
                 }
             }
         }
@@ -265,11 +265,11 @@ mod tests {
     use tokio_rustls::TlsAcceptor;
 
     use super::*;
-    use crate::trusting;
+    use crate::tls_config;
 
     /// The result of connecting to a server at `localhost` whose certificate is for `name` and
     /// expires at the end of `year`.
-    async fn said(name: &str, year: i32, is_trusted: bool) -> String {
+    async fn connect_result(name: &str, year: i32, is_trusted: bool) -> String {
         let certify = |name: &str, year| {
             let key = KeyPair::generate().unwrap();
             let mut params = CertificateParams::new(vec![name.to_owned()]).unwrap();
@@ -301,16 +301,16 @@ mod tests {
             host: "localhost".into(),
             port,
             security: Security::Tls,
-            connect_time: Duration::from_secs(10),
-            answer_time: Duration::from_secs(10),
+            connect_timeout: Duration::from_secs(10),
+            response_timeout: Duration::from_secs(10),
         };
-        let opened = Connection::open(&server, &trusting(Some(file.path())).unwrap()).await;
-        opened.map_or_else(|why| why.to_string(), |_| "good".into())
+        let opened = Connection::open(&server, &tls_config(Some(file.path())).unwrap()).await;
+        opened.map_or_else(|error| error.to_string(), |_| "good".into())
     }
 
     #[tokio::test]
-    async fn only_a_good_certificate_gets_passwords() {
-        for (name, year, is_trusted, says) in [
+    async fn only_a_valid_certificate_is_accepted() {
+        for (name, year, is_trusted, expected) in [
             ("localhost", 2999, true, "good"),
             ("localhost", 2021, true, "its certificate has expired"),
             (
@@ -326,7 +326,7 @@ mod tests {
                 "its certificate was not issued by a CA that this node trusts",
             ),
         ] {
-            assert_eq!(said(name, year, is_trusted).await, says);
+            assert_eq!(connect_result(name, year, is_trusted).await, expected);
         }
     }
 }

@@ -13,7 +13,7 @@ pub enum LdapError {
     #[error("no connection: {0}")]
     Connection(io::Error),
     #[error("the request timed out")]
-    Silent,
+    Timeout,
     /// The server's certificate failed verification.
     #[error("its certificate {0}")]
     Certificate(String),
@@ -40,7 +40,7 @@ impl LdapError {
     /// Whether the failure is specific to this server, so that another one may succeed.
     pub fn is_server_failure(&self) -> bool {
         match self {
-            Self::Refused(outcome) => outcome.is_trouble(),
+            Self::Refused(outcome) => outcome.is_server_failure(),
             Self::Filter(_) => false,
             _ => true,
         }
@@ -51,15 +51,15 @@ impl LdapError {
     }
 
     /// Classifies a TLS handshake error.
-    pub(super) fn of_handshake(error: io::Error) -> Self {
+    pub(super) fn from_handshake(error: io::Error) -> Self {
         let inner = error.get_ref().and_then(|inner| inner.downcast_ref());
-        let Some(rustls::Error::InvalidCertificate(why)) = inner else {
+        let Some(rustls::Error::InvalidCertificate(cause)) = inner else {
             return match inner {
-                Some(why) => Self::Tls(why.to_string()),
+                Some(cause) => Self::Tls(cause.to_string()),
                 None => Self::Connection(error),
             };
         };
-        Self::Certificate(match why {
+        Self::Certificate(match cause {
             CertificateError::Expired | CertificateError::ExpiredContext { .. } => {
                 "has expired".into()
             }
@@ -72,10 +72,10 @@ impl LdapError {
             CertificateError::UnknownIssuer => {
                 "was not issued by a CA that this node trusts".into()
             }
-            why if why.to_string().contains("CaUsedAsEndEntity") => {
+            cause if cause.to_string().contains("CaUsedAsEndEntity") => {
                 "is a CA certificate (basicConstraints CA:TRUE), not a server certificate".into()
             }
-            why => format!("is not valid: {why}"),
+            cause => format!("is not valid: {cause}"),
         })
     }
 }

@@ -9,14 +9,14 @@ const OR: u8 = 0xa1;
 const NOT: u8 = 0xa2;
 const EQUAL: u8 = 0xa3;
 const SUBSTRINGS: u8 = 0xa4;
-const AT_LEAST: u8 = 0xa5;
-const AT_MOST: u8 = 0xa6;
+const GREATER_OR_EQUAL: u8 = 0xa5;
+const LESS_OR_EQUAL: u8 = 0xa6;
 const PRESENT: u8 = 0x87;
-const LIKE: u8 = 0xa8;
+const APPROX_MATCH: u8 = 0xa8;
 const EXTENSIBLE: u8 = 0xa9;
 
 /// How deep filters can be nested.
-const DEPTH_MAX: usize = 32;
+const MAX_DEPTH: usize = 32;
 
 /// The string is not a valid filter.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -63,7 +63,7 @@ impl Parser<'_> {
     }
 
     fn filter(&mut self, depth: usize) -> Result<Vec<u8>> {
-        if depth > DEPTH_MAX {
+        if depth > MAX_DEPTH {
             return Err(BadFilter);
         }
         self.skip('(')?;
@@ -86,7 +86,7 @@ impl Parser<'_> {
         while self.rest.starts_with('(') {
             filters.push(self.filter(depth + 1)?);
         }
-        Ok(ber::group(tag, &filters))
+        Ok(ber::constructed(tag, &filters))
     }
 
     /// One comparison, up to its closing parenthesis.
@@ -101,15 +101,19 @@ impl Parser<'_> {
         if let Some(name) = name.strip_suffix(':') {
             return extensible(name, value);
         }
-        for (sign, tag) in [('>', AT_LEAST), ('<', AT_MOST), ('~', LIKE)] {
+        for (sign, tag) in [
+            ('>', GREATER_OR_EQUAL),
+            ('<', LESS_OR_EQUAL),
+            ('~', APPROX_MATCH),
+        ] {
             if let Some(name) = name.strip_suffix(sign) {
-                return compared(tag, name, &unescaped(value)?);
+                return comparison(tag, name, &unescaped(value)?);
             }
         }
         match value {
             "*" => Ok(ber::element(PRESENT, attribute(name)?)),
             value if value.contains('*') => substrings(name, value),
-            value => compared(EQUAL, name, &unescaped(value)?),
+            value => comparison(EQUAL, name, &unescaped(value)?),
         }
     }
 }
@@ -123,9 +127,9 @@ fn attribute(name: &str) -> Result<&[u8]> {
     }
 }
 
-fn compared(tag: u8, name: &str, value: &[u8]) -> Result<Vec<u8>> {
+fn comparison(tag: u8, name: &str, value: &[u8]) -> Result<Vec<u8>> {
     let name = ber::element(OCTETS, attribute(name)?);
-    Ok(ber::group(tag, &[name, ber::element(OCTETS, value)]))
+    Ok(ber::constructed(tag, &[name, ber::element(OCTETS, value)]))
 }
 
 /// A substring filter such as `ann*müller*x`: `initial`, any number of `any` parts, and `final`.
@@ -145,17 +149,17 @@ fn substrings(name: &str, value: &str) -> Result<Vec<u8>> {
     let name = ber::element(OCTETS, attribute(name)?);
     match parts.is_empty() {
         true => Err(BadFilter),
-        false => Ok(ber::group(
+        false => Ok(ber::constructed(
             SUBSTRINGS,
-            &[name, ber::group(SEQUENCE, &parts)],
+            &[name, ber::constructed(SEQUENCE, &parts)],
         )),
     }
 }
 
 /// An extensible match such as `memberOf:1.2.840.113556.1.4.1941:=…`, with a matching rule and
 /// optionally `:dn`.
-fn extensible(given: &str, value: &str) -> Result<Vec<u8>> {
-    let mut parts = given.split(':');
+fn extensible(description: &str, value: &str) -> Result<Vec<u8>> {
+    let mut parts = description.split(':');
     let name = parts.next().unwrap_or_default();
     let (mut rule, mut has_dn) = (None, false);
     for part in parts {
@@ -177,7 +181,7 @@ fn extensible(given: &str, value: &str) -> Result<Vec<u8>> {
     if has_dn {
         fields.push(ber::boolean(0x84, true));
     }
-    Ok(ber::group(EXTENSIBLE, &fields))
+    Ok(ber::constructed(EXTENSIBLE, &fields))
 }
 
 /// Decodes the escape sequences in a value.
@@ -206,12 +210,12 @@ mod tests {
     use super::*;
 
     fn equal(name: &str, value: &str) -> Vec<u8> {
-        ber::group(EQUAL, &[ber::text(name), ber::text(value)])
+        ber::constructed(EQUAL, &[ber::text(name), ber::text(value)])
     }
 
     #[test]
     fn filters_are_encoded() {
-        let both = ber::group(
+        let both = ber::constructed(
             AND,
             &[equal("a", "b"), ber::element(NOT, &equal("c", "ü*"))],
         );
@@ -224,7 +228,10 @@ mod tests {
             ber::element(0x81, b"y"),
             ber::element(0x82, b"z"),
         ];
-        let parts = ber::group(SUBSTRINGS, &[ber::text("a"), ber::group(SEQUENCE, &parts)]);
+        let parts = ber::constructed(
+            SUBSTRINGS,
+            &[ber::text("a"), ber::constructed(SEQUENCE, &parts)],
+        );
         assert_eq!(encode("(a=x*y*z)"), Ok(parts));
         let nested = [
             ber::element(0x81, b"1.2.840.113556.1.4.1941"),
@@ -233,12 +240,12 @@ mod tests {
         ];
         assert_eq!(
             encode("(memberOf:1.2.840.113556.1.4.1941:=cn=x,dc=y)"),
-            Ok(ber::group(EXTENSIBLE, &nested))
+            Ok(ber::constructed(EXTENSIBLE, &nested))
         );
     }
 
     #[test]
-    fn what_is_no_filter_is_refused() {
+    fn invalid_filters_are_rejected() {
         let deep = "(!".repeat(40) + "(a=b)" + &")".repeat(40);
         for text in [
             "", "a=b", "(a=b", "(a=b))", "(a)", "(=b)", "(a=b(c)", "(a=\\zz)", "(a=\\2)", "(a=**)",
@@ -257,7 +264,7 @@ mod tests {
         }
 
         #[test]
-        fn any_text_does_no_harm(text in "[()&|!=*:\\\\a1]{0,30}") {
+        fn arbitrary_input_does_not_panic(text in "[()&|!=*:\\\\a1]{0,30}") {
             let _ = encode(&text);
         }
     }

@@ -13,4 +13,4 @@ pub use connection::{Connection, Search, Security, Server};
 pub use error::LdapError;
 pub use filter::{escape, is_filter};
 pub use message::{Entry, Outcome};
-pub use tls::trusting;
+pub use tls::tls_config;

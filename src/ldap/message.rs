@@ -6,22 +6,22 @@ use std::fmt;
 use super::LdapError;
 use super::ber::{self, BOOLEAN, ENUMERATED, INTEGER, Malformed, OCTETS, Reader, SEQUENCE, SET};
 
-const BIND: u8 = 0x60;
-const BOUND: u8 = 0x61;
-const SEARCH: u8 = 0x63;
-const ENTRY: u8 = 0x64;
-const SEARCHED: u8 = 0x65;
-const REFERENCE: u8 = 0x73;
-const EXTENDED: u8 = 0x77;
-const EXTENSION_DONE: u8 = 0x78;
+const BIND_REQUEST: u8 = 0x60;
+const BIND_RESPONSE: u8 = 0x61;
+const SEARCH_REQUEST: u8 = 0x63;
+const SEARCH_RESULT_ENTRY: u8 = 0x64;
+const SEARCH_RESULT_DONE: u8 = 0x65;
+const SEARCH_RESULT_REFERENCE: u8 = 0x73;
+const EXTENDED_REQUEST: u8 = 0x77;
+const EXTENDED_RESPONSE: u8 = 0x78;
 const CONTROLS: u8 = 0xa0;
 /// Context-specific tag 0: the password of a simple bind, or the name of an extended request.
-const FIRST: u8 = 0x80;
+const CONTEXT_0: u8 = 0x80;
 
 const VERSION: u32 = 3;
-const START_TLS: &str = "1.3.6.1.4.1.1466.20037";
+const START_TLS_OID: &str = "1.3.6.1.4.1.1466.20037";
 /// The paged results control (RFC 2696).
-const PAGES: &str = "1.2.840.113556.1.4.319";
+const PAGED_RESULTS_OID: &str = "1.2.840.113556.1.4.319";
 
 /// A directory entry.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -56,7 +56,7 @@ pub struct Outcome {
 impl Outcome {
     /// Whether the code reports a temporary or server-specific failure, rather than a verdict on
     /// the request.
-    pub fn is_trouble(&self) -> bool {
+    pub fn is_server_failure(&self) -> bool {
         matches!(self.code, 1 | 2 | 3 | 7 | 8 | 11 | 13 | 51 | 52 | 80)
     }
 
@@ -117,18 +117,18 @@ pub enum Response {
 fn message(id: u32, operation: Vec<u8>, controls: Option<Vec<u8>>) -> Vec<u8> {
     let mut parts = vec![ber::number(INTEGER, id), operation];
     parts.extend(controls);
-    ber::group(SEQUENCE, &parts)
+    ber::constructed(SEQUENCE, &parts)
 }
 
 pub fn bind(id: u32, dn: &str, password: &str) -> Vec<u8> {
-    let password = ber::element(FIRST, password.as_bytes());
+    let password = ber::element(CONTEXT_0, password.as_bytes());
     let parts = [ber::number(INTEGER, VERSION), ber::text(dn), password];
-    message(id, ber::group(BIND, &parts), None)
+    message(id, ber::constructed(BIND_REQUEST, &parts), None)
 }
 
 pub fn start_tls(id: u32) -> Vec<u8> {
-    let name = ber::element(FIRST, START_TLS.as_bytes());
-    message(id, ber::element(EXTENDED, &name), None)
+    let name = ber::element(CONTEXT_0, START_TLS_OID.as_bytes());
+    message(id, ber::element(EXTENDED_REQUEST, &name), None)
 }
 
 /// A search as [`search`] sends it.
@@ -141,7 +141,7 @@ pub struct SearchRequest {
     pub filter: Vec<u8>,
     pub attributes: Vec<String>,
     /// The page size.
-    pub page: u32,
+    pub page_size: u32,
 }
 
 /// Encodes a search request for the page that the cookie identifies.
@@ -161,28 +161,28 @@ pub fn search(id: u32, search: &SearchRequest, cookie: &[u8]) -> Vec<u8> {
         ber::number(INTEGER, UNLIMITED),
         ber::boolean(BOOLEAN, false),
         search.filter.clone(),
-        ber::group(SEQUENCE, &names),
+        ber::constructed(SEQUENCE, &names),
     ];
     let page = [
-        ber::number(INTEGER, search.page),
+        ber::number(INTEGER, search.page_size),
         ber::element(OCTETS, cookie),
     ];
-    let page = ber::element(OCTETS, &ber::group(SEQUENCE, &page));
-    let control = ber::group(SEQUENCE, &[ber::text(PAGES), page]);
+    let page = ber::element(OCTETS, &ber::constructed(SEQUENCE, &page));
+    let control = ber::constructed(SEQUENCE, &[ber::text(PAGED_RESULTS_OID), page]);
     let controls = ber::element(CONTROLS, &control);
-    message(id, ber::group(SEARCH, &parts), Some(controls))
+    message(id, ber::constructed(SEARCH_REQUEST, &parts), Some(controls))
 }
 
 /// Decodes a message into its message id and response.
 pub fn read(bytes: &[u8]) -> Result<(u32, Response), LdapError> {
     let mut message = Reader(Reader(bytes).take(SEQUENCE)?);
     let id = message.number(INTEGER)?;
-    let (tag, operation) = message.next()?.ok_or(Malformed)?;
+    let (tag, operation) = message.next_element()?.ok_or(Malformed)?;
     let mut operation = Reader(operation);
     let response = match tag {
-        ENTRY => Response::Entry(entry(operation)?),
-        REFERENCE => Response::Reference(operation.text()?),
-        BOUND | SEARCHED | EXTENSION_DONE => Response::Done {
+        SEARCH_RESULT_ENTRY => Response::Entry(entry(operation)?),
+        SEARCH_RESULT_REFERENCE => Response::Reference(operation.text()?),
+        BIND_RESPONSE | SEARCH_RESULT_DONE | EXTENDED_RESPONSE => Response::Done {
             outcome: Outcome {
                 code: operation.number(ENUMERATED)?,
                 text: {
@@ -203,12 +203,12 @@ fn entry(mut operation: Reader<'_>) -> Result<Entry, Malformed> {
         ..Entry::default()
     };
     let mut attributes = Reader(operation.take(SEQUENCE)?);
-    while let Some((_, attribute)) = attributes.next()? {
+    while let Some((_, attribute)) = attributes.next_element()? {
         let mut attribute = Reader(attribute);
         let name = attribute.text()?.to_ascii_lowercase();
         let mut values = Reader(attribute.take(SET)?);
         let all = entry.attributes.entry(name).or_default();
-        while let Some((_, value)) = values.next()? {
+        while let Some((_, value)) = values.next_element()? {
             all.push(value.to_vec());
         }
     }
@@ -217,16 +217,16 @@ fn entry(mut operation: Reader<'_>) -> Result<Entry, Malformed> {
 
 /// Extracts the cookie of the paged results control from the controls after an operation.
 fn cookie(mut rest: Reader<'_>) -> Result<Vec<u8>, Malformed> {
-    let Some((CONTROLS, controls)) = rest.next()? else {
+    let Some((CONTROLS, controls)) = rest.next_element()? else {
         return Ok(Vec::new());
     };
     let mut controls = Reader(controls);
-    while let Some((_, control)) = controls.next()? {
+    while let Some((_, control)) = controls.next_element()? {
         let mut control = Reader(control);
-        if control.text()? != PAGES {
+        if control.text()? != PAGED_RESULTS_OID {
             continue;
         }
-        while let Some((tag, value)) = control.next()? {
+        while let Some((tag, value)) = control.next_element()? {
             if tag == OCTETS {
                 let mut page = Reader(Reader(value).take(SEQUENCE)?);
                 page.take(INTEGER)?; // estimated total size
@@ -245,11 +245,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_entry_has_its_attributes_in_any_case() {
-        let values = ber::group(SET, &[ber::text(" Müller "), ber::text("x")]);
-        let attribute = ber::group(SEQUENCE, &[ber::text("CN"), values]);
+    fn attribute_names_are_case_insensitive() {
+        let values = ber::constructed(SET, &[ber::text(" Müller "), ber::text("x")]);
+        let attribute = ber::constructed(SEQUENCE, &[ber::text("CN"), values]);
         let parts = [ber::text("cn=a"), ber::element(SEQUENCE, &attribute)];
-        let bytes = message(7, ber::group(ENTRY, &parts), None);
+        let bytes = message(7, ber::constructed(SEARCH_RESULT_ENTRY, &parts), None);
         let (id, Response::Entry(entry)) = read(&bytes).unwrap() else {
             unreachable!()
         };
@@ -259,12 +259,19 @@ mod tests {
     }
 
     #[test]
-    fn the_end_of_a_page_names_the_next() {
-        let page = ber::group(SEQUENCE, &[ber::number(INTEGER, 0), ber::text("next")]);
-        let control = ber::group(SEQUENCE, &[ber::text(PAGES), ber::element(OCTETS, &page)]);
+    fn the_paging_cookie_is_decoded() {
+        let page = ber::constructed(SEQUENCE, &[ber::number(INTEGER, 0), ber::text("next")]);
+        let control = ber::constructed(
+            SEQUENCE,
+            &[ber::text(PAGED_RESULTS_OID), ber::element(OCTETS, &page)],
+        );
         let controls = ber::element(CONTROLS, &control);
         let parts = [ber::number(ENUMERATED, 0), ber::text(""), ber::text("")];
-        let bytes = message(1, ber::group(SEARCHED, &parts), Some(controls));
+        let bytes = message(
+            1,
+            ber::constructed(SEARCH_RESULT_DONE, &parts),
+            Some(controls),
+        );
         let (_, Response::Done { cookie, .. }) = read(&bytes).unwrap() else {
             unreachable!()
         };
@@ -273,7 +280,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn whatever_a_server_sends_does_no_harm(bytes in proptest::collection::vec(any::<u8>(), 0..200), tag in 0x60_u8..0x80) {
+        fn arbitrary_responses_do_not_panic(bytes in proptest::collection::vec(any::<u8>(), 0..200), tag in 0x60_u8..0x80) {
             let _ = read(&bytes);
             let _ = read(&message(1, ber::element(tag, &bytes), Some(ber::element(CONTROLS, &bytes))));
         }

@@ -4,7 +4,7 @@ use std::io;
 use std::path::Path;
 use std::sync::Arc;
 
-use hearth_base::system::TRUSTED_CERTIFICATES;
+use hearth_base::system::CA_BUNDLE_PATHS;
 use rustls::crypto::ring as provider;
 use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject;
@@ -14,20 +14,21 @@ use rustls::{ClientConfig, RootCertStore, version};
 ///
 /// # Errors
 /// There are none, or they cannot be read. The message names the file.
-pub fn trusting(file: Option<&Path>) -> io::Result<Arc<ClientConfig>> {
-    let mut system = TRUSTED_CERTIFICATES.iter().map(Path::new);
+pub fn tls_config(file: Option<&Path>) -> io::Result<Arc<ClientConfig>> {
+    let mut system = CA_BUNDLE_PATHS.iter().map(Path::new);
     let file = file.or_else(|| system.find(|file| file.exists()));
     let file = file.ok_or_else(|| {
-        let why = "no system CA bundle was found; set directory.ca in the configuration";
-        io::Error::other(why)
+        let reason = "no system CA bundle was found; set directory.ca in the configuration";
+        io::Error::other(reason)
     })?;
-    let named = |why: String| io::Error::other(format!("{}: {why}", file.display()));
+    let with_path = |reason: String| io::Error::other(format!("{}: {reason}", file.display()));
     let mut roots = RootCertStore::empty();
-    let certificates = CertificateDer::pem_file_iter(file).map_err(|why| named(why.to_string()))?;
+    let certificates =
+        CertificateDer::pem_file_iter(file).map_err(|reason| with_path(reason.to_string()))?;
     // System bundles contain some certificates that rustls cannot parse; those are skipped.
-    let (known, _) = roots.add_parsable_certificates(certificates.filter_map(Result::ok));
-    if known == 0 {
-        return Err(named("no certificate in PEM".into()));
+    let (added, _) = roots.add_parsable_certificates(certificates.filter_map(Result::ok));
+    if added == 0 {
+        return Err(with_path("no certificate in PEM".into()));
     }
     let provider = Arc::new(provider::default_provider());
     let builder = ClientConfig::builder_with_provider(provider)

@@ -7,18 +7,18 @@ use super::problem::Result;
 use super::spool::Spool;
 
 /// The maximum number of items in one line, and their maximum size in bytes.
-const ITEMS: usize = 100;
-const BYTES: usize = 256 << 10;
+const LINE_ITEMS_MAX: usize = 100;
+const LINE_BYTES_MAX: usize = 256 << 10;
 
 /// Potentially large documents, spooled in their original order.
 pub type Documents = Spool<(), Line>;
 
 /// Passes the documents to `take`.
-pub fn give(documents: Documents, take: &mut dyn FnMut(Line) -> Result<()>) -> Result<()> {
-    documents.sorted()?.try_for_each(|document| take(document?))
+pub fn emit(documents: Documents, sink: &mut dyn FnMut(Line) -> Result<()>) -> Result<()> {
+    documents.sorted()?.try_for_each(|document| sink(document?))
 }
 
-pub struct Belongings {
+pub struct AccountData {
     /// The nodes, without their items.
     nodes: Vec<Node>,
     /// Sorted by node number, then by time.
@@ -26,7 +26,7 @@ pub struct Belongings {
     documents: Documents,
 }
 
-impl Belongings {
+impl AccountData {
     pub fn new(nodes: Vec<Node>) -> Self {
         Self {
             nodes,
@@ -47,7 +47,7 @@ impl Belongings {
     }
 
     /// Passes all nodes and documents to `take`.
-    pub fn give(self, take: &mut dyn FnMut(Line) -> Result<()>) -> Result<()> {
+    pub fn emit(self, sink: &mut dyn FnMut(Line) -> Result<()>) -> Result<()> {
         let mut items = self.items.sorted()?.peekable();
         for (number, node) in (0..).zip(self.nodes) {
             let (mut line, mut size) = (node.clone(), 0);
@@ -58,15 +58,17 @@ impl Belongings {
             while let Some(next) = items.next_if(is_own) {
                 let (_, item) = next?;
                 size += item.payload.len();
-                if line.items.len() >= ITEMS || (size > BYTES && !line.items.is_empty()) {
+                if line.items.len() >= LINE_ITEMS_MAX
+                    || (size > LINE_BYTES_MAX && !line.items.is_empty())
+                {
                     let full = std::mem::replace(&mut line, node.clone());
-                    take(Line::Node(Box::new(full)))?;
+                    sink(Line::Node(Box::new(full)))?;
                     size = item.payload.len();
                 }
                 line.items.push(item);
             }
-            take(Line::Node(Box::new(line)))?;
+            sink(Line::Node(Box::new(line)))?;
         }
-        give(self.documents, take)
+        emit(self.documents, sink)
     }
 }

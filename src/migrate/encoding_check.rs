@@ -8,30 +8,30 @@ use encoding_rs::{IBM866, WINDOWS_1252};
 use super::row::Row;
 
 /// The upper 128 characters of code pages 437 (US), 850 (Western Europe) and 852 (Central Europe).
-const PAGES: [&str; 3] = [
+const CODE_PAGES: [&str; 3] = [
     "ÇüéâäàåçêëèïîìÄÅÉæÆôöòûùÿÖÜ¢£¥₧ƒáíóúñÑªº¿⌐¬½¼¡«»░▒▓│┤╡╢╖╕╣║╗╝╜╛┐└┴┬├─┼╞╟╚╔╩╦╠═╬╧╨╤╥╙╘╒╓╫╪┘┌█▄▌▐▀αßΓπΣσµτΦΘΩδ∞φε∩≡±≥≤⌠⌡÷≈°∙·√ⁿ²■\u{a0}",
     "ÇüéâäàåçêëèïîìÄÅÉæÆôöòûùÿÖÜø£Ø×ƒáíóúñÑªº¿®¬½¼¡«»░▒▓│┤ÁÂÀ©╣║╗╝¢¥┐└┴┬├─┼ãÃ╚╔╩╦╠═╬¤ðÐÊËÈıÍÎÏ┘┌█▄¦Ì▀ÓßÔÒõÕµþÞÚÛÙýÝ¯´\u{ad}±‗¾¶§÷¸°¨·¹³²■\u{a0}",
     "ÇüéâäůćçłëŐőîŹÄĆÉĹĺôöĽľŚśÖÜŤťŁ×čáíóúĄąŽžĘę¬źČş«»░▒▓│┤ÁÂĚŞ╣║╗╝Żż┐└┴┬├─┼Ăă╚╔╩╦╠═╬¤đĐĎËďŇÍÎě┘┌█▄ŢŮ▀ÓßÔŃńňŠšŔÚŕŰýÝţ´\u{ad}˝˛ˇ˘§÷¸°¨˙űŘř■\u{a0}",
 ];
 /// The number of non-ASCII values to sample.
-const ENOUGH: u32 = 10_000;
+const SAMPLE_SIZE: u32 = 10_000;
 
 /// Counts intact and garbled non-ASCII values.
 #[derive(Default)]
-pub struct Letters {
+pub struct MojibakeDetector {
     good: u32,
-    changed: u32,
+    garbled: u32,
 }
 
-impl Letters {
-    pub fn note(&mut self, row: &Row) {
-        if self.good + self.changed >= ENOUGH {
+impl MojibakeDetector {
+    pub fn sample(&mut self, row: &Row) {
+        if self.good + self.garbled >= SAMPLE_SIZE {
             return;
         }
         let texts = row.values.iter().flatten();
         for text in texts.filter(|text| !text.is_ascii()) {
-            match is_changed(text) {
-                true => self.changed += 1,
+            match is_mojibake(text) {
+                true => self.garbled += 1,
                 false => self.good += 1,
             }
         }
@@ -39,25 +39,25 @@ impl Letters {
 
     /// Whether most values are garbled. A few may be, because users also quote mojibake in
     /// messages.
-    pub fn are_changed(&self) -> bool {
-        self.changed > self.good
+    pub fn is_garbled(&self) -> bool {
+        self.garbled > self.good
     }
 }
 
 /// Whether the text is valid UTF-8 when it is encoded in one of the code pages.
-fn is_changed(text: &str) -> bool {
+fn is_mojibake(text: &str) -> bool {
     let known = [WINDOWS_1252, IBM866].into_iter().any(|page| {
         let (bytes, _, has_others) = page.encode(text);
         !has_others && std::str::from_utf8(&bytes).is_ok()
     });
-    known || PAGES.iter().any(|page| is_changed_by(page, text))
+    known || CODE_PAGES.iter().any(|page| is_mojibake_of(page, text))
 }
 
-fn is_changed_by(page: &str, text: &str) -> bool {
-    let byte = |letter: char| match letter.is_ascii() {
-        true => u8::try_from(letter).ok(),
+fn is_mojibake_of(page: &str, text: &str) -> bool {
+    let byte = |character: char| match character.is_ascii() {
+        true => u8::try_from(character).ok(),
         false => {
-            let at = page.chars().position(|other| other == letter)?;
+            let at = page.chars().position(|other| other == character)?;
             u8::try_from(at + 0x80).ok()
         }
     };
@@ -70,10 +70,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn letters_of_a_code_page_are_told_from_real_ones() {
-        for changed in ["J├╝rgen", "MÃ¼ller", "Pawe┼é", "╨Ш╨▓╨░╨╜", "đśđ▓đ░đŻ"]
+    fn mojibake_is_distinguished_from_real_text() {
+        for garbled in ["J├╝rgen", "MÃ¼ller", "Pawe┼é", "╨Ш╨▓╨░╨╜", "đśđ▓đ░đŻ"]
         {
-            assert!(is_changed(changed), "{changed}");
+            assert!(is_mojibake(garbled), "{garbled}");
         }
         for good in [
             "Müller",
@@ -85,7 +85,7 @@ mod tests {
             "Ça va ?",
             "🎉",
         ] {
-            assert!(!is_changed(good), "{good}");
+            assert!(!is_mojibake(good), "{good}");
         }
     }
 }

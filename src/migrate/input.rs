@@ -6,8 +6,8 @@ use std::io::{self, BufRead, BufReader, Read};
 use encoding_rs::{Decoder, UTF_16BE, UTF_16LE};
 use flate2::read::MultiGzDecoder;
 
-const BUFFER: usize = 256 << 10;
-const GZIP: &[u8] = &[0x1f, 0x8b];
+const BUFFER_BYTES: usize = 256 << 10;
+const GZIP_MAGIC: &[u8] = &[0x1f, 0x8b];
 /// A gzip file can contain itself, so unpacking has to stop somewhere.
 const GZIP_LAYERS_MAX: usize = 8;
 
@@ -15,7 +15,7 @@ const GZIP_LAYERS_MAX: usize = 8;
 pub struct Input {
     inner: Box<dyn BufRead>,
     /// Whether lines end with CRLF. `None` until the first line has ended.
-    is_windows: Option<bool>,
+    is_crlf: Option<bool>,
     /// Whether the last byte read was a carriage return.
     has_return: bool,
 }
@@ -24,38 +24,39 @@ impl Input {
     /// # Errors
     /// The file cannot be read, or its compressed data is damaged.
     pub fn new(file: impl Read + 'static) -> io::Result<Self> {
-        let mut inner: Box<dyn BufRead> = Box::new(BufReader::with_capacity(BUFFER, file));
+        let mut inner: Box<dyn BufRead> = Box::new(BufReader::with_capacity(BUFFER_BYTES, file));
         let mut layers = 0;
-        while inner.fill_buf()?.starts_with(GZIP) {
+        while inner.fill_buf()?.starts_with(GZIP_MAGIC) {
             layers += 1;
             if layers > GZIP_LAYERS_MAX {
-                let why = format!("compressed more than {GZIP_LAYERS_MAX} times: unpack it first");
-                return Err(io::Error::new(io::ErrorKind::InvalidData, why));
+                let message =
+                    format!("compressed more than {GZIP_LAYERS_MAX} times: unpack it first");
+                return Err(io::Error::new(io::ErrorKind::InvalidData, message));
             }
             let unpacked = MultiGzDecoder::new(inner);
-            inner = Box::new(BufReader::with_capacity(BUFFER, unpacked));
+            inner = Box::new(BufReader::with_capacity(BUFFER_BYTES, unpacked));
         }
         let start = inner.fill_buf()?;
-        let (mark, encoding) = match start {
+        let (bom_len, encoding) = match start {
             [0xef, 0xbb, 0xbf, ..] => (3, None),
             [0xff, 0xfe, ..] => (2, Some(UTF_16LE)),
             [0xfe, 0xff, ..] => (2, Some(UTF_16BE)),
             _ => (0, None),
         };
-        inner.consume(mark);
+        inner.consume(bom_len);
         if let Some(encoding) = encoding {
-            let decoded = Decoded {
+            let decoded = Utf16Decoder {
                 inner,
                 decoder: encoding.new_decoder_without_bom_handling(),
-                waiting: Vec::new(),
-                given: 0,
-                is_over: false,
+                pending: Vec::new(),
+                position: 0,
+                is_eof: false,
             };
-            inner = Box::new(BufReader::with_capacity(BUFFER, decoded));
+            inner = Box::new(BufReader::with_capacity(BUFFER_BYTES, decoded));
         }
         Ok(Self {
             inner,
-            is_windows: None,
+            is_crlf: None,
             has_return: false,
         })
     }
@@ -72,12 +73,12 @@ impl Input {
 /// Converts CRLF to LF if the first line ends with CRLF.
 impl Read for Input {
     fn read(&mut self, buf: &mut [u8]) -> io::Result<usize> {
-        if buf.is_empty() || (self.is_windows == Some(false) && !self.has_return) {
+        if buf.is_empty() || (self.is_crlf == Some(false) && !self.has_return) {
             return self.inner.read(buf);
         }
         loop {
-            let given = self.inner.fill_buf()?;
-            if given.is_empty() {
+            let available = self.inner.fill_buf()?;
+            if available.is_empty() {
                 let last = std::mem::take(&mut self.has_return);
                 if last {
                     buf[0] = b'\r';
@@ -85,10 +86,10 @@ impl Read for Input {
                 return Ok(last.into());
             }
             let (mut read, mut written) = (0, 0);
-            while let Some(&byte) = given.get(read).filter(|_| written < buf.len()) {
+            while let Some(&byte) = available.get(read).filter(|_| written < buf.len()) {
                 let had_return = std::mem::take(&mut self.has_return);
                 let is_end = byte == b'\n';
-                if had_return && !(is_end && *self.is_windows.get_or_insert(true)) {
+                if had_return && !(is_end && *self.is_crlf.get_or_insert(true)) {
                     buf[written] = b'\r';
                     written += 1;
                     continue; // retry the same byte: the buffer may be full
@@ -99,7 +100,7 @@ impl Read for Input {
                     continue;
                 }
                 if is_end {
-                    self.is_windows.get_or_insert(false);
+                    self.is_crlf.get_or_insert(false);
                 }
                 buf[written] = byte;
                 written += 1;
@@ -113,32 +114,32 @@ impl Read for Input {
 }
 
 /// Decodes UTF-16 to UTF-8.
-struct Decoded {
+struct Utf16Decoder {
     inner: Box<dyn BufRead>,
     decoder: Decoder,
-    waiting: Vec<u8>,
-    given: usize,
-    is_over: bool,
+    pending: Vec<u8>,
+    position: usize,
+    is_eof: bool,
 }
 
-impl Read for Decoded {
+impl Read for Utf16Decoder {
     fn read(&mut self, buf: &mut [u8]) -> io::Result<usize> {
-        while self.given == self.waiting.len() && !self.is_over {
+        while self.position == self.pending.len() && !self.is_eof {
             let bytes = self.inner.fill_buf()?;
-            let taken = bytes.len().min(BUFFER);
-            self.is_over = bytes.is_empty();
-            self.waiting.resize(BUFFER * 2, 0);
+            let taken = bytes.len().min(BUFFER_BYTES);
+            self.is_eof = bytes.is_empty();
+            self.pending.resize(BUFFER_BYTES * 2, 0);
             let (_, read, written, _) =
                 self.decoder
-                    .decode_to_utf8(&bytes[..taken], &mut self.waiting, self.is_over);
-            self.waiting.truncate(written);
-            self.given = 0;
+                    .decode_to_utf8(&bytes[..taken], &mut self.pending, self.is_eof);
+            self.pending.truncate(written);
+            self.position = 0;
             self.inner.consume(read);
         }
-        let rest = &self.waiting[self.given..];
+        let rest = &self.pending[self.position..];
         let count = rest.len().min(buf.len());
         buf[..count].copy_from_slice(&rest[..count]);
-        self.given += count;
+        self.position += count;
         Ok(count)
     }
 }
@@ -157,7 +158,7 @@ mod tests {
         text
     }
 
-    fn packed(bytes: &[u8]) -> Vec<u8> {
+    fn gzip(bytes: &[u8]) -> Vec<u8> {
         let mut out = flate2::write::GzEncoder::new(Vec::new(), flate2::Compression::fast());
         out.write_all(bytes).unwrap();
         out.finish().unwrap()
@@ -173,11 +174,11 @@ mod tests {
             [b"\xef\xbb\xbf", text.as_bytes()].concat(),
             windows.as_bytes().to_vec(),
             [b"\xff\xfe", &wide[..]].concat(),
-            packed(text.as_bytes()),
-            packed(&packed(windows.as_bytes())),
+            gzip(text.as_bytes()),
+            gzip(&gzip(windows.as_bytes())),
             [
-                packed(b"-- \xc3\x9cbersicht\n"),
-                packed("Emoji 🎉\n".as_bytes()),
+                gzip(b"-- \xc3\x9cbersicht\n"),
+                gzip("Emoji 🎉\n".as_bytes()),
             ]
             .concat(),
         ] {
@@ -187,12 +188,12 @@ mod tests {
 
     #[test]
     fn endless_layers_of_gzip_are_refused() {
-        let nested = (0..=GZIP_LAYERS_MAX).fold(b"a".to_vec(), |bytes, _| packed(&bytes));
+        let nested = (0..=GZIP_LAYERS_MAX).fold(b"a".to_vec(), |bytes, _| gzip(&bytes));
         assert!(Input::new(io::Cursor::new(nested)).is_err());
     }
 
     #[test]
-    fn line_ends_in_texts_stay_where_lines_end_plainly() {
+    fn crlf_is_converted_only_if_the_first_line_has_it() {
         assert_eq!(read(b"a\nb\r\nc\r"), "a\nb\r\nc\r");
         assert_eq!(read(b"a\r\nb\rc\r\nd\r"), "a\nb\rc\nd\r");
         assert_eq!(read(b""), "");

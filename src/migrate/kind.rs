@@ -6,11 +6,11 @@ use std::path::{Path, PathBuf};
 
 use super::hsqldb;
 use super::input::Input;
-use super::problem::{Problem, Result};
+use super::problem::{DumpError, Result};
 use super::sql::Dialect;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Kind {
+pub enum DumpFormat {
     /// SQL. `is_mysql` is set for MySQL and MariaDB, where a backslash is an escape.
     Sql { is_mysql: bool },
     /// Openfire's embedded database, with the path of its `.script` file.
@@ -20,7 +20,7 @@ pub enum Kind {
 }
 
 /// The magic numbers of unsupported binary formats, each with advice.
-const OTHERS: [(&[u8], &str); 12] = [
+const UNSUPPORTED_FORMATS: [(&[u8], &str); 12] = [
     (
         b"PGDMP",
         "is in PostgreSQL's custom format: convert it to SQL with pg_restore --file openfire.sql FILE",
@@ -56,7 +56,7 @@ const OTHERS: [(&[u8], &str); 12] = [
     ),
 ];
 /// Strings that occur near the start of an SQL dump.
-const SQL: [&str; 8] = [
+const SQL_MARKERS: [&str; 8] = [
     "create table",
     "insert into",
     "drop table",
@@ -67,46 +67,50 @@ const SQL: [&str; 8] = [
     "create database",
 ];
 
-impl Kind {
+impl DumpFormat {
     /// # Errors
     /// The path is not a supported dump, or cannot be read.
     pub fn of(path: &Path) -> Result<Self> {
-        let named =
-            |why: &dyn std::fmt::Display| Problem::new(format!("{}: {why}", path.display()));
+        let with_path = |reason: &dyn std::fmt::Display| {
+            DumpError::new(format!("{}: {reason}", path.display()))
+        };
         if path.is_dir() {
             return of_folder(path);
         }
-        let file = File::open(path).map_err(|error| named(&error))?;
-        let mut input = Input::new(file).map_err(|error| named(&error))?;
-        let start = input.start().map_err(|error| named(&error))?;
-        let says = |why: &str| Problem::new(format!("{} {why}", path.display()));
+        let file = File::open(path).map_err(|error| with_path(&error))?;
+        let mut input = Input::new(file).map_err(|error| with_path(&error))?;
+        let start = input.start().map_err(|error| with_path(&error))?;
+        let problem = |reason: &str| DumpError::new(format!("{} {reason}", path.display()));
         if start.is_empty() {
-            return Err(says(
+            return Err(problem(
                 "is empty: check that the dump was created without errors",
             ));
         }
-        if let Some((_, why)) = OTHERS.iter().find(|(first, _)| start.starts_with(first)) {
-            return Err(says(why));
+        if let Some((_, reason)) = UNSUPPORTED_FORMATS
+            .iter()
+            .find(|(first, _)| start.starts_with(first))
+        {
+            return Err(problem(reason));
         }
         if start.get(257..262) == Some(b"ustar") {
-            return Err(says("is a tar archive: unpack it first"));
+            return Err(problem("is a tar archive: unpack it first"));
         }
-        let given = String::from_utf8_lossy(&start[..start.len().min(64 << 10)]);
-        let text = given.to_lowercase();
+        let head = String::from_utf8_lossy(&start[..start.len().min(64 << 10)]);
+        let text = head.to_lowercase();
         if text.trim_start().starts_with('<') {
-            return of_xml(&text).map_err(says);
+            return of_xml(&text).map_err(problem);
         }
         if text.contains("set database unique name") || text.contains("create memory table") {
             return Ok(Self::Embedded(path.to_owned()));
         }
         if text.starts_with("{tables,") {
-            return Err(says(
+            return Err(problem(
                 "is a dump of ejabberd's own database: export it as XEP-0227 with ejabberdctl export_piefxis DIR",
             ));
         }
         let dialect = Dialect::detect(start);
-        if dialect != Dialect::SqlServer && !SQL.iter().any(|words| text.contains(words)) {
-            return Err(says(
+        if dialect != Dialect::SqlServer && !SQL_MARKERS.iter().any(|words| text.contains(words)) {
+            return Err(problem(
                 "is not a database dump: create one with pg_dump or mysqldump, or use Openfire's embedded-db folder",
             ));
         }
@@ -116,9 +120,9 @@ impl Kind {
     }
 }
 
-fn of_xml(text: &str) -> std::result::Result<Kind, &'static str> {
+fn of_xml(text: &str) -> std::result::Result<DumpFormat, &'static str> {
     if text.contains("urn:xmpp:pie:0") {
-        return Ok(Kind::Accounts);
+        return Ok(DumpFormat::Accounts);
     }
     if text.contains("<openfire>") {
         return Err(
@@ -131,45 +135,45 @@ fn of_xml(text: &str) -> std::result::Result<Kind, &'static str> {
     Err("is in an unsupported XML format: use a database dump or XEP-0227")
 }
 
-fn of_folder(folder: &Path) -> Result<Kind> {
+fn of_folder(folder: &Path) -> Result<DumpFormat> {
     if let Some(script) = hsqldb::script(folder) {
-        return Ok(Kind::Embedded(script));
+        return Ok(DumpFormat::Embedded(script));
     }
     let has = |name: &str| folder.join(name).exists();
     if has("toc.dat") {
-        return Err(Problem::new(format!(
+        return Err(DumpError::new(format!(
             "{} is a dump in PostgreSQL's directory format: convert it to SQL with pg_restore --file openfire.sql {0}",
             folder.display()
         )));
     }
     if !super::xep0227::files(folder)?.is_empty() {
-        return Ok(Kind::Accounts);
+        return Ok(DumpFormat::Accounts);
     }
     if has("ofUser.txt") || has("ofuser.txt") {
-        return Err(Problem::new(format!(
+        return Err(DumpError::new(format!(
             "{} was written with mysqldump --tab: make one file instead, with mysqldump --result-file openfire.sql openfire",
             folder.display()
         )));
     }
-    let places: Vec<_> = fs::read_dir(folder)?.flatten().collect();
+    let entries: Vec<_> = fs::read_dir(folder)?.flatten().collect();
     let is_sql = |file: &Path| file.extension().is_some_and(|extension| extension == "sql");
-    if places.iter().any(|place| is_sql(&place.path())) {
-        return Err(Problem::new(format!(
+    if entries.iter().any(|entry| is_sql(&entry.path())) {
+        return Err(DumpError::new(format!(
             "{} has a file for each table: concatenate them with cat {0}/*.sql > openfire.sql",
             folder.display()
         )));
     }
     // Prosody percent-encodes the dots of a domain.
-    if places
+    if entries
         .iter()
-        .any(|place| place.file_name().to_string_lossy().contains("%2e"))
+        .any(|entry| entry.file_name().to_string_lossy().contains("%2e"))
     {
-        return Err(Problem::new(format!(
+        return Err(DumpError::new(format!(
             "{} is a Prosody data directory: convert it to XEP-0227 with prosody-migrator",
             folder.display()
         )));
     }
-    Err(Problem::new(format!(
+    Err(DumpError::new(format!(
         "{} has neither openfire.script nor XEP-0227 files",
         folder.display()
     )))

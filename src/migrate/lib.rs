@@ -34,17 +34,17 @@ use hearth_base::clock::Timestamp;
 use hearth_base::config::Xmpp;
 use hearth_service::import::line::Line;
 use hearth_state::audit::ImportId;
-use kind::Kind;
+use kind::DumpFormat;
 pub use parts::{Part, Parts};
 pub use passwords::SecurityFile;
-pub use problem::{Problem, Result};
+pub use problem::{DumpError, Result};
 pub use report::{Lines, Report, Section};
 pub use submission::Batch;
 
 const DAY: Duration = Duration::from_secs(24 * 3600);
 
 /// Wraps the file while it is read, for progress reporting.
-pub type Wrap<'w> = &'w dyn Fn(File) -> Box<dyn Read>;
+pub type ReaderWrapper<'w> = &'w dyn Fn(File) -> Box<dyn Read>;
 
 /// The options of an import.
 #[derive(Clone, Debug, Default)]
@@ -67,11 +67,11 @@ pub struct Dump {
     /// The time of the oldest message.
     pub oldest: Option<Timestamp>,
     path: PathBuf,
-    found: Found,
+    contents: DumpContents,
 }
 
-enum Found {
-    Openfire(Box<openfire::Openfire>, Kind),
+enum DumpContents {
+    Openfire(Box<openfire::Openfire>, DumpFormat),
     Accounts(Box<xep0227::Accounts>),
 }
 
@@ -80,21 +80,21 @@ impl Dump {
     ///
     /// # Errors
     /// The file is not a supported dump, or is damaged. The message says what to do.
-    pub fn read(path: &Path, options: Options, wrap: Wrap) -> Result<Self> {
-        let kind = Kind::of(path)?;
-        let found = match kind {
-            Kind::Accounts => {
+    pub fn read(path: &Path, options: Options, wrap: ReaderWrapper) -> Result<Self> {
+        let kind = DumpFormat::of(path)?;
+        let contents = match kind {
+            DumpFormat::Accounts => {
                 let accounts = xep0227::Accounts::read(path, options, wrap)?;
-                Found::Accounts(Box::new(accounts))
+                DumpContents::Accounts(Box::new(accounts))
             }
             kind => {
                 let openfire = openfire::Openfire::read(path, &kind, options, wrap)?;
-                Found::Openfire(Box::new(openfire), kind)
+                DumpContents::Openfire(Box::new(openfire), kind)
             }
         };
-        let (mut report, tally) = match &found {
-            Found::Openfire(openfire, _) => (openfire.report(), openfire.tally()),
-            Found::Accounts(accounts) => (accounts.report(), accounts.tally()),
+        let (mut report, tally) = match &contents {
+            DumpContents::Openfire(openfire, _) => (openfire.report(), openfire.tally()),
+            DumpContents::Accounts(accounts) => (accounts.report(), accounts.tally()),
         };
         let days = Xmpp::default().archive_days;
         let begin = Timestamp::now().earlier(DAY * days);
@@ -103,10 +103,10 @@ impl Dump {
                 .since_epoch()
                 .saturating_sub(oldest.since_epoch());
             let age = age.as_secs().div_ceil(DAY.as_secs());
-            let why = format!(
+            let reason = format!(
                 "are kept only if archive_days in hearth.toml ({days} by default) covers them at the time of the import: the oldest needs {age}, and 0 keeps all"
             );
-            report.lose(format!("messages older than {days} days"), why);
+            report.record_loss(format!("messages older than {days} days"), reason);
         }
         Ok(Self {
             report,
@@ -114,7 +114,7 @@ impl Dump {
             messages: tally.count(),
             oldest: tally.oldest,
             path: path.to_owned(),
-            found,
+            contents,
         })
     }
 
@@ -122,10 +122,10 @@ impl Dump {
     ///
     /// # Errors
     /// The dump has changed since the first pass, or `take` fails.
-    pub fn give(self, wrap: Wrap, take: &mut dyn FnMut(Line) -> Result<()>) -> Result<()> {
-        match self.found {
-            Found::Openfire(openfire, kind) => openfire.give(&self.path, &kind, wrap, take),
-            Found::Accounts(accounts) => accounts.give(&self.path, wrap, take),
+    pub fn emit(self, wrap: ReaderWrapper, sink: &mut dyn FnMut(Line) -> Result<()>) -> Result<()> {
+        match self.contents {
+            DumpContents::Openfire(openfire, kind) => openfire.emit(&self.path, &kind, wrap, sink),
+            DumpContents::Accounts(accounts) => accounts.emit(&self.path, wrap, sink),
         }
     }
 }

@@ -15,12 +15,12 @@ use super::problem::Result;
 use super::spool::Spool;
 
 /// The maximum difference between the timestamps of two copies of a message, in milliseconds.
-const APART: i64 = 60_000;
+const COPY_WINDOW_MS: i64 = 60_000;
 /// The maximum number of recent messages that each new message is compared with.
-const COMPARED: usize = 10_000;
+const COPY_WINDOW_MESSAGES: usize = 10_000;
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct Kept {
+pub struct SpooledMessage {
     pub message: Message,
     /// A hash that is equal for all copies of the message.
     pub same: [u8; 16],
@@ -28,17 +28,13 @@ pub struct Kept {
     pub is_copied: bool,
 }
 
-impl Kept {
+impl SpooledMessage {
     /// Copies are identified by the two bare JIDs and by `texts`.
     pub fn new(message: Message, texts: &[&str], is_copied: bool) -> Self {
         let bare = |jid: &str| jid.split('/').next().unwrap_or_default().to_lowercase();
         let mut hash = Sha256::new();
-        let people = [bare(&message.from), bare(&message.to)];
-        for text in people
-            .iter()
-            .map(String::as_str)
-            .chain(texts.iter().copied())
-        {
+        let jids = [bare(&message.from), bare(&message.to)];
+        for text in jids.iter().map(String::as_str).chain(texts.iter().copied()) {
             hash.update((text.len() as u64).to_be_bytes());
             hash.update(text);
         }
@@ -57,21 +53,21 @@ impl Kept {
 }
 
 /// Sorted by time, then by the source server's sequence number.
-pub type Messages = Spool<(i64, i64), Kept>;
+pub type MessageSpool = Spool<(i64, i64), SpooledMessage>;
 
 /// Passes the deduplicated messages to `take`.
-pub fn give(messages: Messages, take: &mut dyn FnMut(Line) -> Result<()>) -> Result<()> {
-    let mut held: VecDeque<Kept> = VecDeque::new();
+pub fn emit(messages: MessageSpool, sink: &mut dyn FnMut(Line) -> Result<()>) -> Result<()> {
+    let mut held: VecDeque<SpooledMessage> = VecDeque::new();
     for next in messages.sorted()? {
         let next = next?;
         let now = next.message.at.0;
-        while held.len() >= COMPARED
+        while held.len() >= COPY_WINDOW_MESSAGES
             || held
                 .front()
-                .is_some_and(|first| first.message.at.0 < now.saturating_sub(APART))
+                .is_some_and(|first| first.message.at.0 < now.saturating_sub(COPY_WINDOW_MS))
         {
             if let Some(first) = held.pop_front() {
-                take(Line::Message(first.message))?;
+                sink(Line::Message(first.message))?;
             }
         }
         match held.iter_mut().rev().find(|other| next.is_copy_of(other)) {
@@ -80,19 +76,19 @@ pub fn give(messages: Messages, take: &mut dyn FnMut(Line) -> Result<()>) -> Res
         }
     }
     held.into_iter()
-        .try_for_each(|one| take(Line::Message(one.message)))
+        .try_for_each(|one| sink(Line::Message(one.message)))
 }
 
 /// A digest of all messages of a dump that is independent of their order.
 #[derive(Clone, Debug, Default)]
-pub struct Tally {
+pub struct MessageDigest {
     sum: [u64; 4],
     count: u64,
     /// The time of the oldest message.
     pub oldest: Option<Timestamp>,
 }
 
-impl Tally {
+impl MessageDigest {
     /// Adds a message, given as the strings that identify it.
     pub fn add<'t>(&mut self, at: Option<Timestamp>, texts: impl IntoIterator<Item = &'t str>) {
         self.oldest = self.oldest.into_iter().chain(at).min();

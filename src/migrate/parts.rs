@@ -52,9 +52,9 @@ impl Parts {
     /// If `only` is not empty, all other parts are skipped.
     pub fn new(only: &[Part], without: &[Part]) -> Self {
         let all = Part::ALL.iter().map(|(part, _)| *part);
-        let is_out =
+        let is_skipped =
             |part: &Part| without.contains(part) || !(only.is_empty() || only.contains(part));
-        Self(all.filter(is_out).collect())
+        Self(all.filter(is_skipped).collect())
     }
 
     pub fn has(&self, part: Part) -> bool {
@@ -90,7 +90,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn parts_are_chosen_or_left_out() {
+    fn parts_are_selected_or_skipped() {
         let all = Parts::default();
         assert!(Part::ALL.iter().all(|(part, _)| all.has(*part)));
         let some = Parts::new(&[Part::Users, Part::Rooms], &[Part::Rooms]);

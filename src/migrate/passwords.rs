@@ -17,15 +17,15 @@ use hearth_xml::Element;
 use sha1::Sha1;
 use sha2::{Digest, Sha256, Sha512};
 
-use super::problem::{Problem, Result};
+use super::problem::{DumpError, Result};
 
-const BLOCK: usize = 8;
+const BLOCK_SIZE: usize = 8;
 /// The PBKDF2 iteration count for deriving a key with the salt in `security.xml`.
-const ROUNDS: u32 = 100_000;
+const KDF_ITERATIONS: u32 = 100_000;
 /// The encryption key for properties if `security.xml` specifies none.
 const DEFAULT_KEY: &str = "Blowfish-CBC";
 /// The number of rows tried to find out which of two keys is in use.
-const TRIED: usize = 20;
+const KEY_PROBE_ROWS: usize = 20;
 
 /// The encryption settings in Openfire's `conf/security.xml`.
 #[derive(Clone, Debug, Default)]
@@ -39,17 +39,17 @@ impl SecurityFile {
     /// # Errors
     /// The text is not a `security.xml`.
     pub fn parse(text: &str) -> Result<Self> {
-        let wrong = || Problem::new("this is not Openfire's conf/security.xml");
+        let invalid = || DumpError::new("this is not Openfire's conf/security.xml");
         // The parser rejects comments, so they are removed first.
         let mut plain = String::new();
         let mut rest = text.trim_start_matches('\u{feff}');
         while let Some((before, comment)) = rest.split_once("<!--") {
             plain.push_str(before);
-            rest = comment.split_once("-->").ok_or_else(wrong)?.1;
+            rest = comment.split_once("-->").ok_or_else(invalid)?.1;
         }
         plain.push_str(rest);
-        let root = Element::stored(plain.trim()).map_err(|_| wrong())?;
-        let encrypt = root.child("encrypt", "").ok_or_else(wrong)?;
+        let root = Element::stored(plain.trim()).map_err(|_| invalid())?;
+        let encrypt = root.child("encrypt", "").ok_or_else(invalid)?;
         let blowfish = encrypt.child("blowfish", "");
         let text = |parent: Option<&Element>, name| {
             let text = parent?.child(name, "")?.text().trim().to_owned();
@@ -66,12 +66,12 @@ impl SecurityFile {
 
 /// Decrypts values that Openfire has encrypted with Blowfish.
 #[derive(Default)]
-pub struct Opener {
+pub struct SecretDecryptor {
     /// The candidate keys, most likely first.
     keys: Vec<Vec<u8>>,
 }
 
-impl Opener {
+impl SecretDecryptor {
     /// New installations derive the key with a salt. Older passwords still use the unsalted key.
     pub fn new(key: Option<&str>, security: Option<&SecurityFile>) -> Self {
         let Some(key) = key else {
@@ -79,7 +79,7 @@ impl Opener {
         };
         let salt = security.and_then(|security| security.salt.as_ref());
         let salted = salt.map(|salt| {
-            pbkdf2::pbkdf2_hmac_array::<Sha512, 32>(key.as_bytes(), salt, ROUNDS).to_vec()
+            pbkdf2::pbkdf2_hmac_array::<Sha512, 32>(key.as_bytes(), salt, KDF_ITERATIONS).to_vec()
         });
         let plain = Sha1::digest(key.as_bytes()).to_vec();
         Self {
@@ -88,10 +88,10 @@ impl Opener {
     }
 
     /// The decryptor for encrypted properties.
-    pub fn of_properties(security: Option<&SecurityFile>) -> Self {
+    pub fn for_properties(security: Option<&SecurityFile>) -> Self {
         let default = Self::new(Some(DEFAULT_KEY), security);
         let own = security.and_then(|security| security.key.as_ref());
-        let own = own.and_then(|own| default.open(own.expose()));
+        let own = own.and_then(|own| default.decrypt_text(own.expose()));
         match own {
             Some(key) => Self::new(Some(&key), security),
             None => default,
@@ -100,11 +100,12 @@ impl Opener {
 
     /// Moves to the front the key that decrypts a password to one that matches its SCRAM
     /// credential.
-    pub fn learn<'r>(&mut self, rows: impl Iterator<Item = (&'r str, &'r Credential)>) {
-        for (text, credential) in rows.take(TRIED) {
-            let opens =
-                |key: &Vec<u8>| decrypt(text, key).is_some_and(|one| fits(credential, &one));
-            if let Some(at) = self.keys.iter().position(opens) {
+    pub fn detect_key<'r>(&mut self, rows: impl Iterator<Item = (&'r str, &'r Credential)>) {
+        for (text, credential) in rows.take(KEY_PROBE_ROWS) {
+            let is_right_key = |key: &Vec<u8>| {
+                decrypt(text, key).is_some_and(|one| matches_password(credential, &one))
+            };
+            if let Some(at) = self.keys.iter().position(is_right_key) {
                 self.keys.swap(0, at);
                 return;
             }
@@ -112,13 +113,13 @@ impl Opener {
     }
 
     /// Decrypts with the first key that yields valid padding and valid UTF-16.
-    pub fn open(&self, text: &str) -> Option<String> {
+    pub fn decrypt_text(&self, text: &str) -> Option<String> {
         self.keys.iter().find_map(|key| decrypt(text, key))
     }
 }
 
 /// Whether the password matches the credential. Openfire hashes passwords without SASLprep.
-fn fits(credential: &Credential, password: &str) -> bool {
+fn matches_password(credential: &Credential, password: &str) -> bool {
     let hash = credential.hash();
     let (salt, rounds) = (credential.salt(), credential.iterations());
     let salted = match hash {
@@ -135,10 +136,10 @@ fn fits(credential: &Credential, password: &str) -> bool {
 /// Decrypts hex text that consists of an initialization vector and the ciphertext.
 fn decrypt(text: &str, key: &[u8]) -> Option<String> {
     let bytes = HEXLOWER_PERMISSIVE.decode(text.trim().as_bytes()).ok()?;
-    let (vector, encrypted) = bytes.split_at_checked(BLOCK)?;
-    let mut cipher = Decryptor::<Blowfish>::new_from_slices(key, vector).ok()?;
+    let (iv, encrypted) = bytes.split_at_checked(BLOCK_SIZE)?;
+    let mut cipher = Decryptor::<Blowfish>::new_from_slices(key, iv).ok()?;
     let mut clear = encrypted.to_vec();
-    let (blocks, rest) = clear.as_chunks_mut::<BLOCK>();
+    let (blocks, rest) = clear.as_chunks_mut::<BLOCK_SIZE>();
     if !rest.is_empty() {
         return None;
     }
@@ -147,7 +148,7 @@ fn decrypt(text: &str, key: &[u8]) -> Option<String> {
     }
     let padding = usize::from(*clear.last()?);
     let end = clear.len().checked_sub(padding)?;
-    let is_padded = (1..=BLOCK).contains(&padding)
+    let is_padded = (1..=BLOCK_SIZE).contains(&padding)
         && clear[end..]
             .iter()
             .all(|byte| usize::from(*byte) == padding);
@@ -172,21 +173,21 @@ pub fn credential(salt: &str, iterations: i64, stored: &str, server: &str) -> Op
 }
 
 /// An account, with its plaintext password if that is recoverable.
-pub struct Person {
+pub struct SourceAccount {
     pub account: Account,
     pub password: Option<Secret>,
 }
 
-impl Person {
+impl SourceAccount {
     /// Derives all SCRAM credentials from the password. An existing credential is kept if it also
     /// works for clients that apply SASLprep.
-    fn strengthen(mut self, iterations: u32) -> Account {
+    fn upgrade_credentials(mut self, iterations: u32) -> Account {
         let Some(password) = &self.password else {
             return self.account;
         };
         let password = password.expose();
         let old = self.account.credentials.first();
-        if old.is_some_and(|old| !fits(old, password)) {
+        if old.is_some_and(|old| !matches_password(old, password)) {
             return self.account; // the password has changed since it was encrypted
         }
         // Deterministic salts, so that a second import derives the same credentials.
@@ -213,22 +214,30 @@ impl Person {
 }
 
 /// Upgrades the credentials of many accounts, using all CPUs.
-pub fn strengthen(people: Vec<Person>, iterations: u32) -> Vec<Account> {
+pub fn upgrade_credentials(source_accounts: Vec<SourceAccount>, iterations: u32) -> Vec<Account> {
     let iterations = iterations.max(DEFAULT_ITERATIONS);
-    if people.iter().all(|person| person.password.is_none()) {
-        return people.into_iter().map(|person| person.account).collect();
+    if source_accounts
+        .iter()
+        .all(|source| source.password.is_none())
+    {
+        return source_accounts
+            .into_iter()
+            .map(|source| source.account)
+            .collect();
     }
     let threads = thread::available_parallelism().map_or(1, usize::from);
-    let size = people.len().div_ceil(threads).max(1);
-    let mut people = people.into_iter();
+    let size = source_accounts.len().div_ceil(threads).max(1);
+    let mut source_accounts = source_accounts.into_iter();
     let parts = std::iter::from_fn(|| {
-        let part: Vec<Person> = people.by_ref().take(size).collect();
+        let part: Vec<SourceAccount> = source_accounts.by_ref().take(size).collect();
         (!part.is_empty()).then_some(part)
     });
     thread::scope(|scope| {
-        let work = |part: Vec<Person>| {
+        let work = |part: Vec<SourceAccount>| {
             scope.spawn(move || {
-                let accounts = part.into_iter().map(|person| person.strengthen(iterations));
+                let accounts = part
+                    .into_iter()
+                    .map(|source| source.upgrade_credentials(iterations));
                 accounts.collect::<Vec<_>>()
             })
         };
@@ -247,33 +256,38 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_password_is_opened_with_its_key_alone() {
+    fn a_password_is_decrypted_only_with_its_key() {
         // Of a row that Openfire 5.1 has written for the password `Tr0ub4dor&3`.
         let text = "f02940e2cb118fd97e8208ccaf5fd0c7caa40ce75d4c9174a825723e9124aa3b";
-        let opener = Opener::new(Some("r6q19lJ8Jvby4pd"), None);
-        assert_eq!(opener.open(text).as_deref(), Some("Tr0ub4dor&3"));
+        let decryptor = SecretDecryptor::new(Some("r6q19lJ8Jvby4pd"), None);
+        assert_eq!(decryptor.decrypt_text(text).as_deref(), Some("Tr0ub4dor&3"));
         assert_ne!(
-            Opener::new(Some("other"), None).open(text).as_deref(),
+            SecretDecryptor::new(Some("other"), None)
+                .decrypt_text(text)
+                .as_deref(),
             Some("Tr0ub4dor&3")
         );
         for damaged in ["", "f0", &text[..40], &text[..31], "no hex"] {
-            assert_eq!(opener.open(damaged), None, "{damaged}");
+            assert_eq!(decryptor.decrypt_text(damaged), None, "{damaged}");
         }
     }
 
     #[test]
-    fn keys_fit_the_text_as_it_was_typed() {
+    fn a_credential_matches_the_unprepared_password() {
         let bob = credential(
             "jlL5NpkQnJFoDa2s5+wOf0wmSfhZxmQA",
             4096,
             "gjitaOSqcyCMQ9ycjRm7RAseUhQ=",
             "8I6yyNqEossuaUSBIaWpxnRGCqE=",
         );
-        assert!(fits(&bob.clone().unwrap(), "Tr0ub4dor&3") && !fits(&bob.unwrap(), "x"));
+        assert!(
+            matches_password(&bob.clone().unwrap(), "Tr0ub4dor&3")
+                && !matches_password(&bob.unwrap(), "x")
+        );
     }
 
     #[test]
-    fn only_the_security_file_is_one() {
+    fn security_xml_is_parsed_and_other_files_are_rejected() {
         let text = "<security><!-- <x --><encrypt><blowfish><kdf>pbkdf2</kdf><salt>AAAA</salt></blowfish></encrypt></security>";
         assert_eq!(SecurityFile::parse(text).unwrap().salt, Some(vec![0, 0, 0]));
         let plain = text.replace("pbkdf2", "sha1");

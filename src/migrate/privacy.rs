@@ -39,7 +39,9 @@ impl PrivacyLists {
         match added {
             Ok(()) if lists.is_empty() => {}
             Ok(()) => drop(self.0.insert(owner.clone(), lists)),
-            Err(why) => report.lose(what, format!("a privacy list is not imported: {why}")),
+            Err(error) => {
+                report.record_loss(what, format!("a privacy list is not imported: {error}"))
+            }
         }
     }
 
@@ -80,7 +82,10 @@ fn read_items(list: &Element, what: &str, report: &mut Report) -> List {
     for item in list.children() {
         match xml::parse_item(item) {
             Ok(item) => items.push(item),
-            Err(why) => report.lose(what, format!("an item of a privacy list is skipped: {why}")),
+            Err(error) => report.record_loss(
+                what,
+                format!("an item of a privacy list is skipped: {error}"),
+            ),
         }
     }
     items.sort_by_key(|item| item.order);

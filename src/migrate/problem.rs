@@ -3,34 +3,34 @@
 use std::io;
 
 #[derive(Debug, thiserror::Error)]
-pub enum Problem {
+pub enum DumpError {
     #[error("{0}")]
     Dump(String),
     #[error(transparent)]
     File(#[from] io::Error),
     /// The dump is valid, but the consumer of its lines failed.
     #[error(transparent)]
-    Taker(Box<dyn std::error::Error + Send + Sync>),
+    Sink(Box<dyn std::error::Error + Send + Sync>),
 }
 
-impl Problem {
-    pub fn new(why: impl Into<String>) -> Self {
-        Self::Dump(why.into())
+impl DumpError {
+    pub fn new(reason: impl Into<String>) -> Self {
+        Self::Dump(reason.into())
     }
 
     /// The dump is truncated.
-    pub fn cut(place: &str) -> Self {
+    pub fn truncated(location: &str) -> Self {
         Self::Dump(format!(
-            "the dump is cut off {place}: check that the disk is not full, and create it again"
+            "the dump is cut off {location}: check that the disk is not full, and create it again"
         ))
     }
 
     /// The dump contains something that no dump tool writes.
-    pub fn damaged(why: &str) -> Self {
+    pub fn damaged(reason: &str) -> Self {
         Self::Dump(format!(
-            "{why}, so the dump is damaged: create it again, without the tool's log messages in the file"
+            "{reason}, so the dump is damaged: create it again, without the tool's log messages in the file"
         ))
     }
 }
 
-pub type Result<T> = std::result::Result<T, Problem>;
+pub type Result<T> = std::result::Result<T, DumpError>;

@@ -6,42 +6,47 @@ use std::fmt;
 use serde_json::{Value, json};
 
 /// The maximum number of names per line in the human-readable report. The JSON report has all.
-const NAMED: usize = 5;
+const NAMES_MAX: usize = 5;
 /// The maximum number of reasons in the human-readable report.
-const SHOWN: usize = 50;
+const REASONS_MAX: usize = 50;
 
 /// Reasons in insertion order, each with the objects that it applies to.
 #[derive(Clone, Debug, Default)]
 struct Notes {
     all: Vec<(String, BTreeSet<String>)>,
-    places: HashMap<String, usize>,
+    positions: HashMap<String, usize>,
 }
 
 impl Notes {
-    fn add(&mut self, what: String, why: String) {
-        let place = *self.places.entry(why.clone()).or_insert(self.all.len());
-        match self.all.get_mut(place) {
-            Some((_, others)) => drop(others.insert(what)),
-            None => self.all.push((why, BTreeSet::from([what]))),
+    fn add(&mut self, subject: String, reason: String) {
+        let position = *self
+            .positions
+            .entry(reason.clone())
+            .or_insert(self.all.len());
+        match self.all.get_mut(position) {
+            Some((_, others)) => drop(others.insert(subject)),
+            None => self.all.push((reason, BTreeSet::from([subject]))),
         }
     }
 
-    fn remove(&mut self, why: &str) {
-        self.all.retain(|(other, _)| other != why);
-        let reasons = self.all.iter().map(|(why, _)| why.clone());
-        self.places = reasons.zip(0..).collect();
+    fn remove(&mut self, reason: &str) {
+        self.all.retain(|(other, _)| other != reason);
+        let reasons = self.all.iter().map(|(reason, _)| reason.clone());
+        self.positions = reasons.zip(0..).collect();
     }
 
     fn to_json(&self) -> Value {
-        let note = |(why, what): &(String, BTreeSet<String>)| json!({ "what": what, "why": why });
+        let note = |(reason, subject): &(String, BTreeSet<String>)| json!({ "what": subject, "why": reason });
         self.all.iter().map(note).collect()
     }
 
     fn lines(&self) -> Lines {
-        let note = |(why, what): &(String, BTreeSet<String>)| (shortened(what.iter()), why.clone());
+        let note = |(reason, subject): &(String, BTreeSet<String>)| {
+            (shortened(subject.iter()), reason.clone())
+        };
         Lines::Notes {
-            shown: self.all.iter().take(SHOWN).map(note).collect(),
-            more: self.all.len().saturating_sub(SHOWN),
+            shown: self.all.iter().take(REASONS_MAX).map(note).collect(),
+            more: self.all.len().saturating_sub(REASONS_MAX),
         }
     }
 }
@@ -84,13 +89,13 @@ impl fmt::Display for Section {
         writeln!(f, "{}", self.title)?;
         match &self.lines {
             Lines::Counts(counts) => {
-                for (count, what) in counts {
-                    writeln!(f, "  {count:>8} {what}")?;
+                for (count, subject) in counts {
+                    writeln!(f, "  {count:>8} {subject}")?;
                 }
             }
             Lines::Notes { shown, more } => {
-                for (what, why) in shown {
-                    writeln!(f, "  {what}: {why}")?;
+                for (subject, reason) in shown {
+                    writeln!(f, "  {subject}: {reason}")?;
                 }
                 if *more > 0 {
                     writeln!(f, "  and {more} more, which --json shows")?;
@@ -122,7 +127,7 @@ pub struct Report {
 pub struct Passwords {
     pub readable: u64,
     /// Accounts that have only SCRAM credentials.
-    pub keys: u64,
+    pub hashed_only: u64,
     /// The subset that can use only SCRAM-SHA-1 until they get a new password.
     pub weak: u64,
     pub none: Vec<String>,
@@ -130,7 +135,7 @@ pub struct Passwords {
 
 impl Report {
     /// Sets whether the data that follows is part of the import. If not, it is not recorded.
-    pub fn heed(&mut self, is_wanted: bool) {
+    pub fn set_recording(&mut self, is_wanted: bool) {
         self.is_silent = !is_wanted;
     }
 
@@ -141,32 +146,32 @@ impl Report {
     }
 
     /// Records that something is not imported, or is imported with changes.
-    pub fn lose(&mut self, what: impl Into<String>, why: impl Into<String>) {
+    pub fn record_loss(&mut self, subject: impl Into<String>, reason: impl Into<String>) {
         if !self.is_silent {
-            self.lost.add(what.into(), why.into());
+            self.lost.add(subject.into(), reason.into());
         }
     }
 
     /// Records a decision that the operator must make before importing.
-    pub fn decide(&mut self, what: impl Into<String>, why: impl Into<String>) {
+    pub fn require_decision(&mut self, subject: impl Into<String>, reason: impl Into<String>) {
         if !self.is_silent {
-            self.decisions.add(what.into(), why.into());
+            self.decisions.add(subject.into(), reason.into());
         }
     }
 
-    /// Like [`Report::decide`], for a decision that [`Report::apply_remedies`] can clear.
-    pub fn decide_unless(&mut self, remedy: Remedy, what: &str, why: &'static str) {
+    /// Like [`Report::require_decision`], for a decision that [`Report::apply_remedies`] can clear.
+    pub fn require_decision_unless(&mut self, remedy: Remedy, subject: &str, reason: &'static str) {
         if !self.is_silent {
-            self.decide(what, why);
-            self.remedies.push((why, remedy));
+            self.require_decision(subject, reason);
+            self.remedies.push((reason, remedy));
         }
     }
 
     /// Clears the decisions that the properties of the target cluster have already settled.
     pub fn apply_remedies(&mut self, property: impl Fn(&str) -> Option<String>) {
-        for (why, remedy) in &self.remedies {
+        for (reason, remedy) in &self.remedies {
             if property(remedy.key).is_some_and(|value| (remedy.accepts)(value.trim())) {
-                self.decisions.remove(why);
+                self.decisions.remove(reason);
             }
         }
     }
@@ -178,7 +183,7 @@ impl Report {
     pub fn to_json(&self) -> Value {
         let Passwords {
             readable,
-            keys,
+            hashed_only,
             weak,
             none,
         } = &self.passwords;
@@ -186,7 +191,7 @@ impl Report {
             "server": self.server,
             "domain": self.domain,
             "counts": self.counts,
-            "passwords": { "readable": readable, "keysOnly": keys, "onlyScramSha1": weak, "none": none },
+            "passwords": { "readable": readable, "keysOnly": hashed_only, "onlyScramSha1": weak, "none": none },
             "notTakenOver": self.lost.to_json(),
             "decideFirst": self.decisions.to_json(),
         })
@@ -224,7 +229,7 @@ impl Passwords {
     fn counts(&self) -> Vec<(u64, String)> {
         let names = shortened(self.none.iter());
         let all = [
-            (self.readable + self.keys, "accounts keep their password".to_owned()),
+            (self.readable + self.hashed_only, "accounts keep their password".to_owned()),
             (
                 self.weak,
                 "of them are limited to SCRAM-SHA-1 until they get a new password or log in with PLAIN"
@@ -256,8 +261,8 @@ impl fmt::Display for Report {
 /// Joins the first few names. Control characters are replaced, so that user-supplied names cannot
 /// affect a terminal.
 fn shortened<'n>(names: impl ExactSizeIterator<Item = &'n String>) -> String {
-    let more = names.len().saturating_sub(NAMED);
-    let names: Vec<&str> = names.take(NAMED).map(String::as_str).collect();
+    let more = names.len().saturating_sub(NAMES_MAX);
+    let names: Vec<&str> = names.take(NAMES_MAX).map(String::as_str).collect();
     let mut text = names.join(", ");
     if more > 0 {
         text += &format!(" and {more} more");

@@ -52,9 +52,9 @@ impl Row {
 }
 
 /// Removes characters that XML cannot contain, and truncates to `most` characters.
-pub fn fitting(text: &str, most: usize) -> String {
-    let letters = text.chars().filter(|letter| is_allowed(*letter));
-    letters.take(most).collect()
+pub fn sanitized(text: &str, max_chars: usize) -> String {
+    let chars = text.chars().filter(|c| is_allowed(*c));
+    chars.take(max_chars).collect()
 }
 
 #[cfg(test)]
@@ -62,7 +62,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn padding_and_zeros_mean_nothing() {
+    fn padding_is_ignored_and_zero_means_unset() {
         let columns = ["a", "b", "c", "d"].map(str::to_owned);
         let values = ["001797867337969", "0              ", "1"].map(|text| Some(text.to_owned()));
         let row = Row {

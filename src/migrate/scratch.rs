@@ -14,10 +14,10 @@ use hearth_base::ids;
 /// memory.
 pub fn folder() -> PathBuf {
     let chosen = std::env::var_os("TMPDIR").map(PathBuf::from);
-    let places = [chosen, Some("/var/tmp".into())].into_iter().flatten();
-    places
+    let candidates = [chosen, Some("/var/tmp".into())].into_iter().flatten();
+    candidates
         .into_iter()
-        .find(|place| place.is_dir())
+        .find(|directory| directory.is_dir())
         .unwrap_or_else(std::env::temp_dir)
 }
 

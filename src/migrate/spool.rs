@@ -15,61 +15,61 @@ use serde::de::DeserializeOwned;
 use super::scratch;
 
 /// The number of buffered bytes at which a run is written to the file.
-const PART: usize = if cfg!(test) { 64 } else { 64 << 20 };
-const BUFFER: usize = 64 << 10;
+const RUN_BYTES: usize = if cfg!(test) { 64 } else { 64 << 20 };
+const BUFFER_BYTES: usize = 64 << 10;
 
 /// Values sorted by key. The sort is stable.
 pub struct Spool<K, T> {
-    waiting: Vec<(K, u64, Vec<u8>)>,
+    buffered: Vec<(K, u64, Vec<u8>)>,
     size: usize,
     count: u64,
     file: Option<File>,
     /// The start and end offsets of the runs in the file.
-    parts: Vec<(u64, u64)>,
+    runs: Vec<(u64, u64)>,
     kind: PhantomData<T>,
 }
 
 impl<K: Ord + Copy + Serialize + DeserializeOwned, T: Serialize + DeserializeOwned> Spool<K, T> {
     pub fn new() -> Self {
         Self {
-            waiting: Vec::new(),
+            buffered: Vec::new(),
             size: 0,
             count: 0,
             file: None,
-            parts: Vec::new(),
+            runs: Vec::new(),
             kind: PhantomData,
         }
     }
 
     /// # Errors
     /// The disk is full.
-    pub fn push(&mut self, key: K, thing: &T) -> io::Result<()> {
-        let bytes = postcard::to_allocvec(thing).map_err(io::Error::other)?;
+    pub fn push(&mut self, key: K, value: &T) -> io::Result<()> {
+        let bytes = postcard::to_allocvec(value).map_err(io::Error::other)?;
         self.size += bytes.len() + size_of::<(K, u64, Vec<u8>)>();
-        self.waiting.push((key, self.count, bytes));
+        self.buffered.push((key, self.count, bytes));
         self.count += 1;
-        if self.size >= PART {
+        if self.size >= RUN_BYTES {
             self.write()?;
         }
         Ok(())
     }
 
     fn write(&mut self) -> io::Result<()> {
-        self.waiting.sort_unstable();
+        self.buffered.sort_unstable();
         let mut file = match self.file.take() {
             Some(file) => file,
             None => scratch::create()?,
         };
         let begin = file.seek(SeekFrom::End(0))?;
-        let mut out = BufWriter::with_capacity(BUFFER, &file);
-        for record in self.waiting.drain(..) {
+        let mut out = BufWriter::with_capacity(BUFFER_BYTES, &file);
+        for record in self.buffered.drain(..) {
             let bytes = postcard::to_allocvec(&record).map_err(io::Error::other)?;
             out.write_all(&(bytes.len() as u64).to_be_bytes())?;
             out.write_all(&bytes)?;
         }
         out.flush()?;
         drop(out);
-        self.parts.push((begin, file.stream_position()?));
+        self.runs.push((begin, file.stream_position()?));
         self.file = Some(file);
         self.size = 0;
         Ok(())
@@ -80,21 +80,24 @@ impl<K: Ord + Copy + Serialize + DeserializeOwned, T: Serialize + DeserializeOwn
     /// # Errors
     /// The disk failed.
     pub fn sorted(mut self) -> io::Result<Sorted<K, T>> {
-        self.waiting.sort_unstable();
+        self.buffered.sort_unstable();
         let file = self.file.map(Arc::new);
-        let parts = self.parts.iter().zip(file.iter().cycle());
-        let parts = parts.map(|(&(at, end), file)| {
+        let runs = self.runs.iter().zip(file.iter().cycle());
+        let runs = runs.map(|(&(at, end), file)| {
             let file = Arc::clone(file);
-            Part::File(BufReader::with_capacity(BUFFER, Slice { file, at, end }))
+            Run::File(BufReader::with_capacity(
+                BUFFER_BYTES,
+                Slice { file, at, end },
+            ))
         });
-        let memory = Part::Memory(self.waiting.into_iter());
+        let memory = Run::Memory(self.buffered.into_iter());
         let mut sorted = Sorted {
-            parts: parts.chain([memory]).collect(),
+            runs: runs.chain([memory]).collect(),
             next: BinaryHeap::new(),
             kind: PhantomData,
         };
-        for part in 0..sorted.parts.len() {
-            sorted.advance(part)?;
+        for run in 0..sorted.runs.len() {
+            sorted.advance(run)?;
         }
         Ok(sorted)
     }
@@ -110,8 +113,8 @@ struct Slice {
 impl Read for Slice {
     fn read(&mut self, buf: &mut [u8]) -> io::Result<usize> {
         let left = usize::try_from(self.end - self.at).unwrap_or(usize::MAX);
-        let most = buf.len().min(left);
-        let read = self.file.read_at(&mut buf[..most], self.at)?;
+        let len = buf.len().min(left);
+        let read = self.file.read_at(&mut buf[..len], self.at)?;
         self.at += read as u64;
         Ok(read)
     }
@@ -119,12 +122,12 @@ impl Read for Slice {
 
 type Record<K> = (K, u64, Vec<u8>);
 
-enum Part<K> {
+enum Run<K> {
     File(BufReader<Slice>),
     Memory(std::vec::IntoIter<Record<K>>),
 }
 
-impl<K: DeserializeOwned> Part<K> {
+impl<K: DeserializeOwned> Run<K> {
     fn next(&mut self) -> io::Result<Option<Record<K>>> {
         let input = match self {
             Self::Memory(records) => return Ok(records.next()),
@@ -144,31 +147,31 @@ impl<K: DeserializeOwned> Part<K> {
 }
 
 /// A record with the index of its run before the bytes, ordered for a min-heap.
-type First<K> = Reverse<(K, u64, usize, Vec<u8>)>;
+type HeapEntry<K> = Reverse<(K, u64, usize, Vec<u8>)>;
 
 /// An iterator over the values of a [`Spool`] in sorted order.
 pub struct Sorted<K, T> {
-    parts: Vec<Part<K>>,
+    runs: Vec<Run<K>>,
     /// The next record of each run.
-    next: BinaryHeap<First<K>>,
+    next: BinaryHeap<HeapEntry<K>>,
     kind: PhantomData<T>,
 }
 
 impl<K: Ord + DeserializeOwned, T: DeserializeOwned> Sorted<K, T> {
-    fn advance(&mut self, part: usize) -> io::Result<()> {
-        if let Some((key, number, bytes)) = self.parts[part].next()? {
-            self.next.push(Reverse((key, number, part, bytes)));
+    fn advance(&mut self, run: usize) -> io::Result<()> {
+        if let Some((key, number, bytes)) = self.runs[run].next()? {
+            self.next.push(Reverse((key, number, run, bytes)));
         }
         Ok(())
     }
 
     fn take(&mut self) -> io::Result<Option<T>> {
-        let Some(Reverse((_, _, part, bytes))) = self.next.pop() else {
+        let Some(Reverse((_, _, run, bytes))) = self.next.pop() else {
             return Ok(None);
         };
-        self.advance(part)?;
-        let thing = postcard::from_bytes(&bytes);
-        thing.map(Some).map_err(io::Error::other)
+        self.advance(run)?;
+        let value = postcard::from_bytes(&bytes);
+        value.map(Some).map_err(io::Error::other)
     }
 }
 
@@ -189,7 +192,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn things_come_back_in_order(keys in proptest::collection::vec(0..20_i64, 0..60)) {
+        fn values_are_sorted_stably(keys in proptest::collection::vec(0..20_i64, 0..60)) {
             let mut spool = Spool::new();
             for (number, key) in keys.iter().enumerate() {
                 spool.push(*key, &(*key, number)).unwrap();

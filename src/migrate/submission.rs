@@ -1,14 +1,14 @@
 //! Sends a dump to a cluster in batches, skipping the messages that an earlier import has stored.
 
-use hearth_service::import::Done;
+use hearth_service::import::ImportResult;
 use hearth_service::import::line::{Beginning, Ending, Line};
 
 use super::problem::Result;
-use super::{Dump, Wrap};
+use super::{Dump, ReaderWrapper};
 
 /// The maximum number of lines in a batch, and its approximate maximum size in bytes.
-const LINES: usize = 1_000;
-const BYTES: usize = 512 << 10;
+const BATCH_LINES: usize = 1_000;
+const BATCH_BYTES: usize = 512 << 10;
 
 /// The lines of one import request.
 pub struct Batch {
@@ -29,16 +29,16 @@ impl Batch {
     }
 }
 
-pub type Send<'s> = &'s mut dyn FnMut(Batch) -> Result<Done>;
+pub type SendBatch<'s> = &'s mut dyn FnMut(Batch) -> Result<ImportResult>;
 
-struct Outbox<'s> {
-    send: Send<'s>,
+struct Batcher<'s> {
+    send: SendBatch<'s>,
     batch: Batch,
     size: usize,
     /// Messages that the cluster had before this import.
     known: u64,
     seen: u64,
-    done: Done,
+    done: ImportResult,
 }
 
 impl Dump {
@@ -46,7 +46,12 @@ impl Dump {
     ///
     /// # Errors
     /// The dump has changed, or `send` fails.
-    pub fn deliver(self, source: String, wrap: Wrap, send: Send) -> Result<Done> {
+    pub fn deliver(
+        self,
+        source: String,
+        wrap: ReaderWrapper,
+        send: SendBatch,
+    ) -> Result<ImportResult> {
         let about = self.report.lines();
         let beginning = Beginning {
             source,
@@ -56,7 +61,7 @@ impl Dump {
         };
         let lines = vec![Line::Begin(beginning)];
         let done = send(Batch { lines, before: 0 })?;
-        let mut outbox = Outbox {
+        let mut batcher = Batcher {
             known: done.messages,
             seen: 0,
             batch: Batch {
@@ -67,16 +72,16 @@ impl Dump {
             send,
             done,
         };
-        self.give(wrap, &mut |line| outbox.take(line))?;
-        let about = outbox.done.lines();
-        outbox.batch.lines.push(Line::End(Ending { about }));
-        outbox.flush()?;
-        Ok(outbox.done)
+        self.emit(wrap, &mut |line| batcher.push(line))?;
+        let about = batcher.done.lines();
+        batcher.batch.lines.push(Line::End(Ending { about }));
+        batcher.flush()?;
+        Ok(batcher.done)
     }
 }
 
-impl Outbox<'_> {
-    fn take(&mut self, line: Line) -> Result<()> {
+impl Batcher<'_> {
+    fn push(&mut self, line: Line) -> Result<()> {
         if matches!(line, Line::Message(_)) {
             self.seen += 1;
             if self.seen <= self.known {
@@ -87,7 +92,8 @@ impl Outbox<'_> {
         // sent first, and they go in one batch.
         let is_last = matches!(line, Line::Property(_));
         let was_last = matches!(self.batch.lines.first(), Some(Line::Property(_)));
-        let is_full = self.batch.lines.len() >= LINES || self.size + line.size() > BYTES;
+        let is_full =
+            self.batch.lines.len() >= BATCH_LINES || self.size + line.size() > BATCH_BYTES;
         if !was_last && (is_last || is_full) {
             self.flush()?;
         }
@@ -136,9 +142,9 @@ mod tests {
         let mut sent = Vec::new();
         let mut send = |batch: Batch| {
             sent.push((batch.before, batch.lines.len()));
-            Ok(Done::default())
+            Ok(ImportResult::default())
         };
-        let mut outbox = Outbox {
+        let mut batcher = Batcher {
             send: &mut send,
             batch: Batch {
                 lines: Vec::new(),
@@ -147,17 +153,17 @@ mod tests {
             size: 0,
             known,
             seen: 0,
-            done: Done::default(),
+            done: ImportResult::default(),
         };
         for _ in 0..count {
-            assert!(outbox.take(message()).is_ok());
+            assert!(batcher.push(message()).is_ok());
         }
-        assert!(outbox.flush().is_ok());
+        assert!(batcher.flush().is_ok());
         sent
     }
 
     #[test]
-    fn each_batch_says_how_many_messages_are_before_it() {
+    fn each_batch_has_its_message_offset() {
         assert_eq!(batches(2500, 0), [(0, 1000), (1000, 1000), (2000, 500)]);
         assert_eq!(batches(2500, 1200), [(1200, 1000), (2200, 300)]);
     }

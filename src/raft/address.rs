@@ -7,19 +7,19 @@ use uuid::Uuid;
 
 /// Written as `uuid@host:port`. A standalone node has no address.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Address {
+pub struct MemberAddress {
     pub uuid: Uuid,
     /// `host:port` of its cluster listener.
-    pub at: String,
+    pub host_port: String,
 }
 
-impl Address {
+impl MemberAddress {
     /// Parses the address in a membership entry. `None` for a node that was never in a cluster.
     pub fn of(node: &BasicNode) -> Option<Self> {
-        let (uuid, at) = node.addr.split_once('@')?;
+        let (uuid, host_port) = node.addr.split_once('@')?;
         Some(Self {
             uuid: Uuid::try_parse(uuid).ok()?,
-            at: at.to_owned(),
+            host_port: host_port.to_owned(),
         })
     }
 
@@ -29,9 +29,9 @@ impl Address {
     }
 }
 
-impl fmt::Display for Address {
+impl fmt::Display for MemberAddress {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}@{}", self.uuid, self.at)
+        write!(f, "{}@{}", self.uuid, self.host_port)
     }
 }
 
@@ -41,12 +41,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_address_is_read_as_it_was_written() {
-        let address = Address {
+    fn an_address_round_trips() {
+        let address = MemberAddress {
             uuid: Uuid::from_u128(9),
-            at: "host:5275".to_owned(),
+            host_port: "host:5275".to_owned(),
         };
-        assert_eq!(Address::of(&address.node()), Some(address));
-        assert_eq!(Address::of(&BasicNode::new("")), None);
+        assert_eq!(MemberAddress::of(&address.node()), Some(address));
+        assert_eq!(MemberAddress::of(&BasicNode::new("")), None);
     }
 }

@@ -18,13 +18,13 @@ use super::types::{
 
 /// A log id as it is stored.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Position {
+pub struct StoredLogId {
     term: u64,
     node: u64,
     index: u64,
 }
 
-impl From<LogId> for Position {
+impl From<LogId> for StoredLogId {
     fn from(id: LogId) -> Self {
         Self {
             term: id.leader_id.term,
@@ -34,8 +34,8 @@ impl From<LogId> for Position {
     }
 }
 
-impl From<Position> for LogId {
-    fn from(at: Position) -> Self {
+impl From<StoredLogId> for LogId {
+    fn from(at: StoredLogId) -> Self {
         Self {
             leader_id: LeaderId {
                 term: at.term,
@@ -49,12 +49,12 @@ impl From<Position> for LogId {
 /// A membership as it is stored: the voter sets (two during joint consensus) and every member's
 /// address.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Members {
+pub struct StoredMembers {
     voters: Vec<BTreeSet<u64>>,
     nodes: BTreeMap<u64, String>,
 }
 
-impl From<&Membership> for Members {
+impl From<&Membership> for StoredMembers {
     fn from(membership: &Membership) -> Self {
         let nodes = membership
             .nodes()
@@ -67,10 +67,10 @@ impl From<&Membership> for Members {
     }
 }
 
-impl TryFrom<Members> for Membership {
+impl TryFrom<StoredMembers> for Membership {
     type Error = io::Error;
 
-    fn try_from(members: Members) -> io::Result<Self> {
+    fn try_from(members: StoredMembers) -> io::Result<Self> {
         if members.voters.is_empty() && members.nodes.is_empty() {
             return Ok(Self::default());
         }
@@ -85,24 +85,24 @@ impl TryFrom<Members> for Membership {
 
 /// A membership with the id of its log entry.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct MembersAt {
-    at: Option<Position>,
-    members: Members,
+pub struct StoredMembersAt {
+    at: Option<StoredLogId>,
+    members: StoredMembers,
 }
 
-impl From<&StoredMembership> for MembersAt {
+impl From<&StoredMembership> for StoredMembersAt {
     fn from(stored: &StoredMembership) -> Self {
         Self {
-            at: stored.log_id().map(Position::from),
-            members: Members::from(stored.membership()),
+            at: stored.log_id().map(StoredLogId::from),
+            members: StoredMembers::from(stored.membership()),
         }
     }
 }
 
-impl TryFrom<MembersAt> for StoredMembership {
+impl TryFrom<StoredMembersAt> for StoredMembership {
     type Error = io::Error;
 
-    fn try_from(stored: MembersAt) -> io::Result<Self> {
+    fn try_from(stored: StoredMembersAt) -> io::Result<Self> {
         Ok(Self::new(
             stored.at.map(LogId::from),
             stored.members.try_into()?,
@@ -118,28 +118,28 @@ struct StoredVote {
 }
 
 #[derive(Serialize, Deserialize)]
-enum Content {
+enum StoredPayload {
     Blank,
     Proposal(Bytes),
-    Members(Members),
+    Members(StoredMembers),
 }
 
 #[derive(Serialize, Deserialize)]
 struct StoredEntry {
-    at: Position,
-    content: Content,
+    at: StoredLogId,
+    content: StoredPayload,
 }
 
 #[derive(Serialize, Deserialize)]
 struct StoredSnapshotMeta {
-    last: Option<Position>,
-    membership: MembersAt,
+    last: Option<StoredLogId>,
+    membership: StoredMembersAt,
 }
 
 pub fn encode_meta(meta: &SnapshotMeta) -> io::Result<Bytes> {
     encode(&StoredSnapshotMeta {
-        last: meta.last_log_id.map(Position::from),
-        membership: MembersAt::from(&meta.last_membership),
+        last: meta.last_log_id.map(StoredLogId::from),
+        membership: StoredMembersAt::from(&meta.last_membership),
     })
 }
 
@@ -169,12 +169,12 @@ fn decode<T: DeserializeOwned>(bytes: &[u8]) -> io::Result<T> {
     }
 }
 
-pub fn encode_position(id: LogId) -> io::Result<Bytes> {
-    encode(&Position::from(id))
+pub fn encode_log_id(id: LogId) -> io::Result<Bytes> {
+    encode(&StoredLogId::from(id))
 }
 
-pub fn decode_position(bytes: &[u8]) -> io::Result<LogId> {
-    decode::<Position>(bytes).map(LogId::from)
+pub fn decode_log_id(bytes: &[u8]) -> io::Result<LogId> {
+    decode::<StoredLogId>(bytes).map(LogId::from)
 }
 
 pub fn encode_vote(vote: &Vote) -> io::Result<Bytes> {
@@ -198,9 +198,11 @@ pub fn decode_vote(bytes: &[u8]) -> io::Result<Vote> {
 
 pub fn encode_entry(entry: &Entry) -> io::Result<Bytes> {
     let content = match &entry.payload {
-        EntryPayload::Blank => Content::Blank,
-        EntryPayload::Normal(payload) => Content::Proposal(payload.0.clone()),
-        EntryPayload::Membership(membership) => Content::Members(Members::from(membership)),
+        EntryPayload::Blank => StoredPayload::Blank,
+        EntryPayload::Normal(payload) => StoredPayload::Proposal(payload.0.clone()),
+        EntryPayload::Membership(membership) => {
+            StoredPayload::Members(StoredMembers::from(membership))
+        }
     };
     encode(&StoredEntry {
         at: entry.log_id.into(),
@@ -218,9 +220,9 @@ pub fn decode_entry(index: u64, bytes: &[u8]) -> io::Result<Entry> {
         )));
     }
     let payload = match stored.content {
-        Content::Blank => EntryPayload::Blank,
-        Content::Proposal(bytes) => EntryPayload::Normal(Payload(bytes)),
-        Content::Members(members) => EntryPayload::Membership(members.try_into()?),
+        StoredPayload::Blank => EntryPayload::Blank,
+        StoredPayload::Proposal(bytes) => EntryPayload::Normal(Payload(bytes)),
+        StoredPayload::Members(members) => EntryPayload::Membership(members.try_into()?),
     };
     Ok(Entry {
         log_id: stored.at.into(),

@@ -12,13 +12,13 @@ use hearth_base::config::Store;
 use tokio::sync::{Notify, watch};
 use tokio::time::timeout;
 
-use super::retention::{KeptLog, LogPart};
+use super::retention::{LogPart, RetainedLog};
 
 /// The minimum time between two snapshots, unless the log grows very fast.
 const MIN_INTERVAL: Duration = Duration::from_secs(180);
 
 /// A snapshot that was requested but not taken is requested again after this time.
-const RETRY: Duration = Duration::from_millis(100);
+const RETRY_INTERVAL: Duration = Duration::from_millis(100);
 
 /// When a snapshot is due. Both byte limits are raised to half the size of the last snapshot.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -86,15 +86,15 @@ struct Counts {
     /// The part of it that the last snapshot covers.
     covered: LogSize,
     last_snapshot: LastSnapshot,
-    kept: KeptLog,
+    kept: RetainedLog,
 }
 
 impl LogGrowth {
     /// `existing` is the log found at startup.
-    pub fn new(policy: CompactionPolicy, max_kept_bytes: u64, found: &[LogPart]) -> Self {
+    pub fn new(policy: CompactionPolicy, max_kept_bytes: u64, existing: &[LogPart]) -> Self {
         let now = Instant::now();
-        let mut kept = KeptLog::new(max_kept_bytes);
-        for part in found {
+        let mut kept = RetainedLog::new(max_kept_bytes);
+        for part in existing {
             kept.add(*part, now);
         }
         let counts = Counts {
@@ -191,7 +191,7 @@ impl LogGrowth {
                 if !request().await {
                     return;
                 }
-                let _ = timeout(RETRY, self.taken.notified()).await; // check again either way
+                let _ = timeout(RETRY_INTERVAL, self.taken.notified()).await; // check again either way
             }
         }
     }
@@ -236,7 +236,7 @@ mod tests {
     }
 
     #[test]
-    fn only_much_log_makes_a_snapshot_due_before_its_time() {
+    fn only_large_growth_overrides_the_minimum_interval() {
         let at = Instant::now();
         let last = LastSnapshot { at, bytes: 0 };
         let policy = CompactionPolicy {
@@ -289,7 +289,7 @@ mod tests {
             let is_running = calls < 3;
             async move { is_running }
         });
-        timeout(RETRY * 20, watching).await.unwrap();
+        timeout(RETRY_INTERVAL * 20, watching).await.unwrap();
         assert_eq!(calls, 3);
     }
 
@@ -318,12 +318,12 @@ mod tests {
             growth.took_snapshot(growth.total(), 1, 10);
             async { true }
         });
-        assert!(timeout(RETRY * 3, watching).await.is_err());
+        assert!(timeout(RETRY_INTERVAL * 3, watching).await.is_err());
         assert_eq!(calls, 1);
     }
 
     #[tokio::test]
-    async fn requests_end_when_raft_has_ended() {
+    async fn requests_stop_when_raft_has_shut_down() {
         let growth = new();
         growth.applied(size(11, 0), 1);
         let mut calls = 0;

@@ -21,19 +21,19 @@ use std::os::unix::fs::{DirBuilderExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use hearth_store::engine::{Engine, LedgerReader, damaged};
-use hearth_store::file_ownership::{Lock, first_forbidden};
-use hearth_store::files::FILES;
+use hearth_store::engine::{Engine, TableReader, damaged};
+use hearth_store::file_ownership::{DataDirLock, first_inaccessible};
+use hearth_store::files::FILES_DIR;
 use hearth_store::writer::Writer;
 
-use super::identity::{FILE, Identity};
+use super::identity::{IDENTITY_FILE, Identity};
 use super::log_store::{CacheLimits, RecoveredLog};
 use super::snapshot::SnapshotStore;
 use super::types::NodeId;
 
-const LOG: &str = "log";
-const SNAPSHOTS: &str = "snapshots";
-pub(super) const INDEX: &str = "index";
+const LOG_DIR: &str = "log";
+const SNAPSHOTS_DIR: &str = "snapshots";
+pub(super) const INDEX_DIR: &str = "index";
 
 /// Why a node cannot start. Each message is one line that tells the operator what to do.
 #[derive(Debug, thiserror::Error)]
@@ -49,18 +49,18 @@ pub enum OpenError {
     #[error(
         "{file} says this is node {node_id}, but its log is gone; a node must not reuse its id without its log: move the directory away and let the node rejoin, or restore it from a backup"
     )]
-    LogGone { file: PathBuf, node_id: NodeId },
+    LogMissing { file: PathBuf, node_id: NodeId },
     /// There is a log, but the identity is missing or belongs to another node.
     #[error(
         "{0} holds a log, but its node.json is missing or belongs to another one: restore the two together from a backup"
     )]
-    IdentityGone(PathBuf),
+    IdentityMissing(PathBuf),
     /// `hearth recover` has changed the log but not yet the identity.
     #[error("the recovery of {0} was cut short: run `hearth recover` on it again")]
     HalfRecovered(PathBuf),
     /// `hearth recover` has nothing to do.
     #[error("{0}")]
-    NotRecovered(String),
+    NothingToRecover(String),
     /// A file belongs to another user.
     #[error(
         "permission denied: {0} must belong to the user that runs hearth, like all files in the data directory"
@@ -83,7 +83,7 @@ impl OpenError {
             },
             io::ErrorKind::ResourceBusy => Self::InUse(dir),
             io::ErrorKind::PermissionDenied => {
-                first_forbidden(&dir).map_or(Self::Disk { dir, error }, Self::Forbidden)
+                first_inaccessible(&dir).map_or(Self::Disk { dir, error }, Self::Forbidden)
             }
             _ => Self::Disk { dir, error },
         }
@@ -93,10 +93,10 @@ impl OpenError {
 /// An opened data directory.
 pub(super) struct DataDir {
     /// To be held until the engine is closed.
-    pub lock: Arc<Lock>,
+    pub lock: Arc<DataDirLock>,
     /// Owns the log engine.
     pub writer: Writer,
-    pub reader: Arc<dyn LedgerReader>,
+    pub reader: Arc<dyn TableReader>,
     pub log: RecoveredLog,
     pub snapshots: SnapshotStore,
     pub identity: Identity,
@@ -129,21 +129,21 @@ impl DataDir {
         let lock = lock(dir)?;
         let saved = Identity::read(dir).map_err(disk)?;
         if let Some(identity) = &saved
-            && !engine.has_store(&dir.join(LOG))
+            && !engine.has_store(&dir.join(LOG_DIR))
         {
-            return Err(log_gone(dir, identity));
+            return Err(log_missing(dir, identity));
         }
-        for part in [LOG, SNAPSHOTS, INDEX, FILES] {
-            create_private(&dir.join(part)).map_err(disk)?;
+        for part in [LOG_DIR, SNAPSHOTS_DIR, INDEX_DIR, FILES_DIR] {
+            create_private_dir(&dir.join(part)).map_err(disk)?;
         }
-        let snapshots = SnapshotStore::open(&dir.join(SNAPSHOTS)).map_err(disk)?;
-        let engine = engine.open(&dir.join(LOG)).map_err(disk)?;
+        let snapshots = SnapshotStore::open(&dir.join(SNAPSHOTS_DIR)).map_err(disk)?;
+        let engine = engine.open(&dir.join(LOG_DIR)).map_err(disk)?;
         let reader = engine.reader();
         let log = RecoveredLog::read(&*reader, CacheLimits::default()).map_err(disk)?;
         check_snapshot(&snapshots, &log).map_err(disk)?;
         let is_new = saved.is_none();
         if is_new && !(log.is_empty() && snapshots.newest().is_none()) {
-            return Err(OpenError::IdentityGone(dir.to_owned()));
+            return Err(OpenError::IdentityMissing(dir.to_owned()));
         }
         let identity = decide(saved, &log)?;
         let writer = Writer::start(engine).map_err(disk)?;
@@ -159,7 +159,7 @@ impl DataDir {
     }
 }
 
-fn lock(dir: &Path) -> Result<Lock, OpenError> {
+fn lock(dir: &Path) -> Result<DataDirLock, OpenError> {
     let open = OpenOptions::new()
         .write(true)
         .create(true)
@@ -167,14 +167,14 @@ fn lock(dir: &Path) -> Result<Lock, OpenError> {
         .open(dir.join("lock"));
     let file = open.map_err(|error| OpenError::disk(dir, error))?;
     match file.try_lock() {
-        Ok(()) => Ok(Lock::new(dir, file)),
+        Ok(()) => Ok(DataDirLock::new(dir, file)),
         Err(TryLockError::WouldBlock) => Err(OpenError::InUse(dir.to_owned())),
         Err(TryLockError::Error(error)) => Err(OpenError::disk(dir, error)),
     }
 }
 
 /// Creates a directory that only this user can read, because it will hold secrets.
-fn create_private(part: &Path) -> io::Result<()> {
+fn create_private_dir(part: &Path) -> io::Result<()> {
     match fs::set_permissions(part, Permissions::from_mode(0o700)) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => {
             DirBuilder::new().mode(0o700).create(part)
@@ -183,9 +183,9 @@ fn create_private(part: &Path) -> io::Result<()> {
     }
 }
 
-fn log_gone(dir: &Path, identity: &Identity) -> OpenError {
-    OpenError::LogGone {
-        file: dir.join(FILE),
+fn log_missing(dir: &Path, identity: &Identity) -> OpenError {
+    OpenError::LogMissing {
+        file: dir.join(IDENTITY_FILE),
         node_id: identity.node_id,
     }
 }
@@ -217,10 +217,10 @@ fn check_identity(
     if log.identity == fingerprint {
         Ok(identity)
     } else if log.identity.is_none() && log.is_empty() {
-        Err(log_gone(dir, &identity))
+        Err(log_missing(dir, &identity))
     } else if log.old_identity == fingerprint {
         Err(OpenError::HalfRecovered(dir.to_owned()))
     } else {
-        Err(OpenError::IdentityGone(dir.to_owned()))
+        Err(OpenError::IdentityMissing(dir.to_owned()))
     }
 }

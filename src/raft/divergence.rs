@@ -16,9 +16,9 @@ use std::sync::OnceLock;
 
 use bytes::Bytes;
 use hearth_actors::Replica;
-use hearth_state::Ledger;
+use hearth_state::Table;
 use hearth_state::messages::is_same_message;
-use hearth_store::engine::Space;
+use hearth_store::engine::Keyspace;
 use hearth_store::index_keys;
 use tonic::Status;
 
@@ -30,9 +30,9 @@ use super::types::{LogId, Vote};
 const FILE: &str = "diverged";
 
 /// The tables whose last record is compared when a snapshot arrives.
-const COMPARED: [(Ledger, Space); 2] = [
-    (Ledger::Audit, Space::Audit),
-    (Ledger::Archive, Space::Archive),
+const COMPARED: [(Table, Keyspace); 2] = [
+    (Table::Audit, Keyspace::Audit),
+    (Table::Archive, Keyspace::Archive),
 ];
 
 /// Holds what the divergence checks need, and their finding.
@@ -79,7 +79,7 @@ impl<R: Replica> RaftNode<R> {
         if guard.reason.get().is_some() {
             return Err(Diverged);
         }
-        let Some(committed) = guard.log.required_of(leader) else {
+        let Some(committed) = guard.log.committed_required_of(leader) else {
             return Ok(());
         };
         let mut positions = positions.into_iter();
@@ -103,10 +103,10 @@ impl<R: Replica> RaftNode<R> {
         last: Option<LogId>,
     ) -> Result<SnapshotCheck<R>, Diverged> {
         self.check_leader_log(leader, last)?;
-        let committed = self.inner.divergence.log.required_of(leader);
+        let committed = self.inner.divergence.log.committed_required_of(leader);
         // Raft ignores any other snapshot.
         let is_installed = committed.is_some() && committed < last;
-        let end = |(ledger, space)| (ledger, space, self.inner.replica.ledger_keys(ledger).end);
+        let end = |(table, space)| (table, space, self.inner.replica.table_keys(table).end);
         let compared = COMPARED.into_iter().filter(|_| is_installed);
         Ok(SnapshotCheck {
             node: self.clone(),
@@ -116,9 +116,9 @@ impl<R: Replica> RaftNode<R> {
 
     /// The first record of a table that a snapshot must include. For tables that [`SnapshotCheck`]
     /// compares, this is the last record that this node already has. Blocks on the disk.
-    pub(super) fn first_wanted(&self, ledger: Ledger) -> io::Result<u64> {
-        let is_compared = COMPARED.iter().any(|(compared, _)| *compared == ledger);
-        Ok(self.ledger_end(ledger)?.saturating_sub(is_compared.into()))
+    pub(super) fn first_wanted(&self, table: Table) -> io::Result<u64> {
+        let is_compared = COMPARED.iter().any(|(compared, _)| *compared == table);
+        Ok(self.table_end(table)?.saturating_sub(is_compared.into()))
     }
 
     fn stop_diverged(&self, finding: String) -> Diverged {
@@ -149,22 +149,23 @@ impl<R: Replica> RaftNode<R> {
 pub(super) struct SnapshotCheck<R: Replica> {
     node: RaftNode<R>,
     /// Where the compared tables ended before the snapshot.
-    ends: Vec<(Ledger, Space, u64)>,
+    ends: Vec<(Table, Keyspace, u64)>,
 }
 
 impl<R: Replica> SnapshotCheck<R> {
     /// Compares a received record with the one that this node has under its key. Blocks on the disk.
-    pub fn record(&self, space: Space, key: u64, value: &Bytes) -> io::Result<()> {
+    pub fn record(&self, space: Keyspace, key: u64, value: &Bytes) -> io::Result<()> {
         let mut ends = self.ends.iter();
         if !ends.any(|(_, compared, end)| *compared == space && key < *end) {
             return Ok(());
         }
         let theirs = match space {
-            Space::Archive => index_keys::split(value.clone())?.0,
+            Keyspace::Archive => index_keys::split(value.clone())?.0,
             _ => value.clone(),
         };
-        let ours = self.node.ledgers().get(space, key)?;
-        let is_tombstone = |ours: &[u8]| space == Space::Archive && is_same_message(ours, &theirs);
+        let ours = self.node.tables().get(space, key)?;
+        let is_tombstone =
+            |ours: &[u8]| space == Keyspace::Archive && is_same_message(ours, &theirs);
         if ours.is_none_or(|ours| ours == theirs || is_tombstone(&ours)) {
             return Ok(());
         }
@@ -174,8 +175,8 @@ impl<R: Replica> SnapshotCheck<R> {
 
     /// Checks that installing the snapshot has not shortened a table.
     pub fn installed(&self) -> Result<(), Diverged> {
-        for (ledger, space, before) in &self.ends {
-            let now = self.node.inner.replica.ledger_keys(*ledger).end;
+        for (table, space, before) in &self.ends {
+            let now = self.node.inner.replica.table_keys(*table).end;
             if now < *before {
                 return Err(self.node.stop_diverged(format!(
                     "the leader's snapshot lacks the last {} records of this node's {space:?} table",

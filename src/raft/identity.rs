@@ -16,7 +16,7 @@ use uuid::Uuid;
 
 use super::types::NodeId;
 
-pub const FILE: &str = "node.json";
+pub const IDENTITY_FILE: &str = "node.json";
 
 const FORMAT: u32 = 1;
 
@@ -39,7 +39,7 @@ impl Identity {
     ///
     /// # Errors
     /// The system's random number generator failed.
-    pub fn found_cluster(node_id: NodeId) -> io::Result<Self> {
+    pub fn bootstrap(node_id: NodeId) -> io::Result<Self> {
         let uuid = || random_uuid().map_err(io::Error::other);
         Ok(Self {
             format: FORMAT,
@@ -100,7 +100,7 @@ impl Identity {
     /// # Errors
     /// The disk failed, or the file is corrupt or has an unknown format.
     pub fn read(dir: &Path) -> io::Result<Option<Self>> {
-        let path = dir.join(FILE);
+        let path = dir.join(IDENTITY_FILE);
         let text = match fs::read(&path) {
             Ok(text) => text,
             Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
@@ -109,11 +109,12 @@ impl Identity {
                 return Err(io::Error::new(error.kind(), text));
             }
         };
-        let identity: Self = serde_json::from_slice(&text)
-            .map_err(|e| io::Error::new(io::ErrorKind::InvalidData, format!("{FILE}: {e}")))?;
+        let identity: Self = serde_json::from_slice(&text).map_err(|e| {
+            io::Error::new(io::ErrorKind::InvalidData, format!("{IDENTITY_FILE}: {e}"))
+        })?;
         if identity.format != FORMAT {
             let text = format!(
-                "{FILE}: format {} is not known to this release",
+                "{IDENTITY_FILE}: format {} is not known to this release",
                 identity.format
             );
             return Err(io::Error::new(io::ErrorKind::InvalidData, text));
@@ -126,11 +127,11 @@ impl Identity {
     /// # Errors
     /// The disk failed.
     pub fn write(&self, dir: &Path) -> io::Result<()> {
-        let unfinished: PathBuf = dir.join("node.json.tmp");
-        let mut file = File::create(&unfinished)?;
+        let temp: PathBuf = dir.join("node.json.tmp");
+        let mut file = File::create(&temp)?;
         file.write_all(&serde_json::to_vec_pretty(self).map_err(io::Error::other)?)?;
         file.sync_all()?;
-        fs::rename(unfinished, dir.join(FILE))?;
+        fs::rename(temp, dir.join(IDENTITY_FILE))?;
         File::open(dir)?.sync_all()
     }
 }
@@ -141,10 +142,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_identity_is_read_as_it_was_written() {
+    fn an_identity_round_trips() {
         let dir = tempfile::tempdir().unwrap();
         assert_eq!(Identity::read(dir.path()).unwrap(), None);
-        let identity = Identity::found_cluster(7).unwrap();
+        let identity = Identity::bootstrap(7).unwrap();
         identity.write(dir.path()).unwrap();
         assert_eq!(Identity::read(dir.path()).unwrap(), Some(identity));
     }
@@ -154,7 +155,7 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         let identity = Identity {
             format: 2,
-            ..Identity::found_cluster(7).unwrap()
+            ..Identity::bootstrap(7).unwrap()
         };
         identity.write(dir.path()).unwrap();
         assert!(

@@ -33,7 +33,7 @@ mod state_machine;
 mod tests;
 mod types;
 
-pub use address::Address;
+pub use address::MemberAddress;
 pub use data_dir::OpenError;
 pub use election_hints::ElectionHints;
 pub use entry_info::EntryInfo;
@@ -42,9 +42,9 @@ pub use node::RaftNode;
 pub use peer_addresses::PeerAddresses;
 pub use recovery::StoppedNode;
 pub use server::RaftService;
-pub use start::{FOUNDER, StartMode, open};
+pub use start::{BOOTSTRAP_NODE_ID, StartMode, open};
 pub use types::{LogId, NodeId, Payload};
-pub use {peer_addresses::member_addresses, progress::Progress, start::settings};
+pub use {peer_addresses::member_addresses, progress::ApplyProgress, start::raft_config};
 
 /// The Raft node with the real state machine.
 pub type Node = RaftNode<hearth_actors::Actors>;

@@ -6,13 +6,13 @@ use std::sync::Arc;
 use hearth_actors::Replica;
 use hearth_base::telemetry::health::Findings;
 use hearth_base::worker::Workers;
-use hearth_state::Ledger;
-use hearth_store::engine::LedgerReader;
-use hearth_store::file_ownership::Lock;
+use hearth_state::Table;
+use hearth_store::engine::TableReader;
+use hearth_store::file_ownership::DataDirLock;
 use hearth_store::files::FileStore;
 use hearth_store::index::ArchiveIndex;
-use hearth_store::index_keys::LedgerValues;
-use hearth_store::tables::Ledgers;
+use hearth_store::index_keys::TableValues;
+use hearth_store::tables::Tables;
 use hearth_store::writer::Writer;
 use openraft::async_runtime::WatchReceiver;
 use tokio::sync::Mutex;
@@ -23,7 +23,7 @@ use super::divergence::DivergenceGuard;
 use super::election_hints::ElectionHints;
 use super::identity::Identity;
 use super::peer_addresses::PeerAddresses;
-use super::progress::Progress;
+use super::progress::ApplyProgress;
 use super::snapshot::SnapshotStore;
 use super::state_machine::StateMachine;
 use super::types::TypeConfig;
@@ -47,11 +47,11 @@ impl<R: Replica> Clone for RaftNode<R> {
 pub(super) struct Inner<R: Replica> {
     pub raft: Raft<R>,
     pub replica: Arc<R>,
-    pub ledgers: Ledgers,
+    pub tables: Tables,
     pub index: ArchiveIndex,
     pub files: FileStore,
     pub snapshots: Arc<SnapshotStore>,
-    pub progress: Progress,
+    pub progress: ApplyProgress,
     pub election_hints: ElectionHints,
     pub peer_addresses: PeerAddresses,
     pub identity: Identity,
@@ -66,7 +66,7 @@ pub(super) struct Inner<R: Replica> {
 
 /// What [`RaftNode::close`] stops and releases.
 pub(super) struct Running {
-    pub _lock: Arc<Lock>,
+    pub _lock: Arc<DataDirLock>,
     pub tasks: Vec<JoinHandle<()>>,
 }
 
@@ -81,8 +81,8 @@ impl<R: Replica> RaftNode<R> {
     }
 
     /// The tables. A write is visible once its client has the response. Reads block on the disk.
-    pub fn ledgers(&self) -> Arc<dyn LedgerReader> {
-        Arc::new(LedgerValues(self.inner.ledgers.clone()))
+    pub fn tables(&self) -> Arc<dyn TableReader> {
+        Arc::new(TableValues(self.inner.tables.clone()))
     }
 
     /// Finds archived messages by index key.
@@ -109,9 +109,9 @@ impl<R: Replica> RaftNode<R> {
     ///
     /// Records beyond the state's range do not count. They came with a snapshot that was never
     /// installed, and a different history may have followed since.
-    pub(super) fn ledger_end(&self, ledger: Ledger) -> io::Result<u64> {
-        let end = self.inner.ledgers.end(ledger)?;
-        Ok(end.min(self.inner.replica.ledger_keys(ledger).end))
+    pub(super) fn table_end(&self, table: Table) -> io::Result<u64> {
+        let end = self.inner.tables.end(table)?;
+        Ok(end.min(self.inner.replica.table_keys(table).end))
     }
 
     pub(super) fn snapshots(&self) -> &Arc<SnapshotStore> {
@@ -119,7 +119,7 @@ impl<R: Replica> RaftNode<R> {
     }
 
     /// How far the log is applied.
-    pub fn progress(&self) -> &Progress {
+    pub fn progress(&self) -> &ApplyProgress {
         &self.inner.progress
     }
 

@@ -10,7 +10,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use openraft::impls::BasicNode;
 
-use super::address::Address;
+use super::address::MemberAddress;
 use super::types::NodeId;
 
 /// Clones share the same addresses.
@@ -77,7 +77,7 @@ pub fn member_addresses<'a>(
     nodes: impl Iterator<Item = (&'a NodeId, &'a BasicNode)>,
 ) -> HashMap<NodeId, String> {
     nodes
-        .filter_map(|(id, node)| Some((*id, Address::of(node)?.at)))
+        .filter_map(|(id, node)| Some((*id, MemberAddress::of(node)?.host_port)))
         .collect()
 }
 

@@ -9,7 +9,7 @@ use tokio::sync::oneshot;
 
 /// The index up to which readers see all changes. Clones share it.
 #[derive(Clone, Debug, Default)]
-pub struct Progress {
+pub struct ApplyProgress {
     inner: Arc<Inner>,
 }
 
@@ -40,7 +40,7 @@ impl Drop for WaitGuard<'_> {
     }
 }
 
-impl Progress {
+impl ApplyProgress {
     pub fn applied(&self) -> u64 {
         self.inner.applied.load(Ordering::Acquire)
     }
@@ -90,7 +90,7 @@ mod tests {
 
     #[tokio::test]
     async fn a_task_waits_for_its_index_and_no_longer() {
-        let progress = Progress::default();
+        let progress = ApplyProgress::default();
         progress.reached(5);
         progress.wait(5).await;
         let (mut six, mut eight) = (Box::pin(progress.wait(6)), Box::pin(progress.wait(8)));

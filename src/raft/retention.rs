@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 const MAX_AGE: Duration = Duration::from_secs(600);
 
 /// The granularity of tracking: each of the age and size limits spans this many checkpoints.
-const PRECISION: u32 = 64;
+const CHECKPOINTS_PER_LIMIT: u32 = 64;
 
 /// A run of consecutive log entries.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -22,7 +22,7 @@ pub struct LogPart {
 
 /// The retained log. Its first checkpoint is the newest one that may be purged.
 #[derive(Debug)]
-pub struct KeptLog {
+pub struct RetainedLog {
     max_bytes: u64,
     /// The bytes of all parts so far.
     total: u64,
@@ -37,7 +37,7 @@ struct Checkpoint {
     at: Instant,
 }
 
-impl KeptLog {
+impl RetainedLog {
     pub fn new(max_bytes: u64) -> Self {
         Self {
             max_bytes,
@@ -55,8 +55,8 @@ impl KeptLog {
         }
         self.total += part.bytes;
         let is_due = newest.is_none_or(|newest| {
-            self.total - newest.total >= self.max_bytes / u64::from(PRECISION)
-                || now.duration_since(newest.at) >= MAX_AGE / PRECISION
+            self.total - newest.total >= self.max_bytes / u64::from(CHECKPOINTS_PER_LIMIT)
+                || now.duration_since(newest.at) >= MAX_AGE / CHECKPOINTS_PER_LIMIT
         });
         if is_due {
             self.checkpoints.push_back(Checkpoint {
@@ -102,7 +102,7 @@ mod tests {
 
     #[test]
     fn the_newest_bytes_are_kept() {
-        let (mut log, now) = (KeptLog::new(1000), Instant::now());
+        let (mut log, now) = (RetainedLog::new(1000), Instant::now());
         (1..=10).for_each(|last| log.add(part(last), now));
         assert_eq!(log.purgeable(now), None);
         (11..=25).for_each(|last| log.add(part(last), now));
@@ -111,7 +111,7 @@ mod tests {
 
     #[test]
     fn the_last_ten_minutes_are_kept() {
-        let (mut log, start) = (KeptLog::new(u64::MAX), Instant::now());
+        let (mut log, start) = (RetainedLog::new(u64::MAX), Instant::now());
         let minute = |n: u64| start + Duration::from_secs(60 * n);
         (1..=30).for_each(|n| log.add(part(n), minute(n)));
         assert_eq!(log.purgeable(minute(30)), Some(20));
@@ -120,15 +120,15 @@ mod tests {
     }
 
     #[test]
-    fn without_a_limit_in_bytes_everything_may_be_purged() {
-        let (mut log, now) = (KeptLog::new(0), Instant::now());
+    fn with_a_byte_limit_of_zero_everything_may_be_purged() {
+        let (mut log, now) = (RetainedLog::new(0), Instant::now());
         (1..=10).for_each(|last| log.add(part(last), now));
         assert_eq!(log.purgeable(now), Some(10));
     }
 
     #[test]
     fn a_part_that_is_applied_again_after_a_restart_counts_once() {
-        let (mut log, now) = (KeptLog::new(1000), Instant::now());
+        let (mut log, now) = (RetainedLog::new(1000), Instant::now());
         for _ in 0..3 {
             (1..=10).for_each(|last| log.add(part(last), now));
         }

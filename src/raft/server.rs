@@ -6,7 +6,7 @@ use std::sync::{Arc, OnceLock};
 
 use futures_util::{Stream, StreamExt, stream};
 use hearth_actors::Replica;
-use hearth_state::Ledger;
+use hearth_state::Table;
 use hearth_store::engine;
 use hearth_transport::raft::raft_server::{Raft, RaftServer};
 use hearth_transport::raft::snapshot_part::Part;
@@ -22,13 +22,13 @@ use tonic::{Request, Response, Status, Streaming};
 
 use super::codec;
 use super::divergence::SnapshotCheck;
-use super::network::{MAX_MESSAGE, convert};
+use super::network::{MAX_MESSAGE_BYTES, convert};
 use super::node::RaftNode;
-use super::snapshot::{SnapshotFile, SnapshotReceiver, ledger_space};
+use super::snapshot::{SnapshotFile, SnapshotReceiver, table_space};
 use super::types::{NodeId, SnapshotMeta, TypeConfig};
 
 /// How many received snapshot parts may wait to be written.
-const QUEUE: usize = 4;
+const SNAPSHOT_QUEUE_CAPACITY: usize = 4;
 
 /// The gRPC service. It refuses requests until its node has started.
 pub struct RaftService<R: Replica> {
@@ -39,8 +39,8 @@ impl<R: Replica> RaftService<R> {
     /// Serves `node` once it is set.
     pub fn new(node: Arc<OnceLock<RaftNode<R>>>) -> RaftServer<Self> {
         RaftServer::new(Self { node })
-            .max_decoding_message_size(MAX_MESSAGE)
-            .max_encoding_message_size(MAX_MESSAGE)
+            .max_decoding_message_size(MAX_MESSAGE_BYTES)
+            .max_encoding_message_size(MAX_MESSAGE_BYTES)
     }
 
     /// Returns the node and the caller's node id. The caller's certificate must name a node of the
@@ -82,21 +82,22 @@ impl<R: Replica> Raft for RaftService<R> {
     ) -> Result<Response<Responses>, Status> {
         let (node, _) = self.authorize(&request)?;
         let (requests, error) = decode(node.clone(), request.into_inner());
-        let answers = node.raft().stream_append(Box::pin(requests));
-        let answers = answers.map(|answer| answer.map(convert::appended).map_err(stopped));
+        let responses = node.raft().stream_append(Box::pin(requests));
+        let responses =
+            responses.map(|response| response.map(convert::append_response).map_err(stopped));
         let error = stream::once(error).filter_map(|error| async { error.ok().map(Err) });
-        Ok(Response::new(Box::pin(answers.chain(error))))
+        Ok(Response::new(Box::pin(responses.chain(error))))
     }
 
     async fn vote(&self, request: Request<VoteRequest>) -> Result<Response<VoteResponse>, Status> {
         let (node, _) = self.authorize(&request)?;
         let request = convert::from_vote_request(request.into_inner())?;
         let (term, last) = (request.vote.leader_id.term, request.last_log_id);
-        let answer = node.raft().vote(request).await.map_err(stopped)?;
-        if !answer.vote_granted && answer.last_log_id > last {
+        let response = node.raft().vote(request).await.map_err(stopped)?;
+        if !response.vote_granted && response.last_log_id > last {
             node.election_hints().candidate_refused(term);
         }
-        Ok(Response::new(convert::vote_response(&answer)))
+        Ok(Response::new(convert::vote_response(&response)))
     }
 
     async fn pre_vote(
@@ -104,12 +105,12 @@ impl<R: Replica> Raft for RaftService<R> {
         request: Request<VoteRequest>,
     ) -> Result<Response<VoteResponse>, Status> {
         let (node, _) = self.authorize(&request)?;
-        let answer = node
+        let response = node
             .raft()
             .pre_vote(convert::from_vote_request(request.into_inner())?)
             .await
             .map_err(stopped)?;
-        Ok(Response::new(convert::vote_response(&answer)))
+        Ok(Response::new(convert::vote_response(&response)))
     }
 
     async fn transfer_leader(
@@ -117,12 +118,12 @@ impl<R: Replica> Raft for RaftService<R> {
         request: Request<TransferRequest>,
     ) -> Result<Response<TransferResponse>, Status> {
         let (node, _) = self.authorize(&request)?;
-        let answer = node
+        let response = node
             .raft()
-            .handle_transfer_leader(convert::from_transfer(request.into_inner())?)
+            .handle_transfer_leader(convert::from_transfer_request(request.into_inner())?)
             .await
             .map_err(stopped)?;
-        Ok(Response::new(convert::transferred(answer)))
+        Ok(Response::new(convert::transfer_response(response)))
     }
 
     async fn ledger_ends(
@@ -133,10 +134,10 @@ impl<R: Replica> Raft for RaftService<R> {
         let node = node.clone();
         let ends = move || -> io::Result<LedgerEndsResponse> {
             Ok(LedgerEndsResponse {
-                audit: node.first_wanted(Ledger::Audit)?,
-                archive: node.first_wanted(Ledger::Archive)?,
-                payloads: node.first_wanted(Ledger::Payloads)?,
-                changes: node.first_wanted(Ledger::Changes)?,
+                audit: node.first_wanted(Table::Audit)?,
+                archive: node.first_wanted(Table::Archive)?,
+                payloads: node.first_wanted(Table::Payloads)?,
+                changes: node.first_wanted(Table::Changes)?,
             })
         };
         let ends = tokio::task::spawn_blocking(ends).await.map_err(stopped)?;
@@ -169,14 +170,14 @@ impl<R: Replica> Raft for RaftService<R> {
             tracing::warn!(from, %error, "refused a snapshot");
             Status::aborted(format!("the snapshot cannot be stored: {error}"))
         })?;
-        let answer = node
+        let response = node
             .raft()
             .install_full_snapshot(vote, Snapshot { meta, snapshot })
             .await
             .map_err(stopped)?;
         check.installed()?;
         Ok(Response::new(SnapshotResponse {
-            vote: Some(convert::vote(&answer.vote)),
+            vote: Some(convert::vote(&response.vote)),
         }))
     }
 }
@@ -195,7 +196,9 @@ fn decode<R: Replica>(
         (node, incoming, sender),
         |(node, mut incoming, sender)| async move {
             let message = incoming.message().await;
-            match message.and_then(|request| request.map(|one| checked(&node, one)).transpose()) {
+            match message
+                .and_then(|request| request.map(|one| decode_and_check(&node, one)).transpose())
+            {
                 Ok(Some(request)) => Some((request, (node, incoming, sender))),
                 Ok(None) => None,
                 Err(status) => {
@@ -208,11 +211,11 @@ fn decode<R: Replica>(
     (requests, receiver)
 }
 
-fn checked<R: Replica>(
+fn decode_and_check<R: Replica>(
     node: &RaftNode<R>,
     request: AppendRequest,
 ) -> Result<AppendEntriesRequest<TypeConfig>, Status> {
-    let request = convert::from_append(request)?;
+    let request = convert::from_append_request(request)?;
     let entries = request.entries.iter().map(|entry| entry.log_id);
     let others = request.prev_log_id.into_iter().chain(request.leader_commit);
     node.check_leader_log(&request.vote, others.chain(entries))?;
@@ -228,7 +231,7 @@ async fn receive<R: Replica>(
     mut parts: Streaming<SnapshotPart>,
     check: Arc<SnapshotCheck<R>>,
 ) -> Result<io::Result<SnapshotFile>, Status> {
-    let (forward, received) = mpsc::channel(QUEUE);
+    let (forward, received) = mpsc::channel(SNAPSHOT_QUEUE_CAPACITY);
     let snapshots = Arc::clone(node.snapshots());
     let writing = tokio::task::spawn_blocking(move || {
         write(
@@ -259,7 +262,7 @@ fn write<R: Replica>(
             Some(Part::Records(records)) => {
                 let space = u8::try_from(records.space).map_err(engine::damaged)?;
                 for record in &records.records {
-                    check.record(ledger_space(space)?, record.key, &record.value)?;
+                    check.record(table_space(space)?, record.key, &record.value)?;
                     receiver.add_record(space, record.key, &record.value)?;
                 }
             }

@@ -10,15 +10,15 @@ use hearth_actors::Replica;
 use hearth_base::config::Store;
 use hearth_base::telemetry::health::Findings;
 use hearth_base::worker::{Worker, Workers};
-use hearth_state::Ledger;
-use hearth_store::engine::{Engine, Op, Space};
+use hearth_state::Table;
+use hearth_store::engine::{Engine, Keyspace, Op};
 use hearth_store::erasure::Eraser;
-use hearth_store::expired_ranges::GivenUp;
+use hearth_store::expired_ranges::ExpiredRanges;
 use hearth_store::expiry::Expiry;
 use hearth_store::files::FileStore;
 use hearth_store::index::{ArchiveIndex, Indexer};
 use hearth_store::sweeper::PayloadSweeper;
-use hearth_store::tables::Ledgers;
+use hearth_store::tables::Tables;
 use hearth_store::writer::Writer;
 use hearth_transport::Dialer;
 use openraft::async_runtime::WatchReceiver;
@@ -27,10 +27,10 @@ use openraft::impls::BasicNode;
 use openraft::{Config, SnapshotPolicy};
 use tokio::sync::{Mutex, watch};
 
-use super::address::Address;
+use super::address::MemberAddress;
 use super::compaction::{CompactionPolicy, LogGrowth};
 use super::crash_loop::ApplyTracker;
-use super::data_dir::{DataDir, INDEX, OpenError};
+use super::data_dir::{DataDir, INDEX_DIR, OpenError};
 use super::divergence::{DivergenceGuard, check_not_diverged};
 use super::election_hints::ElectionHints;
 use super::identity::Identity;
@@ -38,13 +38,13 @@ use super::log_store::{LogStore, META_IDENTITY};
 use super::network::Network;
 use super::node::{Inner, Raft, RaftNode, Running};
 use super::peer_addresses::{PeerAddresses, member_addresses};
-use super::progress::Progress;
+use super::progress::ApplyProgress;
 use super::state_machine::{Dependencies, StateMachine};
 use super::types::{LogId, NodeId};
 
 /// The id of the node that bootstraps a cluster. Any other node's id is the log index of the entry
 /// that added it.
-pub const FOUNDER: NodeId = 1;
+pub const BOOTSTRAP_NODE_ID: NodeId = 1;
 
 /// Whether a node runs standalone or in a cluster.
 #[derive(Debug)]
@@ -70,7 +70,7 @@ impl StartMode {
                 joined: Some(identity),
                 ..
             } => Ok(identity.clone()),
-            _ => Identity::found_cluster(FOUNDER),
+            _ => Identity::bootstrap(BOOTSTRAP_NODE_ID),
         }
     }
 
@@ -85,16 +85,16 @@ impl StartMode {
             Self::Clustered { dialer, .. } => Network::new(
                 identity.cluster_id,
                 dialer.clone(),
-                Arc::new(deps.ledgers.clone()),
-                deps.given_up.retracted.subscribe(),
+                Arc::new(deps.tables.clone()),
+                deps.expired.retracted.subscribe(),
                 addresses,
             ),
         }
     }
 
     /// This node's entry in the initial membership, if it bootstraps the cluster.
-    fn founding_member(&self, identity: &Identity) -> Option<BasicNode> {
-        if identity.node_id != FOUNDER {
+    fn bootstrap_member(&self, identity: &Identity) -> Option<BasicNode> {
+        if identity.node_id != BOOTSTRAP_NODE_ID {
             return None;
         }
         match self {
@@ -103,9 +103,9 @@ impl StartMode {
                 joined: Some(_), ..
             } => None,
             Self::Clustered { advertise, .. } => Some(
-                Address {
+                MemberAddress {
                     uuid: identity.uuid,
-                    at: advertise.clone(),
+                    host_port: advertise.clone(),
                 }
                 .node(),
             ),
@@ -165,7 +165,7 @@ async fn start<R: Replica>(
     mode: StartMode,
 ) -> Result<RaftNode<R>, OpenError> {
     let disk = |error| OpenError::disk(dir, error);
-    let since = Instant::now();
+    let started = Instant::now();
     let DataDir {
         lock,
         writer,
@@ -190,35 +190,41 @@ async fn start<R: Replica>(
     let mut log = LogStore::open(log, Arc::clone(&reader), writer.clone())
         .await
         .map_err(disk)?;
-    let ledgers = Ledgers::new(reader);
+    let tables = Tables::new(reader);
     let deps = Dependencies {
         replica,
         writer,
-        index: ArchiveIndex::new(&dir.join(INDEX), ledgers.clone()),
-        ledgers,
+        index: ArchiveIndex::new(&dir.join(INDEX_DIR), tables.clone()),
+        tables,
         snapshots: Arc::new(snapshots),
         growth: Arc::clone(&growth),
-        progress: Progress::default(),
-        given_up: GivenUp::default(),
+        progress: ApplyProgress::default(),
+        expired: ExpiredRanges::default(),
         payloads: watch::Sender::default(),
     };
     let peer_addresses = PeerAddresses::default();
     let snapshot = deps.snapshots.newest();
     let snapshot = snapshot.and_then(|newest| newest.meta.last_log_id);
     let network = mode.network(&identity, &deps, peer_addresses.clone());
-    let mut settings = settings(&identity.cluster_id.to_string()).map_err(OpenError::Raft)?;
+    let mut raft_config = raft_config(&identity.cluster_id.to_string()).map_err(OpenError::Raft)?;
     if matches!(mode, StartMode::Standalone) {
         // A standalone node sends no heartbeats, but elects itself at the first tick, which scales
         // with this interval.
-        settings.heartbeat_interval = 200;
+        raft_config.heartbeat_interval = 200;
     }
     let divergence = DivergenceGuard::new(dir, log.clone());
     tracker.report(&mut log).await.map_err(disk)?;
     let mut machine = StateMachine::new(deps.clone()).with_tracker(Arc::clone(&tracker));
     machine.recover(&mut log).await.map_err(disk)?;
-    let raft = Raft::new(identity.node_id, Arc::new(settings), network, log, machine)
-        .await
-        .map_err(|e| OpenError::Raft(e.to_string()))?;
+    let raft = Raft::new(
+        identity.node_id,
+        Arc::new(raft_config),
+        network,
+        log,
+        machine,
+    )
+    .await
+    .map_err(|e| OpenError::Raft(e.to_string()))?;
     let tasks = vec![
         tokio::spawn(take_snapshots(raft.clone(), Arc::clone(&growth))),
         tokio::spawn(purge_log(raft.clone(), growth)),
@@ -226,12 +232,12 @@ async fn start<R: Replica>(
     ];
     let (metrics, me) = (raft.server_metrics(), identity.node_id);
     let workers = Workers::new(move || metrics.borrow_watched().current_leader == Some(me));
-    start_ledger_workers(&workers, &deps);
+    start_table_workers(&workers, &deps);
     let running = Running { _lock: lock, tasks };
     let inner = Inner {
         raft,
         replica: deps.replica,
-        ledgers: deps.ledgers,
+        tables: deps.tables,
         index: deps.index,
         files,
         snapshots: deps.snapshots,
@@ -249,37 +255,37 @@ async fn start<R: Replica>(
     let node = RaftNode {
         inner: Arc::new(inner),
     };
-    if let Err(error) = take_part(&node, &mode).await {
+    if let Err(error) = initialize_and_wait(&node, &mode).await {
         let _ = node.close().await;
         return Err(error);
     }
-    log_restored(&node, snapshot, since);
+    log_restored(&node, snapshot, started);
     Ok(node)
 }
 
 /// Starts the workers that index the tables and delete records that the state no longer refers to.
-fn start_ledger_workers<R: Replica>(workers: &Workers, deps: &Dependencies<R>) {
-    let (ledgers, writer, given_up) = (&deps.ledgers, &deps.writer, &deps.given_up);
+fn start_table_workers<R: Replica>(workers: &Workers, deps: &Dependencies<R>) {
+    let (tables, writer, expired) = (&deps.tables, &deps.writer, &deps.expired);
     let indexer = Indexer::new(deps.index.clone(), writer.clone());
     workers.spawn(Worker::per_node("archive-index"), indexer);
-    for (name, space, kept) in [
-        ("archive-cleanup", Space::Archive, deps.index.archived()),
-        ("audit-cleanup", Space::Audit, given_up.audit.subscribe()),
+    for (name, space, retained) in [
+        ("archive-cleanup", Keyspace::Archive, deps.index.archived()),
+        ("audit-cleanup", Keyspace::Audit, expired.audit.subscribe()),
         (
             "changes-cleanup",
-            Space::Changes,
-            given_up.changes.subscribe(),
+            Keyspace::Changes,
+            expired.changes.subscribe(),
         ),
     ] {
-        let expiry = Expiry::new(ledgers.clone(), space, kept, writer.clone());
+        let expiry = Expiry::new(tables.clone(), space, retained, writer.clone());
         workers.spawn(Worker::per_node(name), expiry);
     }
-    let erased = given_up.messages.subscribe();
-    let eraser = Eraser::new(ledgers.clone(), deps.index.clone(), writer.clone(), erased);
+    let erased = expired.messages.subscribe();
+    let eraser = Eraser::new(tables.clone(), deps.index.clone(), writer.clone(), erased);
     workers.spawn(Worker::per_node("message-erasure"), eraser);
-    let known = deps.replica.ledger_keys(Ledger::Payloads).end;
+    let known = deps.replica.table_keys(Table::Payloads).end;
     let used = deps.payloads.subscribe();
-    let sweeper = PayloadSweeper::new(ledgers.clone(), writer.clone(), used, known);
+    let sweeper = PayloadSweeper::new(tables.clone(), writer.clone(), used, known);
     workers.spawn(Worker::per_node("payload-sweeper"), sweeper);
 }
 
@@ -288,7 +294,7 @@ fn start_ledger_workers<R: Replica>(workers: &Workers, deps: &Dependencies<R>) {
 async fn save_identity(dir: &Path, writer: &Writer, identity: &Identity) -> io::Result<()> {
     writer
         .write(vec![Op::Put {
-            space: Space::Meta,
+            space: Keyspace::Meta,
             key: META_IDENTITY,
             value: identity.fingerprint(),
         }])
@@ -303,8 +309,8 @@ async fn save_identity(dir: &Path, writer: &Writer, identity: &Identity) -> io::
 ///
 /// # Errors
 /// openraft rejects the configuration.
-pub fn settings(cluster: &str) -> Result<Config, String> {
-    let settings = Config {
+pub fn raft_config(cluster: &str) -> Result<Config, String> {
+    let raft_config = Config {
         cluster_name: cluster.to_owned(),
         // openraft also uses this as the timeout of a heartbeat, so it has to cover a round trip
         // between regions. Fast failover does not depend on it: followers ping the leader.
@@ -329,7 +335,7 @@ pub fn settings(cluster: &str) -> Result<Config, String> {
         allow_log_reversion: Some(true),
         ..Config::default()
     };
-    settings.validate().map_err(|e| e.to_string())
+    raft_config.validate().map_err(|e| e.to_string())
 }
 
 async fn take_snapshots<R: Replica>(raft: Raft<R>, growth: Arc<LogGrowth>) {
@@ -376,9 +382,12 @@ async fn follow_membership<R: Replica>(raft: Raft<R>, peer_addresses: PeerAddres
 
 /// Initializes the cluster if this node bootstraps it. If it is the only voter, waits until it is
 /// the leader and has applied its log.
-async fn take_part<R: Replica>(node: &RaftNode<R>, mode: &StartMode) -> Result<(), OpenError> {
+async fn initialize_and_wait<R: Replica>(
+    node: &RaftNode<R>,
+    mode: &StartMode,
+) -> Result<(), OpenError> {
     let (raft, identity) = (node.raft(), node.identity());
-    if let Some(member) = mode.founding_member(identity) {
+    if let Some(member) = mode.bootstrap_member(identity) {
         let members = BTreeMap::from([(identity.node_id, member)]);
         match raft.initialize(members).await {
             Ok(()) | Err(RaftError::APIError(InitializeError::NotAllowed(_))) => {}
@@ -399,11 +408,11 @@ async fn take_part<R: Replica>(node: &RaftNode<R>, mode: &StartMode) -> Result<(
     Ok(())
 }
 
-fn log_restored<R: Replica>(node: &RaftNode<R>, snapshot: Option<LogId>, since: Instant) {
+fn log_restored<R: Replica>(node: &RaftNode<R>, snapshot: Option<LogId>, started: Instant) {
     let applied = node.progress().applied();
     let snapshot = snapshot.map_or(0, |id| id.index);
     let replayed = applied.saturating_sub(snapshot);
-    let milliseconds = u64::try_from(since.elapsed().as_millis()).unwrap_or(u64::MAX);
+    let milliseconds = u64::try_from(started.elapsed().as_millis()).unwrap_or(u64::MAX);
     tracing::info!(
         snapshot,
         replayed,

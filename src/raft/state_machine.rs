@@ -12,11 +12,11 @@ use bytes::Bytes;
 use futures_util::{FutureExt, Stream, TryStreamExt};
 use hearth_actors::{Applied, BatchObserver, FatalError, FrozenState, Replica};
 use hearth_base::telemetry::metrics::{APPLY_ENTRIES, APPLY_TIME, SNAPSHOT_TIME};
-use hearth_state::Ledger;
-use hearth_store::expired_ranges::GivenUp;
+use hearth_state::Table;
+use hearth_store::expired_ranges::ExpiredRanges;
 use hearth_store::index::ArchiveIndex;
 use hearth_store::sweeper::UsedPayloads;
-use hearth_store::tables::{Ledgers, StagedWrites};
+use hearth_store::tables::{StagedWrites, Tables};
 use hearth_store::writer::Writer;
 use openraft::storage::{
     EntryResponder, RaftLogReader, RaftLogStorage, RaftSnapshotBuilder, RaftStateMachine,
@@ -27,7 +27,7 @@ use tokio::sync::watch;
 use super::compaction::{LogGrowth, LogSize};
 use super::crash_loop::ApplyTracker;
 use super::log_store::LogStore;
-use super::progress::Progress;
+use super::progress::ApplyProgress;
 use super::snapshot::{SnapshotFile, SnapshotStore, StoredSnapshot};
 use super::types::{Entry, LogId, SnapshotMeta, StoredMembership, TypeConfig};
 
@@ -36,18 +36,18 @@ const MAX_BATCH: u64 = 1024;
 
 /// A tracked batch with more table bytes than this counts as applied only once they are written,
 /// because writing them may be what exhausts the memory.
-const LARGE_LEDGER_WRITE: usize = 16 * 1024 * 1024;
+const LARGE_TABLE_WRITE: usize = 16 * 1024 * 1024;
 
 /// The components that the state machine uses. Clones share them.
 pub struct Dependencies<R> {
     pub replica: Arc<R>,
     pub writer: Writer,
-    pub ledgers: Ledgers,
+    pub tables: Tables,
     pub index: ArchiveIndex,
     pub snapshots: Arc<SnapshotStore>,
     pub growth: Arc<LogGrowth>,
-    pub progress: Progress,
-    pub given_up: GivenUp,
+    pub progress: ApplyProgress,
+    pub expired: ExpiredRanges,
     /// The payloads that this node's newest snapshot refers to.
     pub payloads: watch::Sender<UsedPayloads>,
 }
@@ -57,12 +57,12 @@ impl<R> Clone for Dependencies<R> {
         Self {
             replica: Arc::clone(&self.replica),
             writer: self.writer.clone(),
-            ledgers: self.ledgers.clone(),
+            tables: self.tables.clone(),
             index: self.index.clone(),
             snapshots: Arc::clone(&self.snapshots),
             growth: Arc::clone(&self.growth),
             progress: self.progress.clone(),
-            given_up: self.given_up.clone(),
+            expired: self.expired.clone(),
             payloads: self.payloads.clone(),
         }
     }
@@ -70,10 +70,10 @@ impl<R> Clone for Dependencies<R> {
 
 impl<R: Replica> Dependencies<R> {
     /// Notifies the indexer and the cleanup workers of the table ranges that the state refers to.
-    fn note_ledgers(&self) {
-        let archived = self.replica.ledger_keys(Ledger::Archive);
+    fn note_tables(&self) {
+        let archived = self.replica.table_keys(Table::Archive);
         self.index.set_archived(archived);
-        self.given_up.note(&self.replica.freeze());
+        self.expired.update(&self.replica.freeze());
     }
 }
 
@@ -158,36 +158,36 @@ impl<R: Replica> StateMachine<R> {
         let Some(last) = batch.last else {
             return Ok(());
         };
-        let since = Instant::now();
+        let started = Instant::now();
         let first = (last.index + 1).saturating_sub(batch.size.entries);
         let is_tracked = self.tracker.begin(first, last.index);
         let completion = BatchCompletion {
-            ledgers: self.deps.ledgers.clone(),
+            tables: self.deps.tables.clone(),
             progress: self.deps.progress.clone(),
             last: last.index,
-            ledger_writes: StagedWrites::default(),
-            ledger_bytes: 0,
+            table_writes: StagedWrites::default(),
+            table_bytes: 0,
             responders: batch.responders,
         };
-        let (ledger_writes, ledger_bytes) = self
+        let (table_writes, table_bytes) = self
             .deps
             .replica
             .apply_batch(batch.proposals, last.index, completion)
             .await
-            .map_err(stop)?;
-        APPLY_TIME.took(since.elapsed());
+            .map_err(log_fatal)?;
+        APPLY_TIME.record_duration(started.elapsed());
         APPLY_ENTRIES.record(batch.size.entries);
         let writer = &self.deps.writer;
-        let mut written = self.deps.ledgers.queue(writer, ledger_writes).await;
+        let mut written = self.deps.tables.queue(writer, table_writes).await;
         if is_tracked {
-            if written.is_ok() && ledger_bytes > LARGE_LEDGER_WRITE {
+            if written.is_ok() && table_bytes > LARGE_TABLE_WRITE {
                 written = writer.barrier().await;
             }
             // Also after a disk error, which is not the fault of an entry.
             self.tracker.finish();
         }
         written?;
-        self.deps.note_ledgers();
+        self.deps.note_tables();
         self.deps.growth.applied(batch.size, last.index);
         Ok(())
     }
@@ -196,30 +196,30 @@ impl<R: Replica> StateMachine<R> {
 /// Completes a batch in order: readers see its table writes, then its state, and then its proposers
 /// get their responses.
 struct BatchCompletion {
-    ledgers: Ledgers,
-    progress: Progress,
+    tables: Tables,
+    progress: ApplyProgress,
     last: u64,
-    ledger_writes: StagedWrites,
-    ledger_bytes: usize,
+    table_writes: StagedWrites,
+    table_bytes: usize,
     responders: Vec<Responder>,
 }
 
 impl BatchObserver for BatchCompletion {
-    type Rest = (StagedWrites, usize);
+    type Output = (StagedWrites, usize);
 
     fn applied(&mut self, applied: Vec<Applied>) {
-        let puts = applied.into_iter().flat_map(|applied| applied.ledger);
+        let puts = applied.into_iter().flat_map(|applied| applied.table);
         let puts: Vec<_> = puts.collect();
-        self.ledger_bytes = puts.iter().map(|put| put.value.len()).sum();
-        self.ledger_writes = self.ledgers.stage(puts);
+        self.table_bytes = puts.iter().map(|put| put.value.len()).sum();
+        self.table_writes = self.tables.stage(puts);
     }
 
-    fn published(self) -> Self::Rest {
+    fn published(self) -> Self::Output {
         self.progress.reached(self.last);
         for responder in self.responders {
             responder.send(());
         }
-        (self.ledger_writes, self.ledger_bytes)
+        (self.table_writes, self.table_bytes)
     }
 }
 
@@ -269,13 +269,13 @@ impl<R: Replica> RaftStateMachine<TypeConfig> for StateMachine<R> {
         meta: &SnapshotMeta,
         snapshot: SnapshotFile,
     ) -> io::Result<()> {
-        if let Some(received) = snapshot.ledgers() {
-            self.deps.index.distrust();
+        if let Some(received) = snapshot.tables() {
+            self.deps.index.invalidate();
             self.deps
-                .ledgers
+                .tables
                 .import(&self.deps.writer, received.records()?)
                 .await?;
-            self.deps.given_up.imported();
+            self.deps.expired.record_import();
         }
         let store = Arc::clone(&self.deps.snapshots);
         let announced = meta.clone();
@@ -287,7 +287,7 @@ impl<R: Replica> RaftStateMachine<TypeConfig> for StateMachine<R> {
         self.deps
             .growth
             .installed_snapshot(index, stored.file.size());
-        self.deps.note_ledgers();
+        self.deps.note_tables();
         Ok(())
     }
 
@@ -305,7 +305,7 @@ async fn restore<R: Replica>(replica: Arc<R>, index: u64, file: SnapshotFile) ->
             .map(|record| record.map_err(|error| FatalError(error.to_string())));
         runtime
             .block_on(replica.restore(index, records))
-            .map_err(stop)
+            .map_err(log_fatal)
     })
     .await
 }
@@ -344,7 +344,7 @@ impl<R: Replica> RaftSnapshotBuilder<TypeConfig> for SnapshotBuilder<R> {
     type SnapshotData = SnapshotFile;
 
     async fn build_snapshot(&mut self) -> io::Result<OpenraftSnapshot> {
-        let since = Instant::now();
+        let started = Instant::now();
         let frozen = self
             .frozen
             .get_mut()
@@ -355,7 +355,7 @@ impl<R: Replica> RaftSnapshotBuilder<TypeConfig> for SnapshotBuilder<R> {
         let write = move || {
             let payloads = UsedPayloads {
                 numbers: frozen.payloads(),
-                end: frozen.ledger_keys(Ledger::Payloads).end,
+                end: frozen.table_keys(Table::Payloads).end,
             };
             Ok((store.write(&meta, frozen.records())?, payloads))
         };
@@ -370,7 +370,7 @@ impl<R: Replica> RaftSnapshotBuilder<TypeConfig> for SnapshotBuilder<R> {
         self.deps
             .growth
             .took_snapshot(self.covered, last, stored.file.size());
-        SNAPSHOT_TIME.took(since.elapsed());
+        SNAPSHOT_TIME.record_duration(started.elapsed());
         Ok(to_openraft(stored))
     }
 }
@@ -383,7 +383,7 @@ async fn blocking<T: Send + 'static>(
         .map_err(io::Error::other)?
 }
 
-fn stop(error: FatalError) -> io::Error {
+fn log_fatal(error: FatalError) -> io::Error {
     tracing::error!(%error, "the replicated state is not consistent; stopping this node");
     io::Error::other(error)
 }

@@ -5,11 +5,11 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use hearth_base::scopes::Scope;
-use hearth_state::permissions::Rights;
+use hearth_state::permissions::Permissions;
 use hearth_state::{Authority, Precondition, State};
 use uuid::Uuid;
 
-use super::writes::{Keeper, Trial};
+use super::writes::{CommandRecorder, DryRun};
 use super::{NamedKey, Operator};
 
 #[derive(Clone, Debug)]
@@ -21,19 +21,19 @@ pub struct Caller {
     /// The protocol, as the audit log names it (`REST API`).
     pub via: &'static str,
     /// The request's idempotency key.
-    pub key: Option<Key>,
+    pub idempotency_key: Option<IdempotencyKey>,
     /// A precondition that must hold when the request is executed.
     pub condition: Option<Arc<Condition>>,
     /// The API key that the caller uses.
     pub api_key: Option<NamedKey>,
     /// The permissions of a delegated administrator. These and an API key's are checked again when
     /// the log entry is applied.
-    pub assistant: Option<Arc<Rights>>,
+    pub delegated_permissions: Option<Arc<Permissions>>,
     pub authority: Authority,
     /// For a dry run, the scratch state that commands are applied to.
-    pub trial: Option<Arc<Trial>>,
+    pub dry_run: Option<Arc<DryRun>>,
     /// For a job, the recorder that collects the caller's commands instead of proposing them.
-    pub keeper: Option<Keeper>,
+    pub recorder: Option<CommandRecorder>,
 }
 
 /// A precondition of a request.
@@ -66,14 +66,14 @@ impl Condition {
 
 /// An id that a client chose for its request (`Idempotency-Key`).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Key {
+pub struct IdempotencyKey {
     /// Derived from the key and the caller's name.
     pub id: Uuid,
     /// A digest of the request.
     pub fingerprint: [u8; 16],
 }
 
-impl Key {
+impl IdempotencyKey {
     /// The key for the `n`th action of a multi-action request.
     #[must_use]
     pub fn nth(self, n: usize) -> Self {
@@ -90,50 +90,55 @@ impl Caller {
             name: name.to_owned(),
             address,
             via,
-            key: None,
+            idempotency_key: None,
             condition: None,
             api_key: None,
-            assistant: None,
+            delegated_permissions: None,
             authority: Authority::Full,
-            trial: None,
-            keeper: None,
+            dry_run: None,
+            recorder: None,
         }
     }
 
     pub fn operator(operator: &Operator, address: IpAddr, via: &'static str) -> Self {
-        let Operator { name, rights } = operator;
+        let Operator { name, permissions } = operator;
         Self {
-            authority: match rights {
-                Some(_) => Authority::Assistant(name.clone()),
+            authority: match permissions {
+                Some(_) => Authority::DelegatedAdmin(name.clone()),
                 None => Authority::Full,
             },
-            assistant: rights.clone(),
+            delegated_permissions: permissions.clone(),
             ..Self::new(name, address, via)
         }
     }
 
     /// A caller authenticated by an API key. Its name is not a valid username.
-    pub fn with_key(key: NamedKey, address: IpAddr, via: &'static str) -> Self {
+    pub fn with_api_key(idempotency_key: NamedKey, address: IpAddr, via: &'static str) -> Self {
         Self {
-            authority: Authority::Key(key.0.clone()),
-            api_key: Some(key.clone()),
-            ..Self::new(&format!("API key {}", key.0), address, via)
+            authority: Authority::Key(idempotency_key.0.clone()),
+            api_key: Some(idempotency_key.clone()),
+            ..Self::new(&format!("API key {}", idempotency_key.0), address, via)
         }
     }
 
     /// Whether the caller has this scope. Only delegated administrators and API keys are
     /// restricted.
-    pub fn has(&self, scope: Scope) -> bool {
-        let key = self.api_key.as_ref().map(|(_, key)| &key.rights);
-        let rights = key.or(self.assistant.as_deref());
-        rights.is_none_or(|rights| rights.allow(scope))
+    pub fn has_scope(&self, scope: Scope) -> bool {
+        let idempotency_key = self
+            .api_key
+            .as_ref()
+            .map(|(_, idempotency_key)| &idempotency_key.rights);
+        let permissions = idempotency_key.or(self.delegated_permissions.as_deref());
+        permissions.is_none_or(|permissions| permissions.allows(scope))
     }
 
     /// The caller for the `n`th action of a multi-action request.
     #[must_use]
     pub fn nth(&self, n: usize) -> Self {
         Self {
-            key: self.key.map(|key| key.nth(n)),
+            idempotency_key: self
+                .idempotency_key
+                .map(|idempotency_key| idempotency_key.nth(n)),
             ..self.clone()
         }
     }

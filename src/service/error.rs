@@ -18,7 +18,7 @@ pub enum ServiceError {
     Unavailable(Unavailable),
     /// An administrative operation is temporarily impossible. The string says why.
     #[error("{0}")]
-    NotNow(String),
+    Temporary(String),
     /// The command exceeds the budget of one log entry.
     #[error(transparent)]
     OverBudget(OverBudget),
@@ -47,14 +47,14 @@ impl From<OverBudget> for ServiceError {
 }
 
 impl From<Unavailable> for ServiceError {
-    fn from(why: Unavailable) -> Self {
-        match why {
+    fn from(reason: Unavailable) -> Self {
+        match reason {
             Unavailable::OverBudget(over) => return over.into(),
-            Unavailable::TooOld(why) => return Self::NotNow(why),
-            Unavailable::TooSlow => Bound::LogTime.hit(),
+            Unavailable::TooOld(reason) => return Self::Temporary(reason),
+            Unavailable::TimedOut => Bound::LogTime.hit(),
             _ => {}
         }
-        Self::Unavailable(why)
+        Self::Unavailable(reason)
     }
 }
 
@@ -68,31 +68,31 @@ pub enum Invalid {
     /// The password is missing or blank. The string is the account name.
     #[error("no password for {0}")]
     Password(String),
-    #[error("the password of {of} has fewer than {least} characters")]
-    ShortPassword { least: usize, of: String },
+    #[error("the password of {of} has fewer than {min} characters")]
+    ShortPassword { min: usize, of: String },
     /// A property key is empty or too long. The string is the account name.
     #[error("bad property of {0}")]
     Property(String),
     /// A request contains the same name twice.
     #[error("named twice: {0}")]
-    Twice(String),
+    Duplicate(String),
     /// The value is the mask that hides the real one. The string is the property key.
     #[error("the mask of {0} is not its value")]
     Masked(String),
-    #[error("{what} is longer than {most} characters")]
+    #[error("{what} is longer than {max} characters")]
     TooLong {
         what: &'static str,
-        most: usize,
+        max: usize,
         /// The user, group or room that the value belongs to.
         of: String,
     },
     /// A name contains a character that XML does not allow, so XML clients could not refer to it.
     #[error("{0} has a control character")]
-    Unwritable(&'static str),
-    #[error("more than {most} {what}")]
+    IllegalXmlChar(&'static str),
+    #[error("more than {max} {what}")]
     TooMany {
         what: &'static str,
-        most: usize,
+        max: usize,
         /// The user or contact that exceeds the limit.
         of: String,
     },
@@ -136,25 +136,25 @@ pub enum Invalid {
 
 impl Invalid {
     /// Rejects a name that cannot be represented in XML.
-    pub(super) fn if_unwritable(name: &str, what: &'static str) -> Result<(), Self> {
+    pub(super) fn check_xml_chars(name: &str, what: &'static str) -> Result<(), Self> {
         match name.chars().all(is_allowed) {
             true => Ok(()),
-            false => Err(Self::Unwritable(what)),
+            false => Err(Self::IllegalXmlChar(what)),
         }
     }
 
     /// Rejects a string of more than `max` characters.
-    pub(super) fn if_longer(
+    pub(super) fn check_length(
         text: &str,
-        most: usize,
+        max: usize,
         what: &'static str,
         of: &str,
     ) -> Result<(), Self> {
         // A string has at least as many bytes as characters.
-        if text.len() <= most || text.chars().count() <= most {
+        if text.len() <= max || text.chars().count() <= max {
             return Ok(());
         }
         let of = of.to_owned();
-        Err(Self::TooLong { what, most, of })
+        Err(Self::TooLong { what, max, of })
     }
 }

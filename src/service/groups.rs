@@ -21,11 +21,11 @@ pub const DISPLAY_NAME_MAX: usize = 255;
 /// The maximum number of other groups that a group can be shared with.
 pub const SHARED_WITH_MAX: usize = 1000;
 /// How much of a list the audit log shows, in characters.
-const SHOWN_MAX: usize = 1000;
+const AUDIT_LIST_MAX: usize = 1000;
 
 /// A group as submitted by a client. An update keeps the lists that are `None`.
 #[derive(Clone, Debug, Default)]
-pub struct Description {
+pub struct GroupInput {
     pub description: Option<String>,
     /// Whether its members see each other in their rosters.
     pub shared: bool,
@@ -43,13 +43,14 @@ impl Service {
         &self,
         caller: &Caller,
         name: String,
-        group: Description,
+        group: GroupInput,
     ) -> Result<(), ServiceError> {
         check_name(&name)?;
         let definition = self.group_definition(caller, &name, group).await?;
-        let text = AuditText::with(format!("created new group {name}"), details(&definition));
+        let text =
+            AuditText::with_details(format!("created new group {name}"), details(&definition));
         let command = Command::Groups(Group::Create { name, definition });
-        self.act(caller, text, command).await
+        self.execute_audited(caller, text, command).await
     }
 
     /// # Errors
@@ -58,17 +59,17 @@ impl Service {
         &self,
         caller: &Caller,
         name: String,
-        group: Description,
+        group: GroupInput,
     ) -> Result<(), ServiceError> {
         let exists = |state: &State| match state.groups.contains(&name) {
             true => Ok(()),
             false => Err(Refusal::GroupNotFound(name.clone())),
         };
         let definition = self.group_definition(caller, &name, group).await;
-        let definition = self.refused_first(caller, definition, exists).await?;
-        let text = AuditText::with(format!("edited group {name}"), details(&definition));
+        let definition = self.prefer_refusal(caller, definition, exists).await?;
+        let text = AuditText::with_details(format!("edited group {name}"), details(&definition));
         let command = Command::Groups(Group::Update { name, definition });
-        self.act(caller, text, command).await
+        self.execute_audited(caller, text, command).await
     }
 
     /// # Errors
@@ -76,7 +77,7 @@ impl Service {
     pub async fn delete_group(&self, caller: &Caller, name: String) -> Result<(), ServiceError> {
         let text = AuditText::new(format!("deleted group {name}"));
         let command = Command::Groups(Group::Delete(name));
-        self.act(caller, text, command).await
+        self.execute_audited(caller, text, command).await
     }
 
     /// Makes a user a member of groups. Missing groups are created.
@@ -92,19 +93,19 @@ impl Service {
     ) -> Result<(), ServiceError> {
         groups.iter().try_for_each(|name| check_name(name))?;
         let jid = self.member(user)?;
-        let text = AuditText::with(
-            format!("added group member to {}", shortened(&groups)),
+        let text = AuditText::with_details(
+            format!("added group member to {}", truncated_list(&groups)),
             format!("username = {jid}"),
         );
         let command = Command::Groups(Group::Join { jid, groups });
-        self.act(caller, text, command).await
+        self.execute_audited(caller, text, command).await
     }
 
     /// Makes a user a member of exactly these groups. Groups that the user is an admin of are kept.
     ///
     /// # Errors
     /// As [`Service::join_groups`].
-    pub async fn join_only_groups(
+    pub async fn set_user_groups(
         &self,
         caller: &Caller,
         user: &str,
@@ -112,12 +113,12 @@ impl Service {
     ) -> Result<(), ServiceError> {
         groups.iter().try_for_each(|name| check_name(name))?;
         let jid = self.member(user)?;
-        let text = AuditText::with(
+        let text = AuditText::with_details(
             format!("updated group membership for {jid}"),
-            format!("groups = {}", shortened(&groups)),
+            format!("groups = {}", truncated_list(&groups)),
         );
         let command = Command::Groups(Group::JoinOnly { jid, groups });
-        self.act(caller, text, command).await
+        self.execute_audited(caller, text, command).await
     }
 
     /// Removes a user from groups, as a member and as an admin.
@@ -134,13 +135,15 @@ impl Service {
             let missing = groups.iter().find(|name| !state.groups.contains(name));
             missing.map_or(Ok(()), |name| Err(Refusal::GroupNotFound(name.clone())))
         };
-        let jid = self.refused_first(caller, self.member(user), exist).await?;
-        let text = AuditText::with(
-            format!("updated group membership for {}", shortened(&groups)),
+        let jid = self
+            .prefer_refusal(caller, self.member(user), exist)
+            .await?;
+        let text = AuditText::with_details(
+            format!("updated group membership for {}", truncated_list(&groups)),
             format!("removed username = {jid}"),
         );
         let command = Command::Groups(Group::Leave { jid, groups });
-        self.act(caller, text, command).await
+        self.execute_audited(caller, text, command).await
     }
 
     fn member(&self, user: &str) -> Result<BareJid, ServiceError> {
@@ -160,10 +163,10 @@ impl Service {
         &self,
         caller: &Caller,
         name: &str,
-        group: Description,
+        group: GroupInput,
     ) -> Result<Definition, ServiceError> {
         let description = group.description.as_deref().unwrap_or_default();
-        Invalid::if_longer(description, DESCRIPTION_MAX, "description", name)?;
+        Invalid::check_length(description, DESCRIPTION_MAX, "description", name)?;
         Ok(Definition {
             members: self.references(group.members, Invalid::Member)?,
             admins: self.references(group.admins, Invalid::Admin)?,
@@ -200,12 +203,11 @@ impl Service {
 
     fn references(
         &self,
-        given: Option<Vec<String>>,
+        raw: Option<Vec<String>>,
         invalid: fn(String) -> Invalid,
     ) -> Result<Option<Vec<BareJid>>, Invalid> {
         let user = |text: String| self.user_reference(&text).map_err(|_| invalid(text));
-        given
-            .map(|list| list.into_iter().map(user).collect())
+        raw.map(|list| list.into_iter().map(user).collect())
             .transpose()
     }
 }
@@ -213,15 +215,15 @@ impl Service {
 /// Validates sharing settings, and drops the values that have no effect.
 pub(super) fn check_sharing(name: &str, sharing: &mut Sharing) -> Result<(), Invalid> {
     let title = sharing.display_name.as_deref().unwrap_or_default();
-    Invalid::if_unwritable(title, "The display name")?;
-    Invalid::if_longer(title, DISPLAY_NAME_MAX, "display name", name)?;
+    Invalid::check_xml_chars(title, "The display name")?;
+    Invalid::check_length(title, DISPLAY_NAME_MAX, "display name", name)?;
     let is_title = |title: &Arc<str>| !title.trim().is_empty() && **title != *name;
     sharing.display_name = sharing.display_name.take().filter(is_title);
     sharing.with_groups.remove(name);
     if sharing.with_groups.len() > SHARED_WITH_MAX {
-        let (what, most) = ("groups that see it", SHARED_WITH_MAX);
+        let (what, max) = ("groups that see it", SHARED_WITH_MAX);
         let of = name.to_owned();
-        return Err(Invalid::TooMany { what, most, of });
+        return Err(Invalid::TooMany { what, max, of });
     }
     Ok(())
 }
@@ -230,13 +232,13 @@ pub(super) fn check_name(name: &str) -> Result<(), Invalid> {
     if name.trim().is_empty() {
         return Err(Invalid::GroupName);
     }
-    Invalid::if_unwritable(name, "The group name")?;
-    Invalid::if_longer(name, NAME_MAX, "group name", name)
+    Invalid::check_xml_chars(name, "The group name")?;
+    Invalid::check_length(name, NAME_MAX, "group name", name)
 }
 
 fn details(definition: &Definition) -> Vec<String> {
     let list = |jids: &Option<Vec<BareJid>>| match jids {
-        Some(jids) => shortened(jids),
+        Some(jids) => truncated_list(jids),
         None => "(unchanged)".into(),
     };
     let description = definition.description.as_deref().unwrap_or_default();
@@ -252,17 +254,17 @@ fn details(definition: &Definition) -> Vec<String> {
             "display name = {}, shared with everybody = {}, shared with groups = {}",
             sharing.display_name.as_deref().unwrap_or_default(),
             sharing.with_everybody,
-            shortened(&groups),
+            truncated_list(&groups),
         ));
     }
     lines
 }
 
 /// Formats a list for the audit log, truncating a long one.
-fn shortened(items: &[impl AsRef<str>]) -> String {
+fn truncated_list(items: &[impl AsRef<str>]) -> String {
     let mut text = String::new();
     for (n, item) in items.iter().enumerate() {
-        if text.len() > SHOWN_MAX {
+        if text.len() > AUDIT_LIST_MAX {
             return format!("{text} and {} more", items.len() - n);
         }
         text.push_str(if n == 0 { "" } else { ", " });
@@ -277,9 +279,9 @@ mod tests {
 
     #[test]
     fn the_audit_log_shows_the_beginning_of_a_long_list() {
-        assert_eq!(shortened(&["a", "b"]), "a, b");
-        assert_eq!(shortened(&[""; 0]), "");
-        let text = shortened(&vec!["x".repeat(500); 2000]);
+        assert_eq!(truncated_list(&["a", "b"]), "a, b");
+        assert_eq!(truncated_list(&[""; 0]), "");
+        let text = truncated_list(&vec!["x".repeat(500); 2000]);
         assert!(text.ends_with(" and 1998 more") && text.len() < 2000);
     }
 
@@ -289,7 +291,7 @@ mod tests {
         assert_eq!(error("Night Shift"), None);
         assert_eq!(error(&"é".repeat(50)), None);
         assert_eq!(error(" \t"), Some(Invalid::GroupName));
-        assert!(matches!(error("a\u{1}b"), Some(Invalid::Unwritable(_))));
+        assert!(matches!(error("a\u{1}b"), Some(Invalid::IllegalXmlChar(_))));
         assert!(matches!(
             error(&"x".repeat(51)),
             Some(Invalid::TooLong { .. })

@@ -41,7 +41,7 @@ pub use auth::credentials::Operator;
 pub use auth::devices::KnownToken;
 pub use auth::failed_logins::SECRET_HOLDER;
 pub use auth::hasher::Hasher;
-pub use caller::{Caller, Condition, Key};
+pub use caller::{Caller, Condition, IdempotencyKey};
 pub use error::{Invalid, ServiceError};
 pub use hearth_actors::{Update, Updates};
 pub use service::{Dependencies, Service};

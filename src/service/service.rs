@@ -14,19 +14,19 @@ use hearth_state::quotas::QuotaLimits;
 use hearth_state::{
     Authority, Command, Precondition, Proposal, Refusal, Reply, RequestId, State, TagKey,
 };
-use hearth_store::{ArchiveIndex, LedgerReader};
+use hearth_store::{ArchiveIndex, TableReader};
 use uuid::Uuid;
 
-use super::auth::credentials::Credentials;
+use super::auth::credentials::CredentialCache;
 use super::auth::failed_logins::FailedLogins;
 use super::auth::key_usage::UsedKeys;
 use super::cluster::health::Health;
 use super::feed::Feed;
 use super::files::Uploads;
-use super::import::History;
+use super::import::ImportHistory;
 use super::ldap::Directory;
 use super::pagination::SortCache;
-use super::{AuditText, Caller, Condition, Hasher, Key, ServiceError};
+use super::{AuditText, Caller, Condition, Hasher, IdempotencyKey, ServiceError};
 
 /// The components that the service is built on.
 pub struct Dependencies {
@@ -35,7 +35,7 @@ pub struct Dependencies {
     pub cluster: Cluster,
     /// Raft metrics.
     pub gauges: Gauges,
-    pub ledgers: Arc<dyn LedgerReader>,
+    pub tables: Arc<dyn TableReader>,
     pub archive_index: ArchiveIndex,
     pub backups: Backups,
     pub hasher: Hasher,
@@ -50,10 +50,10 @@ pub struct Dependencies {
 
 /// This node's entry point to all operations of the server.
 pub struct Service {
-    pub parts: Dependencies,
+    pub deps: Dependencies,
     /// The state when the node started, used to find changed properties that need a restart.
-    pub at_start: Arc<State>,
-    pub credentials: Credentials,
+    pub startup_state: Arc<State>,
+    pub credentials: CredentialCache,
     pub(super) failed_logins: FailedLogins,
     pub(super) directory: Directory,
     pub forwarding: Forwarding,
@@ -62,36 +62,37 @@ pub struct Service {
     pub health: Health,
     pub feed: Feed,
     pub sort_cache: SortCache,
-    pub(super) import_history: tokio::sync::Mutex<Arc<History>>,
+    pub(super) import_history: tokio::sync::Mutex<Arc<ImportHistory>>,
 }
 
 impl Service {
     /// # Errors
     /// [`ServiceError::Internal`] if the operating system's random number generator fails.
-    pub fn new(parts: Dependencies) -> Result<Self, ServiceError> {
+    pub fn new(deps: Dependencies) -> Result<Self, ServiceError> {
         Ok(Self {
-            credentials: Credentials::new(&parts.config.hashing).map_err(ServiceError::internal)?,
-            failed_logins: FailedLogins::new(&parts.config.throttle),
+            credentials: CredentialCache::new(&deps.config.hashing)
+                .map_err(ServiceError::internal)?,
+            failed_logins: FailedLogins::new(&deps.config.throttle),
             directory: Directory::default(),
-            forwarding: parts.config.proxies.forwarding(),
-            at_start: parts.reads.local(),
+            forwarding: deps.config.proxies.forwarding(),
+            startup_state: deps.reads.local(),
             uploads: Uploads::default(),
             used_keys: UsedKeys::default(),
             health: Health::default(),
             feed: Feed::default(),
             sort_cache: SortCache::default(),
             import_history: tokio::sync::Mutex::default(),
-            parts,
+            deps,
         })
     }
 
     /// The XMPP domain.
     pub fn domain(&self) -> &Domain {
-        &self.parts.domain
+        &self.deps.domain
     }
 
     pub fn config(&self) -> &Config {
-        &self.parts.config
+        &self.deps.config
     }
 
     /// The JID of a user of this server.
@@ -101,7 +102,7 @@ impl Service {
 
     /// This node's local state, which may be stale.
     pub fn local(&self) -> Arc<State> {
-        self.parts.reads.local()
+        self.deps.reads.local()
     }
 
     /// A linearizable read: the state includes every write previously acknowledged by any node.
@@ -109,7 +110,7 @@ impl Service {
     /// # Errors
     /// [`ServiceError::Unavailable`]
     pub async fn read(&self) -> Result<Arc<State>, ServiceError> {
-        Ok(self.parts.reads.linearizable().await?)
+        Ok(self.deps.reads.linearizable().await?)
     }
 
     /// Returns `checked`. If that is a validation error or refusal, a refusal from `first` takes
@@ -117,7 +118,7 @@ impl Service {
     ///
     /// # Errors
     /// One of those two errors, or the cluster is unavailable.
-    pub(super) async fn refused_first<T>(
+    pub(super) async fn prefer_refusal<T>(
         &self,
         caller: &Caller,
         checked: Result<T, ServiceError>,
@@ -139,20 +140,22 @@ impl Service {
     ///
     /// # Errors
     /// The command is refused, or the cluster is unavailable.
-    pub async fn act(
+    pub async fn execute_audited(
         &self,
         caller: &Caller,
         text: AuditText,
         command: Command,
     ) -> Result<(), ServiceError> {
-        self.act_for_reply(caller, text, command).await.map(drop)
+        self.execute_audited_with_reply(caller, text, command)
+            .await
+            .map(drop)
     }
 
-    /// Like [`Service::act`], for commands that have a reply.
+    /// Like [`Service::execute_audited`], for commands that have a reply.
     ///
     /// # Errors
-    /// As [`Service::act`].
-    pub async fn act_for_reply(
+    /// As [`Service::execute_audited`].
+    pub async fn execute_audited_with_reply(
         &self,
         caller: &Caller,
         text: AuditText,
@@ -161,7 +164,7 @@ impl Service {
         let origin = format!("via {} from {}", caller.via, caller.address);
         let entry = NewEntry {
             username: caller.name.clone(),
-            node: self.parts.host.clone(),
+            node: self.deps.host.clone(),
             summary: text.summary,
             details: Some(match text.details {
                 Some(details) => format!("{details}\n{origin}"),
@@ -174,7 +177,7 @@ impl Service {
             precondition,
             authority: caller.authority.clone(),
             quotas: QuotaLimits::default(),
-            ..self.remembered(caller.key, Some(entry), command)
+            ..self.tracked_proposal(caller.idempotency_key, Some(entry), command)
         };
         Ok(self.write(caller, proposal).await??)
     }
@@ -184,8 +187,8 @@ impl Service {
     /// twice.
     ///
     /// # Errors
-    /// As [`Service::act`].
-    pub(super) async fn act_within(
+    /// As [`Service::execute_audited`].
+    pub(super) async fn execute_unaudited(
         &self,
         caller: &Caller,
         command: Command,
@@ -193,62 +196,62 @@ impl Service {
         let proposal = Proposal {
             authority: caller.authority.clone(),
             quotas: QuotaLimits::default(),
-            ..self.remembered(None, None, command)
+            ..self.tracked_proposal(None, None, command)
         };
         Ok(self.write(caller, proposal).await??)
     }
 
-    /// Executes a command with full authority and no audit entry, like [`Service::act_alone`], but
+    /// Executes a command with full authority and no audit entry, like [`Service::execute_as_node`], but
     /// as part of a caller's request, so that dry runs and jobs intercept it.
     ///
     /// # Errors
-    /// As [`Service::act`].
-    pub(super) async fn act_unnoted(
+    /// As [`Service::execute_audited`].
+    pub(super) async fn execute_privileged(
         &self,
         caller: &Caller,
         command: Command,
     ) -> Result<Reply, ServiceError> {
-        self.act_unnoted_once(caller, None, command).await
+        self.execute_privileged_once(caller, None, command).await
     }
 
-    /// Like [`Service::act_unnoted`], with the outcome recorded under an idempotency key.
+    /// Like [`Service::execute_privileged`], with the outcome recorded under an idempotency key.
     ///
     /// # Errors
-    /// As [`Service::act`].
-    pub(super) async fn act_unnoted_once(
+    /// As [`Service::execute_audited`].
+    pub(super) async fn execute_privileged_once(
         &self,
         caller: &Caller,
-        key: Option<Key>,
+        key: Option<IdempotencyKey>,
         command: Command,
     ) -> Result<Reply, ServiceError> {
-        let proposal = self.remembered(key, None, command);
+        let proposal = self.tracked_proposal(key, None, command);
         Ok(self.write(caller, proposal).await??)
     }
 
     /// Executes a command on behalf of the node itself, with full authority and no audit entry.
     ///
     /// # Errors
-    /// As [`Service::act`].
-    pub async fn act_alone(&self, command: Command) -> Result<Reply, ServiceError> {
-        let proposal = self.remembered(None, None, command);
-        Ok(self.parts.proposer.propose(proposal).await??)
+    /// As [`Service::execute_audited`].
+    pub async fn execute_as_node(&self, command: Command) -> Result<Reply, ServiceError> {
+        let proposal = self.tracked_proposal(None, None, command);
+        Ok(self.deps.proposer.propose(proposal).await??)
     }
 
-    /// Like [`Service::act_alone`], provided that the precondition holds when the command is
+    /// Like [`Service::execute_as_node`], provided that the precondition holds when the command is
     /// executed.
     ///
     /// # Errors
-    /// As [`Service::act`].
-    pub async fn act_alone_if(
+    /// As [`Service::execute_audited`].
+    pub async fn execute_as_node_if(
         &self,
         condition: Precondition,
         command: Command,
     ) -> Result<Reply, ServiceError> {
         let proposal = Proposal {
             precondition: Some(Box::new(condition)),
-            ..self.remembered(None, None, command)
+            ..self.tracked_proposal(None, None, command)
         };
-        Ok(self.parts.proposer.propose(proposal).await??)
+        Ok(self.deps.proposer.propose(proposal).await??)
     }
 
     /// Executes an idempotent command on behalf of the node. It has no request id, so it may be
@@ -256,14 +259,19 @@ impl Service {
     ///
     /// # Errors
     /// The cluster is unavailable.
-    pub async fn act_repeatedly(&self, command: Command) -> Result<(), ServiceError> {
+    pub async fn execute_untracked(&self, command: Command) -> Result<(), ServiceError> {
         let proposal = self.proposal(None, None, None, command);
-        self.parts.proposer.propose(proposal).await??;
+        self.deps.proposer.propose(proposal).await??;
         Ok(())
     }
 
     /// A proposal with a request id, under which its outcome is recorded for retries.
-    fn remembered(&self, key: Option<Key>, audit: Option<NewEntry>, command: Command) -> Proposal {
+    fn tracked_proposal(
+        &self,
+        key: Option<IdempotencyKey>,
+        audit: Option<NewEntry>,
+        command: Command,
+    ) -> Proposal {
         // Time-ordered ids (UUIDv7) keep the recorded requests sorted, so that the collection
         // changes only at its ends.
         let (id, fingerprint) = key.map_or_else(

@@ -18,7 +18,7 @@ use sha1::{Digest, Sha1};
 use super::properties::{RELAY_SECRET, RELAY_SERVERS};
 
 /// The minimum lifetime of TURN credentials. A call ends when they expire.
-const VALID: Duration = Duration::from_secs(24 * 3600);
+const CREDENTIAL_LIFETIME: Duration = Duration::from_secs(24 * 3600);
 /// Credentials expire on the hour, so a client that asks again soon gets the same ones.
 const HOUR: i64 = 3600 * 1000;
 /// The longest username that is used unhashed, in bytes. STUN allows 508 with the timestamp (RFC 8489).
@@ -33,40 +33,40 @@ const KINDS: [(&str, u16, &str, bool); 4] = [
 ];
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Relay {
+pub struct IceServer {
     pub kind: &'static str,
     pub host: String,
     pub port: u16,
     pub transport: &'static str,
-    pub needs_login: bool,
+    pub needs_credentials: bool,
 }
 
 /// Temporary TURN credentials.
 #[derive(Clone, PartialEq, Eq)]
-pub struct Login {
+pub struct TurnCredentials {
     pub username: String,
     pub password: String,
     pub expires: Timestamp,
 }
 
 /// The servers to advertise to clients. Without a secret, those that need credentials are omitted.
-pub fn relays(state: &State) -> Vec<Relay> {
+pub fn relays(state: &State) -> Vec<IceServer> {
     let servers = RELAY_SERVERS.get(state);
     let has_secret = RELAY_SECRET.get(state).is_some();
     let relays = servers.iter().filter_map(parse);
     relays
-        .filter(|relay| has_secret || !relay.needs_login)
+        .filter(|relay| has_secret || !relay.needs_credentials)
         .collect()
 }
 
 /// A user's credentials for all TURN servers.
-pub fn login(state: &State, user: &Localpart, now: Timestamp) -> Option<Login> {
+pub fn login(state: &State, user: &Localpart, now: Timestamp) -> Option<TurnCredentials> {
     let secret = RELAY_SECRET.get(state)?;
-    let expires = now.later(VALID).millis();
+    let expires = now.later(CREDENTIAL_LIFETIME).millis();
     let expires = Timestamp(expires - expires.rem_euclid(HOUR) + HOUR);
     let username = format!("{}:{}", expires.seconds(), turn_user_id(user));
     let password = ScramHash::Sha1.hmac(secret.as_bytes(), username.as_bytes());
-    Some(Login {
+    Some(TurnCredentials {
         username,
         password: STANDARD.encode(password),
         expires,
@@ -85,15 +85,15 @@ fn turn_user_id(user: &str) -> String {
 }
 
 /// The first invalid URI in a comma-separated list.
-pub fn unreadable(servers: &str) -> Option<&str> {
+pub fn first_invalid(servers: &str) -> Option<&str> {
     let mut servers = servers.split(',').map(str::trim);
     servers.find(|server| !server.is_empty() && parse(server).is_none())
 }
 
 /// Parses a URI such as `turn:relay.example.org:3478?transport=tcp`.
-fn parse(uri: &str) -> Option<Relay> {
+fn parse(uri: &str) -> Option<IceServer> {
     let (kind, rest) = uri.trim().split_once(':')?;
-    let (kind, port, transport, needs_login) =
+    let (kind, port, transport, needs_credentials) =
         KINDS.into_iter().find(|(name, ..)| *name == kind)?;
     let (address, transport) = match rest.split_once('?') {
         None => (rest, transport),
@@ -102,32 +102,32 @@ fn parse(uri: &str) -> Option<Relay> {
         Some(_) => return None,
     };
     // The colons of an IPv6 address are in brackets.
-    let behind = address.rfind(']').map_or(0, |end| end + 1);
-    let (host, port) = match address[behind..].rsplit_once(':') {
-        Some((before, port)) => (&address[..behind + before.len()], port.parse().ok()?),
+    let after_ipv6 = address.rfind(']').map_or(0, |end| end + 1);
+    let (host, port) = match address[after_ipv6..].rsplit_once(':') {
+        Some((before, port)) => (&address[..after_ipv6 + before.len()], port.parse().ok()?),
         None => (address, port),
     };
     let host = host.trim_start_matches('[').trim_end_matches(']');
     let is_host = |c: char| c.is_ascii_alphanumeric() || matches!(c, '.' | '-' | ':');
-    (!host.is_empty() && host.chars().all(is_host) && port > 0).then(|| Relay {
+    (!host.is_empty() && host.chars().all(is_host) && port > 0).then(|| IceServer {
         kind,
         host: host.to_owned(),
         port,
         transport,
-        needs_login,
+        needs_credentials,
     })
 }
 
 #[cfg(test)]
 #[allow(clippy::unwrap_used)]
 mod tests {
-    use hearth_state::properties::Stored;
+    use hearth_state::properties::StoredProperty;
     use hearth_state::{Collection, encoding};
 
     use super::*;
 
     #[test]
-    fn addresses_are_read_as_the_rfcs_write_them() {
+    fn stun_and_turn_uris_are_parsed() {
         for (uri, expected) in [
             (
                 "stun:example.org",
@@ -158,16 +158,16 @@ mod tests {
                 .map(|relay| (relay.kind, &*relay.host, relay.port, relay.transport));
             assert_eq!(parsed, expected, "{uri}");
         }
-        assert_eq!(unreadable("stun:a, turn:b,"), None);
-        assert_eq!(unreadable("stun:a, b"), Some("b"));
+        assert_eq!(first_invalid("stun:a, turn:b,"), None);
+        assert_eq!(first_invalid("stun:a, b"), Some("b"));
     }
 
     #[test]
-    fn a_login_is_what_coturn_computes() {
+    fn credentials_match_those_of_coturn() {
         let mut state = State::default();
         let ann = Localpart::parse("ann").unwrap();
         let mut set = |key: &str, value: &str| {
-            let record = encoding::record(&(key, Stored::new(value.into(), false)));
+            let record = encoding::record(&(key, StoredProperty::new(value.into(), false)));
             state.properties.restore(&record).unwrap();
             state.clone()
         };

@@ -8,10 +8,10 @@ use std::time::Duration;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use hearth_base::clock::Timestamp;
-use hearth_base::position::{Life, Position};
+use hearth_base::position::{Epoch, Position};
 use hearth_base::secrets::Secret;
 use hearth_state::changes::FORMAT;
-use hearth_state::webhooks::{Command as Change, Named, Owner, Settings, SigningKey, Webhook};
+use hearth_state::webhooks::{Command as Change, Owner, Settings, SigningKey, Webhook, WebhookRef};
 use hearth_state::{Authority, Command, Refusal, Reply, State};
 use ureq::http::Uri;
 
@@ -26,15 +26,15 @@ const OVERLAP_MAX: Duration = Duration::from_secs(30 * 86_400);
 
 /// Whether changes are delivered to a webhook, and if not, why.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Activity {
+pub enum WebhookStatus {
     Active,
     /// The receiver has responded that it is gone.
-    Off,
+    Disabled,
     /// Its cursor is from an earlier epoch, before a restore or recovery. An administrator has to
     /// choose where it resumes.
-    OfFormerLife,
+    StaleEpoch,
     /// The API key or delegated administrator that created it is no longer valid.
-    Resting,
+    Suspended,
 }
 
 impl Service {
@@ -52,11 +52,11 @@ impl Service {
         check(caller, &settings)?;
         let state = self.read().await?;
         if state.nodes.format() < FORMAT {
-            let why = "There are no webhooks until all nodes run the new release";
-            return Err(ServiceError::NotNow(why.to_owned()));
+            let reason = "There are no webhooks until all nodes run the new release";
+            return Err(ServiceError::Temporary(reason.to_owned()));
         }
         resolve_authorization(&mut settings, None)?;
-        let seed = self.seed(caller, b"webhook")?;
+        let seed = self.secret_bytes(caller, b"webhook")?;
         let secret = Secret::new(format!("{PREFIX}{}", STANDARD.encode(&seed)));
         let text = AuditText::new(format!("created a webhook to {}", settings.url));
         let create = Change::Create {
@@ -69,7 +69,7 @@ impl Service {
             key: SigningKey(seed.into()),
             position: after.unwrap_or_else(|| self.position(state.index)),
         };
-        let created = self.act_for_reply(caller, text, Command::Webhooks(create));
+        let created = self.execute_audited_with_reply(caller, text, Command::Webhooks(create));
         match created.await? {
             Reply::Number(id) => Ok((id, secret)),
             _ => Err(ServiceError::internal("the new webhook has no id")),
@@ -90,19 +90,20 @@ impl Service {
         check(caller, &settings)?;
         let state = self.read().await?;
         let current = state.webhooks.get(id);
-        let current = current.filter(|webhook| webhook.is_changed_by(&caller.authority));
+        let current = current.filter(|webhook| webhook.is_managed_by(&caller.authority));
         resolve_authorization(&mut settings, current.map(|webhook| &webhook.settings))?;
-        let is_old = |webhook: &Arc<Webhook>| webhook.standing.position.life != self.life();
+        let is_old = |webhook: &Arc<Webhook>| webhook.status.position.life != self.epoch();
         let now = || state.webhooks.get(id).filter(|webhook| is_old(webhook));
         let position = after.or_else(|| now().map(|_| self.position(state.index)));
         let text = AuditText::new(format!("changed webhook {id} to {}", settings.url));
         let named = named(caller, id);
         let update = Change::Update {
-            named,
+            target: named,
             settings,
             position,
         };
-        self.act(caller, text, Command::Webhooks(update)).await
+        self.execute_audited(caller, text, Command::Webhooks(update))
+            .await
     }
 
     /// Gives a webhook a new secret and returns it. Deliveries are also signed with the old one for
@@ -119,15 +120,16 @@ impl Service {
         if overlap > OVERLAP_MAX {
             return Err(Invalid::Webhook("overlap is at most 30 days").into());
         }
-        let seed = self.seed(caller, b"webhook")?;
+        let seed = self.secret_bytes(caller, b"webhook")?;
         let secret = Secret::new(format!("{PREFIX}{}", STANDARD.encode(&seed)));
         let rotate = Change::Rotate {
-            named: named(caller, id),
+            target: named(caller, id),
             key: SigningKey(seed.into()),
             until: Timestamp::now().later(overlap),
         };
         let text = AuditText::new(format!("rotated the secret of webhook {id}"));
-        self.act(caller, text, Command::Webhooks(rotate)).await?;
+        self.execute_audited(caller, text, Command::Webhooks(rotate))
+            .await?;
         Ok(secret)
     }
 
@@ -136,53 +138,54 @@ impl Service {
     pub async fn delete_webhook(&self, caller: &Caller, id: u64) -> Result<(), ServiceError> {
         let text = AuditText::new(format!("deleted webhook {id}"));
         let delete = Change::Delete(named(caller, id));
-        self.act(caller, text, Command::Webhooks(delete)).await
+        self.execute_audited(caller, text, Command::Webhooks(delete))
+            .await
     }
 
-    fn life(&self) -> Life {
+    fn epoch(&self) -> Epoch {
         self.position(0).life
     }
 
     /// The caller on whose behalf a webhook reads: its owner, with the owner's current permissions.
     /// `None` if the owner has lost access.
-    pub fn reader_for(&self, webhook: &Webhook, state: &State) -> Option<Caller> {
+    pub fn webhook_caller(&self, webhook: &Webhook, state: &State) -> Option<Caller> {
         let Owner {
             name,
             authority,
             since,
         } = &webhook.owner;
-        let (nowhere, via) = (IpAddr::V4(Ipv4Addr::UNSPECIFIED), "webhook");
+        let (no_address, via) = (IpAddr::V4(Ipv4Addr::UNSPECIFIED), "webhook");
         let caller = match authority {
-            Authority::Full => Caller::new(name, nowhere, via),
-            Authority::Stranger => return None,
+            Authority::Full => Caller::new(name, no_address, via),
+            Authority::Anonymous => return None,
             Authority::Key(name) => {
                 let key = state.keys.get(name)?;
                 let is_same = Some(key.created) == *since;
                 let is_same = is_same && !key.is_paused;
                 let key = is_same.then(|| (name.clone(), Arc::clone(key)))?;
-                Caller::with_key(key, nowhere, via)
+                Caller::with_api_key(key, no_address, via)
             }
-            Authority::Assistant(name) => Caller {
-                assistant: Some(state.users.get(name)?.rights.clone()?),
+            Authority::DelegatedAdmin(name) => Caller {
+                delegated_permissions: Some(state.users.get(name)?.permissions.clone()?),
                 authority: authority.clone(),
-                ..Caller::new(name, nowhere, via)
+                ..Caller::new(name, no_address, via)
             },
         };
         let is_locked =
-            matches!(authority, Authority::Assistant(name) if state.lockouts.contains(name));
-        (!is_locked && self.is_in_time(&caller)).then_some(caller)
+            matches!(authority, Authority::DelegatedAdmin(name) if state.lockouts.contains(name));
+        (!is_locked && self.has_unexpired_permissions(&caller)).then_some(caller)
     }
 
-    pub fn activity(&self, webhook: &Webhook, state: &State) -> Activity {
-        if webhook.standing.is_off {
-            return Activity::Off;
+    pub fn webhook_status(&self, webhook: &Webhook, state: &State) -> WebhookStatus {
+        if webhook.status.is_disabled {
+            return WebhookStatus::Disabled;
         }
-        if webhook.standing.position.life != self.life() {
-            return Activity::OfFormerLife;
+        if webhook.status.position.life != self.epoch() {
+            return WebhookStatus::StaleEpoch;
         }
-        match self.reader_for(webhook, state) {
-            Some(_) => Activity::Active,
-            None => Activity::Resting,
+        match self.webhook_caller(webhook, state) {
+            Some(_) => WebhookStatus::Active,
+            None => WebhookStatus::Suspended,
         }
     }
 }
@@ -193,14 +196,14 @@ fn resolve_authorization(
     settings: &mut Settings,
     current: Option<&Settings>,
 ) -> Result<(), Invalid> {
-    if let Some(given) = &settings.authorization {
-        let is_printable = given.0.bytes().all(|byte| (b' '..=b'~').contains(&byte));
-        if !is_printable || given.0.len() > AUTHORIZATION_MAX {
+    if let Some(value) = &settings.authorization {
+        let is_printable = value.0.bytes().all(|byte| (b' '..=b'~').contains(&byte));
+        if !is_printable || value.0.len() > AUTHORIZATION_MAX {
             return Err(Invalid::Webhook(
                 "authorization must be at most 4096 printable ASCII characters",
             ));
         }
-        settings.authorization.take_if(|given| given.0.is_empty());
+        settings.authorization.take_if(|value| value.0.is_empty());
     } else if let Some(current) = current.filter(|current| current.authorization.is_some()) {
         if current.url != settings.url {
             return Err(Invalid::Webhook(
@@ -212,9 +215,9 @@ fn resolve_authorization(
     Ok(())
 }
 
-fn named(caller: &Caller, id: u64) -> Named {
+fn named(caller: &Caller, id: u64) -> WebhookRef {
     let by = caller.authority.clone();
-    Named { id, by }
+    WebhookRef { id, by }
 }
 
 /// # Errors
@@ -231,7 +234,7 @@ fn check(caller: &Caller, settings: &Settings) -> Result<(), ServiceError> {
         return Err(Invalid::Webhook(rule).into());
     }
     let mut scopes = settings.kinds.iter().map(|kind| kind.scope());
-    match scopes.find(|scope| !caller.has(*scope)) {
+    match scopes.find(|scope| !caller.has_scope(*scope)) {
         Some(scope) => Err(Refusal::LacksScope(scope).into()),
         None => Ok(()),
     }

@@ -15,9 +15,9 @@ use super::{Caller, Service, ServiceError};
 
 /// A scratch copy of the state for a dry run. Successive commands build on each other.
 #[derive(Debug)]
-pub struct Trial(Mutex<State>);
+pub struct DryRun(Mutex<State>);
 
-impl Trial {
+impl DryRun {
     pub fn new(state: &State) -> Self {
         Self(Mutex::new(state.clone()))
     }
@@ -36,7 +36,7 @@ impl Trial {
             proposal,
         };
         entry.encode().map_err(|error| match error {
-            DecodeError::Needs(_) => ServiceError::NotNow(error.to_string()),
+            DecodeError::NeedsFormat(_) => ServiceError::Temporary(error.to_string()),
             error => ServiceError::internal(error),
         })?;
         let index = state.index + 1;
@@ -46,10 +46,10 @@ impl Trial {
 
 /// Records a caller's commands for a job instead of executing them.
 #[derive(Clone, Debug, Default)]
-pub struct Keeper(Arc<Mutex<Vec<Request>>>);
+pub struct CommandRecorder(Arc<Mutex<Vec<Request>>>);
 
-impl Keeper {
-    fn keep(&self, proposal: Proposal) {
+impl CommandRecorder {
+    fn record(&self, proposal: Proposal) {
         let Proposal {
             command,
             audit,
@@ -61,40 +61,40 @@ impl Keeper {
             audit,
             precondition,
         };
-        let mut kept = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        kept.push(request);
+        let mut recorded = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        recorded.push(request);
     }
 
     /// Takes all recorded commands, in order.
     pub fn take(&self) -> Vec<Request> {
-        let mut kept = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        std::mem::take(&mut kept)
+        let mut recorded = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        std::mem::take(&mut recorded)
     }
 }
 
 impl Caller {
     /// A copy of this caller whose commands are recorded. Each of them appears to succeed.
     #[must_use]
-    pub fn keeping(&self) -> (Self, Keeper) {
-        let keeper = Keeper::default();
+    pub fn recording(&self) -> (Self, CommandRecorder) {
+        let recorder = CommandRecorder::default();
         let caller = Self {
-            key: None,
+            idempotency_key: None,
             condition: None,
-            keeper: Some(keeper.clone()),
+            recorder: Some(recorder.clone()),
             ..self.clone()
         };
-        (caller, keeper)
+        (caller, recorder)
     }
 
     /// This caller in dry-run mode.
     #[must_use]
-    pub fn trying(self, state: &State) -> Self {
-        let trial = Some(Arc::new(Trial::new(state)));
-        Self { trial, ..self }
+    pub fn into_dry_run(self, state: &State) -> Self {
+        let dry_run = Some(Arc::new(DryRun::new(state)));
+        Self { dry_run, ..self }
     }
 
-    pub fn is_trying(&self) -> bool {
-        self.trial.is_some()
+    pub fn is_dry_run(&self) -> bool {
+        self.dry_run.is_some()
     }
 }
 
@@ -104,16 +104,16 @@ impl Service {
     /// # Errors
     /// [`ServiceError::Unavailable`]
     pub async fn read_for(&self, caller: &Caller) -> Result<Arc<State>, ServiceError> {
-        match &caller.trial {
-            Some(trial) => Ok(trial.state()),
+        match &caller.dry_run {
+            Some(dry_run) => Ok(dry_run.state()),
             None => self.read().await,
         }
     }
 
     /// This node's local state or, in a dry run, the scratch state.
     pub(super) fn local_for(&self, caller: &Caller) -> Arc<State> {
-        match &caller.trial {
-            Some(trial) => trial.state(),
+        match &caller.dry_run {
+            Some(dry_run) => dry_run.state(),
             None => self.local(),
         }
     }
@@ -124,17 +124,17 @@ impl Service {
         proposal: Proposal,
     ) -> Result<Outcome, ServiceError> {
         let budget = Budget::ADMINISTRATIVE;
-        if let Some(keeper) = &caller.keeper {
+        if let Some(recorder) = &caller.recorder {
             budget.check(Cost::of(&proposal, &self.local()))?;
-            keeper.keep(proposal);
+            recorder.record(proposal);
             return Ok(Ok(Reply::Done));
         }
-        if let Some(trial) = &caller.trial {
-            budget.check(Cost::of(&proposal, &trial.state()))?;
-            return trial.apply(proposal);
+        if let Some(dry_run) = &caller.dry_run {
+            budget.check(Cost::of(&proposal, &dry_run.state()))?;
+            return dry_run.apply(proposal);
         }
         let deletes_user = matches!(proposal.command, Command::Users(users::Command::Delete(_)));
-        let outcome = self.parts.proposer.propose_within(budget, proposal).await?;
+        let outcome = self.deps.proposer.propose_within(budget, proposal).await?;
         if deletes_user && let Err(error) = self.finish_cleanups().await {
             tracing::debug!(%error, "the leader will remove the rest of a deleted user's data");
         }

@@ -12,7 +12,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 /// How many users and groups can have an affiliation with one room.
-pub const AFFILIATES_MAX: usize = 20_000;
+pub const MAX_AFFILIATES: usize = 20_000;
 
 /// A long-lived relationship to a room, independent of being an occupant.
 ///
@@ -129,7 +129,7 @@ impl Affiliations {
     pub fn list(&self, affiliation: Affiliation) -> Vec<&Affiliate> {
         let all = self.in_order().into_iter();
         all.filter(|(_, has)| *has == affiliation)
-            .map(|(who, _)| who)
+            .map(|(affiliate, _)| affiliate)
             .collect()
     }
 
@@ -141,7 +141,7 @@ impl Affiliations {
     pub fn in_order(&self) -> Vec<(&Affiliate, Affiliation)> {
         let mut all: Vec<_> = self.granted.iter().collect();
         all.sort_unstable_by_key(|(_, granted)| granted.number);
-        let affiliation = |(who, granted): (_, &Granted)| (who, granted.affiliation);
+        let affiliation = |(affiliate, granted): (_, &Granted)| (affiliate, granted.affiliation);
         all.into_iter().map(affiliation).collect()
     }
 
@@ -291,7 +291,7 @@ mod tests {
     }
 
     #[test]
-    fn groups_stand_among_the_others_by_their_jid() {
+    fn groups_are_listed_by_their_group_jid() {
         let all: Affiliations = [(Affiliate::Group("Some".into()), Affiliation::Admin)]
             .into_iter()
             .collect();
@@ -325,7 +325,7 @@ mod tests {
     }
 
     #[test]
-    fn a_renamed_user_keeps_place_and_affiliation() {
+    fn a_renamed_user_keeps_position_and_affiliation() {
         let mut all: Affiliations = [
             ("ann", Affiliation::Owner),
             ("kim", Affiliation::Owner),
@@ -350,9 +350,9 @@ mod tests {
     }
 
     #[test]
-    fn a_reserved_nickname_goes_with_its_user() {
+    fn a_reserved_nickname_follows_its_user() {
         let (ann, zoe) = (user("ann"), user("zoe"));
-        let jid = |who: &Affiliate| match who {
+        let jid = |affiliate: &Affiliate| match affiliate {
             Affiliate::User(jid) => jid.clone(),
             Affiliate::Group(_) => unreachable!(),
         };
@@ -383,7 +383,7 @@ mod tests {
         let again: Affiliations = all
             .in_order()
             .into_iter()
-            .map(|(who, what)| (who.clone(), what))
+            .map(|(affiliate, affiliation)| (affiliate.clone(), affiliation))
             .collect();
         assert_eq!(again.in_order(), all.in_order());
         assert_eq!((again.owners(), again.len()), (0, 2));

@@ -12,10 +12,10 @@ use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 
 use super::encoding::{self, DecodeError};
-use super::{Collection, Context, Effect, Facts, Ledger, LedgerPut, Output, Records, Refusal};
+use super::{Collection, Context, Effect, Output, ReadSet, Records, Refusal, Table, TablePut};
 
 /// The longest summary, in characters. A longer one is truncated and ends in `...`.
-pub const SUMMARY_MAX: usize = 250;
+pub const MAX_SUMMARY_CHARS: usize = 250;
 
 /// An entry as a node proposes it. It is written if the command is executed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -73,7 +73,7 @@ impl Entry {
 fn hash(previous: &[u8; 32], id: u64, at: Timestamp, text: &NewEntry) -> [u8; 32] {
     let mut hash = Sha256::new();
     hash.update(previous);
-    hash.update(formats::within(OLDEST, || {
+    hash.update(formats::with_format(OLDEST, || {
         encoding::record(&(id, at, text))
     }));
     hash.finalize().into()
@@ -98,7 +98,7 @@ pub enum Command {
 pub type ImportId = [u8; 32];
 
 /// How many imports can be in progress. Beyond that, the oldest has to start again.
-const IMPORTS_MAX: usize = 8;
+const MAX_IMPORTS: usize = 8;
 
 /// A link in the hash chain: an entry's number and hash.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -161,7 +161,7 @@ impl Audit {
     fn begin(&mut self, import: ImportId) {
         self.end(&import);
         self.imports.push(import);
-        if self.imports.len() > IMPORTS_MAX {
+        if self.imports.len() > MAX_IMPORTS {
             self.imports.remove(0);
         }
     }
@@ -171,7 +171,7 @@ impl Audit {
     }
 
     fn append(&mut self, cx: &Context, mut text: NewEntry) -> Output {
-        if let Some((cut, _)) = text.summary.char_indices().nth(SUMMARY_MAX) {
+        if let Some((cut, _)) = text.summary.char_indices().nth(MAX_SUMMARY_CHARS) {
             text.summary.truncate(cut);
             text.summary.push_str("...");
         }
@@ -183,14 +183,14 @@ impl Audit {
             text,
             hash: self.head,
         };
-        let put = LedgerPut {
-            ledger: Ledger::Audit,
+        let put = TablePut {
+            table: Table::Audit,
             key: entry.id,
             value: encoding::record(&entry),
-            marks: Vec::new(),
+            index_keys: Vec::new(),
         };
         Output {
-            ledger: vec![put],
+            table: vec![put],
             ..Output::default()
         }
     }
@@ -199,7 +199,7 @@ impl Audit {
 impl Collection for Audit {
     type Command = Command;
 
-    fn execute(&mut self, _: &Context, command: Command, _: &Facts) -> Result<Output, Refusal> {
+    fn execute(&mut self, _: &Context, command: Command, _: &ReadSet) -> Result<Output, Refusal> {
         match command {
             Command::Note => {}
             Command::Expire(upto) => self.expire(upto),
@@ -248,13 +248,13 @@ mod tests {
     use crate::testing::World;
 
     #[test]
-    fn entries_expire_from_the_oldest_on_and_the_newest_stays() {
+    fn entries_expire_oldest_first_and_the_newest_stays() {
         let mut world = World::default();
         let mut expire = |last, id| {
             world.state.audit.last = last;
             let link = Link { id, hash: [1; 32] };
             world.apply(Command::Expire(link)).outcome.unwrap();
-            world.state.ledger_keys(Ledger::Audit)
+            world.state.table_keys(Table::Audit)
         };
         assert_eq!(expire(9, 4), 5..10);
         assert_eq!(expire(9, 3), 5..10, "a late duplicate");

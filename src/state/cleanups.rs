@@ -11,11 +11,11 @@ use serde::{Deserialize, Serialize};
 
 use super::encoding::{self, DecodeError};
 use super::{
-    Answer, Collection, Context, Effect, Facts, Output, Question, Records, Refusal, users,
+    Collection, Context, Effect, Lookup, LookupResult, Output, ReadSet, Records, Refusal, users,
 };
 
 /// How many references to a deleted account one collection removes in one entry.
-pub const SLICE: usize = 500;
+pub const CLEANUP_SLICE_SIZE: usize = 500;
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Command {
@@ -47,7 +47,11 @@ impl Slice {
     /// Before format 3, one entry removes everything.
     pub(super) fn new(cx: &Context) -> Self {
         Self {
-            left: if cx.format >= 3 { SLICE } else { usize::MAX },
+            left: if cx.format >= 3 {
+                CLEANUP_SLICE_SIZE
+            } else {
+                usize::MAX
+            },
             is_cut_short: false,
         }
     }
@@ -99,21 +103,21 @@ fn new_names(command: &super::Command) -> Vec<&Localpart> {
             users::Command::Rename { to, .. } => vec![to],
             users::Command::RenameEntry(rename) => vec![&rename.to],
             users::Command::Put(new) => new.accounts.iter().map(|(name, _)| name).collect(),
-            users::Command::Renew(new) => new.people.iter().map(|one| &one.username).collect(),
+            users::Command::Renew(new) => new.users.iter().map(|one| &one.username).collect(),
             _ => Vec::new(),
         },
         _ => Vec::new(),
     }
 }
 
-pub(super) fn question(command: &super::Command) -> Option<Question> {
-    (!new_names(command).is_empty()).then_some(Question::PendingCleanups)
+pub(super) fn lookup(command: &super::Command) -> Option<Lookup> {
+    (!new_names(command).is_empty()).then_some(Lookup::PendingCleanups)
 }
 
 /// Refuses to reuse the name of an account that still has data.
-pub(super) fn check(command: &super::Command, facts: &Facts) -> Result<(), Refusal> {
+pub(super) fn check(command: &super::Command, reads: &ReadSet) -> Result<(), Refusal> {
     let mut names = new_names(command).into_iter();
-    match names.find(|name| facts.is_cleanup_pending(name)) {
+    match names.find(|name| reads.is_cleanup_pending(name)) {
         Some(name) => Err(Refusal::CleanupPending(name.to_string())),
         None => Ok(()),
     }
@@ -122,14 +126,14 @@ pub(super) fn check(command: &super::Command, facts: &Facts) -> Result<(), Refus
 impl Collection for Cleanups {
     type Command = Command;
 
-    fn answer(&self, question: &Question) -> Answer {
-        match question {
-            Question::PendingCleanups => Answer::Names(self.pending.clone()),
-            _ => Answer::Unknown,
+    fn lookup(&self, lookup: &Lookup) -> LookupResult {
+        match lookup {
+            Lookup::PendingCleanups => LookupResult::Names(self.pending.clone()),
+            _ => LookupResult::Unknown,
         }
     }
 
-    fn execute(&mut self, _: &Context, command: Command, _: &Facts) -> Result<Output, Refusal> {
+    fn execute(&mut self, _: &Context, command: Command, _: &ReadSet) -> Result<Output, Refusal> {
         let Command::Continue(account) = command;
         let pending = self.pending.remove(&account);
         Ok(pending.map_or_else(Output::default, |account| {

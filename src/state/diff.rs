@@ -5,7 +5,7 @@ use std::fmt::Write;
 use hearth_base::single_line::one_line;
 
 /// How much of a value is kept, in characters.
-const VALUE_MAX: usize = 200;
+const MAX_VALUE_CHARS: usize = 200;
 
 /// Named values of one version of something.
 pub type Values = Vec<(&'static str, String)>;
@@ -15,8 +15,8 @@ pub type Values = Vec<(&'static str, String)>;
 /// a line.
 pub fn difference(format: u8, old: &Values, new: &Values) -> Option<String> {
     let shown = |text| match format {
-        1 => cut(text).to_owned(),
-        _ => one_line(cut(text).to_owned()),
+        1 => truncate(text).to_owned(),
+        _ => one_line(truncate(text).to_owned()),
     };
     let mut lines = String::new();
     for ((name, old), (_, new)) in old.iter().zip(new).filter(|(old, new)| old != new) {
@@ -26,8 +26,8 @@ pub fn difference(format: u8, old: &Values, new: &Values) -> Option<String> {
     (!lines.is_empty()).then_some(lines)
 }
 
-fn cut(text: &str) -> &str {
-    let end = text.char_indices().nth(VALUE_MAX);
+fn truncate(text: &str) -> &str {
+    let end = text.char_indices().nth(MAX_VALUE_CHARS);
     &text[..end.map_or(text.len(), |(end, _)| end)]
 }
 
@@ -44,7 +44,7 @@ mod tests {
     }
 
     #[test]
-    fn what_somebody_has_typed_adds_no_line() {
+    fn user_input_cannot_add_a_line() {
         let version = |name: &str| vec![("name", name.to_owned())];
         let changed = |format| difference(format, &version("A\n"), &version("B"));
         assert_eq!(changed(2).as_deref(), Some("name: 'A\\n' → 'B'"));

@@ -6,7 +6,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 /// The initial buffer size. Most entries and records fit.
-const USUAL_BYTES: usize = 256;
+const INITIAL_CAPACITY: usize = 256;
 
 /// Bytes that cannot be read, or a value that cannot be written.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -21,9 +21,9 @@ pub enum DecodeError {
     #[error(
         "it needs storage format {0}, which is written once all nodes run a release that knows it"
     )]
-    Needs(u8),
+    NeedsFormat(u8),
     #[error("not a valid record: {0}")]
-    Damaged(String),
+    Corrupt(String),
 }
 
 /// Encodes `value` in this format.
@@ -32,12 +32,12 @@ pub enum DecodeError {
 /// The format is unknown, or cannot represent the value.
 pub fn encode<T: Serialize>(format: u8, value: &T) -> Result<Vec<u8>, DecodeError> {
     check(format)?;
-    let mut bytes = Vec::with_capacity(USUAL_BYTES);
+    let mut bytes = Vec::with_capacity(INITIAL_CAPACITY);
     bytes.push(format);
-    formats::within(format, || postcard::to_extend(value, bytes)).map_err(|error| {
-        formats::take_missing().map_or_else(
-            || DecodeError::Damaged(error.to_string()),
-            DecodeError::Needs,
+    formats::with_format(format, || postcard::to_extend(value, bytes)).map_err(|error| {
+        formats::take_required().map_or_else(
+            || DecodeError::Corrupt(error.to_string()),
+            DecodeError::NeedsFormat,
         )
     })
 }
@@ -56,13 +56,13 @@ pub fn record<T: Serialize>(value: &T) -> Vec<u8> {
 /// # Errors
 /// The format is unknown, or the bytes are corrupt or have trailing data.
 pub fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, DecodeError> {
-    let damaged = |why: String| DecodeError::Damaged(why);
-    let (format, value) = bytes.split_first().ok_or_else(|| damaged("empty".into()))?;
+    let corrupt = |reason: String| DecodeError::Corrupt(reason);
+    let (format, value) = bytes.split_first().ok_or_else(|| corrupt("empty".into()))?;
     check(*format)?;
-    match formats::within(*format, || postcard::take_from_bytes(value)) {
+    match formats::with_format(*format, || postcard::take_from_bytes(value)) {
         Ok((value, [])) => Ok(value),
-        Ok((_, rest)) => Err(damaged(format!("{} trailing bytes", rest.len()))),
-        Err(error) => Err(damaged(error.to_string())),
+        Ok((_, rest)) => Err(corrupt(format!("{} trailing bytes", rest.len()))),
+        Err(error) => Err(corrupt(error.to_string())),
     }
 }
 

@@ -11,13 +11,15 @@ use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
 use subtle::ConstantTimeEq;
 
-use super::changes::{Kind, Touch, TrackedMap, touches};
+use super::changes::{ItemChange, Kind, TrackedMap, item_changes};
 use super::encoding::{self, DecodeError};
-use super::permissions::Rights;
-use super::{Answer, Collection, Context, Effect, Facts, Item, Output, Question, Records, Refusal};
+use super::permissions::Permissions;
+use super::{
+    Collection, Context, Effect, Item, Lookup, LookupResult, Output, ReadSet, Records, Refusal,
+};
 
 /// The maximum number of API keys.
-pub const KEYS_MAX: usize = 1000;
+pub const MAX_KEYS: usize = 1000;
 
 /// SHA-256 of a secret.
 #[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -37,14 +39,14 @@ impl std::fmt::Debug for Digest {
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Key {
-    pub rights: Rights,
+    pub rights: Permissions,
     pub created: Timestamp,
     secret: Digest,
     /// The secret before the last rotation, and until when it stays valid.
-    former: Option<(Digest, Timestamp)>,
+    previous: Option<(Digest, Timestamp)>,
     /// When it was last used. Nodes report this periodically.
     #[serde(with = "Since::<2>")]
-    pub used: Option<Timestamp>,
+    pub last_used: Option<Timestamp>,
     /// The delegated administrator who holds its secret. The key loses any permission that they
     /// lose.
     #[serde(with = "Since::<2>")]
@@ -56,28 +58,28 @@ pub struct Key {
 
 impl Key {
     /// Whether this is a valid secret of the key at this time.
-    pub fn has(&self, secret: &Digest, at: Timestamp) -> bool {
+    pub fn accepts(&self, secret: &Digest, at: Timestamp) -> bool {
         let is = |own: &Digest| bool::from(own.0.ct_eq(&secret.0));
-        let former = self.former.as_ref().filter(|(_, end)| at < *end);
-        is(&self.secret) || former.is_some_and(|(former, _)| is(former))
+        let previous = self.previous.as_ref().filter(|(_, end)| at < *end);
+        is(&self.secret) || previous.is_some_and(|(previous, _)| is(previous))
     }
 
     /// Transfers the key to this delegated administrator, or with `None` to the administrators.
-    fn pass_to(&mut self, by: Option<Localpart>) {
+    fn transfer_to(&mut self, by: Option<Localpart>) {
         (self.by, self.is_paused) = (by, false);
     }
 
     /// A copy without the time of last use, which does not count as a change.
-    pub fn unused(&self) -> Self {
+    pub fn without_last_used(&self) -> Self {
         Self {
-            used: None,
+            last_used: None,
             ..self.clone()
         }
     }
 
     /// The end of the rotation overlap, if the previous secret is still valid.
     pub fn overlap(&self, at: Timestamp) -> Option<Timestamp> {
-        let (_, end) = self.former.as_ref()?;
+        let (_, end) = self.previous.as_ref()?;
         (at < *end).then_some(*end)
     }
 }
@@ -86,7 +88,7 @@ impl Key {
 pub enum Command {
     Create {
         name: String,
-        rights: Rights,
+        rights: Permissions,
         secret: Digest,
         /// See [`Key::by`].
         #[serde(with = "Since::<2>")]
@@ -94,7 +96,7 @@ pub enum Command {
     },
     Update {
         name: String,
-        rights: Rights,
+        rights: Permissions,
         #[serde(with = "Since::<2>")]
         by: Option<Localpart>,
     },
@@ -136,9 +138,9 @@ impl Keys {
     }
 
     /// Changes the keys that a delegated administrator holds.
-    fn change_those_of(&mut self, by: &Localpart, change: impl Fn(&mut Key)) {
-        let of_him = self.iter().filter(|(_, key)| key.by.as_ref() == Some(by));
-        let names: Vec<String> = of_him.map(|(name, _)| name.clone()).collect();
+    fn change_held_by(&mut self, by: &Localpart, change: impl Fn(&mut Key)) {
+        let held = self.iter().filter(|(_, key)| key.by.as_ref() == Some(by));
+        let names: Vec<String> = held.map(|(name, _)| name.clone()).collect();
         for name in &names {
             if let Some(key) = self.by_name.get_mut(name) {
                 change(Arc::make_mut(key));
@@ -148,10 +150,10 @@ impl Keys {
 
     /// Expires a user's keys and detaches them, so that a later account with the same name does not
     /// inherit them.
-    fn end_those_of(&mut self, by: &Localpart, at: Timestamp) {
-        self.change_those_of(by, |key| {
-            key.rights.end(at);
-            key.pass_to(None);
+    fn expire_held_by(&mut self, by: &Localpart, at: Timestamp) {
+        self.change_held_by(by, |key| {
+            key.rights.expire(at);
+            key.transfer_to(None);
         });
     }
 }
@@ -159,26 +161,28 @@ impl Keys {
 impl Collection for Keys {
     type Command = Command;
 
-    fn answer(&self, question: &Question) -> Answer {
-        match question {
-            Question::Key(name) => Answer::Key(self.get(name).cloned()),
-            _ => Answer::Unknown,
+    fn lookup(&self, lookup: &Lookup) -> LookupResult {
+        match lookup {
+            Lookup::Key(name) => LookupResult::Key(self.get(name).cloned()),
+            _ => LookupResult::Unknown,
         }
     }
 
     fn content(&self, item: &Item) -> Option<Vec<u8>> {
         match item {
-            Item::Key(name) => self.get(name).map(|key| encoding::record(&key.unused())),
+            Item::Key(name) => self
+                .get(name)
+                .map(|key| encoding::record(&key.without_last_used())),
             _ => None,
         }
     }
 
-    fn execute(&mut self, cx: &Context, command: Command, _: &Facts) -> Result<Output, Refusal> {
+    fn execute(&mut self, cx: &Context, command: Command, _: &ReadSet) -> Result<Output, Refusal> {
         match command {
             Command::Create { name, .. } if self.by_name.contains_key(&name) => {
                 return Err(Refusal::KeyExists(name));
             }
-            Command::Create { .. } if self.by_name.len() >= KEYS_MAX => {
+            Command::Create { .. } if self.by_name.len() >= MAX_KEYS => {
                 return Err(Refusal::TooMany("keys".into()));
             }
             Command::Create {
@@ -191,8 +195,8 @@ impl Collection for Keys {
                     rights,
                     created: cx.at,
                     secret,
-                    former: None,
-                    used: None,
+                    previous: None,
+                    last_used: None,
                     by,
                     is_paused: false,
                 };
@@ -200,8 +204,8 @@ impl Collection for Keys {
             }
             Command::Update { name, rights, by } => self.change(name, |key| {
                 // A delegated administrator who reactivates an expired key becomes its holder.
-                if by.is_none() || key.rights.are_over(cx.at) {
-                    key.pass_to(by);
+                if by.is_none() || key.rights.is_expired(cx.at) {
+                    key.transfer_to(by);
                 }
                 key.rights = rights;
             })?,
@@ -211,9 +215,9 @@ impl Collection for Keys {
                 until,
                 by,
             } => self.change(name, |key| {
-                key.former = Some((key.secret, until));
+                key.previous = Some((key.secret, until));
                 key.secret = secret;
-                key.pass_to(by);
+                key.transfer_to(by);
             })?,
             Command::Delete(name) => {
                 return match self.by_name.remove(&name) {
@@ -224,7 +228,7 @@ impl Collection for Keys {
             Command::Touch(name) => {
                 if let Some(key) = self.by_name.get_mut(&name) {
                     let key = Arc::make_mut(key);
-                    key.used = key.used.max(Some(cx.at));
+                    key.last_used = key.last_used.max(Some(cx.at));
                 }
             }
         }
@@ -233,20 +237,22 @@ impl Collection for Keys {
 
     fn on_effect(&mut self, cx: &Context, effect: Effect) -> Output {
         match effect {
-            Effect::Entrusted { user, rights } => {
-                self.change_those_of(&user, |key| key.rights.narrow(&rights, cx.at));
+            Effect::PermissionsGranted { user, rights } => {
+                self.change_held_by(&user, |key| key.rights.restrict_to(&rights, cx.at));
             }
-            Effect::UserLocked(user) => self.change_those_of(&user, |key| key.is_paused = true),
-            Effect::UserUnlocked(user) => self.change_those_of(&user, |key| key.is_paused = false),
+            Effect::UserLocked(user) => self.change_held_by(&user, |key| key.is_paused = true),
+            Effect::UserUnlocked(user) => self.change_held_by(&user, |key| key.is_paused = false),
             Effect::UserRenamed { from, to } => {
-                self.change_those_of(&from, |key| key.by = Some(to.clone()));
+                self.change_held_by(&from, |key| key.by = Some(to.clone()));
             }
-            Effect::UserDeleted(user) | Effect::Dismissed(user) => self.end_those_of(&user, cx.at),
+            Effect::UserDeleted(user) | Effect::DelegationRevoked(user) => {
+                self.expire_held_by(&user, cx.at)
+            }
             // An administrator who was a delegated administrator before has lost that role too.
             Effect::AdminsChanged { before, after } => {
-                let gone = before.iter().filter(|jid| !after.contains(jid));
-                let gone = gone.filter_map(|jid| jid.local_user(&cx.domain));
-                gone.for_each(|user| self.end_those_of(&user, cx.at));
+                let removed = before.iter().filter(|jid| !after.contains(jid));
+                let removed = removed.filter_map(|jid| jid.local_user(&cx.domain));
+                removed.for_each(|user| self.expire_held_by(&user, cx.at));
             }
             _ => {}
         }
@@ -257,11 +263,11 @@ impl Collection for Keys {
         self.by_name.track();
     }
 
-    fn touched(&mut self, _: &Context) -> Vec<Touch> {
-        let before = self.by_name.tracked();
+    fn touched(&mut self, _: &Context) -> Vec<ItemChange> {
+        let before = self.by_name.finish_tracking();
         let changed = self.by_name.since(&before);
-        let shown = |key: &Arc<Key>| Some(key.unused());
-        touches(Kind::Keys, changed, |name, _| name.clone(), shown)
+        let shown = |key: &Arc<Key>| Some(key.without_last_used());
+        item_changes(Kind::Keys, changed, |name, _| name.clone(), shown)
     }
 
     fn records(&self) -> Records<'_> {
@@ -280,7 +286,7 @@ pub mod arbitrary {
     use proptest::prelude::*;
 
     use super::*;
-    use crate::permissions::arbitrary::rights;
+    use crate::permissions::arbitrary::permissions;
     use crate::testing::name;
 
     pub fn command() -> BoxedStrategy<Command> {
@@ -288,9 +294,9 @@ pub mod arbitrary {
         let secret = || "[a-c]".prop_map(|text| Digest::of(&text));
         let by = || prop::option::of(Just(name("ann")));
         prop_oneof![
-            2 => (key(), rights(), secret(), by())
+            2 => (key(), permissions(), secret(), by())
                 .prop_map(|(name, rights, secret, by)| Command::Create { name, rights, secret, by }),
-            1 => (key(), rights(), by()).prop_map(|(name, rights, by)| Command::Update { name, rights, by }),
+            1 => (key(), permissions(), by()).prop_map(|(name, rights, by)| Command::Update { name, rights, by }),
             1 => (key(), secret(), (0..9_i64).prop_map(Timestamp), by())
                 .prop_map(|(name, secret, until, by)| Command::Rotate { name, secret, until, by }),
             1 => key().prop_map(Command::Delete),

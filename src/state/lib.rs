@@ -88,12 +88,12 @@ mod tests;
 
 pub use apply::authority::{Authority, is_guarded_property};
 pub use apply::collection::{
-    Collection, Context, Ledger, LedgerPut, Mark, Output, Records, Report, Task,
+    Collection, Context, IndexKey, Output, Records, Report, Table, TablePut, Task,
 };
 pub use apply::command::{CollectionId, Command, Step};
 pub use apply::effect::Effect;
 pub use apply::event::Event;
-pub use apply::lookups::{Answer, Facts, Question};
+pub use apply::lookups::{Lookup, LookupResult, ReadSet};
 pub use apply::precondition::{Item, Precondition, Tag, TagKey, Tags};
 pub use apply::proposal::{LogEntry, Proposal, RequestId};
 pub use apply::refusal::Refusal;

@@ -5,9 +5,9 @@ use hearth_base::formats::Since;
 use hearth_base::jid::Localpart;
 use serde::{Deserialize, Serialize};
 
-use super::changes::{Deed, Kind, Touch, TrackedMap};
+use super::changes::{ChangeKind, ItemChange, Kind, TrackedMap};
 use super::encoding::{self, DecodeError};
-use super::{Answer, Collection, Context, Effect, Facts, Output, Question, Records, Refusal};
+use super::{Collection, Context, Effect, Lookup, LookupResult, Output, ReadSet, Records, Refusal};
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub enum Command {
@@ -18,7 +18,7 @@ pub enum Command {
 
 /// Who holds the lock on an account.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-enum Holder {
+enum LockHolder {
     #[default]
     Administrator,
     /// The LDAP directory.
@@ -30,7 +30,7 @@ enum Holder {
 struct Lock {
     since: Timestamp,
     #[serde(with = "Since::<2>")]
-    holder: Holder,
+    holder: LockHolder,
 }
 
 /// All locked accounts.
@@ -52,14 +52,14 @@ impl Lockouts {
     /// Whether an administrator has locked the account. The directory may lock it as well.
     pub fn is_by_administrator(&self, username: &str) -> bool {
         let lock = self.locks.get(username);
-        lock.is_some_and(|lock| lock.holder != Holder::Directory)
+        lock.is_some_and(|lock| lock.holder != LockHolder::Directory)
     }
 
     /// Locks the account, or adds a holder to an existing lock.
-    fn lock(&mut self, cx: &Context, name: Localpart, by: Holder) -> Output {
+    fn lock(&mut self, cx: &Context, name: Localpart, by: LockHolder) -> Output {
         let old = self.locks.get(&name);
         let holder = match old {
-            Some(old) if old.holder != by => Holder::Both,
+            Some(old) if old.holder != by => LockHolder::Both,
             _ => by,
         };
         let since = old.map_or(cx.at, |old| old.since);
@@ -75,11 +75,11 @@ impl Lockouts {
     }
 
     /// Releases the directory's lock. An administrator's lock stays.
-    fn open(&mut self, name: Localpart) -> Output {
+    fn release_directory_lock(&mut self, name: Localpart) -> Output {
         let holder = self.locks.get(&name).map(|lock| lock.holder);
         match (holder, self.locks.get_mut(&name)) {
-            (Some(Holder::Both), Some(lock)) => lock.holder = Holder::Administrator,
-            (Some(Holder::Directory), _) => return self.unlock(name),
+            (Some(LockHolder::Both), Some(lock)) => lock.holder = LockHolder::Administrator,
+            (Some(LockHolder::Directory), _) => return self.unlock(name),
             _ => {}
         }
         Output::default()
@@ -89,15 +89,15 @@ impl Lockouts {
 impl Collection for Lockouts {
     type Command = Command;
 
-    fn questions(command: &Command) -> Vec<Question> {
+    fn lookups(command: &Command) -> Vec<Lookup> {
         let (Command::Lock(name) | Command::Unlock(name)) = command;
-        vec![Question::User(name.clone())]
+        vec![Lookup::User(name.clone())]
     }
 
-    fn answer(&self, question: &Question) -> Answer {
-        match question {
-            Question::IsLocked(name) => Answer::Is(self.locks.contains_key(name)),
-            _ => Answer::Unknown,
+    fn lookup(&self, lookup: &Lookup) -> LookupResult {
+        match lookup {
+            Lookup::IsLocked(name) => LookupResult::Is(self.locks.contains_key(name)),
+            _ => LookupResult::Unknown,
         }
     }
 
@@ -105,14 +105,14 @@ impl Collection for Lockouts {
         &mut self,
         cx: &Context,
         command: Command,
-        facts: &Facts,
+        reads: &ReadSet,
     ) -> Result<Output, Refusal> {
         let (Command::Lock(name) | Command::Unlock(name)) = &command;
-        if facts.user(name).is_none() {
+        if reads.user(name).is_none() {
             return Err(Refusal::UserNotFound(name.to_string()));
         }
         match command {
-            Command::Lock(name) => Ok(self.lock(cx, name, Holder::Administrator)),
+            Command::Lock(name) => Ok(self.lock(cx, name, LockHolder::Administrator)),
             Command::Unlock(name) => Ok(self.unlock(name)),
         }
     }
@@ -127,10 +127,13 @@ impl Collection for Lockouts {
                     self.locks.insert(to, lock);
                 }
             }
-            Effect::ClosedByDirectory { user, is_closed } => {
+            Effect::DirectoryLockChanged {
+                user,
+                is_locked: is_closed,
+            } => {
                 return match is_closed {
-                    true => self.lock(cx, user, Holder::Directory),
-                    false => self.open(user),
+                    true => self.lock(cx, user, LockHolder::Directory),
+                    false => self.release_directory_lock(user),
                 };
             }
             _ => {}
@@ -143,13 +146,13 @@ impl Collection for Lockouts {
         self.locks.track();
     }
 
-    fn touched(&mut self, _: &Context) -> Vec<Touch> {
-        let touch = |(name, ..): (&Localpart, _, _)| Touch {
+    fn touched(&mut self, _: &Context) -> Vec<ItemChange> {
+        let touch = |(name, ..): (&Localpart, _, _)| ItemChange {
             kind: Kind::Users,
             name: name.to_string(),
-            deed: Deed::Updated,
+            change_kind: ChangeKind::Updated,
         };
-        let before = self.locks.tracked();
+        let before = self.locks.finish_tracking();
         let locks = self.locks.since(&before);
         locks
             .filter(|(_, old, new)| old != new)

@@ -12,14 +12,15 @@ use imbl::OrdMap;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
-use super::changes::{Kind, Touch, TrackedMap, touches};
+use super::changes::{ItemChange, Kind, TrackedMap, item_changes};
 use super::encoding::{self, DecodeError};
 use super::{
-    Answer, Collection, Context, Effect, Event, Facts, Output, Question, Records, Refusal, Reply,
+    Collection, Context, Effect, Event, Lookup, LookupResult, Output, ReadSet, Records, Refusal,
+    Reply,
 };
 
 /// How many nodes can be up.
-pub const NODES_MAX: usize = 256;
+pub const MAX_NODES: usize = 256;
 
 /// A node that is up.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -84,7 +85,7 @@ impl Default for Nodes {
 
 impl Nodes {
     #[cfg(any(test, feature = "testing"))]
-    pub fn writing(format: u8) -> Self {
+    pub fn with_format(format: u8) -> Self {
         Self {
             format,
             ..Self::default()
@@ -137,7 +138,7 @@ impl Nodes {
         address: Option<IpAddr>,
     ) -> Result<Output, Refusal> {
         let old = self.incarnations.get(&node).copied();
-        if old.is_none() && self.len() >= NODES_MAX {
+        if old.is_none() && self.len() >= MAX_NODES {
             return Err(Refusal::TooManyNodes);
         }
         let mut output = old.map_or_else(Output::default, |old| self.down(node, old));
@@ -170,14 +171,14 @@ impl Nodes {
 impl Collection for Nodes {
     type Command = Command;
 
-    fn answer(&self, question: &Question) -> Answer {
-        match question {
-            Question::IsUp(node, incarnation) => Answer::Is(self.is_up(*node, *incarnation)),
-            _ => Answer::Unknown,
+    fn lookup(&self, lookup: &Lookup) -> LookupResult {
+        match lookup {
+            Lookup::IsUp(node, incarnation) => LookupResult::Is(self.is_up(*node, *incarnation)),
+            _ => LookupResult::Unknown,
         }
     }
 
-    fn execute(&mut self, cx: &Context, command: Command, _: &Facts) -> Result<Output, Refusal> {
+    fn execute(&mut self, cx: &Context, command: Command, _: &ReadSet) -> Result<Output, Refusal> {
         match command {
             Command::Up {
                 node,
@@ -205,10 +206,10 @@ impl Collection for Nodes {
         self.incarnations.track();
     }
 
-    fn touched(&mut self, _: &Context) -> Vec<Touch> {
-        let before = self.incarnations.tracked();
+    fn touched(&mut self, _: &Context) -> Vec<ItemChange> {
+        let before = self.incarnations.finish_tracking();
         let changed = self.incarnations.since(&before);
-        touches(Kind::Nodes, changed, |node, _| node.to_string(), Some)
+        item_changes(Kind::Nodes, changed, |node, _| node.to_string(), Some)
     }
 
     fn records(&self) -> Records<'_> {
@@ -282,7 +283,7 @@ mod tests {
                     host: format!("h{node}"),
                     address: None,
                 },
-                &Facts::default(),
+                &ReadSet::default(),
             )
             .unwrap()
     }
@@ -292,7 +293,7 @@ mod tests {
     }
 
     #[test]
-    fn a_node_that_comes_back_is_the_youngest() {
+    fn a_restarted_node_is_the_least_senior() {
         let mut nodes = Nodes::default();
         for (index, node) in [(5, 1), (6, 2), (9, 3)] {
             assert_eq!(
@@ -326,10 +327,12 @@ mod tests {
             node: Uuid::from_u128(1),
             incarnation,
         };
-        let late = nodes.execute(&at(9), down(5), &Facts::default()).unwrap();
+        let late = nodes.execute(&at(9), down(5), &ReadSet::default()).unwrap();
         assert_eq!(late.events, []);
         assert!(nodes.is_up(Uuid::from_u128(1), 8));
-        let now = nodes.execute(&at(10), down(8), &Facts::default()).unwrap();
+        let now = nodes
+            .execute(&at(10), down(8), &ReadSet::default())
+            .unwrap();
         assert_eq!(
             now.effects,
             [Effect::NodeGone {
@@ -341,9 +344,9 @@ mod tests {
     }
 
     #[test]
-    fn a_node_that_comes_back_needs_no_place() {
+    fn a_restarted_node_does_not_count_against_the_limit() {
         let mut nodes = Nodes::default();
-        for node in 0..NODES_MAX as u64 {
+        for node in 0..MAX_NODES as u64 {
             up(&mut nodes, node + 1, u128::from(node));
         }
         let one_more = Command::Up {
@@ -353,24 +356,24 @@ mod tests {
         };
         assert_eq!(
             nodes
-                .execute(&at(1000), one_more, &Facts::default())
+                .execute(&at(1000), one_more, &ReadSet::default())
                 .unwrap_err(),
             Refusal::TooManyNodes
         );
         up(&mut nodes, 1001, 0);
-        assert_eq!(nodes.len(), NODES_MAX);
+        assert_eq!(nodes.len(), MAX_NODES);
     }
 
     #[test]
-    fn records_bring_everything_back() {
+    fn records_round_trip() {
         let mut nodes = Nodes::default();
         up(&mut nodes, 5, 2);
         up(&mut nodes, 6, 1);
         nodes
-            .execute(&at(7), Command::Raise(2), &Facts::default())
+            .execute(&at(7), Command::Raise(2), &ReadSet::default())
             .unwrap();
         nodes
-            .execute(&at(8), Command::Raise(1), &Facts::default())
+            .execute(&at(8), Command::Raise(1), &ReadSet::default())
             .unwrap();
         let mut back = Nodes::default();
         for record in nodes.records() {

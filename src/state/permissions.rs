@@ -16,7 +16,7 @@ pub struct Rate {
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Rights {
+pub struct Permissions {
     pub scopes: BTreeSet<Scope>,
     /// When they expire.
     pub expires: Option<Timestamp>,
@@ -26,32 +26,34 @@ pub struct Rights {
     pub rate: Option<Rate>,
 }
 
-impl Rights {
-    pub fn allow(&self, scope: Scope) -> bool {
+impl Permissions {
+    pub fn allows(&self, scope: Scope) -> bool {
         self.scopes.iter().any(|own| own.includes(scope))
     }
 
     /// Whether they are valid at this time and from this address.
-    pub fn count(&self, at: Timestamp, from: IpAddr) -> bool {
-        !self.are_over(at) && AddressList::parse(&self.addresses).allows(from)
+    pub fn is_valid(&self, at: Timestamp, from: IpAddr) -> bool {
+        !self.is_expired(at) && AddressList::parse(&self.addresses).allows(from)
     }
 
-    pub fn are_over(&self, at: Timestamp) -> bool {
-        self.expires.is_some_and(|end| end <= at)
+    pub fn is_expired(&self, at: Timestamp) -> bool {
+        self.expires.is_some_and(|expire| expire <= at)
     }
 
-    pub fn end(&mut self, at: Timestamp) {
-        self.expires = Some(self.expires.map_or(at, |end| end.min(at)));
+    pub fn expire(&mut self, at: Timestamp) {
+        self.expires = Some(self.expires.map_or(at, |expire| expire.min(at)));
     }
 
     /// Reduces them to what `to` also allows. If nothing is left, they expire.
-    pub fn narrow(&mut self, to: &Self, at: Timestamp) {
+    pub fn restrict_to(&mut self, to: &Self, at: Timestamp) {
         let kept = |scope: &Scope| {
             let reading = Scope {
                 writes: false,
                 ..*scope
             };
-            [*scope, reading].into_iter().find(|scope| to.allow(*scope))
+            [*scope, reading]
+                .into_iter()
+                .find(|scope| to.allows(*scope))
         };
         self.scopes = self.scopes.iter().filter_map(kept).collect();
         self.expires = self.expires.into_iter().chain(to.expires).min();
@@ -62,15 +64,15 @@ impl Rights {
             self.scopes.clear();
         }
         if self.scopes.is_empty() {
-            self.end(at);
+            self.expire(at);
         }
     }
 
     /// Whether these permissions include all of `other`. Rate limits are not compared, because a
     /// key that grants permissions has none.
-    pub fn cover(&self, other: &Self) -> bool {
-        let ends_before = |end: Timestamp| other.expires.is_some_and(|other| other <= end);
-        other.scopes.iter().all(|scope| self.allow(*scope))
+    pub fn covers(&self, other: &Self) -> bool {
+        let ends_before = |expire: Timestamp| other.expires.is_some_and(|other| other <= expire);
+        other.scopes.iter().all(|scope| self.allows(*scope))
             && self.expires.is_none_or(ends_before)
             && AddressList::parse(&self.addresses).covers(&AddressList::parse(&other.addresses))
     }
@@ -83,7 +85,7 @@ pub mod arbitrary {
 
     use super::*;
 
-    pub fn rights() -> impl Strategy<Value = Rights> {
+    pub fn permissions() -> impl Strategy<Value = Permissions> {
         let scope = (prop::sample::select(Area::ALL.to_vec()), any::<bool>());
         let scope = scope.prop_map(|((area, _), writes)| Scope { area, writes });
         (
@@ -92,7 +94,7 @@ pub mod arbitrary {
             prop::sample::select(vec!["", "10.0.0.0/8", "10.1.0.0/16, ::1"]),
             prop::option::of((1..9_u32, 1..9_u32)),
         )
-            .prop_map(|(scopes, expires, addresses, rate)| Rights {
+            .prop_map(|(scopes, expires, addresses, rate)| Permissions {
                 scopes,
                 expires,
                 addresses: addresses.into(),

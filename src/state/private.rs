@@ -12,10 +12,10 @@ use serde::{Deserialize, Serialize};
 
 use super::encoding::{self, DecodeError};
 use super::pubsub::{Host, Split};
-use super::{Collection, Context, Effect, Facts, Output, Question, Records, Refusal};
+use super::{Collection, Context, Effect, Lookup, Output, ReadSet, Records, Refusal};
 
 /// The maximum number of elements per user.
-pub const PER_USER: usize = 100;
+pub const MAX_ELEMENTS_PER_USER: usize = 100;
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub enum Command {
@@ -74,7 +74,7 @@ impl Private {
     ) -> Result<(), Refusal> {
         let elements = self.by_owner.get(&username);
         let is_new = elements.is_none_or(|elements| !elements.contains_key(&key));
-        if is_new && elements.map_or(0, OrdMap::len) >= PER_USER {
+        if is_new && elements.map_or(0, OrdMap::len) >= MAX_ELEMENTS_PER_USER {
             return Err(Refusal::TooMany("private elements".into()));
         }
         self.by_owner
@@ -117,16 +117,21 @@ impl Private {
 impl Collection for Private {
     type Command = Command;
 
-    fn questions(command: &Command) -> Vec<Question> {
+    fn lookups(command: &Command) -> Vec<Lookup> {
         let (Command::Set { username, .. } | Command::Split(SplitElement { username, .. })) =
             command;
-        vec![Question::User(username.clone())]
+        vec![Lookup::User(username.clone())]
     }
 
-    fn execute(&mut self, _: &Context, command: Command, facts: &Facts) -> Result<Output, Refusal> {
+    fn execute(
+        &mut self,
+        _: &Context,
+        command: Command,
+        reads: &ReadSet,
+    ) -> Result<Output, Refusal> {
         let (Command::Set { username, .. } | Command::Split(SplitElement { username, .. })) =
             &command;
-        if facts.user(username).is_none() {
+        if reads.user(username).is_none() {
             return Err(Refusal::UserNotFound(username.to_string()));
         }
         match command {
@@ -227,9 +232,9 @@ mod tests {
     }
 
     #[test]
-    fn a_user_has_a_bound() {
+    fn elements_per_user_are_limited() {
         let mut world = World::with_users(&["ann"]);
-        for n in 0..PER_USER {
+        for n in 0..MAX_ELEMENTS_PER_USER {
             set(&mut world, "ann", &n.to_string()).unwrap();
         }
         assert!(set(&mut world, "ann", "more").is_err());

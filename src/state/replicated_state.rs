@@ -10,7 +10,7 @@ use sha2::{Digest, Sha256};
 use super::encoding::DecodeError;
 use super::requests::Requests;
 use super::{
-    Applied, Collection, CollectionId, Context, Item, Ledger, LogEntry, Report, Step, Transaction,
+    Applied, Collection, CollectionId, Context, Item, LogEntry, Report, Step, Table, Transaction,
 };
 
 /// The collection number of [`Requests`] in snapshot records.
@@ -35,12 +35,12 @@ macro_rules! state {
             /// All records, each with the number of its collection. Equal states give equal records.
             pub fn records_in(&self, format: u8) -> Box<dyn Iterator<Item = (u8, Vec<u8>)> + Send + '_> {
                 // Some collections encode eagerly and others lazily, so the format is set for both.
-                let mut records = formats::within(format, || {
+                let mut records = formats::with_format(format, || {
                     let records = self.requests.records().map(|record| (REQUESTS, record));
                     $(let records = records.chain(self.$module.records().map(|record| ($number, record)));)*
                     records
                 });
-                Box::new(std::iter::from_fn(move || formats::within(format, || records.next())))
+                Box::new(std::iter::from_fn(move || formats::with_format(format, || records.next())))
             }
 
             /// Adds one record.
@@ -51,7 +51,7 @@ macro_rules! state {
                 match collection {
                     REQUESTS => self.requests.restore(record),
                     $($number => self.$module.restore(record),)*
-                    _ => Err(DecodeError::Damaged(format!("collection {collection} is not known"))),
+                    _ => Err(DecodeError::Corrupt(format!("collection {collection} is not known"))),
                 }
             }
 
@@ -93,12 +93,12 @@ impl State {
     }
 
     /// The keys of a table that the state refers to.
-    pub fn ledger_keys(&self, ledger: Ledger) -> Range<u64> {
-        match ledger {
-            Ledger::Audit => self.audit.first()..self.audit.last() + 1,
-            Ledger::Archive => self.messages.archived(),
-            Ledger::Payloads => self.pubsub.payloads(),
-            Ledger::Changes => self.changes.keys(),
+    pub fn table_keys(&self, table: Table) -> Range<u64> {
+        match table {
+            Table::Audit => self.audit.first()..self.audit.last() + 1,
+            Table::Archive => self.messages.archived(),
+            Table::Payloads => self.pubsub.payloads(),
+            Table::Changes => self.changes.keys(),
         }
     }
 

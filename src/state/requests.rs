@@ -13,9 +13,9 @@ use super::encoding::{self, DecodeError};
 use super::{LogEntry, Outcome, Records, Refusal, Reply, RequestId};
 
 /// How many outcomes are kept for ids from the cluster.
-pub const OWN_MAX: usize = 16_384;
+pub const MAX_INTERNAL_OUTCOMES: usize = 16_384;
 /// How many outcomes are kept for ids from clients.
-pub const KEYED_MAX: usize = 100_000;
+pub const MAX_KEYED_OUTCOMES: usize = 100_000;
 
 /// See [`super::Proposal::fingerprint`].
 type Fingerprint = Option<[u8; 16]>;
@@ -23,7 +23,7 @@ type Fingerprint = Option<[u8; 16]>;
 #[derive(Serialize, Deserialize)]
 enum Record {
     /// The newest evicted log index, for each kind of id.
-    Forgotten(u64, u64),
+    Evicted(u64, u64),
     Outcome {
         index: u64,
         id: RequestId,
@@ -35,7 +35,7 @@ enum Record {
 /// An outcome in memory. Bulk commands have one result per item, and most items succeed, so only
 /// refusals are kept. It must be small, since each new state version copies a few dozen of them.
 #[derive(Clone, Debug)]
-enum Compact {
+enum CompactOutcome {
     Done,
     One(Arc<Outcome>),
     Each {
@@ -44,7 +44,7 @@ enum Compact {
     },
 }
 
-impl From<Outcome> for Compact {
+impl From<Outcome> for CompactOutcome {
     fn from(outcome: Outcome) -> Self {
         match outcome {
             Ok(Reply::Each(each)) => Self::Each {
@@ -61,7 +61,7 @@ impl From<Outcome> for Compact {
     }
 }
 
-impl Compact {
+impl CompactOutcome {
     fn outcome(&self) -> Outcome {
         match self {
             Self::Done => Ok(Reply::Done),
@@ -79,19 +79,19 @@ impl Compact {
 
 /// Ids of one kind, oldest first, each with the log index of its entry.
 #[derive(Clone, Debug, Default)]
-struct Ids {
+struct IdWindow {
     kept: Vector<(u64, RequestId)>,
     /// Log index of the newest evicted id.
-    forgotten: u64,
+    evicted: u64,
 }
 
 #[derive(Clone, Debug, Default)]
 pub struct Requests {
-    outcomes: OrdMap<RequestId, (Fingerprint, Compact)>,
+    outcomes: OrdMap<RequestId, (Fingerprint, CompactOutcome)>,
     /// From the cluster.
-    own: Ids,
+    own: IdWindow,
     /// From clients.
-    keyed: Ids,
+    keyed: IdWindow,
 }
 
 impl Requests {
@@ -108,13 +108,13 @@ impl Requests {
 
     /// The outcome of an entry that must not be executed: it is a retry, or so late that it may be
     /// one.
-    pub fn answer(&self, entry: &LogEntry) -> Option<Outcome> {
+    pub fn deduplicate(&self, entry: &LogEntry) -> Option<Outcome> {
         let proposal = &entry.proposal;
         let ids = match proposal.fingerprint {
             Some(_) => &self.keyed,
             None => &self.own,
         };
-        let is_late = entry.proposed_after < ids.forgotten;
+        let is_late = entry.proposed_after < ids.evicted;
         self.recall(proposal.id?, proposal.fingerprint)
             .or_else(|| is_late.then_some(Err(Refusal::TooLate)))
     }
@@ -127,15 +127,15 @@ impl Requests {
         fingerprint: Fingerprint,
         outcome: Outcome,
     ) {
-        let (ids, most) = match fingerprint {
-            Some(_) => (&mut self.keyed, KEYED_MAX),
-            None => (&mut self.own, OWN_MAX),
+        let (ids, max) = match fingerprint {
+            Some(_) => (&mut self.keyed, MAX_KEYED_OUTCOMES),
+            None => (&mut self.own, MAX_INTERNAL_OUTCOMES),
         };
         ids.kept.push_back((index, id));
-        if ids.kept.len() > most
+        if ids.kept.len() > max
             && let Some((index, oldest)) = ids.kept.pop_front()
         {
-            ids.forgotten = index;
+            ids.evicted = index;
             self.outcomes.remove(&oldest);
         }
         self.outcomes.insert(id, (fingerprint, outcome.into()));
@@ -153,8 +153,8 @@ impl Requests {
             })
         };
         let kept = self.own.kept.iter().chain(&self.keyed.kept);
-        let forgotten = Record::Forgotten(self.own.forgotten, self.keyed.forgotten);
-        let records = std::iter::once(forgotten).chain(kept.filter_map(outcome));
+        let evicted = Record::Evicted(self.own.evicted, self.keyed.evicted);
+        let records = std::iter::once(evicted).chain(kept.filter_map(outcome));
         Box::new(records.map(|record| encoding::record(&record)))
     }
 
@@ -164,8 +164,8 @@ impl Requests {
     /// The bytes are not such a record.
     pub fn restore(&mut self, record: &[u8]) -> Result<(), DecodeError> {
         match encoding::decode(record)? {
-            Record::Forgotten(own, keyed) => {
-                (self.own.forgotten, self.keyed.forgotten) = (own, keyed);
+            Record::Evicted(own, keyed) => {
+                (self.own.evicted, self.keyed.evicted) = (own, keyed);
             }
             Record::Outcome {
                 index,
@@ -185,14 +185,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn of_a_bulk_command_only_refusals_are_kept() {
+    fn only_the_refusals_of_a_bulk_command_are_kept() {
         let id = RequestId(Uuid::from_u128(1));
         let refusal = |item: usize| (item % 4_000 == 7).then_some(Refusal::TooLate);
         let outcome: Outcome = Ok(Reply::Each((0..10_000).map(refusal).collect()));
         let mut requests = Requests::default();
         requests.remember(1, id, None, outcome.clone());
         assert!(
-            matches!(requests.outcomes.get(&id), Some((None, Compact::Each { refused, .. })) if refused.len() == 3)
+            matches!(requests.outcomes.get(&id), Some((None, CompactOutcome::Each { refused, .. })) if refused.len() == 3)
         );
         assert_eq!(requests.recall(id, None), Some(outcome));
     }

@@ -7,12 +7,12 @@ use std::sync::Arc;
 use hearth_base::jid::Domain;
 use serde::{Deserialize, Serialize};
 
-use super::changes::{Kind, Touch, TrackedMap, touches};
+use super::changes::{ItemChange, Kind, TrackedMap, item_changes};
 use super::encoding::{self, DecodeError};
-use super::{Answer, Collection, Context, Effect, Facts, Output, Question, Records, Refusal};
+use super::{Collection, Context, Effect, Lookup, LookupResult, Output, ReadSet, Records, Refusal};
 
 /// How many chat services there can be.
-pub const SERVICES_MAX: usize = 1_000;
+pub const MAX_SERVICES: usize = 1_000;
 
 /// A chat service.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -81,7 +81,7 @@ impl Services {
     }
 
     fn is_full(&self) -> bool {
-        self.by_domain.len() >= SERVICES_MAX
+        self.by_domain.len() >= MAX_SERVICES
     }
 
     fn create(&mut self, domain: Domain, service: MucService) -> Result<(), Refusal> {
@@ -99,15 +99,15 @@ impl Services {
 impl Collection for Services {
     type Command = Command;
 
-    fn answer(&self, question: &Question) -> Answer {
-        match question {
-            Question::HasService(domain) => Answer::Is(self.by_domain.contains_key(domain)),
-            Question::ServicesFull => Answer::Is(self.is_full()),
-            _ => Answer::Unknown,
+    fn lookup(&self, lookup: &Lookup) -> LookupResult {
+        match lookup {
+            Lookup::HasService(domain) => LookupResult::Is(self.by_domain.contains_key(domain)),
+            Lookup::ServicesFull => LookupResult::Is(self.is_full()),
+            _ => LookupResult::Unknown,
         }
     }
 
-    fn execute(&mut self, _: &Context, command: Command, _: &Facts) -> Result<Output, Refusal> {
+    fn execute(&mut self, _: &Context, command: Command, _: &ReadSet) -> Result<Output, Refusal> {
         match command {
             Command::Create { domain, service } => self.create(domain, service)?,
             Command::Seed { domain, .. } if self.by_domain.contains_key(&domain) => {}
@@ -133,13 +133,13 @@ impl Collection for Services {
         self.by_domain.track();
     }
 
-    fn touched(&mut self, cx: &Context) -> Vec<Touch> {
-        let before = self.by_domain.tracked();
+    fn touched(&mut self, cx: &Context) -> Vec<ItemChange> {
+        let before = self.by_domain.finish_tracking();
         if cx.format < Kind::Services.first_format() {
             return Vec::new();
         }
         let changed = self.by_domain.since(&before);
-        touches(
+        item_changes(
             Kind::Services,
             changed,
             |_, service| service.name.clone(),
@@ -180,10 +180,10 @@ pub mod arbitrary {
 
     pub fn command() -> BoxedStrategy<Command> {
         (domain(), any::<[bool; 3]>())
-            .prop_map(|(domain, [said, hidden, seed])| {
+            .prop_map(|(domain, [described, hidden, seed])| {
                 let service = MucService {
                     name: name_of(&domain),
-                    description: said.then(|| "For chatting".to_owned()),
+                    description: described.then(|| "For chatting".to_owned()),
                     hidden,
                 };
                 if seed {
@@ -230,7 +230,7 @@ mod tests {
     }
 
     #[test]
-    fn names_lead_to_domains() {
+    fn names_map_to_domains() {
         for (name, domain) in [
             ("conference", Some("conference.example.org")),
             ("Conference", Some("conference.example.org")),
@@ -256,17 +256,17 @@ mod tests {
     }
 
     #[test]
-    fn a_name_is_taken_whatever_its_letter_case() {
+    fn names_are_unique_regardless_of_case() {
         let mut services = Services::default();
         services
-            .execute(&cx(), create("Conference"), &Facts::default())
+            .execute(&cx(), create("Conference"), &ReadSet::default())
             .unwrap();
         assert_eq!(
             services.get("conference.example.org").unwrap().name,
             "Conference"
         );
         let again = services
-            .execute(&cx(), create("conference.example.org"), &Facts::default())
+            .execute(&cx(), create("conference.example.org"), &ReadSet::default())
             .unwrap_err();
         assert_eq!(again, Refusal::ServiceExists("conference".into()));
     }
@@ -275,7 +275,7 @@ mod tests {
     fn a_seed_does_not_change_an_existing_service() {
         let mut services = Services::default();
         services
-            .execute(&cx(), create("conference"), &Facts::default())
+            .execute(&cx(), create("conference"), &ReadSet::default())
             .unwrap();
         let domain = domain_of("conference", &server()).unwrap();
         let seed = Command::Seed {
@@ -286,7 +286,7 @@ mod tests {
                 hidden: false,
             },
         };
-        services.execute(&cx(), seed, &Facts::default()).unwrap();
+        services.execute(&cx(), seed, &ReadSet::default()).unwrap();
         assert!(services.get(&domain).unwrap().hidden);
     }
 
@@ -318,15 +318,15 @@ mod tests {
     #[test]
     fn the_number_of_services_is_limited() {
         let mut services = Services::default();
-        for n in 0..SERVICES_MAX {
+        for n in 0..MAX_SERVICES {
             services
-                .execute(&cx(), create(&format!("s{n}")), &Facts::default())
+                .execute(&cx(), create(&format!("s{n}")), &ReadSet::default())
                 .unwrap();
         }
         assert!(services.is_full());
         assert_eq!(
             services
-                .execute(&cx(), create("more"), &Facts::default())
+                .execute(&cx(), create("more"), &ReadSet::default())
                 .unwrap_err(),
             Refusal::TooMany("chat services".into())
         );

@@ -9,10 +9,10 @@ use hearth_base::formats::Since;
 use hearth_base::jid::Localpart;
 use serde::{Deserialize, Serialize};
 
-use super::changes::{Kind, Touch, TrackedMap, touches};
+use super::changes::{ItemChange, Kind, TrackedMap, item_changes};
 use super::encoding::{self, DecodeError};
 use super::pubsub::{Host, Split};
-use super::{Collection, Context, Effect, Event, Facts, Item, Output, Question, Records, Refusal};
+use super::{Collection, Context, Effect, Event, Item, Lookup, Output, ReadSet, Records, Refusal};
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub enum Command {
@@ -111,10 +111,10 @@ impl Vcards {
 impl Collection for Vcards {
     type Command = Command;
 
-    fn questions(command: &Command) -> Vec<Question> {
+    fn lookups(command: &Command) -> Vec<Lookup> {
         match command {
             Command::Set { username, .. } | Command::Split(SplitVcard { username, .. }) => {
-                vec![Question::User(username.clone())]
+                vec![Lookup::User(username.clone())]
             }
             Command::Delete(_) => Vec::new(),
         }
@@ -131,10 +131,15 @@ impl Collection for Vcards {
         }
     }
 
-    fn execute(&mut self, _: &Context, command: Command, facts: &Facts) -> Result<Output, Refusal> {
+    fn execute(
+        &mut self,
+        _: &Context,
+        command: Command,
+        reads: &ReadSet,
+    ) -> Result<Output, Refusal> {
         match command {
             Command::Set { username, .. } | Command::Split(SplitVcard { username, .. })
-                if facts.user(&username).is_none() =>
+                if reads.user(&username).is_none() =>
             {
                 Err(Refusal::UserNotFound(username.to_string()))
             }
@@ -159,7 +164,7 @@ impl Collection for Vcards {
                 output.events.push(Event::AvatarChanged(user));
                 output
             }
-            Effect::VcardRenewed { user, vcard } => self.put(user, &vcard, true),
+            Effect::VcardSynced { user, vcard } => self.put(user, &vcard, true),
             _ => Output::default(),
         }
     }
@@ -168,10 +173,10 @@ impl Collection for Vcards {
         self.by_owner.track();
     }
 
-    fn touched(&mut self, _: &Context) -> Vec<Touch> {
-        let before = self.by_owner.tracked();
+    fn touched(&mut self, _: &Context) -> Vec<ItemChange> {
+        let before = self.by_owner.finish_tracking();
         let changed = self.by_owner.since(&before);
-        touches(Kind::Vcards, changed, |owner, _| owner.to_string(), Some)
+        item_changes(Kind::Vcards, changed, |owner, _| owner.to_string(), Some)
     }
 
     fn records(&self) -> Records<'_> {

@@ -14,10 +14,10 @@ use serde::{Deserialize, Serialize};
 
 use super::changes::Kind;
 use super::encoding::{self, DecodeError};
-use super::{Authority, Collection, Context, Facts, Output, Records, Refusal, Reply};
+use super::{Authority, Collection, Context, Output, ReadSet, Records, Refusal, Reply};
 
 /// The maximum number of webhooks.
-pub const WEBHOOKS_MAX: usize = 100;
+pub const MAX_WEBHOOKS: usize = 100;
 
 /// The secret that deliveries are signed with. Signing needs the secret itself, so it cannot be
 /// hashed.
@@ -53,43 +53,43 @@ pub struct Owner {
 /// A delivery that has failed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Failure {
-    pub why: String,
+    pub reason: String,
     /// The number of consecutive failures.
-    pub times: u32,
+    pub attempts: u32,
     /// When it is retried.
-    pub next: Timestamp,
+    pub retry_at: Timestamp,
 }
 
 /// The delivery status of a webhook.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Standing {
+pub struct DeliveryStatus {
     /// Everything up to here is delivered.
     pub position: Position,
     /// When the oldest change happened that should have been delivered by now.
-    pub waiting: Option<Timestamp>,
+    pub waiting_since: Option<Timestamp>,
     pub failure: Option<Failure>,
     /// Whether the webhook is disabled because the receiver responded with 410 Gone.
-    pub is_off: bool,
+    pub is_disabled: bool,
     /// Where the batch in flight ends, so that every retry has the same events and `webhook-id`.
     #[serde(with = "Since::<3>")]
     pub batch_end: Option<Position>,
 }
 
-impl Standing {
+impl DeliveryStatus {
     /// A status with everything delivered up to this position.
     pub fn at(position: Position) -> Self {
         Self {
             position,
-            waiting: None,
+            waiting_since: None,
             failure: None,
-            is_off: false,
+            is_disabled: false,
             batch_end: None,
         }
     }
 
     /// The delivery lag in seconds.
-    pub fn behind(&self, at: Timestamp) -> u64 {
-        let since = self.waiting.map_or(at, |since| since.min(at));
+    pub fn lag_seconds(&self, at: Timestamp) -> u64 {
+        let since = self.waiting_since.map_or(at, |since| since.min(at));
         u64::try_from((at.0 - since.0) / 1000).unwrap_or(0)
     }
 }
@@ -111,10 +111,10 @@ pub struct Webhook {
     pub created: Timestamp,
     pub key: SigningKey,
     /// The key before the last rotation, and until when deliveries are also signed with it.
-    pub former: Option<(SigningKey, Timestamp)>,
+    pub previous_key: Option<(SigningKey, Timestamp)>,
     /// The log index of its last change. Progress reports from before that are ignored.
     pub tag: u64,
-    pub standing: Standing,
+    pub status: DeliveryStatus,
 }
 
 /// A progress report for one webhook.
@@ -123,12 +123,12 @@ pub struct Progress {
     pub id: u64,
     /// See [`Webhook::tag`].
     pub tag: u64,
-    pub standing: Standing,
+    pub status: DeliveryStatus,
 }
 
 /// The webhook to change, and on whose behalf. Only administrators can change those of others.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Named {
+pub struct WebhookRef {
     pub id: u64,
     pub by: Authority,
 }
@@ -144,18 +144,18 @@ pub enum Command {
     },
     /// Also re-enables a disabled webhook.
     Update {
-        named: Named,
+        target: WebhookRef,
         settings: Settings,
         /// Moves the cursor, to skip or replay changes.
         position: Option<Position>,
     },
     /// Deliveries are also signed with the old key until `until`.
     Rotate {
-        named: Named,
+        target: WebhookRef,
         key: SigningKey,
         until: Timestamp,
     },
-    Delete(Named),
+    Delete(WebhookRef),
     /// Delivery progress, reported by the leader at most once a second.
     Advance(Vec<Progress>),
 }
@@ -175,10 +175,14 @@ impl Webhooks {
         self.by_id.get(&id)
     }
 
-    fn change(&mut self, named: &Named, change: impl FnOnce(&mut Webhook)) -> Result<(), Refusal> {
-        let found = self.by_id.get_mut(&named.id);
-        let found = found.filter(|webhook| webhook.is_changed_by(&named.by));
-        let webhook = found.ok_or(Refusal::WebhookNotFound(named.id))?;
+    fn change(
+        &mut self,
+        target: &WebhookRef,
+        change: impl FnOnce(&mut Webhook),
+    ) -> Result<(), Refusal> {
+        let found = self.by_id.get_mut(&target.id);
+        let found = found.filter(|webhook| webhook.is_managed_by(&target.by));
+        let webhook = found.ok_or(Refusal::WebhookNotFound(target.id))?;
         change(Arc::make_mut(webhook));
         Ok(())
     }
@@ -188,30 +192,29 @@ impl Webhooks {
         let Some(webhook) = found.filter(|webhook| webhook.tag == progress.tag) else {
             return;
         };
-        if progress.standing.position == webhook.standing.position {
+        if progress.status.position == webhook.status.position {
             // A periodic report may be older than the batch. Before format 3 both are `None`.
-            progress.standing.batch_end =
-                progress.standing.batch_end.or(webhook.standing.batch_end);
+            progress.status.batch_end = progress.status.batch_end.or(webhook.status.batch_end);
         }
-        if progress.standing.position.order() >= webhook.standing.position.order() {
-            Arc::make_mut(webhook).standing = progress.standing;
+        if progress.status.position.order() >= webhook.status.position.order() {
+            Arc::make_mut(webhook).status = progress.status;
         }
     }
 }
 
 impl Webhook {
     /// Whether this caller can see and change it.
-    pub fn is_changed_by(&self, who: &Authority) -> bool {
-        *who == Authority::Full || *who == self.owner.authority
+    pub fn is_managed_by(&self, caller: &Authority) -> bool {
+        *caller == Authority::Full || *caller == self.owner.authority
     }
 }
 
 impl Collection for Webhooks {
     type Command = Command;
 
-    fn execute(&mut self, cx: &Context, command: Command, _: &Facts) -> Result<Output, Refusal> {
+    fn execute(&mut self, cx: &Context, command: Command, _: &ReadSet) -> Result<Output, Refusal> {
         match command {
-            Command::Create { .. } if self.by_id.len() >= WEBHOOKS_MAX => {
+            Command::Create { .. } if self.by_id.len() >= MAX_WEBHOOKS => {
                 return Err(Refusal::TooMany("webhooks".into()));
             }
             Command::Create {
@@ -225,9 +228,9 @@ impl Collection for Webhooks {
                     owner,
                     created: cx.at,
                     key,
-                    former: None,
+                    previous_key: None,
                     tag: cx.index,
-                    standing: Standing::at(position),
+                    status: DeliveryStatus::at(position),
                 };
                 self.by_id.insert(cx.index, Arc::new(webhook));
                 return Ok(Output {
@@ -236,24 +239,24 @@ impl Collection for Webhooks {
                 });
             }
             Command::Update {
-                named,
+                target,
                 settings,
                 position,
-            } => self.change(&named, |webhook| {
+            } => self.change(&target, |webhook| {
                 webhook.settings = settings;
                 webhook.tag = cx.index;
-                webhook.standing = Standing {
-                    batch_end: webhook.standing.batch_end.filter(|_| position.is_none()),
-                    ..Standing::at(position.unwrap_or(webhook.standing.position))
+                webhook.status = DeliveryStatus {
+                    batch_end: webhook.status.batch_end.filter(|_| position.is_none()),
+                    ..DeliveryStatus::at(position.unwrap_or(webhook.status.position))
                 };
             })?,
-            Command::Rotate { named, key, until } => self.change(&named, |webhook| {
-                let former = std::mem::replace(&mut webhook.key, key);
-                webhook.former = Some((former, until));
+            Command::Rotate { target, key, until } => self.change(&target, |webhook| {
+                let previous_key = std::mem::replace(&mut webhook.key, key);
+                webhook.previous_key = Some((previous_key, until));
             })?,
-            Command::Delete(named) => {
-                self.change(&named, |_| {})?;
-                self.by_id.remove(&named.id);
+            Command::Delete(target) => {
+                self.change(&target, |_| {})?;
+                self.by_id.remove(&target.id);
             }
             Command::Advance(all) => all.into_iter().for_each(|one| self.advance(one)),
         }
@@ -273,7 +276,7 @@ impl Collection for Webhooks {
 
 #[cfg(any(test, feature = "testing"))]
 pub mod arbitrary {
-    use hearth_base::position::Life;
+    use hearth_base::position::Epoch;
     use proptest::prelude::*;
     use uuid::Uuid;
 
@@ -281,7 +284,7 @@ pub mod arbitrary {
 
     fn position() -> impl Strategy<Value = Position> {
         (0..9_u64, prop::option::of(0..3_u32)).prop_map(|(index, event)| Position {
-            life: Life::of(Uuid::nil()),
+            life: Epoch::of(Uuid::nil()),
             index,
             event,
         })
@@ -293,7 +296,7 @@ pub mod arbitrary {
             let all = vec![Authority::Full, Authority::Key("portal".into())];
             prop::sample::select(all)
         };
-        let named = move || (1..40_u64, authority()).prop_map(|(id, by)| Named { id, by });
+        let target = move || (1..40_u64, authority()).prop_map(|(id, by)| WebhookRef { id, by });
         let settings = || {
             prop::collection::vec(prop::sample::select(vec![Kind::Users, Kind::Rooms]), 0..2)
                 .prop_map(|kinds| Settings {
@@ -305,24 +308,24 @@ pub mod arbitrary {
                 })
         };
         let failure = || {
-            prop::option::of((1..4_u32).prop_map(|times| Failure {
-                why: "status 500".into(),
-                times,
-                next: Timestamp(5),
+            prop::option::of((1..4_u32).prop_map(|attempts| Failure {
+                reason: "status 500".into(),
+                attempts,
+                retry_at: Timestamp(5),
             }))
         };
         let progress = (1..40_u64, 1..40_u64, position(), failure(), any::<bool>()).prop_map(
-            |(id, tag, position, failure, is_off)| Progress {
+            |(id, tag, position, failure, is_disabled)| Progress {
                 id,
                 tag,
-                standing: Standing {
+                status: DeliveryStatus {
                     failure,
-                    is_off,
+                    is_disabled,
                     batch_end: (id % 4 == 0).then_some(Position {
                         index: 9,
                         ..position
                     }),
-                    ..Standing::at(position)
+                    ..DeliveryStatus::at(position)
                 },
             },
         );
@@ -332,10 +335,10 @@ pub mod arbitrary {
                 let owner = Owner { name, authority, since: None };
                 Command::Create { settings, owner, key: key(), position }
             }),
-            1 => (named(), settings(), prop::option::of(position()))
-                .prop_map(|(named, settings, position)| Command::Update { named, settings, position }),
-            1 => named().prop_map(move |named| Command::Rotate { named, key: key(), until: Timestamp(9) }),
-            1 => named().prop_map(Command::Delete),
+            1 => (target(), settings(), prop::option::of(position()))
+                .prop_map(|(target, settings, position)| Command::Update { target, settings, position }),
+            1 => target().prop_map(move |target| Command::Rotate { target, key: key(), until: Timestamp(9) }),
+            1 => target().prop_map(Command::Delete),
             1 => prop::collection::vec(progress, 1..3).prop_map(Command::Advance),
         ]
         .boxed()
@@ -345,14 +348,14 @@ pub mod arbitrary {
 #[cfg(test)]
 #[allow(clippy::unwrap_used, clippy::panic)]
 mod tests {
-    use hearth_base::position::Life;
+    use hearth_base::position::Epoch;
     use uuid::Uuid;
 
     use super::*;
     use crate::testing::World;
 
     fn at(index: u64) -> Position {
-        let (life, event) = (Life::of(Uuid::nil()), None);
+        let (life, event) = (Epoch::of(Uuid::nil()), None);
         Position { life, index, event }
     }
 
@@ -380,27 +383,20 @@ mod tests {
     }
 
     #[test]
-    fn a_position_only_goes_forward_unless_somebody_sets_it() {
+    fn a_position_only_advances_unless_it_is_set() {
         let mut world = World::default();
         let id = created(&mut world, Authority::Full);
         let mut advance = |tag, index| {
-            let standing = Standing::at(at(index));
-            let progress = Progress { id, tag, standing };
+            let status = DeliveryStatus::at(at(index));
+            let progress = Progress { id, tag, status };
             world.apply(Command::Advance(vec![progress]));
-            world
-                .state
-                .webhooks
-                .get(id)
-                .unwrap()
-                .standing
-                .position
-                .index
+            world.state.webhooks.get(id).unwrap().status.position.index
         };
         assert_eq!([advance(id, 20), advance(id, 15)], [20, 20]);
         let settings = world.state.webhooks.get(id).unwrap().settings.clone();
         let by = Authority::Full;
         let again = Command::Update {
-            named: Named { id, by },
+            target: WebhookRef { id, by },
             settings,
             position: Some(at(5)),
         };
@@ -408,18 +404,11 @@ mod tests {
         let late = Progress {
             id,
             tag: id,
-            standing: Standing::at(at(30)),
+            status: DeliveryStatus::at(at(30)),
         };
         world.apply(Command::Advance(vec![late]));
         assert_eq!(
-            world
-                .state
-                .webhooks
-                .get(id)
-                .unwrap()
-                .standing
-                .position
-                .index,
+            world.state.webhooks.get(id).unwrap().status.position.index,
             5
         );
     }
@@ -429,7 +418,7 @@ mod tests {
         let mut world = World::default();
         let key = |name: &str| Authority::Key(name.into());
         let id = created(&mut world, key("portal"));
-        let mut delete = |by| world.apply(Command::Delete(Named { id, by })).outcome;
+        let mut delete = |by| world.apply(Command::Delete(WebhookRef { id, by })).outcome;
         assert_eq!(delete(key("other")), Err(Refusal::WebhookNotFound(id)));
         assert_eq!(delete(key("portal")), Ok(Reply::Done));
     }

@@ -10,34 +10,34 @@ use std::time::{Duration, Instant};
 
 use tokio::time::sleep;
 
-use super::engine::{LedgerReader, Op, Order, Space};
+use super::engine::{Keyspace, Op, Order, TableReader};
 use super::writer::Writer;
 
 /// Maximum number of records deleted in one step.
-const RECORDS: u64 = 256;
+const STEP_RECORDS_MAX: u64 = 256;
 /// Maximum bytes deleted in one step, unless a single record is larger.
-const BYTES: usize = 4 * 1024 * 1024;
+const STEP_BYTES_MAX: usize = 4 * 1024 * 1024;
 /// How many records are read into memory at a time.
-const READ: usize = 4;
+const READ_BATCH: usize = 4;
 
 /// The pause after a step, as a multiple of the time that the step took.
 const PAUSE_FACTOR: u32 = 2;
 const MAX_PAUSE: Duration = Duration::from_millis(100);
 
 /// Deletes records from one keyspace.
-pub struct Deletion {
-    pub reader: Arc<dyn LedgerReader>,
+pub struct RangeDeleter {
+    pub reader: Arc<dyn TableReader>,
     pub writer: Writer,
-    pub space: Space,
+    pub space: Keyspace,
 }
 
-impl Deletion {
+impl RangeDeleter {
     /// Deletes a prefix of `keys`, then pauses. Returns the key after the deleted range.
     ///
     /// # Errors
     /// The writer has failed or is stopped.
     pub async fn step(&self, keys: Range<u64>) -> io::Result<u64> {
-        let since = Instant::now();
+        let started = Instant::now();
         let (reader, space, start) = (Arc::clone(&self.reader), self.space, keys.start);
         let end = move || end_of_step(&*reader, space, keys);
         let end = tokio::task::spawn_blocking(end)
@@ -49,21 +49,21 @@ impl Deletion {
         self.writer
             .write_lazily(vec![Op::DeleteRange { space, keys }])
             .await?;
-        sleep((since.elapsed() * PAUSE_FACTOR).min(MAX_PAUSE)).await;
+        sleep((started.elapsed() * PAUSE_FACTOR).min(MAX_PAUSE)).await;
         Ok(end)
     }
 }
 
 /// The end of the prefix of `keys` that fits in one step. It includes at least the first key.
-fn end_of_step(reader: &dyn LedgerReader, space: Space, keys: Range<u64>) -> io::Result<u64> {
-    let end = keys.end.min(keys.start.saturating_add(RECORDS));
+fn end_of_step(reader: &dyn TableReader, space: Keyspace, keys: Range<u64>) -> io::Result<u64> {
+    let end = keys.end.min(keys.start.saturating_add(STEP_RECORDS_MAX));
     let (mut next, mut bytes) = (keys.start, 0);
     while next < end {
-        let records = reader.range(space, next..end, Order::Ascending, READ)?;
+        let records = reader.range(space, next..end, Order::Ascending, READ_BATCH)?;
         next = records.last().map_or(end, |(last, _)| last + 1);
         for (key, value) in records {
             bytes += value.len();
-            if bytes > BYTES && key > keys.start {
+            if bytes > STEP_BYTES_MAX && key > keys.start {
                 return Ok(key);
             }
         }
@@ -83,14 +83,14 @@ mod tests {
     fn steps(sizes: &[usize]) -> Vec<u64> {
         let mut engine = MemoryDisk::new().open().unwrap();
         let put = |(key, size): (u64, &usize)| Op::Put {
-            space: Space::Log,
+            space: Keyspace::Log,
             key,
             value: Bytes::from(vec![0; *size]),
         };
         let ops = (0..).zip(sizes).map(put).collect();
         engine.write(Batch { ops }).unwrap();
         let (reader, all) = (engine.reader(), sizes.len() as u64);
-        let next = |from: &u64| end_of_step(&*reader, Space::Log, *from..all).ok();
+        let next = |from: &u64| end_of_step(&*reader, Keyspace::Log, *from..all).ok();
         let ends = std::iter::successors(Some(0), |from| next(from).filter(|_| *from < all));
         ends.skip(1).collect()
     }
@@ -98,14 +98,17 @@ mod tests {
     #[test]
     fn a_step_has_few_records_and_few_bytes_or_a_single_record() {
         assert_eq!(steps(&[100; 600]), [256, 512, 600]);
-        assert_eq!(steps(&[BYTES / 2; 5]), [2, 4, 5]);
-        assert_eq!(steps(&[1, 8 * BYTES, 1, 1, 8 * BYTES]), [1, 2, 4, 5]);
+        assert_eq!(steps(&[STEP_BYTES_MAX / 2; 5]), [2, 4, 5]);
+        assert_eq!(
+            steps(&[1, 8 * STEP_BYTES_MAX, 1, 1, 8 * STEP_BYTES_MAX]),
+            [1, 2, 4, 5]
+        );
     }
 
     #[test]
-    fn keys_without_records_are_passed() {
+    fn keys_without_records_are_skipped() {
         let engine = MemoryDisk::new().open().unwrap();
-        let end = end_of_step(&*engine.reader(), Space::Log, 5..9);
+        let end = end_of_step(&*engine.reader(), Keyspace::Log, 5..9);
         assert_eq!(end.unwrap(), 9);
     }
 }

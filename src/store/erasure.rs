@@ -13,15 +13,15 @@ use hearth_state::messages::Erased;
 use tokio::sync::watch;
 use tokio::time::sleep;
 
-use super::engine::{LedgerReader, Op, Space};
-use super::expired_ranges::GivenUpMessages;
+use super::engine::{Keyspace, Op, TableReader};
+use super::expired_ranges::ErasedMessages;
 use super::index::ArchiveIndex;
 use super::index_keys;
-use super::tables::Ledgers;
+use super::tables::Tables;
 use super::writer::Writer;
 
 /// How many messages are deleted in one step.
-const STEP: usize = 256;
+const STEP_MESSAGES_MAX: usize = 256;
 
 /// The pause after a step, as a multiple of the time that the step took.
 const PAUSE_FACTOR: u32 = 2;
@@ -29,26 +29,26 @@ const MAX_PAUSE: Duration = Duration::from_millis(100);
 
 /// The background task that deletes erased messages.
 pub struct Eraser {
-    ledgers: Ledgers,
+    tables: Tables,
     index: ArchiveIndex,
     writer: Writer,
-    messages: watch::Receiver<GivenUpMessages>,
-    done: GivenUpMessages,
+    messages: watch::Receiver<ErasedMessages>,
+    done: ErasedMessages,
 }
 
 impl Eraser {
     pub fn new(
-        ledgers: Ledgers,
+        tables: Tables,
         index: ArchiveIndex,
         writer: Writer,
-        messages: watch::Receiver<GivenUpMessages>,
+        messages: watch::Receiver<ErasedMessages>,
     ) -> Self {
         Self {
-            ledgers,
+            tables,
             index,
             writer,
             messages,
-            done: GivenUpMessages::default(),
+            done: ErasedMessages::default(),
         }
     }
 }
@@ -60,7 +60,7 @@ impl Task for Eraser {
             true => latest.erased.since(&self.done.erased),
             false => latest.erased.clone(),
         };
-        delete_all(&self.ledgers, &self.index, &self.writer, &new).await?;
+        delete_all(&self.tables, &self.index, &self.writer, &new).await?;
         self.done = latest;
         Ok(Next::Idle)
     }
@@ -71,42 +71,46 @@ impl Task for Eraser {
 }
 
 async fn delete_all(
-    ledgers: &Ledgers,
+    tables: &Tables,
     index: &ArchiveIndex,
     writer: &Writer,
     erased: &Erased,
 ) -> io::Result<()> {
     let mut last = 0;
     loop {
-        let step: Vec<u64> = erased.from(last + 1).take(STEP).collect();
+        let step: Vec<u64> = erased.iter_from(last + 1).take(STEP_MESSAGES_MAX).collect();
         let Some(newest) = step.last() else {
             return Ok(());
         };
         last = *newest;
-        ledgers.unkept().await;
-        let since = Instant::now();
-        let reader = ledgers.clone();
-        let found = tokio::task::spawn_blocking(move || find(&reader, step)).await;
+        tables.deletions_allowed().await;
+        let started = Instant::now();
+        let reader = tables.clone();
+        let found = tokio::task::spawn_blocking(move || find_stored(&reader, step)).await;
         let found = found.map_err(io::Error::other)??;
         let delete = |(key, _): &(u64, Bytes)| Op::Delete {
-            space: Space::Archive,
+            space: Keyspace::Archive,
             key: *key,
         };
         if !found.is_empty() {
             let deletions = found.iter().map(delete).collect();
             writer.write_lazily(deletions).await?;
             let index = index.clone();
-            let forget = move || forget(&index, found);
-            let forgotten = tokio::task::spawn_blocking(forget).await;
-            forgotten.map_err(io::Error::other)??;
+            let remove_from_index = move || remove_from_index(&index, found);
+            let removed = tokio::task::spawn_blocking(remove_from_index).await;
+            removed.map_err(io::Error::other)??;
         }
-        sleep((since.elapsed() * PAUSE_FACTOR).min(MAX_PAUSE)).await;
+        sleep((started.elapsed() * PAUSE_FACTOR).min(MAX_PAUSE)).await;
     }
 }
 
 /// Those of the messages that are still on disk.
-fn find(ledgers: &Ledgers, messages: Vec<u64>) -> io::Result<Vec<(u64, Bytes)>> {
-    let get = |id| Ok(ledgers.get(Space::Archive, id)?.map(|stored| (id, stored)));
+fn find_stored(tables: &Tables, messages: Vec<u64>) -> io::Result<Vec<(u64, Bytes)>> {
+    let get = |id| {
+        Ok(tables
+            .get(Keyspace::Archive, id)?
+            .map(|stored| (id, stored)))
+    };
     messages
         .into_iter()
         .filter_map(|id| get(id).transpose())
@@ -114,11 +118,11 @@ fn find(ledgers: &Ledgers, messages: Vec<u64>) -> io::Result<Vec<(u64, Bytes)>> 
 }
 
 /// Removes the messages' index entries, which contain hashes of senders and recipients.
-fn forget(index: &ArchiveIndex, messages: Vec<(u64, Bytes)>) -> io::Result<()> {
+fn remove_from_index(index: &ArchiveIndex, messages: Vec<(u64, Bytes)>) -> io::Result<()> {
     let mut entries = Vec::new();
     for (id, stored) in messages {
         let (_, marks) = index_keys::split(stored)?;
         entries.extend(marks.into_iter().map(|mark| (mark, id)));
     }
-    index.forget(&entries)
+    index.remove(&entries)
 }

@@ -11,36 +11,36 @@ use std::time::Duration;
 use hearth_base::worker::{Next, RunResult, Task};
 use tokio::sync::watch;
 
-use super::deletion::Deletion;
-use super::engine::{Order, Space};
-use super::tables::Ledgers;
+use super::deletion::RangeDeleter;
+use super::engine::{Keyspace, Order};
+use super::tables::Tables;
 use super::writer::Writer;
 
 /// The background task that deletes the records before a keyspace's retained key range.
 pub struct Expiry {
-    ledgers: Ledgers,
-    deletion: Deletion,
-    kept: watch::Receiver<Range<u64>>,
+    tables: Tables,
+    deleter: RangeDeleter,
+    retained: watch::Receiver<Range<u64>>,
     /// The first retained key at the last run.
     first: u64,
 }
 
 impl Expiry {
     pub fn new(
-        ledgers: Ledgers,
-        space: Space,
-        kept: watch::Receiver<Range<u64>>,
+        tables: Tables,
+        space: Keyspace,
+        retained: watch::Receiver<Range<u64>>,
         writer: Writer,
     ) -> Self {
-        let deletion = Deletion {
-            reader: Arc::new(ledgers.clone()),
+        let deleter = RangeDeleter {
+            reader: Arc::new(tables.clone()),
             writer,
             space,
         };
         Self {
-            ledgers,
-            deletion,
-            kept,
+            tables,
+            deleter,
+            retained,
             first: 0,
         }
     }
@@ -48,9 +48,9 @@ impl Expiry {
 
 impl Task for Expiry {
     async fn run(&mut self) -> RunResult {
-        self.first = self.kept.borrow_and_update().start;
-        self.ledgers.unkept().await;
-        Ok(match delete_some(&self.deletion, self.first).await? {
+        self.first = self.retained.borrow_and_update().start;
+        self.tables.deletions_allowed().await;
+        Ok(match delete_some(&self.deleter, self.first).await? {
             true => Next::After(Duration::ZERO), // the step has already paused
             false => Next::Idle,
         })
@@ -58,7 +58,11 @@ impl Task for Expiry {
 
     async fn woken(&mut self) {
         let first = self.first;
-        let is_closed = self.kept.wait_for(|kept| kept.start > first).await.is_err();
+        let is_closed = self
+            .retained
+            .wait_for(|retained| retained.start > first)
+            .await
+            .is_err();
         if is_closed {
             pending::<()>().await;
         }
@@ -66,8 +70,8 @@ impl Task for Expiry {
 }
 
 /// Deletes some records before `first`. Returns whether there were any.
-async fn delete_some(deletion: &Deletion, first: u64) -> io::Result<bool> {
-    let (reader, space) = (Arc::clone(&deletion.reader), deletion.space);
+async fn delete_some(deleter: &RangeDeleter, first: u64) -> io::Result<bool> {
+    let (reader, space) = (Arc::clone(&deleter.reader), deleter.space);
     let oldest = move || reader.range(space, 0..first, Order::Ascending, 1);
     let oldest = tokio::task::spawn_blocking(oldest)
         .await
@@ -75,6 +79,6 @@ async fn delete_some(deletion: &Deletion, first: u64) -> io::Result<bool> {
     let Some((oldest, _)) = oldest.first() else {
         return Ok(false);
     };
-    deletion.step(*oldest..first).await?;
+    deleter.step(*oldest..first).await?;
     Ok(true)
 }

@@ -12,12 +12,12 @@ use rustix::fs::{Access, access};
 
 /// A locked data directory. On release, files that root created are chowned to its owner.
 #[derive(Debug)]
-pub struct Lock {
+pub struct DataDirLock {
     dir: PathBuf,
     _file: File,
 }
 
-impl Lock {
+impl DataDirLock {
     /// `file` is the locked file in `dir`.
     pub fn new(dir: &Path, file: File) -> Self {
         Self {
@@ -27,10 +27,10 @@ impl Lock {
     }
 }
 
-impl Drop for Lock {
+impl Drop for DataDirLock {
     fn drop(&mut self) {
         if rustix::process::geteuid().is_root()
-            && let Err(error) = give_to_owner(&self.dir)
+            && let Err(error) = chown_to_dir_owner(&self.dir)
         {
             let dir = self.dir.display();
             tracing::warn!(%error, "cannot chown the new files in {dir} to the owner of the directory");
@@ -39,7 +39,7 @@ impl Drop for Lock {
 }
 
 /// Chowns everything in `dir` that belongs to root to the owner of `dir`.
-fn give_to_owner(dir: &Path) -> io::Result<()> {
+fn chown_to_dir_owner(dir: &Path) -> io::Result<()> {
     let owner = fs::metadata(dir)?;
     if owner.uid() == 0 {
         return Ok(());
@@ -55,7 +55,7 @@ fn give_to_owner(dir: &Path) -> io::Result<()> {
 }
 
 /// The first file or directory in `dir` that this process cannot both read and write.
-pub fn first_forbidden(dir: &Path) -> Option<PathBuf> {
+pub fn first_inaccessible(dir: &Path) -> Option<PathBuf> {
     let mut all = contents(dir);
     all.insert(0, dir.to_owned());
     all.into_iter()

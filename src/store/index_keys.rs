@@ -7,19 +7,19 @@ use std::io;
 use std::ops::Range;
 
 use bytes::Bytes;
-use hearth_state::Mark;
+use hearth_state::IndexKey;
 
-use super::engine::{LedgerReader, Order, Space, damaged};
-use super::tables::Ledgers;
+use super::engine::{Keyspace, Order, TableReader, damaged};
+use super::tables::Tables;
 
-const MARK: usize = size_of::<Mark>();
+const INDEX_KEY_LEN: usize = size_of::<IndexKey>();
 
 /// Appends the index keys to the value, followed by their count as one byte.
-pub fn append(mut value: Vec<u8>, marks: &[Mark]) -> Vec<u8> {
-    let count = u8::try_from(marks.len()).unwrap_or(u8::MAX);
-    value.reserve_exact(marks.len() * MARK + 1);
-    for mark in marks.iter().take(count.into()) {
-        value.extend_from_slice(&mark.0);
+pub fn append(mut value: Vec<u8>, index_keys: &[IndexKey]) -> Vec<u8> {
+    let count = u8::try_from(index_keys.len()).unwrap_or(u8::MAX);
+    value.reserve_exact(index_keys.len() * INDEX_KEY_LEN + 1);
+    for index_key in index_keys.iter().take(count.into()) {
+        value.extend_from_slice(&index_key.0);
     }
     value.push(count);
     value
@@ -29,36 +29,36 @@ pub fn append(mut value: Vec<u8>, marks: &[Mark]) -> Vec<u8> {
 ///
 /// # Errors
 /// The bytes are corrupt.
-pub fn split(mut stored: Bytes) -> io::Result<(Bytes, Vec<Mark>)> {
+pub fn split(mut stored: Bytes) -> io::Result<(Bytes, Vec<IndexKey>)> {
     let short = || damaged("an archived message is too short for its index keys");
     let (count, rest) = stored.split_last().ok_or_else(short)?;
-    let length = rest.len().checked_sub(usize::from(*count) * MARK);
+    let length = rest.len().checked_sub(usize::from(*count) * INDEX_KEY_LEN);
     let length = length.ok_or_else(short)?;
-    let marks = rest[length..].as_chunks().0.iter().copied().map(Mark);
-    let marks = marks.collect();
+    let index_keys = rest[length..].as_chunks().0.iter().copied().map(IndexKey);
+    let index_keys = index_keys.collect();
     stored.truncate(length);
-    Ok((stored, marks))
+    Ok((stored, index_keys))
 }
 
 /// Reads the tables as the state wrote them, without the appended index keys.
-pub struct LedgerValues(pub Ledgers);
+pub struct TableValues(pub Tables);
 
-fn value(space: Space, stored: Bytes) -> io::Result<Bytes> {
+fn value(space: Keyspace, stored: Bytes) -> io::Result<Bytes> {
     match space {
-        Space::Archive => Ok(split(stored)?.0),
+        Keyspace::Archive => Ok(split(stored)?.0),
         _ => Ok(stored),
     }
 }
 
-impl LedgerReader for LedgerValues {
-    fn get(&self, space: Space, key: u64) -> io::Result<Option<Bytes>> {
+impl TableReader for TableValues {
+    fn get(&self, space: Keyspace, key: u64) -> io::Result<Option<Bytes>> {
         let stored = self.0.get(space, key)?;
         stored.map(|stored| value(space, stored)).transpose()
     }
 
     fn range(
         &self,
-        space: Space,
+        space: Keyspace,
         keys: Range<u64>,
         order: Order,
         limit: usize,
@@ -76,12 +76,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn value_and_marks_come_back() {
-        for marks in [vec![], vec![Mark([1; 16])], vec![Mark([7; 16]); 4]] {
+    fn value_and_index_keys_round_trip() {
+        for index_keys in [vec![], vec![IndexKey([1; 16])], vec![IndexKey([7; 16]); 4]] {
             for value in ["", "value"] {
-                let stored = append(value.into(), &marks);
+                let stored = append(value.into(), &index_keys);
                 let (read, found) = split(stored.into()).unwrap();
-                assert_eq!((&read[..], found), (value.as_bytes(), marks.clone()));
+                assert_eq!((&read[..], found), (value.as_bytes(), index_keys.clone()));
             }
         }
     }

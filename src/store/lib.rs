@@ -18,6 +18,6 @@ mod tests;
 pub mod throttle;
 pub mod writer;
 
-pub use engine::{LedgerReader, Order, Space};
-pub use files::{FileStore, NotReceived};
-pub use index::{ArchiveIndex, FindByMark};
+pub use engine::{Keyspace, Order, TableReader};
+pub use files::{FileStore, ReceiveError};
+pub use index::{ArchiveIndex, FindByIndexKey};

@@ -15,16 +15,16 @@ use hearth_base::worker::{self, Next, RunResult, Task};
 use tokio::sync::watch;
 use tokio::time::sleep;
 
-use super::engine::{LedgerReader, Op, Order, Space};
-use super::tables::Ledgers;
+use super::engine::{Keyspace, Op, Order, TableReader};
+use super::tables::Tables;
 use super::writer::Writer;
 
 /// How many payloads are read in one step. Each may be several hundred kilobytes.
-const STEP: usize = 16;
+const READ_BATCH: usize = 16;
 /// Every older payload is checked once in this many snapshots.
-const ROUNDS: usize = 16;
+const SNAPSHOTS_PER_PASS: usize = 16;
 /// The minimum number of older payloads checked per snapshot.
-const PART_MIN: usize = 4096;
+const SLICE_MIN: usize = 4096;
 
 /// The pause after a step, as a multiple of the time that the step took.
 const PAUSE_FACTOR: u32 = 2;
@@ -50,16 +50,16 @@ pub struct PayloadSweeper {
 impl PayloadSweeper {
     /// `initial_end` is the end of the table at startup.
     pub fn new(
-        ledgers: Ledgers,
+        tables: Tables,
         writer: Writer,
         snapshots: watch::Receiver<UsedPayloads>,
-        known: u64,
+        initial_end: u64,
     ) -> Self {
         let sweeper = Sweeper {
-            ledgers,
+            tables,
             writer,
             next_old: 0,
-            first_new: known,
+            first_new: initial_end,
         };
         Self {
             sweeper,
@@ -75,7 +75,7 @@ impl Task for PayloadSweeper {
             return Ok(Next::Skipped);
         }
         let used = self.snapshots.borrow_and_update().clone();
-        self.sweeper.follow(&used).await?;
+        self.sweeper.sweep_after_snapshot(&used).await?;
         self.is_due = false;
         Ok(Next::Idle)
     }
@@ -87,7 +87,7 @@ impl Task for PayloadSweeper {
 }
 
 struct Sweeper {
-    ledgers: Ledgers,
+    tables: Tables,
     writer: Writer,
     /// Where the next slice of older payloads begins.
     next_old: u64,
@@ -96,10 +96,10 @@ struct Sweeper {
 }
 
 impl Sweeper {
-    async fn follow(&mut self, used: &UsedPayloads) -> io::Result<()> {
-        let part = PART_MIN.max(used.numbers.len() / ROUNDS);
+    async fn sweep_after_snapshot(&mut self, used: &UsedPayloads) -> io::Result<()> {
+        let slice = SLICE_MIN.max(used.numbers.len() / SNAPSHOTS_PER_PASS);
         let old = self.next_old..self.first_new.min(used.end);
-        let next = self.sweep(&used.numbers, old, part).await?;
+        let next = self.sweep(&used.numbers, old, slice).await?;
         self.next_old = next.unwrap_or_default();
         let new = self.first_new..used.end;
         self.sweep(&used.numbers, new, usize::MAX).await?;
@@ -112,11 +112,11 @@ impl Sweeper {
         &self,
         used: &[u64],
         mut keys: Range<u64>,
-        most: usize,
+        limit: usize,
     ) -> io::Result<Option<u64>> {
         let mut seen = 0;
-        while seen < most {
-            let since = Instant::now();
+        while seen < limit {
+            let started = Instant::now();
             let found = self.read(keys.clone()).await?;
             let Some(last) = found.last() else {
                 return Ok(None);
@@ -125,22 +125,22 @@ impl Sweeper {
             seen += found.len();
             let is_unused = |number: &u64| used.binary_search(number).is_err();
             let unused = found.into_iter().filter(is_unused).map(|key| Op::Delete {
-                space: Space::Payloads,
+                space: Keyspace::Payloads,
                 key,
             });
             let unused: Vec<Op> = unused.collect();
             if !unused.is_empty() {
-                self.ledgers.unkept().await;
+                self.tables.deletions_allowed().await;
                 self.writer.write_lazily(unused).await?;
             }
-            sleep((since.elapsed() * PAUSE_FACTOR).min(MAX_PAUSE)).await;
+            sleep((started.elapsed() * PAUSE_FACTOR).min(MAX_PAUSE)).await;
         }
         Ok(Some(keys.start))
     }
 
     async fn read(&self, keys: Range<u64>) -> io::Result<Vec<u64>> {
-        let ledgers = self.ledgers.clone();
-        let read = move || ledgers.range(Space::Payloads, keys, Order::Ascending, STEP);
+        let tables = self.tables.clone();
+        let read = move || tables.range(Keyspace::Payloads, keys, Order::Ascending, READ_BATCH);
         let read = tokio::task::spawn_blocking(read).await;
         let found = read.map_err(io::Error::other)??;
         Ok(found.into_iter().map(|(number, _)| number).collect())
@@ -159,30 +159,36 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn only_what_a_snapshot_refers_to_is_left_of_what_it_covers() {
+    async fn unreferenced_payloads_are_deleted_up_to_the_end_of_the_snapshot() {
         let engine = MemoryDisk::new().open().unwrap();
-        let ledgers = Ledgers::new(engine.reader());
+        let tables = Tables::new(engine.reader());
         let writer = Writer::start(engine).unwrap();
         let put = |key| Op::Put {
-            space: Space::Payloads,
+            space: Keyspace::Payloads,
             key,
             value: "payload".into(),
         };
         writer.write((1..=100).map(put).collect()).await.unwrap();
         let mut sweeper = Sweeper {
-            ledgers: ledgers.clone(),
+            tables: tables.clone(),
             writer,
             next_old: 0,
             first_new: 41,
         };
         let left = || {
-            let all = ledgers.range(Space::Payloads, 0..u64::MAX, Order::Ascending, 100);
+            let all = tables.range(Keyspace::Payloads, 0..u64::MAX, Order::Ascending, 100);
             let all = all.unwrap().into_iter().map(|(number, _)| number);
             all.collect::<Vec<u64>>()
         };
-        sweeper.follow(&used([3, 50, 80], 91)).await.unwrap();
+        sweeper
+            .sweep_after_snapshot(&used([3, 50, 80], 91))
+            .await
+            .unwrap();
         assert_eq!(left(), [vec![3, 50, 80], (91..=100).collect()].concat());
-        sweeper.follow(&used([80, 95], 101)).await.unwrap();
+        sweeper
+            .sweep_after_snapshot(&used([80, 95], 101))
+            .await
+            .unwrap();
         assert_eq!(left(), [80, 95]);
     }
 }

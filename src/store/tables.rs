@@ -10,36 +10,36 @@ use std::ops::Range;
 use std::sync::{Arc, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
 
 use bytes::Bytes;
-use hearth_state::{Ledger, LedgerPut};
+use hearth_state::{Table, TablePut};
 use tokio::sync::watch;
 
-use super::engine::{LedgerReader, Op, Order, Space, first_in_order};
+use super::engine::{Keyspace, Op, Order, TableReader, first_in_order};
 use super::index_keys;
 use super::throttle::Throttle;
 use super::writer::{Job, Writer};
 
 /// How many bytes of a snapshot's tables are written at a time.
-const IMPORT_BATCH: usize = 256 * 1024;
+const IMPORT_BATCH_BYTES: usize = 256 * 1024;
 
 /// The pause after each batch, as a multiple of the time it took. Other nodes may share the disk.
 const PAUSE_FACTOR: u32 = 1;
 
 /// Reads and writes the tables. Clones share them.
 #[derive(Clone)]
-pub struct Ledgers {
-    engine: Arc<dyn LedgerReader>,
+pub struct Tables {
+    engine: Arc<dyn TableReader>,
     staged: Arc<RwLock<Staged>>,
-    /// The number of live [`Kept`] guards.
-    kept: Arc<watch::Sender<usize>>,
+    /// The number of live [`RetentionGuard`] guards.
+    guards: Arc<watch::Sender<usize>>,
 }
 
 /// Blocks the deletion of table records while it lives, because an older state that refers to them
 /// is being read.
-pub struct Kept(Arc<watch::Sender<usize>>);
+pub struct RetentionGuard(Arc<watch::Sender<usize>>);
 
-impl Drop for Kept {
+impl Drop for RetentionGuard {
     fn drop(&mut self) {
-        self.0.send_modify(|kept| *kept -= 1);
+        self.0.send_modify(|guards| *guards -= 1);
     }
 }
 
@@ -47,7 +47,7 @@ impl Drop for Kept {
 #[derive(Default)]
 struct Staged {
     /// The newest value of each key, with the number of the [`StagedWrites`] that it came from.
-    values: BTreeMap<(Space, u64), (u64, Bytes)>,
+    values: BTreeMap<(Keyspace, u64), (u64, Bytes)>,
     next_number: u64,
 }
 
@@ -56,43 +56,43 @@ struct Staged {
 #[derive(Debug, Default)]
 pub struct StagedWrites {
     number: u64,
-    keys: Vec<(Space, u64)>,
+    keys: Vec<(Keyspace, u64)>,
     ops: Vec<Op>,
 }
 
-fn space_of(ledger: Ledger) -> Space {
-    match ledger {
-        Ledger::Audit => Space::Audit,
-        Ledger::Archive => Space::Archive,
-        Ledger::Payloads => Space::Payloads,
-        Ledger::Changes => Space::Changes,
+fn keyspace_of(table: Table) -> Keyspace {
+    match table {
+        Table::Audit => Keyspace::Audit,
+        Table::Archive => Keyspace::Archive,
+        Table::Payloads => Keyspace::Payloads,
+        Table::Changes => Keyspace::Changes,
     }
 }
 
-impl Ledgers {
-    pub fn new(engine: Arc<dyn LedgerReader>) -> Self {
+impl Tables {
+    pub fn new(engine: Arc<dyn TableReader>) -> Self {
         Self {
             engine,
             staged: Arc::default(),
-            kept: Arc::new(watch::channel(0).0),
+            guards: Arc::new(watch::channel(0).0),
         }
     }
 
     /// Pauses deletions, which retains every record referred to by a state loaded after this call.
-    pub fn keep(&self) -> Kept {
-        self.kept.send_modify(|kept| *kept += 1);
-        Kept(Arc::clone(&self.kept))
+    pub fn pause_deletions(&self) -> RetentionGuard {
+        self.guards.send_modify(|guards| *guards += 1);
+        RetentionGuard(Arc::clone(&self.guards))
     }
 
     /// Whether deletions are paused because an older state is being read.
-    pub fn are_kept(&self) -> bool {
-        *self.kept.borrow() > 0
+    pub fn are_deletions_paused(&self) -> bool {
+        *self.guards.borrow() > 0
     }
 
     /// Waits until records may be deleted. Choose the records before calling this.
-    pub async fn unkept(&self) {
-        let mut kept = self.kept.subscribe();
-        let _ = kept.wait_for(|kept| *kept == 0).await; // the sender lives as long as `self`
+    pub async fn deletions_allowed(&self) {
+        let mut guards = self.guards.subscribe();
+        let _ = guards.wait_for(|guards| *guards == 0).await; // the sender lives as long as `self`
     }
 
     fn staged(&self) -> RwLockReadGuard<'_, Staged> {
@@ -103,17 +103,17 @@ impl Ledgers {
         self.staged.write().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Makes writes visible to readers. Queue them with [`Ledgers::queue`] in the same order.
-    pub fn stage(&self, puts: Vec<LedgerPut>) -> StagedWrites {
+    /// Makes writes visible to readers. Queue them with [`Tables::queue`] in the same order.
+    pub fn stage(&self, puts: Vec<TablePut>) -> StagedWrites {
         let mut staged = self.staged_mut();
         let number = staged.next_number;
         staged.next_number += 1;
         let (mut keys, mut ops) = (Vec::new(), Vec::new());
         for put in puts {
-            let (space, key) = (space_of(put.ledger), put.key);
-            let value = Bytes::from(match put.ledger {
-                Ledger::Audit | Ledger::Payloads | Ledger::Changes => put.value,
-                Ledger::Archive => index_keys::append(put.value, &put.marks),
+            let (space, key) = (keyspace_of(put.table), put.key);
+            let value = Bytes::from(match put.table {
+                Table::Audit | Table::Payloads | Table::Changes => put.value,
+                Table::Archive => index_keys::append(put.value, &put.index_keys),
             });
             staged.values.insert((space, key), (number, value.clone()));
             keys.push((space, key));
@@ -131,8 +131,8 @@ impl Ledgers {
         if ops.is_empty() {
             return writer.check();
         }
-        let ledgers = self.clone();
-        let written = Box::new(move || ledgers.unstage(number, &keys));
+        let tables = self.clone();
+        let written = Box::new(move || tables.unstage(number, &keys));
         writer
             .submit(Job {
                 ops,
@@ -144,7 +144,7 @@ impl Ledgers {
     }
 
     /// Drops staged values that have reached the engine, unless they were staged again since.
-    fn unstage(&self, number: u64, keys: &[(Space, u64)]) {
+    fn unstage(&self, number: u64, keys: &[(Keyspace, u64)]) {
         let mut staged = self.staged_mut();
         for key in keys {
             if staged.values.get(key).is_some_and(|(at, _)| *at == number) {
@@ -157,8 +157,8 @@ impl Ledgers {
     ///
     /// # Errors
     /// The disk failed.
-    pub fn end(&self, ledger: Ledger) -> io::Result<u64> {
-        let newest = self.range(space_of(ledger), 0..u64::MAX, Order::Descending, 1)?;
+    pub fn end(&self, table: Table) -> io::Result<u64> {
+        let newest = self.range(keyspace_of(table), 0..u64::MAX, Order::Descending, 1)?;
         Ok(newest.first().map_or(0, |(key, _)| key + 1))
     }
 
@@ -170,7 +170,7 @@ impl Ledgers {
     pub async fn import(
         &self,
         writer: &Writer,
-        records: impl Iterator<Item = io::Result<(Space, u64, Bytes)>> + Send + 'static,
+        records: impl Iterator<Item = io::Result<(Keyspace, u64, Bytes)>> + Send + 'static,
     ) -> io::Result<()> {
         let runtime = tokio::runtime::Handle::current();
         let writer = writer.clone();
@@ -182,7 +182,7 @@ impl Ledgers {
                 let (space, key, value) = record?;
                 size += value.len();
                 ops.push(Op::Put { space, key, value });
-                if size > IMPORT_BATCH {
+                if size > IMPORT_BATCH_BYTES {
                     size = 0;
                     runtime.block_on(writer.write(std::mem::take(&mut ops)))?;
                     throttle.pause();
@@ -196,8 +196,8 @@ impl Ledgers {
     }
 }
 
-impl LedgerReader for Ledgers {
-    fn get(&self, space: Space, key: u64) -> io::Result<Option<Bytes>> {
+impl TableReader for Tables {
+    fn get(&self, space: Keyspace, key: u64) -> io::Result<Option<Bytes>> {
         let staged = self.staged().values.get(&(space, key)).cloned();
         match staged {
             Some((_, value)) => Ok(Some(value)),
@@ -207,7 +207,7 @@ impl LedgerReader for Ledgers {
 
     fn range(
         &self,
-        space: Space,
+        space: Keyspace,
         keys: Range<u64>,
         order: Order,
         limit: usize,
@@ -242,35 +242,38 @@ mod tests {
     use crate::engine::{LogEngine, MemoryDisk};
 
     #[test]
-    fn records_are_deleted_only_when_nobody_keeps_them() {
-        let ledgers = Ledgers::new(MemoryDisk::new().open().unwrap().reader());
-        let kept = [ledgers.keep(), ledgers.clone().keep()];
-        for one in kept {
-            assert!(ledgers.unkept().now_or_never().is_none());
-            drop(one);
+    fn deletions_wait_for_all_retention_guards() {
+        let tables = Tables::new(MemoryDisk::new().open().unwrap().reader());
+        let guards = [tables.pause_deletions(), tables.clone().pause_deletions()];
+        for guard in guards {
+            assert!(tables.deletions_allowed().now_or_never().is_none());
+            drop(guard);
         }
-        assert!(ledgers.unkept().now_or_never().is_some());
+        assert!(tables.deletions_allowed().now_or_never().is_some());
     }
 
     #[test]
     fn the_newest_staged_value_is_seen_until_it_is_written_itself() {
         let engine = MemoryDisk::new().open().unwrap();
-        let ledgers = Ledgers::new(engine.reader());
+        let tables = Tables::new(engine.reader());
         let put = |value: &str| {
-            vec![LedgerPut {
-                ledger: Ledger::Audit,
+            vec![TablePut {
+                table: Table::Audit,
                 key: 5,
                 value: value.into(),
-                marks: Vec::new(),
+                index_keys: Vec::new(),
             }]
         };
-        let older = ledgers.stage(put("older"));
-        let newer = ledgers.stage(put("newer"));
-        ledgers.unstage(older.number, &[(Space::Audit, 5)]);
-        assert_eq!(ledgers.get(Space::Audit, 5).unwrap(), Some("newer".into()));
-        ledgers.unstage(newer.number, &[(Space::Audit, 5)]);
+        let older = tables.stage(put("older"));
+        let newer = tables.stage(put("newer"));
+        tables.unstage(older.number, &[(Keyspace::Audit, 5)]);
         assert_eq!(
-            ledgers.get(Space::Audit, 5).unwrap(),
+            tables.get(Keyspace::Audit, 5).unwrap(),
+            Some("newer".into())
+        );
+        tables.unstage(newer.number, &[(Keyspace::Audit, 5)]);
+        assert_eq!(
+            tables.get(Keyspace::Audit, 5).unwrap(),
             None,
             "the engine has nothing in this test"
         );

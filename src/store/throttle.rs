@@ -12,7 +12,7 @@ const MAX_PAUSE: Duration = Duration::from_millis(500);
 /// Pauses after each unit of work.
 pub struct Throttle {
     factor: u32,
-    work_began: Instant,
+    work_started: Instant,
 }
 
 impl Throttle {
@@ -21,7 +21,7 @@ impl Throttle {
     pub fn new(factor: u32) -> Self {
         Self {
             factor,
-            work_began: Instant::now(),
+            work_started: Instant::now(),
         }
     }
 
@@ -32,12 +32,12 @@ impl Throttle {
 
     /// Ends a unit of work and pauses. The next one starts when this returns. Blocks.
     pub fn pause(&mut self) {
-        thread::sleep((self.work_began.elapsed() * self.factor).min(MAX_PAUSE));
-        self.go_on();
+        thread::sleep((self.work_started.elapsed() * self.factor).min(MAX_PAUSE));
+        self.reset();
     }
 
     /// Starts the next unit of work, discarding idle time such as waiting for a client.
-    pub fn go_on(&mut self) {
-        self.work_began = Instant::now();
+    pub fn reset(&mut self) {
+        self.work_started = Instant::now();
     }
 }

@@ -22,15 +22,15 @@ use tonic::transport::server::Connected;
 use tonic::transport::{Channel, Endpoint};
 
 use super::credentials::{Credentials, node_of};
-use super::names::{Name, NodeName};
+use super::names::{NodeName, PeerName};
 use super::resolver::Resolver;
 
 /// Covers the TCP connect and the TLS handshake, but not name resolution.
-const DIAL: Duration = Duration::from_secs(1);
+const DIAL_TIMEOUT: Duration = Duration::from_secs(1);
 /// For the TLS handshake of an incoming connection.
-const HANDSHAKE: Duration = Duration::from_secs(5);
+const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(5);
 /// Maximum number of concurrent incoming handshakes.
-const HANDSHAKES: usize = 64;
+const HANDSHAKES_MAX: usize = 64;
 /// Minimum time between warnings about the same rejected address.
 const LOG_INTERVAL: Duration = Duration::from_secs(10);
 /// How many accepted connections may wait for the gRPC server.
@@ -38,7 +38,7 @@ const ACCEPT_QUEUE: usize = 64;
 /// The HTTP/2 ping interval, and the timeout for a ping's acknowledgement.
 const KEEP_ALIVE: Duration = Duration::from_secs(2);
 /// The HTTP/2 flow-control window in bytes. Large because log entries are pipelined.
-const WINDOW: u32 = 16 * 1024 * 1024;
+const FLOW_CONTROL_WINDOW: u32 = 16 * 1024 * 1024;
 
 /// Makes connections to other nodes.
 #[derive(Clone, Debug)]
@@ -63,7 +63,7 @@ impl Dialer {
 
     /// The first IP address of `host:port`, if it resolves in time.
     pub async fn address(&self, at: &str) -> Option<IpAddr> {
-        Some(self.resolver.find(at).await.ok()?.first()?.ip())
+        Some(self.resolver.resolve(at).await.ok()?.first()?.ip())
     }
 
     /// Makes one attempt to connect to `address`. The peer's certificate must have the expected
@@ -74,32 +74,33 @@ impl Dialer {
     pub async fn dial(
         &self,
         address: &str,
-        expected: Name,
+        expected: PeerName,
     ) -> io::Result<client::TlsStream<TcpStream>> {
-        let addresses = self.resolver.find(address).await?;
-        timeout(DIAL, self.connect(&addresses, expected))
+        let addresses = self.resolver.resolve(address).await?;
+        timeout(DIAL_TIMEOUT, self.connect(&addresses, expected))
             .await
-            .unwrap_or_else(|_| Err(late()))
+            .unwrap_or_else(|_| Err(timed_out()))
     }
 
     async fn connect(
         &self,
         addresses: &[SocketAddr],
-        expected: Name,
+        expected: PeerName,
     ) -> io::Result<client::TlsStream<TcpStream>> {
         let name = ServerName::try_from(expected.to_string()).map_err(io::Error::other)?;
         // Split the timeout, so that an unresponsive address leaves time for the others.
-        let share = DIAL / u32::try_from(addresses.len()).unwrap_or(u32::MAX).max(1);
-        let mut last = late();
+        let per_address_timeout =
+            DIAL_TIMEOUT / u32::try_from(addresses.len()).unwrap_or(u32::MAX).max(1);
+        let mut last = timed_out();
         for to in addresses {
-            match timeout(share, self.tcp(*to)).await {
+            match timeout(per_address_timeout, self.tcp(*to)).await {
                 Ok(Ok(stream)) => {
                     return TlsConnector::from(Arc::clone(&self.config))
                         .connect(name, stream)
                         .await;
                 }
                 Ok(Err(error)) => last = error,
-                Err(_) => last = late(),
+                Err(_) => last = timed_out(),
             }
         }
         Err(last)
@@ -120,12 +121,12 @@ impl Dialer {
     }
 
     /// A channel that connects lazily, and reconnects when the connection breaks.
-    pub fn channel(&self, address: &str, expected: Name) -> Channel {
-        self.channel_with(address, expected, WINDOW)
+    pub fn channel(&self, address: &str, expected: PeerName) -> Channel {
+        self.channel_with_window(address, expected, FLOW_CONTROL_WINDOW)
     }
 
     /// Like [`Self::channel`], with a flow-control window of `window` bytes.
-    pub fn channel_with(&self, address: &str, expected: Name, window: u32) -> Channel {
+    pub fn channel_with_window(&self, address: &str, expected: PeerName, window: u32) -> Channel {
         let (dialer, address) = (self.clone(), address.to_owned());
         let connector = tower::service_fn(move |_| {
             let (dialer, address) = (dialer.clone(), address.clone());
@@ -141,7 +142,7 @@ impl Dialer {
     }
 }
 
-fn late() -> io::Error {
+fn timed_out() -> io::Error {
     io::Error::new(io::ErrorKind::TimedOut, "connection timed out")
 }
 
@@ -178,11 +179,11 @@ impl Incoming {
 
 /// Logs failed handshakes, rate-limited per address because a node retries several times a second.
 #[derive(Clone, Default)]
-struct RefusalLog {
+struct HandshakeFailureLog {
     logged: Arc<Mutex<HashMap<IpAddr, Instant>>>,
 }
 
-impl RefusalLog {
+impl HandshakeFailureLog {
     fn log(&self, from: IpAddr, error: &io::Error) {
         // The peer expects a different node at this address: this node has just joined, or its data
         // directory was wiped.
@@ -203,7 +204,7 @@ impl RefusalLog {
         let now = Instant::now();
         let mut logged = self.logged.lock().unwrap_or_else(PoisonError::into_inner);
         logged.retain(|_, at| now.duration_since(*at) < LOG_INTERVAL);
-        let is_due = logged.len() < HANDSHAKES && !logged.contains_key(&from);
+        let is_due = logged.len() < HANDSHAKES_MAX && !logged.contains_key(&from);
         if is_due {
             logged.insert(from, now);
         }
@@ -225,10 +226,10 @@ struct Handshakes {
 impl Handshakes {
     fn add(&mut self, handshake: AbortHandle) {
         self.running.push_back(handshake);
-        if self.running.len() > HANDSHAKES {
+        if self.running.len() > HANDSHAKES_MAX {
             self.running.retain(|handshake| !handshake.is_finished());
         }
-        while self.running.len() > HANDSHAKES {
+        while self.running.len() > HANDSHAKES_MAX {
             if let Some(oldest) = self.running.pop_front() {
                 oldest.abort();
             }
@@ -242,7 +243,7 @@ async fn accept(
     ready: mpsc::Sender<io::Result<Incoming>>,
 ) {
     let mut handshakes = Handshakes::default();
-    let refusals = RefusalLog::default();
+    let failures = HandshakeFailureLog::default();
     loop {
         let accepted = tokio::select! {
             () = ready.closed() => return,
@@ -253,11 +254,11 @@ async fn accept(
             tokio::time::sleep(Duration::from_millis(50)).await;
             continue;
         };
-        let (acceptor, ready, refusals) = (acceptor.clone(), ready.clone(), refusals.clone());
+        let (acceptor, ready, failures) = (acceptor.clone(), ready.clone(), failures.clone());
         let handshake = tokio::spawn(async move {
-            match timeout(HANDSHAKE, shake_hands(acceptor, stream)).await {
+            match timeout(HANDSHAKE_TIMEOUT, tls_handshake(acceptor, stream)).await {
                 Ok(Ok(incoming)) => drop(ready.send(Ok(incoming)).await),
-                Ok(Err(error)) => refusals.log(from.ip(), &error),
+                Ok(Err(error)) => failures.log(from.ip(), &error),
                 Err(_) => {
                     tracing::debug!(from = %from.ip(), "a TLS handshake on the cluster port timed out")
                 }
@@ -267,14 +268,14 @@ async fn accept(
     }
 }
 
-async fn shake_hands(acceptor: TlsAcceptor, stream: TcpStream) -> io::Result<Incoming> {
+async fn tls_handshake(acceptor: TlsAcceptor, stream: TcpStream) -> io::Result<Incoming> {
     stream.set_nodelay(true)?;
     let stream = acceptor.accept(stream).await?;
     let node = stream
         .get_ref()
         .1
         .peer_certificates()
-        .and_then(|shown| node_of(shown.first()?));
+        .and_then(|chain| node_of(chain.first()?));
     Ok(Incoming {
         stream,
         peer: Peer { node },
@@ -354,20 +355,26 @@ mod tests {
         );
         let (address, mut incoming) = listen(&there).await;
         let dialer = Dialer::new(&here, Some("127.0.0.9".parse().unwrap())).unwrap();
-        let _stream = dialer.dial(&address, Name::Member).await.unwrap();
+        let _stream = dialer.dial(&address, PeerName::Member).await.unwrap();
         let unnamed = incoming.next().await.unwrap().unwrap();
         assert_eq!(unnamed.peer.node, None);
         let from = unnamed.stream.get_ref().0.peer_addr().unwrap();
         assert_eq!(from.ip().to_string(), "127.0.0.9");
         here.become_node(node(4)).unwrap();
         there.become_node(node(5)).unwrap();
-        dialer.dial(&address, Name::Node(node(5))).await.unwrap();
+        dialer
+            .dial(&address, PeerName::Node(node(5)))
+            .await
+            .unwrap();
         assert_eq!(
             incoming.next().await.unwrap().unwrap().peer.node,
             Some(node(4))
         );
         assert!(
-            dialer.dial(&address, Name::Node(node(6))).await.is_err(),
+            dialer
+                .dial(&address, PeerName::Node(node(6)))
+                .await
+                .is_err(),
             "another node answers at the address"
         );
     }
@@ -384,7 +391,7 @@ mod tests {
             if let Some(name) = name {
                 here.become_node(name).unwrap();
             }
-            let mut stream = dialer.dial(&address, Name::Member).await.unwrap();
+            let mut stream = dialer.dial(&address, PeerName::Member).await.unwrap();
             let mut seen = incoming.next().await.unwrap().unwrap();
             assert_eq!(seen.peer.node, name);
             // The client processes session tickets when it reads its first byte.
@@ -394,18 +401,18 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn silent_connections_do_not_keep_a_node_out() {
+    async fn idle_connections_do_not_lock_a_node_out() {
         let credentials = credentials("one secret for both");
         let (address, mut incoming) = listen(&credentials).await;
-        let mut mute = Vec::new();
-        for _ in 0..2 * HANDSHAKES {
-            mute.push(TcpStream::connect(&address).await.unwrap());
+        let mut idle = Vec::new();
+        for _ in 0..2 * HANDSHAKES_MAX {
+            idle.push(TcpStream::connect(&address).await.unwrap());
         }
         // A busy machine may need several attempts, but must succeed before the idle connections
         // time out.
         let dialer = Dialer::new(&credentials, None).unwrap();
-        let dialled = async { while dialer.dial(&address, Name::Member).await.is_err() {} };
-        timeout(HANDSHAKE * 3 / 4, dialled).await.unwrap();
+        let dialled = async { while dialer.dial(&address, PeerName::Member).await.is_err() {} };
+        timeout(HANDSHAKE_TIMEOUT * 3 / 4, dialled).await.unwrap();
         assert!(incoming.next().await.unwrap().is_ok());
     }
 
@@ -413,9 +420,9 @@ mod tests {
     async fn a_node_with_another_secret_cannot_connect() {
         let (address, mut incoming) = listen(&credentials("the secret of one cluster")).await;
         let dialer = Dialer::new(&credentials("the secret of another one"), None).unwrap();
-        let error = dialer.dial(&address, Name::Member).await.unwrap_err();
+        let error = dialer.dial(&address, PeerName::Member).await.unwrap_err();
         assert!(error.to_string().contains("certificate"), "{error}");
-        let stranger = timeout(Duration::from_millis(100), incoming.next()).await;
-        assert!(stranger.is_err());
+        let accepted = timeout(Duration::from_millis(100), incoming.next()).await;
+        assert!(accepted.is_err());
     }
 }

@@ -28,38 +28,38 @@ use rustls::server::{ClientHello, ResolvesServerCert, WebPkiClientVerifier};
 use rustls::sign::CertifiedKey;
 use rustls::{ClientConfig, RootCertStore, ServerConfig, SignatureScheme};
 
-use super::names::{Name, NodeName};
+use super::names::{NodeName, PeerName};
 
 /// In characters.
-const SHORTEST_SECRET: usize = 16;
+const SECRET_LEN_MIN: usize = 16;
 
 /// Makes each guess of the secret take about a third of a second.
-const ROUNDS: NonZeroU32 = match NonZeroU32::new(600_000) {
+const PBKDF2_ROUNDS: NonZeroU32 = match NonZeroU32::new(600_000) {
     Some(rounds) => rounds,
     None => NonZeroU32::MIN,
 };
 /// Separates this key from other uses of the secret.
-const PURPOSE: &[u8] = b"hearth cluster authority 1";
+const PBKDF2_SALT: &[u8] = b"hearth cluster authority 1";
 /// The PKCS#8 header that precedes the 32 bytes of an Ed25519 key (RFC 8410).
-const PKCS8: [u8; 16] = [
+const PKCS8_PREFIX: [u8; 16] = [
     0x30, 0x2e, 0x02, 0x01, 0x00, 0x30, 0x05, 0x06, 0x03, 0x2b, 0x65, 0x70, 0x04, 0x22, 0x04, 0x20,
 ];
 
 /// Certificates are backdated to tolerate clock skew.
-const DAYS_BEFORE: i64 = 30;
+const BACKDATE_DAYS: i64 = 30;
 /// Counted from the time of issue.
-const DAYS_AFTER: i64 = 90;
-const DAYS_RENEWED: i64 = 15;
+const VALIDITY_DAYS: i64 = 90;
+const RENEW_AFTER_DAYS: i64 = 15;
 
 #[derive(Debug, thiserror::Error)]
 pub enum CredentialsError {
-    #[error("the cluster secret must have at least {SHORTEST_SECRET} characters")]
-    Short,
+    #[error("the cluster secret must have at least {SECRET_LEN_MIN} characters")]
+    SecretTooShort,
     #[error("cannot issue a certificate: {0}")]
     Certificate(String),
 }
 
-fn failed(error: impl std::fmt::Display) -> CredentialsError {
+fn certificate_error(error: impl std::fmt::Display) -> CredentialsError {
     CredentialsError::Certificate(error.to_string())
 }
 
@@ -69,12 +69,12 @@ pub struct Credentials {
     roots: Arc<RootCertStore>,
     provider: Arc<CryptoProvider>,
     name: ArcSwapOption<NodeName>,
-    current: ArcSwap<Issued>,
+    current: ArcSwap<IssuedCertificate>,
 }
 
 /// A certificate with its key.
 #[derive(Debug)]
-struct Issued {
+struct IssuedCertificate {
     key: Arc<CertifiedKey>,
     at: Timestamp,
 }
@@ -94,14 +94,16 @@ impl Credentials {
     /// # Errors
     /// See [`CredentialsError`].
     pub fn derive(secret: &Secret) -> Result<Arc<Self>, CredentialsError> {
-        if secret.expose().chars().count() < SHORTEST_SECRET {
-            return Err(CredentialsError::Short);
+        if secret.expose().chars().count() < SECRET_LEN_MIN {
+            return Err(CredentialsError::SecretTooShort);
         }
         let key = authority_key(secret)?;
         let params = authority_params();
-        let certificate = params.self_signed(&key).map_err(failed)?;
+        let certificate = params.self_signed(&key).map_err(certificate_error)?;
         let mut roots = RootCertStore::empty();
-        roots.add(certificate.der().clone()).map_err(failed)?;
+        roots
+            .add(certificate.der().clone())
+            .map_err(certificate_error)?;
         let authority = Issuer::new(params, key);
         let current = ArcSwap::from_pointee(issue(&authority, None)?);
         let provider = Arc::new(provider::default_provider());
@@ -132,8 +134,8 @@ impl Credentials {
     }
 
     /// The current certificate, renewed first if due. If renewal fails, returns the old one.
-    fn shown(&self) -> Arc<CertifiedKey> {
-        if is_due(self.current.load().at, Timestamp::now())
+    fn current_certificate(&self) -> Arc<CertifiedKey> {
+        if is_renewal_due(self.current.load().at, Timestamp::now())
             && let Err(error) = self.renew()
         {
             tracing::warn!(%error, "cannot renew the certificate of this node");
@@ -151,7 +153,8 @@ impl Credentials {
         let builder = builder
             .map_err(io::Error::other)?
             .with_root_certificates(Arc::clone(&self.roots));
-        let mut config = builder.with_client_cert_resolver(Arc::new(Shown(Arc::clone(self))));
+        let mut config =
+            builder.with_client_cert_resolver(Arc::new(CertResolver(Arc::clone(self))));
         config.alpn_protocols = vec![b"h2".to_vec()];
         // A resumed TLS session would carry the certificate of the original one, but a node gets a
         // new name when it joins.
@@ -174,7 +177,7 @@ impl Credentials {
         let builder = builder
             .map_err(io::Error::other)?
             .with_client_cert_verifier(verifier);
-        let mut config = builder.with_cert_resolver(Arc::new(Shown(Arc::clone(self))));
+        let mut config = builder.with_cert_resolver(Arc::new(CertResolver(Arc::clone(self))));
         config.alpn_protocols = vec![b"h2".to_vec()];
         Ok(Arc::new(config))
     }
@@ -182,11 +185,11 @@ impl Credentials {
 
 /// Presents the current certificate in every handshake.
 #[derive(Debug)]
-struct Shown(Arc<Credentials>);
+struct CertResolver(Arc<Credentials>);
 
-impl ResolvesClientCert for Shown {
+impl ResolvesClientCert for CertResolver {
     fn resolve(&self, _hints: &[&[u8]], _schemes: &[SignatureScheme]) -> Option<Arc<CertifiedKey>> {
-        Some(self.0.shown())
+        Some(self.0.current_certificate())
     }
 
     fn has_certs(&self) -> bool {
@@ -194,9 +197,9 @@ impl ResolvesClientCert for Shown {
     }
 }
 
-impl ResolvesServerCert for Shown {
+impl ResolvesServerCert for CertResolver {
     fn resolve(&self, _hello: ClientHello<'_>) -> Option<Arc<CertifiedKey>> {
-        Some(self.0.shown())
+        Some(self.0.current_certificate())
     }
 }
 
@@ -208,23 +211,24 @@ pub(super) fn node_of(certificate: &CertificateDer<'_>) -> Option<NodeName> {
 
 /// A certificate issued in the future is due immediately: the clock was wrong at the time, and
 /// peers may reject it.
-fn is_due(issued: Timestamp, now: Timestamp) -> bool {
-    issued > now || now.millis().saturating_sub(issued.millis()) > DAYS_RENEWED * 24 * 3600 * 1000
+fn is_renewal_due(issued: Timestamp, now: Timestamp) -> bool {
+    issued > now
+        || now.millis().saturating_sub(issued.millis()) > RENEW_AFTER_DAYS * 24 * 3600 * 1000
 }
 
 fn authority_key(secret: &Secret) -> Result<KeyPair, CredentialsError> {
-    let mut der = PKCS8.to_vec();
+    let mut der = PKCS8_PREFIX.to_vec();
     let mut key = [0; 32];
     ring::pbkdf2::derive(
         ring::pbkdf2::PBKDF2_HMAC_SHA256,
-        ROUNDS,
-        PURPOSE,
+        PBKDF2_ROUNDS,
+        PBKDF2_SALT,
         secret.expose().as_bytes(),
         &mut key,
     );
     der.extend(key);
     KeyPair::from_pkcs8_der_and_sign_algo(&PrivatePkcs8KeyDer::from(der), &rcgen::PKCS_ED25519)
-        .map_err(failed)
+        .map_err(certificate_error)
 }
 
 /// Every node must derive the same authority.
@@ -245,29 +249,32 @@ fn authority_params() -> CertificateParams {
 fn issue(
     authority: &Issuer<'static, KeyPair>,
     name: Option<&NodeName>,
-) -> Result<Issued, CredentialsError> {
+) -> Result<IssuedCertificate, CredentialsError> {
     let at = Timestamp::now();
-    let names = [Some(Name::Member), name.copied().map(Name::Node)]
+    let names = [Some(PeerName::Member), name.copied().map(PeerName::Node)]
         .into_iter()
         .flatten()
         .map(|name| name.to_string());
-    let mut params = CertificateParams::new(names.collect::<Vec<_>>()).map_err(failed)?;
+    let mut params =
+        CertificateParams::new(names.collect::<Vec<_>>()).map_err(certificate_error)?;
     let today = DateTime::<Utc>::from_timestamp_millis(at.millis())
-        .ok_or_else(|| failed("the clock is out of range"))?;
-    params.not_before = day(today - Duration::days(DAYS_BEFORE));
-    params.not_after = day(today + Duration::days(DAYS_AFTER));
+        .ok_or_else(|| certificate_error("the clock is out of range"))?;
+    params.not_before = day(today - Duration::days(BACKDATE_DAYS));
+    params.not_after = day(today + Duration::days(VALIDITY_DAYS));
     params.serial_number = Some(SerialNumber::from(
-        random_bytes::<16>().map_err(failed)?.to_vec(),
+        random_bytes::<16>().map_err(certificate_error)?.to_vec(),
     ));
     params.extended_key_usages = vec![
         ExtendedKeyUsagePurpose::ClientAuth,
         ExtendedKeyUsagePurpose::ServerAuth,
     ];
-    let key = KeyPair::generate_for(&rcgen::PKCS_ED25519).map_err(failed)?;
-    let certificate = params.signed_by(&key, authority).map_err(failed)?;
+    let key = KeyPair::generate_for(&rcgen::PKCS_ED25519).map_err(certificate_error)?;
+    let certificate = params
+        .signed_by(&key, authority)
+        .map_err(certificate_error)?;
     let signer = provider::sign::any_eddsa_type(&PrivatePkcs8KeyDer::from(key.serialize_der()))
-        .map_err(failed)?;
-    Ok(Issued {
+        .map_err(certificate_error)?;
+    Ok(IssuedCertificate {
         key: Arc::new(CertifiedKey::new(vec![certificate.der().clone()], signer)),
         at,
     })
@@ -292,7 +299,7 @@ mod tests {
     fn a_short_secret_is_refused() {
         assert!(matches!(
             Credentials::derive(&Secret::new("fifteen letters".to_owned())),
-            Err(CredentialsError::Short)
+            Err(CredentialsError::SecretTooShort)
         ));
     }
 
@@ -300,21 +307,24 @@ mod tests {
     fn a_certificate_names_its_node_after_it_has_joined() {
         let credentials =
             Credentials::derive(&Secret::new("a secret of a cluster".to_owned())).unwrap();
-        assert_eq!(node_of(&credentials.shown().cert[0]), None);
+        assert_eq!(node_of(&credentials.current_certificate().cert[0]), None);
         let name = NodeName {
             cluster: Uuid::from_u128(5),
             node: 3,
         };
         credentials.become_node(name).unwrap();
-        assert_eq!(node_of(&credentials.shown().cert[0]), Some(name));
+        assert_eq!(
+            node_of(&credentials.current_certificate().cert[0]),
+            Some(name)
+        );
     }
 
     #[test]
     fn a_certificate_is_renewed_long_before_it_expires() {
         let days = |days: i64| Timestamp(days * 24 * 3600 * 1000);
-        assert!(!is_due(days(100), days(100 + DAYS_RENEWED)));
-        assert!(is_due(days(100), days(101 + DAYS_RENEWED)));
-        assert!(is_due(days(100), days(99)));
-        const { assert!(DAYS_RENEWED + DAYS_BEFORE < DAYS_AFTER) };
+        assert!(!is_renewal_due(days(100), days(100 + RENEW_AFTER_DAYS)));
+        assert!(is_renewal_due(days(100), days(101 + RENEW_AFTER_DAYS)));
+        assert!(is_renewal_due(days(100), days(99)));
+        const { assert!(RENEW_AFTER_DAYS + BACKDATE_DAYS < VALIDITY_DAYS) };
     }
 }

@@ -10,7 +10,7 @@ mod resolver;
 
 pub use connections::{Dialer, Incoming, Peer};
 pub use credentials::Credentials;
-pub use names::{Name, NodeName};
+pub use names::{NodeName, PeerName};
 
 #[allow(missing_docs, clippy::all, clippy::pedantic, clippy::unwrap_used)]
 pub mod raft {

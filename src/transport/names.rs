@@ -36,14 +36,14 @@ impl fmt::Display for NodeName {
 
 /// The identity that the peer of a connection must have.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Name {
+pub enum PeerName {
     /// Any node that knows the secret. For seed nodes, whose names are not known yet.
     Member,
     /// Only this node, even if another node has taken over its address.
     Node(NodeName),
 }
 
-impl fmt::Display for Name {
+impl fmt::Display for PeerName {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Member => f.write_str(MEMBER),
@@ -58,7 +58,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_name_is_read_as_it_was_written() {
+    fn a_node_name_round_trips() {
         let name = NodeName {
             cluster: Uuid::from_u128(77),
             node: 7,

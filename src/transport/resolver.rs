@@ -16,26 +16,26 @@ use tokio::net::lookup_host;
 use tokio::time::timeout;
 
 /// How long to wait for a name that has no cached address.
-const FIRST: Duration = Duration::from_secs(1);
+const UNCACHED_TIMEOUT: Duration = Duration::from_secs(1);
 /// How long to wait before falling back to the cached address.
-const AGAIN: Duration = Duration::from_millis(200);
+const CACHED_TIMEOUT: Duration = Duration::from_millis(200);
 
-type Found = Result<Vec<SocketAddr>, Arc<io::Error>>;
-type Lookup = dyn Fn(String) -> BoxFuture<'static, io::Result<Vec<SocketAddr>>> + Send + Sync;
+type Resolved = Result<Vec<SocketAddr>, Arc<io::Error>>;
+type LookupFn = dyn Fn(String) -> BoxFuture<'static, io::Result<Vec<SocketAddr>>> + Send + Sync;
 
 /// Resolves `host:port`. Clones share the cache.
 #[derive(Clone)]
 pub struct Resolver {
-    lookup: Arc<Lookup>,
+    lookup: Arc<LookupFn>,
     /// One entry for each node that was ever dialed.
-    names: Arc<Mutex<HashMap<String, Name>>>,
+    cache: Arc<Mutex<HashMap<String, CacheEntry>>>,
 }
 
-struct Name {
+struct CacheEntry {
     /// The last successful result.
-    last: Vec<SocketAddr>,
+    cached: Vec<SocketAddr>,
     /// The latest lookup, which may have finished.
-    lookup: Shared<BoxFuture<'static, Found>>,
+    lookup: Shared<BoxFuture<'static, Resolved>>,
 }
 
 impl std::fmt::Debug for Resolver {
@@ -47,10 +47,10 @@ impl std::fmt::Debug for Resolver {
 impl Resolver {
     /// Uses the system resolver.
     pub fn new() -> Self {
-        Self::with(|name| async { Ok(lookup_host(name).await?.collect()) }.boxed())
+        Self::with_lookup(|name| async { Ok(lookup_host(name).await?.collect()) }.boxed())
     }
 
-    fn with(
+    fn with_lookup(
         lookup: impl Fn(String) -> BoxFuture<'static, io::Result<Vec<SocketAddr>>>
         + Send
         + Sync
@@ -58,7 +58,7 @@ impl Resolver {
     ) -> Self {
         Self {
             lookup: Arc::new(lookup),
-            names: Arc::default(),
+            cache: Arc::default(),
         }
     }
 
@@ -66,16 +66,20 @@ impl Resolver {
     ///
     /// # Errors
     /// The name does not resolve, or the lookup is still pending. A later call may succeed.
-    pub async fn find(&self, at: &str) -> io::Result<Vec<SocketAddr>> {
-        if let Ok(address) = at.parse() {
+    pub async fn resolve(&self, host_port: &str) -> io::Result<Vec<SocketAddr>> {
+        if let Ok(address) = host_port.parse() {
             return Ok(vec![address]);
         }
-        let (last, lookup) = self.look_up(at);
-        let patience = if last.is_empty() { FIRST } else { AGAIN };
-        let found = timeout(patience, lookup).await;
+        let (cached, lookup) = self.look_up(host_port);
+        let limit = if cached.is_empty() {
+            UNCACHED_TIMEOUT
+        } else {
+            CACHED_TIMEOUT
+        };
+        let found = timeout(limit, lookup).await;
         match found {
             Ok(Ok(found)) if !found.is_empty() => Ok(found),
-            _ if !last.is_empty() => Ok(last),
+            _ if !cached.is_empty() => Ok(cached),
             Ok(Ok(_)) => Err(io::Error::new(
                 io::ErrorKind::NotFound,
                 "the name has no address",
@@ -89,25 +93,25 @@ impl Resolver {
     }
 
     /// Returns the cached addresses and the pending lookup, which it starts if there is none.
-    fn look_up(&self, at: &str) -> (Vec<SocketAddr>, Shared<BoxFuture<'static, Found>>) {
-        let mut names = self.names.lock().unwrap_or_else(PoisonError::into_inner);
-        let mut last = Vec::new();
-        if let Some(name) = names.get(at) {
-            match name.lookup.peek() {
-                None => return (name.last.clone(), name.lookup.clone()),
-                Some(Ok(found)) if !found.is_empty() => last.clone_from(found),
-                Some(_) => last.clone_from(&name.last),
+    fn look_up(&self, host_port: &str) -> (Vec<SocketAddr>, Shared<BoxFuture<'static, Resolved>>) {
+        let mut cache = self.cache.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut cached = Vec::new();
+        if let Some(entry) = cache.get(host_port) {
+            match entry.lookup.peek() {
+                None => return (entry.cached.clone(), entry.lookup.clone()),
+                Some(Ok(found)) if !found.is_empty() => cached.clone_from(found),
+                Some(_) => cached.clone_from(&entry.cached),
             }
         }
-        let lookup = (self.lookup)(at.to_owned());
+        let lookup = (self.lookup)(host_port.to_owned());
         let lookup = lookup.map(|found| found.map_err(Arc::new)).boxed().shared();
         tokio::spawn(lookup.clone());
-        let name = Name {
-            last: last.clone(),
+        let entry = CacheEntry {
+            cached: cached.clone(),
             lookup: lookup.clone(),
         };
-        names.insert(at.to_owned(), name);
-        (last, lookup)
+        cache.insert(host_port.to_owned(), entry);
+        (cached, lookup)
     }
 }
 
@@ -119,12 +123,12 @@ mod tests {
     use super::*;
 
     /// A resolver that completes one lookup per permit.
-    fn slow(answers: &Arc<Semaphore>) -> Resolver {
-        let answers = Arc::clone(answers);
-        Resolver::with(move |_| {
-            let answers = Arc::clone(&answers);
+    fn slow(permits: &Arc<Semaphore>) -> Resolver {
+        let permits = Arc::clone(permits);
+        Resolver::with_lookup(move |_| {
+            let permits = Arc::clone(&permits);
             async move {
-                answers.acquire().await.map_err(io::Error::other)?.forget();
+                permits.acquire().await.map_err(io::Error::other)?.forget();
                 Ok(vec!["192.0.2.1:1".parse().unwrap()])
             }
             .boxed()
@@ -132,33 +136,33 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_slow_answer_is_there_for_the_next_attempt_and_kept() {
-        let answers = Arc::new(Semaphore::new(0));
-        let resolver = slow(&answers);
-        let error = resolver.find("node:1").await.unwrap_err();
+    async fn a_slow_lookup_is_cached_for_later_attempts() {
+        let permits = Arc::new(Semaphore::new(0));
+        let resolver = slow(&permits);
+        let error = resolver.resolve("node:1").await.unwrap_err();
         assert_eq!(error.kind(), io::ErrorKind::TimedOut);
-        answers.add_permits(1);
+        permits.add_permits(1);
         let expected: Vec<SocketAddr> = vec!["192.0.2.1:1".parse().unwrap()];
-        assert_eq!(resolver.find("node:1").await.unwrap(), expected);
+        assert_eq!(resolver.resolve("node:1").await.unwrap(), expected);
         // Name servers no longer respond.
-        assert_eq!(resolver.find("node:1").await.unwrap(), expected);
-        assert!(resolver.find("other:1").await.is_err());
+        assert_eq!(resolver.resolve("node:1").await.unwrap(), expected);
+        assert!(resolver.resolve("other:1").await.is_err());
     }
 
     #[tokio::test]
     async fn the_last_address_is_kept_when_lookups_fail() {
-        let answers = Arc::new(Semaphore::new(1));
-        let resolver = slow(&answers);
-        assert!(resolver.find("node:1").await.is_ok());
-        answers.close();
-        assert!(resolver.find("node:1").await.is_ok());
-        let error = resolver.find("other:1").await.unwrap_err();
+        let permits = Arc::new(Semaphore::new(1));
+        let resolver = slow(&permits);
+        assert!(resolver.resolve("node:1").await.is_ok());
+        permits.close();
+        assert!(resolver.resolve("node:1").await.is_ok());
+        let error = resolver.resolve("other:1").await.unwrap_err();
         assert!(error.to_string().contains("closed"), "{error}");
     }
 
     #[tokio::test]
     async fn addresses_need_no_name_server() {
         let resolver = slow(&Arc::new(Semaphore::new(0)));
-        assert!(resolver.find("[::1]:1").await.is_ok());
+        assert!(resolver.resolve("[::1]:1").await.is_ok());
     }
 }

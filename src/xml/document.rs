@@ -12,7 +12,7 @@ use super::tree::{Part, Tree};
 
 /// The maximum number of bytes passed to the parser at a time. It scans the whole slice for each
 /// name and text node in it.
-const SLICE: usize = 4096;
+const MAX_SLICE_BYTES: usize = 4096;
 
 /// A parser and its stack of open elements.
 #[derive(Debug)]
@@ -20,8 +20,8 @@ pub(super) struct Document {
     parser: RawParser,
     tree: Tree,
     /// How many more bytes the part that is being read may have.
-    left: usize,
-    most: usize,
+    remaining_bytes: usize,
+    max_bytes: usize,
 }
 
 impl Document {
@@ -35,19 +35,19 @@ impl Document {
             },
             ..Options::default()
         };
-        let (left, most) = (limits.stanza_bytes, limits.stanza_bytes);
+        let (remaining_bytes, max_bytes) = (limits.stanza_bytes, limits.stanza_bytes);
         Self {
             parser: RawParser::with_options(options),
             tree,
-            left,
-            most,
+            remaining_bytes,
+            max_bytes,
         }
     }
 
     /// See [`super::Reader::relax`].
     pub(super) fn relax(&mut self, limits: &Limits) {
         self.tree.relax(*limits);
-        (self.left, self.most) = (limits.stanza_bytes, limits.stanza_bytes);
+        (self.remaining_bytes, self.max_bytes) = (limits.stanza_bytes, limits.stanza_bytes);
     }
 
     /// Frees buffers that are needed only during parsing.
@@ -59,23 +59,25 @@ impl Document {
     /// Reads up to the end of the next part, or all of `input` if that ends first.
     pub(super) fn read(&mut self, input: &mut &[u8]) -> Result<Option<Part>, StreamError> {
         loop {
-            let given = input.len().min(self.left).min(SLICE);
-            let mut slice = &input[..given];
+            let offered = input.len().min(self.remaining_bytes).min(MAX_SLICE_BYTES);
+            let mut slice = &input[..offered];
             let event = self.parser.parse(&mut slice, false);
-            let taken = given - slice.len();
-            *input = &input[taken..];
-            self.left -= taken;
+            let consumed = offered - slice.len();
+            *input = &input[consumed..];
+            self.remaining_bytes -= consumed;
             match event {
                 Ok(Some(event)) => {
                     if let Some(part) = self.tree.add(event)? {
-                        self.left = self.most;
+                        self.remaining_bytes = self.max_bytes;
                         return Ok(Some(part));
                     }
                 }
                 Ok(None) => return Ok(None),
                 Err(EndOrError::Error(error)) => return Err(error.into()),
                 Err(EndOrError::NeedMoreData) if input.is_empty() => return Ok(None),
-                Err(EndOrError::NeedMoreData) if self.left == 0 => return Err(too_long()),
+                Err(EndOrError::NeedMoreData) if self.remaining_bytes == 0 => {
+                    return Err(too_long());
+                }
                 Err(EndOrError::NeedMoreData) => {}
             }
         }
@@ -91,7 +93,7 @@ impl Element {
         if text.len() > limits.stanza_bytes {
             return Err(too_long());
         }
-        let mut document = Document::new(Tree::of_element(*limits), limits);
+        let mut document = Document::new(Tree::for_element(*limits), limits);
         match document.read(&mut text)? {
             Some(Part::Element(element)) if text.iter().all(u8::is_ascii_whitespace) => Ok(element),
             _ => Err(StreamCondition::NotWellFormed.into()),

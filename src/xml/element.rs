@@ -33,7 +33,7 @@ pub enum Node {
     /// Text, unescaped.
     Text(String),
     /// An element that is already serialised as canonical XML, with its namespace.
-    Written(String),
+    Serialized(String),
 }
 
 /// Reading.
@@ -76,7 +76,7 @@ impl Element {
     pub fn children(&self) -> impl Iterator<Item = &Element> {
         self.nodes.iter().filter_map(|node| match node {
             Node::Element(child) => Some(child),
-            Node::Text(_) | Node::Written(_) => None,
+            Node::Text(_) | Node::Serialized(_) => None,
         })
     }
 
@@ -89,7 +89,7 @@ impl Element {
     pub fn text(&self) -> Cow<'_, str> {
         let mut texts = self.nodes.iter().filter_map(|node| match node {
             Node::Text(text) => Some(text.as_str()),
-            Node::Element(_) | Node::Written(_) => None,
+            Node::Element(_) | Node::Serialized(_) => None,
         });
         let first = texts.next().unwrap_or_default();
         texts.fold(Cow::Borrowed(first), |whole, more| whole + more)
@@ -147,8 +147,8 @@ impl Element {
 
     /// Appends an element that is already serialised as canonical XML and declares its namespace.
     #[must_use]
-    pub fn with_written(mut self, element: String) -> Self {
-        self.nodes.push(Node::Written(element));
+    pub fn with_serialized(mut self, element: String) -> Self {
+        self.nodes.push(Node::Serialized(element));
         self
     }
 
@@ -198,7 +198,7 @@ impl Element {
     pub fn retain_children(&mut self, mut keep: impl FnMut(&Self) -> bool) {
         self.nodes.retain(|node| match node {
             Node::Element(child) => keep(child),
-            Node::Text(_) | Node::Written(_) => true,
+            Node::Text(_) | Node::Serialized(_) => true,
         });
     }
 }

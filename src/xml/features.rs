@@ -32,13 +32,13 @@ pub fn before_login(
 }
 
 /// After authentication: resource binding, the legacy session feature for old clients, and `extra`.
-pub fn after_login(more: impl IntoIterator<Item = Element>) -> Element {
+pub fn after_login(extra: impl IntoIterator<Item = Element>) -> Element {
     let optional = Element::new("optional", ns::SESSION);
     let session = Element::new("session", ns::SESSION).with_child(optional);
-    features([Element::new("bind", ns::BIND), session]).with_children(more)
+    features([Element::new("bind", ns::BIND), session]).with_children(extra)
 }
 
 /// For a client that bound its resource during authentication: only `extra`.
-pub fn after_binding(more: impl IntoIterator<Item = Element>) -> Element {
-    features(more)
+pub fn after_binding(extra: impl IntoIterator<Item = Element>) -> Element {
+    features(extra)
 }

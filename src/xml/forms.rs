@@ -46,10 +46,10 @@ pub fn form(
 }
 
 /// The name of a field, its type, and its values.
-pub type Reported = (&'static str, &'static str, Vec<String>);
+pub type ResultField = (&'static str, &'static str, Vec<String>);
 
 /// A form of type `result`.
-pub fn report(kind: &'static str, fields: impl IntoIterator<Item = Reported>) -> Element {
+pub fn result_form(kind: &'static str, fields: impl IntoIterator<Item = ResultField>) -> Element {
     let fields = fields
         .into_iter()
         .map(|(name, kind, values)| field(name, kind).with_children(values.into_iter().map(value)));
@@ -70,7 +70,13 @@ fn field(name: &'static str, kind: &'static str) -> Element {
 }
 
 /// A field with its current values and its options.
-pub fn offer(name: &str, kind: &str, label: &str, values: &[&str], options: &[&str]) -> Element {
+pub fn field_with_options(
+    name: &str,
+    kind: &str,
+    label: &str,
+    values: &[&str],
+    options: &[&str],
+) -> Element {
     let value = |text: &&str| Element::new("value", ns::DATA).with_text(*text);
     let option = |text: &&str| {
         Element::new("option", ns::DATA)
@@ -86,7 +92,7 @@ pub fn offer(name: &str, kind: &str, label: &str, values: &[&str], options: &[&s
 }
 
 /// Parses a boolean field value.
-pub fn is_true(value: &str) -> Result<bool, NotABoolean> {
+pub fn parse_bool(value: &str) -> Result<bool, NotABoolean> {
     match value.trim() {
         "1" | "true" => Ok(true),
         "0" | "false" => Ok(false),
@@ -111,8 +117,13 @@ impl<'f> Submitted<'f> {
 
     /// All values of a field that are not blank.
     pub fn all(&self, name: &str) -> Vec<String> {
-        let is_it = |field: &&Element| field.name() == "field" && field.attr("var") == Some(name);
-        let values = self.0.children().filter(is_it).flat_map(Element::children);
+        let is_match =
+            |field: &&Element| field.name() == "field" && field.attr("var") == Some(name);
+        let values = self
+            .0
+            .children()
+            .filter(is_match)
+            .flat_map(Element::children);
         let texts = values.map(|value| value.text().into_owned());
         texts.filter(|text| !text.trim().is_empty()).collect()
     }
@@ -135,7 +146,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn answers_are_read_by_name() {
+    fn submitted_values_are_read_by_name() {
         let field = |name, values: &[&str]| {
             let values = values.iter().map(|text| value((*text).into()));
             super::field(name, "text-multi").with_children(values)
@@ -154,7 +165,7 @@ mod tests {
     }
 
     #[test]
-    fn a_form_that_is_not_filled_in_says_nothing() {
+    fn a_form_that_is_not_submitted_is_ignored() {
         let command =
             Element::new("command", ns::COMMANDS).with_child(form("k", "t", &[], Vec::new()));
         assert!(Submitted::within(&command).is_none());

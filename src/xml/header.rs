@@ -9,7 +9,7 @@ use super::text::{Transport, attribute};
 use crate::ns;
 
 /// The longest language tag that is kept (RFC 5646 §4.4.1).
-const LANGUAGE_MAX: usize = 35;
+const MAX_LANGUAGE_TAG_LEN: usize = 35;
 
 /// The client's stream header.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -24,10 +24,10 @@ pub struct ClientHeader {
 
 impl ClientHeader {
     /// From the root of a document, and the default namespace that it declares.
-    pub(super) fn of_stream(root: &Element, default: &str) -> Result<Self, StreamError> {
+    pub(super) fn from_stream_root(root: &Element, default: &str) -> Result<Self, StreamError> {
         match (root.name(), root.namespace()) {
             ("stream", ns::STREAMS) if matches!(default, ns::CLIENT | ns::STREAMS) => {
-                Self::of_element(root)
+                Self::from_element(root)
             }
             ("stream", ns::CLIENT) => Err(StreamCondition::BadNamespacePrefix.into()),
             (_, ns::STREAMS) if root.name() != "stream" => Err(StreamCondition::BadFormat.into()),
@@ -41,7 +41,7 @@ impl ClientHeader {
     }
 
     /// From an element whose name and namespace are known to be right.
-    pub(super) fn of_element(element: &Element) -> Result<Self, StreamError> {
+    pub(super) fn from_element(element: &Element) -> Result<Self, StreamError> {
         if !element.attr("version").is_some_and(is_supported) {
             return Err(StreamCondition::UnsupportedVersion.into());
         }
@@ -49,7 +49,7 @@ impl ClientHeader {
         let from = element.attr("from").map(BareJid::parse).transpose();
         let language = element
             .lang()
-            .filter(|language| language.len() <= LANGUAGE_MAX);
+            .filter(|language| language.len() <= MAX_LANGUAGE_TAG_LEN);
         Ok(Self {
             to: to.map_err(|_| StreamCondition::HostUnknown)?,
             from: from.map_err(|_| StreamCondition::InvalidFrom)?,

@@ -8,7 +8,7 @@ use super::element::Element;
 use super::limits::Limits;
 use super::tree::{Part, Tree};
 
-const BUFFER: usize = 64 * 1024;
+const BUFFER_BYTES: usize = 64 * 1024;
 /// The limits for one chunk.
 const LIMITS: Limits = Limits {
     stanza_bytes: 16 * 1024 * 1024,
@@ -19,7 +19,7 @@ const LIMITS: Limits = Limits {
 };
 
 #[derive(Debug)]
-pub enum Piece {
+pub enum XmlChunk {
     /// The start tag of a container: an element that is too large to be one chunk.
     Begin(Element),
     /// A complete child of the innermost open container.
@@ -29,7 +29,7 @@ pub enum Piece {
 }
 
 /// Reads a document as a sequence of chunks.
-pub struct Pieces<R> {
+pub struct XmlChunkReader<R> {
     input: R,
     document: Document,
     buffer: Vec<u8>,
@@ -38,11 +38,11 @@ pub struct Pieces<R> {
     depth: Option<usize>,
 }
 
-impl<R: Read> Pieces<R> {
+impl<R: Read> XmlChunkReader<R> {
     /// `is_container` decides, from an element's start tag and its depth, whether the element is
     /// read in chunks.
-    pub fn new(input: R, is_large: fn(&Element, usize) -> bool) -> Self {
-        let tree = Tree::of_frames(LIMITS, is_large);
+    pub fn new(input: R, is_container: fn(&Element, usize) -> bool) -> Self {
+        let tree = Tree::for_frames(LIMITS, is_container);
         Self {
             input,
             document: Document::new(tree, &LIMITS),
@@ -56,7 +56,7 @@ impl<R: Read> Pieces<R> {
     ///
     /// # Errors
     /// The document is truncated or not well-formed, or cannot be read.
-    pub fn read(&mut self) -> io::Result<Option<Piece>> {
+    pub fn read(&mut self) -> io::Result<Option<XmlChunk>> {
         loop {
             if self.depth == Some(0) {
                 return Ok(None);
@@ -64,20 +64,21 @@ impl<R: Read> Pieces<R> {
             let mut rest = &self.buffer[self.at..];
             let part = self.document.read(&mut rest);
             self.at = self.buffer.len() - rest.len();
-            let damaged = |error| io::Error::new(io::ErrorKind::InvalidData, format!("{error:?}"));
+            let invalid_data =
+                |error| io::Error::new(io::ErrorKind::InvalidData, format!("{error:?}"));
             let depth = self.depth.unwrap_or_default();
-            match part.map_err(damaged)? {
+            match part.map_err(invalid_data)? {
                 Some(Part::Root(element, _)) => {
                     self.depth = Some(depth + 1);
-                    return Ok(Some(Piece::Begin(element)));
+                    return Ok(Some(XmlChunk::Begin(element)));
                 }
                 Some(Part::Element(element)) => {
                     self.depth = Some(depth);
-                    return Ok(Some(Piece::Element(element)));
+                    return Ok(Some(XmlChunk::Element(element)));
                 }
                 Some(Part::End) => {
                     self.depth = depth.checked_sub(1);
-                    return Ok(Some(Piece::End));
+                    return Ok(Some(XmlChunk::End));
                 }
                 None => self.fill()?,
             }
@@ -85,7 +86,7 @@ impl<R: Read> Pieces<R> {
     }
 
     fn fill(&mut self) -> io::Result<()> {
-        self.buffer.resize(BUFFER, 0);
+        self.buffer.resize(BUFFER_BYTES, 0);
         let read = self.input.read(&mut self.buffer)?;
         self.buffer.truncate(read);
         self.at = 0;

@@ -26,7 +26,7 @@ pub use element::{Attribute, Element, Node};
 pub use errors::{LANGUAGE, StreamCondition, StreamError};
 pub use features::{after_binding, after_login, before_login, before_tls};
 pub use header::{ClientHeader, ServerHeader};
-pub use large_document::{Piece, Pieces};
+pub use large_document::{XmlChunk, XmlChunkReader};
 pub use limits::Limits;
 pub use reader::{Reader, Received};
 pub use reply::{reply, result};

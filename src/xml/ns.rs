@@ -97,7 +97,7 @@ pub const MODERATE_0: &str = "urn:xmpp:message-moderate:0";
 /// Message fastening (XEP-0422), which those older versions use to name a message.
 pub const FASTEN: &str = "urn:xmpp:fasten:0";
 /// Message archive management, MAM (XEP-0313).
-pub const ARCHIVE: &str = "urn:xmpp:mam:2";
+pub const MAM: &str = "urn:xmpp:mam:2";
 /// Message processing hints (XEP-0334).
 pub const HINTS: &str = "urn:xmpp:hints";
 /// Occupant ids (XEP-0421).
@@ -107,9 +107,9 @@ pub const MUC_USER: &str = "http://jabber.org/protocol/muc#user";
 /// Stream management (XEP-0198).
 pub const SM: &str = "urn:xmpp:sm:3";
 /// Extended MAM query fields, and flipped pages.
-pub const ARCHIVE_EXTENDED: &str = "urn:xmpp:mam:2#extended";
+pub const MAM_EXTENDED: &str = "urn:xmpp:mam:2#extended";
 /// Result set management (XEP-0059).
-pub const PAGES: &str = "http://jabber.org/protocol/rsm";
+pub const RSM: &str = "http://jabber.org/protocol/rsm";
 /// Data forms validation (XEP-0122).
 pub const VALIDATE: &str = "http://jabber.org/protocol/xdata-validate";
 /// Multi-user chat, MUC (XEP-0045): joining a room.
@@ -149,7 +149,7 @@ pub const PUBSUB_ERRORS: &str = "http://jabber.org/protocol/pubsub#errors";
 /// A form with the configuration of a node.
 pub const PUBSUB_CONFIG: &str = "http://jabber.org/protocol/pubsub#node_config";
 /// The form with the metadata of a node.
-pub const PUBSUB_FACTS: &str = "http://jabber.org/protocol/pubsub#meta-data";
+pub const PUBSUB_METADATA: &str = "http://jabber.org/protocol/pubsub#meta-data";
 /// The form with which an owner approves a subscription.
 pub const PUBSUB_APPROVAL: &str = "http://jabber.org/protocol/pubsub#subscribe_authorization";
 /// Bookmarks as one list (XEP-0048).
@@ -165,7 +165,7 @@ pub const SERVER_INFO: &str = "http://jabber.org/network/serverinfo";
 /// HTTP file upload (XEP-0363).
 pub const UPLOAD: &str = "urn:xmpp:http:upload:0";
 /// External service discovery, for STUN/TURN servers (XEP-0215).
-pub const RELAYS: &str = "urn:xmpp:extdisco:2";
+pub const EXTDISCO: &str = "urn:xmpp:extdisco:2";
 /// Extended stanza addressing (XEP-0033).
 pub const ADDRESSES: &str = "http://jabber.org/protocol/address";
 /// Extensible SASL profile, SASL2 (XEP-0388).

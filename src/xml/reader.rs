@@ -26,29 +26,29 @@ pub enum Received {
 #[derive(Debug)]
 pub struct Reader {
     document: Document,
-    place: Place,
+    state: ReaderState,
     /// How many more bytes the stream may have.
-    left: u64,
+    remaining_bytes: u64,
 }
 
 /// The reader's position in the stream.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Place {
+enum ReaderState {
     BeforeHeader,
     BetweenStanzas,
-    Within,
+    InElement,
     /// After the end of the stream, or after an error.
-    After,
+    Closed,
 }
 
 impl Reader {
     /// For a stream that is about to open.
     pub fn new(limits: &Limits) -> Self {
-        let document = Document::new(Tree::of_stream(*limits), limits);
+        let document = Document::new(Tree::for_stream(*limits), limits);
         Self {
             document,
-            place: Place::BeforeHeader,
-            left: limits.stream_bytes,
+            state: ReaderState::BeforeHeader,
+            remaining_bytes: limits.stream_bytes,
         }
     }
 
@@ -56,7 +56,7 @@ impl Reader {
     /// unchanged.
     pub fn relax(&mut self, limits: &Limits) {
         self.document.relax(limits);
-        self.left = limits.stream_bytes;
+        self.remaining_bytes = limits.stream_bytes;
     }
 
     /// Consumes `input` up to the end of the next item; `None` if all of it is consumed and more is
@@ -65,29 +65,29 @@ impl Reader {
     /// # Errors
     /// The stream error to send to the client. All further input is discarded.
     pub fn read(&mut self, input: &mut &[u8]) -> Result<Option<Received>, StreamError> {
-        if self.place == Place::After {
+        if self.state == ReaderState::Closed {
             *input = &[];
             return Ok(None);
         }
         let received = self.read_allowed(input);
         match received {
             Ok(None) => self.document.release(),
-            Ok(Some(Received::End)) | Err(_) => self.place = Place::After,
-            Ok(Some(_)) => self.place = Place::BetweenStanzas,
+            Ok(Some(Received::End)) | Err(_) => self.state = ReaderState::Closed,
+            Ok(Some(_)) => self.state = ReaderState::BetweenStanzas,
         }
         received
     }
 
     /// Reads within the stream's byte limit.
     fn read_allowed(&mut self, input: &mut &[u8]) -> Result<Option<Received>, StreamError> {
-        let allowed = usize::try_from(self.left)
+        let allowed = usize::try_from(self.remaining_bytes)
             .unwrap_or(usize::MAX)
             .min(input.len());
         let mut unread = &input[..allowed];
         let received = self.next(&mut unread)?;
-        let taken = allowed - unread.len();
-        *input = &input[taken..];
-        self.left -= taken as u64;
+        let consumed = allowed - unread.len();
+        *input = &input[consumed..];
+        self.remaining_bytes -= consumed as u64;
         if received.is_none() && !input.is_empty() {
             return Err(StreamError::new(StreamCondition::PolicyViolation)
                 .with_text("too much data before authentication"));
@@ -96,14 +96,16 @@ impl Reader {
     }
 
     fn next(&mut self, input: &mut &[u8]) -> Result<Option<Received>, StreamError> {
-        if self.place != Place::Within {
-            if skip_white(input) && self.place == Place::BetweenStanzas {
+        if self.state != ReaderState::InElement {
+            if skip_whitespace(input) && self.state == ReaderState::BetweenStanzas {
                 return Ok(Some(Received::KeepAlive));
             }
-            match (input.first(), self.place) {
+            match (input.first(), self.state) {
                 (None, _) => return Ok(None),
-                (Some(b'<'), _) => self.place = Place::Within,
-                (Some(_), Place::BeforeHeader) => return Err(StreamCondition::NotWellFormed.into()),
+                (Some(b'<'), _) => self.state = ReaderState::InElement,
+                (Some(_), ReaderState::BeforeHeader) => {
+                    return Err(StreamCondition::NotWellFormed.into());
+                }
                 (Some(_), _) => return Err(StreamCondition::BadFormat.into()),
             }
         }
@@ -115,19 +117,21 @@ impl Reader {
 }
 
 /// Skips white space, and returns whether there was any.
-fn skip_white(input: &mut &[u8]) -> bool {
-    let white = input
+fn skip_whitespace(input: &mut &[u8]) -> bool {
+    let len = input
         .iter()
         .take_while(|byte| byte.is_ascii_whitespace())
         .count();
-    *input = &input[white..];
-    white > 0
+    *input = &input[len..];
+    len > 0
 }
 
 impl Received {
     fn from_part(part: Part) -> Result<Self, StreamError> {
         match part {
-            Part::Root(root, default) => ClientHeader::of_stream(&root, &default).map(Self::Header),
+            Part::Root(root, default) => {
+                ClientHeader::from_stream_root(&root, &default).map(Self::Header)
+            }
             Part::Element(element) => Ok(Self::Stanza(element)),
             Part::End => Ok(Self::End),
         }

@@ -5,7 +5,7 @@ use std::borrow::Cow;
 use std::fmt;
 use std::sync::{Arc, OnceLock};
 
-use hearth_base::xml::{Place, escape};
+use hearth_base::xml::{EscapeContext, escape};
 
 use super::element::{Attribute, Element, Node};
 use crate::ns;
@@ -42,7 +42,7 @@ impl Element {
             declared: Vec::new(),
         };
         match transport {
-            _ if self.is_of_server() => writer.stream_element(self, transport),
+            _ if self.is_stream_level() => writer.stream_element(self, transport),
             Transport::Tcp => writer.element(self, ns::CLIENT),
             Transport::WebSocket => writer.element(self, ""),
         }
@@ -50,7 +50,7 @@ impl Element {
 
     /// Whether this is a stream-level element built by the server. An element from a client may
     /// bind the `stream` prefix to something else.
-    fn is_of_server(&self) -> bool {
+    fn is_stream_level(&self) -> bool {
         self.namespace == ns::STREAMS && self.attr_in(ns::XMLNS, "stream").is_none()
     }
 }
@@ -69,7 +69,7 @@ impl fmt::Display for Element {
 pub struct StanzaText {
     text: Box<str>,
     /// The offset at which attributes can be inserted: just after the stanza's name.
-    open: usize,
+    insert_at: usize,
     /// See [`StanzaText::subject`].
     subject: OnceLock<Option<Arc<str>>>,
 }
@@ -91,20 +91,20 @@ impl StanzaText {
     fn written(text: String, name: usize) -> Self {
         Self {
             text: text.into(),
-            open: 1 + name,
+            insert_at: 1 + name,
             subject: OnceLock::new(),
         }
     }
 
     /// Wraps a stanza that another node has serialised.
-    pub fn of_node(text: String) -> Self {
+    pub fn from_serialized(text: String) -> Self {
         let name = text.trim_start_matches('<');
         let name = name.find([' ', '>', '/']).unwrap_or_default();
         Self::written(text, name)
     }
 
     /// Completes a message from the archive: adds its addresses and appends `extra`.
-    pub fn archived(message: &str, from: &str, to: Option<&str>, more: &[Element]) -> Self {
+    pub fn archived(message: &str, from: &str, to: Option<&str>, extra: &[Element]) -> Self {
         const NAME: &str = "message";
         let mut text = String::with_capacity(message.len() + 256);
         let rest = message.strip_prefix("<message").unwrap_or_default();
@@ -121,7 +121,7 @@ impl StanzaText {
         if is_empty {
             text.push('>');
         }
-        for element in more {
+        for element in extra {
             element.write(Transport::Tcp, &mut text);
         }
         text.push_str("</message>");
@@ -147,7 +147,7 @@ impl StanzaText {
 
     /// Appends the stanza addressed to `to`, or without adding an address if that is `None`.
     pub fn write(&self, to: Option<&str>, transport: Transport, out: &mut String) {
-        let (name, rest) = self.text.split_at(self.open);
+        let (name, rest) = self.text.split_at(self.insert_at);
         out.push_str(name);
         if transport == Transport::WebSocket && !rest.starts_with(" xmlns='") {
             attribute(out, "", "xmlns", ns::CLIENT);
@@ -174,10 +174,10 @@ struct Writer<'e, 'o> {
 
 impl<'e> Writer<'e, '_> {
     /// Writes an element whose parent has the default namespace `parent_default`.
-    fn element(&mut self, element: &'e Element, around: &str) {
+    fn element(&mut self, element: &'e Element, parent_default: &str) {
         self.out.push('<');
         self.out.push_str(&element.name);
-        if element.namespace != around {
+        if element.namespace != parent_default {
             attribute(self.out, "", "xmlns", &element.namespace);
         }
         self.rest(element, &element.name, &element.namespace);
@@ -230,8 +230,8 @@ impl<'e> Writer<'e, '_> {
             }
             match node {
                 Node::Element(child) => self.element(child, default),
-                Node::Text(text) => escape(self.out, text, Place::Text),
-                Node::Written(text) => self.out.push_str(text),
+                Node::Text(text) => escape(self.out, text, EscapeContext::Text),
+                Node::Serialized(text) => self.out.push_str(text),
             }
         }
     }
@@ -252,7 +252,7 @@ impl<'e> Writer<'e, '_> {
     fn prefix(&mut self, namespace: &'e str) -> String {
         let known = self.declared.iter().enumerate().rev();
         let mut known = known
-            .filter(|(at, (prefix, other))| *other == namespace && !self.is_hidden(*at, prefix));
+            .filter(|(at, (prefix, other))| *other == namespace && !self.is_shadowed(*at, prefix));
         if let Some((_, (prefix, _))) = known.next() {
             return format!("{prefix}:");
         }
@@ -265,7 +265,7 @@ impl<'e> Writer<'e, '_> {
     }
 
     /// Whether an inner declaration shadows the prefix.
-    fn is_hidden(&self, at: usize, prefix: &str) -> bool {
+    fn is_shadowed(&self, at: usize, prefix: &str) -> bool {
         self.declared[at + 1..]
             .iter()
             .any(|(nearer, _)| nearer == prefix)
@@ -278,6 +278,6 @@ pub(super) fn attribute(out: &mut String, prefix: &str, name: &str, value: &str)
     out.push_str(prefix);
     out.push_str(name);
     out.push_str("='");
-    escape(out, value, Place::Attribute);
+    escape(out, value, EscapeContext::Attribute);
     out.push('\'');
 }

@@ -32,15 +32,15 @@ pub(super) struct Tree {
     /// The enclosing frames, outermost first: the default namespace of each, and how many prefixes
     /// are declared outside it.
     frames: Vec<(Namespace<'static>, usize)>,
-    open: Vec<Open>,
-    tag: Tag,
+    open: Vec<OpenElement>,
+    tag: StartTag,
     /// The prefixes in scope, outermost first.
     prefixes: Vec<(CompactString, Namespace<'static>)>,
     nodes: usize,
 }
 
 #[derive(Debug)]
-struct Open {
+struct OpenElement {
     element: Element,
     /// The default namespace within it.
     default: Namespace<'static>,
@@ -50,7 +50,7 @@ struct Open {
 
 /// A start tag being read. Its prefixes are resolved once all its declarations are known.
 #[derive(Debug, Default)]
-struct Tag {
+struct StartTag {
     prefix: Option<NcName>,
     name: CompactString,
     attributes: Vec<Attribute>,
@@ -63,23 +63,23 @@ struct Tag {
 
 impl Tree {
     /// For a stream that is one document: its root is reported first, and then what is in it.
-    pub(super) fn of_stream(limits: Limits) -> Self {
-        Self::of_frames(limits, |_, around| around == 0)
+    pub(super) fn for_stream(limits: Limits) -> Self {
+        Self::for_frames(limits, |_, around| around == 0)
     }
 
     /// For a document that is one element.
-    pub(super) fn of_element(limits: Limits) -> Self {
-        Self::of_frames(limits, |_, _| false)
+    pub(super) fn for_element(limits: Limits) -> Self {
+        Self::for_frames(limits, |_, _| false)
     }
 
     /// For a document that is too large to hold as one element.
-    pub(super) fn of_frames(limits: Limits, is_frame: IsFrame) -> Self {
+    pub(super) fn for_frames(limits: Limits, is_frame: IsFrame) -> Self {
         Self {
             limits,
             is_frame,
             frames: Vec::new(),
             open: Vec::new(),
-            tag: Tag::default(),
+            tag: StartTag::default(),
             prefixes: Vec::new(),
             nodes: 0,
         }
@@ -109,15 +109,15 @@ impl Tree {
     }
 
     fn begin(&mut self, (prefix, name): RawQName) -> Result<(), StreamError> {
-        within(
+        check_limit(
             self.open.len() + 1,
             self.limits.depth as usize,
             "elements are nested too deeply",
         )?;
-        self.tag = Tag {
+        self.tag = StartTag {
             prefix,
             name: name.into(),
-            ..Tag::default()
+            ..StartTag::default()
         };
         self.count()
     }
@@ -147,7 +147,7 @@ impl Tree {
         self.prefixes
             .push((prefix.clone().into(), declared(value.clone())?));
         self.tag.prefixes += 1;
-        within(
+        check_limit(
             self.prefixes.len(),
             self.limits.prefixes as usize,
             "there are too many prefixes",
@@ -167,7 +167,7 @@ impl Tree {
             name: name.into(),
             value,
         });
-        within(
+        check_limit(
             attributes.len(),
             self.limits.attributes as usize,
             "an element has too many attributes",
@@ -177,12 +177,12 @@ impl Tree {
     /// Handles the end of a start tag.
     fn enter(&mut self) -> Result<Option<Part>, StreamError> {
         let tag = std::mem::take(&mut self.tag);
-        let default = tag.default.unwrap_or_else(|| self.default_around());
+        let default = tag.default.unwrap_or_else(|| self.inherited_default());
         let mut attributes = tag.attributes;
         for (at, prefix) in tag.prefixed {
             attributes[at].namespace = self.resolve(&prefix)?;
         }
-        refuse_twins(&attributes)?;
+        reject_duplicates(&attributes)?;
         let namespace = tag
             .prefix
             .map_or_else(|| Ok(default.clone()), |one| self.resolve(&one))?;
@@ -198,7 +198,7 @@ impl Tree {
             self.nodes = 0;
             return Ok(Some(Part::Root(element, default)));
         }
-        self.open.push(Open {
+        self.open.push(OpenElement {
             element,
             default,
             prefixes,
@@ -208,7 +208,7 @@ impl Tree {
 
     /// Handles an end tag.
     fn leave(&mut self) -> Option<Part> {
-        let Some(Open {
+        let Some(OpenElement {
             element, prefixes, ..
         }) = self.open.pop()
         else {
@@ -229,8 +229,8 @@ impl Tree {
     /// Appends text, which arrives in chunks. Only white space is allowed between stanzas.
     fn text(&mut self, text: String) -> Result<(), StreamError> {
         let Some(open) = self.open.last_mut() else {
-            let white = text.bytes().all(|byte| byte.is_ascii_whitespace());
-            return if white {
+            let is_whitespace = text.bytes().all(|byte| byte.is_ascii_whitespace());
+            return if is_whitespace {
                 Ok(())
             } else {
                 Err(StreamCondition::BadFormat.into())
@@ -246,14 +246,14 @@ impl Tree {
 
     fn count(&mut self) -> Result<(), StreamError> {
         self.nodes += 1;
-        within(
+        check_limit(
             self.nodes,
             self.limits.nodes,
             "there are too many elements and attributes",
         )
     }
 
-    fn default_around(&self) -> Namespace<'static> {
+    fn inherited_default(&self) -> Namespace<'static> {
         let frame = self.frames.last().map(|(default, _)| default);
         let around = self.open.last().map(|open| &open.default).or(frame);
         around.cloned().unwrap_or(Namespace::NONE)
@@ -287,7 +287,7 @@ fn declared(namespace: String) -> Result<Namespace<'static>, StreamError> {
 }
 
 /// Rejects an attribute that occurs twice, even under two different prefixes.
-fn refuse_twins(attributes: &[Attribute]) -> Result<(), StreamError> {
+fn reject_duplicates(attributes: &[Attribute]) -> Result<(), StreamError> {
     for (at, one) in attributes.iter().enumerate() {
         if attributes[..at]
             .iter()
@@ -299,8 +299,8 @@ fn refuse_twins(attributes: &[Attribute]) -> Result<(), StreamError> {
     Ok(())
 }
 
-fn within(count: usize, most: usize, text: &'static str) -> Result<(), StreamError> {
-    if count <= most {
+fn check_limit(count: usize, max: usize, text: &'static str) -> Result<(), StreamError> {
+    if count <= max {
         return Ok(());
     }
     Err(StreamError::new(StreamCondition::PolicyViolation).with_text(text))

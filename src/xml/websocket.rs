@@ -21,7 +21,7 @@ pub fn read(message: &[u8], limits: &Limits) -> Result<Received, StreamError> {
     }
     let element = Element::parse(message, limits)?;
     if element.is("open", ns::FRAMING) {
-        return ClientHeader::of_element(&element).map(Received::Header);
+        return ClientHeader::from_element(&element).map(Received::Header);
     }
     Ok(if element.is("close", ns::FRAMING) {
         Received::End

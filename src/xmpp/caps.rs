@@ -7,7 +7,7 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use hearth_service::Service;
 use hearth_service::privacy::has_privacy_lists;
-use hearth_service::pubsub::access::has_accounts;
+use hearth_service::pubsub::access::is_pep_enabled;
 use hearth_service::stun_turn::relays;
 use hearth_state::State;
 use hearth_xml::Element;
@@ -22,7 +22,7 @@ use super::register;
 pub const NAME: &str = "Hearth";
 
 /// The features that are always advertised.
-const SERVER: &[&str] = &[
+const SERVER_FEATURES: &[&str] = &[
     ns::DISCO_INFO,
     ns::DISCO_ITEMS,
     ns::PING,
@@ -46,9 +46,9 @@ pub const NODE: &str = "urn:hearth:server";
 /// Which optional features are enabled. They depend on properties or on the store format.
 fn options(state: &State) -> [bool; 4] {
     [
-        register::is_on(state),
+        register::is_enabled(state),
         !relays(state).is_empty(),
-        has_accounts(state),
+        is_pep_enabled(state),
         has_privacy_lists(state),
     ]
 }
@@ -58,14 +58,14 @@ pub fn server_info(state: &State) -> Element {
     info_with(options(state)).with_children(contact_addresses::form(state))
 }
 
-fn info_with([registers, has_relays, has_pep, has_privacy]: [bool; 4]) -> Element {
+fn info_with([has_registration, has_relays, has_pep, has_privacy]: [bool; 4]) -> Element {
     let mut identities = vec![identity("server", "im").with_attr("name", NAME)];
-    let mut features = SERVER.to_vec();
-    if registers {
+    let mut features = SERVER_FEATURES.to_vec();
+    if has_registration {
         features.push(ns::REGISTER);
     }
     if has_relays {
-        features.push(ns::RELAYS);
+        features.push(ns::EXTDISCO);
     }
     if has_privacy {
         features.push(ns::PRIVACY);
@@ -99,11 +99,11 @@ pub fn of_server(service: &Service) -> Element {
 
 /// The verification string (`ver`) of a `disco#info` result.
 pub fn version(info: &Element) -> String {
-    STANDARD.encode(Sha1::digest(digested(info)))
+    STANDARD.encode(Sha1::digest(hash_input(info)))
 }
 
 /// The input of the hash (§5.1): every identity, feature, field and value, each followed by `<`.
-pub fn digested(info: &Element) -> String {
+pub fn hash_input(info: &Element) -> String {
     let attr = |one: &Element, name| one.attr(name).unwrap_or_default().to_owned();
     let named = |name| {
         let all = info.children();
@@ -167,13 +167,13 @@ pub fn info(identities: impl IntoIterator<Item = Element>, features: &[&str]) ->
 
 #[cfg(test)]
 mod tests {
-    use hearth_xml::forms::report;
+    use hearth_xml::forms::result_form;
 
     use super::*;
 
     /// The complex generation example of XEP-0115.
     #[test]
-    fn the_digest_covers_everything_in_an_answer() {
+    fn the_hash_covers_identities_features_and_forms() {
         let named = |name, language| {
             let client = identity("client", "pc").with_attr("name", name);
             client.with_lang(language)
@@ -183,7 +183,7 @@ mod tests {
             let values = values.iter().map(|text| (*text).to_owned());
             (name, "text-multi", values.collect())
         };
-        let form = report(
+        let form = result_form(
             "urn:xmpp:dataforms:softwareinfo",
             [
                 field("software_version", &["0.11"]),

@@ -39,12 +39,12 @@ impl Direction {
 impl Server {
     /// The sender's other sessions that have enabled carbons. None for a message to oneself, which
     /// reaches all clients anyway.
-    pub fn copied_of_sender(&self, state: &State, from: &Jid, to: &Jid) -> Vec<Arc<Session>> {
+    pub fn sender_carbon_sessions(&self, state: &State, from: &Jid, to: &Jid) -> Vec<Arc<Session>> {
         let sender = from.bare.local_user(self.service.domain());
         let sender = sender.filter(|_| from.bare != to.bare);
         let sessions = sender.iter().flat_map(|sender| state.sessions.of(sender));
         let wants = |one: &&Arc<Session>| {
-            one.carbons && one.jid != *from && muc::shares(state, to, from, one)
+            one.carbons && one.jid != *from && muc::receives_carbon(state, to, from, one)
         };
         sessions.filter(wants).cloned().collect()
     }
@@ -58,7 +58,7 @@ pub fn copy(
     stanza: &StanzaText,
 ) -> Option<Outgoing> {
     let user = &sessions.first()?.jid.bare;
-    let forwarded = Element::new("forwarded", ns::FORWARD).with_written(stanza.to_document());
+    let forwarded = Element::new("forwarded", ns::FORWARD).with_serialized(stanza.to_document());
     let copy = Element::new("message", ns::CLIENT)
         .with_attr("from", user.to_string())
         .with_optional_attr("type", kind)

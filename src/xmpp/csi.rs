@@ -28,7 +28,7 @@ pub fn feature(state: &State) -> Option<Element> {
 }
 
 /// Sleeps until the queue is due to be flushed, or forever if there is no deadline.
-pub async fn until(due: Option<Instant>) {
+pub async fn wait_for_flush(due: Option<Instant>) {
     match due {
         Some(due) => Box::pin(sleep_until(due)).await, // boxed, because idle sessions must be small
         None => std::future::pending().await,
@@ -37,26 +37,26 @@ pub async fn until(due: Option<Instant>) {
 
 /// The deferred stanzas of an inactive client, oldest first.
 #[derive(Debug)]
-pub struct Held {
+pub struct CsiQueue {
     capacity: usize,
-    longest: Duration,
+    max_delay: Duration,
     due: Option<Instant>,
     stanzas: BTreeMap<u64, (Arc<str>, Outgoing)>,
     /// The position in `stanzas` of each deduplication key.
-    places: HashMap<Arc<str>, u64>,
+    positions: HashMap<Arc<str>, u64>,
     next: u64,
     bytes: usize,
 }
 
-impl Held {
+impl CsiQueue {
     pub fn new(state: &State) -> Self {
         let capacity = usize::try_from(properties::CSI_CAPACITY.get(state));
         Self {
             capacity: capacity.unwrap_or(usize::MAX).min(STANZAS_MAX),
-            longest: Duration::from_millis(properties::CSI_MAX_DELAY.get(state).into()),
+            max_delay: Duration::from_millis(properties::CSI_MAX_DELAY.get(state).into()),
             due: None,
             stanzas: BTreeMap::new(),
-            places: HashMap::new(),
+            positions: HashMap::new(),
             next: 0,
             bytes: 0,
         }
@@ -71,8 +71,11 @@ impl Held {
     pub fn hold(&mut self, own: &Jid, one: Outgoing) -> Result<(), Outgoing> {
         // Archived messages are acknowledged by position, so they cannot be deferred.
         let subject = Some(&one.stanza).filter(|_| !one.is_archived);
-        let subject = subject.and_then(|stanza| stanza.subject(subject_of));
-        let Some(subject) = subject.filter(|subject| !is_about(subject, own)).cloned() else {
+        let subject = subject.and_then(|stanza| stanza.subject(dedup_key));
+        let Some(subject) = subject
+            .filter(|subject| !is_from_self(subject, own))
+            .cloned()
+        else {
             return Err(one);
         };
         self.forget(&subject);
@@ -81,9 +84,9 @@ impl Held {
             return Err(one);
         }
         self.due
-            .get_or_insert_with(|| Instant::now() + self.longest);
+            .get_or_insert_with(|| Instant::now() + self.max_delay);
         self.bytes += size;
-        self.places.insert(Arc::clone(&subject), self.next);
+        self.positions.insert(Arc::clone(&subject), self.next);
         self.stanzas.insert(self.next, (subject, one));
         self.next += 1;
         Ok(())
@@ -91,29 +94,29 @@ impl Held {
 
     /// Drops the queued stanza with this key, which is superseded.
     fn forget(&mut self, subject: &str) {
-        let old = self.places.remove(subject);
-        if let Some((_, old)) = old.and_then(|place| self.stanzas.remove(&place)) {
+        let old = self.positions.remove(subject);
+        if let Some((_, old)) = old.and_then(|position| self.stanzas.remove(&position)) {
             self.bytes -= old.stanza.size();
         }
     }
 
     pub fn take(&mut self) -> Vec<Outgoing> {
         (self.due, self.bytes) = (None, 0);
-        self.places.clear();
+        self.positions.clear();
         let stanzas = std::mem::take(&mut self.stanzas);
         stanzas.into_values().map(|(_, one)| one).collect()
     }
 }
 
 /// Whether the stanza comes from the client itself or its own account. Those are never deferred.
-fn is_about(subject: &str, own: &Jid) -> bool {
+fn is_from_self(subject: &str, own: &Jid) -> bool {
     let from = subject.split('\n').next().unwrap_or_default();
     from == own.to_string() || from == own.bare.as_str()
 }
 
 /// The deduplication key of a stanza: its sender and topic. A newer stanza with the same key
 /// replaces it. `None` if it must be sent immediately.
-fn subject_of(stanza: &StanzaText) -> Option<Arc<str>> {
+fn dedup_key(stanza: &StanzaText) -> Option<Arc<str>> {
     let text = stanza.as_str();
     if text.starts_with("<iq") || text.contains("<body") {
         return None;
@@ -121,8 +124,8 @@ fn subject_of(stanza: &StanzaText) -> Option<Arc<str>> {
     let document = stanza.to_document();
     let stanza = Element::parse(document.as_bytes(), &Limits::stored(&document)).ok()?;
     let subject = match stanza.name() {
-        "presence" => presence(&stanza),
-        "message" => message(&stanza),
+        "presence" => presence_key(&stanza),
+        "message" => message_key(&stanza),
         _ => None,
     };
     subject.map(Into::into)
@@ -132,7 +135,7 @@ fn from(stanza: &Element) -> &str {
     stanza.attr("from").unwrap_or_default()
 }
 
-fn presence(stanza: &Element) -> Option<String> {
+fn presence_key(stanza: &Element) -> Option<String> {
     if !matches!(stanza.attr("type"), None | Some("unavailable")) {
         return None; // a subscription stanza, or an error
     }
@@ -143,40 +146,44 @@ fn presence(stanza: &Element) -> Option<String> {
     (!is_own).then(|| format!("{}\npresence", from(stanza)))
 }
 
-fn message(stanza: &Element) -> Option<String> {
+fn message_key(stanza: &Element) -> Option<String> {
     if stanza.attr("type") == Some("error") {
         return None;
     }
     if let Some(event) = stanza.child("event", ns::PUBSUB_EVENT) {
-        return personal_event(from(stanza), event);
+        return pep_event_key(from(stanza), event);
     }
     let copy = stanza.children().find(|one| one.namespace() == ns::CARBONS);
     if let Some(forwarded) = copy.and_then(|copy| copy.child("forwarded", ns::FORWARD)) {
         let copied = forwarded.child("message", ns::CLIENT)?;
         let to = copied.attr("to").unwrap_or_default();
-        return message(copied).map(|subject| format!("{subject} to {to}"));
+        return message_key(copied).map(|subject| format!("{subject} to {to}"));
     }
     let is_state = |one: &Element| one.namespace() == ns::CHAT_STATES;
-    let says_nothing = |one: &Element| match one.namespace() {
+    let is_metadata = |one: &Element| match one.namespace() {
         ns::CHAT_STATES | ns::HINTS | ns::DELAY | ns::STANZA_ID | ns::OCCUPANT_ID => true,
         ns::CLIENT => one.name() == "thread",
         _ => false,
     };
-    let is_passing = stanza.children().any(is_state) && stanza.children().all(says_nothing);
-    is_passing.then(|| format!("{}\nstate", from(stanza)))
+    let is_chat_state_only = stanza.children().any(is_state) && stanza.children().all(is_metadata);
+    is_chat_state_only.then(|| format!("{}\nstate", from(stanza)))
 }
 
 /// The key of a PEP event (XEP-0163). Events from a PubSub service were explicitly subscribed to,
 /// so they are not deferred.
-fn personal_event(from: &str, event: &Element) -> Option<String> {
-    let news = event.children().next()?;
-    if !from.contains('@') || news.name() == "subscription" {
+fn pep_event_key(from: &str, event: &Element) -> Option<String> {
+    let payload = event.children().next()?;
+    if !from.contains('@') || payload.name() == "subscription" {
         return None;
     }
-    let node = news.attr("node").unwrap_or_default();
-    let ids = news.children().filter_map(|item| item.attr("id"));
+    let node = payload.attr("node").unwrap_or_default();
+    let ids = payload.children().filter_map(|item| item.attr("id"));
     let ids: Vec<&str> = ids.collect();
-    let kind = if ids.is_empty() { news.name() } else { "items" };
+    let kind = if ids.is_empty() {
+        payload.name()
+    } else {
+        "items"
+    };
     Some(format!("{from}\n{kind} {node} {}", ids.join(" ")))
 }
 
@@ -192,7 +199,7 @@ mod tests {
     const TYPING: &str = "<composing xmlns='http://jabber.org/protocol/chatstates'/>";
 
     fn outgoing(text: &str) -> Outgoing {
-        Outgoing::new(Arc::new(StanzaText::of_node(text.to_owned())))
+        Outgoing::new(Arc::new(StanzaText::from_serialized(text.to_owned())))
     }
 
     fn own() -> Jid {
@@ -200,7 +207,7 @@ mod tests {
     }
 
     fn held(texts: &[&str]) -> Vec<String> {
-        let mut held = Held::new(&empty());
+        let mut held = CsiQueue::new(&empty());
         for text in texts {
             held.hold(&own(), outgoing(text)).unwrap();
         }
@@ -209,8 +216,8 @@ mod tests {
     }
 
     #[test]
-    fn the_newest_of_each_kind_waits_in_its_order() {
-        let presence = |who: &str, id| format!("<presence from='{who}' id='{id}'/>");
+    fn only_the_newest_stanza_per_key_is_kept_in_order() {
+        let presence_key = |who: &str, id| format!("<presence from='{who}' id='{id}'/>");
         let item = |node: &str, id, version| {
             let item =
                 format!("<items node='{node}'><item id='{id}'><a>{version}</a></item></items>");
@@ -219,20 +226,20 @@ mod tests {
         let typing = format!("<message from='bob@example.org/pc'>{TYPING}</message>");
         let (bob, room) = ("bob@example.org/pc", "tea@conference.example.org/Cid");
         let all = [
-            presence(bob, 1),
-            presence(room, 2),
+            presence_key(bob, 1),
+            presence_key(room, 2),
             item("mood", "x", 1),
             item("mood", "y", 1),
             typing.clone(),
             item("mood", "x", 2),
-            presence(bob, 3),
+            presence_key(bob, 3),
         ];
         let left = held(&all.each_ref().map(String::as_str));
         assert_eq!(left, [1, 3, 4, 5, 6].map(|at: usize| all[at].clone()));
     }
 
     #[test]
-    fn what_matters_goes_at_once() {
+    fn important_stanzas_are_not_deferred() {
         let own_event = format!(
             "<message from='ann@example.org'><event {EVENT}><items node='a'/></event></message>"
         );
@@ -255,7 +262,7 @@ mod tests {
             &own_event,
             &of_service,
         ] {
-            let mut held = Held::new(&empty());
+            let mut held = CsiQueue::new(&empty());
             assert!(held.hold(&own(), outgoing(text)).is_err(), "{text}");
         }
         let archived = Outgoing {
@@ -264,30 +271,36 @@ mod tests {
                 "<message from='bob@example.org/pc'>{TYPING}</message>"
             ))
         };
-        assert!(Held::new(&empty()).hold(&own(), archived).is_err());
+        assert!(CsiQueue::new(&empty()).hold(&own(), archived).is_err());
     }
 
     #[test]
-    fn copies_of_chat_states_wait_and_those_of_texts_do_not() {
+    fn carbons_of_chat_states_are_deferred_but_those_with_a_body_are_not() {
         let copy = |content: &str| {
-            let message = format!(
+            let message_key = format!(
                 "<message xmlns='jabber:client' from='bob@example.org/pc' to='ann@example.org/pad'>{content}</message>"
             );
-            let forwarded = format!("<forwarded xmlns='urn:xmpp:forward:0'>{message}</forwarded>");
+            let forwarded =
+                format!("<forwarded xmlns='urn:xmpp:forward:0'>{message_key}</forwarded>");
             format!(
                 "<message from='ann@example.org'><received xmlns='urn:xmpp:carbons:2'>{forwarded}</received></message>"
             )
         };
         assert_eq!(held(&[&copy(TYPING), &copy(TYPING)]).len(), 1);
         let text = copy("<body>hi</body>");
-        assert!(Held::new(&empty()).hold(&own(), outgoing(&text)).is_err());
+        assert!(
+            CsiQueue::new(&empty())
+                .hold(&own(), outgoing(&text))
+                .is_err()
+        );
     }
 
     #[test]
-    fn no_more_waits_than_there_is_room_for() {
-        let mut held = Held::new(&empty());
-        let presence = |n: usize| outgoing(&format!("<presence from='p{n}@example.org/x'/>"));
-        let waits = (0..STANZAS_MAX + 1).take_while(|n| held.hold(&own(), presence(*n)).is_ok());
+    fn the_queue_is_bounded() {
+        let mut held = CsiQueue::new(&empty());
+        let presence_key = |n: usize| outgoing(&format!("<presence from='p{n}@example.org/x'/>"));
+        let waits =
+            (0..STANZAS_MAX + 1).take_while(|n| held.hold(&own(), presence_key(*n)).is_ok());
         let waits = waits.count();
         assert!(waits > 0 && waits <= STANZAS_MAX);
         assert_eq!(held.take().len(), waits);

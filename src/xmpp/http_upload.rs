@@ -1,14 +1,14 @@
 //! Slot requests for HTTP file upload (XEP-0363).
 
 use hearth_base::jid::BareJid;
-use hearth_service::files::{NoSlot, address, largest};
+use hearth_service::files::{SlotError, file_url, max_file_size};
 use hearth_state::State;
-use hearth_state::files::Fault;
+use hearth_state::files::FileRefusal;
 use hearth_xml::Element;
-use hearth_xml::forms::report;
+use hearth_xml::forms::result_form;
 use hearth_xml::ns;
 
-use super::iq::{Answer, Request, To};
+use super::iq::{IqRequest, IqResult, IqTarget};
 use crate::caps::{identity, info};
 use crate::session::Session;
 use crate::stanza_error::{StanzaCondition, StanzaError};
@@ -20,8 +20,8 @@ pub const NAME: &str = "File Upload";
 pub fn service_info(state: &State) -> Element {
     let identity = identity("store", "file").with_attr("name", NAME);
     let features = [ns::DISCO_INFO, ns::DISCO_ITEMS, ns::PING, ns::UPLOAD];
-    let largest = vec![largest(state).to_string()];
-    let form = report(ns::UPLOAD, [("max-file-size", "text-single", largest)]);
+    let largest = vec![max_file_size(state).to_string()];
+    let form = result_form(ns::UPLOAD, [("max-file-size", "text-single", largest)]);
     info([identity], &features).with_child(form)
 }
 
@@ -31,16 +31,16 @@ pub fn openfire_alias(session: &Session) -> Option<BareJid> {
     BareJid::parse(&format!("httpfileupload.{}", session.service().domain())).ok()
 }
 
-impl Request<'_> {
-    pub fn slot(&self) -> Answer {
-        self.only_get()?;
-        self.only_to(&[To::Upload])?;
-        let (session, asked) = (self.session, self.payload);
+impl IqRequest<'_> {
+    pub fn slot(&self) -> IqResult {
+        self.require_get()?;
+        self.require_target(&[IqTarget::Upload])?;
+        let (session, request) = (self.session, self.payload);
         // COMPAT(openfire): Spark sends child elements in place of attributes.
-        let is_legacy = asked.attr("filename").is_none();
+        let is_legacy = request.attr("filename").is_none();
         let parameter = |name: &str| match is_legacy {
-            true => Some(asked.child(name, ns::UPLOAD)?.text().into_owned()),
-            false => asked.attr(name).map(str::to_owned),
+            true => Some(request.child(name, ns::UPLOAD)?.text().into_owned()),
+            false => request.attr(name).map(str::to_owned),
         };
         let size = parameter("size").and_then(|size| size.parse().ok());
         let (Some(name), Some(size)) = (parameter("filename"), size) else {
@@ -51,8 +51,8 @@ impl Request<'_> {
         let base = session.server.files_url(&service.local());
         let base = base.ok_or(StanzaCondition::ServiceUnavailable)?;
         let slot = service.new_slot(&session.user, &name, size, kind.as_deref());
-        let (slot, token) = slot.map_err(|why| refused(&why, asked))?;
-        let url = address(&base, &slot.id, &slot.name);
+        let (slot, token) = slot.map_err(|reason| slot_error(&reason, request))?;
+        let url = file_url(&base, &slot.id, &slot.name);
         let header = Element::new("header", ns::UPLOAD)
             .with_attr("name", "Authorization")
             .with_text(format!("Bearer {token}"));
@@ -70,20 +70,23 @@ impl Request<'_> {
 }
 
 /// The stanza error for a rejected slot request, as XEP-0363 specifies it.
-fn refused(why: &NoSlot, asked: &Element) -> StanzaError {
-    let error = match why {
-        NoSlot::TooLarge(most) => {
-            let most = Element::new("max-file-size", ns::UPLOAD).with_text(most.to_string());
-            let detail = Element::new("file-too-large", ns::UPLOAD).with_child(most);
+fn slot_error(reason: &SlotError, request: &Element) -> StanzaError {
+    let error = match reason {
+        SlotError::TooLarge(max_size) => {
+            let max_size =
+                Element::new("max-file-size", ns::UPLOAD).with_text(max_size.to_string());
+            let detail = Element::new("file-too-large", ns::UPLOAD).with_child(max_size);
             StanzaError::new(StanzaCondition::NotAcceptable).with_detail(detail)
         }
-        NoSlot::Name | NoSlot::Empty => StanzaCondition::NotAcceptable.into(),
-        NoSlot::Full(Fault::DayFull(_) | Fault::Full, Some(until)) => {
+        SlotError::Name | SlotError::Empty => StanzaCondition::NotAcceptable.into(),
+        SlotError::Full(FileRefusal::DailyQuotaExceeded(_) | FileRefusal::Full, Some(until)) => {
             let retry = Element::new("retry", ns::UPLOAD).with_attr("stamp", until.to_stamp());
             StanzaError::new(StanzaCondition::ResourceConstraint).with_detail(retry)
         }
-        NoSlot::Full(..) => StanzaCondition::ResourceConstraint.into(),
-        NoSlot::Internal => StanzaCondition::InternalServerError.into(),
+        SlotError::Full(..) => StanzaCondition::ResourceConstraint.into(),
+        SlotError::Internal => StanzaCondition::InternalServerError.into(),
     };
-    error.with_text(why.to_string()).with_request(asked.clone())
+    error
+        .with_text(reason.to_string())
+        .with_request(request.clone())
 }

@@ -2,23 +2,23 @@
 
 use hearth_base::clock::Timestamp;
 use hearth_base::jid::BareJid;
-use hearth_service::rosters::visibility::may_know;
+use hearth_service::rosters::visibility::may_see_account;
 use hearth_state::State;
 use hearth_state::blocks::StanzaKind;
 use hearth_xml::Element;
 use hearth_xml::ns;
 
-use super::iq::{Answer, Request, To};
+use super::iq::{IqRequest, IqResult, IqTarget};
 use crate::stanza_error::{StanzaCondition, StanzaError};
 
-impl Request<'_> {
-    pub fn last_activity(&self) -> Answer {
-        self.only_get()?;
+impl IqRequest<'_> {
+    pub fn last_activity(&self) -> IqResult {
+        self.require_get()?;
         let state = self.session.service().local();
         let now = Timestamp::now();
         let since = match &self.to {
-            To::Server => state.nodes.senior().map_or(now, |node| node.joined),
-            To::Other(other) => self.last_seen(&state, other)?.unwrap_or(now),
+            IqTarget::Server => state.nodes.senior().map_or(now, |node| node.joined),
+            IqTarget::Other(other) => self.last_seen(&state, other)?.unwrap_or(now),
             _ => now,
         };
         let seconds = now.seconds().saturating_sub(since.seconds()).max(0);
@@ -31,7 +31,7 @@ impl Request<'_> {
     fn last_seen(&self, state: &State, other: &BareJid) -> Result<Option<Timestamp>, StanzaError> {
         let own = &self.session.jid.bare;
         let name = other.local_user(self.session.service().domain());
-        let name = name.filter(|_| may_know(state, own, other));
+        let name = name.filter(|_| may_see_account(state, own, other));
         let name = name.ok_or(StanzaCondition::Forbidden)?;
         // A session that hides its presence from the client counts as offline.
         let filter = state.privacy_filter(other, &self.session.jid);

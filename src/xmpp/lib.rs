@@ -59,7 +59,7 @@ mod sm;
 mod stanza_error;
 mod vcard;
 
-pub use connection::certificate::{CertificateError, Trouble};
+pub use connection::certificate::{CertificateError, CertificateProblem};
 pub use connection::listeners::{ListenError, Listeners, Xmpp, XmppError};
 pub use connection::tls::check as check_certificate;
 pub use hearth_xml::ns;

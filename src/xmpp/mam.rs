@@ -14,15 +14,15 @@ use hearth_xml::forms::Submitted;
 use hearth_xml::ns;
 use hearth_xml::{Element, StanzaText};
 
-use super::iq::{Answer, Request, To};
+use super::iq::{IqRequest, IqResult, IqTarget};
 use crate::delivery::outbox::Outgoing;
 use crate::muc::with_jid;
-use crate::rsm::{self, Wanted};
+use crate::rsm::{self, RsmRequest};
 use crate::session::Session;
 use crate::stanza_error::{StanzaCondition, StanzaError};
 
 /// The page size if the client requests none.
-const PAGE: usize = 50;
+const DEFAULT_PAGE_SIZE: usize = 50;
 /// The fields of a query, and their types.
 const FIELDS: [(&str, &str); 6] = [
     ("with", "jid-single"),
@@ -35,45 +35,45 @@ const FIELDS: [(&str, &str); 6] = [
 const IDS: &str = "ids";
 const FORM_TYPE: &str = "FORM_TYPE";
 
-impl Request<'_> {
+impl IqRequest<'_> {
     /// Handles a query, or a request for the query form.
-    pub async fn archive(&self) -> Answer {
-        self.only_own_archive()?;
-        self.own().answer(self.is_set).await
+    pub async fn archive(&self) -> IqResult {
+        self.require_own_archive()?;
+        self.own_archive().answer(self.is_set).await
     }
 
     /// The oldest and the newest message.
-    pub async fn archive_metadata(&self) -> Answer {
-        self.only_own_archive()?;
-        self.only_get()?;
-        self.own().metadata().await
+    pub async fn archive_metadata(&self) -> IqResult {
+        self.require_own_archive()?;
+        self.require_get()?;
+        self.own_archive().metadata().await
     }
 
     /// Archiving preferences (XEP-0441): everything is archived, and that cannot be changed.
-    pub fn archive_preferences(&self) -> Answer {
-        self.only_own_archive()?;
-        let excluded = self.payload.child("never", ns::ARCHIVE);
+    pub fn archive_preferences(&self) -> IqResult {
+        self.require_own_archive()?;
+        let excluded = self.payload.child("never", ns::MAM);
         let excludes_somebody = excluded.is_some_and(|never| never.children().next().is_some());
         let wants_all = self.payload.attr("default") == Some("always") && !excludes_somebody;
         if self.is_set && !wants_all {
             return Err(StanzaCondition::NotAllowed.into());
         }
-        let lists = ["always", "never"].map(|name| Element::new(name, ns::ARCHIVE));
-        let preferences = Element::new("prefs", ns::ARCHIVE).with_attr("default", "always");
+        let lists = ["always", "never"].map(|name| Element::new(name, ns::MAM));
+        let preferences = Element::new("prefs", ns::MAM).with_attr("default", "always");
         Ok(Some(preferences.with_children(lists)))
     }
 
-    fn only_own_archive(&self) -> Result<(), StanzaError> {
+    fn require_own_archive(&self) -> Result<(), StanzaError> {
         match self.to {
-            To::Account => Ok(()),
-            To::Other(_) => Err(StanzaCondition::Forbidden.into()),
-            To::Server | To::PubSub | To::Upload | To::Search => {
+            IqTarget::Account => Ok(()),
+            IqTarget::Other(_) => Err(StanzaCondition::Forbidden.into()),
+            IqTarget::Server | IqTarget::PubSub | IqTarget::Upload | IqTarget::Search => {
                 Err(StanzaCondition::ServiceUnavailable.into())
             }
         }
     }
 
-    fn own(&self) -> ArchiveRequest<'_> {
+    fn own_archive(&self) -> ArchiveRequest<'_> {
         ArchiveRequest {
             session: self.session,
             payload: self.payload,
@@ -96,9 +96,9 @@ pub struct ArchiveRequest<'r> {
 }
 
 impl ArchiveRequest<'_> {
-    pub async fn answer(self, is_set: bool) -> Answer {
+    pub async fn answer(self, is_set: bool) -> IqResult {
         if !is_set {
-            return Ok(Some(Element::new("query", ns::ARCHIVE).with_child(form())));
+            return Ok(Some(Element::new("query", ns::MAM).with_child(form())));
         }
         let service = self.session.service();
         let state = service.local();
@@ -114,7 +114,7 @@ impl ArchiveRequest<'_> {
         let state = service.local();
         let ids = service.archive_ids(&state);
         let fin = fin(&page, &ids);
-        if self.payload.child("flip-page", ns::ARCHIVE).is_some() {
+        if self.payload.child("flip-page", ns::MAM).is_some() {
             page.messages.reverse();
         }
         for (id, archived) in page.messages {
@@ -125,7 +125,7 @@ impl ArchiveRequest<'_> {
         Ok(Some(fin))
     }
 
-    pub async fn metadata(self) -> Answer {
+    pub async fn metadata(self) -> IqResult {
         metadata(self.session.service(), self.owner).await.map(Some)
     }
 
@@ -133,17 +133,17 @@ impl ArchiveRequest<'_> {
         let message = &archived.message;
         let (from, to) = (message.from.to_string(), message.to.to_string());
         let publisher = archived.publisher.as_ref();
-        let id_of_sender = publisher.map(|by| self.session.occupant_id(self.address, &by.bare));
-        let shown = publisher.filter(|_| self.shows_senders).map(with_jid);
-        let more: Vec<Element> = id_of_sender.into_iter().chain(shown).collect();
+        let occupant_id = publisher.map(|by| self.session.occupant_id(self.address, &by.bare));
+        let real_jid = publisher.filter(|_| self.shows_senders).map(with_jid);
+        let more: Vec<Element> = occupant_id.into_iter().chain(real_jid).collect();
         // A room message has no `to`, because each occupant received it under their own JID.
         let to = matches!(self.owner, Owner::User(_)).then_some(&*to);
         let original = StanzaText::archived(&message.stanza, &from, to, &more);
         let delay = Element::new("delay", ns::DELAY).with_attr("stamp", archived.at.to_stamp());
         let forwarded = Element::new("forwarded", ns::FORWARD)
             .with_child(delay)
-            .with_written(original.to_document());
-        let result = Element::new("result", ns::ARCHIVE)
+            .with_serialized(original.to_document());
+        let result = Element::new("result", ns::MAM)
             .with_attr("id", id)
             .with_optional_attr("queryid", self.payload.attr("queryid"))
             .with_child(forwarded);
@@ -169,16 +169,16 @@ impl From<ArchiveError> for StanzaError {
 
 /// The oldest and the newest message of an archive.
 pub async fn metadata(service: &Service, owner: Owner) -> Result<Element, StanzaError> {
-    let ends = service.archive_ends(owner).await??;
+    let ends = service.archive_bounds(owner).await??;
     let state = service.local();
     let ids = service.archive_ids(&state);
     let end = |name, (id, at): (u64, Timestamp)| {
-        Element::new(name, ns::ARCHIVE)
+        Element::new(name, ns::MAM)
             .with_attr("id", ids.of(id))
             .with_attr("timestamp", at.to_stamp())
     };
     let ends = ends.map(|(first, last)| [end("start", first), end("end", last)]);
-    let metadata = Element::new("metadata", ns::ARCHIVE);
+    let metadata = Element::new("metadata", ns::MAM);
     Ok(metadata.with_children(ends.into_iter().flatten()))
 }
 
@@ -187,9 +187,9 @@ fn fin(page: &Page, ids: &ArchiveIds) -> Element {
     let id = |message: Option<&(u64, Archived)>| message.map(|(id, _)| ids.of(*id));
     let ends = id(page.messages.first()).zip(id(page.messages.last()));
     let count = page.count.map(|count| count.to_string());
-    let count = count.map(|count| Element::new("count", ns::PAGES).with_text(count));
+    let count = count.map(|count| Element::new("count", ns::RSM).with_text(count));
     let complete = page.is_complete.then_some("true");
-    Element::new("fin", ns::ARCHIVE)
+    Element::new("fin", ns::MAM)
         .with_optional_attr("complete", complete)
         .with_child(rsm::ends(ends).with_children(count))
 }
@@ -200,7 +200,7 @@ fn form() -> Element {
             .with_attr("var", name)
             .with_attr("type", kind)
     };
-    let value = Element::new("value", ns::DATA).with_text(ns::ARCHIVE);
+    let value = Element::new("value", ns::DATA).with_text(ns::MAM);
     let fields = FIELDS.map(|(name, kind)| {
         // Any value is allowed, not only those of a list.
         let open = (name == IDS).then(|| {
@@ -220,12 +220,12 @@ fn form() -> Element {
 fn query(element: &Element, known: &ArchiveIds) -> Result<Query, StanzaError> {
     let mut query = Query::default();
     if let Some(form) = Submitted::within(element) {
-        fill_in(&mut query, form, known)?;
+        apply_form(&mut query, form, known)?;
     }
-    let wanted = Wanted::of(element)?;
-    query.limit = wanted.max.unwrap_or(PAGE).min(PAGE_MAX);
-    query.from_end = wanted.from_end;
-    let (after, before) = (wanted.after, wanted.before);
+    let rsm = RsmRequest::of(element)?;
+    query.limit = rsm.max.unwrap_or(DEFAULT_PAGE_SIZE).min(PAGE_MAX);
+    query.from_end = rsm.from_end;
+    let (after, before) = (rsm.after, rsm.before);
     query
         .after
         .extend(after.map(|after| id(&after, known)).transpose()?);
@@ -235,12 +235,12 @@ fn query(element: &Element, known: &ArchiveIds) -> Result<Query, StanzaError> {
     Ok(query)
 }
 
-fn fill_in(query: &mut Query, form: Submitted, known: &ArchiveIds) -> Result<(), StanzaError> {
+fn apply_form(query: &mut Query, form: Submitted, known: &ArchiveIds) -> Result<(), StanzaError> {
     let is_known = |name: &str| name == FORM_TYPE || FIELDS.iter().any(|(known, _)| *known == name);
     if !form.names().all(is_known) {
         return Err(StanzaCondition::FeatureNotImplemented.into());
     }
-    if form.first(FORM_TYPE).is_none_or(|kind| kind != ns::ARCHIVE) {
+    if form.first(FORM_TYPE).is_none_or(|kind| kind != ns::MAM) {
         return Err(StanzaCondition::BadRequest.into());
     }
     if let Some(with) = form.first("with") {

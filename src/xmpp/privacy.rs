@@ -7,12 +7,12 @@ use hearth_state::blocks::Change;
 use hearth_xml::Element;
 use hearth_xml::ns;
 
-use super::iq::{Answer, Request, To};
+use super::iq::{IqRequest, IqResult, IqTarget};
 use crate::stanza_error::{StanzaCondition, StanzaError};
 
-impl Request<'_> {
-    pub async fn privacy(&self) -> Answer {
-        self.only_to(&[To::Account, To::Server])?;
+impl IqRequest<'_> {
+    pub async fn privacy(&self) -> IqResult {
+        self.require_target(&[IqTarget::Account, IqTarget::Server])?;
         let state = self.session.service().local();
         let mut children = self.payload.children();
         match (self.is_set, children.next(), children.next()) {
@@ -51,7 +51,7 @@ impl Request<'_> {
         xml::query(active.into_iter().chain(default).chain(names))
     }
 
-    fn privacy_list(&self, state: &State, requested: &Element) -> Answer {
+    fn privacy_list(&self, state: &State, requested: &Element) -> IqResult {
         let name = xml::parse_name(requested.attr("name"))?;
         let lists = state.blocks.lists(&self.session.user);
         let list = lists.and_then(|lists| lists.get(&name));

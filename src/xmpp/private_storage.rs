@@ -2,19 +2,19 @@
 //!
 //! The bookmark list is the exception: it is a view of the PEP items that newer clients use.
 
-use hearth_service::pubsub::{BOOKMARK_LIST, is_on};
+use hearth_service::pubsub::{BOOKMARK_LIST, is_pubsub_available};
 use hearth_xml::ns;
 use hearth_xml::{Element, Limits};
 
-use super::iq::{Answer, Request, To};
+use super::iq::{IqRequest, IqResult, IqTarget};
 use crate::stanza_error::{StanzaCondition, StanzaError};
 
 /// The maximum size of an element, in bytes.
-const MOST: usize = 64 * 1024;
+const MAX_ELEMENT_BYTES: usize = 64 * 1024;
 
-impl Request<'_> {
-    pub async fn private(&self) -> Answer {
-        if self.to != To::Account {
+impl IqRequest<'_> {
+    pub async fn private(&self) -> IqResult {
+        if self.to != IqTarget::Account {
             return Err(StanzaCondition::Forbidden.into());
         }
         let mut elements = self.payload.children();
@@ -25,20 +25,20 @@ impl Request<'_> {
             return Err(StanzaCondition::NotAcceptable.into());
         }
         if self.is_set {
-            self.keep(element).await
+            self.store_private(element).await
         } else {
-            self.kept(element).await
+            self.load_private(element).await
         }
     }
 
-    async fn keep(&self, element: &Element) -> Answer {
+    async fn store_private(&self, element: &Element) -> IqResult {
         let text = element.to_string();
-        if text.len() > MOST {
+        if text.len() > MAX_ELEMENT_BYTES {
             let error = StanzaError::new(StanzaCondition::PolicyViolation);
             return Err(error.with_text("an element has 64 KiB at most"));
         }
         let (session, service) = (self.session, self.session.service());
-        if self.is_list(element) {
+        if self.is_bookmark_list(element) {
             session.set_bookmark_list(&text).await?;
             return Ok(None);
         }
@@ -48,26 +48,26 @@ impl Request<'_> {
         Ok(None)
     }
 
-    fn is_list(&self, element: &Element) -> bool {
-        is_on(&self.session.service().local()) && key(element) == BOOKMARK_LIST
+    fn is_bookmark_list(&self, element: &Element) -> bool {
+        is_pubsub_available(&self.session.service().local()) && key(element) == BOOKMARK_LIST
     }
 
     /// The element stored under this name and namespace, or else the empty element from the
     /// request.
-    async fn kept(&self, element: &Element) -> Answer {
+    async fn load_private(&self, element: &Element) -> IqResult {
         let query = Element::new("query", ns::PRIVATE);
         let state = self.session.service().local();
-        if self.is_list(element) {
+        if self.is_bookmark_list(element) {
             let list = self.session.bookmark_list(&state).await?;
             return Ok(Some(query.with_child(list)));
         }
         let stored = state.private.get(&self.session.user, &key(element));
-        let kept = match stored {
+        let load_private = match stored {
             Some(text) => Element::parse(text.as_bytes(), &Limits::AFTER_LOGIN)
                 .map_err(|_| StanzaCondition::InternalServerError)?,
             None => element.clone(),
         };
-        Ok(Some(query.with_child(kept)))
+        Ok(Some(query.with_child(load_private)))
     }
 }
 

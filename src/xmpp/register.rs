@@ -11,17 +11,17 @@ use hearth_state::{Authority, State};
 use hearth_xml::ns;
 use hearth_xml::{Element, result};
 
-use super::iq::{Answer, Request, To};
+use super::iq::{IqRequest, IqResult, IqTarget};
 use crate::session::VIA;
 use crate::stanza_error::{StanzaCondition, StanzaError};
 
 /// Whether registration or password change is enabled.
-pub fn is_on(state: &State) -> bool {
+pub fn is_enabled(state: &State) -> bool {
     REGISTRATION.get(state) || PASSWORD_CHANGE.get(state)
 }
 
 /// The stream feature offered before authentication.
-pub fn offer(state: &State) -> Option<Element> {
+pub fn stream_feature(state: &State) -> Option<Element> {
     REGISTRATION
         .get(state)
         .then(|| Element::new("register", ns::REGISTER_FEATURE))
@@ -29,7 +29,7 @@ pub fn offer(state: &State) -> Option<Element> {
 
 /// Handles a registration request from an unauthenticated client. `None` if the stanza is something
 /// else.
-pub async fn answer_stranger(
+pub async fn handle_pre_auth(
     service: &Service,
     address: IpAddr,
     stanza: &Element,
@@ -39,15 +39,15 @@ pub async fn answer_stranger(
         return None;
     }
     if stanza.attr("type") == Some("get") {
-        return Some(result(stanza).with_child(questions()));
+        return Some(result(stanza).with_child(registration_form()));
     }
     match create(service, address, query).await {
         Ok(()) => Some(result(stanza)),
-        Err(error) => error.answer(stanza),
+        Err(error) => error.reply_to(stanza),
     }
 }
 
-fn questions() -> Element {
+fn registration_form() -> Element {
     let empty = |name| Element::new(name, ns::REGISTER);
     let text = "Choose a user name and a password.";
     empty("query")
@@ -58,7 +58,7 @@ fn questions() -> Element {
 async fn create(service: &Service, address: IpAddr, query: &Element) -> Result<(), StanzaError> {
     let (username, password) = credentials(query)?;
     let caller = Caller {
-        authority: Authority::Stranger,
+        authority: Authority::Anonymous,
         ..Caller::new(&username, address, VIA)
     };
     let account = Account {
@@ -77,20 +77,20 @@ fn text(query: &Element, name: &str) -> Option<String> {
 }
 
 fn credentials(query: &Element) -> Result<(String, Secret), StanzaError> {
-    let given = text(query, "username").zip(text(query, "password"));
+    let submitted = text(query, "username").zip(text(query, "password"));
     let missing = || {
         let error = StanzaError::new(StanzaCondition::NotAcceptable);
         error.with_text("a user name and a password are needed")
     };
-    let (username, password) = given.ok_or_else(missing)?;
+    let (username, password) = submitted.ok_or_else(missing)?;
     Ok((username, Secret::new(password)))
 }
 
-impl Request<'_> {
-    pub async fn register(&self) -> Answer {
-        self.only_to(&[To::Server, To::Account])?;
+impl IqRequest<'_> {
+    pub async fn register(&self) -> IqResult {
+        self.require_target(&[IqTarget::Server, IqTarget::Account])?;
         let state = self.session.service().local();
-        if !is_on(&state) {
+        if !is_enabled(&state) {
             return Err(StanzaCondition::ServiceUnavailable.into());
         }
         let is_removal = self.payload.child("remove", ns::REGISTER).is_some();
@@ -111,7 +111,7 @@ impl Request<'_> {
     }
 
     /// Users can only change their own password.
-    async fn change_password(&self) -> Answer {
+    async fn change_password(&self) -> IqResult {
         let (username, password) = credentials(self.payload)?;
         let session = self.session;
         if username != *session.user {
@@ -128,7 +128,7 @@ impl Request<'_> {
         Ok(None)
     }
 
-    async fn remove(&self) -> Answer {
+    async fn remove(&self) -> IqResult {
         let (session, service) = (self.session, self.session.service());
         service
             .delete_user(&session.caller(), session.user.clone())

@@ -9,7 +9,7 @@ use crate::stanza_error::{StanzaCondition, StanzaError};
 
 /// The page that a client requests. Items are identified by their ids in the list.
 #[derive(Debug, Default, PartialEq, Eq)]
-pub struct Wanted {
+pub struct RsmRequest {
     /// The maximum number of items.
     pub max: Option<usize>,
     /// The page starts after this item.
@@ -20,19 +20,19 @@ pub struct Wanted {
     pub from_end: bool,
 }
 
-impl Wanted {
+impl RsmRequest {
     /// Parses the `<set/>` of a request. Without one, the first page is requested.
     ///
     /// # Errors
     /// The request has an `<index/>`, or its `<max/>` is not a number.
     pub fn of(request: &Element) -> Result<Self, StanzaError> {
-        let Some(set) = request.child("set", ns::PAGES) else {
+        let Some(set) = request.child("set", ns::RSM) else {
             return Ok(Self::default());
         };
-        if set.child("index", ns::PAGES).is_some() {
+        if set.child("index", ns::RSM).is_some() {
             return Err(StanzaCondition::FeatureNotImplemented.into());
         }
-        let named = |name| set.child(name, ns::PAGES).map(Element::text);
+        let named = |name| set.child(name, ns::RSM).map(Element::text);
         let item = |name| named(name).filter(|id| !id.is_empty());
         let max = named("max").map(|max| max.trim().parse());
         Ok(Self {
@@ -49,12 +49,12 @@ impl Wanted {
 pub struct Page<K, V> {
     pub items: BTreeMap<K, V>,
     /// The effective page size.
-    most: usize,
+    limit: usize,
     /// The length of the whole list.
     count: usize,
 }
 
-impl Wanted {
+impl RsmRequest {
     /// Selects the requested page in key order, with at most `limit` items. `key` parses an item
     /// id.
     ///
@@ -63,7 +63,7 @@ impl Wanted {
     pub fn page<'w, K: Ord, V>(
         &'w self,
         all: impl Iterator<Item = (K, V)>,
-        most: usize,
+        limit: usize,
         key: impl Fn(&'w str) -> Option<K>,
     ) -> Result<Page<K, V>, StanzaError> {
         let named = |id: &'w Option<String>| {
@@ -74,7 +74,7 @@ impl Wanted {
         let (after, before) = (named(&self.after)?, named(&self.before)?);
         let mut page = Page {
             items: BTreeMap::new(),
-            most: self.max.unwrap_or(most).min(most),
+            limit: self.max.unwrap_or(limit).min(limit),
             count: 0,
         };
         for (key, value) in all {
@@ -84,7 +84,7 @@ impl Wanted {
                 continue;
             }
             page.items.insert(key, value);
-            if page.items.len() > page.most {
+            if page.items.len() > page.limit {
                 match self.from_end {
                     true => page.items.pop_first(),
                     false => page.items.pop_last(),
@@ -97,28 +97,28 @@ impl Wanted {
 
 impl<K, V> Page<K, V> {
     /// Whether there are other pages.
-    pub fn is_part(&self) -> bool {
+    pub fn is_partial(&self) -> bool {
         self.items.len() < self.count
     }
 
     /// The `<set/>` of the response: the first and last id, the page size and the total count.
     pub fn set(&self, id: impl Fn(&K) -> String) -> Element {
         let number =
-            |name, number: usize| Element::new(name, ns::PAGES).with_text(number.to_string());
+            |name, number: usize| Element::new(name, ns::RSM).with_text(number.to_string());
         let mut keys = self.items.keys();
         let first = keys.next().map(&id);
         let last = keys.next_back().map(&id).or_else(|| first.clone());
         ends(first.zip(last))
-            .with_child(number("max", self.most))
+            .with_child(number("max", self.limit))
             .with_child(number("count", self.count))
     }
 }
 
 /// A `<set/>` with the ids of the first and last item, if the page is not empty.
 pub fn ends(ends: Option<(String, String)>) -> Element {
-    let named = |name, id| Element::new(name, ns::PAGES).with_text(id);
+    let named = |name, id| Element::new(name, ns::RSM).with_text(id);
     let ends = ends.map(|(first, last)| [named("first", first), named("last", last)]);
-    Element::new("set", ns::PAGES).with_children(ends.into_iter().flatten())
+    Element::new("set", ns::RSM).with_children(ends.into_iter().flatten())
 }
 
 #[cfg(test)]
@@ -129,11 +129,11 @@ mod tests {
     #[test]
     fn a_list_is_read_in_pages_from_both_ends() {
         let read = |set: &str| {
-            let request = format!("<q><set xmlns='{}'>{set}</set></q>", ns::PAGES);
-            let wanted = Wanted::of(&Element::stored(&request).unwrap()).unwrap();
+            let request = format!("<q><set xmlns='{}'>{set}</set></q>", ns::RSM);
+            let rsm = RsmRequest::of(&Element::stored(&request).unwrap()).unwrap();
             let all = [5, 1, 4, 2, 3].into_iter().map(|number| (number, ()));
-            let page = wanted.page(all, 2, |id| id.parse().ok()).ok()?;
-            assert_eq!((page.count, page.most), (5, 2));
+            let page = rsm.page(all, 2, |id| id.parse().ok()).ok()?;
+            assert_eq!((page.count, page.limit), (5, 2));
             Some(page.items.into_keys().collect::<Vec<i32>>())
         };
         assert_eq!(read(""), Some(vec![1, 2]));

@@ -9,16 +9,16 @@ use tokio::sync::watch;
 
 use super::connection::admission::Admission;
 use super::connection::tls::Tls;
-use super::presence::directed::Directed;
+use super::presence::directed::DirectedPresence;
 use super::pubsub::Interests;
 use super::session::clients::Clients;
-use super::session::fairness::Turns;
+use super::session::fairness::ListScheduler;
 use super::sm::handover::Handovers;
 
 pub struct Server {
     pub service: Arc<Service>,
     pub clients: Arc<Clients>,
-    pub directed: Directed,
+    pub directed: DirectedPresence,
     pub interests: Interests,
     pub handovers: Handovers,
     pub tls: Tls,
@@ -27,45 +27,45 @@ pub struct Server {
     pub admission: Admission,
     pub runtime: Handle,
     /// Schedules the clients that are being sent long lists.
-    pub turns: Turns,
+    pub turns: ListScheduler,
     is_stopping: watch::Sender<bool>,
     /// The log index up to which events have been dispatched to this node's clients.
-    told: watch::Sender<u64>,
+    dispatched: watch::Sender<u64>,
     /// The final activity of clients that were disconnected by the shutdown.
-    last_news: Mutex<Vec<Activity>>,
+    final_activity: Mutex<Vec<Activity>>,
 }
 
 impl Server {
     pub fn new(service: Arc<Service>, tls: Tls, files_port: Option<u16>, runtime: Handle) -> Self {
         Self {
             admission: Admission::new(&service.config().xmpp),
-            turns: Turns::new(service.config().xmpp.worker_threads()),
+            turns: ListScheduler::new(service.config().xmpp.worker_threads()),
             service,
             clients: Arc::default(),
-            directed: Directed::default(),
+            directed: DirectedPresence::default(),
             interests: Interests::default(),
             handovers: Handovers::default(),
             tls,
             files_port,
             runtime,
             is_stopping: watch::Sender::new(false),
-            told: watch::Sender::new(0),
-            last_news: Mutex::default(),
+            dispatched: watch::Sender::new(0),
+            final_activity: Mutex::default(),
         }
     }
 
     /// Records that all events up to this log index have been dispatched.
-    pub fn set_told(&self, index: u64) {
-        self.told.send_replace(index);
+    pub fn set_dispatched(&self, index: u64) {
+        self.dispatched.send_replace(index);
     }
 
     /// Waits until everything that this node has applied has been dispatched, so that no response
     /// overtakes an earlier event.
-    pub async fn all_told(&self) {
+    pub async fn wait_until_dispatched(&self) {
         let index = self.service.local().index;
-        let mut told = self.told.subscribe();
+        let mut dispatched = self.dispatched.subscribe();
         // The sender lives as long as the server.
-        let _ = told.wait_for(|told| *told >= index).await;
+        let _ = dispatched.wait_for(|dispatched| *dispatched >= index).await;
     }
 
     /// Whether the node is shutting down. The cluster then ends its sessions without a command for
@@ -75,17 +75,17 @@ impl Server {
     }
 
     /// Stores a client's final activity, to be reported once all clients have disconnected.
-    pub fn remember(&self, news: Option<Activity>) {
+    pub fn record_final_activity(&self, activity: Option<Activity>) {
         let mut all = self
-            .last_news
+            .final_activity
             .lock()
             .unwrap_or_else(PoisonError::into_inner);
-        all.extend(news);
+        all.extend(activity);
     }
 
-    pub fn last_news(&self) -> Vec<Activity> {
+    pub fn final_activity(&self) -> Vec<Activity> {
         let mut all = self
-            .last_news
+            .final_activity
             .lock()
             .unwrap_or_else(PoisonError::into_inner);
         std::mem::take(&mut all)

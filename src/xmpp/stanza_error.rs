@@ -74,7 +74,7 @@ names! {
 
 impl StanzaCondition {
     /// The type that RFC 6120 recommends for the condition.
-    pub fn usual_type(self) -> StanzaErrorType {
+    pub fn default_type(self) -> StanzaErrorType {
         match self {
             Self::Forbidden
             | Self::NotAuthorized
@@ -121,7 +121,7 @@ impl StanzaError {
     /// An error with the condition's default type and no further information.
     pub fn new(condition: StanzaCondition) -> Self {
         Self {
-            kind: condition.usual_type(),
+            kind: condition.default_type(),
             condition,
             text: None,
             detail: None,
@@ -163,12 +163,12 @@ impl StanzaError {
     }
 
     /// The error reply to `stanza`. Errors and results get none, because that could loop for ever.
-    pub fn answer(&self, stanza: &Element) -> Option<Element> {
-        let is_answer = matches!(stanza.attr("type"), Some("error" | "result"));
+    pub fn reply_to(&self, stanza: &Element) -> Option<Element> {
+        let is_response = matches!(stanza.attr("type"), Some("error" | "result"));
         let request = self.request.as_deref().cloned();
-        (!is_answer).then(|| {
-            let answer = reply(stanza, "error").with_children(request);
-            answer.with_child(self.to_element())
+        (!is_response).then(|| {
+            let reply_to = reply(stanza, "error").with_children(request);
+            reply_to.with_child(self.to_element())
         })
     }
 
@@ -221,7 +221,7 @@ mod tests {
             .with_text("no")
             .with_detail(detail);
         assert_eq!(
-            written(&error.answer(&request).unwrap()),
+            written(&error.reply_to(&request).unwrap()),
             "<iq type='error' id='7' from='example.org' to='ann@a/b'><error type='auth'>\
          <forbidden xmlns='urn:ietf:params:xml:ns:xmpp-stanzas'/>\
          <text xmlns='urn:ietf:params:xml:ns:xmpp-stanzas' xml:lang='en'>no</text>\
@@ -241,12 +241,12 @@ mod tests {
             "<iq type='error'/>",
             "<message type='error'/>",
         ] {
-            assert_eq!(error.answer(&element(stanza)), None, "{stanza}");
+            assert_eq!(error.reply_to(&element(stanza)), None, "{stanza}");
         }
-        assert!(error.answer(&element("<message/>")).is_some());
+        assert!(error.reply_to(&element("<message/>")).is_some());
         assert!(
             error
-                .answer(&element("<presence type='subscribe'/>"))
+                .reply_to(&element("<presence type='subscribe'/>"))
                 .is_some()
         );
     }
@@ -256,7 +256,7 @@ mod tests {
         let of = |kind| {
             StanzaCondition::ALL
                 .iter()
-                .filter(|one| one.usual_type() == kind)
+                .filter(|one| one.default_type() == kind)
                 .count()
         };
         let types = [

@@ -1,17 +1,17 @@
 //! vCards (XEP-0054). They are the same ones that the REST API serves.
 
 use hearth_base::jid::BareJid;
-use hearth_service::users::vcards::OWN_MAX;
+use hearth_service::users::vcards::USER_VCARD_MAX;
 use hearth_state::State;
 use hearth_xml::Element;
 
-use super::iq::{Answer, Request, To};
+use super::iq::{IqRequest, IqResult, IqTarget};
 use crate::session::Session;
 use crate::stanza_error::{StanzaCondition, StanzaError};
 
 /// A user's vCard, with the photo if the client may see it. An account without a vCard is
 /// indistinguishable from one that does not exist.
-pub async fn vcard_of(session: &Session, state: &State, owner: &BareJid) -> Answer {
+pub async fn vcard_of(session: &Session, state: &State, owner: &BareJid) -> IqResult {
     let service = session.service();
     let name = owner.local_user(service.domain());
     let name = name.ok_or(StanzaCondition::ItemNotFound)?;
@@ -22,27 +22,27 @@ pub async fn vcard_of(session: &Session, state: &State, owner: &BareJid) -> Answ
         .map_err(|_| StanzaCondition::InternalServerError.into())
 }
 
-impl Request<'_> {
-    pub async fn vcard(&self) -> Answer {
+impl IqRequest<'_> {
+    pub async fn vcard(&self) -> IqResult {
         match (&self.to, self.is_set) {
-            (To::Account, true) => self.set_vcard().await,
-            (To::Account, false) => self.show_vcard(&self.session.jid.bare).await,
-            (To::Other(other), false) => self.show_vcard(other).await,
-            (To::Other(_), true) => Err(StanzaCondition::Forbidden.into()),
-            (To::Server | To::PubSub | To::Upload | To::Search, _) => {
+            (IqTarget::Account, true) => self.set_vcard().await,
+            (IqTarget::Account, false) => self.show_vcard(&self.session.jid.bare).await,
+            (IqTarget::Other(other), false) => self.show_vcard(other).await,
+            (IqTarget::Other(_), true) => Err(StanzaCondition::Forbidden.into()),
+            (IqTarget::Server | IqTarget::PubSub | IqTarget::Upload | IqTarget::Search, _) => {
                 Err(StanzaCondition::ServiceUnavailable.into())
             }
         }
     }
 
-    async fn show_vcard(&self, owner: &BareJid) -> Answer {
+    async fn show_vcard(&self, owner: &BareJid) -> IqResult {
         vcard_of(self.session, &self.session.service().local(), owner).await
     }
 
     /// An administrator or an import may have stored a vCard above the limit. Its user can still
     /// save it, as long as it does not grow.
     fn is_within_limit(&self, vcard: &str) -> bool {
-        if vcard.len() <= OWN_MAX {
+        if vcard.len() <= USER_VCARD_MAX {
             return true;
         }
         let (service, user) = (self.session.service(), &self.session.user);
@@ -51,16 +51,16 @@ impl Request<'_> {
         let stored = state.vcards.get(user);
         let stored = stored.and_then(|stored| Element::stored(stored).ok());
         let stored_len = stored.map_or(0, |stored| counted(&stored.to_string()));
-        counted(vcard) <= OWN_MAX.max(stored_len)
+        counted(vcard) <= USER_VCARD_MAX.max(stored_len)
     }
 
-    async fn set_vcard(&self) -> Answer {
+    async fn set_vcard(&self) -> IqResult {
         let text = self.payload.to_string();
         if !self.is_within_limit(&text) {
             let error = StanzaError::new(StanzaCondition::PolicyViolation);
-            let most = OWN_MAX / 1024;
+            let max_kib = USER_VCARD_MAX / 1024;
             return Err(error.with_text(format!(
-                "the vCard exceeds {most} KiB, or its photo exceeds the size limit for avatars"
+                "the vCard exceeds {max_kib} KiB, or its photo exceeds the size limit for avatars"
             )));
         }
         let (session, service) = (self.session, self.session.service());

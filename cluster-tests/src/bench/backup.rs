@@ -15,27 +15,27 @@ use uuid::Uuid;
 
 use super::Plan;
 use super::load::{Load, SLICE, WARM_UP};
-use super::million::{Log, fill, mebibytes, written};
+use super::million::{Log, fill, mebibytes, with_log};
 use super::stats::Summary;
 use super::table::{Table, Target};
 use super::{usage, writes};
 use crate::node::{DOMAIN, Node, binary};
 
 /// Messages in one log entry.
-const TOGETHER: usize = 256;
+const BATCH_SIZE: usize = 256;
 const CONNECTIONS: usize = 64;
 
 pub fn measure(plan: &Plan, table: &mut Table) {
-    let room = super::room();
-    let (data, file) = (room.path().join("data"), room.path().join("backup"));
-    fill(&data, plan.many);
-    written(&data, async |log| talk(log, plan.messages).await);
-    let size = format!("{} users, {} messages", plan.many, plan.messages);
+    let scratch = super::scratch_dir();
+    let (data, file) = (scratch.path().join("data"), scratch.path().join("backup"));
+    fill(&data, plan.users);
+    with_log(&data, async |log| write_messages(log, plan.messages).await);
+    let size = format!("{} users, {} messages", plan.users, plan.messages);
     let node = Node::start_on(&data);
     let before = mebibytes(node.pid(), "VmRSS");
     // Resets the peak resident set size.
     let _ = std::fs::write(format!("/proc/{}/clear_refs", node.pid()), "5");
-    let (time, memory) = watched(back_up(&data, &file));
+    let (time, memory) = measure_process(back_up(&data, &file));
     let extra = mebibytes(node.pid(), "VmHWM") - before;
     let mut row = |what: &str, figure, unit, target| {
         table.figure(&format!("{size}: {what}"), figure, unit, target);
@@ -60,15 +60,15 @@ pub fn measure(plan: &Plan, table: &mut Table) {
         " MiB",
         Target::None,
     );
-    let restored = room.path().join("restored");
-    let (time, memory) = watched(hearth(&["restore", "--data-dir"], &restored, &file));
+    let restored = scratch.path().join("restored");
+    let (time, memory) = measure_process(hearth(&["restore", "--data-dir"], &restored, &file));
     row("restore", time, " s", Target::None);
     row("restore: memory", memory, " MiB", Target::None);
-    writes_meanwhile(plan, &node, table);
+    measure_concurrent_writes(plan, &node, table);
 }
 
 /// Alternately measures writes with and without a running backup.
-fn writes_meanwhile(plan: &Plan, node: &Node, table: &mut Table) {
+fn measure_concurrent_writes(plan: &Plan, node: &Node, table: &mut Table) {
     writes::prepare(node);
     let mut load = Load::open(node.server(), CONNECTIONS, writes::property(0));
     load.run(WARM_UP);
@@ -105,7 +105,7 @@ fn back_up(data: &Path, file: &Path) -> Child {
 }
 
 /// Waits for a process. Returns its run time in seconds and its peak memory in MiB.
-pub fn watched(mut process: Child) -> (f64, f64) {
+pub fn measure_process(mut process: Child) -> (f64, f64) {
     let (since, mut memory) = (Instant::now(), 0_f64);
     loop {
         let status = process.try_wait().expect("a status");
@@ -119,7 +119,7 @@ pub fn watched(mut process: Child) -> (f64, f64) {
 }
 
 /// Archives a conversation between two sessions, without real connections.
-async fn talk(log: &Log, messages: usize) {
+async fn write_messages(log: &Log, messages: usize) {
     let node = Uuid::new_v4();
     let up = Nodes::Up {
         node,
@@ -157,8 +157,8 @@ async fn talk(log: &Log, messages: usize) {
         log.write(Command::Sessions(presence)).await;
         serials.push(serial);
     }
-    for first in (0..messages).step_by(TOGETHER) {
-        let end = messages.min(first + TOGETHER);
+    for first in (0..messages).step_by(BATCH_SIZE) {
+        let end = messages.min(first + BATCH_SIZE);
         let message = |n: usize| NewMessage {
             number: n as u64 + 1,
             to: to.clone(),

@@ -6,14 +6,14 @@ use std::time::{Duration, Instant};
 use super::Plan;
 use super::load::Load;
 use super::table::{Table, Target};
-use super::three::{Three, all_cores, keep_to};
+use super::three::{BenchCluster, all_cores, pin_to_cores};
 use super::writes::property;
 
 /// Properties that are written to.
 const KEYS: usize = 256;
 
 /// Creates the properties that are written to.
-pub fn prepare(three: &Three) {
+pub fn prepare(three: &BenchCluster) {
     for n in 0..KEYS {
         three.client(0).body(
             "POST",
@@ -29,8 +29,8 @@ const OWN_CORE: &str = "1";
 
 /// A node that was down catches up while the others are under load.
 pub fn catch_up(plan: &Plan, table: &mut Table) {
-    let room = super::room();
-    let mut three = Three::start(room.path());
+    let scratch = super::scratch_dir();
+    let mut three = BenchCluster::start(scratch.path());
     prepare(&three);
     let (leader, follower) = three.leader_and_follower();
     let late = 3 - leader - follower;
@@ -55,7 +55,7 @@ pub fn catch_up(plan: &Plan, table: &mut Table) {
     if cores == "0-0" {
         return table.note("Catching up", "skipped: that takes two cores");
     }
-    keep_to("0", &three);
+    pin_to_cores("0", &three);
     let alone = rate(&mut load, 10);
     let back = std::thread::scope(|scope| {
         let restarted = scope.spawn(|| {
@@ -69,12 +69,12 @@ pub fn catch_up(plan: &Plan, table: &mut Table) {
         }
         (restarted.join().expect("it comes back"), rates)
     });
-    keep_to(&cores, &three);
-    let kept: Vec<f64> = back.1.iter().map(|rate| rate / alone).collect();
-    eprintln!("relative throughput per second: {kept:.2?}");
-    let (all, least) = (
-        kept.iter().sum::<f64>() / kept.len() as f64,
-        kept.iter().copied().fold(f64::INFINITY, f64::min),
+    pin_to_cores(&cores, &three);
+    let ratios: Vec<f64> = back.1.iter().map(|rate| rate / alone).collect();
+    eprintln!("relative throughput per second: {ratios:.2?}");
+    let (all, min) = (
+        ratios.iter().sum::<f64>() / ratios.len() as f64,
+        ratios.iter().copied().fold(f64::INFINITY, f64::min),
     );
     table.figure(
         &format!("a node that missed {written} entries catches up in"),
@@ -88,5 +88,5 @@ pub fn catch_up(plan: &Plan, table: &mut Table) {
         "",
         Target::AtLeast(0.8),
     );
-    table.figure("the same, in the worst second", least, "", Target::None);
+    table.figure("the same, in the worst second", min, "", Target::None);
 }

@@ -14,7 +14,7 @@ use actix_web::{App, HttpRequest, HttpResponse, HttpServer, web};
 use crate::xmpp::{PASSWORD, user};
 
 /// How long a process may take to start listening.
-const PATIENCE: Duration = Duration::from_secs(30);
+const START_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// A process that is killed when dropped.
 pub struct Contender {
@@ -88,7 +88,7 @@ modules_enabled = {{ "muc_mam" }}
     };
     let begin = Instant::now();
     while TcpStream::connect(address).is_err() {
-        assert!(begin.elapsed() < PATIENCE, "Prosody does not listen");
+        assert!(begin.elapsed() < START_TIMEOUT, "Prosody does not listen");
         std::thread::sleep(Duration::from_millis(50));
     }
     Some((contender, address))
@@ -126,7 +126,7 @@ pub fn serve_bare(body: &str) {
     let server = HttpServer::new(move || {
         App::new()
             .app_data(web::Data::new(body.clone()))
-            .default_service(web::to(answer))
+            .default_service(web::to(respond))
     });
     let run = async {
         server
@@ -141,7 +141,7 @@ pub fn serve_bare(body: &str) {
         .expect("it serves");
 }
 
-async fn answer(request: HttpRequest) -> HttpResponse {
+async fn respond(request: HttpRequest) -> HttpResponse {
     let body = request
         .app_data::<web::Data<Bytes>>()
         .expect("it was given")

@@ -7,7 +7,7 @@ use hearth_base::secrets::{DEFAULT_ITERATIONS, Verifier};
 
 use super::Plan;
 use super::http::request;
-use super::load::{Load, Make, SLICE, WARM_UP};
+use super::load::{Load, RequestFactory, SLICE, WARM_UP};
 use super::reads::basic;
 use super::stats::{Slice, Summary};
 use super::table::{Table, Target};
@@ -18,10 +18,10 @@ use crate::rest::BASE;
 const CONNECTIONS: usize = 16;
 
 pub fn measure(plan: &Plan, table: &mut Table) {
-    let room = super::room();
-    let node = Node::start_on(&room.path().join("data"));
+    let scratch = super::scratch_dir();
+    let node = Node::start_on(&scratch.path().join("data"));
     let authorization = basic();
-    let make: Make = Arc::new(move |connection, n| {
+    let make: RequestFactory = Arc::new(move |connection, n| {
         let body = format!(r#"{{"username":"u{connection}-{n}","password":"correct horse"}}"#);
         request(
             "POST",

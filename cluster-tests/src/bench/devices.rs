@@ -8,17 +8,17 @@ use hearth_base::secrets::ScramHash;
 
 use super::table::{Table, Target};
 use super::usage::Usage;
-use super::xmpp::{Measured, create_users, runtime, unlimited};
+use super::xmpp::{MeasuredServer, create_users, runtime, unlimited};
 use crate::xmpp::{Client, PASSWORD, Server, header, user};
 
 /// The number of sequential logins.
 const DEVICES: usize = 500;
 
 pub fn measure(table: &mut Table) {
-    let room = super::room();
-    let node = unlimited(&room.path().join("hearth"));
+    let scratch = super::scratch_dir();
+    let node = unlimited(&scratch.path().join("hearth"));
     create_users(&node.client().json(), DEVICES);
-    let measured = &Measured::node(&node);
+    let measured = &MeasuredServer::node(&node);
     let (scram, token) = runtime().block_on(async {
         let mut tokens = Vec::new();
         for number in 0..DEVICES {
@@ -36,7 +36,7 @@ pub fn measure(table: &mut Table) {
 }
 
 /// Returns the CPU milliseconds and the round trips per login. Without tokens, clients use SCRAM.
-async fn cost(measured: &Measured, tokens: &[String]) -> (f64, f64) {
+async fn cost(measured: &MeasuredServer, tokens: &[String]) -> (f64, f64) {
     let used = Usage::of(measured.pid);
     let mut clients = Vec::new();
     for number in 0..DEVICES {
@@ -51,8 +51,11 @@ async fn cost(measured: &Measured, tokens: &[String]) -> (f64, f64) {
     }
     let used = Usage::of(measured.pid) - used;
     // The last round trip is for the client's own presence.
-    let waits = clients.first().map_or(0, |client| client.waits - 1);
-    (used.cpu as f64 / 1000.0 / DEVICES as f64, waits.into())
+    let round_trips = clients.first().map_or(0, |client| client.round_trips - 1);
+    (
+        used.cpu as f64 / 1000.0 / DEVICES as f64,
+        round_trips.into(),
+    )
 }
 
 /// Logs in with the token, or with the password to get one.
@@ -78,10 +81,10 @@ async fn log_in(
         header(),
         STANDARD.encode(message)
     );
-    let answer = client.ask(&request, "</success>").await?;
+    let response = client.request(&request, "</success>").await?;
     client.incoming.until("</stream:features>").await?;
-    client.ask("<presence/>", "/>").await?;
-    let token = answer.split_once(" token='");
+    client.request("<presence/>", "/>").await?;
+    let token = response.split_once(" token='");
     let token = token.and_then(|(_, rest)| rest.split('\'').next());
     Ok((client, token.unwrap_or_default().to_owned()))
 }

@@ -14,30 +14,30 @@ use super::slapd::{self, Slapd};
 use super::stats::{Slice, Summary};
 use super::table::{Table, Target};
 use super::usage::Usage;
-use super::xmpp::{Measured, runtime};
+use super::xmpp::{MeasuredServer, runtime};
 use crate::node::Node;
 use crate::xmpp::{Client, PASSWORD};
 
 /// The maximum number of users.
-const PEOPLE: usize = 100_000;
+const MAX_USERS: usize = 100_000;
 /// The directory's password hash schemes: its cheapest and its strongest.
 const SCHEMES: [&str; 2] = ["SSHA", "ARGON2"];
 /// Concurrent logins, and logins per round.
 const LOADS: [(usize, usize); 2] = [(1, 32), (64, 384)];
-const PATIENCE: Duration = Duration::from_secs(600);
+const TIMEOUT: Duration = Duration::from_secs(600);
 
 pub fn measure(plan: &Plan, table: &mut Table) {
     if !Path::new(slapd::PROGRAM).exists() {
         return table.note("directory", "skipped: slapd is not installed");
     }
     let logging_in = LOADS.iter().map(|(_, turn)| turn * plan.rounds).sum();
-    let people = plan.many.min(PEOPLE).max(logging_in);
+    let people = plan.users.min(MAX_USERS).max(logging_in);
     for scheme in SCHEMES {
-        let room = super::room();
-        let slapd = Slapd::start(room.path(), people, scheme).expect("slapd");
+        let scratch = super::scratch_dir();
+        let slapd = Slapd::start(scratch.path(), people, scheme).expect("slapd");
         let node = node_of(&slapd);
         let what = format!("directory with {scheme}");
-        renewals(&node, people, &what, table);
+        measure_syncs(&node, people, &what, table);
         runtime().block_on(logins(plan, &node, &slapd, &what, table));
     }
 }
@@ -55,27 +55,27 @@ fn node_of(slapd: &Slapd) -> Node {
         ("ldap.host", slapd::HOST),
     ] {
         let property = format!(r#"{{"key":"{key}","value":"{value}"}}"#);
-        let answer = node.client().body("POST", "/system/properties", &property);
-        answer.is(201);
+        let response = node.client().body("POST", "/system/properties", &property);
+        response.assert_status(201);
     }
     node
 }
 
-fn renewals(node: &Node, people: usize, directory: &str, table: &mut Table) {
-    let client = node.client().json().patience(PATIENCE);
-    let renew = || {
+fn measure_syncs(node: &Node, people: usize, directory: &str, table: &mut Table) {
+    let client = node.client().json().timeout(TIMEOUT);
+    let sync = || {
         let begun = Instant::now();
-        let answer = client.absolute("POST", "/hearth/v1/directory/renewal", None);
-        assert_eq!(answer.value()["people"], people, "{}", answer.text());
+        let response = client.absolute("POST", "/hearth/v1/directory/renewal", None);
+        assert_eq!(response.value()["people"], people, "{}", response.text());
         begun.elapsed().as_secs_f64()
     };
     let mut row = |what: &str, seconds, target| {
         table.figure(&format!("{directory}: {what}"), seconds, " s", target);
     };
     let what = format!("{people} users imported");
-    row(&what, renew(), Target::AtMost(120.0));
+    row(&what, sync(), Target::AtMost(120.0));
     let before = Usage::of(node.pid());
-    row("a sync without changes", renew(), Target::None);
+    row("a sync without changes", sync(), Target::None);
     let used = (Usage::of(node.pid()) - before).cpu as f64 / 1e6;
     row("its CPU time", used, Target::AtMost(10.0));
 }
@@ -83,7 +83,7 @@ fn renewals(node: &Node, people: usize, directory: &str, table: &mut Table) {
 /// Compares full XMPP logins with the LDAP binds alone. At a user's first login the node derives
 /// the SCRAM credentials that it uses during directory outages.
 async fn logins(plan: &Plan, node: &Node, slapd: &Slapd, directory: &str, table: &mut Table) {
-    let server = Measured::node(node).server;
+    let server = MeasuredServer::node(node).server;
     let log_in = move |number| {
         let server = server.clone();
         async move {
@@ -94,13 +94,13 @@ async fn logins(plan: &Plan, node: &Node, slapd: &Slapd, directory: &str, table:
             )
         }
     };
-    let trust = ldap::trusting(Some(&slapd.certificate)).expect("a certificate");
+    let trust = ldap::tls_config(Some(&slapd.certificate)).expect("a certificate");
     let server = ldap::Server {
         host: slapd::HOST.into(),
         port: slapd.port,
         security: Security::StartTls,
-        connect_time: PATIENCE,
-        answer_time: PATIENCE,
+        connect_timeout: TIMEOUT,
+        response_timeout: TIMEOUT,
     };
     let bind = move |number| {
         let (server, trust) = (server.clone(), Arc::clone(&trust));
@@ -111,18 +111,18 @@ async fn logins(plan: &Plan, node: &Node, slapd: &Slapd, directory: &str, table:
         }
     };
     let (mut people, (_, pid)) = (0..0, slapd.process.server());
-    for (at_once, count) in LOADS {
+    for (concurrency, count) in LOADS {
         let [mut binds, mut first, mut later] = [const { Vec::new() }; 3];
         for _ in 0..plan.rounds {
             people = people.end..people.end + count;
-            binds.push(turn(pid, &people, at_once, &bind).await);
-            first.push(turn(node.pid(), &people, at_once, &log_in).await);
-            later.push(turn(node.pid(), &people, at_once, &log_in).await);
+            binds.push(turn(pid, &people, concurrency, &bind).await);
+            first.push(turn(node.pid(), &people, concurrency, &log_in).await);
+            later.push(turn(node.pid(), &people, concurrency, &log_in).await);
         }
         let binds = Summary::of(&binds);
         for (which, logins) in [("first", first), ("later", later)] {
             let logins = Summary::of(&logins);
-            let what = format!("{directory}: {which} logins, {at_once} at once");
+            let what = format!("{directory}: {which} logins, {concurrency} at once");
             let ratio = logins.rate / binds.rate;
             table.versus(&what, logins, ("binds alone", binds), ratio, Target::None);
         }
@@ -133,12 +133,15 @@ async fn logins(plan: &Plan, node: &Node, slapd: &Slapd, directory: &str, table:
 async fn turn<F: Future<Output = ()> + Send>(
     pid: u32,
     people: &Range<usize>,
-    at_once: usize,
+    concurrency: usize,
     work: &(impl Fn(usize) -> F + Clone + Send + 'static),
 ) -> Slice {
     let (begun, before, mut tasks) = (Instant::now(), Usage::of(pid), JoinSet::new());
-    for place in 0..at_once {
-        let (people, work) = (people.clone().skip(place).step_by(at_once), work.clone());
+    for offset in 0..concurrency {
+        let (people, work) = (
+            people.clone().skip(offset).step_by(concurrency),
+            work.clone(),
+        );
         tasks.spawn(async move {
             let mut latencies = Vec::new();
             for number in people {

@@ -12,7 +12,7 @@ use std::time::Duration;
 use tokio::time::sleep;
 
 use super::table::{Table, Target};
-use super::xmpp::{Measured, create_users, runtime, unlimited};
+use super::xmpp::{MeasuredServer, create_users, runtime, unlimited};
 use crate::node::DOMAIN;
 use crate::xmpp::{Client, user};
 
@@ -26,7 +26,7 @@ const MUC: &str = "http://jabber.org/protocol/muc";
 const PUBSUB: &str = "http://jabber.org/protocol/pubsub";
 
 pub fn measure(table: &mut Table) {
-    let directory = super::room();
+    let directory = super::scratch_dir();
     let node = unlimited(&directory.path().join("data"));
     create_users(&node.client().json(), 1 + INVITEES);
     for quota in ["rooms", "muc.bytes", "pubsub.affiliations"] {
@@ -35,9 +35,9 @@ pub fn measure(table: &mut Table) {
             .client()
             .json()
             .body("POST", "/system/properties", &property);
-        set.is(201);
+        set.assert_status(201);
     }
-    let Measured { pid, server } = Measured::node(&node);
+    let MeasuredServer { pid, server } = MeasuredServer::node(&node);
     runtime().block_on(async {
         let client = Client::log_in(&server, 0).await.expect("a login");
         let mut user = User { client, pid, table };
@@ -89,8 +89,8 @@ impl User<'_> {
             self.send(&pubsub("", "<create node='n'/>")).await,
             "the node is created"
         );
-        let affiliations = |people| node_list("affiliation", "member", people);
-        let subscriptions = |people| node_list("subscription", "subscribed", people);
+        let affiliations = |users| node_list("affiliation", "member", users);
+        let subscriptions = |users| node_list("subscription", "subscribed", users);
         self.largest("pubsub affiliations", ITEMS_MAX, |count| {
             affiliations(0..count)
         })
@@ -153,12 +153,12 @@ impl User<'_> {
             "last",
             "<ping xmlns='urn:xmpp:ping'/>",
         );
-        let answers = self
+        let responses = self
             .client
-            .ask(&format!("{stanza}{ping}"), "id='last'")
+            .request(&format!("{stanza}{ping}"), "id='last'")
             .await;
-        let answers = answers.expect("an answer");
-        let before_ping = &answers[..answers.rfind("<iq").unwrap_or_default()];
+        let responses = responses.expect("an answer");
+        let before_ping = &responses[..responses.rfind("<iq").unwrap_or_default()];
         !before_ping.contains("type='error'")
     }
 }
@@ -254,9 +254,9 @@ fn invite(count: usize, reason: usize) -> String {
     )
 }
 
-fn members(people: Range<usize>) -> String {
+fn members(users: Range<usize>) -> String {
     let item = |n| format!("<item jid='m{n}@{DOMAIN}' affiliation='member'/>");
-    let items: String = people.map(item).collect();
+    let items: String = users.map(item).collect();
     iq(
         &room("hall"),
         &format!("<query xmlns='{MUC}#admin'>{items}</query>"),
@@ -268,9 +268,9 @@ fn pubsub(suffix: &str, request: &str) -> String {
     iq(&format!("pubsub.{DOMAIN}"), &payload)
 }
 
-fn node_list(kind: &str, value: &str, people: Range<usize>) -> String {
+fn node_list(kind: &str, value: &str, users: Range<usize>) -> String {
     let item = |n| format!("<{kind} jid='m{n}@{DOMAIN}' {kind}='{value}'/>");
-    let items: String = people.map(item).collect();
+    let items: String = users.map(item).collect();
     pubsub("#owner", &format!("<{kind}s node='n'>{items}</{kind}s>"))
 }
 

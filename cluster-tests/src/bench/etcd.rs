@@ -16,7 +16,7 @@ use super::contenders::Contender;
 use super::load::{Generator, interleave};
 use super::stats::Slice;
 use super::table::{Table, Target};
-use super::three::{Three, free, wait_for};
+use super::three::{BenchCluster, free_address, wait_for};
 use super::usage::Usage;
 use crate::node::SECRET;
 
@@ -28,13 +28,13 @@ pub fn measure(plan: &Plan, table: &mut Table) {
     let Some(tools) = std::env::var_os("ETCD_BENCH_DIR").map(PathBuf::from) else {
         return table.note("Comparison with etcd", "skipped: run `make bench-cluster`");
     };
-    let room = super::room();
-    let members = start_etcd(&tools, room.path());
-    let three = Three::start(room.path());
+    let scratch = super::scratch_dir();
+    let members = start_etcd(&tools, scratch.path());
+    let three = BenchCluster::start(scratch.path());
     // After this, leadership stays where it is.
     wait_for("a senior that leads", || {
-        let senior = three.place_of("senior")?;
-        (three.place_of("leader") == Some(senior)).then_some(())
+        let senior = three.index_of("senior")?;
+        (three.index_of("leader") == Some(senior)).then_some(())
     });
     let name = format!("etcd {}", etcd_version(&tools));
     for (operation, callers) in WORKLOADS {
@@ -52,11 +52,11 @@ pub fn measure(plan: &Plan, table: &mut Table) {
 }
 
 /// Starts three members with etcd's default settings and their data in `dir`.
-fn start_etcd(tools: &Path, room: &Path) -> [Contender; 3] {
-    let peers = [0, 1, 2].map(|_| format!("http://{}", free()));
+fn start_etcd(tools: &Path, dir: &Path) -> [Contender; 3] {
+    let peers = [0, 1, 2].map(|_| format!("http://{}", free_address()));
     let cluster = [0, 1, 2].map(|n| format!("n{n}={}", peers[n])).join(",");
     [0, 1, 2].map(|n| {
-        let address = free();
+        let address = free_address();
         let process = Command::new(tools.join("etcd"))
             .args(["--log-level", "fatal", "--name", &format!("n{n}")])
             .args(["--initial-cluster", &cluster])
@@ -65,7 +65,7 @@ fn start_etcd(tools: &Path, room: &Path) -> [Contender; 3] {
             .args(["--listen-peer-urls", &peers[n]])
             .args(["--initial-advertise-peer-urls", &peers[n]])
             .arg("--data-dir")
-            .arg(room.join(format!("etcd-{n}")))
+            .arg(dir.join(format!("etcd-{n}")))
             .stdin(Stdio::null())
             .spawn()
             .expect("ETCD_BENCH_DIR has etcd");

@@ -7,22 +7,22 @@ use super::cluster::prepare;
 use super::http::Connection;
 use super::load::Load;
 use super::table::{Table, Target};
-use super::three::{Three, all_cores, wait_for};
+use super::three::{BenchCluster, all_cores, wait_for};
 use super::writes::property;
-use super::xmpp::{Measured, create_users, log_in, runtime};
+use super::xmpp::{MeasuredServer, create_users, log_in, runtime};
 use crate::node::Node;
 use crate::rest::BASE;
 
 /// How often the leader fails.
-const TIMES: usize = 20;
+const REPETITIONS: usize = 20;
 /// How long a surviving node is observed after the failure: longer than it takes to declare an
 /// unresponsive node down.
-const WATCHED: Duration = Duration::from_secs(7);
+const OBSERVATION_TIME: Duration = Duration::from_secs(7);
 /// How long a cluster is loaded.
-const LOADED: Duration = Duration::from_secs(60);
+const LOAD_DURATION: Duration = Duration::from_secs(60);
 
 /// Sessions per user on a node with many sessions.
-pub const EACH: usize = 10;
+pub const SESSIONS_PER_USER: usize = 10;
 
 /// What happens to the leader.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -34,7 +34,7 @@ pub enum Failure {
 }
 
 /// What a client at another node saw.
-struct Seen {
+struct Observation {
     /// The longest time from one successful write to the next, in milliseconds.
     gap: f64,
     errors: usize,
@@ -44,13 +44,13 @@ struct Seen {
 
 /// Makes the leader fail repeatedly while a client writes through another node.
 pub fn measure(failure: Failure, table: &mut Table) {
-    let room = super::room();
-    let mut three = Three::start(room.path());
+    let scratch = super::scratch_dir();
+    let mut three = BenchCluster::start(scratch.path());
     prepare(&three);
     let mut seen = Vec::new();
-    for n in 0..TIMES {
+    for n in 0..REPETITIONS {
         seen.push(fail(&mut three, failure));
-        let Seen {
+        let Observation {
             gap,
             errors,
             listed,
@@ -58,20 +58,20 @@ pub fn measure(failure: Failure, table: &mut Table) {
         eprintln!("{failure:?} {n}: gap {gap:.0} ms, {errors} errors, listed for {listed:.0} ms");
     }
     let what = format!("leader {failure:?}").to_lowercase();
-    let mut row = |name: &str, value: fn(&Seen) -> f64, aims: [Target; 2]| {
+    let mut row = |name: &str, value: fn(&Observation) -> f64, targets: [Target; 2]| {
         let mut values: Vec<f64> = seen.iter().map(value).collect();
         values.sort_by(f64::total_cmp);
-        let [median, worst] = aims;
+        let [median, worst] = targets;
         let row = format!("{what}: {name}");
         table.figure(
-            &format!("{row}, median of {TIMES}"),
-            values[TIMES / 2],
+            &format!("{row}, median of {REPETITIONS}"),
+            values[REPETITIONS / 2],
             " ms",
             median,
         );
         table.figure(
-            &format!("{row}, worst of {TIMES}"),
-            values[TIMES - 1],
+            &format!("{row}, worst of {REPETITIONS}"),
+            values[REPETITIONS - 1],
             " ms",
             worst,
         );
@@ -92,11 +92,11 @@ pub fn measure(failure: Failure, table: &mut Table) {
     );
 }
 
-fn fail(three: &mut Three, failure: Failure) -> Seen {
+fn fail(three: &mut BenchCluster, failure: Failure) -> Observation {
     let senior = wait_for("a senior that leads", || {
         three
-            .place_of("senior")
-            .filter(|senior| three.place_of("leader") == Some(*senior))
+            .index_of("senior")
+            .filter(|senior| three.index_of("leader") == Some(*senior))
     });
     let survivor = (senior + 1) % 3;
     let address = three.node(survivor).address.clone();
@@ -111,7 +111,7 @@ fn fail(three: &mut Three, failure: Failure) -> Seen {
             (listed(three.node(survivor)) == Some(2)).then_some(())
         });
         gone = since.elapsed();
-        std::thread::sleep(WATCHED.saturating_sub(gone));
+        std::thread::sleep(OBSERVATION_TIME.saturating_sub(gone));
     });
     match failure {
         Failure::Killed => three.restart(senior, &all_cores()),
@@ -121,7 +121,7 @@ fn fail(three: &mut Three, failure: Failure) -> Seen {
         }
     }
     let milliseconds = |time: Duration| time.as_secs_f64() * 1000.0;
-    Seen {
+    Observation {
         gap: milliseconds(gap),
         errors,
         listed: milliseconds(gone),
@@ -129,11 +129,11 @@ fn fail(three: &mut Three, failure: Failure) -> Seen {
 }
 
 fn listed(node: &Node) -> Option<usize> {
-    let answer = node
+    let response = node
         .client()
         .json()
         .absolute("GET", &format!("{BASE}/clustering/nodes"), None);
-    (answer.status == 200).then(|| answer.value()["clusterNodes"].as_array().map(Vec::len))?
+    (response.status == 200).then(|| response.value()["clusterNodes"].as_array().map(Vec::len))?
 }
 
 /// Runs `work` while a client writes to this address.
@@ -161,13 +161,13 @@ fn write(address: &str, stop: &AtomicBool) -> (Duration, usize) {
         let (mut n, mut errors) = (0, 0);
         while !stop.load(Ordering::Relaxed) {
             n += 1;
-            let answer = connection.fetch(&make(0, n)).await.expect("an answer");
-            if answer.status == 200 {
+            let response = connection.fetch(&make(0, n)).await.expect("an answer");
+            if response.status == 200 {
                 longest = longest.max(last.elapsed());
                 last = Instant::now();
             } else {
                 if errors == 0 {
-                    eprintln!("{} {}", answer.status, answer.text());
+                    eprintln!("{} {}", response.status, response.text());
                 }
                 errors += 1;
             }
@@ -177,16 +177,16 @@ fn write(address: &str, stop: &AtomicBool) -> (Duration, usize) {
 }
 
 /// Kills a node with `count` sessions, each of which is closed through the Raft log.
-pub fn crowd(count: usize, table: &mut Table) {
-    let room = super::room();
-    let mut three = Three::start(room.path());
+pub fn measure_many_sessions(count: usize, table: &mut Table) {
+    let scratch = super::scratch_dir();
+    let mut three = BenchCluster::start(scratch.path());
     prepare(&three);
     let (leader, crowded) = three.leader_and_follower();
-    create_users(&three.client(leader).json(), count / EACH);
-    let server = Measured::node(three.node(crowded)).server;
+    create_users(&three.client(leader).json(), count / SESSIONS_PER_USER);
+    let server = MeasuredServer::node(three.node(crowded)).server;
     let (runtime, mut clients) = (runtime(), Vec::new());
-    for _ in 0..EACH {
-        clients.extend(runtime.block_on(log_in(&server, 0..count / EACH)));
+    for _ in 0..SESSIONS_PER_USER {
+        clients.extend(runtime.block_on(log_in(&server, 0..count / SESSIONS_PER_USER)));
     }
     let address = three.node(leader).address.clone();
     let mut gone = Duration::ZERO;
@@ -220,28 +220,28 @@ pub fn sessions(node: &Node) -> Option<u64> {
 }
 
 /// Checks that a cluster with overloaded CPUs keeps its leader.
-pub fn steady(table: &mut Table) {
-    let room = super::room();
-    let three = Three::start(room.path());
+pub fn measure_leader_stability(table: &mut Table) {
+    let scratch = super::scratch_dir();
+    let three = BenchCluster::start(scratch.path());
     prepare(&three);
     let term = || three.overview().and_then(|all| all["term"].as_u64());
     wait_for("a senior that leads", || {
-        (three.place_of("senior") == three.place_of("leader")).then_some(())
+        (three.index_of("senior") == three.index_of("leader")).then_some(())
     });
     let before = wait_for("a term", term);
     let mut loads: Vec<Load> = (0..3)
-        .map(|place| Load::open(three.node(place).server(), 256, property(0)))
+        .map(|index| Load::open(three.node(index).server(), 256, property(0)))
         .collect();
     std::thread::scope(|scope| {
         for load in &mut loads {
-            scope.spawn(|| load.run(LOADED));
+            scope.spawn(|| load.run(LOAD_DURATION));
         }
     });
     let elections = wait_for("a term", term) - before;
     table.figure(
         &format!(
             "elections in {} s with 768 connections that write",
-            LOADED.as_secs()
+            LOAD_DURATION.as_secs()
         ),
         elections as f64,
         "",

@@ -12,7 +12,7 @@ use std::time::Duration;
 use super::Plan;
 use super::contenders::Contender;
 use super::table::{Table, Target};
-use super::xmpp::{Measured, create_users, runtime};
+use super::xmpp::{MeasuredServer, create_users, runtime};
 use crate::node::{DOMAIN, Node};
 use crate::xmpp::Client;
 
@@ -44,8 +44,8 @@ impl Server<'_> {
 }
 
 pub fn measure(plan: &Plan, table: &mut Table) {
-    let room = super::room();
-    let (node, file) = (Node::configured(LISTENER), room.path().join("file"));
+    let scratch = super::scratch_dir();
+    let (node, file) = (Node::configured(LISTENER), scratch.path().join("file"));
     let certificate = node.data().join("xmpp-cert.pem");
     fs::write(&file, vec![7; SIZE]).expect("a file");
     let file = file.display().to_string();
@@ -57,7 +57,7 @@ pub fn measure(plan: &Plan, table: &mut Table) {
         port: port.expect("a port for files"),
         certificate: &certificate,
     };
-    let beside = nginx(room.path(), node.data());
+    let beside = nginx(scratch.path(), node.data());
     let nginx = beside.as_ref().map(|(_, port)| Server {
         port: *port,
         certificate: &certificate,
@@ -98,8 +98,8 @@ fn rate(times: &[f64]) -> Option<f64> {
 
 /// Requests an upload slot. Returns its path and the header that authorizes the upload.
 fn slot(node: &Node) -> (String, String) {
-    let server = Measured::node(node).server;
-    let answer = runtime().block_on(async {
+    let server = MeasuredServer::node(node).server;
+    let response = runtime().block_on(async {
         let mut client = Client::log_in(&server, 0).await?;
         let request = format!(
             "<iq type='get' id='s' to='upload.{DOMAIN}'><request xmlns='urn:xmpp:http:upload:0' filename='film.mp4' size='{SIZE}'/></iq>"
@@ -107,9 +107,9 @@ fn slot(node: &Node) -> (String, String) {
         client.send(&request).await?;
         client.incoming.until("</slot>").await
     });
-    let answer = answer.expect("a slot");
+    let response = response.expect("a slot");
     let between = |from: &str, to: &str| {
-        let rest = answer.split_once(from).expect("a slot").1;
+        let rest = response.split_once(from).expect("a slot").1;
         rest.split_once(to).expect("a slot").0.to_owned()
     };
     let url = between("put url='", "'");

@@ -15,19 +15,22 @@ const EVENTS: usize = 20;
 const STACK: usize = 128 * 1024;
 
 pub fn measure(table: &mut Table) {
-    let folder = super::room();
+    let folder = super::scratch_dir();
     let node = unlimited(&folder.path().join("data"));
     let rest = node.client().json();
     create_users(&rest, 1);
     let client = node.client().header("Accept", "text/event-stream");
-    let (told, heard) = mpsc::channel();
+    let (sender, receiver) = mpsc::channel();
     for _ in 0..READERS {
-        let (told, mut stream) = (told.clone(), client.open("/hearth/v1/changes?types=users"));
+        let (sender, mut stream) = (
+            sender.clone(),
+            client.open("/hearth/v1/changes?types=users"),
+        );
         stream.until("id: ");
         let read = move || {
             for _ in 0..EVENTS {
                 stream.until("users.updated");
-                told.send(()).expect("the receiver is alive");
+                sender.send(()).expect("the receiver is alive");
             }
         };
         let reader = thread::Builder::new().stack_size(STACK).spawn(read);
@@ -37,8 +40,8 @@ pub fn measure(table: &mut Table) {
     let times = (0..EVENTS).map(|number| {
         let since = Instant::now();
         let body = format!(r#"{{"name":"{number}"}}"#);
-        rest.body("PUT", &path, &body).is(200);
-        (0..READERS).for_each(|_| heard.recv().expect("all readers live"));
+        rest.body("PUT", &path, &body).assert_status(200);
+        (0..READERS).for_each(|_| receiver.recv().expect("all readers live"));
         since.elapsed().as_secs_f64() * 1000.0
     });
     let all = median(times.collect());

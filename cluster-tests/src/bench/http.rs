@@ -15,7 +15,7 @@ pub struct Connection {
 
 /// A response's status and the lengths of its head and body.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Answer {
+pub struct ResponseInfo {
     /// HTTP status.
     pub status: u16,
     /// Bytes of the head.
@@ -41,38 +41,38 @@ impl Connection {
     }
 
     /// Sends a request and reads the whole response, returning only its status and size.
-    pub async fn ask(&mut self, request: &[u8]) -> io::Result<Answer> {
-        let answer = self.exchange(request).await?;
-        self.buffer.drain(..answer.head + answer.body);
-        Ok(answer)
+    pub async fn send(&mut self, request: &[u8]) -> io::Result<ResponseInfo> {
+        let info = self.exchange(request).await?;
+        self.buffer.drain(..info.head + info.body);
+        Ok(info)
     }
 
     /// Sends a request and returns the whole response.
     pub async fn fetch(&mut self, request: &[u8]) -> io::Result<Response> {
-        let answer = self.exchange(request).await?;
-        let bytes: Vec<u8> = self.buffer.drain(..answer.head + answer.body).collect();
+        let info = self.exchange(request).await?;
+        let bytes: Vec<u8> = self.buffer.drain(..info.head + info.body).collect();
         parse(&bytes, false).ok_or_else(|| io::Error::other("not an HTTP answer"))
     }
 
     /// Sends a request and reads until the whole response is in the buffer.
-    async fn exchange(&mut self, request: &[u8]) -> io::Result<Answer> {
+    async fn exchange(&mut self, request: &[u8]) -> io::Result<ResponseInfo> {
         self.stream.write_all(request).await?;
         let (status, head, body) = loop {
             if let Some(found) = head(&self.buffer)? {
                 break found;
             }
-            self.more().await?;
+            self.read_more().await?;
         };
         let end = match body {
             Body::Length(length) => {
                 while self.buffer.len() < head + length {
-                    self.more().await?;
+                    self.read_more().await?;
                 }
                 head + length
             }
             Body::Chunked => self.chunks(head).await?,
         };
-        Ok(Answer {
+        Ok(ResponseInfo {
             status,
             head,
             body: end - head,
@@ -85,7 +85,7 @@ impl Connection {
             let line = loop {
                 match self.buffer[at..].windows(2).position(|two| two == b"\r\n") {
                     Some(length) => break length,
-                    None => self.more().await?,
+                    None => self.read_more().await?,
                 }
             };
             let digits =
@@ -93,7 +93,7 @@ impl Connection {
             let size = usize::from_str_radix(digits.trim(), 16).map_err(io::Error::other)?;
             let end = at + line + 2 + size + 2;
             while self.buffer.len() < end {
-                self.more().await?;
+                self.read_more().await?;
             }
             at = end;
             if size == 0 {
@@ -102,7 +102,7 @@ impl Connection {
         }
     }
 
-    async fn more(&mut self) -> io::Result<()> {
+    async fn read_more(&mut self) -> io::Result<()> {
         if self.stream.read_buf(&mut self.buffer).await? == 0 {
             return Err(io::Error::new(
                 io::ErrorKind::UnexpectedEof,

@@ -8,7 +8,7 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use super::Plan;
-use super::backup::{hearth, watched};
+use super::backup::{hearth, measure_process};
 use super::table::{Table, Target};
 use crate::node::Node;
 
@@ -18,23 +18,26 @@ const USERS: usize = 100_000;
 const PAUSE: Duration = Duration::from_millis(20);
 
 pub fn measure(plan: &Plan, table: &mut Table) {
-    let users = plan.many.min(USERS);
-    let room = super::room();
-    let (data, lines) = (room.path().join("data"), room.path().join("lines.ndjson"));
+    let users = plan.users.min(USERS);
+    let scratch = super::scratch_dir();
+    let (data, lines) = (
+        scratch.path().join("data"),
+        scratch.path().join("lines.ndjson"),
+    );
     let node = Node::start_on(&data);
     write(&lines, users).expect("a file with lines");
     let (alone, is_over) = (reads(&node, || false), AtomicBool::new(false));
     let (time, others) = thread::scope(|scope| {
         let others = scope.spawn(|| reads(&node, || !is_over.load(Ordering::Relaxed)));
         let command = hearth(&["job", "create", "--data-dir"], &data, &lines);
-        let (time, _) = watched(command);
+        let (time, _) = measure_process(command);
         is_over.store(true, Ordering::Relaxed);
         (time, others.join().expect("the reader thread finishes"))
     });
     // 300 s for all of them.
-    let most = 300.0 * users as f64 / USERS as f64;
+    let max_seconds = 300.0 * users as f64 / USERS as f64;
     let what = format!("{users} users by a job");
-    table.figure(&what, time, " s", Target::AtMost(most));
+    table.figure(&what, time, " s", Target::AtMost(max_seconds));
     for (when, time) in [("before", alone), ("meanwhile", others)] {
         let what = format!("{what}: a read {when}, median");
         table.figure(&what, time, " ms", Target::None);
@@ -43,9 +46,9 @@ pub fn measure(plan: &Plan, table: &mut Table) {
 
 /// The median read latency in milliseconds, over 100 reads and then for as long as `keep_going`
 /// returns true.
-fn reads(node: &Node, goes_on: impl Fn() -> bool) -> f64 {
+fn reads(node: &Node, keep_going: impl Fn() -> bool) -> f64 {
     let (client, mut times) = (node.client(), Vec::new());
-    while times.len() < 100 || goes_on() {
+    while times.len() < 100 || keep_going() {
         let since = Instant::now();
         client.get("/users/admin");
         times.push(since.elapsed());

@@ -2,24 +2,24 @@
 
 use std::time::Instant;
 
-use super::failover::{EACH, sessions};
+use super::failover::{SESSIONS_PER_USER, sessions};
 use super::table::{Table, Target};
-use super::three::Three;
-use super::xmpp::{Measured, create_users, log_in, runtime};
+use super::three::BenchCluster;
+use super::xmpp::{MeasuredServer, create_users, log_in, runtime};
 use crate::xmpp::Client;
 
 /// None of the clients reconnects on its own.
 pub fn measure(count: usize, table: &mut Table) {
-    let room = super::room();
-    let mut three = Three::start(room.path());
+    let scratch = super::scratch_dir();
+    let mut three = BenchCluster::start(scratch.path());
     let (leader, leaving) = three.leader_and_follower();
-    let people = count / EACH;
-    create_users(&three.client(leader).json(), people);
-    let server = Measured::node(three.node(leaving)).server;
+    let users = count / SESSIONS_PER_USER;
+    create_users(&three.client(leader).json(), users);
+    let server = MeasuredServer::node(three.node(leaving)).server;
     let (runtime, mut clients) = (runtime(), Vec::new());
     let last = runtime.block_on(async {
-        for _ in 0..EACH {
-            clients.extend(log_in(&server, 0..people).await);
+        for _ in 0..SESSIONS_PER_USER {
+            clients.extend(log_in(&server, 0..users).await);
         }
         let mut last = String::new();
         for client in &mut clients {
@@ -32,9 +32,9 @@ pub fn measure(count: usize, table: &mut Table) {
     assert!(node.stop().success(), "it stops in an orderly way");
     let time = begun.elapsed().as_secs_f64();
     let kept = sessions(three.node(leader)).expect("a count");
-    let other = Measured::node(three.node(leader)).server;
+    let other = MeasuredServer::node(three.node(leader)).server;
     runtime.block_on(async {
-        let mut client = Client::connect(&other, people - 1).await.expect("a login");
+        let mut client = Client::connect(&other, users - 1).await.expect("a login");
         client.resume(&last).await.expect("the session resumes");
     });
     let what = format!("a node with {} sessions stops", clients.len());

@@ -12,7 +12,7 @@ use super::stats::{Slice, Summary};
 use super::usage::Usage;
 
 /// Builds the `n`th request of a connection.
-pub type Make = Arc<dyn Fn(usize, u64) -> Vec<u8> + Send + Sync>;
+pub type RequestFactory = Arc<dyn Fn(usize, u64) -> Vec<u8> + Send + Sync>;
 
 /// How long a load runs before measuring starts.
 pub const WARM_UP: Duration = Duration::from_secs(1);
@@ -30,12 +30,12 @@ pub struct Load {
     runtime: Runtime,
     pid: u32,
     clients: Vec<Client>,
-    make: Make,
+    make: RequestFactory,
 }
 
 impl Load {
     /// Connects to a server, given its address and process id.
-    pub fn open((address, pid): (&str, u32), connections: usize, make: Make) -> Self {
+    pub fn open((address, pid): (&str, u32), connections: usize, make: RequestFactory) -> Self {
         let runtime = Builder::new_current_thread()
             .enable_all()
             .build()
@@ -93,18 +93,18 @@ impl Load {
     }
 }
 
-async fn drive(mut client: Client, make: Make, end: Instant) -> (Client, Vec<u32>) {
+async fn drive(mut client: Client, make: RequestFactory, end: Instant) -> (Client, Vec<u32>) {
     let mut latencies = Vec::new();
     loop {
         let request = make(client.number, client.sent);
         client.sent += 1;
         let begin = Instant::now();
-        let answer = client.connection.ask(&request).await.expect("an answer");
+        let response = client.connection.send(&request).await.expect("an answer");
         let now = Instant::now();
         assert!(
-            (200..300).contains(&answer.status),
+            (200..300).contains(&response.status),
             "{} to {}",
-            answer.status,
+            response.status,
             String::from_utf8_lossy(&request)
         );
         latencies.push(u32::try_from((now - begin).as_micros()).unwrap_or(u32::MAX));

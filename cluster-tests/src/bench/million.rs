@@ -33,20 +33,20 @@ const LISTED: usize = 100_000;
 const BATCH: usize = 1000;
 
 pub fn measure(plan: &Plan, table: &mut Table) {
-    let room = super::room();
-    let (few, many) = (room.path().join("few"), room.path().join("many"));
+    let scratch = super::scratch_dir();
+    let (few, many) = (scratch.path().join("few"), scratch.path().join("many"));
     fill(&few, FEW);
-    list(&room.path().join("listed"), table);
+    list(&scratch.path().join("listed"), table);
     let begin = Instant::now();
-    fill(&many, plan.many);
+    fill(&many, plan.users);
     eprintln!(
         "filled with {} users in {:.1} s",
-        plan.many,
+        plan.users,
         begin.elapsed().as_secs_f64()
     );
     let begin = Instant::now();
     let large = Node::start_on(&many);
-    let users = plan.many;
+    let users = plan.users;
     table.figure(
         &format!("{users} users: restart to ready"),
         begin.elapsed().as_secs_f64(),
@@ -164,7 +164,7 @@ pub fn mebibytes(pid: u32, what: &str) -> f64 {
 /// Creates a data directory with this many users. They are written through the Raft log, but with
 /// fake verifiers to avoid hashing.
 pub fn fill(dir: &Path, users: usize) {
-    written(dir, async |log| {
+    with_log(dir, async |log| {
         for first in (0..users).step_by(BATCH) {
             let batch = (first..users.min(first + BATCH)).map(user).collect();
             log.write(Command::Users(User::Create(batch))).await;
@@ -201,7 +201,7 @@ impl Log {
 }
 
 /// Writes to the log of a data directory, creating the directory if necessary.
-pub fn written(dir: &Path, write: impl AsyncFnOnce(&Log)) {
+pub fn with_log(dir: &Path, write: impl AsyncFnOnce(&Log)) {
     if !dir.exists() {
         // A real first start sets up the administrator, the secret and the domain.
         assert!(Node::start_on(dir).stop().success());
@@ -218,7 +218,7 @@ pub fn written(dir: &Path, write: impl AsyncFnOnce(&Log)) {
             .await
             .expect("the directory opens");
         let log = Log {
-            proposer: Proposer::new(OpenraftGroup::alone(node.clone()), views),
+            proposer: Proposer::new(OpenraftGroup::standalone(node.clone()), views),
             domain: Domain::parse(DOMAIN).expect("a domain"),
         };
         write(&log).await;
@@ -256,6 +256,6 @@ fn user(n: usize) -> NewUser {
             ("team".into(), format!("team {}", n % 100)),
             ("site".into(), format!("site {}", n % 7)),
         ],
-        given,
+        raw_username: given,
     }
 }

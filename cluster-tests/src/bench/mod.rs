@@ -46,7 +46,7 @@ pub struct Plan {
     /// The benchmarks to run, by name. Empty means the default single-node set.
     pub only: Vec<String>,
     /// Users in the large directory.
-    pub many: usize,
+    pub users: usize,
     /// Slices per contender.
     pub rounds: usize,
     /// Entries that a node has missed when it comes back.
@@ -59,16 +59,16 @@ pub struct Plan {
 
 impl Plan {
     fn wants(&self, name: &str) -> bool {
-        self.only.is_empty() || self.names(name)
+        self.only.is_empty() || self.selects_explicitly(name)
     }
 
-    fn names(&self, name: &str) -> bool {
+    fn selects_explicitly(&self, name: &str) -> bool {
         self.only.iter().any(|only| only == name)
     }
 }
 
 /// Creates a directory for a run's data next to the build, so that it is on the same disk.
-pub fn room() -> tempfile::TempDir {
+pub fn scratch_dir() -> tempfile::TempDir {
     let beside = std::env::current_exe()
         .ok()
         .and_then(|me| me.parent().map(PathBuf::from))
@@ -109,58 +109,58 @@ pub fn run(plan: &Plan) {
     if plan.wants("logins") {
         devices::measure(&mut table);
     }
-    if plan.names("releases") {
+    if plan.selects_explicitly("releases") {
         releases::measure(plan, &mut table);
     }
-    if plan.names("entries") {
+    if plan.selects_explicitly("entries") {
         entries::measure(&mut table);
     }
-    if plan.names("files") {
+    if plan.selects_explicitly("files") {
         files::measure(plan, &mut table);
     }
-    if plan.names("publish") {
+    if plan.selects_explicitly("publish") {
         publishing::measure(&mut table);
     }
-    if plan.names("changes") {
+    if plan.selects_explicitly("changes") {
         followers::measure(&mut table);
     }
-    if plan.names("directory") {
+    if plan.selects_explicitly("directory") {
         directory::measure(plan, &mut table);
     }
-    if plan.names("import") {
+    if plan.selects_explicitly("import") {
         moving::measure(plan, &mut table);
     }
-    if plan.names("jobs") {
+    if plan.selects_explicitly("jobs") {
         jobs::measure(plan, &mut table);
     }
-    if plan.names("talk") {
-        xmpp::talk(&mut table);
+    if plan.selects_explicitly("talk") {
+        xmpp::measure_latency(&mut table);
     }
-    if plan.names("phones") {
+    if plan.selects_explicitly("phones") {
         phones::measure(&mut table);
     }
-    if plan.names("leaving") {
+    if plan.selects_explicitly("leaving") {
         leaving::measure(plan.sessions, &mut table);
     }
-    if plan.names("talk-rooms") {
-        rooms::talk(&mut table);
+    if plan.selects_explicitly("talk-rooms") {
+        rooms::measure_latency(&mut table);
     }
-    if plan.names("cluster") {
+    if plan.selects_explicitly("cluster") {
         etcd::measure(plan, &mut table);
     }
-    if plan.names("kills") {
+    if plan.selects_explicitly("kills") {
         failover::measure(Failure::Killed, &mut table);
     }
-    if plan.names("freezes") {
+    if plan.selects_explicitly("freezes") {
         failover::measure(Failure::Frozen, &mut table);
     }
-    if plan.names("crowd") {
-        failover::crowd(plan.sessions, &mut table);
+    if plan.selects_explicitly("crowd") {
+        failover::measure_many_sessions(plan.sessions, &mut table);
     }
-    if plan.names("steady") {
-        failover::steady(&mut table);
+    if plan.selects_explicitly("steady") {
+        failover::measure_leader_stability(&mut table);
     }
-    if plan.names("catch-up") {
+    if plan.selects_explicitly("catch-up") {
         cluster::catch_up(plan, &mut table);
     }
     println!("\n{table}");

@@ -5,7 +5,7 @@ use std::io::{self, BufWriter, Write};
 use std::path::Path;
 
 use super::Plan;
-use super::backup::{hearth, watched};
+use super::backup::{hearth, measure_process};
 use super::million::mebibytes;
 use super::table::{Table, Target};
 use crate::node::{DOMAIN, Node};
@@ -16,19 +16,20 @@ const ACCOUNTS: usize = 100_000;
 const CONTACTS: usize = 5;
 const ROOMS: usize = 1_000;
 /// The size of an avatar in Base64.
-const PICTURE: usize = 4_096;
+const AVATAR_BYTES: usize = 4_096;
 /// 2026-01-01 in milliseconds.
 const TIME: u64 = 1_767_225_600_000;
 
 pub fn measure(plan: &Plan, table: &mut Table) {
-    let accounts = plan.many.min(ACCOUNTS);
-    let room = super::room();
-    let (data, dump) = (room.path().join("data"), room.path().join("dump.sql"));
+    let accounts = plan.users.min(ACCOUNTS);
+    let scratch = super::scratch_dir();
+    let (data, dump) = (scratch.path().join("data"), scratch.path().join("dump.sql"));
     let node = Node::start_on(&data);
-    let mut move_in = |what: &str, target, fill: &dyn Fn(&mut Dump) -> io::Result<()>| {
+    let mut import = |what: &str, target, fill: &dyn Fn(&mut Dump) -> io::Result<()>| {
         let before = mebibytes(node.pid(), "VmRSS");
         write(&dump, fill).expect("a dump");
-        let (time, memory) = watched(hearth(&["import", "--yes", "--data-dir"], &data, &dump));
+        let (time, memory) =
+            measure_process(hearth(&["import", "--yes", "--data-dir"], &data, &dump));
         let more = mebibytes(node.pid(), "VmRSS") - before;
         table.figure(&format!("import of {what}"), time, " s", target);
         table.figure(
@@ -44,29 +45,29 @@ pub fn measure(plan: &Plan, table: &mut Table) {
             Target::None,
         );
     };
-    move_in(
+    import(
         &format!("{accounts} accounts with contacts, {ROOMS} rooms"),
         Target::AtMost(120.0),
         &|dump| {
-            people(dump, accounts)?;
+            write_users(dump, accounts)?;
             rooms(dump)
         },
     );
     let messages = plan.messages;
-    move_in(
+    import(
         &format!("{messages} messages"),
         Target::AtMost(1800.0),
         &|dump| {
-            people(dump, 2)?;
+            write_users(dump, 2)?;
             archive(dump, messages)
         },
     );
-    move_in(
+    import(
         &format!("avatars and OMEMO keys of {accounts}"),
         Target::None,
         &|dump| {
-            people(dump, accounts)?;
-            published(dump, accounts)
+            write_users(dump, accounts)?;
+            write_pep_items(dump, accounts)
         },
     );
 }
@@ -102,7 +103,7 @@ fn name(number: usize) -> String {
     format!("p{number:06}")
 }
 
-fn people(dump: &mut Dump, accounts: usize) -> io::Result<()> {
+fn write_users(dump: &mut Dump, accounts: usize) -> io::Result<()> {
     let table = "ofuser (username, storedkey, serverkey, salt, iterations, plainpassword, encryptedpassword, name, email, creationdate, modificationdate)";
     copy(dump, table, |dump| {
         for number in 0..accounts {
@@ -180,8 +181,8 @@ fn archive(dump: &mut Dump, messages: usize) -> io::Result<()> {
 }
 
 /// The PEP items that Conversations publishes: an avatar and the OMEMO keys of one device.
-fn published(dump: &mut Dump, accounts: usize) -> io::Result<()> {
-    let picture = "iVBORw0KGgoA".repeat(PICTURE / 12);
+fn write_pep_items(dump: &mut Dump, accounts: usize) -> io::Result<()> {
+    let picture = "iVBORw0KGgoA".repeat(AVATAR_BYTES / 12);
     let key = "BWJsYWNrIHRlYSBhbmQgYmlzY3VpdHM7IGEga2V5".repeat(2);
     let prekeys: String = (1..=100)
         .map(|id| format!("<preKeyPublic preKeyId=\"{id}\">{key}</preKeyPublic>"))

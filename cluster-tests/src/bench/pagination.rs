@@ -5,7 +5,7 @@ use std::io::{self, BufWriter, Write};
 use std::path::Path;
 
 use super::Plan;
-use super::backup::{hearth, watched};
+use super::backup::{hearth, measure_process};
 use super::http::{Connection, request};
 use super::stats::median;
 use super::table::{Table, Target};
@@ -20,12 +20,15 @@ const RATIO_MAX: f64 = 3.0;
 const READS_PER_SAMPLE: usize = 10;
 
 pub fn measure(plan: &Plan, table: &mut Table) {
-    let groups = plan.many.min(GROUPS);
-    let room = super::room();
-    let (data, lines) = (room.path().join("data"), room.path().join("lines.ndjson"));
+    let groups = plan.users.min(GROUPS);
+    let scratch = super::scratch_dir();
+    let (data, lines) = (
+        scratch.path().join("data"),
+        scratch.path().join("lines.ndjson"),
+    );
     let node = Node::start_on(&data);
     write_job(&lines, groups).expect("a file with lines");
-    watched(hearth(&["job", "create", "--data-dir"], &data, &lines));
+    measure_process(hearth(&["job", "create", "--data-dir"], &data, &lines));
     let mut runtime = tokio::runtime::Builder::new_current_thread();
     let runtime = runtime.enable_all().build().expect("a runtime");
     let sorted_query = format!("?limit={LIMIT}&sort=description");

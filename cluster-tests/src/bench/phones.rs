@@ -8,39 +8,39 @@ use tokio::time::timeout;
 use super::rooms::enter;
 use super::stats::median;
 use super::table::{Table, Target};
-use super::three::Three;
-use super::xmpp::{Measured, create_users, runtime};
+use super::three::BenchCluster;
+use super::xmpp::{MeasuredServer, create_users, runtime};
 use crate::xmpp::{Client, Server};
 
 /// Rooms that the phone has joined.
 const ROOMS: usize = 10;
 /// How often it resumes on another node.
-const RETURNS: usize = 30;
+const RESUMPTIONS: usize = 30;
 /// Room events per hour: one every two seconds.
-const IN_AN_HOUR: usize = 1800;
+const EVENTS_PER_HOUR: usize = 1800;
 /// How many events are actually sent. The result is scaled to an hour.
 const EVENTS: usize = 300;
 /// After this much silence, an event is considered fully delivered.
-const QUIET: Duration = Duration::from_millis(10);
+const QUIET_PERIOD: Duration = Duration::from_millis(10);
 
 pub fn measure(table: &mut Table) {
-    let folder = super::room();
-    let three = Three::start(folder.path());
+    let folder = super::scratch_dir();
+    let three = BenchCluster::start(folder.path());
     let rest = three.client(0).json();
     create_users(&rest, 2);
     for number in 0..ROOMS {
         let room = format!(r#"{{"roomName":"phones{number}","persistent":true}}"#);
-        rest.body("POST", "/chatrooms", &room).is(201);
+        rest.body("POST", "/chatrooms", &room).assert_status(201);
     }
     let servers: Vec<Server> = (0..3)
-        .map(|place| Measured::node(three.node(place)).server)
+        .map(|index| MeasuredServer::node(three.node(index)).server)
         .collect();
     runtime().block_on(async {
-        let time = median(come_back(&servers).await);
+        let time = median(resumption_times(&servers).await);
         let what = format!("resuming at another node, with {ROOMS} rooms");
         table.figure(&what, time, "ms", Target::AtMost(100.0));
-        for (says_so, how) in [(false, "without"), (true, "with")] {
-            let (kib, woken) = in_the_dark(&servers[0], says_so).await;
+        for (uses_csi, how) in [(false, "without"), (true, "with")] {
+            let (kib, woken) = idle_traffic(&servers[0], uses_csi).await;
             let what = format!("an hour in {ROOMS} rooms, {how} client state");
             table.figure(&what, kib, "KiB", Target::None);
             table.figure(&format!("{what}: woken"), woken, "times", Target::None);
@@ -59,12 +59,12 @@ async fn in_all_rooms(client: &mut Client, nick: usize) {
 }
 
 /// How many milliseconds each resumption takes, without the login.
-async fn come_back(servers: &[Server]) -> Vec<f64> {
+async fn resumption_times(servers: &[Server]) -> Vec<f64> {
     let mut phone = Client::log_in(&servers[0], 0).await.expect("a login");
     in_all_rooms(&mut phone, 0).await;
     let id = phone.enable_resumption().await.expect("it is enabled");
     let mut times = Vec::new();
-    for number in 1..=RETURNS {
+    for number in 1..=RESUMPTIONS {
         let next = Client::connect(&servers[number % servers.len()], 0).await;
         phone = next.expect("a login");
         let begun = Instant::now();
@@ -72,7 +72,7 @@ async fn come_back(servers: &[Server]) -> Vec<f64> {
         times.push(begun.elapsed().as_secs_f64() * 1000.0);
     }
     phone
-        .ask("</stream:stream>", "</stream:stream>")
+        .request("</stream:stream>", "</stream:stream>")
         .await
         .expect("the session ends");
     times
@@ -80,27 +80,27 @@ async fn come_back(servers: &[Server]) -> Vec<f64> {
 
 /// Returns the KiB and the wake-ups per hour of an idle phone. With `uses_csi`, it declares itself
 /// inactive.
-async fn in_the_dark(server: &Server, says_so: bool) -> (f64, f64) {
+async fn idle_traffic(server: &Server, uses_csi: bool) -> (f64, f64) {
     let mut phone = Client::log_in(server, 0).await.expect("a login");
     let mut other = Client::log_in(server, 1).await.expect("a login");
     in_all_rooms(&mut phone, 0).await;
     in_all_rooms(&mut other, 1).await;
-    if says_so {
+    if uses_csi {
         let inactive = "<inactive xmlns='urn:xmpp:csi:0'/>";
         phone.send(inactive).await.expect("it is sent");
     }
-    taken(&mut phone).await;
+    drain(&mut phone).await;
     let (mut bytes, mut woken) = (0, 0);
     for number in 0..EVENTS {
         let event = event(number);
         other.send(&event).await.expect("it is sent");
         let heard = other.incoming.until(&mark(number)).await;
         heard.expect("it comes back from the room");
-        let came = taken(&mut phone).await;
+        let came = drain(&mut phone).await;
         bytes += came;
         woken += usize::from(came > 0);
     }
-    let in_an_hour = |part: usize| part as f64 * IN_AN_HOUR as f64 / EVENTS as f64;
+    let in_an_hour = |part: usize| part as f64 * EVENTS_PER_HOUR as f64 / EVENTS as f64;
     (in_an_hour(bytes) / 1024.0, in_an_hour(woken))
 }
 
@@ -123,8 +123,8 @@ fn event(number: usize) -> String {
 }
 
 /// Reads until the stream is quiet. Returns the number of bytes.
-async fn taken(phone: &mut Client) -> usize {
-    while let Ok(more) = timeout(QUIET, phone.incoming.more()).await {
+async fn drain(phone: &mut Client) -> usize {
+    while let Ok(more) = timeout(QUIET_PERIOD, phone.incoming.read_more()).await {
         more.expect("the stream is open");
     }
     std::mem::take(&mut phone.incoming.read).len()

@@ -15,9 +15,9 @@ use tokio::time::{sleep, timeout};
 
 use super::stats::median;
 use super::table::{Table, Target};
-use super::three::Three;
+use super::three::BenchCluster;
 use super::usage::{Usage, of_this_thread};
-use super::xmpp::{Measured, create_users, log_in, runtime, unlimited};
+use super::xmpp::{MeasuredServer, create_users, log_in, runtime, unlimited};
 use crate::rest::Client as Rest;
 use crate::xmpp::{Client, Incoming, Server, find, user};
 
@@ -29,46 +29,46 @@ const MOOD: &str = "http://jabber.org/protocol/mood";
 /// Concurrent publishers.
 const PUBLISHERS: usize = 240;
 /// Items per publisher.
-const TIMES: usize = 250;
+const ITEMS_PER_PUBLISHER: usize = 250;
 /// The maximum number of requests in flight per publisher.
 const WINDOW: usize = 20;
 /// Subscribers of one node, items published to it, and the numbers of concurrent publishers.
 const SUBSCRIBERS: usize = 300;
 const EVENTS: usize = 300;
-const AT_ONCE: [usize; 2] = [1, 30];
+const CONCURRENT_PUBLISHERS: [usize; 2] = [1, 30];
 /// Events this far apart reach each client in separate writes.
-const APART: Duration = Duration::from_millis(50);
+const EVENT_SPACING: Duration = Duration::from_millis(50);
 /// The approximate size of such an event.
 const EVENT_BYTES: usize = 400;
 /// Contacts of the user who logs in, and the number of logins.
 const CONTACTS: usize = 200;
 const LOGINS: usize = 20;
 /// How long everything may take to arrive.
-const PATIENCE: Duration = Duration::from_secs(120);
+const DELIVERY_TIMEOUT: Duration = Duration::from_secs(120);
 
 pub fn measure(table: &mut Table) {
-    let folder = super::room();
-    let three = Three::start(folder.path());
+    let folder = super::scratch_dir();
+    let three = BenchCluster::start(folder.path());
     create_users(&three.client(0).json(), PUBLISHERS);
     let servers: Vec<Server> = (0..3)
-        .map(|place| Measured::node(three.node(place)).server)
+        .map(|index| MeasuredServer::node(three.node(index)).server)
         .collect();
     let rate = runtime().block_on(publish_at(&servers));
     let what = "three nodes: small publications";
     table.figure(what, rate, "/s", Target::AtLeast(5000.0));
     drop(three);
 
-    let folder = super::room();
+    let folder = super::scratch_dir();
     let node = unlimited(&folder.path().join("data"));
     let rest = node.client().json();
     create_users(&rest, SUBSCRIBERS.max(2 * CONTACTS + 2));
-    let measured = Measured::node(&node);
-    for publishers in AT_ONCE {
-        let event = runtime().block_on(spread(&measured, publishers, Duration::ZERO));
+    let measured = MeasuredServer::node(&node);
+    for publishers in CONCURRENT_PUBLISHERS {
+        let event = runtime().block_on(fan_out_cost(&measured, publishers, Duration::ZERO));
         let what = format!("an event for one of {SUBSCRIBERS} subscribers, {publishers} publish");
         table.figure(&what, event, " µs", Target::AtMost(10.0));
     }
-    let event = runtime().block_on(spread(&measured, 1, APART));
+    let event = runtime().block_on(fan_out_cost(&measured, 1, EVENT_SPACING));
     table.figure(
         "the same, if each event comes alone",
         event,
@@ -78,21 +78,21 @@ pub fn measure(table: &mut Table) {
     let alone = runtime().block_on(write_alone());
     let what = "the same bytes written to as many sockets, by a loop that does nothing else";
     table.figure(what, alone, " µs", Target::None);
-    let [quiet, busy] = [0, CONTACTS + 1].map(|first| befriend(&rest, first));
+    let [quiet, busy] = [0, CONTACTS + 1].map(|first| add_contacts(&rest, first));
     runtime().block_on(async {
         let publishers = log_in(&measured.server, busy + 1..busy + 1 + CONTACTS).await;
         for mut client in publishers {
             publish(&mut client, "", MOOD, 0).await;
             client.incoming.until("id='p0'").await.expect("an answer");
         }
-        introduce(&measured, quiet).await;
+        announce_capabilities(&measured, quiet).await;
         let login = format!("a login with {CONTACTS} contacts");
         for (what, user, events) in [
             ("", quiet, 0),
             (" who publish", busy, 0),
             (" who publish, until all events are there", busy, CONTACTS),
         ] {
-            let time = arrive(&measured, user, events).await;
+            let time = login_time(&measured, user, events).await;
             table.figure(&format!("{login}{what}"), time, " ms", Target::None);
         }
     });
@@ -106,7 +106,7 @@ async fn publish(client: &mut Client, to: &str, node: &str, number: usize) {
 }
 
 /// Waits for at least one more occurrence of this text, and returns the number of occurrences.
-async fn heard(incoming: &mut Incoming, mark: &str) -> usize {
+async fn count_received(incoming: &mut Incoming, mark: &str) -> usize {
     let mut count = 0;
     loop {
         while let Some(at) = find(&incoming.read, mark) {
@@ -116,7 +116,7 @@ async fn heard(incoming: &mut Incoming, mark: &str) -> usize {
         if count > 0 {
             return count;
         }
-        let more = timeout(PATIENCE, incoming.more()).await;
+        let more = timeout(DELIVERY_TIMEOUT, incoming.read_more()).await;
         more.expect("everything arrives")
             .expect("the stream is open");
     }
@@ -134,21 +134,21 @@ async fn publish_at(servers: &[Server]) -> f64 {
     for mut client in clients {
         tasks.spawn(async move {
             let (mut sent, mut done) = (0, 0);
-            while done < TIMES {
-                while sent < TIMES && sent - done < WINDOW {
+            while done < ITEMS_PER_PUBLISHER {
+                while sent < ITEMS_PER_PUBLISHER && sent - done < WINDOW {
                     publish(&mut client, "", MOOD, sent).await;
                     sent += 1;
                 }
-                done += heard(&mut client.incoming, "id='p").await;
+                done += count_received(&mut client.incoming, "id='p").await;
             }
         });
     }
     tasks.join_all().await;
-    (PUBLISHERS * TIMES) as f64 / since.elapsed().as_secs_f64()
+    (PUBLISHERS * ITEMS_PER_PUBLISHER) as f64 / since.elapsed().as_secs_f64()
 }
 
 /// CPU microseconds per event delivered to a subscriber.
-async fn spread(measured: &Measured, publishers: usize, apart: Duration) -> f64 {
+async fn fan_out_cost(measured: &MeasuredServer, publishers: usize, apart: Duration) -> f64 {
     let mut clients = log_in(&measured.server, 0..SUBSCRIBERS).await;
     let to = format!(" to='{SERVICE}'");
     let node = format!("news-{publishers}-{}", apart.as_millis());
@@ -176,7 +176,7 @@ async fn spread(measured: &Measured, publishers: usize, apart: Duration) -> f64 
     for client in &mut others {
         let mut count = 0;
         while count < EVENTS {
-            count += heard(&mut client.incoming, "</event>").await;
+            count += count_received(&mut client.incoming, "</event>").await;
         }
     }
     let used = Usage::of(measured.pid) - used;
@@ -213,12 +213,12 @@ async fn write_alone() -> f64 {
 }
 
 /// Adds mutual subscriptions between a user and the following users. Returns the user's number.
-fn befriend(rest: &Rest, first: usize) -> usize {
+fn add_contacts(rest: &Rest, first: usize) -> usize {
     let add = |owner, contact| {
         let (owner, contact) = (user(owner), user(contact));
         let body = format!(r#"{{"jid":"{contact}@example.org","subscriptionType":3}}"#);
         rest.body("POST", &format!("/users/{owner}/roster"), &body)
-            .is(201);
+            .assert_status(201);
     };
     for number in first + 1..=first + CONTACTS {
         add(first, number);
@@ -228,7 +228,7 @@ fn befriend(rest: &Rest, first: usize) -> usize {
 }
 
 /// The presence of a client that wants mood notifications, and its entity capabilities hash.
-fn interested() -> (String, String) {
+fn notify_presence() -> (String, String) {
     let features = format!("client/pc//bench<{MOOD}+notify<");
     let version = STANDARD.encode(Sha1::digest(features));
     let presence = format!(
@@ -238,8 +238,8 @@ fn interested() -> (String, String) {
 }
 
 /// Answers the server's disco#info query for these capabilities, which only the first client gets.
-async fn introduce(measured: &Measured, number: usize) {
-    let (presence, version) = interested();
+async fn announce_capabilities(measured: &MeasuredServer, number: usize) {
+    let (presence, version) = notify_presence();
     let mut client = Client::log_in(&measured.server, number)
         .await
         .expect("a login");
@@ -257,8 +257,8 @@ async fn introduce(measured: &Measured, number: usize) {
 
 /// The median time in milliseconds from the start of a login until all events have arrived. The
 /// client advertises `+notify` for them.
-async fn arrive(measured: &Measured, number: usize, events: usize) -> f64 {
-    let (presence, _) = interested();
+async fn login_time(measured: &MeasuredServer, number: usize, events: usize) -> f64 {
+    let (presence, _) = notify_presence();
     let mut times = Vec::new();
     for _ in 0..LOGINS {
         let since = Instant::now();
@@ -268,7 +268,7 @@ async fn arrive(measured: &Measured, number: usize, events: usize) -> f64 {
         client.send(&presence).await.expect("it is sent");
         let mut count = 0;
         while count < events {
-            count += heard(&mut client.incoming, "</event>").await;
+            count += count_received(&mut client.incoming, "</event>").await;
         }
         times.push(since.elapsed().as_secs_f64() * 1000.0);
     }

@@ -31,19 +31,19 @@ fn get() -> Vec<u8> {
 }
 
 pub fn measure(plan: &Plan, table: &mut Table) {
-    let room = super::room();
-    let node = Node::start_on(room.path());
+    let scratch = super::scratch_dir();
+    let node = Node::start_on(scratch.path());
     create(
         &node,
         r#"{"username":"ann","password":"x","name":"Ann Example","email":"ann@example.org","properties":{"property":[{"key":"team","value":"red"},{"key":"site","value":"north"}]}}"#,
     );
     let body = node.client().json().get("/users/ann").text().to_owned();
-    let beside = bare(&body);
+    let baseline = bare(&body);
     let made = get();
     let make = Arc::new(move |_, _| made.clone());
     let hearth = Load::open(node.server(), CONNECTIONS, make.clone());
     let [a, b] = interleave(
-        [hearth, Load::open(beside.server(), CONNECTIONS, make)],
+        [hearth, Load::open(baseline.server(), CONNECTIONS, make)],
         plan.rounds,
     );
     table.versus(
@@ -57,6 +57,6 @@ pub fn measure(plan: &Plan, table: &mut Table) {
 
 /// Creates a user from JSON.
 pub fn create(node: &Node, user: &str) {
-    let answer = node.client().body("POST", "/users", user);
-    assert_eq!(answer.status, 201, "{}", answer.text());
+    let response = node.client().body("POST", "/users", user);
+    assert_eq!(response.status, 201, "{}", response.text());
 }

@@ -11,8 +11,11 @@ use super::stats::PairedRatio;
 use super::table::{Table, Target};
 use super::usage::Usage;
 use super::writes::{Kind as Write, prepare, property, roster};
-use super::xmpp::{Kind, Measured, create_users, log_in, runtime, talks, unlimited, unlimited_by};
-use super::{Plan, room};
+use super::xmpp::{
+    Kind, MeasuredServer, create_users, log_in, measure_messages, runtime, unlimited,
+    unlimited_with_binary,
+};
+use super::{Plan, scratch_dir};
 
 const RATE_RATIO_MIN: f64 = 0.95;
 const CPU_RATIO_MAX: f64 = 1.05;
@@ -26,10 +29,10 @@ pub fn measure(plan: &Plan, table: &mut Table) {
     let Some(before) = std::env::var_os("HEARTH_BEFORE") else {
         return table.note("An earlier release", "skipped: HEARTH_BEFORE is not set");
     };
-    let room = room();
+    let room = scratch_dir();
     let nodes = [
         unlimited(&room.path().join("now")),
-        unlimited_by(Path::new(&before), &room.path().join("before")),
+        unlimited_with_binary(Path::new(&before), &room.path().join("before")),
     ];
     for node in &nodes {
         prepare(node);
@@ -51,10 +54,10 @@ pub fn measure(plan: &Plan, table: &mut Table) {
             table.paired(&what, "/s", ratio, Target::AtLeast(RATE_RATIO_MIN));
         }
     }
-    measure_clients(plan, &nodes.each_ref().map(Measured::node), table);
+    measure_clients(plan, &nodes.each_ref().map(MeasuredServer::node), table);
 }
 
-fn measure_clients(plan: &Plan, nodes: &[Measured; 2], table: &mut Table) {
+fn measure_clients(plan: &Plan, nodes: &[MeasuredServer; 2], table: &mut Table) {
     let costs = [
         ("a login", None),
         ("an archived message", Some(Kind::Text)),
@@ -64,7 +67,7 @@ fn measure_clients(plan: &Plan, nodes: &[Measured; 2], table: &mut Table) {
         let cpu = |side: usize| match kind {
             Some(kind) => {
                 runtime()
-                    .block_on(talks(&nodes[side], kind, MESSAGES_PER_SENDER))
+                    .block_on(measure_messages(&nodes[side], kind, MESSAGES_PER_SENDER))
                     .0
             }
             None => runtime().block_on(login_cpu_micros(&nodes[side])),
@@ -75,7 +78,7 @@ fn measure_clients(plan: &Plan, nodes: &[Measured; 2], table: &mut Table) {
     }
 }
 
-async fn login_cpu_micros(node: &Measured) -> f64 {
+async fn login_cpu_micros(node: &MeasuredServer) -> f64 {
     let before = Usage::of(node.pid);
     drop(log_in(&node.server, 0..LOGINS_PER_SAMPLE).await);
     (Usage::of(node.pid) - before).cpu as f64 / LOGINS_PER_SAMPLE as f64

@@ -12,9 +12,9 @@ use tokio_rustls::client::TlsStream;
 
 use super::stats::median;
 use super::table::{Table, Target};
-use super::three::Three;
+use super::three::BenchCluster;
 use super::usage::{Usage, memory};
-use super::xmpp::{Measured, arrived, create_users, log_in, runtime};
+use super::xmpp::{MeasuredServer, create_users, log_in, receive_latencies, runtime};
 use crate::xmpp::{Client, Incoming, Server};
 
 const MUC: &str = "http://jabber.org/protocol/muc";
@@ -23,13 +23,13 @@ const WINDOW: usize = 20;
 /// How often a client joins a populated room.
 const JOINS: usize = 20;
 /// How long everything may take to arrive.
-const PATIENCE: Duration = Duration::from_secs(120);
+const DELIVERY_TIMEOUT: Duration = Duration::from_secs(120);
 /// Occupants of the room on three nodes.
 const OCCUPANTS: usize = 100;
 /// How long messages are sent at each rate.
 const SPAN: Duration = Duration::from_secs(10);
 /// The target for the 99th percentile of delivery latency, in milliseconds.
-const DELAY: f64 = 25.0;
+const P99_TARGET_MS: f64 = 25.0;
 
 /// What a room costs.
 #[derive(Clone, Copy, Debug)]
@@ -43,12 +43,12 @@ pub struct RoomCosts {
 }
 
 /// A room whose occupants read everything that they receive.
-struct Meeting {
+struct OccupiedRoom {
     room: String,
     since: Instant,
     outgoing: Vec<WriteHalf<TlsStream<TcpStream>>>,
     /// Message latencies in microseconds.
-    heard: UnboundedReceiver<Vec<u32>>,
+    received: UnboundedReceiver<Vec<u32>>,
     _listening: JoinSet<()>,
 }
 
@@ -71,19 +71,19 @@ async fn accept(owner: &mut Client, room: &str) {
     accepted.expect("the room is open");
 }
 
-async fn listen(mut incoming: Incoming, since: Instant, heard: UnboundedSender<Vec<u32>>) {
+async fn listen(mut incoming: Incoming, since: Instant, received: UnboundedSender<Vec<u32>>) {
     loop {
-        let latencies = arrived(&mut incoming, since).await;
-        if !latencies.is_empty() && heard.send(latencies).is_err() {
+        let latencies = receive_latencies(&mut incoming, since).await;
+        if !latencies.is_empty() && received.send(latencies).is_err() {
             return;
         }
     }
 }
 
-impl Meeting {
+impl OccupiedRoom {
     async fn begin(room: &str, clients: Vec<Client>) -> Self {
         let (since, mut listening) = (Instant::now(), JoinSet::new());
-        let (sender, heard) = unbounded_channel();
+        let (sender, received) = unbounded_channel();
         let mut outgoing = Vec::new();
         for (nick, mut client) in clients.into_iter().enumerate() {
             enter(&mut client, room, nick).await;
@@ -97,7 +97,7 @@ impl Meeting {
             room: room.into(),
             since,
             outgoing,
-            heard,
+            received,
             _listening: listening,
         }
     }
@@ -114,64 +114,68 @@ impl Meeting {
     }
 
     /// Waits until an occupant has received messages, and returns their latencies.
-    async fn hear(&mut self) -> Vec<u32> {
-        let heard = timeout(PATIENCE, self.heard.recv()).await;
-        heard.expect("everything arrives").expect("they listen")
+    async fn receive(&mut self) -> Vec<u32> {
+        let received = timeout(DELIVERY_TIMEOUT, self.received.recv()).await;
+        received.expect("everything arrives").expect("they listen")
     }
 }
 
 /// KiB per client when all are in one room. The server must be freshly started, or it would reuse
 /// memory that it has already allocated.
-pub async fn occupants(measured: &Measured, clients: Vec<Client>) -> f64 {
-    let (people, held) = (clients.len() as f64, memory(measured.pid));
-    let _meeting = Meeting::begin("crowd@conference.example.org", clients).await;
+pub async fn occupants(measured: &MeasuredServer, clients: Vec<Client>) -> f64 {
+    let (occupant_count, held) = (clients.len() as f64, memory(measured.pid));
+    let _meeting = OccupiedRoom::begin("crowd@conference.example.org", clients).await;
     sleep(Duration::from_secs(2)).await;
-    memory(measured.pid).saturating_sub(held) as f64 / people / 1024.0
+    memory(measured.pid).saturating_sub(held) as f64 / occupant_count / 1024.0
 }
 
 /// Measures a room with this many occupants, one of whom sends `messages` messages. They are
 /// archived.
-pub async fn meet(measured: &Measured, people: usize, messages: usize) -> RoomCosts {
-    let room = format!("bench{people}@conference.example.org");
-    let mut clients = log_in(&measured.server, 0..people + 1).await;
+pub async fn measure_room(
+    measured: &MeasuredServer,
+    occupant_count: usize,
+    messages: usize,
+) -> RoomCosts {
+    let room = format!("bench{occupant_count}@conference.example.org");
+    let mut clients = log_in(&measured.server, 0..occupant_count + 1).await;
     let mut late = clients.pop().expect("one more client");
-    let mut meeting = Meeting::begin(&room, clients).await;
+    let mut meeting = OccupiedRoom::begin(&room, clients).await;
     let mut joins = Vec::new();
     for _ in 0..JOINS {
         let begin = Instant::now();
-        enter(&mut late, &room, people).await;
+        enter(&mut late, &room, occupant_count).await;
         joins.push(begin.elapsed().as_secs_f64() * 1000.0);
-        let leave = format!("<presence to='{room}/n{people}' type='unavailable'/>");
+        let leave = format!("<presence to='{room}/n{occupant_count}' type='unavailable'/>");
         late.send(&leave).await.expect("it is sent");
         let left = late.incoming.until("type='unavailable'").await;
         left.expect("it leaves");
     }
     let (used, since) = (Usage::of(measured.pid), Instant::now());
-    let mut heard = 0;
+    let mut received = 0;
     for sent in 1..=messages {
         meeting.say(0).await;
-        while sent * people > heard + WINDOW * people {
-            heard += meeting.hear().await.len();
+        while sent * occupant_count > received + WINDOW * occupant_count {
+            received += meeting.receive().await.len();
         }
     }
-    while heard < messages * people {
-        heard += meeting.hear().await.len();
+    while received < messages * occupant_count {
+        received += meeting.receive().await.len();
     }
     let (used, span) = (Usage::of(measured.pid) - used, since.elapsed());
     RoomCosts {
-        delivery: used.cpu as f64 / heard as f64,
-        rate: heard as f64 / span.as_secs_f64(),
+        delivery: used.cpu as f64 / received as f64,
+        rate: received as f64 / span.as_secs_f64(),
         join: median(joins),
     }
 }
 
 /// Measures message latency in a room whose occupants are on three nodes, at several rates.
-pub fn talk(table: &mut Table) {
-    let folder = super::room();
-    let three = Three::start(folder.path());
+pub fn measure_latency(table: &mut Table) {
+    let folder = super::scratch_dir();
+    let three = BenchCluster::start(folder.path());
     create_users(&three.client(0).json(), OCCUPANTS);
     let servers: Vec<Server> = (0..3)
-        .map(|place| Measured::node(three.node(place)).server)
+        .map(|index| MeasuredServer::node(three.node(index)).server)
         .collect();
     runtime().block_on(async {
         let mut clients = Vec::new();
@@ -179,41 +183,41 @@ pub fn talk(table: &mut Table) {
             let client = Client::log_in(&servers[number % 3], number).await;
             clients.push(client.expect("a login"));
         }
-        let mut meeting = Meeting::begin("bench@conference.example.org", clients).await;
+        let mut meeting = OccupiedRoom::begin("bench@conference.example.org", clients).await;
         let mut highest = 0;
         for rate in [50, 100, 200, 300, 400, 600, 800] {
-            let [middle, most] = at_rate(&mut meeting, rate).await;
+            let [p50, p99] = at_rate(&mut meeting, rate).await;
             let what = format!("a room of {OCCUPANTS} on three nodes, {rate} messages/s");
             let target = match rate {
-                200 => Target::AtMost(DELAY),
+                200 => Target::AtMost(P99_TARGET_MS),
                 _ => Target::None,
             };
-            table.figure(&format!("{what}: median"), middle, "ms", Target::None);
-            table.figure(&format!("{what}: 99 %"), most, "ms", target);
-            if most > 10.0 * DELAY {
+            table.figure(&format!("{what}: median"), p50, "ms", Target::None);
+            table.figure(&format!("{what}: 99 %"), p99, "ms", target);
+            if p99 > 10.0 * P99_TARGET_MS {
                 break;
             }
-            highest = if most <= DELAY { rate } else { highest };
+            highest = if p99 <= P99_TARGET_MS { rate } else { highest };
         }
-        let what = format!("highest of these rates with 99 % below {DELAY} ms");
+        let what = format!("highest of these rates with 99 % below {P99_TARGET_MS} ms");
         table.figure(&what, f64::from(highest), "/s", Target::AtLeast(200.0));
     });
 }
 
 /// The median and 99th percentile of delivery latency, in milliseconds.
-async fn at_rate(meeting: &mut Meeting, rate: u32) -> [f64; 2] {
+async fn at_rate(meeting: &mut OccupiedRoom, rate: u32) -> [f64; 2] {
     let count = rate as usize * SPAN.as_secs() as usize;
     let mut ticks = interval(Duration::from_secs(1) / rate);
     let mut latencies = Vec::with_capacity(count * OCCUPANTS);
     for number in 0..count {
         ticks.tick().await;
         meeting.say(number % OCCUPANTS).await;
-        while let Ok(heard) = meeting.heard.try_recv() {
-            latencies.extend(heard);
+        while let Ok(received) = meeting.received.try_recv() {
+            latencies.extend(received);
         }
     }
     while latencies.len() < count * OCCUPANTS {
-        latencies.extend(meeting.hear().await);
+        latencies.extend(meeting.receive().await);
     }
     latencies.sort_unstable();
     [50, 99].map(|part| f64::from(latencies[latencies.len() * part / 100]) / 1000.0)

@@ -16,7 +16,7 @@ pub const BASE: &str = "dc=example,dc=org";
 pub const READER: &str = "cn=reader,dc=example,dc=org";
 pub const HOST: &str = "127.0.0.1";
 const MODULES: &str = "/usr/lib/ldap";
-const PATIENCE: Duration = Duration::from_secs(60);
+const START_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// A server that speaks StartTLS.
 pub struct Slapd {
@@ -32,37 +32,37 @@ pub fn dn(number: usize) -> String {
 
 impl Slapd {
     /// Starts it with users whose passwords are hashed with this scheme.
-    pub fn start(room: &Path, people: usize, scheme: &str) -> io::Result<Self> {
+    pub fn start(dir: &Path, users: usize, scheme: &str) -> io::Result<Self> {
         let run = |command: &str| {
             let mut words = command.split(' ');
             let mut program = Command::new(words.next().unwrap_or_default());
-            let done = program.args(words).current_dir(room).output()?;
+            let done = program.args(words).current_dir(dir).output()?;
             assert!(done.status.success(), "{command}: {done:?}");
             String::from_utf8(done.stdout).map_err(io::Error::other)
         };
-        std::fs::create_dir(room.join("ldap"))?;
-        std::fs::write(room.join("slapd.conf"), configuration())?;
+        std::fs::create_dir(dir.join("ldap"))?;
+        std::fs::write(dir.join("slapd.conf"), configuration())?;
         run(&format!(
             "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -keyout key.pem -out cert.pem -subj /CN=directory -addext subjectAltName=IP:{HOST} -addext basicConstraints=CA:FALSE"
         ))?;
         let hash = run(&format!(
             "/usr/sbin/slappasswd -n -o module-path={MODULES} -o module-load=argon2 -h {{{scheme}}} -s {PASSWORD}"
         ))?;
-        write_people(&room.join("people.ldif"), people, &hash)?;
+        write_users(&dir.join("people.ldif"), users, &hash)?;
         run("/usr/sbin/slapadd -q -f slapd.conf -l people.ldif")?;
 
         let address = free_address();
         let mut slapd = Command::new(PROGRAM);
         slapd.args(["-d", "0", "-f", "slapd.conf", "-h"]);
-        slapd.arg(format!("ldap://{address}")).current_dir(room);
+        slapd.arg(format!("ldap://{address}")).current_dir(dir);
         let process = Contender::of(slapd.stderr(Stdio::null()).spawn()?, address);
-        let connected = wait_for("slapd", PATIENCE, || {
-            TcpStream::connect(&process.address).map_err(|why| why.to_string())
+        let connected = wait_for("slapd", START_TIMEOUT, || {
+            TcpStream::connect(&process.address).map_err(|error| error.to_string())
         });
         Ok(Self {
             process,
             port: connected.peer_addr()?.port(),
-            certificate: room.join("cert.pem"),
+            certificate: dir.join("cert.pem"),
         })
     }
 }
@@ -89,13 +89,13 @@ index uid eq,pres
     )
 }
 
-fn write_people(file: &Path, people: usize, hash: &str) -> io::Result<()> {
+fn write_users(file: &Path, users: usize, hash: &str) -> io::Result<()> {
     let mut file = BufWriter::new(File::create(file)?);
     writeln!(
         file,
         "dn: {BASE}\nobjectClass: organization\nobjectClass: dcObject\no: x\ndc: example\n"
     )?;
-    for number in 0..people {
+    for number in 0..users {
         let (dn, name) = (dn(number), user(number));
         writeln!(
             file,

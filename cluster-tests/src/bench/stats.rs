@@ -118,7 +118,7 @@ mod tests {
     }
 
     #[test]
-    fn a_summary_is_of_medians() {
+    fn a_summary_uses_medians() {
         let usage = Usage {
             cpu: 1000,
             sleeps: 50,

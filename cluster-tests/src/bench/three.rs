@@ -11,12 +11,12 @@ use crate::node::{Node, serve};
 use crate::rest::Client;
 
 /// How long three nodes may take to become a cluster.
-const PATIENCE: Duration = Duration::from_secs(120);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(120);
 /// The cluster secret.
 const CLUSTER_SECRET: &str = "the secret of a benchmark";
 
 /// Three nodes of Hearth.
-pub struct Three {
+pub struct BenchCluster {
     addresses: Vec<String>,
     config: PathBuf,
     data: Vec<PathBuf>,
@@ -25,34 +25,37 @@ pub struct Three {
 }
 
 /// An address that is free for now.
-pub fn free() -> String {
+pub fn free_address() -> String {
     let listener = TcpListener::bind("127.0.0.1:0").expect("a free port");
     listener.local_addr().expect("its address").to_string()
 }
 
 /// Polls until `poll` returns a value.
-pub fn wait_for<T>(what: &str, mut ask: impl FnMut() -> Option<T>) -> T {
+pub fn wait_for<T>(what: &str, mut poll: impl FnMut() -> Option<T>) -> T {
     let since = Instant::now();
     loop {
-        if let Some(answer) = ask() {
+        if let Some(answer) = poll() {
             return answer;
         }
-        assert!(since.elapsed() < PATIENCE, "timed out waiting for {what}");
+        assert!(
+            since.elapsed() < WAIT_TIMEOUT,
+            "timed out waiting for {what}"
+        );
         std::thread::sleep(Duration::from_millis(20));
     }
 }
 
-impl Three {
+impl BenchCluster {
     /// Starts the nodes with their data in `dir`. Leadership moves to the senior member quickly.
-    pub fn start(room: &Path) -> Self {
-        let addresses: Vec<String> = (0..3).map(|_| free()).collect();
-        let config = room.join("three.toml");
+    pub fn start(dir: &Path) -> Self {
+        let addresses: Vec<String> = (0..3).map(|_| free_address()).collect();
+        let config = dir.join("three.toml");
         std::fs::write(
             &config,
             "[cluster]\ntransfer_after_ms = 500\n[xmpp]\nstanzas_per_s = 0\nbytes_per_s = 0\n",
         )
         .expect("a configuration file");
-        let data = (0..3).map(|n| room.join(format!("node{n}"))).collect();
+        let data = (0..3).map(|n| dir.join(format!("node{n}"))).collect();
         let mut three = Self {
             addresses,
             config,
@@ -111,42 +114,42 @@ impl Three {
 
     /// The numbers of the leader and of a follower.
     pub fn leader_and_follower(&self) -> (usize, usize) {
-        let leader = wait_for("a leader", || self.place_of("leader"));
-        let follower = (0..3).find(|place| *place != leader && self.nodes[*place].is_some());
+        let leader = wait_for("a leader", || self.index_of("leader"));
+        let follower = (0..3).find(|index| *index != leader && self.nodes[*index].is_some());
         (leader, follower.expect("a node that follows"))
     }
 
     /// The number of the node for which this field of the status is true.
-    pub fn place_of(&self, what: &str) -> Option<usize> {
+    pub fn index_of(&self, what: &str) -> Option<usize> {
         let all = self.overview()?;
         let node = all["nodes"]
             .as_array()?
             .iter()
             .find(|node| node[what] == true)?;
         let id = node["id"].as_u64()?;
-        (0..3).find(|place| self.nodes[*place].as_ref().and_then(own_id) == Some(id))
+        (0..3).find(|index| self.nodes[*index].as_ref().and_then(own_id) == Some(id))
     }
 
-    pub fn client(&self, place: usize) -> Client {
-        self.node(place).client()
+    pub fn client(&self, index: usize) -> Client {
+        self.node(index).client()
     }
 
-    pub fn node(&self, place: usize) -> &Node {
-        self.nodes[place].as_ref().expect("a node that runs")
+    pub fn node(&self, index: usize) -> &Node {
+        self.nodes[index].as_ref().expect("a node that runs")
     }
 
     /// Kills a node.
-    pub fn kill(&mut self, place: usize) {
-        if let Some(node) = self.nodes[place].take() {
+    pub fn kill(&mut self, index: usize) {
+        if let Some(node) = self.nodes[index].take() {
             node.kill();
         }
     }
 
     /// Starts a node again on these cores, and waits until it has caught up.
-    pub fn restart(&mut self, place: usize, cores: &str) {
-        self.nodes[place] = Some(Node::spawn(
-            on(cores, &self.command(place)),
-            &self.data[place],
+    pub fn restart(&mut self, index: usize, cores: &str) {
+        self.nodes[index] = Some(Node::spawn(
+            pinned_command(cores, &self.command(index)),
+            &self.data[index],
         ));
         self.await_all();
     }
@@ -176,7 +179,7 @@ pub fn all_cores() -> String {
 }
 
 /// Pins this process and all running nodes to these cores.
-pub fn keep_to(cores: &str, three: &Three) {
+pub fn pin_to_cores(cores: &str, three: &BenchCluster) {
     for pid in three.running().map(Node::pid).chain([std::process::id()]) {
         let kept = Command::new("taskset")
             .args(["-a", "-c", "-p", cores, &pid.to_string()])
@@ -190,7 +193,7 @@ pub fn keep_to(cores: &str, three: &Three) {
 }
 
 /// The same command, on these cores.
-fn on(cores: &str, command: &Command) -> Command {
+fn pinned_command(cores: &str, command: &Command) -> Command {
     let mut there = Command::new("taskset");
     there
         .args(["-c", cores])

@@ -108,7 +108,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn work_and_sleep_are_seen() {
+    fn cpu_time_and_context_switches_are_counted() {
         let before = Usage::of(std::process::id());
         std::thread::sleep(Duration::from_millis(1));
         let begin = Instant::now();

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use super::Plan;
 use super::http::request;
-use super::load::{Load, Make, interleave};
+use super::load::{Load, RequestFactory, interleave};
 use super::reads::{basic, create};
 use super::table::Table;
 use crate::node::Node;
@@ -16,8 +16,8 @@ const CONNECTIONS: [usize; 3] = [1, 64, 256];
 const USERS: usize = 256;
 
 pub fn measure(plan: &Plan, table: &mut Table) {
-    let room = super::room();
-    let node = Node::start_on(&room.path().join("data"));
+    let scratch = super::scratch_dir();
+    let node = Node::start_on(&scratch.path().join("data"));
     prepare(&node);
     let mut wave = 0;
     let kinds: [(&str, Kind); 2] = [("property PUT", property), ("roster POST", roster)];
@@ -32,7 +32,7 @@ pub fn measure(plan: &Plan, table: &mut Table) {
 }
 
 /// Builds the requests for one kind of write. Different waves add different roster items.
-pub type Kind = fn(u64) -> Make;
+pub type Kind = fn(u64) -> RequestFactory;
 
 /// Creates the accounts, and the properties that are overwritten.
 pub fn prepare(node: &Node) {
@@ -62,7 +62,7 @@ pub fn json(method: &str, target: &str, body: &str) -> Vec<u8> {
 }
 
 /// Overwrites one property per connection.
-pub fn property(_: u64) -> Make {
+pub fn property(_: u64) -> RequestFactory {
     Arc::new(|connection, n| {
         let (key, value) = (format!("bench.p{connection}"), format!("value {n}"));
         json(
@@ -74,7 +74,7 @@ pub fn property(_: u64) -> Make {
 }
 
 /// Adds a contact to a roster. No contact is added twice in a run.
-pub fn roster(wave: u64) -> Make {
+pub fn roster(wave: u64) -> RequestFactory {
     Arc::new(move |connection, n| {
         let (owner, body) = contact(wave, connection, n);
         json("POST", &format!("/users/{owner}/roster"), &body)

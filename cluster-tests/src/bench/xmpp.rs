@@ -11,11 +11,11 @@ use tokio::task::JoinSet;
 use tokio::time::{interval, sleep, timeout};
 
 use super::contenders::prosody;
-use super::rooms::{RoomCosts, meet, occupants};
+use super::rooms::{RoomCosts, measure_room, occupants};
 use super::table::{Table, Target};
-use super::three::Three;
+use super::three::BenchCluster;
 use super::usage::{Usage, memory};
-use crate::node::{Node, binary, serve_by};
+use crate::node::{Node, binary, serve_with_binary};
 use crate::rest::Client as Rest;
 use crate::xmpp::{Client, Incoming, PASSWORD, Server, find, user};
 
@@ -30,15 +30,15 @@ const WINDOW: usize = 20;
 /// Occupants of a room, and messages sent to it.
 const ROOMS: [(usize, usize); 3] = [(30, 2000), (100, 1000), (SESSIONS - 1, 200)];
 /// How many clients log in at once.
-const TOGETHER: usize = 16;
+const CONCURRENT_LOGINS: usize = 16;
 
 /// A server that can be measured.
-pub struct Measured {
+pub struct MeasuredServer {
     pub pid: u32,
     pub server: Server,
 }
 
-impl Measured {
+impl MeasuredServer {
     /// This node of Hearth.
     pub fn node(node: &Node) -> Self {
         let address = node.log();
@@ -89,17 +89,17 @@ pub fn create_users(rest: &Rest, count: usize) {
         )
     };
     for number in 0..count {
-        rest.body("POST", "/users", &one(number)).is(201);
+        rest.body("POST", "/users", &one(number)).assert_status(201);
     }
 }
 
 /// Logs in users, with limited concurrency.
 pub async fn log_in(server: &Server, users: std::ops::Range<usize>) -> Vec<Client> {
-    let (places, mut tasks) = (Arc::new(Semaphore::new(TOGETHER)), JoinSet::new());
+    let (permits, mut tasks) = (Arc::new(Semaphore::new(CONCURRENT_LOGINS)), JoinSet::new());
     for number in users {
-        let (places, server) = (Arc::clone(&places), server.clone());
+        let (permits, server) = (Arc::clone(&permits), server.clone());
         tasks.spawn(async move {
-            let _place = places.acquire().await;
+            let _place = permits.acquire().await;
             (
                 number,
                 Client::log_in(&server, number).await.expect("a login"),
@@ -129,16 +129,16 @@ struct Costs {
 
 /// Measures one node, and Prosody where it is installed.
 pub fn measure(table: &mut Table) {
-    let room = super::room();
-    let node = unlimited(&room.path().join("hearth"));
+    let scratch = super::scratch_dir();
+    let node = unlimited(&scratch.path().join("hearth"));
     create_users(&node.client().json(), SESSIONS);
-    let measured = Measured::node(&node);
+    let measured = MeasuredServer::node(&node);
     let hearth = costs(&measured);
-    let other = prosody(&room.path().join("prosody"), node.data(), SESSIONS);
+    let other = prosody(&scratch.path().join("prosody"), node.data(), SESSIONS);
     let other = other.map(|(contender, address)| {
         let pid = contender.server().1;
         let server = Server::new(address, &node.data().join("xmpp-cert.pem"));
-        costs(&Measured { pid, server })
+        costs(&MeasuredServer { pid, server })
     });
     let mut row = |what: &str, unit: &str, figure: fn(&Costs) -> f64, target| {
         let beside = other.as_ref().map(|costs| ("Prosody", figure(costs)));
@@ -177,11 +177,11 @@ pub fn measure(table: &mut Table) {
         at_most(25.0),
     );
     row("chat states", "/s", |one| one.state.1, Target::None);
-    for (at, (people, _)) in ROOMS.iter().enumerate() {
+    for (at, (occupant_count, _)) in ROOMS.iter().enumerate() {
         let mut row = |what: &str, unit: &str, figure: fn(&RoomCosts) -> f64, target| {
             let beside = other.as_ref();
             let beside = beside.map(|costs| ("Prosody", figure(&costs.rooms[at])));
-            let what = format!("a room of {people}: {what}");
+            let what = format!("a room of {occupant_count}: {what}");
             table.pair(&what, unit, figure(&hearth.rooms[at]), beside, target);
         };
         row(
@@ -197,20 +197,20 @@ pub fn measure(table: &mut Table) {
 
 /// Starts a node without client rate limits.
 pub fn unlimited(data: &Path) -> Node {
-    unlimited_by(&binary(), data)
+    unlimited_with_binary(&binary(), data)
 }
 
 /// Like [`unlimited`], with this binary.
-pub fn unlimited_by(program: &Path, data: &Path) -> Node {
+pub fn unlimited_with_binary(program: &Path, data: &Path) -> Node {
     let config = data.with_extension("toml");
     let limits = "[xmpp]\nstanzas_per_s = 0\nbytes_per_s = 0\n";
     std::fs::write(&config, limits).expect("a configuration file");
-    let mut command = serve_by(program, data, "127.0.0.1:0");
+    let mut command = serve_with_binary(program, data, "127.0.0.1:0");
     command.arg("--config").arg(config);
     Node::spawn(command, data)
 }
 
-fn costs(measured: &Measured) -> Costs {
+fn costs(measured: &MeasuredServer) -> Costs {
     runtime().block_on(async {
         let (used, held) = (Usage::of(measured.pid), memory(measured.pid));
         let clients = log_in(&measured.server, 0..SESSIONS).await;
@@ -219,12 +219,12 @@ fn costs(measured: &Measured) -> Costs {
         let each = |all: u64| all as f64 / SESSIONS as f64;
         let occupant = occupants(measured, clients).await;
         let (text, state) = (
-            talks(measured, Kind::Text, MESSAGES).await,
-            talks(measured, Kind::ChatState, MESSAGES).await,
+            measure_messages(measured, Kind::Text, MESSAGES).await,
+            measure_messages(measured, Kind::ChatState, MESSAGES).await,
         );
         let mut rooms = Vec::new();
-        for (people, messages) in ROOMS {
-            rooms.push(meet(measured, people, messages).await);
+        for (occupant_count, messages) in ROOMS {
+            rooms.push(measure_room(measured, occupant_count, messages).await);
         }
         Costs {
             memory: each(held) / 1024.0,
@@ -238,7 +238,11 @@ fn costs(measured: &Measured) -> Costs {
 }
 
 /// Returns CPU microseconds per message, and messages per second.
-pub async fn talks(measured: &Measured, kind: Kind, messages: usize) -> (f64, f64) {
+pub async fn measure_messages(
+    measured: &MeasuredServer,
+    kind: Kind,
+    messages: usize,
+) -> (f64, f64) {
     let clients = log_in(&measured.server, 0..2 * PAIRS).await;
     let (used, since) = (Usage::of(measured.pid), Instant::now());
     exchange(clients, kind, messages).await;
@@ -270,7 +274,7 @@ async fn exchange(clients: Vec<Client>, kind: Kind, messages: usize) {
             let receive = async {
                 let mut received = 0;
                 while received < messages {
-                    let count = arrived(&mut incoming, since).await.len();
+                    let count = receive_latencies(&mut incoming, since).await.len();
                     free.add_permits(count);
                     received += count;
                 }
@@ -285,8 +289,8 @@ async fn exchange(clients: Vec<Client>, kind: Kind, messages: usize) {
 }
 
 /// Waits for messages and returns the latency of each, in microseconds.
-pub async fn arrived(incoming: &mut Incoming, since: Instant) -> Vec<u32> {
-    incoming.more().await.expect("the stream is open");
+pub async fn receive_latencies(incoming: &mut Incoming, since: Instant) -> Vec<u32> {
+    incoming.read_more().await.expect("the stream is open");
     let now = since.elapsed().as_micros();
     let mut latencies = Vec::new();
     let mut read = &incoming.read[..];
@@ -304,18 +308,18 @@ pub async fn arrived(incoming: &mut Incoming, since: Instant) -> Vec<u32> {
 }
 
 /// Measures message latency across three nodes, at several rates.
-pub fn talk(table: &mut Table) {
-    let room = super::room();
-    let three = Three::start(room.path());
+pub fn measure_latency(table: &mut Table) {
+    let scratch = super::scratch_dir();
+    let three = BenchCluster::start(scratch.path());
     create_users(&three.client(0).json(), 2 * PAIRS);
     let servers: Vec<_> = (0..3)
-        .map(|place| Measured::node(three.node(place)).server)
+        .map(|index| MeasuredServer::node(three.node(index)).server)
         .collect();
     for rate in [500, 1000, 2000, 4000] {
         let mut latencies = runtime().block_on(at_rate(&servers, rate));
         latencies.sort_unstable();
         let at = |part: usize| latencies.get(latencies.len() * part / 100).copied();
-        let [middle, most] = [50, 99].map(|part| f64::from(at(part).unwrap_or_default()) / 1000.0);
+        let [p50, p99] = [50, 99].map(|part| f64::from(at(part).unwrap_or_default()) / 1000.0);
         let target = if rate == 500 {
             Target::AtMost(25.0)
         } else {
@@ -323,13 +327,13 @@ pub fn talk(table: &mut Table) {
         };
         table.figure(
             &format!("three nodes, {rate} messages/s: median"),
-            middle,
+            p50,
             "ms",
             Target::None,
         );
         table.figure(
             &format!("three nodes, {rate} messages/s: 99 %"),
-            most,
+            p99,
             "ms",
             target,
         );
@@ -359,7 +363,7 @@ async fn at_rate(servers: &[Server], rate: usize) -> Vec<u32> {
             let receive = async {
                 let mut latencies = Vec::new();
                 while latencies.len() < count {
-                    latencies.extend(arrived(&mut incoming, since).await);
+                    latencies.extend(receive_latencies(&mut incoming, since).await);
                 }
                 latencies
             };

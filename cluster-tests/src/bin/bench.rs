@@ -20,7 +20,7 @@ fn main() {
     let mut args = std::env::args().skip(1);
     let mut plan = Plan {
         only: Vec::new(),
-        many: 1_000_000,
+        users: 1_000_000,
         rounds: 7,
         entries: 1_000_000,
         sessions: 10_000,
@@ -34,7 +34,7 @@ fn main() {
         };
         match arg.as_str() {
             contenders::BARE => return contenders::serve_bare(&args.next().expect("a body")),
-            "--users" => plan.many = number(),
+            "--users" => plan.users = number(),
             "--rounds" => plan.rounds = number(),
             "--entries" => plan.entries = number(),
             "--sessions" => plan.sessions = number(),

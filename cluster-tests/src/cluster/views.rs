@@ -4,17 +4,17 @@ use std::time::{Duration, Instant};
 
 use serde_json::Value;
 
-use super::{Cluster, PATIENCE};
+use super::{Cluster, WAIT_TIMEOUT};
 use crate::rest::BASE;
 
 /// The timeout for a status request. The node queries all others, some of which may be down.
-const QUICK: Duration = Duration::from_secs(5);
+const STATUS_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The maximum number of voters.
-const MOST_VOTERS: usize = 5;
+const MAX_VOTERS: usize = 5;
 
 /// The pause between two attempts.
-const LOOK: Duration = Duration::from_millis(50);
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 impl Cluster {
     /// The status of the cluster, as this node sees it.
@@ -22,16 +22,17 @@ impl Cluster {
     /// # Errors
     /// The node does not answer in time, or not with 200.
     pub fn status(&self, node: usize) -> Result<Value, String> {
-        let answer =
-            self.client(node)
-                .patience(QUICK)
-                .try_absolute("GET", "/hearth/v1/cluster", None);
-        match answer {
-            Ok(answer) if answer.status == 200 => Ok(answer.value()),
-            Ok(answer) => Err(format!(
+        let response = self.client(node).timeout(STATUS_TIMEOUT).try_absolute(
+            "GET",
+            "/hearth/v1/cluster",
+            None,
+        );
+        match response {
+            Ok(response) if response.status == 200 => Ok(response.value()),
+            Ok(response) => Err(format!(
                 "node {node} answers {}: {}",
-                answer.status,
-                answer.text()
+                response.status,
+                response.text()
             )),
             Err(error) => Err(format!("node {node}: {error}")),
         }
@@ -42,20 +43,21 @@ impl Cluster {
     /// # Errors
     /// They report no leader, or different ones.
     pub fn leader(&self, asked: &[usize]) -> Result<usize, String> {
-        let told = asked
+        let statuses = asked
             .iter()
             .map(|node| self.status(*node))
             .collect::<Result<Vec<_>, _>>()?;
-        let first = &told[0]["leader"];
-        if first.is_null() || told.iter().any(|status| status["leader"] != *first) {
+        let first = &statuses[0]["leader"];
+        if first.is_null() || statuses.iter().any(|status| status["leader"] != *first) {
             return Err(format!(
                 "leaders {:?}",
-                told.iter()
+                statuses
+                    .iter()
                     .map(|status| &status["leader"])
                     .collect::<Vec<_>>()
             ));
         }
-        let nodes = told[0]["nodes"].as_array().ok_or("no nodes")?;
+        let nodes = statuses[0]["nodes"].as_array().ok_or("no nodes")?;
         let found = nodes
             .iter()
             .find(|node| node["id"] == *first)
@@ -71,30 +73,30 @@ impl Cluster {
     }
 
     /// Waits until all running nodes have the same checksum of the state at one index.
-    pub fn same_state(&self) {
+    pub fn wait_for_equal_checksums(&self) {
         let asked = (0..self.members.len())
             .find(|node| self.runs(*node))
             .expect("a node runs");
-        wait_for("equal checksums", PATIENCE, || {
-            let answer =
+        wait_for("equal checksums", WAIT_TIMEOUT, || {
+            let response =
                 self.client(asked)
                     .absolute("GET", "/hearth/v1/cluster?checksum=true", None);
-            let sums: Vec<_> = answer.value()["nodes"]
+            let sums: Vec<_> = response.value()["nodes"]
                 .as_array()
                 .into_iter()
                 .flatten()
                 .map(|node| node["checksum"].clone())
                 .collect();
-            let told: Vec<_> = sums.iter().filter(|sum| !sum.is_null()).collect();
+            let reported: Vec<_> = sums.iter().filter(|sum| !sum.is_null()).collect();
             assert!(
-                told.windows(2).all(|two| two[0] == two[1]),
+                reported.windows(2).all(|two| two[0] == two[1]),
                 "states differ: {}",
-                answer.text()
+                response.text()
             );
-            if told.len() == self.running().len() {
+            if reported.len() == self.running().len() {
                 Ok(())
             } else {
-                Err(answer.text())
+                Err(response.text())
             }
         });
     }
@@ -107,34 +109,34 @@ impl Cluster {
     }
 
     /// Waits until all running nodes agree on the leader, the members and the last applied entry.
-    pub fn settled(&self) {
+    pub fn wait_until_settled(&self) {
         let running = self.running();
-        wait_for("the running nodes to agree", PATIENCE, || {
-            self.agreed(&running)
+        wait_for("the running nodes to agree", WAIT_TIMEOUT, || {
+            self.check_agreement(&running)
         });
     }
 
     /// A node that restarts quickly may still be listed as up with its old incarnation when it
     /// serves again.
     fn is_ready(&self, node: usize) -> Result<(), String> {
-        let answer = self.client(node).patience(QUICK).try_absolute(
+        let response = self.client(node).timeout(STATUS_TIMEOUT).try_absolute(
             "GET",
             &format!("{BASE}/system/readiness"),
             None,
         );
-        match answer {
-            Ok(answer) if answer.status == 200 => Ok(()),
-            Ok(answer) => Err(format!("node {node} is not ready: {}", answer.text())),
+        match response {
+            Ok(response) if response.status == 200 => Ok(()),
+            Ok(response) => Err(format!("node {node} is not ready: {}", response.text())),
             Err(error) => Err(format!("node {node}: {error}")),
         }
     }
 
-    /// The same as [`Cluster::settled`] for these nodes, without waiting.
+    /// The same as [`Cluster::wait_until_settled`] for these nodes, without waiting.
     ///
     /// # Errors
     /// What they do not agree on.
-    pub fn agreed(&self, nodes: &[usize]) -> Result<(), String> {
-        let told = nodes
+    pub fn check_agreement(&self, nodes: &[usize]) -> Result<(), String> {
+        let statuses = nodes
             .iter()
             .map(|node| self.status(*node))
             .collect::<Result<Vec<_>, _>>()?;
@@ -147,7 +149,7 @@ impl Cluster {
             "senior",
             "applied",
         ] {
-            let values: Vec<_> = told.iter().map(|status| &status[field]).collect();
+            let values: Vec<_> = statuses.iter().map(|status| &status[field]).collect();
             if values
                 .iter()
                 .any(|value| *value != values[0] || (field != "learners" && value.is_null()))
@@ -162,17 +164,17 @@ impl Cluster {
             })
         };
         let (voters, all) = (
-            count(&told[0], "voters"),
-            count(&told[0], "voters") + count(&told[0], "learners"),
+            count(&statuses[0], "voters"),
+            count(&statuses[0], "voters") + count(&statuses[0], "learners"),
         );
-        let whole =
-            voters == all.min(MOST_VOTERS) && told.iter().all(|status| up(status) == nodes.len());
+        let whole = voters == all.min(MAX_VOTERS)
+            && statuses.iter().all(|status| up(status) == nodes.len());
         if whole && all >= nodes.len() {
             Ok(())
         } else {
             Err(format!(
                 "{voters} voters of {all} members, not all up: {}",
-                told[0]
+                statuses[0]
             ))
         }
     }
@@ -182,17 +184,17 @@ impl Cluster {
 #[track_caller]
 pub fn wait_for<T>(
     what: &str,
-    within: Duration,
+    timeout: Duration,
     mut probe: impl FnMut() -> Result<T, String>,
 ) -> T {
     let since = Instant::now();
     loop {
         match probe() {
             Ok(found) => return found,
-            Err(seen) if since.elapsed() > within => {
-                panic!("waited {within:?} for {what}; last: {seen}")
+            Err(seen) if since.elapsed() > timeout => {
+                panic!("waited {timeout:?} for {what}; last: {seen}")
             }
-            Err(_) => std::thread::sleep(LOOK),
+            Err(_) => std::thread::sleep(POLL_INTERVAL),
         }
     }
 }

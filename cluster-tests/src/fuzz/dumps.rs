@@ -36,7 +36,7 @@ fn import(path: &Path) {
     };
     assert!(!dump.report.to_string().is_empty() && dump.report.to_json().is_object());
     let mut newest = None;
-    let given = dump.give(&|file| Box::new(file), &mut |line| {
+    let given = dump.emit(&|file| Box::new(file), &mut |line| {
         let json = serde_json::to_string(&line).expect("a line is JSON");
         assert_eq!(
             serde_json::from_str::<Line>(&json).ok().as_ref(),

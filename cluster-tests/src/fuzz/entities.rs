@@ -48,19 +48,19 @@ pub fn vcard(bytes: &[u8]) {
 
 fn from_xml<E: Entity + Readable + Debug>(bytes: &[u8]) {
     if let Ok(read) = E::from_xml(bytes, &Limits::default()) {
-        survives(&read);
+        assert_round_trip(&read);
     }
 }
 
 fn from_json<E: Entity + Readable + Debug>(bytes: &[u8]) {
     if let Ok(Some(read)) = E::from_json(bytes, &Limits::default()) {
-        survives(&read);
+        assert_round_trip(&read);
     }
 }
 
 /// Encodes, decodes and encodes a value again; both encodings must be equal. Secrets and characters
 /// that a format cannot represent are lost in the first round.
-fn survives<E: Entity + Readable + Debug>(value: &E) {
+fn assert_round_trip<E: Entity + Readable + Debug>(value: &E) {
     let generous = Limits {
         depth: 128,
         entries: 10_000_000,

@@ -8,7 +8,7 @@ pub fn any(bytes: &[u8]) {
     let accept = Accept::parse(text.lines());
     let chosen = accept.success();
     assert!(chosen.is_none() || accept == Accept::parse(text.lines()));
-    let _ = accept.takes_xml();
+    let _ = accept.accepts_xml();
     let last = text.lines().last();
     let _ = accept.error(last);
     if let Some(Ok(format)) = last.map(negotiation::body) {

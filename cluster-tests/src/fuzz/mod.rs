@@ -55,7 +55,7 @@ fn seed_files(target: &str) -> Vec<(String, Vec<u8>)> {
 }
 
 #[test]
-fn every_target_takes_its_first_inputs() {
+fn every_target_passes_on_the_seed_inputs() {
     let folder = tempfile::tempdir().expect("a folder");
     seeds(folder.path());
     let golden = concat!(

@@ -4,7 +4,7 @@
 use std::panic::catch_unwind;
 
 use super::{TARGETS, seed_files};
-use crate::Dice;
+use crate::SeededRng;
 
 const DEFAULT_RUNS: usize = 500;
 /// A target stops after this many failing inputs.
@@ -36,17 +36,17 @@ const TOKENS: &[&[u8]] = &[
     b"9223372036854775807",
 ];
 
-fn below(dice: &mut Dice, bound: usize) -> usize {
-    usize::try_from(dice.roll(bound as u64)).unwrap()
+fn below(dice: &mut SeededRng, bound: usize) -> usize {
+    usize::try_from(dice.below(bound as u64)).unwrap()
 }
 
-fn mutate(dice: &mut Dice, input: &mut Vec<u8>, other: &[u8]) {
+fn mutate(dice: &mut SeededRng, input: &mut Vec<u8>, other: &[u8]) {
     let at = below(dice, input.len() + 1);
     let end = input.len().min(at + below(dice, 16));
-    match dice.roll(8) {
+    match dice.below(8) {
         0 => input.truncate(at),
         1 => drop(input.drain(at..end)),
-        2 | 3 if at < input.len() => input[at] ^= 1 << dice.roll(8),
+        2 | 3 if at < input.len() => input[at] ^= 1 << dice.below(8),
         4 => {
             let piece = other.iter().skip(below(dice, other.len() + 1));
             input.splice(at..at, piece.take(below(dice, 64)).copied());
@@ -62,10 +62,10 @@ fn run(name: &str) {
     let seeds = seed_files(name);
     let seeds: Vec<&[u8]> = seeds.iter().map(|(_, bytes)| bytes.as_slice()).collect();
     seeds.iter().for_each(|seed| target(seed));
-    let mut dice = Dice::new(name);
+    let mut dice = SeededRng::new(name);
     let inputs = (0..runs).map(|_| {
         let mut input = dice.pick(&seeds).to_vec();
-        for _ in 0..=dice.roll(4) {
+        for _ in 0..=dice.below(4) {
             let other = dice.pick(&seeds);
             mutate(&mut dice, &mut input, other);
         }

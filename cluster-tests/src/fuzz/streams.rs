@@ -22,7 +22,11 @@ pub fn any(bytes: &[u8]) {
     let whole = read(text, text.len());
     assert_eq!(read(text, usize::from(*size)), whole);
     let message = websocket::read(text, &LIMITS).ok();
-    whole.0.into_iter().chain(message).for_each(survives);
+    whole
+        .0
+        .into_iter()
+        .chain(message)
+        .for_each(assert_round_trip);
 }
 
 /// What a reader returns for chunks of this size, with the final error. Consecutive keep-alives
@@ -30,9 +34,9 @@ pub fn any(bytes: &[u8]) {
 fn read(text: &[u8], size: usize) -> (Vec<Received>, Option<StreamError>) {
     let mut reader = Reader::new(&LIMITS);
     let mut all = Vec::new();
-    for mut piece in text.chunks(size.max(1)) {
+    for mut chunk in text.chunks(size.max(1)) {
         loop {
-            match reader.read(&mut piece) {
+            match reader.read(&mut chunk) {
                 Ok(Some(Received::KeepAlive)) if all.last() == Some(&Received::KeepAlive) => {}
                 Ok(Some(received)) => all.push(received),
                 Ok(None) => break,
@@ -43,7 +47,7 @@ fn read(text: &[u8], size: usize) -> (Vec<Received>, Option<StreamError>) {
     (all, None)
 }
 
-fn survives(received: Received) {
+fn assert_round_trip(received: Received) {
     let Received::Stanza(element) = received else {
         return;
     };

@@ -7,15 +7,15 @@ use std::collections::HashSet;
 use std::time::Duration;
 
 use super::tally::Tally;
-use super::{Act, Cell, Operation, Outcome};
+use super::{Action, Cell, Operation, Outcome};
 
 /// Whether these operations on one key are linearizable. `None` if the search needs more than
 /// `steps` steps.
-pub fn explained(operations: &[&Operation], steps: u64) -> Option<bool> {
+pub fn is_linearizable(operations: &[&Operation], steps: u64) -> Option<bool> {
     let mut search = Search::new(operations);
     for _ in 0..steps {
         match search.step() {
-            Step::On => {}
+            Step::Continue => {}
             Step::Found => return Some(true),
             Step::Exhausted => return Some(false),
         }
@@ -24,7 +24,7 @@ pub fn explained(operations: &[&Operation], steps: u64) -> Option<bool> {
 }
 
 enum Step {
-    On,
+    Continue,
     Found,
     Exhausted,
 }
@@ -34,9 +34,9 @@ struct Search<'h> {
     /// The completed operations, by request time, then those without a response.
     operations: Vec<&'h Operation>,
     /// The number of completed operations.
-    ended: usize,
+    completed: usize,
     /// How many of those are not linearized yet.
-    left: usize,
+    remaining: usize,
     placed: Bits,
     tally: Tally,
     path: Vec<Frame>,
@@ -61,15 +61,15 @@ impl<'h> Search<'h> {
             .iter()
             .partition(|operation| operation.outcome != Outcome::Unknown);
         // A read without a response constrains nothing.
-        open.retain(|operation| operation.act != Act::Get);
+        open.retain(|operation| operation.action != Action::Get);
         operations.sort_by_key(|operation| operation.from);
-        let ended = operations.len();
+        let completed = operations.len();
         operations.append(&mut open);
         let (placed, tally) = (Bits::new(operations.len()), Tally::new(&operations));
         let mut search = Self {
             operations,
-            ended,
-            left: ended,
+            completed,
+            remaining: completed,
             placed,
             tally,
             path: Vec::new(),
@@ -82,7 +82,7 @@ impl<'h> Search<'h> {
     }
 
     fn step(&mut self) -> Step {
-        if self.left == 0 {
+        if self.remaining == 0 {
             return Step::Found;
         }
         let Some(frame) = self.path.last_mut() else {
@@ -91,21 +91,21 @@ impl<'h> Search<'h> {
         let (cell, without) = (frame.cell, frame.without);
         match frame.candidates.pop() {
             Some(candidate) => self.try_next(candidate, cell, without),
-            None => self.back(),
+            None => self.backtrack(),
         }
-        Step::On
+        Step::Continue
     }
 
     /// Linearizes an operation next, if that explains its response and leads to a new state.
     fn try_next(&mut self, candidate: usize, cell: Cell, without: Option<Cell>) {
-        let (operation, open) = (self.operations[candidate], candidate >= self.ended);
+        let (operation, open) = (self.operations[candidate], candidate >= self.completed);
         let Some(next) = operation.follow(cell) else {
             return;
         };
         // An operation without a response matters only if the next one sees its effect.
-        let in_vain = without.is_some_and(|without| operation.follow(without) == Some(next))
+        let is_redundant = without.is_some_and(|without| operation.follow(without) == Some(next))
             || (open && next == cell);
-        if in_vain {
+        if is_redundant {
             return;
         }
         self.place(candidate);
@@ -113,7 +113,7 @@ impl<'h> Search<'h> {
         if !dead
             && self
                 .seen
-                .insert((self.placed.essence(), self.tally.essence(next)))
+                .insert((self.placed.compact(), self.tally.canonical_value(next)))
         {
             self.enter(Some(candidate), next, open.then_some(cell));
         } else {
@@ -124,13 +124,13 @@ impl<'h> Search<'h> {
     fn place(&mut self, at: usize) {
         self.placed.flip(at);
         self.tally.remove(self.operations[at]);
-        self.left -= usize::from(at < self.ended);
+        self.remaining -= usize::from(at < self.completed);
     }
 
     fn displace(&mut self, at: usize) {
         self.placed.flip(at);
         self.tally.add(self.operations[at]);
-        self.left += usize::from(at < self.ended);
+        self.remaining += usize::from(at < self.completed);
     }
 
     fn enter(&mut self, by: Option<usize>, cell: Cell, without: Option<Cell>) {
@@ -143,7 +143,7 @@ impl<'h> Search<'h> {
         });
     }
 
-    fn back(&mut self) {
+    fn backtrack(&mut self) {
         if let Some(by) = self.path.pop().and_then(|frame| frame.by) {
             self.displace(by);
         }
@@ -152,31 +152,31 @@ impl<'h> Search<'h> {
     /// The operations that may come next: they began before any other operation that is not yet
     /// linearized had completed. Those without a response are tried last.
     fn candidates(&self) -> Vec<usize> {
-        let mut first_answer = Duration::MAX;
-        let mut ended = Vec::new();
-        for at in self.placed.first_unset()..self.ended {
+        let mut first_response = Duration::MAX;
+        let mut completed = Vec::new();
+        for at in self.placed.first_unset()..self.completed {
             let operation = self.operations[at];
-            if operation.from > first_answer {
+            if operation.from > first_response {
                 break;
             }
             if !self.placed.has(at) {
-                first_answer = first_answer.min(operation.to);
-                ended.push(at);
+                first_response = first_response.min(operation.to);
+                completed.push(at);
             }
         }
-        ended.sort_by_key(|at| std::cmp::Reverse(self.operations[*at].to));
-        let mut candidates = self.open(first_answer);
-        candidates.append(&mut ended);
+        completed.sort_by_key(|at| std::cmp::Reverse(self.operations[*at].to));
+        let mut candidates = self.open(first_response);
+        candidates.append(&mut completed);
         candidates
     }
 
     /// The operations without a response that had begun by `then`. Equivalent ones are listed once.
     fn open(&self, then: Duration) -> Vec<usize> {
         let mut kinds = HashSet::new();
-        let waiting = (self.ended..self.operations.len())
+        let waiting = (self.completed..self.operations.len())
             .filter(|at| !self.placed.has(*at) && self.operations[*at].from <= then);
         waiting
-            .filter(|at| kinds.insert(self.tally.essential(self.operations[*at].act)))
+            .filter(|at| kinds.insert(self.tally.canonical_action(self.operations[*at].action)))
             .collect()
     }
 }
@@ -209,7 +209,7 @@ impl Bits {
 
     /// A short form of the set: the number of full words at the beginning, then the other words
     /// that are not empty.
-    fn essence(&self) -> Box<[u64]> {
+    fn compact(&self) -> Box<[u64]> {
         let full = self.full_words();
         let rest = self
             .0

@@ -2,15 +2,15 @@
 
 use std::time::Duration;
 
-use super::checker::explained;
+use super::checker::is_linearizable;
 use super::{Operation, Outcome};
 
 /// How many preceding operations are shown.
-const SHOWN: usize = 12;
+const CONTEXT_OPERATIONS: usize = 12;
 
 /// Shows the first response for a key that no order explains, with the operations around it.
 pub fn explain(key: &str, operations: &[&Operation], steps: u64) -> String {
-    let last = first_break(operations, steps);
+    let last = first_violation(operations, steps);
     let until = last.map_or(Duration::MAX, |operation| operation.to);
     let mut before: Vec<_> = operations
         .iter()
@@ -20,24 +20,24 @@ pub fn explain(key: &str, operations: &[&Operation], steps: u64) -> String {
     let lines: Vec<_> = before
         .iter()
         .rev()
-        .take(SHOWN)
+        .take(CONTEXT_OPERATIONS)
         .rev()
         .map(|operation| format!("  {operation}"))
         .collect();
-    let mut told = format!("no order of the operations on {key} explains");
+    let mut text = format!("no order of the operations on {key} explains");
     match last {
-        Some(last) => told.push_str(&format!(
+        Some(last) => text.push_str(&format!(
             "\n  {last}\nafter\n{}\n{}",
             lines.join("\n"),
             origin(last, operations)
         )),
-        None => told.push_str(&format!(" {} operations", operations.len())),
+        None => text.push_str(&format!(" {} operations", operations.len())),
     }
-    told
+    text
 }
 
 /// The first operation whose response cannot be explained. All earlier responses can.
-fn first_break<'h>(operations: &[&'h Operation], steps: u64) -> Option<&'h Operation> {
+fn first_violation<'h>(operations: &[&'h Operation], steps: u64) -> Option<&'h Operation> {
     let (mut answered, open): (Vec<&Operation>, Vec<&Operation>) = operations
         .iter()
         .partition(|operation| operation.outcome != Outcome::Unknown);
@@ -45,7 +45,7 @@ fn first_break<'h>(operations: &[&'h Operation], steps: u64) -> Option<&'h Opera
     let (mut low, mut high) = (0, answered.len());
     while low < high {
         let middle = low.midpoint(high);
-        if explained_until(&answered, middle, &open, steps) == Some(false) {
+        if is_linearizable_until(&answered, middle, &open, steps) == Some(false) {
             high = middle;
         } else {
             low = middle + 1;
@@ -54,18 +54,18 @@ fn first_break<'h>(operations: &[&'h Operation], steps: u64) -> Option<&'h Opera
     answered.get(low).copied()
 }
 
-/// Like [`explained`], for the history as it was known when the response at `last` arrived.
-fn explained_until(
+/// Like [`is_linearizable`], for the history as it was known when the response at `last` arrived.
+fn is_linearizable_until(
     answered: &[&Operation],
     last: usize,
     open: &[&Operation],
     steps: u64,
 ) -> Option<bool> {
-    let under_way = answered[last + 1..]
+    let in_flight = answered[last + 1..]
         .iter()
         .chain(open)
         .filter(|operation| operation.from <= answered[last].to);
-    let under_way: Vec<_> = under_way
+    let in_flight: Vec<_> = in_flight
         .map(|operation| Operation {
             outcome: Outcome::Unknown,
             ..(*operation).clone()
@@ -74,9 +74,9 @@ fn explained_until(
     let known: Vec<_> = answered[..=last]
         .iter()
         .copied()
-        .chain(&under_way)
+        .chain(&in_flight)
         .collect();
-    explained(&known, steps)
+    is_linearizable(&known, steps)
 }
 
 /// Describes the write that produced the value that was read.

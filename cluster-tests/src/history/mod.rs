@@ -19,7 +19,7 @@ pub type Cell = Option<u64>;
 
 /// An operation on a key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub enum Act {
+pub enum Action {
     /// Sets the value, whether the key exists or not.
     Put(u64),
     /// Sets the value if the key does not exist.
@@ -51,7 +51,7 @@ pub struct Operation {
     pub key: String,
     /// The client.
     pub client: usize,
-    pub act: Act,
+    pub action: Action,
     pub outcome: Outcome,
     /// When the request was sent, on the clock that all clients share.
     pub from: Duration,
@@ -80,16 +80,16 @@ pub enum Verdict {
 }
 
 /// The sequential specification of a key: the new value and the outcome of an operation.
-pub fn perform(cell: Cell, act: Act) -> (Cell, Outcome) {
-    match (act, cell) {
-        (Act::Put(value), _) | (Act::Create(value), None) | (Act::Update(value), Some(_)) => {
-            (Some(value), Outcome::Done)
-        }
-        (Act::Delete, Some(_)) => (None, Outcome::Done),
-        (Act::Create(_), Some(_)) | (Act::Update(_) | Act::Delete, None) => {
+pub fn perform(cell: Cell, action: Action) -> (Cell, Outcome) {
+    match (action, cell) {
+        (Action::Put(value), _)
+        | (Action::Create(value), None)
+        | (Action::Update(value), Some(_)) => (Some(value), Outcome::Done),
+        (Action::Delete, Some(_)) => (None, Outcome::Done),
+        (Action::Create(_), Some(_)) | (Action::Update(_) | Action::Delete, None) => {
             (cell, Outcome::Refused)
         }
-        (Act::Get, _) => (cell, Outcome::Read(cell)),
+        (Action::Get, _) => (cell, Outcome::Read(cell)),
     }
 }
 
@@ -97,15 +97,15 @@ impl Operation {
     /// The value after this operation, if its outcome is consistent with `cell`. An unknown outcome
     /// always is.
     fn follow(&self, cell: Cell) -> Option<Cell> {
-        let (next, outcome) = perform(cell, self.act);
+        let (next, outcome) = perform(cell, self.action);
         (self.outcome == Outcome::Unknown || self.outcome == outcome).then_some(next)
     }
 
     /// The value that it writes.
     pub fn value(&self) -> Option<u64> {
-        match self.act {
-            Act::Put(value) | Act::Create(value) | Act::Update(value) => Some(value),
-            Act::Delete | Act::Get => None,
+        match self.action {
+            Action::Put(value) | Action::Create(value) | Action::Update(value) => Some(value),
+            Action::Delete | Action::Get => None,
         }
     }
 }
@@ -113,27 +113,27 @@ impl Operation {
 impl History {
     /// Checks every key, each with at most `steps` search steps.
     pub fn check(&self, steps: u64) -> Verdict {
-        let mut doubt = Verdict::Linearizable;
+        let mut verdict = Verdict::Linearizable;
         for (key, operations) in self.by_key() {
-            match checker::explained(&operations, steps) {
+            match checker::is_linearizable(&operations, steps) {
                 Some(true) => {}
                 Some(false) => {
                     return Verdict::NotLinearizable(explain::explain(key, &operations, steps));
                 }
                 None => {
-                    doubt = Verdict::Unknown(format!(
+                    verdict = Verdict::Unknown(format!(
                         "{key}: {} operations, no verdict after {steps} steps",
                         operations.len()
                     ))
                 }
             }
         }
-        doubt
+        verdict
     }
 
     /// Resolves operations with an unknown outcome from other evidence: they took effect at some
     /// time, or never. `None` leaves one unresolved.
-    pub fn settle(&mut self, known: impl Fn(&Operation) -> Option<bool>) {
+    pub fn resolve_unknown(&mut self, known: impl Fn(&Operation) -> Option<bool>) {
         self.operations.retain_mut(|operation| {
             let found = if operation.outcome == Outcome::Unknown {
                 known(operation)
@@ -169,7 +169,7 @@ impl fmt::Display for Operation {
         write!(
             f,
             "{from:12.6} to {until:>12} s, client {client:2} by nodes {:?}: {:?} -> {:?}",
-            self.via, self.act, self.outcome
+            self.via, self.action, self.outcome
         )
     }
 }

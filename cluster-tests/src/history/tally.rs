@@ -2,7 +2,7 @@
 
 use std::collections::HashMap;
 
-use super::{Act, Cell, Operation, Outcome};
+use super::{Action, Cell, Operation, Outcome};
 
 /// Represents every value that is never read: these are equivalent.
 const UNREAD: u64 = u64::MAX;
@@ -51,18 +51,18 @@ impl Tally {
     }
 
     /// The value of the key, as far as later operations can tell.
-    pub fn essence(&self, cell: Cell) -> Cell {
+    pub fn canonical_value(&self, cell: Cell) -> Cell {
         cell.map(|value| if self.is_read(value) { value } else { UNREAD })
     }
 
     /// The operation, as far as later operations can tell.
-    pub fn essential(&self, act: Act) -> Act {
+    pub fn canonical_action(&self, act: Action) -> Action {
         let value = |value| if self.is_read(value) { value } else { UNREAD };
         match act {
-            Act::Put(it) => Act::Put(value(it)),
-            Act::Create(it) => Act::Create(value(it)),
-            Act::Update(it) => Act::Update(value(it)),
-            Act::Delete | Act::Get => act,
+            Action::Put(it) => Action::Put(value(it)),
+            Action::Create(it) => Action::Create(value(it)),
+            Action::Update(it) => Action::Update(value(it)),
+            Action::Delete | Action::Get => act,
         }
     }
 

@@ -1,18 +1,18 @@
-use Act::{Create, Delete, Get, Put, Update};
+use Action::{Create, Delete, Get, Put, Update};
 use Outcome::{Done, Read, Refused, Unknown};
 use proptest::prelude::*;
 
-use super::{Act, Cell, History, Operation, Outcome, Verdict, perform};
+use super::{Action, Cell, History, Operation, Outcome, Verdict, perform};
 
 const STEPS: u64 = 1_000_000;
 
 /// An operation on one key, at these milliseconds.
-fn at(from: u64, to: u64, act: Act, outcome: Outcome) -> Operation {
+fn at(from: u64, to: u64, act: Action, outcome: Outcome) -> Operation {
     let millis = std::time::Duration::from_millis;
     Operation {
         key: "k".into(),
         client: 0,
-        act,
+        action: act,
         outcome,
         from: millis(from),
         to: millis(to),
@@ -41,7 +41,7 @@ fn bad(operations: &[Operation], what: &str) {
 }
 
 #[test]
-fn answers_of_a_single_copy_are_linearizable() {
+fn a_sequential_history_is_linearizable() {
     good(&[]);
     good(&[
         at(0, 1, Get, Read(None)),
@@ -167,7 +167,7 @@ fn a_refusal_without_a_reason_is_found() {
 }
 
 #[test]
-fn an_operation_without_an_answer_may_take_effect_at_any_time_or_never() {
+fn an_operation_without_a_response_may_take_effect_at_any_time_or_never() {
     good(&[at(0, 1, Put(1), Unknown)]);
     good(&[
         at(0, 1, Put(1), Unknown),
@@ -195,18 +195,18 @@ fn an_operation_without_an_answer_may_take_effect_at_any_time_or_never() {
 }
 
 #[test]
-fn an_outcome_can_be_settled_later() {
-    let mut told = history(&[
+fn an_unknown_outcome_can_be_resolved_later() {
+    let mut recorded = history(&[
         at(0, 1, Put(1), Unknown),
         at(0, 1, Put(2), Unknown),
         at(2, 3, Get, Read(Some(2))),
     ]);
-    told.settle(|operation| Some(operation.act == Put(1)));
+    recorded.resolve_unknown(|operation| Some(operation.action == Put(1)));
     assert!(
-        matches!(told.check(STEPS), Verdict::NotLinearizable(why) if why.contains("2 was never written"))
+        matches!(recorded.check(STEPS), Verdict::NotLinearizable(why) if why.contains("2 was never written"))
     );
     let mut lost = history(&[at(0, 1, Put(1), Unknown), at(2, 3, Get, Read(None))]);
-    lost.settle(|_| Some(true));
+    lost.resolve_unknown(|_| Some(true));
     assert_eq!(
         lost.check(STEPS),
         Verdict::Linearizable,
@@ -309,14 +309,14 @@ fn any_operation() -> impl Strategy<Value = Operation> {
         Just(Delete),
         Just(Get)
     ];
-    let told = prop_oneof![3 => Just(Done), 1 => Just(Refused), 3 => Just(Unknown)];
+    let outcome = prop_oneof![3 => Just(Done), 1 => Just(Refused), 3 => Just(Unknown)];
     let read = prop::option::of(0..3_u64).prop_map(Read);
-    (act, told, read, 0..30_u64, 0..20_u64).prop_map(|(act, told, read, from, length)| {
+    (act, outcome, read, 0..30_u64, 0..20_u64).prop_map(|(act, outcome, read, from, length)| {
         at(
             from,
             from + length,
             act,
-            if act == Get { read } else { told },
+            if act == Get { read } else { outcome },
         )
     })
 }

@@ -5,13 +5,13 @@ use std::collections::HashMap;
 use serde_json::Value;
 
 use super::entities::value;
-use crate::rest::{Client, served};
+use crate::rest::{Client, retry_while_unavailable};
 
 /// How many entries one request returns.
-const PAGE: usize = 5000;
+const PAGE_SIZE: usize = 5000;
 
 /// The text before the value in the entry of a write.
-const MARKS: &[&str] = &["new value = '", "roomname = ", "set name = ", "name = "];
+const VALUE_PREFIXES: &[&str] = &["new value = '", "roomname = ", "set name = ", "name = "];
 
 /// All entries of a node, the newest first.
 #[derive(Clone, Debug, PartialEq)]
@@ -24,18 +24,18 @@ impl Audit {
     pub fn read(client: &Client) -> Self {
         let mut entries = Vec::new();
         loop {
-            let answer = served(|| {
+            let response = retry_while_unavailable(|| {
                 client.get(&format!(
-                    "/logs/security?offset={}&limit={PAGE}",
+                    "/logs/security?offset={}&limit={PAGE_SIZE}",
                     entries.len()
                 ))
             });
-            assert_eq!(answer.status, 200, "{}", answer.text());
-            let page = answer.value()["logs"]
+            assert_eq!(response.status, 200, "{}", response.text());
+            let page = response.value()["logs"]
                 .as_array()
                 .cloned()
                 .unwrap_or_default();
-            let last = page.len() < PAGE;
+            let last = page.len() < PAGE_SIZE;
             entries.extend(page);
             if last {
                 return Self { entries };
@@ -59,7 +59,7 @@ impl Audit {
 }
 
 fn written_value(details: &str) -> Option<u64> {
-    let after = MARKS
+    let after = VALUE_PREFIXES
         .iter()
         .find_map(|mark| details.split_once(mark).map(|(_, after)| after))?;
     value(after.get(..10)?)

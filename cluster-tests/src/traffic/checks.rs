@@ -8,35 +8,36 @@ use crate::history::{Outcome, Verdict};
 use crate::rest::Client;
 
 /// The limit of the search for one key, in steps.
-const STEPS: u64 = 20_000_000;
+const MAX_SEARCH_STEPS: u64 = 20_000_000;
 
 impl Record {
     /// Fails the test unless all audit logs are equal, every acknowledged write took effect once,
     /// and the history is linearizable.
     pub fn check(mut self, nodes: &[Client]) {
         self.read_everywhere(nodes);
-        self.tell();
+        self.print_summary();
         assert!(
-            self.surprises.is_empty(),
+            self.unexpected.is_empty(),
             "{} unexpected responses: {:#?}",
-            self.surprises.len(),
-            self.surprises
+            self.unexpected.len(),
+            self.unexpected
         );
         let audit = same_audit(nodes);
         let written = audit.written(&self.plan.name);
-        self.once(&written);
+        self.assert_exactly_once(&written);
         // The audit log shows which writes without a response took effect. Every value is written
         // by one request only.
-        self.history
-            .settle(|operation| operation.value().map(|value| written.contains_key(&value)));
-        match self.history.check(STEPS) {
+        self.history.resolve_unknown(|operation| {
+            operation.value().map(|value| written.contains_key(&value))
+        });
+        match self.history.check(MAX_SEARCH_STEPS) {
             Verdict::Linearizable => {}
-            Verdict::NotLinearizable(why) => panic!("{why}"),
-            Verdict::Unknown(why) => panic!("the history is too hard to check: {why}"),
+            Verdict::NotLinearizable(reason) => panic!("{reason}"),
+            Verdict::Unknown(reason) => panic!("the history is too hard to check: {reason}"),
         }
     }
 
-    fn tell(&self) {
+    fn print_summary(&self) {
         let again = self
             .history
             .operations
@@ -47,12 +48,12 @@ impl Record {
         eprintln!(
             "{:?}, {} without response, {again} retried, longest gap between writes {gap:?}",
             self.counts(),
-            self.without_answer
+            self.without_response
         );
     }
 
     /// An acknowledged write is in the log once, a refused one never, and any other at most once.
-    fn once(&self, written: &HashMap<u64, usize>) {
+    fn assert_exactly_once(&self, written: &HashMap<u64, usize>) {
         for operation in &self.history.operations {
             let Some(value) = operation.value() else {
                 continue;

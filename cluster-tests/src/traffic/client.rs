@@ -6,56 +6,56 @@ use std::time::{Duration, Instant};
 
 use tokio::time::timeout;
 
-use super::entities::{EntityKind, Meaning};
+use super::entities::{EntityKind, ResponseClass};
 use crate::bench::http::{Connection, request};
-use crate::dice::Dice;
-use crate::history::{Act, Outcome};
+use crate::dice::SeededRng;
+use crate::history::{Action, Outcome};
 use crate::node::SECRET;
 use crate::rest::Response;
 
 /// The timeout for one attempt.
-pub const ANSWER: Duration = Duration::from_secs(4);
+pub const RESPONSE_TIMEOUT: Duration = Duration::from_secs(4);
 
 /// How long a client retries.
-pub const GIVE_UP: Duration = Duration::from_secs(30);
+pub const RETRY_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The pause before a retry.
-const BREATH: Duration = Duration::from_millis(30);
+const RETRY_DELAY: Duration = Duration::from_millis(30);
 
 /// A client with one connection per node, reused until it fails.
 pub struct Client {
     addresses: Vec<String>,
     connections: Vec<Option<Connection>>,
-    pub dice: Dice,
+    pub dice: SeededRng,
 }
 
 /// The result of a request.
-pub struct Told {
+pub struct RequestResult {
     /// `None` if it certainly had no effect and returned nothing.
     pub outcome: Option<Outcome>,
     /// The nodes that the request was sent to, in order.
     pub via: Vec<usize>,
     /// A response that a correct server never gives.
-    pub surprise: Option<String>,
+    pub unexpected: Option<String>,
 }
 
-impl Told {
+impl RequestResult {
     /// Records the result of an attempt. Returns whether the request is finished.
-    fn hear(&mut self, heard: Result<Meaning, Lost>) -> bool {
-        let (outcome, surprise) = match heard {
-            Err(Lost::Unsent) => return false,
-            Err(Lost::Broken) | Ok(Meaning::Again) => (Outcome::Unknown, None),
-            Ok(Meaning::Outcome(outcome)) => (outcome, None),
-            Ok(Meaning::Surprise(what)) => (Outcome::Unknown, Some(what)),
+    fn record(&mut self, attempt: Result<ResponseClass, AttemptError>) -> bool {
+        let (outcome, unexpected) = match attempt {
+            Err(AttemptError::Unsent) => return false,
+            Err(AttemptError::Broken) | Ok(ResponseClass::Retry) => (Outcome::Unknown, None),
+            Ok(ResponseClass::Outcome(outcome)) => (outcome, None),
+            Ok(ResponseClass::Unexpected(what)) => (Outcome::Unknown, Some(what)),
         };
         self.outcome = Some(outcome);
-        self.surprise = surprise;
-        outcome != Outcome::Unknown || self.surprise.is_some()
+        self.unexpected = unexpected;
+        outcome != Outcome::Unknown || self.unexpected.is_some()
     }
 }
 
 /// Why an attempt got no response.
-enum Lost {
+enum AttemptError {
     /// The request was not sent.
     Unsent,
     /// The node may have received it.
@@ -63,7 +63,7 @@ enum Lost {
 }
 
 impl Client {
-    pub fn new(addresses: &[String], dice: Dice) -> Self {
+    pub fn new(addresses: &[String], dice: SeededRng) -> Self {
         let connections = addresses.iter().map(|_| None).collect();
         Self {
             addresses: addresses.to_vec(),
@@ -73,73 +73,81 @@ impl Client {
     }
 
     /// Sends a request to a random node, then to the following ones until there is a response.
-    pub async fn ask(&mut self, kind: EntityKind, name: &str, act: Act, key: &str) -> Told {
-        let asked = kind.request(name, act);
+    pub async fn execute(
+        &mut self,
+        kind: EntityKind,
+        name: &str,
+        action: Action,
+        key: &str,
+    ) -> RequestResult {
+        let asked = kind.request(name, action);
         let mut headers = vec![
             ("Authorization", SECRET),
             ("Accept", "application/json"),
             ("Content-Type", "application/json"),
         ];
-        if act != Act::Get {
+        if action != Action::Get {
             headers.push(("Idempotency-Key", key));
         }
         let bytes = request(asked.method, &asked.target, &headers, &asked.body);
-        self.insist(&bytes, act, |answer| kind.meaning(act, answer))
+        self.send_with_retries(&bytes, action, |response| kind.classify(action, response))
             .await
     }
 
-    async fn insist(
+    async fn send_with_retries(
         &mut self,
         bytes: &[u8],
-        act: Act,
-        meaning: impl Fn(&Response) -> Meaning,
-    ) -> Told {
+        action: Action,
+        meaning: impl Fn(&Response) -> ResponseClass,
+    ) -> RequestResult {
         let since = Instant::now();
-        let mut told = Told {
+        let mut result = RequestResult {
             outcome: None,
             via: Vec::new(),
-            surprise: None,
+            unexpected: None,
         };
         let mut node = self
             .dice
             .pick(&(0..self.addresses.len()).collect::<Vec<_>>());
         loop {
-            told.via.push(node);
-            let settled = told.hear(
+            result.via.push(node);
+            let settled = result.record(
                 self.attempt(node, bytes)
                     .await
-                    .map(|answer| meaning(&answer)),
+                    .map(|response| meaning(&response)),
             );
-            if settled || since.elapsed() > GIVE_UP {
+            if settled || since.elapsed() > RETRY_TIMEOUT {
                 // A read without a response constrains nothing.
-                told.outcome = told
+                result.outcome = result
                     .outcome
-                    .filter(|outcome| act != Act::Get || *outcome != Outcome::Unknown);
-                return told;
+                    .filter(|outcome| action != Action::Get || *outcome != Outcome::Unknown);
+                return result;
             }
             node = (node + 1) % self.addresses.len();
-            tokio::time::sleep(BREATH).await;
+            tokio::time::sleep(RETRY_DELAY).await;
         }
     }
 
-    async fn attempt(&mut self, node: usize, bytes: &[u8]) -> Result<Response, Lost> {
+    async fn attempt(&mut self, node: usize, bytes: &[u8]) -> Result<Response, AttemptError> {
         let kept = self.connections[node].take();
         let mut connection = match kept {
             Some(connection) => connection,
-            None => timely(Connection::open(&self.addresses[node]))
+            None => with_timeout(Connection::open(&self.addresses[node]))
                 .await
-                .map_err(|_| Lost::Unsent)?,
+                .map_err(|_| AttemptError::Unsent)?,
         };
-        let answer = timely(connection.fetch(bytes))
+        let response = with_timeout(connection.fetch(bytes))
             .await
-            .map_err(|_| Lost::Broken)?;
-        if answer.header("connection") != Some("close") {
+            .map_err(|_| AttemptError::Broken)?;
+        if response.header("connection") != Some("close") {
             self.connections[node] = Some(connection);
         }
-        Ok(answer)
+        Ok(response)
     }
 }
 
-async fn timely<T>(work: impl Future<Output = io::Result<T>>) -> io::Result<T> {
-    timeout(ANSWER, work).await.map_err(io::Error::from)?
+async fn with_timeout<T>(work: impl Future<Output = io::Result<T>>) -> io::Result<T> {
+    timeout(RESPONSE_TIMEOUT, work)
+        .await
+        .map_err(io::Error::from)?
 }

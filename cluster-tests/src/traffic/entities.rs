@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use crate::history::{Act, Cell, Outcome};
+use crate::history::{Action, Cell, Outcome};
 use crate::rest::{BASE, Response};
 
 /// What a key names.
@@ -26,12 +26,12 @@ pub struct Request {
 
 /// How a response is interpreted.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Meaning {
+pub enum ResponseClass {
     Outcome(Outcome),
     /// The outcome is not known yet. Retry at any node.
-    Again,
+    Retry,
     /// A correct server never responds like this.
-    Surprise(String),
+    Unexpected(String),
 }
 
 /// The text of a value. No such text is part of another one.
@@ -49,13 +49,13 @@ pub fn value(text: &str) -> Option<u64> {
 
 impl EntityKind {
     /// Operations to choose from. Frequent ones are listed several times.
-    pub fn acts(self, value: u64) -> [Act; 8] {
+    pub fn actions(self, value: u64) -> [Action; 8] {
         let (put, create, update, delete, get) = (
-            Act::Put(value),
-            Act::Create(value),
-            Act::Update(value),
-            Act::Delete,
-            Act::Get,
+            Action::Put(value),
+            Action::Create(value),
+            Action::Update(value),
+            Action::Delete,
+            Action::Get,
         );
         match self {
             Self::Property => [put, put, update, delete, get, get, get, get],
@@ -64,18 +64,18 @@ impl EntityKind {
         }
     }
 
-    pub fn request(self, key: &str, act: Act) -> Request {
+    pub fn request(self, key: &str, act: Action) -> Request {
         let (method, whole) = match (self, act) {
-            (_, Act::Get) => ("GET", false),
-            (_, Act::Delete) => ("DELETE", false),
-            (_, Act::Update(_)) => ("PUT", false),
-            (_, Act::Put(_) | Act::Create(_)) => ("POST", true),
+            (_, Action::Get) => ("GET", false),
+            (_, Action::Delete) => ("DELETE", false),
+            (_, Action::Update(_)) => ("PUT", false),
+            (_, Action::Put(_) | Action::Create(_)) => ("POST", true),
         };
         let body = match act {
-            Act::Put(value) | Act::Create(value) | Act::Update(value) => {
+            Action::Put(value) | Action::Create(value) | Action::Update(value) => {
                 self.entity(key, value, whole).to_string()
             }
-            Act::Get | Act::Delete => String::new(),
+            Action::Get | Action::Delete => String::new(),
         };
         let all = match self {
             Self::Property => "/system/properties",
@@ -110,34 +110,33 @@ impl EntityKind {
         }
     }
 
-    pub fn meaning(self, act: Act, answer: &Response) -> Meaning {
-        let surprise = || {
-            Meaning::Surprise(format!(
+    pub fn classify(self, act: Action, response: &Response) -> ResponseClass {
+        let unexpected = || {
+            ResponseClass::Unexpected(format!(
                 "{act:?} of a {self:?} is answered {}: {}",
-                answer.status,
-                String::from_utf8_lossy(&answer.body)
+                response.status,
+                String::from_utf8_lossy(&response.body)
             ))
         };
-        match (act, answer.status) {
-            (_, 503) => Meaning::Again,
-            (Act::Get, 404) => Meaning::Outcome(Outcome::Read(None)),
-            (Act::Get, 200) => self
-                .cell(answer)
-                .map_or_else(surprise, |cell| Meaning::Outcome(Outcome::Read(cell))),
-            (Act::Put(_) | Act::Create(_), 201) | (Act::Update(_) | Act::Delete, 200) => {
-                Meaning::Outcome(Outcome::Done)
+        match (act, response.status) {
+            (_, 503) => ResponseClass::Retry,
+            (Action::Get, 404) => ResponseClass::Outcome(Outcome::Read(None)),
+            (Action::Get, 200) => self.cell(response).map_or_else(unexpected, |cell| {
+                ResponseClass::Outcome(Outcome::Read(cell))
+            }),
+            (Action::Put(_) | Action::Create(_), 201)
+            | (Action::Update(_) | Action::Delete, 200) => ResponseClass::Outcome(Outcome::Done),
+            (Action::Create(_), 409) | (Action::Update(_) | Action::Delete, 404) => {
+                ResponseClass::Outcome(Outcome::Refused)
             }
-            (Act::Create(_), 409) | (Act::Update(_) | Act::Delete, 404) => {
-                Meaning::Outcome(Outcome::Refused)
-            }
-            _ => surprise(),
+            _ => unexpected(),
         }
     }
 
     /// The value of an entity, or `None` if its fields have different ones.
-    fn cell(self, answer: &Response) -> Option<Cell> {
-        let entity: Value = serde_json::from_slice(&answer.body).ok()?;
-        let places = match self {
+    fn cell(self, response: &Response) -> Option<Cell> {
+        let entity: Value = serde_json::from_slice(&response.body).ok()?;
+        let fields = match self {
             Self::Property => vec![&entity["value"]],
             Self::Room => vec![&entity["naturalName"], &entity["description"]],
             Self::User => vec![
@@ -146,13 +145,13 @@ impl EntityKind {
                 &entity["properties"][0]["value"],
             ],
         };
-        let read = |place: &&Value| {
-            place
+        let read = |field: &&Value| {
+            field
                 .as_str()
                 .map(|text| text.trim_end_matches("@example.org"))
                 .and_then(value)
         };
-        let values: Option<Vec<_>> = places.iter().map(read).collect();
+        let values: Option<Vec<_>> = fields.iter().map(read).collect();
         values
             .filter(|values| values.windows(2).all(|two| two[0] == two[1]))
             .map(|values| values.first().copied())
@@ -163,7 +162,7 @@ impl EntityKind {
 mod tests {
     use super::*;
 
-    fn answer(status: u16, body: &str) -> Response {
+    fn response(status: u16, body: &str) -> Response {
         Response {
             status,
             headers: Vec::new(),
@@ -185,8 +184,8 @@ mod tests {
         for kind in [EntityKind::Property, EntityKind::User, EntityKind::Room] {
             let entity = kind.entity("k", 7, true).to_string();
             assert_eq!(
-                kind.meaning(Act::Get, &answer(200, &entity)),
-                Meaning::Outcome(Outcome::Read(Some(7)))
+                kind.classify(Action::Get, &response(200, &entity)),
+                ResponseClass::Outcome(Outcome::Read(Some(7)))
             );
         }
     }
@@ -195,30 +194,30 @@ mod tests {
     fn a_partly_written_entity_is_an_error() {
         let torn = r#"{"naturalName":"v000000001","description":"v000000002"}"#;
         assert!(matches!(
-            EntityKind::Room.meaning(Act::Get, &answer(200, torn)),
-            Meaning::Surprise(_)
+            EntityKind::Room.classify(Action::Get, &response(200, torn)),
+            ResponseClass::Unexpected(_)
         ));
     }
 
     #[test]
-    fn only_a_certain_answer_is_an_outcome() {
+    fn only_a_definite_response_is_an_outcome() {
         assert_eq!(
-            EntityKind::User.meaning(Act::Create(1), &answer(409, "")),
-            Meaning::Outcome(Outcome::Refused)
+            EntityKind::User.classify(Action::Create(1), &response(409, "")),
+            ResponseClass::Outcome(Outcome::Refused)
         );
         assert_eq!(
-            EntityKind::User.meaning(Act::Create(1), &answer(503, "")),
-            Meaning::Again
+            EntityKind::User.classify(Action::Create(1), &response(503, "")),
+            ResponseClass::Retry
         );
         assert_eq!(
-            EntityKind::Room.meaning(Act::Delete, &answer(404, "")),
-            Meaning::Outcome(Outcome::Refused)
+            EntityKind::Room.classify(Action::Delete, &response(404, "")),
+            ResponseClass::Outcome(Outcome::Refused)
         );
         for status in [200, 400, 401, 404, 422, 429, 500] {
             assert!(
                 matches!(
-                    EntityKind::Room.meaning(Act::Put(1), &answer(status, "")),
-                    Meaning::Surprise(_)
+                    EntityKind::Room.classify(Action::Put(1), &response(status, "")),
+                    ResponseClass::Unexpected(_)
                 ),
                 "{status}"
             );

@@ -12,13 +12,13 @@ use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
 pub use audit::Audit;
-pub use client::{ANSWER, Client, GIVE_UP, Told};
-pub use entities::{EntityKind, Meaning, Request, text, value};
+pub use client::{Client, RESPONSE_TIMEOUT, RETRY_TIMEOUT, RequestResult};
+pub use entities::{EntityKind, Request, ResponseClass, text, value};
 use tokio::runtime::Builder;
 use tokio::task::JoinSet;
 
-use crate::dice::Dice;
-use crate::history::{Act, History, Operation, Outcome};
+use crate::dice::SeededRng;
+use crate::history::{Action, History, Operation, Outcome};
 use crate::rest;
 
 /// How much traffic there is.
@@ -46,9 +46,9 @@ pub struct Record {
     /// Every operation that has a response or may have taken effect.
     pub history: History,
     /// Responses that a correct server never gives.
-    pub surprises: Vec<String>,
+    pub unexpected: Vec<String>,
     /// Reads without a response, and writes that were never sent.
-    pub without_answer: u64,
+    pub without_response: u64,
     plan: Plan,
     epoch: Instant,
 }
@@ -64,7 +64,7 @@ struct Shared {
 
 impl Traffic {
     /// Starts clients of these nodes.
-    pub fn start(addresses: &[String], plan: &Plan, mut dice: Dice) -> Self {
+    pub fn start(addresses: &[String], plan: &Plan, mut dice: SeededRng) -> Self {
         let stop = Arc::<AtomicBool>::default();
         let shared = Shared {
             plan: plan.clone(),
@@ -99,8 +99,8 @@ async fn run(shared: Arc<Shared>, clients: Vec<Client>) -> Record {
     }
     let mut record = Record {
         history: History::default(),
-        surprises: Vec::new(),
-        without_answer: 0,
+        unexpected: Vec::new(),
+        without_response: 0,
         plan: shared.plan.clone(),
         epoch: shared.epoch,
     };
@@ -110,8 +110,8 @@ async fn run(shared: Arc<Shared>, clients: Vec<Client>) -> Record {
             .history
             .operations
             .append(&mut done.history.operations);
-        record.surprises.append(&mut done.surprises);
-        record.without_answer += done.without_answer;
+        record.unexpected.append(&mut done.unexpected);
+        record.without_response += done.without_response;
     }
     record
 }
@@ -120,8 +120,8 @@ async fn drive(shared: Arc<Shared>, number: usize, mut client: Client) -> Record
     let (plan, epoch) = (&shared.plan, shared.epoch);
     let mut record = Record {
         history: History::default(),
-        surprises: Vec::new(),
-        without_answer: 0,
+        unexpected: Vec::new(),
+        without_response: 0,
         plan: plan.clone(),
         epoch,
     };
@@ -133,25 +133,25 @@ async fn drive(shared: Arc<Shared>, number: usize, mut client: Client) -> Record
             EntityKind::User,
             EntityKind::Room,
         ]);
-        let key = plan.key(kind, client.dice.roll(plan.keys as u64));
-        let act = client.dice.pick(&kind.acts(value));
+        let key = plan.key(kind, client.dice.below(plan.keys as u64));
+        let act = client.dice.pick(&kind.actions(value));
         let from = epoch.elapsed();
-        let told = client
-            .ask(kind, &key, act, &format!("{}-{value}", plan.name))
+        let result = client
+            .execute(kind, &key, act, &format!("{}-{value}", plan.name))
             .await;
         record.note(
             Operation {
                 key,
                 client: number,
-                act,
+                action: act,
                 outcome: Outcome::Unknown,
                 from,
                 to: epoch.elapsed(),
                 via: Vec::new(),
             },
-            told,
+            result,
         );
-        tokio::time::sleep(client.dice.time(plan.pause)).await;
+        tokio::time::sleep(client.dice.duration(plan.pause)).await;
     }
     record
 }
@@ -180,16 +180,16 @@ impl EntityKind {
 }
 
 impl Record {
-    fn note(&mut self, operation: Operation, told: Told) {
-        self.surprises
-            .extend(told.surprise.map(|what| format!("{operation}: {what}")));
-        match told.outcome {
+    fn note(&mut self, operation: Operation, result: RequestResult) {
+        self.unexpected
+            .extend(result.unexpected.map(|what| format!("{operation}: {what}")));
+        match result.outcome {
             Some(outcome) => self.history.operations.push(Operation {
                 outcome,
-                via: told.via,
+                via: result.via,
                 ..operation
             }),
-            None => self.without_answer += 1,
+            None => self.without_response += 1,
         }
     }
 
@@ -199,14 +199,14 @@ impl Record {
         for (node, client) in nodes.iter().enumerate() {
             for (kind, key) in &keys {
                 let from = self.epoch.elapsed();
-                let answer = rest::served(|| {
-                    client.absolute("GET", &kind.request(key, Act::Get).target, None)
+                let response = rest::retry_while_unavailable(|| {
+                    client.absolute("GET", &kind.request(key, Action::Get).target, None)
                 });
-                let Meaning::Outcome(outcome) = kind.meaning(Act::Get, &answer) else {
-                    self.surprises.push(format!(
+                let ResponseClass::Outcome(outcome) = kind.classify(Action::Get, &response) else {
+                    self.unexpected.push(format!(
                         "node {node}, {key}: {} {}",
-                        answer.status,
-                        answer.text()
+                        response.status,
+                        response.text()
                     ));
                     continue;
                 };
@@ -214,7 +214,7 @@ impl Record {
                 self.history.operations.push(Operation {
                     key,
                     client: self.plan.clients,
-                    act: Act::Get,
+                    action: Action::Get,
                     outcome,
                     from,
                     to,

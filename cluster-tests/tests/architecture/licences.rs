@@ -116,7 +116,7 @@ fn metadata() -> Value {
 }
 
 #[test]
-fn a_bad_licence_is_found() {
+fn a_bad_licence_is_detected() {
     for good in [
         "MIT",
         "MIT/Apache-2.0",

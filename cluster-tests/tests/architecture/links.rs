@@ -91,7 +91,7 @@ fn documents(folder: &Path, found: &mut Vec<PathBuf>) {
 }
 
 #[test]
-fn a_broken_link_is_found() {
+fn a_broken_link_is_detected() {
     let here = repository().join("cluster-tests/tests/architecture/links.md");
     let good = "# One `two`, three\n[a](links.rs) [b](../architecture) [c](#one-two-three) [`links`](links.rs)";
     assert_eq!(faults(&here, good), [""; 0]);

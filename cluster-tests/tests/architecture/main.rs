@@ -5,7 +5,7 @@
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic)]
 
 mod generated;
-mod imports;
+mod layers;
 mod licences;
 mod links;
 mod purity;

@@ -51,7 +51,7 @@ pub fn faults(source: &Source) -> Vec<String> {
 }
 
 #[test]
-fn an_impure_word_is_found() {
+fn an_impure_word_is_detected() {
     let source = Source::new(
         "state/users.rs",
         "use std::collections::HashMap;\nfn f() { Timestamp::now() }\n#[cfg(test)]\nmod tests { use std::fs; }",

@@ -34,7 +34,7 @@ impl Source {
     pub fn is_test(&self) -> bool {
         self.path.ends_with("/tests.rs")
             || self.path.ends_with("/arbitrary.rs")
-            || ["/tests/", "/sim/"]
+            || ["/tests/", "/testing/", "/sim/"]
                 .iter()
                 .any(|folder| self.path.contains(folder))
     }
@@ -42,14 +42,6 @@ impl Source {
     /// Its code without tests.
     pub fn shipped(&self) -> String {
         without_tests(&self.code)
-    }
-
-    /// The modules above its contents, outermost first: `state/users.rs` is in `state`, `users`.
-    pub fn modules(&self) -> Vec<&str> {
-        let path = self.path.trim_end_matches(".rs");
-        path.split('/')
-            .filter(|part| !matches!(*part, "mod" | "lib" | "main"))
-            .collect()
     }
 }
 

@@ -2,19 +2,19 @@
 
 use std::process::Command;
 
-use cluster_tests::node::{binary, refused};
-use cluster_tests::{Cluster, Dice};
+use cluster_tests::node::{binary, run_expecting_failure};
+use cluster_tests::{Cluster, SeededRng};
 
-use crate::{CONFIG, put, reads};
+use crate::{CONFIG, assert_property, put};
 
 #[test]
-fn a_lost_cluster_comes_back_from_its_backup() {
-    let mut dice = Dice::new("a lost cluster");
+fn a_lost_cluster_is_restored_from_its_backup() {
+    let mut dice = SeededRng::new("a lost cluster");
     let dir = tempfile::tempdir().unwrap();
     let file = dir.path().join("backup");
     let mut cluster = Cluster::start(3, CONFIG, dice.split());
     (0..3).for_each(|node| put(&cluster, node, &format!("by {node}"), "before"));
-    let asked = usize::try_from(dice.roll(3)).unwrap();
+    let asked = usize::try_from(dice.below(3)).unwrap();
     let hearth = |words: &[&str], data: usize, cluster: &Cluster| {
         let mut command = Command::new(binary());
         command.args(words).arg("--data-dir");
@@ -28,25 +28,25 @@ fn a_lost_cluster_comes_back_from_its_backup() {
     cluster.wipe(0);
     hearth(&["restore"], 0, &cluster);
     cluster.restart(0);
-    (0..3).for_each(|node| reads(&cluster, 0, &format!("by {node}"), "before"));
+    (0..3).for_each(|node| assert_property(&cluster, 0, &format!("by {node}"), "before"));
     let later = cluster.client(0).get("/system/properties/later");
     assert_eq!(later.status, 404);
     put(&cluster, 0, "after", "1");
     // A node of the old cluster has a different history.
-    let (code, said) = refused(cluster.command(1));
-    let last = said.lines().last().unwrap_or_default();
+    let (code, output) = run_expecting_failure(cluster.command(1));
+    let last = output.lines().last().unwrap_or_default();
     assert!(
         code == Some(1) && last.contains("another cluster"),
-        "{said}"
+        "{output}"
     );
     for node in [1, 2] {
         cluster.wipe(node);
         cluster.restart(node);
-        reads(&cluster, node, "after", "1");
+        assert_property(&cluster, node, "after", "1");
     }
-    cluster.settled();
-    cluster.same_state();
+    cluster.wait_until_settled();
+    cluster.wait_for_equal_checksums();
     cluster.kill(0);
-    reads(&cluster, 1, "by 2", "before");
+    assert_property(&cluster, 1, "by 2", "before");
     put(&cluster, 2, "without", "it");
 }

@@ -3,14 +3,20 @@
 
 use std::time::Duration;
 
-use cluster_tests::{Cluster, Dice, Plan, Record, Traffic};
+use cluster_tests::{Cluster, Plan, Record, SeededRng, Traffic};
 
 use crate::CONFIG;
-use crate::nemesis::harm;
+use crate::nemesis::inject_faults;
 use crate::seniority_checker::SeniorityChecker;
 
 /// Runs clients of every node while faults happen.
-pub fn round(cluster: &mut Cluster, dice: &mut Dice, name: &str, time: Duration, spared: &[usize]) {
+pub fn round(
+    cluster: &mut Cluster,
+    dice: &mut SeededRng,
+    name: &str,
+    time: Duration,
+    spared: &[usize],
+) {
     let plan = Plan {
         name: name.to_owned(),
         clients: 12,
@@ -19,14 +25,17 @@ pub fn round(cluster: &mut Cluster, dice: &mut Dice, name: &str, time: Duration,
     };
     let seniority = SeniorityChecker::start(cluster);
     let traffic = Traffic::start(&cluster.addresses(), &plan, dice.split());
-    harm(cluster, dice, time, spared);
-    let fallen = cluster.fallen();
-    assert!(fallen.is_empty(), "nodes exited unexpectedly: {fallen:#?}");
+    inject_faults(cluster, dice, time, spared);
+    let crashed = cluster.crashed();
+    assert!(
+        crashed.is_empty(),
+        "nodes exited unexpectedly: {crashed:#?}"
+    );
     let record = traffic.stop();
     assert!(seniority.stop() > 0, "no node reported the seniority order");
     check(cluster, record);
     assert_eq!(
-        cluster.network.strangers(),
+        cluster.network.unknown_connections(),
         0,
         "nodes call from their own address"
     );
@@ -34,16 +43,16 @@ pub fn round(cluster: &mut Cluster, dice: &mut Dice, name: &str, time: Duration,
 
 /// Checks the recorded traffic once the cluster is healthy again.
 pub fn check(cluster: &Cluster, record: Record) {
-    cluster.settled();
+    cluster.wait_until_settled();
     let clients: Vec<_> = (0..cluster.size())
         .map(|node| cluster.client(node))
         .collect();
     record.check(&clients);
-    cluster.same_state();
+    cluster.wait_for_equal_checksums();
 }
 
 fn chaos(name: &str, nodes: usize, time: Duration) {
-    let mut dice = Dice::new(name);
+    let mut dice = SeededRng::new(name);
     let mut cluster = Cluster::start(nodes, CONFIG, dice.split());
     round(&mut cluster, &mut dice, "t", time, &[]);
 }

@@ -3,14 +3,14 @@
 use std::time::{Duration, Instant};
 
 use cluster_tests::small_disk::SmallDisk;
-use cluster_tests::{Cluster, Dice, Plan, Traffic, skip, wait_for};
+use cluster_tests::{Cluster, Plan, SeededRng, Traffic, skip, wait_for};
 
 use crate::chaos::check;
-use crate::{CONFIG, PATIENCE};
+use crate::{CONFIG, WAIT_TIMEOUT};
 
 #[test]
 fn a_full_disk_stops_one_node_and_loses_nothing() {
-    let mut dice = Dice::new("disk");
+    let mut dice = SeededRng::new("disk");
     let mut cluster = Cluster::planned(3, CONFIG, dice.split());
     let disk = match SmallDisk::mount(&cluster.data(2), 48) {
         Ok(disk) => disk,
@@ -30,16 +30,16 @@ fn a_full_disk_stops_one_node_and_loses_nothing() {
     // The node exits or serves nothing, and the others keep serving.
     let log = wait_for(
         "the node with the full disk to stop or refuse",
-        PATIENCE,
+        WAIT_TIMEOUT,
         || {
-            let fallen = cluster.fallen();
-            let answer = cluster
+            let crashed = cluster.crashed();
+            let response = cluster
                 .client(2)
-                .patience(Duration::from_secs(5))
+                .timeout(Duration::from_secs(5))
                 .try_absolute("GET", "/plugins/restapi/v1/system/readiness", None);
-            match (fallen.first(), answer) {
+            match (crashed.first(), response) {
                 (Some((node, log)), _) => Ok(format!("node {node} stopped: {log}")),
-                (None, Ok(answer)) if answer.status == 503 => Ok("it refuses".into()),
+                (None, Ok(response)) if response.status == 503 => Ok("it refuses".into()),
                 (None, other) => Err(format!("{other:?}")),
             }
         },
@@ -47,15 +47,15 @@ fn a_full_disk_stops_one_node_and_loses_nothing() {
     assert!(!log.contains("panicked"), "{log}");
     std::thread::sleep(Duration::from_secs(3));
     cluster.kill(2);
-    disk.make_room();
+    disk.free_all();
     cluster.restart(2);
     let record = traffic.stop();
     let most = plan.clients as u64 * since.elapsed().as_secs() * 100 * 2;
     check(&cluster, record);
-    let answer = cluster
+    let response = cluster
         .client(0)
         .absolute("GET", "/hearth/v1/cluster", None);
-    let committed = answer.value()["committed"].as_u64().unwrap();
+    let committed = response.value()["committed"].as_u64().unwrap();
     assert!(
         committed < most,
         "{committed} entries, of which clients can have caused {most}"

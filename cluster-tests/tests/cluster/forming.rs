@@ -2,29 +2,33 @@
 
 use std::time::Duration;
 
-use cluster_tests::{Cluster, Dice, wait_for};
+use cluster_tests::{Cluster, SeededRng, wait_for};
 
-use crate::{CONFIG, PATIENCE};
+use crate::{CONFIG, WAIT_TIMEOUT};
 
-const FOUNDS: &str = "creating a cluster";
-const WAITS: &str = "waiting for";
+const BOOTSTRAP_LOG_LINE: &str = "creating a cluster";
+const WAITING_LOG_LINE: &str = "waiting for";
 
-fn founded(cluster: &Cluster) -> usize {
+fn bootstrap_count(cluster: &Cluster) -> usize {
     (0..cluster.size())
-        .map(|node| cluster.log(node).matches(FOUNDS).count())
+        .map(|node| cluster.log(node).matches(BOOTSTRAP_LOG_LINE).count())
         .sum()
 }
 
 /// Waits until a started node logs that it waits for others.
-fn waits(cluster: &Cluster, node: usize) {
-    wait_for("a blank node to say what it waits for", PATIENCE, || {
-        let log = cluster.log(node);
-        if log.contains(WAITS) {
-            Ok(())
-        } else {
-            Err(log)
-        }
-    });
+fn await_waiting_log_line(cluster: &Cluster, node: usize) {
+    wait_for(
+        "a blank node to say what it waits for",
+        WAIT_TIMEOUT,
+        || {
+            let log = cluster.log(node);
+            if log.contains(WAITING_LOG_LINE) {
+                Ok(())
+            } else {
+                Err(log)
+            }
+        },
+    );
 }
 
 fn id(cluster: &Cluster) -> String {
@@ -36,26 +40,26 @@ fn id(cluster: &Cluster) -> String {
 
 #[test]
 fn a_cluster_forms_once_in_any_order() {
-    let mut dice = Dice::new("forming");
+    let mut dice = SeededRng::new("forming");
     let mut cluster = Cluster::planned(3, CONFIG, dice.split());
     let founder = cluster.founder();
     let mut others: Vec<_> = (0..3).filter(|node| *node != founder).collect();
-    if dice.roll(2) == 0 {
+    if dice.below(2) == 0 {
         others.reverse();
     }
     // One seed is missing, so nothing happens yet.
-    let order = if dice.roll(2) == 0 {
+    let order = if dice.below(2) == 0 {
         [founder, others[0], others[1]]
     } else {
         [others[0], others[1], founder]
     };
     for node in &order[..2] {
         cluster.launch(*node);
-        waits(&cluster, *node);
+        await_waiting_log_line(&cluster, *node);
     }
     std::thread::sleep(Duration::from_secs(1));
     assert_eq!(
-        founded(&cluster),
+        bootstrap_count(&cluster),
         0,
         "a cluster was founded by two of three"
     );
@@ -73,24 +77,24 @@ fn a_cluster_forms_once_in_any_order() {
             [200, 503, 503, 503],
             "a blank node lives and is not ready"
         );
-        let asked = cluster.client(*node).get("/clustering/status");
+        let response = cluster.client(*node).get("/clustering/status");
         assert_eq!(
-            (asked.status, asked.header("retry-after")),
+            (response.status, response.header("retry-after")),
             (503, Some("1"))
         );
     }
     cluster.start_all();
     let first = id(&cluster);
-    assert_eq!(founded(&cluster), 1);
+    assert_eq!(bootstrap_count(&cluster), 1);
     // Later starts in another order find the same cluster.
     for node in order {
         cluster.kill(node);
     }
     order.iter().rev().for_each(|node| cluster.launch(*node));
     cluster.start_all();
-    assert_eq!((id(&cluster), founded(&cluster)), (first, 1));
+    assert_eq!((id(&cluster), bootstrap_count(&cluster)), (first, 1));
     assert_eq!(
-        cluster.network.strangers(),
+        cluster.network.unknown_connections(),
         0,
         "nodes call from their own address"
     );
@@ -98,8 +102,8 @@ fn a_cluster_forms_once_in_any_order() {
 
 #[test]
 fn nodes_that_start_at_once_form_one_cluster() {
-    let cluster = Cluster::start(3, CONFIG, Dice::new("at once"));
-    assert_eq!(founded(&cluster), 1);
+    let cluster = Cluster::start(3, CONFIG, SeededRng::new("at once"));
+    assert_eq!(bootstrap_count(&cluster), 1);
     let voters = cluster.status(0).unwrap()["voters"]
         .as_array()
         .unwrap()

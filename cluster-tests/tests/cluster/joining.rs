@@ -1,8 +1,8 @@
 //! Nodes that join later, and nodes that are removed.
 
-use cluster_tests::{Cluster, Dice, wait_for};
+use cluster_tests::{Cluster, SeededRng, wait_for};
 
-use crate::{CONFIG, PATIENCE, put, reads};
+use crate::{CONFIG, WAIT_TIMEOUT, assert_property, put};
 
 /// The voters and learners that a node reports.
 fn members(cluster: &Cluster, node: usize) -> Result<(usize, usize), String> {
@@ -14,7 +14,7 @@ fn members(cluster: &Cluster, node: usize) -> Result<(usize, usize), String> {
 fn await_members(cluster: &Cluster, asked: usize, expected: (usize, usize)) {
     wait_for(
         &format!("{expected:?} voters and learners"),
-        PATIENCE,
+        WAIT_TIMEOUT,
         || {
             let found = members(cluster, asked)?;
             if found == expected {
@@ -28,18 +28,18 @@ fn await_members(cluster: &Cluster, asked: usize, expected: (usize, usize)) {
 
 #[test]
 fn the_first_five_nodes_vote_and_the_sixth_is_a_learner() {
-    let mut cluster = Cluster::start(3, CONFIG, Dice::new("joining"));
+    let mut cluster = Cluster::start(3, CONFIG, SeededRng::new("joining"));
     put(&cluster, 0, "before", "1");
     for expected in [(4, 0), (5, 0), (5, 1)] {
         let node = cluster.add();
         cluster.restart(node);
         // Everything that was written before is there as soon as the node serves.
-        reads(&cluster, node, "before", "1");
+        assert_property(&cluster, node, "before", "1");
         await_members(&cluster, 0, expected);
     }
     put(&cluster, 5, "at the learner", "2");
-    (0..6).for_each(|node| reads(&cluster, node, "at the learner", "2"));
-    cluster.settled();
+    (0..6).for_each(|node| assert_property(&cluster, node, "at the learner", "2"));
+    cluster.wait_until_settled();
     assert_eq!(cluster.status(5).unwrap()["state"], "learner");
     // Removing a voter lets the learner vote.
     let gone = (1..5)
@@ -48,20 +48,20 @@ fn the_first_five_nodes_vote_and_the_sixth_is_a_learner() {
     let id = cluster.status(gone).unwrap()["nodeId"].clone();
     cluster.kill(gone);
     let asked = (0..5).find(|node| *node != gone).unwrap();
-    wait_for("the dead node to be taken out", PATIENCE, || {
-        let answer = cluster.client(asked).absolute(
+    wait_for("the dead node to be taken out", WAIT_TIMEOUT, || {
+        let response = cluster.client(asked).absolute(
             "DELETE",
             &format!("/hearth/v1/cluster/nodes/{id}"),
             None,
         );
         // 404 if the response to an earlier attempt was lost.
-        if matches!(answer.status, 200 | 404) {
+        if matches!(response.status, 200 | 404) {
             Ok(())
         } else {
-            Err(format!("{} {}", answer.status, answer.text()))
+            Err(format!("{} {}", response.status, response.text()))
         }
     });
     await_members(&cluster, asked, (5, 0));
     put(&cluster, 5, "after", "3");
-    reads(&cluster, asked, "after", "3");
+    assert_property(&cluster, asked, "after", "3");
 }

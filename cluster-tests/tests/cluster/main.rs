@@ -27,20 +27,20 @@ mod standalone;
 use std::time::Duration;
 
 use cluster_tests::Cluster;
-use cluster_tests::rest::served;
+use cluster_tests::rest::retry_while_unavailable;
 
 /// How long a test waits for the cluster to reach a state.
-const PATIENCE: Duration = Duration::from_secs(60);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// `fence_after_ms` in these tests.
-const FENCE: u64 = 2000;
+const FENCE_AFTER_MS: u64 = 2000;
 
 /// Shorter timeouts than the defaults, and frequent snapshots, so that slow nodes need them.
 const CONFIG: &str = "[cluster]\nfence_after_ms = 2000\ndown_after_ms = 3500\ntransfer_after_ms = 4000\n\
                       [store]\nsnapshot_log_entries = 1000\nkept_log_bytes = 40000\n";
 
 /// [`CONFIG`] with long timeouts, for tests that must not fail on a slow machine.
-fn calm() -> String {
+fn relaxed_config() -> String {
     CONFIG.replace(
         "fence_after_ms = 2000\ndown_after_ms = 3500",
         "fence_after_ms = 20000\ndown_after_ms = 40000",
@@ -51,18 +51,18 @@ fn calm() -> String {
 #[track_caller]
 fn put(cluster: &Cluster, node: usize, key: &str, value: &str) {
     let body = format!(r#"{{"key":"{key}","value":"{value}"}}"#);
-    served(|| {
+    retry_while_unavailable(|| {
         cluster
             .client(node)
             .body("POST", "/system/properties", &body)
     })
-    .is(201);
+    .assert_status(201);
 }
 
 /// Expects a node to return this value, as soon as the node has a quorum.
 #[track_caller]
-fn reads(cluster: &Cluster, node: usize, key: &str, value: &str) {
+fn assert_property(cluster: &Cluster, node: usize, key: &str, value: &str) {
     let path = format!("/system/properties/{}", key.replace(' ', "%20"));
-    served(|| cluster.client(node).get(&path))
-        .says(&format!(r#"{{"key":"{key}","value":"{value}"}}"#));
+    retry_while_unavailable(|| cluster.client(node).get(&path))
+        .assert_body(&format!(r#"{{"key":"{key}","value":"{value}"}}"#));
 }

@@ -3,11 +3,11 @@
 use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use cluster_tests::rest::served;
-use cluster_tests::{Client, Cluster, Dice};
+use cluster_tests::rest::retry_while_unavailable;
+use cluster_tests::{Client, Cluster, SeededRng};
 use serde_json::Value;
 
-use crate::calm;
+use crate::relaxed_config;
 
 struct Mirror {
     users: BTreeSet<String>,
@@ -19,7 +19,7 @@ struct Mirror {
 impl Mirror {
     fn of(client: &Client) -> Self {
         let client = client.clone().header("If-None-Match", r#""""#);
-        let list = served(|| client.get("/users"));
+        let list = retry_while_unavailable(|| client.get("/users"));
         Self {
             users: names(&list.value()),
             position: list.header("hearth-position").unwrap().to_owned(),
@@ -34,26 +34,26 @@ impl Mirror {
             self.position
         );
         // Killing a node interrupts its responses.
-        let Ok(answer) = client.try_absolute("GET", &path, None) else {
+        let Ok(response) = client.try_absolute("GET", &path, None) else {
             return 0;
         };
-        if answer.status == 503 {
+        if response.status == 503 {
             return 0;
         }
-        assert_eq!(answer.status, 200, "{}", answer.text());
-        let found = answer.value();
+        assert_eq!(response.status, 200, "{}", response.text());
+        let found = response.value();
         self.position = found["next"].as_str().unwrap().to_owned();
         let events = found["events"].as_array().unwrap();
-        events.iter().for_each(|event| self.take(event));
+        events.iter().for_each(|event| self.apply(event));
         events.len()
     }
 
-    fn take(&mut self, event: &Value) {
+    fn apply(&mut self, event: &Value) {
         let id = event["id"].as_str().unwrap();
         let mut parts = id.split('-').skip(1).map(|part| part.parse().unwrap());
-        let place = (parts.next().unwrap(), parts.next().unwrap());
-        assert!(place > self.last, "{id} comes after {:?}", self.last);
-        self.last = place;
+        let sequence = (parts.next().unwrap(), parts.next().unwrap());
+        assert!(sequence > self.last, "{id} comes after {:?}", self.last);
+        self.last = sequence;
         let name = event["subject"].as_str().unwrap();
         let name = name.strip_prefix("users/").unwrap().to_owned();
         let fits = match event["type"].as_str().unwrap() {
@@ -73,13 +73,13 @@ fn names(list: &Value) -> BTreeSet<String> {
 }
 
 /// Creates and deletes users until `is_over` is set.
-fn write(clients: &[Client], mut dice: Dice, is_over: &AtomicBool) {
+fn write(clients: &[Client], mut dice: SeededRng, is_over: &AtomicBool) {
     while !is_over.load(Ordering::Relaxed) {
-        let client = &clients[usize::try_from(dice.roll(3)).unwrap()];
-        let name = format!("u{}", dice.roll(20));
+        let client = &clients[usize::try_from(dice.below(3)).unwrap()];
+        let name = format!("u{}", dice.below(20));
         let body = format!(r#"{{"username":"{name}","password":"p"}}"#);
         // Any response is fine, and so is none.
-        let _ = match dice.roll(3) {
+        let _ = match dice.below(3) {
             0 => client.try_absolute("DELETE", &format!("/plugins/restapi/v1/users/{name}"), None),
             _ => {
                 let body = Some(("application/json", body.as_bytes()));
@@ -90,9 +90,9 @@ fn write(clients: &[Client], mut dice: Dice, is_over: &AtomicBool) {
 }
 
 #[test]
-fn a_mirror_stays_true_while_nodes_are_killed() {
-    let mut dice = Dice::new("mirror");
-    let mut cluster = Cluster::start(3, &calm(), dice.split());
+fn a_mirror_stays_consistent_while_nodes_are_killed() {
+    let mut dice = SeededRng::new("mirror");
+    let mut cluster = Cluster::start(3, &relaxed_config(), dice.split());
     let clients: Vec<Client> = (0..3).map(|node| cluster.client(node)).collect();
     let mut mirror = Mirror::of(&clients[0]);
     let is_over = AtomicBool::new(false);
@@ -102,17 +102,17 @@ fn a_mirror_stays_true_while_nodes_are_killed() {
         for node in 0..3 {
             let mut seen = 0;
             while seen < 30 {
-                seen += mirror.follow(&clients[usize::try_from(dice.roll(3)).unwrap()], 1);
+                seen += mirror.follow(&clients[usize::try_from(dice.below(3)).unwrap()], 1);
             }
             cluster.kill(node);
             while seen < 60 {
-                seen += mirror.follow(&clients[usize::try_from(dice.roll(3)).unwrap()], 1);
+                seen += mirror.follow(&clients[usize::try_from(dice.below(3)).unwrap()], 1);
             }
             cluster.restart(node);
         }
         is_over.store(true, Ordering::Relaxed);
     });
-    let now = served(|| clients[1].get("/users"));
+    let now = retry_while_unavailable(|| clients[1].get("/users"));
     while mirror.follow(&clients[2], 0) > 0 {}
     assert_eq!(mirror.users, names(&now.value()));
 }

@@ -2,14 +2,14 @@
 
 use std::time::{Duration, Instant};
 
-use cluster_tests::proxy::Way;
-use cluster_tests::{Cluster, Dice};
+use cluster_tests::proxy::LinkState;
+use cluster_tests::{Cluster, SeededRng};
 
 /// The longest fault: long enough for a node to be declared down and to come back.
-const LONGEST: Duration = Duration::from_secs(6);
+const MAX_FAULT_DURATION: Duration = Duration::from_secs(6);
 
 /// The longest pause between two faults.
-const QUIET: Duration = Duration::from_secs(2);
+const MAX_PAUSE: Duration = Duration::from_secs(2);
 
 /// A fault between nodes or of one node.
 #[derive(Clone, Copy, Debug)]
@@ -17,8 +17,8 @@ enum Fault {
     Kill,
     KillTwo,
     Pause,
-    Isolate(Way),
-    CutPair(Way),
+    Isolate(LinkState),
+    CutPair(LinkState),
     OneWay,
     Slow,
     Lossy,
@@ -30,10 +30,10 @@ const FAULTS: &[Fault] = &[
     Fault::KillTwo,
     Fault::Pause,
     Fault::Pause,
-    Fault::Isolate(Way::Silent),
-    Fault::Isolate(Way::Refused),
-    Fault::CutPair(Way::Silent),
-    Fault::CutPair(Way::Refused),
+    Fault::Isolate(LinkState::Silent),
+    Fault::Isolate(LinkState::Refused),
+    Fault::CutPair(LinkState::Silent),
+    Fault::CutPair(LinkState::Refused),
     Fault::OneWay,
     Fault::OneWay,
     Fault::Slow,
@@ -42,35 +42,40 @@ const FAULTS: &[Fault] = &[
 
 /// Injects faults for a while and repairs everything. Nodes in `spared` are cut off and paused, but
 /// never killed.
-pub fn harm(cluster: &mut Cluster, dice: &mut Dice, time: Duration, spared: &[usize]) {
+pub fn inject_faults(
+    cluster: &mut Cluster,
+    dice: &mut SeededRng,
+    time: Duration,
+    spared: &[usize],
+) {
     let since = Instant::now();
     while since.elapsed() < time {
         let fault = dice.pick(FAULTS);
         // Half of the faults hit the leader.
         let victim = match cluster.leader(&[dice.pick(&cluster.running())]) {
-            Ok(leader) if dice.roll(2) == 0 => leader,
+            Ok(leader) if dice.below(2) == 0 => leader,
             _ => dice.pick(&cluster.running()),
         };
-        let lasts = dice.time(LONGEST);
+        let lasts = dice.duration(MAX_FAULT_DURATION);
         eprintln!(
             "{:7.3} s: {fault:?} of node {victim} for {lasts:?}",
             since.elapsed().as_secs_f64()
         );
-        strike(cluster, dice, fault, victim, lasts, spared);
+        inject(cluster, dice, fault, victim, lasts, spared);
         cluster.network.heal();
-        std::thread::sleep(dice.time(QUIET));
+        std::thread::sleep(dice.duration(MAX_PAUSE));
     }
 }
 
-fn strike(
+fn inject(
     cluster: &mut Cluster,
-    dice: &mut Dice,
+    dice: &mut SeededRng,
     fault: Fault,
     victim: usize,
     lasts: Duration,
     spared: &[usize],
 ) {
-    let other = (victim + 1 + usize::try_from(dice.roll(cluster.size() as u64 - 1)).unwrap())
+    let other = (victim + 1 + usize::try_from(dice.below(cluster.size() as u64 - 1)).unwrap())
         % cluster.size();
     match fault {
         Fault::Kill => kill(cluster, &[victim], lasts, spared),
@@ -85,9 +90,9 @@ fn strike(
         Fault::OneWay => one_way(cluster, dice, victim),
         Fault::Slow => cluster.network.isolate(
             victim,
-            Way::Slow(Duration::from_millis(10 + dice.roll(190))),
+            LinkState::Slow(Duration::from_millis(10 + dice.below(190))),
         ),
-        Fault::Lossy => cluster.network.isolate(victim, Way::Lossy),
+        Fault::Lossy => cluster.network.isolate(victim, LinkState::Lossy),
     }
     if !matches!(fault, Fault::Kill | Fault::KillTwo | Fault::Pause) {
         std::thread::sleep(lasts);
@@ -103,18 +108,20 @@ fn kill(cluster: &mut Cluster, nodes: &[usize], lasts: Duration, spared: &[usize
     nodes.iter().for_each(|node| cluster.kill(*node));
     std::thread::sleep(lasts);
     nodes.iter().for_each(|node| cluster.launch(*node));
-    nodes.iter().for_each(|node| cluster.serving(*node));
+    nodes
+        .iter()
+        .for_each(|node| cluster.wait_until_serving(*node));
 }
 
 /// Cuts a node off in one direction only.
-fn one_way(cluster: &Cluster, dice: &mut Dice, victim: usize) {
-    let heard = dice.roll(2) == 0;
+fn one_way(cluster: &Cluster, dice: &mut SeededRng, victim: usize) {
+    let is_outbound = dice.below(2) == 0;
     for other in (0..cluster.size()).filter(|other| *other != victim) {
-        let (from, to) = if heard {
+        let (from, to) = if is_outbound {
             (victim, other)
         } else {
             (other, victim)
         };
-        cluster.network.set(from, to, Way::Silent);
+        cluster.network.set(from, to, LinkState::Silent);
     }
 }

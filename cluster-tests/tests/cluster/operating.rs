@@ -4,13 +4,13 @@
 use std::process::Command;
 
 use cluster_tests::node::{SECRET, binary};
-use cluster_tests::{Cluster, Dice, Node, wait_for};
+use cluster_tests::{Cluster, Node, SeededRng, wait_for};
 
-use crate::{CONFIG, PATIENCE, put, reads};
+use crate::{CONFIG, WAIT_TIMEOUT, assert_property, put};
 
 #[test]
 fn a_standalone_node_becomes_the_first_of_a_cluster() {
-    let mut cluster = Cluster::planned(3, CONFIG, Dice::new("alone before"));
+    let mut cluster = Cluster::planned(3, CONFIG, SeededRng::new("alone before"));
     let first = cluster.founder();
     let alone = Node::start_on(&cluster.data(first));
     alone
@@ -21,13 +21,13 @@ fn a_standalone_node_becomes_the_first_of_a_cluster() {
             "/system/properties",
             r#"{"key":"before","value":"1"}"#,
         )
-        .is(201);
+        .assert_status(201);
     assert!(alone.stop().success());
     cluster.start_all();
-    (0..3).for_each(|node| reads(&cluster, node, "before", "1"));
+    (0..3).for_each(|node| assert_property(&cluster, node, "before", "1"));
     put(&cluster, (first + 1) % 3, "after", "2");
-    reads(&cluster, first, "after", "2");
-    cluster.same_state();
+    assert_property(&cluster, first, "after", "2");
+    cluster.wait_for_equal_checksums();
 }
 
 /// Runs `hearth cluster`. Returns whether it succeeded, and its output.
@@ -41,18 +41,18 @@ fn hearth(cluster: &Cluster, node: usize, words: &[&str], secret: &str) -> (bool
         .env("HEARTH_API_SECRET", secret)
         .output()
         .unwrap();
-    let said = [done.stdout, done.stderr]
+    let output = [done.stdout, done.stderr]
         .map(|bytes| String::from_utf8(bytes).unwrap())
         .concat();
-    (done.status.success(), said)
+    (done.status.success(), output)
 }
 
 /// The output of a command that must succeed.
 #[track_caller]
-fn says(cluster: &Cluster, node: usize, words: &[&str]) -> String {
-    let (done, said) = hearth(cluster, node, words, SECRET);
-    assert!(done, "hearth cluster {words:?}: {said}");
-    said
+fn successful_output(cluster: &Cluster, node: usize, words: &[&str]) -> String {
+    let (done, output) = hearth(cluster, node, words, SECRET);
+    assert!(done, "hearth cluster {words:?}: {output}");
+    output
 }
 
 fn number(cluster: &Cluster, node: usize) -> String {
@@ -61,11 +61,11 @@ fn number(cluster: &Cluster, node: usize) -> String {
 
 /// A drained node gets no requests from load balancers and will stop soon, so it must not lead.
 #[test]
-fn a_senior_that_is_drained_does_not_lead_again() {
+fn a_drained_senior_member_does_not_lead_again() {
     let config = CONFIG.replace("transfer_after_ms = 4000", "transfer_after_ms = 500");
-    let cluster = Cluster::start(3, &config, Dice::new("drained"));
+    let cluster = Cluster::start(3, &config, SeededRng::new("drained"));
     let senior = leading_senior(&cluster);
-    let handed = || {
+    let transfer_count = || {
         (0..3)
             .map(|node| {
                 cluster
@@ -75,9 +75,9 @@ fn a_senior_that_is_drained_does_not_lead_again() {
             })
             .sum::<usize>()
     };
-    says(&cluster, senior, &["drain"]);
+    successful_output(&cluster, senior, &["drain"]);
     let others = [1, 2].map(|step| (senior + step) % 3);
-    wait_for("another leader", PATIENCE, || {
+    wait_for("another leader", WAIT_TIMEOUT, || {
         cluster.leader(&others).and_then(|leader| {
             if leader == senior {
                 Err(leader.to_string())
@@ -86,15 +86,15 @@ fn a_senior_that_is_drained_does_not_lead_again() {
             }
         })
     });
-    let before = handed();
+    let before = transfer_count();
     // Long enough for the leader to decide on a transfer.
     std::thread::sleep(std::time::Duration::from_millis(2500));
-    assert_eq!(handed(), before);
+    assert_eq!(transfer_count(), before);
 }
 
 /// Waits until the senior member leads, so that no transfer is pending, and returns it.
 fn leading_senior(cluster: &Cluster) -> usize {
-    wait_for("the senior to lead", PATIENCE, || {
+    wait_for("the senior to lead", WAIT_TIMEOUT, || {
         let status = cluster.status(0)?;
         let leads = |node: &&serde_json::Value| node["senior"] == true && node["leader"] == true;
         let node = status["nodes"]
@@ -111,14 +111,14 @@ fn leading_senior(cluster: &Cluster) -> usize {
 
 #[test]
 fn the_commands_show_and_change_the_cluster() {
-    let mut cluster = Cluster::start(3, CONFIG, Dice::new("commands"));
+    let mut cluster = Cluster::start(3, CONFIG, SeededRng::new("commands"));
     let leader = leading_senior(&cluster);
     let [next, last] = [1, 2].map(|step| (leader + step) % 3);
     let numbers = [leader, next, last].map(|node| number(&cluster, node));
 
     // Checksums need the newest format.
-    let shown = wait_for("states to be compared", PATIENCE, || {
-        let shown = says(&cluster, next, &["status"]);
+    let shown = wait_for("states to be compared", WAIT_TIMEOUT, || {
+        let shown = successful_output(&cluster, next, &["status"]);
         if shown.contains("3 of 3 nodes compared, equal: ") {
             Ok(shown)
         } else {
@@ -134,24 +134,24 @@ fn the_commands_show_and_change_the_cluster() {
         shown.contains(&format!("leader     {} in term ", numbers[0])),
         "{shown}"
     );
-    let listed = says(&cluster, last, &["nodes"]);
+    let listed = successful_output(&cluster, last, &["nodes"]);
     assert_eq!(listed.lines().count(), 4, "{listed}");
     let json: serde_json::Value =
-        serde_json::from_str(&says(&cluster, last, &["nodes", "--json"])).unwrap();
+        serde_json::from_str(&successful_output(&cluster, last, &["nodes", "--json"])).unwrap();
     assert_eq!(json.as_array().map(Vec::len), Some(3), "{json}");
 
     assert_eq!(
-        says(&cluster, last, &["transfer", "--to", &numbers[1]]),
+        successful_output(&cluster, last, &["transfer", "--to", &numbers[1]]),
         format!("node {} leads\n", numbers[1])
     );
-    let (done, said) = hearth(&cluster, leader, &["transfer", "--to", "1000000"], SECRET);
-    assert!(!done && said.contains("1000000"), "{said}");
+    let (done, output) = hearth(&cluster, leader, &["transfer", "--to", "1000000"], SECRET);
+    assert!(!done && output.contains("1000000"), "{output}");
 
     // Any node drains any other.
     let drain = ["drain", "--node", &numbers[2]];
-    assert_eq!(says(&cluster, next, &drain), "");
+    assert_eq!(successful_output(&cluster, next, &drain), "");
     let ready = |node: usize| cluster.client(node).get("/system/readiness").status;
-    wait_for("the others to be ready", PATIENCE, || {
+    wait_for("the others to be ready", WAIT_TIMEOUT, || {
         if ready(leader) == 200 {
             Ok(())
         } else {
@@ -159,7 +159,7 @@ fn the_commands_show_and_change_the_cluster() {
         }
     });
     assert_eq!(ready(last), 503);
-    wait_for("the drained node to be shown as such", PATIENCE, || {
+    wait_for("the drained node to be shown as such", WAIT_TIMEOUT, || {
         let nodes = cluster.status(leader)?;
         let draining =
             |node: &serde_json::Value| (node["draining"] == true).then(|| node["id"].to_string());
@@ -176,10 +176,10 @@ fn the_commands_show_and_change_the_cluster() {
         }
     });
 
-    let (done, said) = hearth(&cluster, leader, &["remove", &numbers[2]], "another secret");
-    assert!(!done && said.contains("401"), "{said}");
+    let (done, output) = hearth(&cluster, leader, &["remove", &numbers[2]], "another secret");
+    assert!(!done && output.contains("401"), "{output}");
     cluster.kill(last);
-    wait_for("a dead node to be missed", PATIENCE, || {
+    wait_for("a dead node to be missed", WAIT_TIMEOUT, || {
         let status = cluster.status(leader)?;
         let up = status["nodes"]
             .as_array()
@@ -193,41 +193,41 @@ fn the_commands_show_and_change_the_cluster() {
             Err(format!("{up} are up"))
         }
     });
-    let (is_well, said) = hearth(&cluster, next, &["status"], SECRET);
-    let first = said.lines().next().unwrap_or_default();
+    let (is_healthy, output) = hearth(&cluster, next, &["status"], SECRET);
+    let first = output.lines().next().unwrap_or_default();
     assert!(
-        !is_well && first.ends_with("is unreachable. Tolerates no failures."),
-        "{said}"
+        !is_healthy && first.ends_with("is unreachable. Tolerates no failures."),
+        "{output}"
     );
     wait_for(
         "the change that would need the dead one to be refused",
-        PATIENCE,
+        WAIT_TIMEOUT,
         || {
             let follower = if cluster.leader(&[leader, next])? == leader {
                 next
             } else {
                 leader
             };
-            let (done, said) = hearth(
+            let (done, output) = hearth(
                 &cluster,
                 next,
                 &["remove", &number(&cluster, follower)],
                 SECRET,
             );
-            assert!(!done, "the cluster cannot go on: {said}");
-            if said.contains("would not form a quorum") {
+            assert!(!done, "the cluster cannot go on: {output}");
+            if output.contains("would not form a quorum") {
                 Ok(())
             } else {
-                Err(said)
+                Err(output)
             }
         },
     );
     put(&cluster, leader, "still", "there");
-    wait_for("a dead node to be taken out", PATIENCE, || {
+    wait_for("a dead node to be taken out", WAIT_TIMEOUT, || {
         match hearth(&cluster, leader, &["remove", &numbers[2]], SECRET) {
             // The response to an earlier attempt may have been lost.
-            (done, said) if done || said.contains("there is no node") => Ok(()),
-            (_, said) => Err(said),
+            (done, output) if done || output.contains("there is no node") => Ok(()),
+            (_, output) => Err(output),
         }
     });
     assert_eq!(

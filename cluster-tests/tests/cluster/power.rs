@@ -4,15 +4,15 @@ use std::thread;
 use std::time::Duration;
 
 use cluster_tests::power::{Disk, many_rooms};
-use cluster_tests::{Cluster, Dice, Plan, Traffic, skip, wait_for};
+use cluster_tests::{Cluster, Plan, SeededRng, Traffic, skip, wait_for};
 
 use crate::chaos::check;
-use crate::{CONFIG, PATIENCE};
+use crate::{CONFIG, WAIT_TIMEOUT};
 
 /// The longest traffic between two cuts.
-const BETWEEN: Duration = Duration::from_secs(4);
+const MAX_TIME_BETWEEN_CUTS: Duration = Duration::from_secs(4);
 /// The longest time from the beginning of a large request to the cut.
-const LARGE_REQUEST: Duration = Duration::from_secs(2);
+const MAX_CUT_DELAY: Duration = Duration::from_secs(2);
 
 /// How many rooms a large request makes.
 const ROOMS: u32 = 2000;
@@ -22,7 +22,7 @@ const LARGE_REQUESTS: u32 = 6;
 /// Cuts the power of a cluster under traffic several times. Returns the reason if this machine
 /// cannot do that.
 fn cut(name: &str, times: u32) -> Result<(), String> {
-    let mut dice = Dice::new(name);
+    let mut dice = SeededRng::new(name);
     let mut cluster = Cluster::planned(3, CONFIG, dice.split());
     let mut disks = (0..3)
         .map(|node| Disk::mount(&cluster.data(node)))
@@ -37,22 +37,22 @@ fn cut(name: &str, times: u32) -> Result<(), String> {
     let traffic = Traffic::start(&cluster.addresses(), &plan, dice.split());
     let mut made = Vec::new();
     for time in 0..times {
-        thread::sleep(dice.time(BETWEEN));
+        thread::sleep(dice.duration(MAX_TIME_BETWEEN_CUTS));
         if time < LARGE_REQUESTS {
-            let client = cluster.client(usize::try_from(dice.roll(3)).unwrap());
+            let client = cluster.client(usize::try_from(dice.below(3)).unwrap());
             made.push(thread::spawn(move || {
                 let rooms = many_rooms(&format!("large{time}-"), ROOMS);
                 let body = Some(("application/json", rooms.as_bytes()));
                 let path = "/plugins/restapi/v1/chatrooms/bulk";
-                let answer = client.try_absolute("POST", path, body);
-                answer.is_ok_and(|answer| answer.status / 100 == 2)
+                let response = client.try_absolute("POST", path, body);
+                response.is_ok_and(|response| response.status / 100 == 2)
             }));
-            thread::sleep(dice.time(LARGE_REQUEST));
+            thread::sleep(dice.duration(MAX_CUT_DELAY));
         }
         let victims = match time % 3 {
             0 => vec![0, 1, 2],
-            1 => vec![wait_for("a leader", PATIENCE, || cluster.leader(&[0]))],
-            _ => vec![usize::try_from(dice.roll(3)).unwrap()],
+            1 => vec![wait_for("a leader", WAIT_TIMEOUT, || cluster.leader(&[0]))],
+            _ => vec![usize::try_from(dice.below(3)).unwrap()],
         };
         victims.iter().for_each(|node| cluster.kill(*node));
         victims.iter().for_each(|node| disks[*node].lose_power());
@@ -69,7 +69,7 @@ fn cut(name: &str, times: u32) -> Result<(), String> {
     Ok(())
 }
 
-fn cut_or_say_why_not(name: &str, times: u32) {
+fn cut_or_skip(name: &str, times: u32) {
     if let Err(why) = cut(name, times) {
         skip(format!("no power can be cut here ({why})"));
     }
@@ -77,11 +77,11 @@ fn cut_or_say_why_not(name: &str, times: u32) {
 
 #[test]
 fn acknowledged_writes_survive_power_cuts_of_all_nodes_and_of_the_leader() {
-    cut_or_say_why_not("power", 2);
+    cut_or_skip("power", 2);
 }
 
 #[test]
 #[ignore = "takes minutes: make power-cut"]
 fn acknowledged_writes_survive_many_power_cuts() {
-    cut_or_say_why_not("many power cuts", 30);
+    cut_or_skip("many power cuts", 30);
 }

@@ -80,7 +80,7 @@ const STEPS: &[Step<'static>] = &[
     ("r6", "DELETE", "/chatrooms/r", "", 404),
 ];
 
-fn ask(client: &Client, (key, method, path, body, _): &Step<'_>) -> Response {
+fn send(client: &Client, (key, method, path, body, _): &Step<'_>) -> Response {
     let client = client.clone().header("Idempotency-Key", key);
     if body.is_empty() {
         client.send(method, path, None)
@@ -89,7 +89,7 @@ fn ask(client: &Client, (key, method, path, body, _): &Step<'_>) -> Response {
     }
 }
 
-fn audited(client: &Client) -> usize {
+fn audit_entry_count(client: &Client) -> usize {
     client.get("/logs/security?limit=1000").value()["logs"]
         .as_array()
         .unwrap()
@@ -97,20 +97,20 @@ fn audited(client: &Client) -> usize {
 }
 
 #[test]
-fn a_retry_gets_the_first_answer_whatever_has_happened_since() {
+fn a_retry_gets_the_original_response_whatever_has_happened_since() {
     let node = Node::start();
     let client = node.client().json();
-    let first: Vec<_> = STEPS.iter().map(|step| ask(&client, step)).collect();
-    for (step, answer) in STEPS.iter().zip(&first) {
-        assert_eq!(answer.status, step.4, "{step:?}: {}", answer.text());
+    let first: Vec<_> = STEPS.iter().map(|step| send(&client, step)).collect();
+    for (step, response) in STEPS.iter().zip(&first) {
+        assert_eq!(response.status, step.4, "{step:?}: {}", response.text());
     }
-    let before = audited(&client);
-    let differ = |(step, answer): &(&Step<'_>, &Response)| {
-        let again = ask(&client, step);
-        (again.status != answer.status).then(|| {
+    let before = audit_entry_count(&client);
+    let differ = |(step, response): &(&Step<'_>, &Response)| {
+        let again = send(&client, step);
+        (again.status != response.status).then(|| {
             format!(
                 "{} {} was answered {}, its retry {}",
-                step.1, step.2, answer.status, again.status
+                step.1, step.2, response.status, again.status
             )
         })
     };
@@ -120,5 +120,5 @@ fn a_retry_gets_the_first_answer_whatever_has_happened_since() {
         .filter_map(|both| differ(&both))
         .collect();
     assert!(differing.is_empty(), "{differing:#?}");
-    assert_eq!(audited(&client), before, "a retry did something");
+    assert_eq!(audit_entry_count(&client), before, "a retry did something");
 }

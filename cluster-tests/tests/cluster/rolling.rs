@@ -5,20 +5,20 @@ use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
 use cluster_tests::history::Outcome;
-use cluster_tests::{Cluster, Dice, Plan, Traffic, wait_for};
+use cluster_tests::{Cluster, Plan, SeededRng, Traffic, wait_for};
 
-use crate::{CONFIG, PATIENCE};
+use crate::{CONFIG, WAIT_TIMEOUT};
 
 /// The allowance for a leadership transfer of 3 s and two elections.
-const HAND_OVER: Duration = Duration::from_secs(7);
+const MAX_WRITE_GAP: Duration = Duration::from_secs(7);
 
 /// Measures how long the machine delays a thread that is ready to run.
-struct Metronome {
+struct SchedulingDelayProbe {
     worst: Arc<Mutex<Duration>>,
 }
 
-impl Metronome {
-    const BEAT: Duration = Duration::from_millis(10);
+impl SchedulingDelayProbe {
+    const TICK: Duration = Duration::from_millis(10);
 
     fn start() -> Self {
         let worst = Arc::<Mutex<Duration>>::default();
@@ -26,12 +26,12 @@ impl Metronome {
         std::thread::spawn(move || {
             loop {
                 let since = Instant::now();
-                std::thread::sleep(Self::BEAT);
+                std::thread::sleep(Self::TICK);
                 let Some(worst) = watched.upgrade() else {
                     return;
                 };
                 let mut worst = worst.lock().unwrap();
-                *worst = worst.max(since.elapsed() - Self::BEAT);
+                *worst = worst.max(since.elapsed() - Self::TICK);
             }
         });
         Self { worst }
@@ -44,7 +44,7 @@ impl Metronome {
 
 #[test]
 fn a_rolling_restart_fails_no_request() {
-    let mut dice = Dice::new("rolling");
+    let mut dice = SeededRng::new("rolling");
     let mut cluster = Cluster::start(3, CONFIG, dice.split());
     let plan = Plan {
         name: "t".into(),
@@ -52,33 +52,35 @@ fn a_rolling_restart_fails_no_request() {
         keys: 4,
         pause: Duration::from_millis(10),
     };
-    let metronome = Metronome::start();
+    let probe = SchedulingDelayProbe::start();
     let traffic = Traffic::start(&cluster.addresses(), &plan, dice.split());
     for node in 0..3 {
         assert!(cluster.stop(node).success(), "{}", cluster.log(node));
         cluster.restart(node);
-        wait_for("the node to be ready again", PATIENCE, || {
-            match cluster.client(node).get("/system/readiness").status {
-                200 => Ok(()),
-                other => Err(other.to_string()),
-            }
+        wait_for("the node to be ready again", WAIT_TIMEOUT, || match cluster
+            .client(node)
+            .get("/system/readiness")
+            .status
+        {
+            200 => Ok(()),
+            other => Err(other.to_string()),
         });
     }
     let record = traffic.stop();
-    cluster.settled();
+    cluster.wait_until_settled();
     let open = record
         .history
         .operations
         .iter()
         .filter(|operation| operation.outcome == Outcome::Unknown)
         .count();
-    assert_eq!((open, record.without_answer), (0, 0), "requests failed");
-    let (gap, late) = (record.longest_gap(), metronome.worst());
+    assert_eq!((open, record.without_response), (0, 0), "requests failed");
+    let (gap, late) = (record.longest_gap(), probe.worst());
     assert!(
-        gap < HAND_OVER + 2 * late,
+        gap < MAX_WRITE_GAP + 2 * late,
         "nothing was written for {gap:?}; the worst scheduling delay was {late:?}"
     );
     let clients: Vec<_> = (0..3).map(|node| cluster.client(node)).collect();
     record.check(&clients);
-    cluster.same_state();
+    cluster.wait_for_equal_checksums();
 }

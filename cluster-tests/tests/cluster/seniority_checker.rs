@@ -13,10 +13,10 @@ use cluster_tests::rest::BASE;
 use cluster_tests::{Client, Cluster};
 
 /// The response timeout. Partitioned or paused nodes are skipped.
-const QUICK: Duration = Duration::from_secs(2);
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The pause between two requests.
-const REST: Duration = Duration::from_millis(50);
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// The UUID of a node, and when it joined, in milliseconds since the epoch.
 type Incarnation = (String, i64);
@@ -26,7 +26,7 @@ type Incarnation = (String, i64);
 struct Order {
     last: Vec<Incarnation>,
     seen: BTreeSet<Incarnation>,
-    answers: usize,
+    responses: usize,
 }
 
 impl Order {
@@ -47,7 +47,7 @@ impl Order {
         }
         self.seen.extend(order[known..].iter().cloned());
         self.last = order;
-        self.answers += 1;
+        self.responses += 1;
         Ok(())
     }
 }
@@ -62,7 +62,7 @@ impl SeniorityChecker {
     /// Starts polling all nodes of a cluster.
     pub fn start(cluster: &Cluster) -> Self {
         let clients: Vec<Client> = (0..cluster.size())
-            .map(|node| cluster.client(node).patience(QUICK))
+            .map(|node| cluster.client(node).timeout(RESPONSE_TIMEOUT))
             .collect();
         let stop = Arc::<AtomicBool>::default();
         let stopped = Arc::clone(&stop);
@@ -76,9 +76,9 @@ impl SeniorityChecker {
                 if let Some(order) = order(client)? {
                     seen.follow(order)?;
                 }
-                std::thread::sleep(REST);
+                std::thread::sleep(POLL_INTERVAL);
             }
-            Ok(seen.answers)
+            Ok(seen.responses)
         });
         Self { stop, work }
     }
@@ -96,16 +96,16 @@ impl SeniorityChecker {
 
 /// The members as a node lists them, the senior member first; `None` if it is unavailable.
 fn order(client: &Client) -> Result<Option<Vec<Incarnation>>, String> {
-    let Ok(answer) = client.try_absolute("GET", &format!("{BASE}/clustering/nodes"), None) else {
+    let Ok(response) = client.try_absolute("GET", &format!("{BASE}/clustering/nodes"), None) else {
         return Ok(None);
     };
-    if answer.status != 200 {
+    if response.status != 200 {
         return Ok(None);
     }
-    let value = answer.value();
+    let value = response.value();
     let listed = value["clusterNodes"]
         .as_array()
-        .ok_or_else(|| answer.text())?;
+        .ok_or_else(|| response.text())?;
     let seniors: Vec<bool> = listed
         .iter()
         .map(|node| node["seniorMember"] == true)
@@ -117,7 +117,7 @@ fn order(client: &Client) -> Result<Option<Vec<Incarnation>>, String> {
     {
         return Err(format!(
             "the first node is not the only senior member: {}",
-            answer.text()
+            response.text()
         ));
     }
     let incarnation = |node: &serde_json::Value| {
@@ -130,12 +130,12 @@ fn order(client: &Client) -> Result<Option<Vec<Incarnation>>, String> {
         .iter()
         .map(incarnation)
         .collect::<Option<_>>()
-        .ok_or_else(|| answer.text())
+        .ok_or_else(|| response.text())
         .map(Some)
 }
 
 #[test]
-fn an_impossible_order_of_seniority_is_found() {
+fn an_impossible_order_of_seniority_is_detected() {
     let incarnation = |name: &str, at| (name.to_owned(), at);
     let [a, b, c, a2] = [
         incarnation("a", 1),

@@ -1,26 +1,26 @@
 //! Any node serves requests, and a write that one acknowledges is immediately visible at all
 //! others.
 
-use cluster_tests::rest::served;
-use cluster_tests::{Client, Cluster, Dice};
+use cluster_tests::rest::retry_while_unavailable;
+use cluster_tests::{Client, Cluster, SeededRng};
 
-use crate::{calm, put, reads};
+use crate::{assert_property, put, relaxed_config};
 
 #[test]
-fn a_write_at_one_node_is_read_at_every_other_at_once() {
-    let cluster = Cluster::start(3, &calm(), Dice::new("serving"));
+fn a_write_at_one_node_is_immediately_visible_at_every_other() {
+    let cluster = Cluster::start(3, &relaxed_config(), SeededRng::new("serving"));
     for round in 0..30_usize {
         let writer = round % 3;
         let (client, name) = (cluster.client(writer), format!("n{round}"));
         put(&cluster, writer, "same", &round.to_string());
-        (0..3).for_each(|node| reads(&cluster, node, "same", &round.to_string()));
+        (0..3).for_each(|node| assert_property(&cluster, node, "same", &round.to_string()));
         client
             .body(
                 "POST",
                 "/users",
                 &format!(r#"{{"username":"{name}","password":"p"}}"#),
             )
-            .is(201);
+            .assert_status(201);
         (0..3).for_each(|node| {
             assert_eq!(
                 cluster.client(node).get(&format!("/users/{name}")).status,
@@ -34,7 +34,7 @@ fn a_write_at_one_node_is_read_at_every_other_at_once() {
                 "/chatrooms",
                 &format!(r#"{{"roomName":"{name}","persistent":true}}"#),
             )
-            .is(201);
+            .assert_status(201);
         (0..3).for_each(|node| {
             assert_eq!(
                 cluster
@@ -48,7 +48,7 @@ fn a_write_at_one_node_is_read_at_every_other_at_once() {
         cluster
             .client((writer + 1) % 3)
             .delete(&format!("/users/{name}"))
-            .is(200);
+            .assert_status(200);
         (0..3).for_each(|node| {
             assert_eq!(
                 cluster.client(node).get(&format!("/users/{name}")).status,
@@ -60,8 +60,8 @@ fn a_write_at_one_node_is_read_at_every_other_at_once() {
 }
 
 #[test]
-fn the_same_key_at_another_node_gets_the_first_answer() {
-    let cluster = Cluster::start(3, &calm(), Dice::new("keys"));
+fn the_same_idempotency_key_at_another_node_gets_the_original_response() {
+    let cluster = Cluster::start(3, &relaxed_config(), SeededRng::new("keys"));
     let client = |node: usize| cluster.client(node).header("Idempotency-Key", "once");
     let create = |client: &Client, name: &str| {
         client.body(
@@ -71,10 +71,10 @@ fn the_same_key_at_another_node_gets_the_first_answer() {
         )
     };
     for node in 0..3 {
-        create(&client(node), "mira").is(201);
+        create(&client(node), "mira").assert_status(201);
     }
     assert_eq!(create(&client(1), "other").status, 422);
-    create(&cluster.client(2), "mira").fails(
+    create(&cluster.client(2), "mira").assert_error(
         409,
         "UserAlreadyExistsException",
         "Could not create new user",
@@ -85,10 +85,10 @@ fn the_same_key_at_another_node_gets_the_first_answer() {
 }
 
 #[test]
-fn a_local_read_says_how_far_the_node_is() {
-    let cluster = Cluster::start(3, &calm(), Dice::new("local"));
+fn a_local_read_reports_the_applied_index() {
+    let cluster = Cluster::start(3, &relaxed_config(), SeededRng::new("local"));
     put(&cluster, 0, "k", "1");
-    (0..3).for_each(|node| reads(&cluster, node, "k", "1"));
+    (0..3).for_each(|node| assert_property(&cluster, node, "k", "1"));
     for node in 0..3 {
         let by_query = cluster
             .client(node)
@@ -97,11 +97,11 @@ fn a_local_read_says_how_far_the_node_is() {
             .client(node)
             .header("X-Hearth-Consistency", "local")
             .get("/system/properties/k");
-        for told in [by_query, by_header] {
-            assert_eq!(told.status, 200, "{}", told.text());
-            let index = told
+        for response in [by_query, by_header] {
+            assert_eq!(response.status, 200, "{}", response.text());
+            let index = response
                 .header("x-hearth-applied")
-                .unwrap_or_else(|| panic!("no index in {:?}", told.headers));
+                .unwrap_or_else(|| panic!("no index in {:?}", response.headers));
             assert!(index.parse::<u64>().unwrap() > 0);
         }
         assert_eq!(
@@ -115,15 +115,15 @@ fn a_local_read_says_how_far_the_node_is() {
 }
 
 #[test]
-fn the_pages_of_a_list_show_one_moment_whichever_nodes_are_asked() {
-    let cluster = Cluster::start(3, &calm(), Dice::new("pages"));
-    cluster.settled();
+fn the_pages_of_a_list_come_from_one_snapshot_on_any_node() {
+    let cluster = Cluster::start(3, &relaxed_config(), SeededRng::new("pages"));
+    cluster.wait_until_settled();
     (0..9).for_each(|n| put(&cluster, n % 3, &format!("page.{n}"), "old"));
     let path = "/plugins/restapi/v1/system/properties?filter=key:page.&limit=2";
     let (mut path, mut pages) = (Some(path.to_owned()), Vec::new());
     while let Some(address) = path {
         let client = cluster.client(pages.len() % 3).json();
-        let page = served(|| client.absolute("GET", &address, None));
+        let page = retry_while_unavailable(|| client.absolute("GET", &address, None));
         assert_eq!(
             page.text().matches("old").count(),
             2 - pages.len() / 4,

@@ -2,10 +2,10 @@
 
 use std::thread::scope;
 
-use cluster_tests::{Client, Cluster, Dice, Response};
+use cluster_tests::{Client, Cluster, Response, SeededRng};
 use serde_json::{Value, json};
 
-use crate::{calm, put};
+use crate::{put, relaxed_config};
 
 const KEYS: &str = "/hearth/v1/keys";
 
@@ -30,15 +30,15 @@ fn status(cluster: &Cluster, node: usize, key: &str) -> u16 {
 }
 
 #[test]
-fn conditions_and_keys_hold_at_every_node() {
-    let cluster = Cluster::start(3, &calm(), Dice::new("shared rules"));
+fn preconditions_and_api_keys_are_enforced_at_every_node() {
+    let cluster = Cluster::start(3, &relaxed_config(), SeededRng::new("shared rules"));
     put(&cluster, 0, "k", "0");
-    of_writers_with_the_same_tag_one_wins(&cluster);
+    only_one_writer_with_the_same_etag_wins(&cluster);
     a_deleted_key_is_refused_at_every_node_at_once(&cluster);
     a_limit_counts_requests_at_all_nodes(&cluster);
 }
 
-fn of_writers_with_the_same_tag_one_wins(cluster: &Cluster) {
+fn only_one_writer_with_the_same_etag_wins(cluster: &Cluster) {
     for round in 0..20 {
         let read = cluster.client(round % 3).header("If-None-Match", r#""""#);
         let read = read.get("/system/properties/k");
@@ -50,12 +50,12 @@ fn of_writers_with_the_same_tag_one_wins(cluster: &Cluster) {
                 .body("PUT", "/system/properties/k", &body.to_string())
                 .status
         };
-        let mut answers = scope(|scope| {
+        let mut statuses = scope(|scope| {
             let writers = [0, 1, 2].map(|node| scope.spawn(move || write(node)));
             writers.map(|writer| writer.join().unwrap())
         });
-        answers.sort_unstable();
-        assert_eq!(answers, [200, 412, 412], "round {round}");
+        statuses.sort_unstable();
+        assert_eq!(statuses, [200, 412, 412], "round {round}");
     }
 }
 
@@ -64,7 +64,7 @@ fn a_deleted_key_is_refused_at_every_node_at_once(cluster: &Cluster) {
         let key = create(cluster, "gone", Value::Null);
         let works = |node| status(cluster, node, &key);
         assert_eq!([0, 1, 2].map(works), [200; 3], "round {round}");
-        keys(&cluster.client(round % 3), "DELETE", "/gone", None).is(200);
+        keys(&cluster.client(round % 3), "DELETE", "/gone", None).assert_status(200);
         let read = |node: usize| {
             let client = cluster.client(node).get("/system/properties/k");
             assert_eq!(client.status, 200); // so the node has applied the deletion

@@ -4,7 +4,7 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 use cluster_tests::traffic::Audit;
-use cluster_tests::{Cluster, Dice};
+use cluster_tests::{Cluster, SeededRng};
 
 use crate::CONFIG;
 use crate::chaos::round;
@@ -22,25 +22,25 @@ const ROUND: Duration = Duration::from_secs(60);
 const SPARED: usize = 0;
 
 /// The disk space that an audit log entry may take permanently, in bytes.
-const PER_ENTRY: u64 = 4096;
+const BYTES_PER_AUDIT_ENTRY: u64 = 4096;
 
 /// The page cache of the engine, in bytes. It must be full after the first third of the time: a
 /// growing cache looks like a leak.
-const CACHE: u64 = 8 << 20;
+const CACHE_BYTES: u64 = 8 << 20;
 
 /// Sizes at the end of a round, in bytes.
-struct Measure {
+struct Sample {
     memory: u64,
     disk: Vec<u64>,
     audited: u64,
 }
 
-fn measure(cluster: &Cluster) -> Measure {
+fn measure(cluster: &Cluster) -> Sample {
     let disk = (0..cluster.size())
         .map(|node| size(&cluster.data(node)))
         .collect();
     let audited = Audit::read(&cluster.client(SPARED)).entries.len() as u64;
-    Measure {
+    Sample {
         memory: resident(cluster.node(SPARED).pid()),
         disk,
         audited,
@@ -85,9 +85,13 @@ fn mean(values: impl Iterator<Item = u64>) -> u64 {
 #[test]
 #[ignore = "takes half an hour: make soak"]
 fn soak() {
-    let mut dice = Dice::new("soak");
+    let mut dice = SeededRng::new("soak");
     // `[store]` is the last section.
-    let mut cluster = Cluster::start(3, &format!("{CONFIG}cache_bytes = {CACHE}\n"), dice.split());
+    let mut cluster = Cluster::start(
+        3,
+        &format!("{CONFIG}cache_bytes = {CACHE_BYTES}\n"),
+        dice.split(),
+    );
     let (since, mut measures) = (Instant::now(), Vec::new());
     while since.elapsed() < span() {
         let number = measures.len();
@@ -121,7 +125,8 @@ fn soak() {
     let audited = [first, last].map(|part| mean(part.iter().map(|measure| measure.audited)));
     for node in 0..cluster.size() {
         let disk = [first, last].map(|part| mean(part.iter().map(|measure| measure.disk[node])));
-        let allowed = disk[0] + disk[0] / 2 + (16 << 20) + (audited[1] - audited[0]) * PER_ENTRY;
+        let allowed =
+            disk[0] + disk[0] / 2 + (16 << 20) + (audited[1] - audited[0]) * BYTES_PER_AUDIT_ENTRY;
         assert!(
             disk[1] < allowed,
             "the disk of node {node} grew from {} to {} bytes",

@@ -4,11 +4,11 @@ use std::time::Duration;
 
 use cluster_tests::cluster::free_address;
 use cluster_tests::node::serve_at;
-use cluster_tests::{Dice, Node, Plan, Traffic};
+use cluster_tests::{Node, Plan, SeededRng, Traffic};
 
 #[test]
 fn a_standalone_node_executes_each_write_once_whatever_fails() {
-    let mut dice = Dice::new("alone");
+    let mut dice = SeededRng::new("alone");
     let dir = tempfile::tempdir().unwrap();
     let address = free_address();
     let mut node = Node::spawn(serve_at(dir.path(), &address), dir.path());
@@ -20,10 +20,10 @@ fn a_standalone_node_executes_each_write_once_whatever_fails() {
     };
     let traffic = Traffic::start(std::slice::from_ref(&address), &plan, dice.split());
     for round in 0..6 {
-        std::thread::sleep(dice.time(Duration::from_secs(1)));
+        std::thread::sleep(dice.duration(Duration::from_secs(1)));
         if round % 3 == 2 {
             node.signal("STOP");
-            std::thread::sleep(dice.time(Duration::from_millis(500)));
+            std::thread::sleep(dice.duration(Duration::from_millis(500)));
             node.signal("CONT");
         } else {
             node.kill();

@@ -2,24 +2,24 @@
 
 use std::process::Command;
 
-use super::dashboard::{metric, named};
+use super::dashboard::{metric, metric_names};
 use super::{file, program, text};
 
 #[test]
 fn alerts_use_metrics_that_exist() {
-    let asked = named(&text("deploy/alerts.yml"));
-    let unknown: Vec<_> = asked
+    let used = metric_names(&text("deploy/alerts.yml"));
+    let unknown: Vec<_> = used
         .iter()
         .filter(|series| metric(series).is_none())
         .collect();
     assert!(
-        unknown.is_empty() && asked.len() > 10,
+        unknown.is_empty() && used.len() > 10,
         "not described: {unknown:?}"
     );
 }
 
 #[test]
-fn each_alert_fires_for_its_reason_and_none_in_a_cluster_that_is_well() {
+fn each_alert_fires_for_its_cause_and_none_in_a_healthy_cluster() {
     let Some(promtool) = program("promtool", "prometheus") else {
         return;
     };

@@ -12,14 +12,14 @@ use std::time::{Duration, Instant};
 
 use cluster_tests::cluster::free_address;
 use cluster_tests::node::SECRET;
-use cluster_tests::{Client, Cluster, Dice, Node, wait_for};
+use cluster_tests::{Client, Cluster, Node, SeededRng, wait_for};
 
 use super::{file, program, text};
 
 /// How long the balancer may take to serve, or to notice a change.
-const PATIENCE: Duration = Duration::from_secs(30);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(30);
 /// The pause between two attempts.
-const ROUND: Duration = Duration::from_millis(20);
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 fn config() -> PathBuf {
     file("deploy/haproxy.cfg")
@@ -76,13 +76,13 @@ impl Balancer {
         while !self
             .client()
             .try_absolute("GET", path, None)
-            .is_ok_and(|answer| good(answer.status))
+            .is_ok_and(|response| good(response.status))
         {
             assert!(
-                since.elapsed() < PATIENCE,
+                since.elapsed() < WAIT_TIMEOUT,
                 "the balancer does not serve {path}"
             );
-            thread::sleep(ROUND);
+            thread::sleep(POLL_INTERVAL);
         }
     }
 }
@@ -104,16 +104,18 @@ fn haproxy_accepts_the_configuration() {
         }
     }
     let output = command.arg("-c").arg("-f").arg(config()).output().unwrap();
-    let said = String::from_utf8_lossy(&output.stderr).into_owned();
+    let output_text = String::from_utf8_lossy(&output.stderr).into_owned();
     assert!(
-        output.status.success() && !said.contains("WARNING") && !said.contains("ALERT"),
-        "{said}"
+        output.status.success()
+            && !output_text.contains("WARNING")
+            && !output_text.contains("ALERT"),
+        "{output_text}"
     );
 }
 
 /// The names are in `/etc/hosts` alone, or all name servers have failed.
 #[test]
-fn nodes_stay_when_no_name_server_knows_them() {
+fn backends_stay_up_when_dns_does_not_resolve_them() {
     let Some(program) = haproxy() else { return };
     let silent = UdpSocket::bind("127.0.0.1:0").unwrap();
     let server = format!(
@@ -125,13 +127,13 @@ fn nodes_stay_when_no_name_server_knows_them() {
     let shipped = text("deploy/haproxy.cfg");
     assert!(shipped.contains("parse-resolv-conf"));
     std::fs::write(&config, shipped.replace("parse-resolv-conf", &server)).unwrap();
-    let node = Puppet::start(Some(200));
+    let node = FakeNode::start(Some(200));
     let port = node.address.rsplit(':').next().unwrap();
     let name = format!("localhost:{port}");
     let balancer = Balancer::configured(&program, &config, [&name; 3]);
     balancer.until("/", |status| status == 200);
     // Waits until HAProxy's DNS queries have gone unanswered for longer than it keeps an address.
-    silent.set_read_timeout(Some(PATIENCE)).unwrap();
+    silent.set_read_timeout(Some(WAIT_TIMEOUT)).unwrap();
     let asked = Instant::now();
     while asked.elapsed() < Duration::from_secs(3) {
         silent.recv(&mut [0; 512]).unwrap();
@@ -142,7 +144,7 @@ fn nodes_stay_when_no_name_server_knows_them() {
 }
 
 #[test]
-fn a_node_that_is_killed_costs_no_read() {
+fn killing_a_node_fails_no_read() {
     let Some(program) = haproxy() else { return };
     let mut nodes = [Node::start(), Node::start(), Node::start()].map(Some);
     let addresses = nodes
@@ -158,7 +160,7 @@ fn a_node_that_is_killed_costs_no_read() {
             scope.spawn(|| {
                 while !stop.load(Ordering::Relaxed) {
                     match balancer.client().try_absolute("GET", users, None) {
-                        Ok(answer) if answer.status == 200 => {
+                        Ok(response) if response.status == 200 => {
                             answered.fetch_add(1, Ordering::Relaxed);
                         }
                         other => failed.lock().unwrap().push(format!("{other:?}")),
@@ -168,8 +170,9 @@ fn a_node_that_is_killed_costs_no_read() {
         }
         let more = |count: usize| {
             let (since, from) = (Instant::now(), answered.load(Ordering::Relaxed));
-            while answered.load(Ordering::Relaxed) < from + count && since.elapsed() < PATIENCE {
-                thread::sleep(ROUND);
+            while answered.load(Ordering::Relaxed) < from + count && since.elapsed() < WAIT_TIMEOUT
+            {
+                thread::sleep(POLL_INTERVAL);
             }
         };
         more(100);
@@ -191,7 +194,7 @@ fn a_node_that_is_killed_costs_no_read() {
     drop(nodes);
     balancer.until(users, |status| status == 503);
     let refused = balancer.client().absolute("GET", users, None);
-    refused.fails(
+    refused.assert_error(
         503,
         "ServiceUnavailableException",
         "No node can answer now",
@@ -218,8 +221,8 @@ fn write_and_read(
             _ => client.try_absolute("PUT", &path, json),
         };
         let read = client.try_absolute("GET", &path, None);
-        let good = written.as_ref().is_ok_and(|answer| answer.status < 300)
-            && read.as_ref().is_ok_and(|answer| answer.text() == text);
+        let good = written.as_ref().is_ok_and(|response| response.status < 300)
+            && read.as_ref().is_ok_and(|response| response.text() == text);
         if !good {
             failed.push(format!("{written:?} {read:?}"));
         }
@@ -232,9 +235,9 @@ fn write_and_read(
 }
 
 #[test]
-fn a_rolling_restart_costs_no_request_and_no_read_is_stale() {
+fn a_rolling_restart_fails_no_request_and_no_read_is_stale() {
     let Some(program) = haproxy() else { return };
-    let mut cluster = Cluster::start(3, "", Dice::new("balancer"));
+    let mut cluster = Cluster::start(3, "", SeededRng::new("balancer"));
     let addresses = cluster.addresses();
     let balancer = Balancer::start(&program, [&addresses[0], &addresses[1], &addresses[2]]);
     balancer.until("/plugins/restapi/v1/users", |status| status == 200);
@@ -248,13 +251,19 @@ fn a_rolling_restart_costs_no_request_and_no_read_is_stale() {
         let running: Vec<_> = clients.into_iter().enumerate().map(run).collect();
         for n in 0..3 {
             let (since, from) = (Instant::now(), answered.load(Ordering::Relaxed));
-            while answered.load(Ordering::Relaxed) < from + 50 && since.elapsed() < PATIENCE {
-                thread::sleep(ROUND);
+            while answered.load(Ordering::Relaxed) < from + 50 && since.elapsed() < WAIT_TIMEOUT {
+                thread::sleep(POLL_INTERVAL);
             }
             assert!(cluster.stop(n).success());
             cluster.restart(n);
-            let ready = || cluster.node(n).stranger().get("/system/readiness").status;
-            wait_for("the node is ready", PATIENCE, || {
+            let ready = || {
+                cluster
+                    .node(n)
+                    .anonymous_client()
+                    .get("/system/readiness")
+                    .status
+            };
+            wait_for("the node is ready", WAIT_TIMEOUT, || {
                 (ready() == 200).then_some(()).ok_or_else(String::new)
             });
         }
@@ -285,21 +294,23 @@ fn clients_of_the_balancer_cannot_read_metrics() {
         404
     );
     assert_eq!(
-        node.stranger().absolute("GET", "/metrics", None).status,
+        node.anonymous_client()
+            .absolute("GET", "/metrics", None)
+            .status,
         200
     );
 }
 
 /// A fake node that is always ready. It responds to all other requests with a fixed status, or
 /// closes the connection.
-struct Puppet {
+struct FakeNode {
     address: String,
     /// The `Idempotency-Key` of each request except probes; empty if there was none.
     keys: Arc<Mutex<Vec<String>>>,
 }
 
-impl Puppet {
-    fn start(answer: Option<u16>) -> Self {
+impl FakeNode {
+    fn start(response: Option<u16>) -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let address = listener.local_addr().unwrap().to_string();
         let keys = Arc::<Mutex<Vec<String>>>::default();
@@ -307,16 +318,16 @@ impl Puppet {
         thread::spawn(move || {
             for stream in listener.incoming().flatten() {
                 let seen = Arc::clone(&seen);
-                thread::spawn(move || play(BufReader::new(stream), answer, &seen));
+                thread::spawn(move || serve_connection(BufReader::new(stream), response, &seen));
             }
         });
         Self { address, keys }
     }
 }
 
-fn play(
+fn serve_connection(
     mut stream: BufReader<std::net::TcpStream>,
-    answer: Option<u16>,
+    response: Option<u16>,
     keys: &Mutex<Vec<String>>,
 ) -> Option<()> {
     loop {
@@ -342,7 +353,7 @@ fn play(
         if !probe {
             keys.lock().unwrap().push(header("idempotency-key:"));
         }
-        let status = if probe { 200 } else { answer? };
+        let status = if probe { 200 } else { response? };
         stream
             .get_mut()
             .write_all(format!("HTTP/1.1 {status} X\r\nContent-Length: 0\r\n\r\n").as_bytes())
@@ -351,20 +362,20 @@ fn play(
 }
 
 /// The status of a write whose body comes some time after its head.
-fn halting(balancer: &Balancer, bad: &Puppet) -> u16 {
+fn delayed_body_status(balancer: &Balancer, bad: &FakeNode) -> u16 {
     let mut stream = std::net::TcpStream::connect(&balancer.address).unwrap();
     let seen = bad.keys.lock().unwrap().len();
     write!(stream, "POST /plugins/restapi/v1/users HTTP/1.1\r\nHost: a\r\nContent-Length: 2\r\nConnection: close\r\n\r\n").unwrap();
     // Long enough for the balancer to forward the head. It must not do so, or it could not repeat
     // the request.
     for _ in 0..10 {
-        thread::sleep(ROUND);
+        thread::sleep(POLL_INTERVAL);
         assert_eq!(bad.keys.lock().unwrap().len(), seen);
     }
     stream.write_all(b"{}").unwrap();
-    let mut answer = String::new();
-    stream.read_to_string(&mut answer).unwrap();
-    answer
+    let mut response = String::new();
+    stream.read_to_string(&mut response).unwrap();
+    response
         .split(' ')
         .nth(1)
         .and_then(|status| status.parse().ok())
@@ -372,10 +383,10 @@ fn halting(balancer: &Balancer, bad: &Puppet) -> u16 {
 }
 
 #[test]
-fn a_write_without_an_answer_is_sent_to_another_node_with_the_same_key() {
+fn a_write_without_a_response_is_retried_at_another_node_with_the_same_key() {
     let Some(program) = haproxy() else { return };
     for bad in [Some(503), None] {
-        let (bad, good) = (Puppet::start(bad), Puppet::start(Some(201)));
+        let (bad, good) = (FakeNode::start(bad), FakeNode::start(Some(201)));
         let balancer = Balancer::start(&program, [&bad.address, &good.address, &bad.address]);
         balancer.until("/plugins/restapi/v1/users", |status| status == 201);
         bad.keys.lock().unwrap().clear();
@@ -383,7 +394,7 @@ fn a_write_without_an_answer_is_sent_to_another_node_with_the_same_key() {
         for _ in 0..6 {
             assert_eq!(balancer.client().body("POST", "/users", "{}").status, 201);
         }
-        assert_eq!(halting(&balancer, &bad), 201);
+        assert_eq!(delayed_body_status(&balancer, &bad), 201);
         assert_eq!(
             balancer
                 .client()

@@ -2,13 +2,13 @@
 
 use std::collections::BTreeSet;
 
-use hearth_base::telemetry::metrics::DESCRIBED;
+use hearth_base::telemetry::metrics::DESCRIPTIONS;
 use serde_json::Value;
 
 use super::text;
 
 /// The metrics in an expression.
-pub fn named(expression: &str) -> BTreeSet<String> {
+pub fn metric_names(expression: &str) -> BTreeSet<String> {
     let words = expression.split(|c: char| !c.is_ascii_alphanumeric() && c != '_');
     words
         .filter(|word| word.starts_with("hearth_") || word.starts_with("process_"))
@@ -24,7 +24,7 @@ pub fn metric(series: &str) -> Option<&'static str> {
                 .iter()
                 .any(|part| series == format!("{name}{part}"))
     };
-    DESCRIBED
+    DESCRIPTIONS
         .iter()
         .find(|described| described.name == series || is_part(described.name, described.kind))
         .map(|described| described.name)
@@ -37,14 +37,14 @@ fn expressions(dashboard: &Value) -> Vec<String> {
         .iter()
         .filter_map(|panel| panel["targets"].as_array())
         .flatten();
-    let asked = dashboard["templating"]["list"]
+    let queried = dashboard["templating"]["list"]
         .as_array()
         .unwrap()
         .iter()
         .filter_map(|variable| variable["query"]["query"].as_str());
     targets
         .map(|target| target["expr"].as_str().unwrap())
-        .chain(asked)
+        .chain(queried)
         .map(str::to_owned)
         .collect()
 }
@@ -52,17 +52,17 @@ fn expressions(dashboard: &Value) -> Vec<String> {
 #[test]
 fn the_dashboard_shows_every_metric_and_no_other() {
     let dashboard: Value = serde_json::from_str(&text("deploy/grafana.json")).unwrap();
-    let asked: BTreeSet<String> = expressions(&dashboard)
+    let queried: BTreeSet<String> = expressions(&dashboard)
         .iter()
-        .flat_map(|expression| named(expression))
+        .flat_map(|expression| metric_names(expression))
         .collect();
-    let unknown: Vec<&String> = asked
+    let unknown: Vec<&String> = queried
         .iter()
         .filter(|series| metric(series).is_none())
         .collect();
     assert!(unknown.is_empty(), "not described: {unknown:?}");
-    let shown: BTreeSet<&str> = asked.iter().filter_map(|series| metric(series)).collect();
-    let missing: Vec<&str> = DESCRIBED
+    let shown: BTreeSet<&str> = queried.iter().filter_map(|series| metric(series)).collect();
+    let missing: Vec<&str> = DESCRIPTIONS
         .iter()
         .map(|described| described.name)
         .filter(|name| !shown.contains(name))

@@ -1,12 +1,12 @@
 //! The metrics of the nodes of a cluster.
 
-use cluster_tests::cluster::PATIENCE;
+use cluster_tests::cluster::WAIT_TIMEOUT;
 use cluster_tests::metrics::Scrape;
-use cluster_tests::{Cluster, Dice, wait_for};
+use cluster_tests::{Cluster, SeededRng, wait_for};
 
 #[test]
 fn nodes_agree_on_the_metrics_of_their_cluster() {
-    let cluster = Cluster::start(3, "", Dice::new("metrics"));
+    let cluster = Cluster::start(3, "", SeededRng::new("metrics"));
     let scrapes = || {
         cluster
             .addresses()
@@ -18,7 +18,7 @@ fn nodes_agree_on_the_metrics_of_their_cluster() {
         page.value("hearth_raft_voters") == Some(3.0)
             && page.value("hearth_cluster_members") == Some(3.0)
     };
-    let pages = wait_for("all three to vote", PATIENCE, || {
+    let pages = wait_for("all three to vote", WAIT_TIMEOUT, || {
         Some(scrapes())
             .filter(|pages| pages.iter().all(all_vote))
             .ok_or_else(String::new)

@@ -34,12 +34,12 @@ impl System {
             .stderr(Stdio::null())
             .spawn()
             .ok()?;
-        let mut told = String::new();
+        let mut line = String::new();
         BufReader::new(holder.stdout.take()?)
-            .read_line(&mut told)
+            .read_line(&mut line)
             .ok()?;
         let system = Self(holder);
-        (told == "ready\n").then_some(system)
+        (line == "ready\n").then_some(system)
     }
 
     /// Runs a command in the copy. Returns whether it succeeded, and its output.
@@ -52,21 +52,21 @@ impl System {
             .env("DEBIAN_FRONTEND", "noninteractive")
             .output()
             .unwrap();
-        let said = String::from_utf8_lossy(&output.stdout).into_owned();
-        (output.status.success(), said)
+        let text = String::from_utf8_lossy(&output.stdout).into_owned();
+        (output.status.success(), text)
     }
 
     #[track_caller]
     fn succeeds(&self, command: &str) -> String {
-        let (done, said) = self.run(command);
-        assert!(done, "{command}: {said}");
-        said
+        let (done, text) = self.run(command);
+        assert!(done, "{command}: {text}");
+        text
     }
 
     #[track_caller]
     fn fails(&self, command: &str) {
-        let (done, said) = self.run(command);
-        assert!(!done, "{command}: {said}");
+        let (done, text) = self.run(command);
+        assert!(!done, "{command}: {text}");
     }
 }
 
@@ -90,7 +90,7 @@ fn package(dir: &Path) -> PathBuf {
 }
 
 #[test]
-fn the_package_starts_nothing_and_keeps_what_people_wrote() {
+fn the_package_starts_nothing_and_keeps_edited_configuration_and_data() {
     if program("dpkg-deb", "dpkg").is_none() {
         return;
     }
@@ -100,12 +100,12 @@ fn the_package_starts_nothing_and_keeps_what_people_wrote() {
         return skip("only root can make a copy of this system, and not in every container");
     };
 
-    let said = system.succeeds(&install);
+    let text = system.succeeds(&install);
     // Without `--no-block` the command blocks while the first node of a cluster waits for the
     // others.
     assert!(
-        said.contains("systemctl enable --now --no-block hearth"),
-        "{said}"
+        text.contains("systemctl enable --now --no-block hearth"),
+        "{text}"
     );
     system.fails("systemctl is-enabled hearth");
     assert_eq!(
@@ -117,8 +117,8 @@ fn the_package_starts_nothing_and_keeps_what_people_wrote() {
     system.succeeds(
         "systemctl enable hearth hearth-backup.timer; echo '# mine' >>/etc/hearth/hearth.toml",
     );
-    let said = system.succeeds(&install);
-    assert!(said.contains("systemctl restart hearth"), "{said}");
+    let text = system.succeeds(&install);
+    assert!(text.contains("systemctl restart hearth"), "{text}");
     system.succeeds("systemctl is-enabled hearth && grep mine /etc/hearth/hearth.toml");
 
     system

@@ -12,24 +12,24 @@ use cluster_tests::wait_for;
 
 use super::{file, program, text};
 
-const PATIENCE: Duration = Duration::from_secs(60);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
 /// `systemd-analyze` gives a service 0 to 100 points, and 100 is unprotected.
-const EXPOSURE: &str = "14";
+const MAX_EXPOSURE: &str = "14";
 
 fn listen(path: &Path) -> UnixDatagram {
     let manager = UnixDatagram::bind(path).unwrap();
-    manager.set_read_timeout(Some(PATIENCE)).unwrap();
+    manager.set_read_timeout(Some(WAIT_TIMEOUT)).unwrap();
     manager
 }
 
-fn heard(manager: &UnixDatagram) -> String {
+fn receive(manager: &UnixDatagram) -> String {
     let mut message = [0; 100];
     let length = manager.recv(&mut message).unwrap();
     String::from_utf8(message[..length].to_vec()).unwrap()
 }
 
 #[test]
-fn systemd_hears_when_a_node_is_ready_lives_and_stops() {
+fn systemd_gets_ready_watchdog_and_stopping_notifications() {
     let dir = tempfile::tempdir().unwrap();
     let socket = dir.path().join("notify");
     let manager = listen(&socket);
@@ -39,14 +39,14 @@ fn systemd_hears_when_a_node_is_ready_lives_and_stops() {
         .env("NOTIFY_SOCKET", &socket)
         .env("WATCHDOG_USEC", "300000");
     let launched = Launched::new(command, &data);
-    assert_eq!(heard(&manager), "READY=1");
-    let node = launched.serving();
-    assert_eq!(node.stranger().get("/system/readiness").status, 200);
+    assert_eq!(receive(&manager), "READY=1");
+    let node = launched.wait_until_serving();
+    assert_eq!(node.anonymous_client().get("/system/readiness").status, 200);
     for _ in 0..3 {
-        assert_eq!(heard(&manager), "WATCHDOG=1");
+        assert_eq!(receive(&manager), "WATCHDOG=1");
     }
     assert!(node.stop().success());
-    let last = std::iter::repeat_with(|| heard(&manager)).find(|said| said != "WATCHDOG=1");
+    let last = std::iter::repeat_with(|| receive(&manager)).find(|said| said != "WATCHDOG=1");
     assert_eq!(last.unwrap(), "STOPPING=1");
 }
 
@@ -65,7 +65,7 @@ fn a_node_that_waits_for_others_is_not_ready_and_has_the_secret_from_systemd() {
         .env("CREDENTIALS_DIRECTORY", dir.path())
         .env("NOTIFY_SOCKET", &socket);
     let waiting = Launched::new(command, dir.path());
-    wait_for("the node to wait for another", PATIENCE, || {
+    wait_for("the node to wait for another", WAIT_TIMEOUT, || {
         let log = waiting.log();
         log.contains("waiting for").then_some(()).ok_or(log)
     });
@@ -78,13 +78,16 @@ fn the_journal_gets_no_secret() {
     let dir = tempfile::tempdir().unwrap();
     let (data, journal) = (dir.path().join("data"), dir.path().join("journal"));
     let output = File::create(&journal).unwrap();
-    let is = output.metadata().unwrap();
+    let metadata = output.metadata().unwrap();
     let mut command = serve(&data);
     command
         .env_remove("HEARTH_ADMIN_PASSWORD")
-        .env("JOURNAL_STREAM", format!("{}:{}", is.dev(), is.ino()))
+        .env(
+            "JOURNAL_STREAM",
+            format!("{}:{}", metadata.dev(), metadata.ino()),
+        )
         .stdout(output);
-    let _node = Launched::new(command, &data).serving();
+    let _node = Launched::new(command, &data).wait_until_serving();
     let kept = data.join("secrets.toml");
     let said = std::fs::read_to_string(journal).unwrap();
     assert_eq!(said, format!("Made secrets; kept in {}\n", kept.display()));
@@ -140,13 +143,13 @@ fn systemd_accepts_every_setting_of_the_units() {
 }
 
 #[test]
-fn the_services_have_no_right_that_they_do_not_need() {
+fn the_services_have_no_unneeded_privileges() {
     let Some(analyze) = program("systemd-analyze", "systemd") else {
         return;
     };
     let rated = Command::new(analyze)
         .args(["security", "--offline=true", "--no-pager"])
-        .args(["--threshold", EXPOSURE])
+        .args(["--threshold", MAX_EXPOSURE])
         .arg(file("deploy/hearth.service"))
         .arg(file("deploy/hearth-backup.service"))
         .output()

@@ -4,7 +4,7 @@ use cluster_tests::{Client, Node, Response};
 
 use crate::PROLOG;
 
-const SOME: &str = "adnmqp8=@example.org/695c6ae413c00446733d926ccadefd8b";
+const GROUP_JID: &str = "adnmqp8=@example.org/695c6ae413c00446733d926ccadefd8b";
 const DELETE: &str = "Could not delete affiliation";
 
 fn start() -> (Node, Client) {
@@ -16,14 +16,14 @@ fn start() -> (Node, Client) {
             "/groups",
             r#"{"name":"Some","description":"d","members":["fay"]}"#,
         )
-        .is(201);
+        .assert_status(201);
     client
         .body(
             "POST",
             "/chatrooms",
             r#"{"roomName":"tea","owners":["ann"]}"#,
         )
-        .is(201);
+        .assert_status(201);
     (node, client)
 }
 
@@ -42,8 +42,8 @@ fn list(client: &Client, which: &str) -> Vec<String> {
 }
 
 #[track_caller]
-fn conflict(answer: &Response, singular: &str) {
-    answer.fails(
+fn conflict(response: &Response, singular: &str) {
+    response.assert_error(
         409,
         "NotAllowedException",
         &format!("Could not apply modification to list of {singular}"),
@@ -72,12 +72,12 @@ fn lists_are_read_in_both_formats_and_spellings() {
                 .clone()
                 .xml()
                 .get(&format!("/chatrooms/TEA/{path}"))
-                .says(&format!("{PROLOG}{xml}"));
+                .assert_body(&format!("{PROLOG}{xml}"));
             client
                 .clone()
                 .json()
                 .get(&format!("/chatrooms/tea/{path}"))
-                .says(&json);
+                .assert_body(&json);
         }
     }
     assert_eq!(
@@ -97,24 +97,28 @@ fn lists_are_added_to_and_replaced() {
         "POST",
         r#"{"members":["bob","CID@example.org/desk","Some"]}"#,
     )
-    .is(201);
-    body("POST", r#"{"members":["bob"]}"#).is(201);
+    .assert_status(201);
+    body("POST", r#"{"members":["bob"]}"#).assert_status(201);
     assert_eq!(
         list(&client, "members"),
-        ["bob@example.org", "cid@example.org", SOME]
+        ["bob@example.org", "cid@example.org", GROUP_JID]
     );
-    body("POST", r#"{"member":["dan"]}"#).is(201);
-    body("POST", r#"{"members":{"member":"eve"}}"#).is(201);
+    body("POST", r#"{"member":["dan"]}"#).assert_status(201);
+    body("POST", r#"{"members":{"member":"eve"}}"#).assert_status(201);
     body(
         "POST",
         "<members><member>fay@other.example</member></members>",
     )
-    .is(201);
+    .assert_status(201);
     assert_eq!(list(&client, "members").len(), 6);
-    body("PUT", &format!(r#"{{"members":["eve","{SOME}","gus"]}}"#)).is(201);
+    body(
+        "PUT",
+        &format!(r#"{{"members":["eve","{GROUP_JID}","gus"]}}"#),
+    )
+    .assert_status(201);
     assert_eq!(
         list(&client, "members"),
-        [SOME, "eve@example.org", "gus@example.org"]
+        [GROUP_JID, "eve@example.org", "gus@example.org"]
     );
     client
         .body(
@@ -122,20 +126,20 @@ fn lists_are_added_to_and_replaced() {
             "/chatrooms/tea/admin",
             "<admins><admin>eve</admin></admins>",
         )
-        .is(201);
+        .assert_status(201);
     assert_eq!(
         (list(&client, "members"), list(&client, "admins")),
         (
-            vec![SOME.to_owned(), "gus@example.org".into()],
+            vec![GROUP_JID.to_owned(), "gus@example.org".into()],
             vec!["eve@example.org".to_owned()]
         )
     );
-    body("PUT", "<members/>").is(201);
+    body("PUT", "<members/>").assert_status(201);
     assert_eq!(list(&client, "members"), Vec::<String>::new());
 }
 
 #[test]
-fn the_last_owner_stays() {
+fn the_last_owner_cannot_be_removed() {
     let (_node, client) = start();
     conflict(
         &client.body("PUT", "/chatrooms/tea/owners", r#"{"owners":[]}"#),
@@ -154,16 +158,19 @@ fn the_last_owner_stays() {
         "admin",
     );
     conflict(&client.post("/chatrooms/tea/outcasts/ann"), "outcast");
-    client
-        .delete("/chatrooms/tea/owners/ann")
-        .fails(409, "NotAllowedException", DELETE, "ann");
+    client.delete("/chatrooms/tea/owners/ann").assert_error(
+        409,
+        "NotAllowedException",
+        DELETE,
+        "ann",
+    );
     assert_eq!(
         (list(&client, "owners"), list(&client, "admins")),
         (vec!["ann@example.org".to_owned()], vec![])
     );
     client
         .body("PUT", "/chatrooms/tea/owners", r#"{"owners":["bob"]}"#)
-        .is(201);
+        .assert_status(201);
     assert_eq!(list(&client, "owners"), ["bob@example.org"]);
 }
 
@@ -189,7 +196,7 @@ fn one_affiliation_is_added_or_removed() {
                 &format!("/chatrooms/tea{path}"),
                 Some(("application/xml", b"<<ignored")),
             )
-            .is(status);
+            .assert_status(status);
     }
     assert_eq!(
         (list(&client, "members"), list(&client, "admins")),
@@ -202,22 +209,22 @@ fn one_affiliation_is_added_or_removed() {
             vec!["eve@other.example".to_owned()]
         )
     );
-    let group_jid = SOME.replace('/', "%2F");
+    let group_jid = GROUP_JID.replace('/', "%2F");
     client
         .post(&format!("/chatrooms/tea/members/{group_jid}"))
-        .is(201);
-    assert_eq!(list(&client, "members"), ["cid@example.org", SOME]);
+        .assert_status(201);
+    assert_eq!(list(&client, "members"), ["cid@example.org", GROUP_JID]);
     client
         .delete(&format!("/chatrooms/tea/members/{group_jid}"))
-        .is(200);
+        .assert_status(200);
     assert_eq!(list(&client, "members"), ["cid@example.org"]);
 }
 
 #[test]
 fn an_affiliation_that_is_not_there_cannot_be_removed() {
     let (_node, client) = start();
-    client.post("/chatrooms/tea/members/bob").is(201);
-    client.post("/chatrooms/tea/admins/Some").is(201);
+    client.post("/chatrooms/tea/members/bob").assert_status(201);
+    client.post("/chatrooms/tea/admins/Some").assert_status(201);
     for (path, about) in [
         ("admins/bob", "bob"),
         ("members/nobody", "nobody"),
@@ -225,12 +232,9 @@ fn an_affiliation_that_is_not_there_cannot_be_removed() {
         ("admins/fay", "fay"),
         ("members/group/Some", "Some"),
     ] {
-        client.delete(&format!("/chatrooms/tea/{path}")).fails(
-            409,
-            "NotAllowedException",
-            DELETE,
-            about,
-        );
+        client
+            .delete(&format!("/chatrooms/tea/{path}"))
+            .assert_error(409, "NotAllowedException", DELETE, about);
     }
 }
 
@@ -241,28 +245,28 @@ fn the_first_of_several_errors_is_returned() {
     for query in ["", "?servicename=nowhere"] {
         client
             .post(&format!("/chatrooms/TEA/members/a%20b{query}"))
-            .fails(400, "IllegalArgumentException", bad, "tea");
+            .assert_error(400, "IllegalArgumentException", bad, "tea");
         client
             .delete(&format!("/chatrooms/tea/members/a%20b{query}"))
-            .fails(400, "IllegalArgumentException", bad, "tea");
+            .assert_error(400, "IllegalArgumentException", bad, "tea");
         let body = client.body(
             "PUT",
             &format!("/chatrooms/tea/members{query}"),
             r#"{"members":["bob","a b"]}"#,
         );
-        body.fails(400, "IllegalArgumentException", bad, "tea");
+        body.assert_error(400, "IllegalArgumentException", bad, "tea");
     }
     assert_eq!(list(&client, "members"), Vec::<String>::new());
-    let nowhere = |answer: Response| {
-        answer.fails(
+    let nowhere = |response: Response| {
+        response.assert_error(
             404,
             "MUCServiceNotFoundException",
             "Chat service does not exist or is not accessible.",
             "nowhere",
         );
     };
-    let no_room = |answer: Response, name: &str| {
-        answer.fails(
+    let no_room = |response: Response, name: &str| {
+        response.assert_error(
             404,
             "RoomNotFoundException",
             "Chat room does not exist or is not accessible.",
@@ -288,7 +292,7 @@ fn the_first_of_several_errors_is_returned() {
             );
         }
         let unknown = client.send(method, "/chatrooms/tea/members/group/Nobody", None);
-        unknown.fails(
+        unknown.assert_error(
             404,
             "GroupNotFoundException",
             "Could not find group",

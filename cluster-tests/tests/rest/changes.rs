@@ -12,9 +12,9 @@ fn read(client: &Client, query: &str) -> Response {
 }
 
 /// Type and subject of each event.
-fn told(answer: &Response) -> Vec<String> {
-    assert_eq!(answer.status, 200, "{}", answer.text());
-    let found = answer.value();
+fn event_summaries(response: &Response) -> Vec<String> {
+    assert_eq!(response.status, 200, "{}", response.text());
+    let found = response.value();
     let events = found["events"].as_array().unwrap().iter();
     let text = |event: &Value, key: &str| event[key].as_str().unwrap().to_owned();
     events
@@ -25,19 +25,19 @@ fn told(answer: &Response) -> Vec<String> {
 /// The current feed position, from a list response.
 fn position(client: &Client) -> String {
     let client = client.clone().header("If-None-Match", r#""""#);
-    let answer = client.get("/users");
-    answer.header("hearth-position").unwrap().to_owned()
+    let response = client.get("/users");
+    response.header("hearth-position").unwrap().to_owned()
 }
 
 #[test]
-fn somebody_who_has_read_a_list_learns_what_changes_in_it() {
+fn the_feed_reports_changes_since_a_list_was_read() {
     let node = Node::start();
     let client = node.client().json();
     assert_eq!(client.get("/users").header("hearth-position"), None);
     let from = position(&client);
     users(&node, &["ann", "bob"]);
-    client.post("/users/ann/groups/crew").is(201);
-    client.delete("/users/ann").is(200);
+    client.post("/users/ann/groups/crew").assert_status(201);
+    client.delete("/users/ann").assert_status(200);
     let expected = [
         "users.created users/ann",
         "users.created users/bob",
@@ -46,24 +46,27 @@ fn somebody_who_has_read_a_list_learns_what_changes_in_it() {
         "groups.updated groups/crew",
     ];
     let all = read(&client, &format!("?after={from}"));
-    assert_eq!(told(&all), expected);
+    assert_eq!(event_summaries(&all), expected);
     let first = &all.value()["events"][0];
     assert_eq!(first["by"], "REST API");
     assert!(first["audit"].is_number() && first["specversion"] == "1.0");
     // Any event id is a cursor to resume from, even in the middle of a log entry.
     let id = first["id"].as_str().unwrap();
-    assert_eq!(told(&read(&client, &format!("?after={id}"))), expected[1..]);
+    assert_eq!(
+        event_summaries(&read(&client, &format!("?after={id}"))),
+        expected[1..]
+    );
     let page = read(&client, &format!("?after={from}&limit=3&types=users"));
-    assert_eq!(told(&page).len(), 3);
+    assert_eq!(event_summaries(&page).len(), 3);
     let next = page.value()["next"].as_str().unwrap().to_owned();
     assert_eq!(
-        told(&read(&client, &format!("?after={next}&types=users"))),
+        event_summaries(&read(&client, &format!("?after={next}&types=users"))),
         [""; 0]
     );
 }
 
 #[test]
-fn a_long_poll_and_a_stream_tell_a_change_at_once() {
+fn a_long_poll_and_a_stream_deliver_a_change_immediately() {
     let node = Node::start();
     let client = node.client().json();
     let from = position(&client);
@@ -78,9 +81,9 @@ fn a_long_poll_and_a_stream_tell_a_change_at_once() {
         std::thread::spawn(move || read(&client, &query))
     };
     users(&node, &["ann"]);
-    client.post("/users/ann/groups/crew").is(201);
+    client.post("/users/ann/groups/crew").assert_status(201);
     assert_eq!(
-        told(&waiting.join().unwrap()),
+        event_summaries(&waiting.join().unwrap()),
         ["groups.created groups/crew"]
     );
     let event = stream.until("\"users.created\"");
@@ -94,7 +97,7 @@ fn a_long_poll_and_a_stream_tell_a_change_at_once() {
 }
 
 #[test]
-fn a_key_learns_of_what_it_can_read() {
+fn an_api_key_sees_only_changes_within_its_scopes() {
     let node = Node::start();
     let client = node.client().json();
     let from = position(&client);
@@ -103,11 +106,14 @@ fn a_key_learns_of_what_it_can_read() {
     let made = made.value();
     let key = made["key"].as_str().unwrap();
     let bearer = format!("Bearer {key}");
-    let portal = node.stranger().json().header("Authorization", &bearer);
+    let portal = node
+        .anonymous_client()
+        .json()
+        .header("Authorization", &bearer);
     users(&node, &["ann"]);
-    client.post("/users/ann/groups/crew").is(201);
+    client.post("/users/ann/groups/crew").assert_status(201);
     let seen = read(&portal, &format!("?after={from}"));
-    assert_eq!(told(&seen), ["groups.created groups/crew"]);
+    assert_eq!(event_summaries(&seen), ["groups.created groups/crew"]);
     assert_eq!(seen.value()["events"][0]["by"], Value::Null);
     assert_eq!(read(&portal, "?types=users").status, 403);
     let mut stream = portal
@@ -117,13 +123,13 @@ fn a_key_learns_of_what_it_can_read() {
     stream.until("id: ");
     client
         .absolute("DELETE", "/hearth/v1/keys/portal", None)
-        .is(200);
-    client.post("/users/ann/groups/late").is(201);
+        .assert_status(200);
+    client.post("/users/ann/groups/late").assert_status(201);
     stream.until("0\r\n\r\n"); // the end of the response
 }
 
 #[test]
-fn a_position_that_is_not_kept_is_refused() {
+fn an_expired_position_is_refused() {
     let node = Node::start();
     let client = node.client().json();
     let now = position(&client);

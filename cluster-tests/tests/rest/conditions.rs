@@ -7,9 +7,9 @@ use crate::users;
 /// The ETag of a path, requested the way `curl --etag-compare` does the first time.
 #[track_caller]
 fn tag(client: &Client, path: &str) -> String {
-    let answer = client.clone().header("If-None-Match", r#""""#).get(path);
-    assert_eq!(answer.status, 200, "{path}: {}", answer.text());
-    let tag = answer.header("etag");
+    let response = client.clone().header("If-None-Match", r#""""#).get(path);
+    assert_eq!(response.status, 200, "{path}: {}", response.text());
+    let tag = response.header("etag");
     tag.unwrap_or_else(|| panic!("no tag of {path}")).to_owned()
 }
 
@@ -70,25 +70,27 @@ const ITEMS: &[(&str, Write<'static>, Write<'static>)] = &[
     ),
 ];
 
-fn furnished() -> Node {
+fn populated_node() -> Node {
     let node = Node::start();
     users(&node, &["ann", "bob"]);
     let client = node.client();
     let vcard = "<vCard xmlns='vcard-temp'><FN>Ann</FN></vCard>";
-    client.body("PUT", "/users/ann/vcard", vcard).is(200);
+    client
+        .body("PUT", "/users/ann/vcard", vcard)
+        .assert_status(200);
     for (path, body) in [
         ("/groups", r#"{"name":"crew","description":""}"#),
         ("/system/properties", r#"{"key":"a.b","value":"1"}"#),
         ("/chatrooms", r#"{"roomName":"tea"}"#),
     ] {
-        client.body("POST", path, body).is(201);
+        client.body("POST", path, body).assert_status(201);
     }
     node
 }
 
 #[test]
-fn a_write_with_an_old_tag_changes_nothing() {
-    let node = furnished();
+fn a_write_with_a_stale_etag_changes_nothing() {
+    let node = populated_node();
     let client = node.client();
     for (path, first, second) in ITEMS.iter().rev() {
         let old = tag(&client, path);
@@ -96,7 +98,7 @@ fn a_write_with_an_old_tag_changes_nothing() {
         assert!(done.status < 300, "{first:?}: {}", done.text());
         let new = tag(&client, path);
         assert_ne!(old, new, "{path}");
-        write(&client, ("If-Match", &old), second).fails(
+        write(&client, ("If-Match", &old), second).assert_error(
             412,
             "PreconditionFailedException",
             "The resource is not what the condition of the request expects",
@@ -111,8 +113,8 @@ fn a_write_with_an_old_tag_changes_nothing() {
 }
 
 #[test]
-fn who_has_the_newest_answer_gets_304() {
-    let node = furnished();
+fn a_current_etag_gets_304() {
+    let node = populated_node();
     let client = node.client().json();
     for path in [
         "/users/ann",
@@ -123,9 +125,13 @@ fn who_has_the_newest_answer_gets_304() {
     ] {
         let tag = tag(&client, path);
         for known in [tag.clone(), format!(r#""x", W/{tag}"#), "*".into()] {
-            let answer = client.clone().header("If-None-Match", &known).get(path);
-            assert_eq!((answer.status, answer.text().as_str()), (304, ""), "{path}");
-            assert_eq!(answer.header("etag"), Some(tag.as_str()));
+            let response = client.clone().header("If-None-Match", &known).get(path);
+            assert_eq!(
+                (response.status, response.text().as_str()),
+                (304, ""),
+                "{path}"
+            );
+            assert_eq!(response.header("etag"), Some(tag.as_str()));
         }
         let other = node.client().xml().header("If-None-Match", &tag).get(path);
         assert_eq!(other.status, 200, "another format has another ETag: {path}");
@@ -138,17 +144,17 @@ fn who_has_the_newest_answer_gets_304() {
 }
 
 #[test]
-fn who_asks_for_no_tag_gets_none() {
-    let node = furnished();
+fn an_unconditional_request_gets_no_etag() {
+    let node = populated_node();
     for (path, ..) in ITEMS {
-        let answer = node.client().get(path);
-        assert_eq!((answer.status, answer.header("etag")), (200, None));
+        let response = node.client().get(path);
+        assert_eq!((response.status, response.header("etag")), (200, None));
     }
 }
 
 #[test]
-fn other_errors_go_before_conditions() {
-    let node = furnished();
+fn other_errors_take_precedence_over_preconditions() {
+    let node = populated_node();
     let client = node.client();
     let star = ("If-Match", "*");
     let status = |header, request: Write<'_>| write(&client, header, &request).status;
@@ -180,13 +186,13 @@ fn other_errors_go_before_conditions() {
 }
 
 #[test]
-fn a_retry_of_a_conditional_write_gets_the_first_answer() {
-    let node = furnished();
+fn a_retry_of_a_conditional_write_gets_the_original_response() {
+    let node = populated_node();
     let client = node.client().header("Idempotency-Key", "k");
     let old = tag(&node.client(), "/users/ann");
     let change = ("PUT", "/users/ann", r#"{"name":"Ann"}"#);
-    write(&client, ("If-Match", &old), &change).is(200);
-    write(&client, ("If-Match", &old), &change).is(200);
+    write(&client, ("If-Match", &old), &change).assert_status(200);
+    write(&client, ("If-Match", &old), &change).assert_status(200);
     let newer = tag(&node.client(), "/users/ann");
     assert_eq!(write(&client, ("If-Match", &newer), &change).status, 422);
 }

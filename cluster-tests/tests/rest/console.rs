@@ -46,17 +46,24 @@ fn second_admin(node: &Node, name: &str) {
     let property = format!(r#"{{"@key":"admin.authorizedJIDs","@value":"{admins}"}}"#);
     node.client()
         .body("POST", "/system/properties", &property)
-        .is(201);
+        .assert_status(201);
 }
 
 #[test]
-fn a_second_administrator_never_shuts_out_the_first() {
+fn a_second_administrator_never_locks_out_the_first() {
     let node = node();
     super::users(&node, &["zoe"]);
     let admins = r#"{"key":"admin.authorizedJIDs","value":"zoe@example.org"}"#;
     let client = node.client();
-    client.body("POST", "/system/properties", admins).is(201);
-    let status = |name, password| node.stranger().basic(name, password).get("/users").status;
+    client
+        .body("POST", "/system/properties", admins)
+        .assert_status(201);
+    let status = |name, password| {
+        node.anonymous_client()
+            .basic(name, password)
+            .get("/users")
+            .status
+    };
     assert_eq!(status("zoe", "secret"), 200);
     assert_eq!(status("admin", cluster_tests::node::PASSWORD), 200);
 }
@@ -66,9 +73,9 @@ fn only_the_login_and_its_assets_are_public() {
     let node = node();
     let mut guest = Browser::new(&node);
     for page in PAGES {
-        let answer = guest.open(page);
-        assert_eq!(answer.status, 303, "{page}");
-        assert!(answer.header("location").unwrap().starts_with("login"));
+        let response = guest.open(page);
+        assert_eq!(response.status, 303, "{page}");
+        assert!(response.header("location").unwrap().starts_with("login"));
     }
     let tricks = [
         "login/../users",
@@ -90,13 +97,13 @@ fn only_the_login_and_its_assets_are_public() {
 }
 
 #[test]
-fn the_first_page_is_one_click_away() {
+fn the_root_redirects_to_the_console() {
     let node = node();
     let client = node.client();
     for path in ["/", "/console"] {
-        let answer = client.absolute("GET", path, None);
+        let response = client.absolute("GET", path, None);
         assert_eq!(
-            (answer.status, answer.header("location")),
+            (response.status, response.header("location")),
             (303, Some("console/"))
         );
     }
@@ -116,9 +123,9 @@ fn administrators_log_in_and_out() {
     browser
         .cookies
         .insert("hearth".into(), "chosen-by-somebody-else".into());
-    let answer = browser.log_in("admin", PASSWORD);
-    assert_eq!(answer.header("location"), Some("./"));
-    let cookie = answer.header("set-cookie").unwrap();
+    let response = browser.log_in("admin", PASSWORD);
+    assert_eq!(response.header("location"), Some("./"));
+    let cookie = response.header("set-cookie").unwrap();
     assert!(
         cookie.contains("HttpOnly")
             && cookie.contains("SameSite=Strict")
@@ -138,7 +145,7 @@ fn administrators_log_in_and_out() {
 }
 
 #[test]
-fn after_the_login_only_an_own_page_is_shown() {
+fn the_login_redirects_only_to_console_pages() {
     let node = node();
     for (to, location) in [
         ("users?find=a", "users?find=a"),
@@ -146,16 +153,16 @@ fn after_the_login_only_an_own_page_is_shown() {
         ("https://evil.example", "./"),
     ] {
         let mut browser = Browser::new(&node);
-        let answer = browser.send(
+        let response = browser.send(
             "login",
             &[("name", "admin"), ("password", PASSWORD), ("to", to)],
         );
-        assert_eq!(answer.header("location"), Some(location), "{to}");
+        assert_eq!(response.header("location"), Some(location), "{to}");
     }
 }
 
 #[test]
-fn a_login_ends_with_the_account_the_lock_and_the_password() {
+fn lockout_password_change_and_deletion_end_a_login() {
     let node = node();
     second_admin(&node, "mira");
     let admin = node.client();
@@ -172,19 +179,19 @@ fn a_login_ends_with_the_account_the_lock_and_the_password() {
         };
         assert_eq!(browser.log_in("mira", password).status, 303);
         browser.page("");
-        let answer = if body.is_empty() {
+        let response = if body.is_empty() {
             admin.send(method, path, None)
         } else {
             admin.body(method, path, body)
         };
-        assert!(answer.status < 300, "{}", answer.text());
+        assert!(response.status < 300, "{}", response.text());
         assert_eq!(browser.open("").status, 303, "{method} {path}");
         admin.delete("/lockouts/mira");
     }
 }
 
 #[test]
-fn a_form_of_another_site_changes_nothing() {
+fn a_cross_site_form_changes_nothing() {
     let node = node();
     let mut browser = Browser::logged_in(&node);
     let (_, fields) = form(&browser.page("new-group"), "create");
@@ -232,19 +239,19 @@ fn a_form_that_is_sent_twice_acts_once() {
         .collect();
     fields.extend([("username", "mira"), ("password", "secret")]);
     for _ in 0..2 {
-        let answer = browser.send("new-user", &fields);
+        let response = browser.send("new-user", &fields);
         assert_eq!(
-            answer.header("location"),
+            response.header("location"),
             Some("user?name=mira"),
             "{}",
-            answer.text()
+            response.text()
         );
     }
     assert!(browser.page("user?name=mira").contains("can log in now"));
 }
 
 #[test]
-fn a_name_that_is_not_ours_is_refused() {
+fn an_unknown_host_header_is_refused() {
     let node = node();
     let status = |host: &str| {
         let request =
@@ -262,7 +269,7 @@ fn a_name_that_is_not_ours_is_refused() {
 }
 
 #[test]
-fn guessing_is_slowed_down() {
+fn password_guessing_is_throttled() {
     let node = node();
     let mut browser = Browser::new(&node);
     for _ in 0..30 {
@@ -276,17 +283,17 @@ fn guessing_is_slowed_down() {
 }
 
 #[test]
-fn browsers_run_only_our_own_files() {
+fn the_content_security_policy_allows_only_own_assets() {
     let node = node();
     let mut browser = Browser::logged_in(&node);
     for page in PAGES {
-        let answer = browser.open(page);
-        let policy = answer.header("content-security-policy").unwrap();
+        let response = browser.open(page);
+        let policy = response.header("content-security-policy").unwrap();
         assert!(policy.starts_with("default-src 'none'; script-src 'self'; style-src 'self'"));
         assert!(!policy.contains("unsafe"));
-        assert_eq!(answer.header("x-content-type-options"), Some("nosniff"));
-        assert_eq!(answer.header("cache-control"), Some("no-store"));
-        let text = answer.text();
+        assert_eq!(response.header("x-content-type-options"), Some("nosniff"));
+        assert_eq!(response.header("cache-control"), Some("no-store"));
+        let text = response.text();
         assert!(
             !text.contains(" style=") && !text.contains("<style") && !text.contains(" onclick="),
             "{page}"
@@ -296,20 +303,21 @@ fn browsers_run_only_our_own_files() {
 }
 
 #[test]
-fn hostile_names_are_text_on_every_page() {
+fn hostile_names_are_escaped_on_every_page() {
     let node = node();
     let api = node.client();
     let text = serde_json::Value::from(HOSTILE);
     let user = format!(r#"{{"username":"eve","password":"secret","name":{text},"email":{text}}}"#);
-    api.body("POST", "/users", &user).is(201);
+    api.body("POST", "/users", &user).assert_status(201);
     let group = format!(r#"{{"name":{text},"description":{text}}}"#);
-    api.body("POST", "/groups", &group).is(201);
+    api.body("POST", "/groups", &group).assert_status(201);
     let room = format!(
         r#"{{"roomName":"tea","naturalName":{text},"description":{text},"subject":{text},"persistent":true}}"#
     );
-    api.body("POST", "/chatrooms", &room).is(201);
+    api.body("POST", "/chatrooms", &room).assert_status(201);
     let property = format!(r#"{{"@key":{text},"@value":{text}}}"#);
-    api.body("POST", "/system/properties", &property).is(201);
+    api.body("POST", "/system/properties", &property)
+        .assert_status(201);
     let mut browser = Browser::logged_in(&node);
     let name = "%22%3E%3Cimg+src%3Dx+onerror%3Dalert%281%29%3E";
     let more = [
@@ -345,25 +353,25 @@ fn hostile_names_are_text_on_every_page() {
 #[test]
 fn a_backup_is_a_download() {
     let node = node();
-    let answer = Browser::logged_in(&node).submit("cluster", "backup", &[]);
-    assert_eq!(answer.status, 200);
-    let name = answer.header("content-disposition").unwrap();
+    let response = Browser::logged_in(&node).submit("cluster", "backup", &[]);
+    assert_eq!(response.status, 200);
+    let name = response.header("content-disposition").unwrap();
     assert!(name.starts_with("attachment; filename=\"hearth-"), "{name}");
-    assert!(answer.body.starts_with(b"HRTHBKUP"));
+    assert!(response.body.starts_with(b"HRTHBKUP"));
 }
 
 #[test]
-fn operators_change_what_they_see() {
+fn every_form_applies_its_change() {
     let node = node();
     super::users(&node, &["mira", "ben"]);
     let mut browser = Browser::logged_in(&node);
-    let mut done = |page: &str, action: &str, fields: &[(&str, &str)], said: &str| {
-        let answer = browser.submit(page, action, fields);
-        let location = answer
+    let mut done = |page: &str, action: &str, fields: &[(&str, &str)], expected_text: &str| {
+        let response = browser.submit(page, action, fields);
+        let location = response
             .header("location")
-            .unwrap_or_else(|| panic!("{page} {action}: {}", answer.text()));
+            .unwrap_or_else(|| panic!("{page} {action}: {}", response.text()));
         let next = browser.page(&location.to_owned().replace("./", ""));
-        assert!(next.contains(said), "{page} {action}: {next}");
+        assert!(next.contains(expected_text), "{page} {action}: {next}");
         next
     };
     let locked = done("user?name=mira", "lock", &[], "mira is locked");
@@ -500,19 +508,19 @@ fn operators_change_what_they_see() {
 }
 
 #[test]
-fn nobody_shuts_himself_out() {
+fn administrators_cannot_lock_or_delete_their_own_account() {
     let node = node();
     let mut browser = Browser::logged_in(&node);
-    let answer = browser.submit("user?name=admin", "lock", &[]);
-    assert_eq!(answer.status, 422);
-    assert!(answer.text().contains("You cannot lock your own account"));
-    let answer = browser.submit("user?name=admin&do=delete", "delete", &[("typed", "admin")]);
-    assert_eq!(answer.status, 422);
+    let response = browser.submit("user?name=admin", "lock", &[]);
+    assert_eq!(response.status, 422);
+    assert!(response.text().contains("You cannot lock your own account"));
+    let response = browser.submit("user?name=admin&do=delete", "delete", &[("typed", "admin")]);
+    assert_eq!(response.status, 422);
     browser.page("");
 }
 
 #[test]
-fn two_who_edit_the_same_see_each_other() {
+fn concurrent_edits_show_a_conflict_with_both_values() {
     let node = node();
     super::users(&node, &["mira"]);
     let (mut one, mut other) = (Browser::logged_in(&node), Browser::logged_in(&node));
@@ -528,9 +536,9 @@ fn two_who_edit_the_same_see_each_other() {
             .status,
         303
     );
-    let answer = one.send("user", &fields);
-    assert_eq!(answer.status, 409);
-    let text = answer.text();
+    let response = one.send("user", &fields);
+    assert_eq!(response.status, 409);
+    let text = response.text();
     assert!(
         text.contains("Theirs") && text.contains("value=\"Mine\""),
         "{text}"
@@ -538,7 +546,7 @@ fn two_who_edit_the_same_see_each_other() {
 }
 
 #[test]
-fn all_pages_of_a_list_show_the_moment_of_the_first() {
+fn all_pages_of_a_list_come_from_one_snapshot() {
     let node = node();
     let names: Vec<String> = (10..80).map(|number| format!("u{number}")).collect();
     super::users(&node, &names.iter().map(String::as_str).collect::<Vec<_>>());
@@ -546,7 +554,7 @@ fn all_pages_of_a_list_show_the_moment_of_the_first() {
     let first = browser.page("users?sort=-username");
     let (before, _) = first.split_once("\" rel=\"next\"").unwrap();
     let (_, next) = before.rsplit_once("href=\"").unwrap();
-    node.client().delete("/users/u11").is(200);
+    node.client().delete("/users/u11").assert_status(200);
     let next = browser.page(&next.replace("&amp;", "&"));
     assert!(next.contains(">u11<") && !next.contains(">u79<"), "{next}");
     // The URL form that bookmarks may contain.
@@ -557,7 +565,7 @@ fn all_pages_of_a_list_show_the_moment_of_the_first() {
 }
 
 #[test]
-fn a_page_is_told_what_changes() {
+fn a_page_receives_live_updates() {
     let node = node();
     let browser = Browser::logged_in(&node);
     let mut updates = browser.client().open("/console/live?page=users");

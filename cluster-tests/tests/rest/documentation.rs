@@ -25,10 +25,10 @@ fn commands(text: &str) -> Vec<(&str, &str)> {
 }
 
 /// Whether a command's output matches the documented one; `…` is a wildcard.
-fn is_as_told(printed: &str, told: &str) -> bool {
-    match told.split_once('…') {
+fn matches_documented(printed: &str, documented: &str) -> bool {
+    match documented.split_once('…') {
         Some((begin, end)) => printed.starts_with(begin) && printed.ends_with(end),
-        None => printed == told,
+        None => printed == documented,
     }
 }
 
@@ -38,25 +38,25 @@ fn the_commands_in_the_documentation_print_what_it_says() {
         return skip("there is no curl here");
     }
     let repository = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
-    for (name, least) in [("README.md", 3), ("docs/api.md", 10)] {
+    for (name, min_commands) in [("README.md", 3), ("docs/api.md", 10)] {
         let node = Node::start();
         let text = std::fs::read_to_string(repository.join(name)).unwrap();
         let text = text
             .replace("127.0.0.1:9090", &node.address)
             .replace("correct-horse", PASSWORD);
         let commands = commands(&text);
-        assert!(commands.len() >= least, "{name}: {}", commands.len());
+        assert!(commands.len() >= min_commands, "{name}: {}", commands.len());
         let script = commands
             .iter()
             .map(|(command, _)| format!("{command}\necho {END}\n"));
         let script: String = script.collect();
         let ran = Command::new("bash").args(["-c", &script]).output().unwrap();
         let printed = String::from_utf8(ran.stdout).unwrap();
-        for ((command, told), printed) in commands.iter().zip(printed.split(END)) {
-            let (printed, told) = (printed.trim(), told.trim());
+        for ((command, documented), printed) in commands.iter().zip(printed.split(END)) {
+            let (printed, documented) = (printed.trim(), documented.trim());
             assert!(
-                is_as_told(printed, told),
-                "{name}: {command}\n{printed}\n{told}"
+                matches_documented(printed, documented),
+                "{name}: {command}\n{printed}\n{documented}"
             );
         }
     }
@@ -86,14 +86,14 @@ struct Request {
     body: Option<(&'static str, String)>,
     status: u16,
     /// Whether it supports `dryRun=true`.
-    is_tried: bool,
+    supports_dry_run: bool,
 }
 
 impl Request {
     fn new(document: &Value, path: &str, method: &str, operation: &Value) -> Self {
         let mut path = path.to_owned();
         let parameters = operation["parameters"].as_array().unwrap();
-        let is_tried = parameters.iter().any(|one| one["name"] == "dryRun");
+        let supports_dry_run = parameters.iter().any(|one| one["name"] == "dryRun");
         for parameter in parameters {
             let name = format!("{{{}}}", parameter["name"].as_str().unwrap());
             let value = parameter["schema"]["example"].as_str().unwrap_or_default();
@@ -117,14 +117,14 @@ impl Request {
                 .or_else(|| body("application/xml"))
                 .or_else(|| body("text/csv")),
             status: statuses.find(|status| *status < 300).unwrap(),
-            is_tried,
+            supports_dry_run,
             path,
         }
     }
 
     /// Containers are created before their contents, then everything is read, then deleted in
     /// reverse order.
-    fn place(&self) -> (u8, isize, bool) {
+    fn sort_key(&self) -> (u8, isize, bool) {
         let depth = self.path.matches('/').count().cast_signed();
         match self.method.as_str() {
             "GET" => (1, depth, false),
@@ -141,32 +141,32 @@ impl Request {
     }
 
     /// Sends a write as a dry run, which must not append to the Raft log.
-    fn attempt(&self, node: &Node, server: &str) -> Option<Response> {
+    fn dry_run(&self, node: &Node, server: &str) -> Option<Response> {
         // Without its secret, the User Service records a failed login.
         if self.method == "GET" || self.path.ends_with("/userservice") {
             return None;
         }
         let before = log_index(node);
-        let answer = self.send(node, server, "?dryRun=true");
+        let response = self.send(node, server, "?dryRun=true");
         let Self { method, path, .. } = self;
         assert_eq!(log_index(node), before, "{method} {path}");
-        if !self.is_tried {
-            assert_eq!(answer.status, 400, "{method} {path}");
+        if !self.supports_dry_run {
+            assert_eq!(response.status, 400, "{method} {path}");
         }
-        Some(answer).filter(|_| self.is_tried)
+        Some(response).filter(|_| self.supports_dry_run)
     }
 }
 
 fn log_index(node: &Node) -> String {
-    let answer = node.client().get("/system/liveness?consistency=local");
-    answer.header("x-hearth-applied").unwrap().to_owned()
+    let response = node.client().get("/system/liveness?consistency=local");
+    response.header("x-hearth-applied").unwrap().to_owned()
 }
 
 /// Sends every request that the document describes, except those in `left_out`. Each write is first
 /// sent as a dry run.
-fn all_work(node: &Node, document: &str, left_out: &[&str]) {
-    let answer = node.client().absolute("GET", document, None);
-    let document = answer.value();
+fn check_examples(node: &Node, document: &str, left_out: &[&str]) {
+    let response = node.client().absolute("GET", document, None);
+    let document = response.value();
     let mut requests = Vec::new();
     for (path, operations) in document["paths"].as_object().unwrap() {
         for (method, operation) in operations.as_object().unwrap() {
@@ -176,14 +176,14 @@ fn all_work(node: &Node, document: &str, left_out: &[&str]) {
         }
     }
     assert!(requests.len() > 5);
-    requests.sort_by_key(|(request, _)| request.place());
+    requests.sort_by_key(|(request, _)| request.sort_key());
     let server = document["servers"][0]["url"].as_str().unwrap();
     for (request, is_left_out) in requests {
-        let tried = request.attempt(node, server);
+        let dry_run_response = request.dry_run(node, server);
         if is_left_out {
             continue;
         }
-        let answer = request.send(node, server, "");
+        let response = request.send(node, server, "");
         let Request {
             method,
             path,
@@ -193,16 +193,19 @@ fn all_work(node: &Node, document: &str, left_out: &[&str]) {
         } = &request;
         let what = format!(
             "{method} {path} {body:?}: {}",
-            String::from_utf8_lossy(&answer.body)
+            String::from_utf8_lossy(&response.body)
         );
-        assert_eq!(answer.status, *status, "{what}");
-        if let Some(tried) = tried {
-            assert_eq!(tried.status, *status, "{what}");
+        assert_eq!(response.status, *status, "{what}");
+        if let Some(dry_run_response) = dry_run_response {
+            assert_eq!(dry_run_response.status, *status, "{what}");
             // Secrets differ on every request.
             let has_secret = ["/keys", "/webhooks"]
                 .iter()
                 .any(|part| path.contains(part));
-            assert!(tried.body == answer.body || has_secret, "{what}");
+            assert!(
+                dry_run_response.body == response.body || has_secret,
+                "{what}"
+            );
         }
     }
 }
@@ -210,7 +213,7 @@ fn all_work(node: &Node, document: &str, left_out: &[&str]) {
 #[test]
 fn the_examples_of_the_openapi_documents_work() {
     let node = Node::start();
-    let elsewhere = [
+    let excluded = [
         // `PUT` creates a room under its own name, so no room is called `bulk`.
         "get /restapi/v1/chatrooms/bulk",
         "put /restapi/v1/chatrooms/bulk",
@@ -221,8 +224,8 @@ fn the_examples_of_the_openapi_documents_work() {
         "get /restapi/v1/userservice",
         "post /restapi/v1/userservice",
     ];
-    all_work(&node, "/plugins/restapi/v1/openapi.json", &elsewhere);
-    let elsewhere = [
+    check_examples(&node, "/plugins/restapi/v1/openapi.json", &excluded);
+    let excluded = [
         "post /cluster/transfer",
         "delete /cluster/nodes/{id}",
         // It takes the full JID of a client.
@@ -261,6 +264,8 @@ fn the_examples_of_the_openapi_documents_work() {
     ];
     crate::users(&node, &["mira"]);
     let group = r#"{"name":"Night Shift"}"#;
-    node.client().body("POST", "/groups", group).is(201);
-    all_work(&node, "/hearth/v1/openapi.json", &elsewhere);
+    node.client()
+        .body("POST", "/groups", group)
+        .assert_status(201);
+    check_examples(&node, "/hearth/v1/openapi.json", &excluded);
 }

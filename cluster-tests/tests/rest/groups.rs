@@ -2,7 +2,7 @@
 
 use cluster_tests::{Node, Response};
 
-use crate::{PROLOG, json, refused, users};
+use crate::{PROLOG, assert_refused, json, users};
 
 const ILLEGAL: &str = "IllegalArgumentException";
 const UNKNOWN: &str = "GroupNotFoundException";
@@ -20,15 +20,18 @@ fn a_group_is_created_and_read_in_both_forms() {
             "<group><name>Night Shift</name><description>22-06</description><admins><admin>mira</admin></admins>\
              <members><member>tobias@example.org/x</member><member>MIRA</member><member>z@else.org</member></members><shared>true</shared></group>",
         )
-        .is(201);
+        .assert_status(201);
     let people = "<admins><admin>mira@example.org</admin></admins><members><member>tobias@example.org</member><member>z@else.org</member></members>";
     client
         .get("/groups/Night%20Shift")
-        .says(&format!("{PROLOG}<group><name>Night Shift</name><description>22-06</description>{people}<shared>true</shared></group>"));
+        .assert_body(&format!("{PROLOG}<group><name>Night Shift</name><description>22-06</description>{people}<shared>true</shared></group>"));
     let mira = r#""admins":["mira@example.org"],"members":["tobias@example.org","z@else.org"]"#;
-    client.json().get("/groups/Night%20Shift").says(&format!(
-        r#"{{"name":"Night Shift","description":"22-06",{mira},"shared":true}}"#
-    ));
+    client
+        .json()
+        .get("/groups/Night%20Shift")
+        .assert_body(&format!(
+            r#"{{"name":"Night Shift","description":"22-06",{mira},"shared":true}}"#
+        ));
 }
 
 #[test]
@@ -36,13 +39,16 @@ fn a_group_needs_only_a_name() {
     let node = Node::start();
     node.client()
         .get("/groups")
-        .says(&format!("{PROLOG}<groups/>"));
-    node.client().json().get("/groups").says(r#"{"groups":[]}"#);
+        .assert_body(&format!("{PROLOG}<groups/>"));
+    node.client()
+        .json()
+        .get("/groups")
+        .assert_body(r#"{"groups":[]}"#);
     node.client()
         .body("POST", "/groups", "<group><name>B</name></group>")
-        .is(201);
-    node.client().body("POST", "/groups", r#"{"name":"A","description":"","isshared":"TRUE","members":{"member":"ann"},"admins":null}"#).is(201);
-    node.client().get("/groups/B").says(&format!(
+        .assert_status(201);
+    node.client().body("POST", "/groups", r#"{"name":"A","description":"","isshared":"TRUE","members":{"member":"ann"},"admins":null}"#).assert_status(201);
+    node.client().get("/groups/B").assert_body(&format!(
         "{PROLOG}<group><name>B</name><admins/><members/><shared>false</shared></group>"
     ));
     assert_eq!(
@@ -53,7 +59,7 @@ fn a_group_needs_only_a_name() {
         json(&node, "/groups"),
         r#"{"groups":[{"name":"A","description":"","shared":true},{"name":"B","shared":false}]}"#
     );
-    node.client().get("/groups").says(&format!(
+    node.client().get("/groups").assert_body(&format!(
         "{PROLOG}<groups><group><name>A</name><description></description><shared>true</shared></group><group><name>B</name><shared>false</shared></group></groups>"
     ));
 }
@@ -63,7 +69,7 @@ fn bad_groups_are_refused() {
     let node = Node::start();
     node.client()
         .body("POST", "/groups", r#"{"name":"Crew"}"#)
-        .is(201);
+        .assert_status(201);
     let nameless = (400, ILLEGAL, CREATE, "groups");
     let long = "x".repeat(51);
     let too_long = format!(r#"{{"name":"{long}"}}"#);
@@ -71,7 +77,7 @@ fn bad_groups_are_refused() {
     let member = |value: &str| format!("Cannot parse a member value as a JID: {value}");
     let long_member = format!("{}@x", "x".repeat(99));
     let long_body = format!(r#"{{"name":"New","members":["{long_member}"]}}"#);
-    refused(
+    assert_refused(
         &node,
         &[
             ("POST", "/groups", "", nameless),
@@ -178,16 +184,16 @@ fn an_update_replaces_the_given_fields() {
         ),
     ];
     for (body, expected) in cases {
-        client.body("POST", "/groups", start).is(201);
+        client.body("POST", "/groups", start).assert_status(201);
         for _ in 0..2 {
-            client.body("PUT", "/groups/Crew", body).is(200);
+            client.body("PUT", "/groups/Crew", body).assert_status(200);
             assert_eq!(
                 json(&node, "/groups/Crew"),
                 format!(r#"{{"name":"Crew",{expected}}}"#),
                 "{body}"
             );
         }
-        client.delete("/groups/Crew").is(200);
+        client.delete("/groups/Crew").assert_status(200);
     }
 }
 
@@ -196,11 +202,11 @@ fn bad_changes_of_groups_are_refused() {
     let node = Node::start();
     node.client()
         .body("POST", "/groups", r#"{"name":"Crew","description":"kept"}"#)
-        .is(201);
+        .assert_status(201);
     let nameless = (400, ILLEGAL, UPDATE, "groups");
     let other =
         "Could not update the group. The group name is different to the payload group name.";
-    refused(
+    assert_refused(
         &node,
         &[
             ("PUT", "/groups/Crew", "", nameless),
@@ -276,7 +282,7 @@ fn bad_changes_of_groups_are_refused() {
 }
 
 #[test]
-fn a_deleted_group_leaves_its_users() {
+fn deleting_a_group_removes_its_memberships_and_roster_items() {
     let node = Node::start();
     users(&node, &["ann", "bob"]);
     node.client()
@@ -285,23 +291,25 @@ fn a_deleted_group_leaves_its_users() {
             "/groups",
             r#"{"name":"A/B %","members":["ann","bob"],"shared":true}"#,
         )
-        .is(201);
+        .assert_status(201);
     assert!(json(&node, "/users/ann/roster").contains("bob@example.org"));
-    node.client().delete("/groups/A%2FB%20%25").is(200);
+    node.client()
+        .delete("/groups/A%2FB%20%25")
+        .assert_status(200);
     assert_eq!(json(&node, "/users/ann/roster"), r#"{"rosterItem":[]}"#);
     assert_eq!(json(&node, "/users/ann/groups"), r#"{"groupnames":[]}"#);
     assert_eq!(json(&node, "/groups"), r#"{"groups":[]}"#);
 }
 
 #[test]
-fn many_groups_are_listed_in_pieces() {
+fn many_groups_are_listed_in_chunks() {
     let node = Node::start();
     let names: Vec<String> = (0..1500).map(|n| format!("group {n:04}")).collect();
     for some in names.chunks(500) {
         let body = format!(r#"{{"groupnames":["{}"]}}"#, some.join("\",\""));
         node.client()
             .body("POST", "/users/ann/groups", &body)
-            .is(201);
+            .assert_status(201);
     }
     let listed = node.client().json().get("/groups").value();
     let listed: Vec<_> = listed["groups"]
@@ -333,24 +341,26 @@ fn changes_are_in_the_audit_log() {
             "/groups",
             r#"{"name":"Crew","description":"d","members":["ann"]}"#,
         )
-        .is(201);
-    client.body("PUT", "/groups/Crew", "{}").is(200);
-    client.post("/users/mira/groups/Crew").is(201);
-    client.delete("/users/mira/groups/Crew").is(200);
-    client.delete("/groups/Crew").is(200);
+        .assert_status(201);
+    client.body("PUT", "/groups/Crew", "{}").assert_status(200);
+    client.post("/users/mira/groups/Crew").assert_status(201);
+    client.delete("/users/mira/groups/Crew").assert_status(200);
+    client.delete("/groups/Crew").assert_status(200);
     client
         .delete("/groups/Crew")
-        .fails(404, UNKNOWN, "Could not find group", "Crew");
+        .assert_error(404, UNKNOWN, "Could not find group", "Crew");
     client
         .body("POST", "/users/mira/roster", r#"{"jid":"a@b"}"#)
-        .is(201);
-    client.body("PUT", "/users/mira/roster/a@b", "{}").is(200);
-    client.delete("/users/mira/roster/a@b").is(200);
+        .assert_status(201);
+    client
+        .body("PUT", "/users/mira/roster/a@b", "{}")
+        .assert_status(200);
+    client.delete("/users/mira/roster/a@b").assert_status(200);
     client
         .body("PUT", "/users/mira/vcard", "<vCard xmlns=\"vcard-temp\"/>")
-        .is(200);
+        .assert_status(200);
     let log = client.json().get("/logs/security").value();
-    let said: Vec<_> = log["logs"]
+    let summaries: Vec<_> = log["logs"]
         .as_array()
         .unwrap()
         .iter()
@@ -368,7 +378,7 @@ fn changes_are_in_the_audit_log() {
         "created new group Crew",
         "created new user mira",
     ];
-    assert_eq!(said[..expected.len()], expected);
+    assert_eq!(summaries[..expected.len()], expected);
     let created = log["logs"]
         .as_array()
         .unwrap()
@@ -383,12 +393,12 @@ fn changes_are_in_the_audit_log() {
 }
 
 #[test]
-fn false_is_no_member_and_no_group() {
+fn json_false_is_not_read_as_a_member_or_group_name() {
     let node = Node::start();
     users(&node, &["mira"]);
     let client = node.client();
     let staff = r#"{"name":"staff","description":"d","members":false,"admins":false}"#;
-    client.body("POST", "/groups", staff).is(201);
+    client.body("POST", "/groups", staff).assert_status(201);
     assert!(json(&node, "/groups/staff").contains(r#""admins":[],"members":[]"#));
     let none = client.body("POST", "/users/mira/groups", r#"{"groupnames":false}"#);
     assert_eq!(none.status, 400);
@@ -427,9 +437,9 @@ fn a_name_that_xml_cannot_hold_is_refused() {
             "property key",
         ),
     ] {
-        let answer = node.client().json().body("POST", path, body);
-        assert_eq!(answer.status, 400, "{path}");
-        assert_eq!(answer.value()["message"], text(what), "{path}");
+        let response = node.client().json().body("POST", path, body);
+        assert_eq!(response.status, 400, "{path}");
+        assert_eq!(response.value()["message"], text(what), "{path}");
     }
 }
 
@@ -449,12 +459,12 @@ fn a_shared_group_has_a_display_name_and_an_audience() {
     let own = |method, path, body| own(&node, method, path, body);
     client
         .body("POST", "/groups", r#"{"name":"sales"}"#)
-        .is(201);
+        .assert_status(201);
     let help = r#"{"name":"help","members":["ann"],"shared":true,"displayName":"Help Desk","sharedWithEverybody":true}"#;
-    own("POST", "", help).is(201);
+    own("POST", "", help).assert_status(201);
     let members = r#""admins":[],"members":["ann@example.org"],"shared":true"#;
     let sharing = r#""displayName":"Help Desk","sharedWithEverybody":true,"sharedWithGroups":[]"#;
-    own("GET", "/help", "").says(&format!(r#"{{"name":"help",{members},{sharing}}}"#));
+    own("GET", "/help", "").assert_body(&format!(r#"{{"name":"help",{members},{sharing}}}"#));
     let contact = |kind| {
         format!(
             r#"{{"rosterItem":[{{"jid":"ann@example.org","nickname":"ann","subscriptionType":{kind},"groups":[]}}]}}"#
@@ -466,15 +476,17 @@ fn a_shared_group_has_a_display_name_and_an_audience() {
     // Openfire's API neither shows nor changes the sharing settings.
     let plain = format!(r#"{{"name":"help",{members}}}"#);
     assert_eq!(json(&node, "/groups/help"), plain);
-    client.body("PUT", "/groups/help", &plain).is(200);
-    own("GET", "/help", "").says(&format!(r#"{{"name":"help",{members},{sharing}}}"#));
+    client
+        .body("PUT", "/groups/help", &plain)
+        .assert_status(200);
+    own("GET", "/help", "").assert_body(&format!(r#"{{"name":"help",{members},{sharing}}}"#));
 
     let change = r#"{"shared":true,"sharedWithGroups":["sales","help"]}"#;
-    own("PUT", "/help", change).is(200);
-    client.post("/users/bob/groups/sales").is(201);
+    own("PUT", "/help", change).assert_status(200);
+    client.post("/users/bob/groups/sales").assert_status(201);
     assert_eq!(json(&node, "/users/bob/roster"), contact(1));
     assert_eq!(json(&node, "/users/cyd/roster"), r#"{"rosterItem":[]}"#);
-    own("GET", "", "").says(
+    own("GET", "", "").assert_body(
         r#"{"groups":[{"name":"help","shared":true,"displayName":"help","sharedWithEverybody":false,"sharedWithGroups":["sales"]},{"name":"sales","shared":false,"displayName":"sales","sharedWithEverybody":false,"sharedWithGroups":[]}]}"#,
     );
 }
@@ -483,7 +495,9 @@ fn a_shared_group_has_a_display_name_and_an_audience() {
 fn a_wrong_audience_is_refused() {
     let node = Node::start();
     let client = node.client();
-    client.body("POST", "/groups", r#"{"name":"help"}"#).is(201);
+    client
+        .body("POST", "/groups", r#"{"name":"help"}"#)
+        .assert_status(201);
     let absent = (404, UNKNOWN, "Could not find group");
     let long = format!(r#"{{"displayName":"{}"}}"#, "x".repeat(256));
     for (method, path, body, (status, exception, message), resource) in [
@@ -510,8 +524,8 @@ fn a_wrong_audience_is_refused() {
         ),
         ("PUT", "/help", &long, (400, ILLEGAL, UPDATE), "help"),
     ] {
-        let answer = own(&node, method, path, body);
-        answer.fails(status, exception, message, resource);
+        let response = own(&node, method, path, body);
+        response.assert_error(status, exception, message, resource);
     }
     assert_eq!(
         json(&node, "/groups"),

@@ -14,21 +14,21 @@ use cluster_tests::{Client, Node, Response};
 use crate::PROLOG;
 
 /// How long any rejection may take, including the timeouts for slow and idle clients.
-const PATIENCE: Duration = Duration::from_secs(90);
+const REJECTION_TIMEOUT: Duration = Duration::from_secs(90);
 
 /// Expects a 4xx with the standard error body.
 #[track_caller]
-fn refused(what: &str, answer: &Response) {
+fn assert_refused(what: &str, response: &Response) {
     assert!(
-        (400..500).contains(&answer.status),
+        (400..500).contains(&response.status),
         "{what}: {} {}",
-        answer.status,
-        String::from_utf8_lossy(&answer.body)
+        response.status,
+        String::from_utf8_lossy(&response.body)
     );
-    let body = String::from_utf8(answer.body.clone()).expect("bodies are UTF-8");
-    match answer.header("content-type") {
+    let body = String::from_utf8(response.body.clone()).expect("bodies are UTF-8");
+    match response.header("content-type") {
         Some("application/json") => {
-            let keys: Vec<String> = answer
+            let keys: Vec<String> = response
                 .value()
                 .as_object()
                 .expect("an object")
@@ -55,23 +55,23 @@ fn refused(what: &str, answer: &Response) {
 
 /// Expects a 4xx with the standard error body, or a bare status from the HTTP library.
 #[track_caller]
-fn turned_away(what: &str, answer: &Response) {
-    if answer.body.is_empty() && answer.header("content-type").is_none() {
+fn assert_client_error(what: &str, response: &Response) {
+    if response.body.is_empty() && response.header("content-type").is_none() {
         assert!(
-            (400..500).contains(&answer.status),
+            (400..500).contains(&response.status),
             "{what}: {}",
-            answer.status
+            response.status
         );
     } else {
-        refused(what, answer);
+        assert_refused(what, response);
     }
 }
 
 /// Sends bytes and reads until the server closes. A reset counts as an end, too.
 fn exchange(node: &Node, bytes: &[u8]) -> Vec<u8> {
     let mut stream = TcpStream::connect(&node.address).unwrap();
-    stream.set_read_timeout(Some(PATIENCE)).unwrap();
-    stream.set_write_timeout(Some(PATIENCE)).unwrap();
+    stream.set_read_timeout(Some(REJECTION_TIMEOUT)).unwrap();
+    stream.set_write_timeout(Some(REJECTION_TIMEOUT)).unwrap();
     let _ = stream.write_all(bytes);
     let _ = stream.shutdown(Shutdown::Write);
     until_end(&mut stream)
@@ -79,23 +79,23 @@ fn exchange(node: &Node, bytes: &[u8]) -> Vec<u8> {
 
 fn until_end(stream: &mut TcpStream) -> Vec<u8> {
     let since = Instant::now();
-    let mut answer = Vec::new();
-    let mut piece = [0; 4096];
+    let mut response = Vec::new();
+    let mut chunk = [0; 4096];
     loop {
-        match stream.read(&mut piece) {
+        match stream.read(&mut chunk) {
             Ok(0) => break,
-            Ok(length) => answer.extend_from_slice(&piece[..length]),
+            Ok(length) => response.extend_from_slice(&chunk[..length]),
             Err(error) if error.kind() == std::io::ErrorKind::ConnectionReset => break,
             Err(error) => panic!("no end after {:?}: {error}", since.elapsed()),
         }
-        assert!(since.elapsed() < PATIENCE, "no end");
+        assert!(since.elapsed() < REJECTION_TIMEOUT, "no end");
     }
-    answer
+    response
 }
 
 /// The statuses of all responses in a stream.
-fn statuses(answers: &[u8]) -> Vec<u16> {
-    let text = String::from_utf8_lossy(answers);
+fn statuses(responses: &[u8]) -> Vec<u16> {
+    let text = String::from_utf8_lossy(responses);
     assert!(!text.to_lowercase().contains("<html"), "{text}");
     text.match_indices("HTTP/1.")
         .filter_map(|(at, _)| text.get(at + 9..at + 12)?.parse().ok())
@@ -104,20 +104,20 @@ fn statuses(answers: &[u8]) -> Vec<u16> {
 
 /// Expects a 4xx or a closed connection.
 #[track_caller]
-fn no_http(node: &Node, what: &str, bytes: &[u8]) {
-    let answer = exchange(node, bytes);
-    let found = statuses(&answer);
+fn assert_invalid_http_rejected(node: &Node, what: &str, bytes: &[u8]) {
+    let response = exchange(node, bytes);
+    let found = statuses(&response);
     assert!(
         found.iter().all(|status| (400..500).contains(status)),
         "{what}: {}",
-        String::from_utf8_lossy(&answer)
+        String::from_utf8_lossy(&response)
     );
     assert!(found.len() <= 1, "{what}: {found:?}");
 }
 
 /// Expects that the node serves and has as many users as before.
 #[track_caller]
-fn is_well(node: &Node) {
+fn assert_healthy(node: &Node) {
     let users = node.client().json().get("/users");
     assert_eq!(users.status, 200);
     assert_eq!(
@@ -163,9 +163,9 @@ const WRITES: &[(&str, &str)] = &[
 ];
 
 /// Sends a body to each of them. All must refuse it.
-fn everywhere(client: &Client, what: &str, kind: &str, body: &[u8]) {
+fn assert_refused_everywhere(client: &Client, what: &str, kind: &str, body: &[u8]) {
     for (method, path) in WRITES {
-        refused(
+        assert_refused(
             &format!("{method} {path}: {what}"),
             &client.send(method, path, Some((kind, body))),
         );
@@ -179,7 +179,7 @@ fn truncated_bodies_are_refused() {
     let json = r#"{"username":"ann","password":"secret","properties":[{"key":"a","value":"b"}]}"#;
     let xml = r#"<?xml version="1.0"?><user><username>ann</username><password>a&amp;b</password><properties><property key="a" value="b"/></properties></user>"#;
     for end in 0..json.len() {
-        refused(
+        assert_refused(
             &json[..end],
             &client.send(
                 "POST",
@@ -189,7 +189,7 @@ fn truncated_bodies_are_refused() {
         );
     }
     for end in 0..xml.len() {
-        refused(
+        assert_refused(
             &xml[..end],
             &client.send(
                 "POST",
@@ -198,7 +198,7 @@ fn truncated_bodies_are_refused() {
             ),
         );
     }
-    is_well(&node);
+    assert_healthy(&node);
 }
 
 #[test]
@@ -218,7 +218,7 @@ fn deeply_nested_bodies_are_refused() {
             ),
         ];
         for body in &json {
-            everywhere(
+            assert_refused_everywhere(
                 &client,
                 &format!("JSON {depth} deep"),
                 "application/json",
@@ -234,7 +234,7 @@ fn deeply_nested_bodies_are_refused() {
             ),
         ];
         for body in &xml {
-            everywhere(
+            assert_refused_everywhere(
                 &client,
                 &format!("XML {depth} deep"),
                 "application/xml",
@@ -242,7 +242,7 @@ fn deeply_nested_bodies_are_refused() {
             );
         }
     }
-    is_well(&node);
+    assert_healthy(&node);
 }
 
 #[test]
@@ -271,9 +271,9 @@ fn document_types_and_entities_are_refused() {
         "<?xml version=\"1.0\" encoding=\"utf-7\"?><user><username>ann</username><password>x</password></user>".to_owned(),
     ];
     for body in &bodies {
-        everywhere(&client, body, "application/xml", body.as_bytes());
+        assert_refused_everywhere(&client, body, "application/xml", body.as_bytes());
     }
-    is_well(&node);
+    assert_healthy(&node);
 }
 
 #[test]
@@ -285,11 +285,11 @@ fn values_of_a_wrong_type_are_refused() {
         "{'a':1}", "\u{0}", "[[[[]]]]", "NaN",
     ] {
         for (method, path) in WRITES {
-            let answer = client.send(method, path, Some(("application/json", body.as_bytes())));
+            let response = client.send(method, path, Some(("application/json", body.as_bytes())));
             // Where a list is expected, a bare one is accepted. Then the room does not exist, or
             // the list is empty.
-            if answer.status >= 400 || !body.starts_with('[') {
-                refused(&format!("{method} {path}: {body}"), &answer);
+            if response.status >= 400 || !body.starts_with('[') {
+                assert_refused(&format!("{method} {path}: {body}"), &response);
             }
         }
     }
@@ -299,7 +299,7 @@ fn values_of_a_wrong_type_are_refused() {
     for value in ["{}", "[]", "[{}]", "{\"x\":[]}"] {
         for field in ["username", "password", "name", "email"] {
             let body = user(field, value);
-            refused(&body, &client.body("POST", "/users", &body));
+            assert_refused(&body, &client.body("POST", "/users", &body));
         }
     }
     for value in [
@@ -312,7 +312,7 @@ fn values_of_a_wrong_type_are_refused() {
         "{\"property\":[[]]}",
     ] {
         let body = user("properties", value);
-        refused(&body, &client.body("POST", "/users", &body));
+        assert_refused(&body, &client.body("POST", "/users", &body));
     }
     for kind in [
         "text/plain",
@@ -324,9 +324,9 @@ fn values_of_a_wrong_type_are_refused() {
         ";",
         "a/b/c",
     ] {
-        everywhere(&client, kind, kind, b"{}");
+        assert_refused_everywhere(&client, kind, kind, b"{}");
     }
-    is_well(&node);
+    assert_healthy(&node);
 }
 
 #[test]
@@ -343,17 +343,17 @@ fn invalid_utf8_is_refused() {
     ];
     for bytes in bad {
         let json = [b"{\"username\":\"", bytes, b"\",\"password\":\"x\"}"].concat();
-        everywhere(&client, "JSON", "application/json", &json);
+        assert_refused_everywhere(&client, "JSON", "application/json", &json);
         let xml = [
             b"<user><username>",
             bytes,
             b"</username><password>x</password></user>",
         ]
         .concat();
-        everywhere(&client, "XML", "application/xml", &xml);
+        assert_refused_everywhere(&client, "XML", "application/xml", &xml);
     }
     // An escaped lone surrogate is not valid text either.
-    refused(
+    assert_refused(
         "surrogate",
         &client.body("POST", "/users", r#"{"username":"\ud800","password":"x"}"#),
     );
@@ -365,21 +365,21 @@ fn invalid_utf8_is_refused() {
         "/users/a%00b",
         "/users/%0d%0ax:%20y",
     ] {
-        refused(path, &client.clone().json().get(path));
+        assert_refused(path, &client.clone().json().get(path));
     }
     let raw = |head: &[u8]| [b"GET ", BASE.as_bytes(), head].concat();
-    no_http(
+    assert_invalid_http_rejected(
         &node,
         "raw bytes in the path",
         &raw(b"/users/\xff\xfe HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n"),
     );
-    no_http(&node, "raw bytes in credentials", &raw(b"/users HTTP/1.1\r\nHost: x\r\nAuthorization: Basic \xff\xfe\r\nConnection: close\r\n\r\n"));
-    no_http(
+    assert_invalid_http_rejected(&node, "raw bytes in credentials", &raw(b"/users HTTP/1.1\r\nHost: x\r\nAuthorization: Basic \xff\xfe\r\nConnection: close\r\n\r\n"));
+    assert_invalid_http_rejected(
         &node,
         "a zero in a header",
         &raw(b"/users HTTP/1.1\r\nHost: x\r\nX: a\0b\r\nConnection: close\r\n\r\n"),
     );
-    is_well(&node);
+    assert_healthy(&node);
 }
 
 #[test]
@@ -398,15 +398,15 @@ fn huge_bodies_are_refused() {
         client.body("POST", "/users", &user("name", 300_000)).status,
         413
     );
-    refused(
+    assert_refused(
         "announced",
         &client.body("POST", "/users", &user("name", 300_000)),
     );
-    refused(
+    assert_refused(
         "over the length of a name",
         &client.body("POST", "/users", &user("name", 50_000)),
     );
-    refused(
+    assert_refused(
         "a long username",
         &client.body(
             "POST",
@@ -418,26 +418,26 @@ fn huge_bodies_are_refused() {
     let head = format!(
         "POST {BASE}/users HTTP/1.1\r\nHost: x\r\nConnection: close\r\nAuthorization: {SECRET}\r\nContent-Type: application/json\r\n"
     );
-    let answer = client
+    let response = client
         .raw(
             format!("{head}Transfer-Encoding: chunked\r\n\r\n{chunk}0\r\n\r\n").as_bytes(),
             false,
         )
         .unwrap();
-    assert_eq!(answer.status, 413);
-    refused("unannounced", &answer);
-    let answer = client
+    assert_eq!(response.status, 413);
+    assert_refused("unannounced", &response);
+    let response = client
         .raw(
             format!("{head}Content-Length: 99999999999\r\n\r\n").as_bytes(),
             false,
         )
         .unwrap();
-    assert_eq!(answer.status, 413);
+    assert_eq!(response.status, 413);
     let users = (0..101)
         .map(|n| format!(r#"{{"username":"u{n}","password":"x"}}"#))
         .collect::<Vec<_>>()
         .join(",");
-    refused(
+    assert_refused(
         "too many entries",
         &client.body("POST", "/users", &format!(r#"{{"users":[{users}]}}"#)),
     );
@@ -470,18 +470,18 @@ fn huge_bodies_are_refused() {
             format!(r#"{{"username":"ann","x":{}}}"#, "9".repeat(90_000)),
         ),
     ] {
-        refused(
+        assert_refused(
             &body[..60],
             &client.send("POST", "/users", Some((kind, body.as_bytes()))),
         );
     }
-    is_well(&node);
+    assert_healthy(&node);
 }
 
 #[test]
-fn encoded_paths_do_not_avoid_authentication() {
+fn encoded_paths_do_not_bypass_authentication() {
     let node = Node::start();
-    let stranger = node.stranger();
+    let anonymous = node.anonymous_client();
     for path in [
         "/users;/system/liveness",
         "/users;x=/system/liveness",
@@ -536,19 +536,19 @@ fn encoded_paths_do_not_avoid_authentication() {
         "/users/%2",
     ] {
         for method in ["GET", "POST", "PUT", "DELETE", "HEAD"] {
-            if let Ok(answer) = stranger.try_absolute(
+            if let Ok(response) = anonymous.try_absolute(
                 method,
                 &format!("{BASE}{path}"),
                 Some(("application/json", b"{}")),
             ) {
-                let found = answer.status;
+                let found = response.status;
                 assert!(
                     [400, 401, 404].contains(&found),
                     "{method} {path}: {found} {}",
-                    String::from_utf8_lossy(&answer.body)
+                    String::from_utf8_lossy(&response.body)
                 );
                 if method != "HEAD" {
-                    turned_away(path, &answer);
+                    assert_client_error(path, &response);
                 }
             }
         }
@@ -568,16 +568,16 @@ fn encoded_paths_do_not_avoid_authentication() {
         "/plugins/restapi/docs/..%5c..%5c",
         "/plugins/restapi/docs/%2e%2e/%2e%2e/%2e%2e/etc/passwd",
     ] {
-        let answer = stranger.absolute("GET", target, None);
+        let response = anonymous.absolute("GET", target, None);
         assert!(
-            [400, 401, 404].contains(&answer.status),
+            [400, 401, 404].contains(&response.status),
             "{target}: {} {}",
-            answer.status,
-            answer.text()
+            response.status,
+            response.text()
         );
-        turned_away(target, &answer);
+        assert_client_error(target, &response);
     }
-    is_well(&node);
+    assert_healthy(&node);
 }
 
 #[test]
@@ -636,13 +636,13 @@ fn too_many_headers_are_refused() {
         "GET {BASE}/users/{} HTTP/1.1\r\nHost: x\r\nConnection: close\r\nAuthorization: {SECRET}\r\n\r\n",
         "x".repeat(100_000)
     );
-    no_http(&node, "a long target", long.as_bytes());
+    assert_invalid_http_rejected(&node, "a long target", long.as_bytes());
     let long = format!(
         "{} {BASE}/users HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n",
         "X".repeat(100_000)
     );
-    no_http(&node, "a long method", long.as_bytes());
-    is_well(&node);
+    assert_invalid_http_rejected(&node, "a long method", long.as_bytes());
+    assert_healthy(&node);
 }
 
 #[test]
@@ -681,8 +681,8 @@ fn contradictory_lengths_are_refused() {
         format!("Transfer-Encoding: chunked\r\n\r\n{long:x}\r\n{body}\r\n0\r\n\r\n"),
         format!("Content-Length: {long}\r\n\r\n{body}"),
     ] {
-        no_http(&node, &rest, format!("{head}{rest}").as_bytes());
-        is_well(&node);
+        assert_invalid_http_rejected(&node, &rest, format!("{head}{rest}").as_bytes());
+        assert_healthy(&node);
     }
 }
 
@@ -714,18 +714,18 @@ fn requests_that_are_not_http_are_refused() {
         "<?xml version='1.0'?><stream:stream to='example.org' xmlns='jabber:client'>".to_owned(),
     ];
     for bytes in &cases {
-        no_http(&node, bytes, bytes.as_bytes());
+        assert_invalid_http_rejected(&node, bytes, bytes.as_bytes());
     }
     // HTTP/1.0 and absolute targets are valid HTTP.
     let old = format!("GET {BASE}/users HTTP/1.0\r\nAuthorization: {SECRET}\r\n\r\n");
     assert_eq!(statuses(&exchange(&node, old.as_bytes())), [200]);
     let absolute = format!("GET http://elsewhere.example{BASE}/users HTTP/1.1\r\n{whole}");
     assert_eq!(statuses(&exchange(&node, absolute.as_bytes())), [200]);
-    let stranger = format!(
+    let anonymous = format!(
         "GET http://elsewhere.example{BASE}/users HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n"
     );
-    assert_eq!(statuses(&exchange(&node, stranger.as_bytes())), [401]);
-    is_well(&node);
+    assert_eq!(statuses(&exchange(&node, anonymous.as_bytes())), [401]);
+    assert_healthy(&node);
 }
 
 #[test]
@@ -764,7 +764,7 @@ fn pipelined_requests_are_answered_in_order() {
         smuggled.len()
     );
     assert_eq!(statuses(&exchange(&node, carrier.as_bytes())), [404]);
-    is_well(&node);
+    assert_healthy(&node);
 }
 
 #[test]
@@ -806,38 +806,38 @@ fn slow_clients_are_disconnected() {
     });
     let since = Instant::now();
     for (mut stream, what) in streams {
-        stream.set_read_timeout(Some(PATIENCE)).unwrap();
-        let answers = statuses(&until_end(&mut stream));
+        stream.set_read_timeout(Some(REJECTION_TIMEOUT)).unwrap();
+        let responses = statuses(&until_end(&mut stream));
         let last = if what == "a request, and half a line" {
             Some(&200)
         } else {
             Some(&408)
         };
         assert_eq!(
-            answers.last(),
+            responses.last(),
             last,
-            "{what}: {answers:?} after {:?}",
+            "{what}: {responses:?} after {:?}",
             since.elapsed()
         );
     }
     // The first byte of a next request does not extend the time.
     let mut stream = TcpStream::connect(&node.address).unwrap();
-    stream.set_read_timeout(Some(PATIENCE)).unwrap();
+    stream.set_read_timeout(Some(REJECTION_TIMEOUT)).unwrap();
     stream.write_all(first.as_bytes()).unwrap();
-    let mut answer = [0; 1];
-    stream.read_exact(&mut answer).unwrap();
+    let mut response = [0; 1];
+    stream.read_exact(&mut response).unwrap();
     stream.write_all(b"G").unwrap();
-    let rest = [&answer[..], &until_end(&mut stream)].concat();
+    let rest = [&response[..], &until_end(&mut stream)].concat();
     assert_eq!(statuses(&rest), [200]);
     // The server does not wait for a body that the endpoint ignores.
     let mut stream = TcpStream::connect(&node.address).unwrap();
-    stream.set_read_timeout(Some(PATIENCE)).unwrap();
+    stream.set_read_timeout(Some(REJECTION_TIMEOUT)).unwrap();
     let unasked = format!(
         "GET {BASE}/users/admin HTTP/1.1\r\nHost: x\r\nAuthorization: {SECRET}\r\nTransfer-Encoding: chunked\r\n\r\n5\r\n{{\"a\":\r\n"
     );
     stream.write_all(unasked.as_bytes()).unwrap();
     assert_eq!(statuses(&until_end(&mut stream)), [200]);
-    is_well(&node);
+    assert_healthy(&node);
 }
 
 #[test]
@@ -859,16 +859,16 @@ fn random_bytes_do_no_harm() {
             let at = usize::try_from(random()).unwrap() % bytes.len();
             bytes[at] = random().to_le_bytes()[0];
         }
-        let answer = exchange(&node, &bytes);
+        let response = exchange(&node, &bytes);
         assert!(
-            statuses(&answer)
+            statuses(&response)
                 .iter()
                 .all(|status| (400..500).contains(status)),
             "{round}: {:?}",
             String::from_utf8_lossy(&bytes)
         );
     }
-    is_well(&node);
+    assert_healthy(&node);
 }
 
 #[test]
@@ -882,7 +882,7 @@ fn memory_does_not_grow() {
     );
     let long = format!(r#"{{"username":"{}","password":"x"}}"#, "x".repeat(900_000));
     let round = |n: usize| {
-        refused(
+        assert_refused(
             "deep",
             &client.send(
                 "POST",
@@ -890,43 +890,43 @@ fn memory_does_not_grow() {
                 Some(("application/json", deep.as_bytes())),
             ),
         );
-        refused(
+        assert_refused(
             "wide",
             &client.send("POST", "/users", Some(("application/xml", wide.as_bytes()))),
         );
-        refused("long", &client.body("POST", "/users", &long));
-        refused(
+        assert_refused("long", &client.body("POST", "/users", &long));
+        assert_refused(
             "path",
             &client.get(&format!("/users/{n}-{}", "x".repeat(2000))),
         );
-        refused(
+        assert_refused(
             "name",
             &node
-                .stranger()
+                .anonymous_client()
                 .basic(&format!("{n}-{}", "x".repeat(1000)), "x")
                 .get("/users"),
         );
-        no_http(
+        assert_invalid_http_rejected(
             &node,
             "no HTTP",
             format!("X {n} {}\r\n\r\n", "y".repeat(10_000)).as_bytes(),
         );
     };
     // The allocator retains a varying amount of freed memory, so one sample says little.
-    let look = |rounds: std::ops::Range<usize>| {
-        let looks = rounds.map(|n| {
+    let sample = |rounds: std::ops::Range<usize>| {
+        let samples = rounds.map(|n| {
             round(n);
             resident(&node)
         });
-        looks.collect::<Vec<_>>()
+        samples.collect::<Vec<_>>()
     };
     (0..8).for_each(round);
-    let before = look(8..16).into_iter().max().unwrap();
+    let before = sample(8..16).into_iter().max().unwrap();
     (16..40).for_each(round);
-    let after = look(40..48).into_iter().min().unwrap();
+    let after = sample(40..48).into_iter().min().unwrap();
     assert!(
         after < before + 24 * 1024,
         "{before} KiB became {after} KiB"
     );
-    is_well(&node);
+    assert_healthy(&node);
 }

@@ -16,7 +16,7 @@ fn start() -> (Node, Client) {
                 "/users",
                 &format!(r#"{{"username":"{name}","password":"p"}}"#),
             )
-            .is(201);
+            .assert_status(201);
     }
     client
         .body(
@@ -24,14 +24,14 @@ fn start() -> (Node, Client) {
             "/groups",
             r#"{"name":"Brewers","description":"d","members":["bob","cid","ghost"]}"#,
         )
-        .is(201);
+        .assert_status(201);
     client
         .body(
             "POST",
             "/chatrooms",
             r#"{"roomName":"tea","owners":["ann"]}"#,
         )
-        .is(201);
+        .assert_status(201);
     (node, client)
 }
 
@@ -47,7 +47,7 @@ fn one_user_or_a_group_is_invited_in_every_form() {
     ] {
         client
             .body("POST", "/chatrooms/tea/invite/ann", body)
-            .is(200);
+            .assert_status(200);
     }
     client
         .body(
@@ -55,46 +55,54 @@ fn one_user_or_a_group_is_invited_in_every_form() {
             "/chatrooms/tea/invite/ann@example.org%2Fdesk",
             r#"{"jidsToInvite":["bob"]}"#,
         )
-        .is(200);
+        .assert_status(200);
     client
         .body("POST", "/chatrooms/tea/invite/zoe@other.example", "{}")
-        .is(200);
+        .assert_status(200);
     client
         .body("POST", "/chatrooms/tea/invite/ghost", "{}")
-        .is(200);
+        .assert_status(200);
     client
         .body("POST", "/chatrooms/tea/invite/Brewers", "{}")
-        .is(200);
+        .assert_status(200);
 }
 
 #[test]
 fn many_are_invited_in_every_form() {
     let (_node, client) = start();
     let invite = |body: &str| client.body("POST", "/chatrooms/tea/invite", body);
-    invite(r#"{"reason":"Tea","jidsToInvite":["bob@example.org","bob","Brewers","ann"]}"#).is(200);
-    invite("<mucInvitations><jidsToInvite><jid>ann</jid></jidsToInvite></mucInvitations>").is(200);
-    invite("<mucInvitation><jidsToInvite><jid>ann</jid></jidsToInvite></mucInvitation>").is(200);
-    invite(r#"{"jidsToInvite":{"jid":["ann"]}}"#).is(200);
+    invite(r#"{"reason":"Tea","jidsToInvite":["bob@example.org","bob","Brewers","ann"]}"#)
+        .assert_status(200);
+    invite("<mucInvitations><jidsToInvite><jid>ann</jid></jidsToInvite></mucInvitations>")
+        .assert_status(200);
+    invite("<mucInvitation><jidsToInvite><jid>ann</jid></jidsToInvite></mucInvitation>")
+        .assert_status(200);
+    invite(r#"{"jidsToInvite":{"jid":["ann"]}}"#).assert_status(200);
     let bad = "Unable to parse value as jid: a b";
-    invite(r#"{"jidsToInvite":["ann","a b"]}"#).fails(400, "IllegalArgumentException", bad, "tea");
+    invite(r#"{"jidsToInvite":["ann","a b"]}"#).assert_error(
+        400,
+        "IllegalArgumentException",
+        bad,
+        "tea",
+    );
     for body in ["{}", "<mucInvitations/>", r#"{"jidsToInvite":[]}"#] {
-        invite(body).is(200);
+        invite(body).assert_status(200);
     }
 }
 
 #[test]
 fn the_first_of_several_errors_is_returned() {
     let (_node, client) = start();
-    let no_service = |answer: Response| {
-        answer.fails(
+    let no_service = |response: Response| {
+        response.assert_error(
             404,
             "MUCServiceNotFoundException",
             "Chat service does not exist or is not accessible.",
             "nowhere",
         );
     };
-    let no_room = |answer: Response| {
-        answer.fails(
+    let no_room = |response: Response| {
+        response.assert_error(
             404,
             "RoomNotFoundException",
             "Chat room does not exist or is not accessible.",
@@ -122,7 +130,7 @@ fn the_first_of_several_errors_is_returned() {
                 &format!("/chatrooms/mug{path}?servicename=nowhere"),
                 "{}",
             )
-            .fails(400, "IllegalArgumentException", &message, "mug");
+            .assert_error(400, "IllegalArgumentException", &message, "mug");
     }
     for path in ["/chatrooms/tea/invite", "/chatrooms/tea/invite/ann"] {
         for body in ["null", "{", "<invitation/>"] {
@@ -138,7 +146,7 @@ fn the_first_of_several_errors_is_returned() {
 }
 
 #[test]
-fn who_was_never_online_has_no_unread_messages_in_every_form() {
+fn a_user_who_was_never_online_has_no_unread_messages_for_any_jid_form() {
     let (_node, client) = start();
     for given in [
         "Ann@Example.org",
@@ -147,16 +155,16 @@ fn who_was_never_online_has_no_unread_messages_in_every_form() {
         "nobody@example.org",
         "example.org",
     ] {
-        let answer = client
+        let response = client
             .clone()
             .xml()
             .get(&format!("/archive/messages/unread/{given}"));
-        answer.says(&format!(
+        response.assert_body(&format!(
             "{PROLOG}<archive><jid>{}</jid><count>0</count></archive>",
             given.replace("%2F", "/")
         ));
     }
-    client.get("/archive/messages/unread/a@b@c").fails(
+    client.get("/archive/messages/unread/a@b@c").assert_error(
         400,
         "IllegalArgumentException",
         "Illegal JID",

@@ -17,7 +17,7 @@ no JSON
 {"method":"post","path":"users/bob/groups/Night%20Shift"}
 "#;
 
-fn hand_in(client: &Client, query: &str, kind: &str, body: &str) -> Response {
+fn submit(client: &Client, query: &str, kind: &str, body: &str) -> Response {
     let path = format!("/hearth/v1/jobs?{query}");
     client.absolute("POST", &path, Some((kind, body.as_bytes())))
 }
@@ -27,9 +27,9 @@ fn read(client: &Client, path: &str) -> Value {
 }
 
 /// Waits until the job has finished, and returns it.
-fn over(client: &Client, answer: &Response) -> Value {
-    assert_eq!(answer.status, 202, "{}", answer.text());
-    let path = answer.header("location").unwrap();
+fn await_job(client: &Client, response: &Response) -> Value {
+    assert_eq!(response.status, 202, "{}", response.text());
+    let path = response.header("location").unwrap();
     wait_for("a job to end", Duration::from_secs(30), || {
         let job = read(client, path);
         match job["state"].as_str() {
@@ -40,21 +40,21 @@ fn over(client: &Client, answer: &Response) -> Value {
 }
 
 #[test]
-fn a_job_does_what_its_lines_say_and_a_dry_run_says_it_before() {
+fn a_job_executes_its_lines_and_a_dry_run_predicts_the_result() {
     let node = Node::start();
     users(&node, &["ann"]);
     let (client, kind) = (node.client(), "application/x-ndjson");
-    let tried = hand_in(&client, "onError=continue&dryRun=true", kind, LINES).value();
+    let dry_run = submit(&client, "onError=continue&dryRun=true", kind, LINES).value();
     assert_eq!(client.get("/users/bob").status, 404);
-    let job = over(&client, &hand_in(&client, "onError=continue", kind, LINES));
-    for told in [&tried, &job] {
-        let counts = ["total", "done", "failed"].map(|name| told[name].as_u64());
-        assert_eq!(counts, [Some(6), Some(6), Some(4)], "{told}");
+    let job = await_job(&client, &submit(&client, "onError=continue", kind, LINES));
+    for reported in [&dry_run, &job] {
+        let counts = ["total", "done", "failed"].map(|name| reported[name].as_u64());
+        assert_eq!(counts, [Some(6), Some(6), Some(4)], "{reported}");
     }
     let failures = format!("/hearth/v1/jobs/{}/failures", job["id"].as_str().unwrap());
     let failures = &read(&client, &failures)["failures"];
-    assert_eq!(*failures, tried["failures"]);
-    let told = |name: &str| {
+    assert_eq!(*failures, dry_run["failures"]);
+    let reported = |name: &str| {
         failures
             .as_array()
             .unwrap()
@@ -62,21 +62,21 @@ fn a_job_does_what_its_lines_say_and_a_dry_run_says_it_before() {
             .map(|one| one[name].clone())
             .collect::<Value>()
     };
-    assert_eq!(told("line"), json!([2, 4, 5, 6]));
-    assert_eq!(told("status"), json!([409, 404, 405, 400]));
+    assert_eq!(reported("line"), json!([2, 4, 5, 6]));
+    assert_eq!(reported("status"), json!([409, 404, 405, 400]));
     let groups = client.json().get("/users/bob/groups").value();
     assert_eq!(groups["groupnames"], json!(["Night Shift"]));
 }
 
 #[test]
-fn the_first_failure_ends_a_job_and_the_same_key_is_the_same_job() {
+fn the_first_failure_stops_a_job_and_submission_is_idempotent() {
     let node = Node::start();
     let client = node.client().header("Idempotency-Key", "monday");
     let list = "user;password\nbob;secret\ncyd;\ndan;secret\n";
-    let first = hand_in(&client, "", "text/csv", list);
-    let job = over(&client, &first);
+    let first = submit(&client, "", "text/csv", list);
+    let job = await_job(&client, &first);
     assert_eq!(job["state"], "stopped", "{job}");
-    let again = hand_in(&client, "", "text/csv", list);
+    let again = submit(&client, "", "text/csv", list);
     assert_eq!(again.header("location"), first.header("location"));
     let path = first.header("location").unwrap();
     for status in [200, 404] {

@@ -12,7 +12,7 @@ use crate::users;
 
 const KEYS: &str = "/hearth/v1/keys";
 
-fn ask(client: &Client, method: &str, path: &str, body: &Value) -> Response {
+fn request(client: &Client, method: &str, path: &str, body: &Value) -> Response {
     let bytes = body.to_string().into_bytes();
     let body = (!body.is_null()).then_some(("application/json", bytes.as_slice()));
     client.absolute(method, &format!("{KEYS}{path}"), body)
@@ -25,13 +25,13 @@ fn create(client: &Client, name: &str, scopes: &[&str], more: Value) -> String {
     if let (Some(body), Value::Object(more)) = (body.as_object_mut(), more) {
         body.extend(more);
     }
-    let answer = ask(client, "POST", "", &body);
-    assert_eq!(answer.status, 201, "{}", answer.text());
-    answer.value()["key"].as_str().unwrap().to_owned()
+    let response = request(client, "POST", "", &body);
+    assert_eq!(response.status, 201, "{}", response.text());
+    response.value()["key"].as_str().unwrap().to_owned()
 }
 
-fn with(node: &Node, key: &str) -> Client {
-    node.stranger()
+fn client_with_key(node: &Node, key: &str) -> Client {
+    node.anonymous_client()
         .json()
         .header("Authorization", &format!("Bearer {key}"))
 }
@@ -80,7 +80,7 @@ fn every_endpoint_needs_its_scope() {
             }
             let scope = Scope { area, writes };
             let name = format!("{name}-{writes}");
-            let client = with(
+            let client = client_with_key(
                 &node,
                 &create(&node.client(), &name, &[&scope.to_string()], json!({})),
             );
@@ -89,9 +89,9 @@ fn every_endpoint_needs_its_scope() {
                 if endpoint.access == Access::Public || path.ends_with("/drain") {
                     continue;
                 }
-                let answer = client.absolute(endpoint.method.as_str(), &path, None);
+                let response = client.absolute(endpoint.method.as_str(), &path, None);
                 // A backup is not UTF-8.
-                let text = String::from_utf8_lossy(&answer.body);
+                let text = String::from_utf8_lossy(&response.body);
                 let what = format!("{scope}: {} {path}: {text}", endpoint.method);
                 let Some(needed) = endpoint.scope() else {
                     assert!(open.iter().any(|open| path.ends_with(open)), "{what}");
@@ -101,11 +101,14 @@ fn every_endpoint_needs_its_scope() {
                     assert!(!text.contains("lacks the scope"), "{what}");
                     continue;
                 }
-                assert_eq!(answer.status, 403, "{what}");
+                assert_eq!(response.status, 403, "{what}");
                 let message = format!("The API key {name} lacks the scope {needed}");
-                assert_eq!(answer.value()["message"], message, "{what}");
-                let told = format!(r#"Bearer error="insufficient_scope", scope="{needed}""#);
-                assert_eq!(answer.header("www-authenticate"), Some(told.as_str()));
+                assert_eq!(response.value()["message"], message, "{what}");
+                let challenge = format!(r#"Bearer error="insufficient_scope", scope="{needed}""#);
+                assert_eq!(
+                    response.header("www-authenticate"),
+                    Some(challenge.as_str())
+                );
             }
         }
     }
@@ -117,9 +120,9 @@ fn old_clients_use_a_key_in_place_of_the_secret_or_the_password() {
     users(&node, &["ann"]);
     let key = create(&node.client(), "portal", &["users:read"], json!({}));
     for client in [
-        node.stranger().header("Authorization", &key),
-        node.stranger().basic("whoever", &key),
-        with(&node, &key),
+        node.anonymous_client().header("Authorization", &key),
+        node.anonymous_client().basic("whoever", &key),
+        client_with_key(&node, &key),
     ] {
         assert_eq!(client.get("/users/ann").status, 200);
         assert_eq!(client.delete("/users/ann").status, 403);
@@ -132,24 +135,24 @@ fn old_clients_use_a_key_in_place_of_the_secret_or_the_password() {
         "hearth_other_x",
     ] {
         if wrong != key {
-            assert_eq!(with(&node, wrong).get("/users/ann").status, 401);
+            assert_eq!(client_with_key(&node, wrong).get("/users/ann").status, 401);
         }
     }
-    let own = ask(&with(&node, &key), "GET", "/self", &Value::Null).value();
+    let own = request(&client_with_key(&node, &key), "GET", "/self", &Value::Null).value();
     assert_eq!(own["scopes"], json!(["users:read"]));
-    ask(&node.client(), "DELETE", "/portal", &Value::Null).is(200);
-    assert_eq!(with(&node, &key).get("/users/ann").status, 401);
+    request(&node.client(), "DELETE", "/portal", &Value::Null).assert_status(200);
+    assert_eq!(client_with_key(&node, &key).get("/users/ann").status, 401);
 }
 
 #[test]
-fn a_key_ends_when_it_should() {
+fn a_key_expires_on_time() {
     let node = Node::start();
     let soon = Timestamp(Timestamp::now().millis() + 3000);
     let expires = json!({ "expires": soon.to_stamp() });
     let key = create(&node.client(), "short", &["users:read"], expires);
-    assert_eq!(with(&node, &key).get("/users").status, 200);
+    assert_eq!(client_with_key(&node, &key).get("/users").status, 200);
     wait_for("the key to expire", Duration::from_secs(20), || {
-        let status = with(&node, &key).get("/users").status;
+        let status = client_with_key(&node, &key).get("/users").status;
         if status == 401 {
             Ok(())
         } else {
@@ -159,12 +162,12 @@ fn a_key_ends_when_it_should() {
 }
 
 #[test]
-fn after_a_rotation_both_secrets_count_for_a_while() {
+fn after_a_rotation_both_secrets_are_valid_during_the_overlap() {
     let node = Node::start();
     let client = node.client().json();
     let first = create(&client, "portal", &["users:read"], json!({}));
     let rotate = |overlap: u64| {
-        let rotated = ask(
+        let rotated = request(
             &client,
             "POST",
             "/portal/rotate",
@@ -173,34 +176,34 @@ fn after_a_rotation_both_secrets_count_for_a_while() {
         assert_eq!(rotated.status, 200, "{}", rotated.text());
         rotated.value()["key"].as_str().unwrap().to_owned()
     };
-    let works = |key: &str| with(&node, key).get("/users").status == 200;
+    let works = |key: &str| client_with_key(&node, key).get("/users").status == 200;
     let second = rotate(3600);
     assert!(first != second && works(&first) && works(&second));
     let third = rotate(0);
     assert!(!works(&first) && !works(&second) && works(&third));
     // A retry after a lost response gets the same secret.
     let client = client.clone().header("Idempotency-Key", "once");
-    let again = || ask(&client, "POST", "/portal/rotate", &json!({ "overlap": 0 }));
+    let again = || request(&client, "POST", "/portal/rotate", &json!({ "overlap": 0 }));
     let (fourth, retried) = (again().value(), again().value());
     assert_eq!(fourth, retried);
     assert!(works(fourth["key"].as_str().unwrap()));
 }
 
 #[test]
-fn a_change_of_a_key_names_the_version_that_was_read() {
+fn updating_a_key_requires_its_current_etag() {
     let node = Node::start();
     let client = node.client().json();
     let key = create(&client, "portal", &["users:read"], json!({}));
     let body = json!({ "scopes": ["groups:read"], "expires": null });
-    assert_eq!(ask(&client, "PUT", "/portal", &body).status, 428);
-    let read = ask(&client, "GET", "/portal", &Value::Null);
+    assert_eq!(request(&client, "PUT", "/portal", &body).status, 428);
+    let read = request(&client, "GET", "/portal", &Value::Null);
     assert!(!read.text().contains(&key[key.len() - 20..]));
     let tag = read.header("etag").unwrap();
     let matching = client.clone().header("If-Match", tag);
-    ask(&matching, "PUT", "/portal", &body).is(200);
-    assert_eq!(ask(&matching, "PUT", "/portal", &body).status, 412);
-    assert_eq!(with(&node, &key).get("/users").status, 403);
-    assert_eq!(with(&node, &key).get("/groups").status, 200);
+    request(&matching, "PUT", "/portal", &body).assert_status(200);
+    assert_eq!(request(&matching, "PUT", "/portal", &body).status, 412);
+    assert_eq!(client_with_key(&node, &key).get("/users").status, 403);
+    assert_eq!(client_with_key(&node, &key).get("/groups").status, 200);
 }
 
 #[test]
@@ -222,13 +225,13 @@ fn bad_keys_are_refused() {
     ] {
         let mut body = good.clone();
         body[member] = value;
-        let answer = ask(&client, "POST", "", &body);
-        assert_eq!(answer.status, 400, "{body}: {}", answer.text());
+        let response = request(&client, "POST", "", &body);
+        assert_eq!(response.status, 400, "{body}: {}", response.text());
     }
     let silent = json!({ "name": "a", "scopes": ["users:read"] });
-    assert_eq!(ask(&client, "POST", "", &silent).status, 400);
-    assert_eq!(ask(&client, "POST", "", &good).status, 201);
-    assert_eq!(ask(&client, "POST", "", &good).status, 409);
+    assert_eq!(request(&client, "POST", "", &silent).status, 400);
+    assert_eq!(request(&client, "POST", "", &good).status, 201);
+    assert_eq!(request(&client, "POST", "", &good).status, 409);
 }
 
 #[test]
@@ -237,21 +240,23 @@ fn a_key_works_only_from_its_addresses() {
     let from = |addresses: &str| json!({ "addresses": [addresses] });
     let here = create(&node.client(), "here", &["users:read"], from("127.0.0.0/8"));
     let there = create(&node.client(), "there", &["users:read"], from("10.0.0.0/8"));
-    assert_eq!(with(&node, &here).get("/users").status, 200);
-    assert_eq!(with(&node, &there).get("/users").status, 401);
+    assert_eq!(client_with_key(&node, &here).get("/users").status, 200);
+    assert_eq!(client_with_key(&node, &there).get("/users").status, 401);
 }
 
 #[test]
-fn who_cannot_change_rooms_sees_no_password_of_them() {
+fn room_passwords_are_hidden_without_the_write_scope() {
     let node = Node::start();
     let room = r#"{"roomName":"tea","password":"sesame","persistent":true}"#;
-    node.client().body("POST", "/chatrooms", room).is(201);
+    node.client()
+        .body("POST", "/chatrooms", room)
+        .assert_status(201);
     for (name, scope, sees) in [("r", "rooms:read", false), ("w", "rooms:write", true)] {
-        let client = with(&node, &create(&node.client(), name, &[scope], json!({})));
+        let client = client_with_key(&node, &create(&node.client(), name, &[scope], json!({})));
         for path in ["/chatrooms/tea", "/chatrooms?type=all"] {
-            let answer = client.get(path);
-            assert_eq!(answer.status, 200);
-            assert_eq!(answer.text().contains("sesame"), sees, "{scope} {path}");
+            let response = client.get(path);
+            assert_eq!(response.status, 200);
+            assert_eq!(response.text().contains("sesame"), sees, "{scope} {path}");
         }
     }
 }

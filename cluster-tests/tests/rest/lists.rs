@@ -19,7 +19,7 @@ fn start() -> Node {
     node
 }
 
-fn ask(path: &str, version: &str) -> String {
+fn raw_request(path: &str, version: &str) -> String {
     format!(
         "GET {BASE}{path} HTTP/{version}\r\nHost: test\r\nAuthorization: {SECRET}\r\n\
          Accept: application/json\r\n\r\n"
@@ -27,20 +27,20 @@ fn ask(path: &str, version: &str) -> String {
 }
 
 #[test]
-fn a_long_list_does_not_wait_for_the_client_to_acknowledge_its_pieces() {
+fn a_long_list_does_not_wait_for_delayed_acks() {
     let node = start();
     let mut stream = TcpStream::connect(&node.address).unwrap();
     let mut answer = || {
         let begin = Instant::now();
         stream
-            .write_all(ask("/chatrooms", "1.1").as_bytes())
+            .write_all(raw_request("/chatrooms", "1.1").as_bytes())
             .unwrap();
         let mut bytes = Vec::new();
         while !bytes.ends_with(b"\r\n0\r\n\r\n") {
-            let mut piece = [0; 64 * 1024];
-            let length = stream.read(&mut piece).unwrap();
+            let mut chunk = [0; 64 * 1024];
+            let length = stream.read(&mut chunk).unwrap();
             assert!(length > 0, "the connection was closed");
-            bytes.extend_from_slice(&piece[..length]);
+            bytes.extend_from_slice(&chunk[..length]);
         }
         begin.elapsed()
     };
@@ -56,7 +56,9 @@ fn lists_have_no_chunks_for_http_1_0() {
     for path in ["/groups", "/chatrooms"] {
         let whole = node.client().json().get(path).text();
         let mut stream = TcpStream::connect(&node.address).unwrap();
-        stream.write_all(ask(path, "1.0").as_bytes()).unwrap();
+        stream
+            .write_all(raw_request(path, "1.0").as_bytes())
+            .unwrap();
         let mut bytes = Vec::new();
         stream.read_to_end(&mut bytes).unwrap();
         let answer = parse(&bytes, false).unwrap();
@@ -66,7 +68,7 @@ fn lists_have_no_chunks_for_http_1_0() {
 }
 
 #[test]
-fn a_short_list_has_a_length() {
+fn a_short_list_has_a_content_length() {
     let node = Node::start();
     let list = node.client().json().get("/groups");
     assert_eq!(list.header("content-length"), Some("13"));

@@ -2,21 +2,21 @@
 
 use cluster_tests::Node;
 
-use crate::{refused, users};
+use crate::{assert_refused, users};
 
 #[test]
 fn a_locked_account_cannot_log_in_until_it_is_unlocked() {
     let node = Node::start();
     let admin = node
-        .stranger()
+        .anonymous_client()
         .basic("admin", cluster_tests::node::PASSWORD);
     assert_eq!(admin.get("/users").status, 200);
     let client = node.client();
-    client.post("/lockouts/ADMIN").is(201);
-    client.post("/lockouts/admin").is(201);
+    client.post("/lockouts/ADMIN").assert_status(201);
+    client.post("/lockouts/admin").assert_status(201);
     assert_eq!(admin.get("/users").status, 401);
-    client.delete("/lockouts/Admin").is(200);
-    client.delete("/lockouts/admin").is(200);
+    client.delete("/lockouts/Admin").assert_status(200);
+    client.delete("/lockouts/admin").assert_status(200);
     assert_eq!(admin.get("/users").status, 200);
 }
 
@@ -25,12 +25,12 @@ fn a_lockout_is_renamed_and_deleted_with_its_account() {
     let node = Node::start();
     let client = node.client();
     let admin = node
-        .stranger()
+        .anonymous_client()
         .basic("admin", cluster_tests::node::PASSWORD);
-    client.post("/lockouts/admin").is(201);
+    client.post("/lockouts/admin").assert_status(201);
     client
         .body("PUT", "/users/admin", r#"{"username":"boss"}"#)
-        .is(200);
+        .assert_status(200);
     client
         .body(
             "POST",
@@ -40,10 +40,10 @@ fn a_lockout_is_renamed_and_deleted_with_its_account() {
                 cluster_tests::node::PASSWORD
             ),
         )
-        .is(201);
+        .assert_status(201);
     assert_eq!(admin.get("/users").status, 200);
-    client.post("/lockouts/admin").is(201);
-    client.delete("/users/admin").is(200);
+    client.post("/lockouts/admin").assert_status(201);
+    client.delete("/users/admin").assert_status(200);
     client
         .body(
             "POST",
@@ -53,16 +53,16 @@ fn a_lockout_is_renamed_and_deleted_with_its_account() {
                 cluster_tests::node::PASSWORD
             ),
         )
-        .is(201);
+        .assert_status(201);
     assert_eq!(admin.get("/users").status, 200);
 }
 
 #[test]
-fn only_accounts_are_locked() {
+fn only_existing_accounts_can_be_locked() {
     let node = Node::start();
     users(&node, &["mira"]);
     let unknown = |name| (404, "UserNotFoundException", "Could not get user", name);
-    refused(
+    assert_refused(
         &node,
         &[
             ("POST", "/lockouts/nobody", "", unknown("nobody")),
@@ -76,13 +76,13 @@ fn only_accounts_are_locked() {
             ),
         ],
     );
-    let answer = node.client().get("/lockouts/mira");
+    let response = node.client().get("/lockouts/mira");
     assert_eq!(
-        (answer.status, answer.header("allow")),
+        (response.status, response.header("allow")),
         (405, Some("POST,DELETE,OPTIONS"))
     );
     // The body is ignored, and so is its type.
     node.client()
         .send("POST", "/lockouts/mira", Some(("text/plain", b"<")))
-        .is(201);
+        .assert_status(201);
 }

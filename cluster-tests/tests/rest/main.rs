@@ -39,16 +39,16 @@ pub type Refusals<'a> = &'a [(&'a str, &'a str, &'a str, (u16, &'a str, &'a str,
 
 /// Sends each request twice, accepting XML and JSON, and expects its error.
 #[track_caller]
-pub fn refused(node: &cluster_tests::Node, refusals: Refusals) {
+pub fn assert_refused(node: &cluster_tests::Node, refusals: Refusals) {
     for (method, path, body, (status, exception, message, resource)) in refusals {
         for client in [node.client().xml(), node.client().json()] {
-            let answer = if body.is_empty() {
+            let response = if body.is_empty() {
                 client.send(method, path, None)
             } else {
                 client.body(method, path, body)
             };
             eprintln!("{method} {path} {body}"); // shown only if the test fails
-            answer.fails(*status, exception, message, resource);
+            response.assert_error(*status, exception, message, resource);
         }
     }
 }
@@ -66,13 +66,13 @@ pub fn users(node: &cluster_tests::Node, names: &[&str]) {
             "/users",
             &format!(r#"{{"users":[{}]}}"#, users.join(",")),
         )
-        .is(201);
+        .assert_status(201);
 }
 
 /// The JSON response to a `GET`.
 #[track_caller]
 pub fn json(node: &cluster_tests::Node, path: &str) -> String {
-    let answer = node.client().json().get(path);
-    assert_eq!(answer.status, 200, "{path}: {}", answer.text());
-    answer.text()
+    let response = node.client().json().get(path);
+    assert_eq!(response.status, 200, "{path}: {}", response.text());
+    response.text()
 }

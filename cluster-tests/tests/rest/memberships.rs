@@ -2,32 +2,36 @@
 
 use cluster_tests::Node;
 
-use crate::{PROLOG, json, refused, users};
+use crate::{PROLOG, assert_refused, json, users};
 
 const ILLEGAL: &str = "IllegalArgumentException";
 const ADD: &str = "Could not add user to groups";
 
 #[test]
-fn a_user_joins_groups_that_may_be_missing() {
+fn adding_a_user_creates_missing_groups() {
     let node = Node::start();
     users(&node, &["mira"]);
     let client = node.client();
     client
         .get("/users/mira/groups")
-        .says(&format!("{PROLOG}<groups/>"));
+        .assert_body(&format!("{PROLOG}<groups/>"));
     client
         .body(
             "POST",
             "/users/MIRA/groups/",
             "<groups><groupname>Night Shift</groupname><groupname>Drivers</groupname></groups>",
         )
-        .is(201);
-    client.post("/users/mira/groups/Night%20Shift").is(201);
-    client.post("/users/mira@example.org/groups/a%2Fb/").is(201);
+        .assert_status(201);
+    client
+        .post("/users/mira/groups/Night%20Shift")
+        .assert_status(201);
+    client
+        .post("/users/mira@example.org/groups/a%2Fb/")
+        .assert_status(201);
     let listed = "<groups><groupname>Drivers</groupname><groupname>Night Shift</groupname><groupname>a/b</groupname></groups>";
     client
         .get("/users/Mira/groups")
-        .says(&format!("{PROLOG}{listed}"));
+        .assert_body(&format!("{PROLOG}{listed}"));
     assert_eq!(
         json(&node, "/users/mira@example.org/groups"),
         r#"{"groupnames":["Drivers","Night Shift","a/b"]}"#
@@ -55,7 +59,7 @@ fn every_form_of_the_list_is_read() {
             "" => node.client().send(method, "/users/mira/groups", None),
             shape => node.client().body(method, "/users/mira/groups", shape),
         };
-        send("POST").is(201);
+        send("POST").assert_status(201);
         assert_eq!(
             json(&node, "/users/mira/groups").matches("\"A\"").count(),
             usize::from(count > 0),
@@ -66,7 +70,7 @@ fn every_form_of_the_list_is_read() {
             count > 1,
             "{shape}"
         );
-        send("DELETE").is(200);
+        send("DELETE").assert_status(200);
         assert_eq!(
             json(&node, "/users/mira/groups"),
             r#"{"groupnames":[]}"#,
@@ -76,30 +80,40 @@ fn every_form_of_the_list_is_read() {
 }
 
 #[test]
-fn joining_does_not_demote_and_leaving_takes_any_role() {
+fn joining_does_not_demote_and_leaving_removes_any_role() {
     let node = Node::start();
     users(&node, &["mira"]);
     node.client()
         .body("POST", "/groups", r#"{"name":"Crew","admins":["mira"]}"#)
-        .is(201);
-    node.client().post("/users/mira/groups/Crew").is(201);
+        .assert_status(201);
+    node.client()
+        .post("/users/mira/groups/Crew")
+        .assert_status(201);
     assert!(json(&node, "/groups/Crew").contains(r#""admins":["mira@example.org"]"#));
-    node.client().delete("/users/mira/groups/Crew").is(200);
-    node.client().delete("/users/mira/groups/Crew").is(200);
+    node.client()
+        .delete("/users/mira/groups/Crew")
+        .assert_status(200);
+    node.client()
+        .delete("/users/mira/groups/Crew")
+        .assert_status(200);
     assert!(json(&node, "/groups/Crew").contains(r#""admins":[],"members":[]"#));
 }
 
 #[test]
 fn groups_may_contain_unknown_users() {
     let node = Node::start();
-    node.client().post("/users/future/groups/Crew").is(201);
-    node.client().post("/users/x@else.org/groups/Crew").is(201);
+    node.client()
+        .post("/users/future/groups/Crew")
+        .assert_status(201);
+    node.client()
+        .post("/users/x@else.org/groups/Crew")
+        .assert_status(201);
     assert!(
         json(&node, "/groups/Crew").contains(r#""members":["future@example.org","x@else.org"]"#)
     );
     node.client()
         .delete("/users/X@else.org/groups/Crew")
-        .is(200);
+        .assert_status(200);
     users(&node, &["future"]);
     assert_eq!(
         json(&node, "/users/future/groups"),
@@ -111,7 +125,9 @@ fn groups_may_contain_unknown_users() {
 fn bad_memberships_are_refused() {
     let node = Node::start();
     users(&node, &["mira"]);
-    node.client().post("/users/mira/groups/Crew").is(201);
+    node.client()
+        .post("/users/mira/groups/Crew")
+        .assert_status(201);
     let nameless = (400, ILLEGAL, "Could not create new group", "groups");
     let unknown = |name| (404, "UserNotFoundException", "Could not get user", name);
     let gone = |name| (404, "GroupNotFoundException", "Could not find group", name);
@@ -124,7 +140,7 @@ fn bad_memberships_are_refused() {
     let long = "x".repeat(51);
     let long_path = format!("/users/mira/groups/{long}");
     let remove = |name| (400, ILLEGAL, "Could not remove user from groups", name);
-    refused(
+    assert_refused(
         &node,
         &[
             ("GET", "/users/x@else.org/groups", "", foreign),

@@ -6,12 +6,12 @@ use std::time::Duration;
 use cluster_tests::metrics::Scrape;
 use cluster_tests::rest::BASE;
 use cluster_tests::{Node, wait_for};
-use hearth_base::telemetry::metrics::DESCRIBED;
+use hearth_base::telemetry::metrics::DESCRIPTIONS;
 
 use super::users;
 
 /// Metrics that only a leader with other nodes has, or a cluster with webhooks.
-const OF_MANY: [&str; 2] = ["hearth_raft_lag_entries", "hearth_webhook_delay_seconds"];
+const CONDITIONAL_METRICS: [&str; 2] = ["hearth_raft_lag_entries", "hearth_webhook_delay_seconds"];
 
 fn requests(page: &Scrape, endpoint: &str, method: &str, status: &str) -> f64 {
     let series = format!(
@@ -34,18 +34,21 @@ fn every_metric_is_described_and_there_are_no_others() {
         .metrics
         .keys()
         .map(String::as_str)
-        .chain(OF_MANY)
+        .chain(CONDITIONAL_METRICS)
         .collect();
-    let described: BTreeSet<&str> = DESCRIBED.iter().map(|described| described.name).collect();
-    assert_eq!(served, described);
-    for described in DESCRIBED
+    let described: BTreeSet<&str> = DESCRIPTIONS
         .iter()
-        .filter(|described| !OF_MANY.contains(&described.name))
+        .map(|described| described.name)
+        .collect();
+    assert_eq!(served, described);
+    for described in DESCRIPTIONS
+        .iter()
+        .filter(|described| !CONDITIONAL_METRICS.contains(&described.name))
     {
         let metric = &page.metrics[described.name];
         assert_eq!(
             (metric.kind.as_str(), metric.help.as_str()),
-            (described.kind, described.meaning)
+            (described.kind, described.help)
         );
         for series in &metric.series {
             let labels: Vec<&str> = series
@@ -74,7 +77,7 @@ fn requests_are_counted_by_the_template_of_their_path() {
     }
     client.send("HEAD", "/users/ann", None);
     client.send("PATCH", "/users/ann", None);
-    node.stranger().get("/users/ann");
+    node.anonymous_client().get("/users/ann");
     client.absolute("GET", "/somewhere/else", None);
     let page = Scrape::of(&node.address);
     let user = format!("{BASE}/users/{{username}}");
@@ -103,7 +106,7 @@ fn requests_are_counted_by_the_template_of_their_path() {
 }
 
 #[test]
-fn values_change_with_the_node() {
+fn values_follow_the_state_of_the_node() {
     let node = Node::start();
     // Timings and the log index are recorded after the response is sent.
     let entries = |page: &Scrape| page.value("hearth_apply_entries_sum").unwrap();
@@ -132,7 +135,7 @@ fn values_change_with_the_node() {
     users(&node, &["ann", "bob"]);
     node.client()
         .body("POST", "/groups", r#"{"name":"friends","description":""}"#)
-        .is(201);
+        .assert_status(201);
     let after = quiet();
     let grown = |series: &str| after.value(series).unwrap() - before.value(series).unwrap();
     assert_eq!(
@@ -176,7 +179,7 @@ fn reached_limits_are_counted() {
     assert_eq!(client.body("PUT", "/users/ann", &large).status, 413);
     let guessed: Vec<u16> = (0..4)
         .map(|_| {
-            node.stranger()
+            node.anonymous_client()
                 .header("Authorization", "guess")
                 .get("/users")
                 .status
@@ -210,9 +213,13 @@ fn reaching_the_limit_of_connections_is_counted() {
 }
 
 #[test]
-fn the_page_is_for_addresses_that_may_call_the_api() {
+fn the_page_is_restricted_to_the_allowed_addresses_of_the_api() {
     let node = Node::start();
-    let page = |method: &str| node.stranger().json().absolute(method, "/metrics", None);
+    let page = |method: &str| {
+        node.anonymous_client()
+            .json()
+            .absolute(method, "/metrics", None)
+    };
     assert_eq!(
         [page("GET").status, page("HEAD").status, page("POST").status],
         [200, 200, 405]
@@ -224,15 +231,17 @@ fn the_page_is_for_addresses_that_may_call_the_api() {
             "/system/properties",
             r#"{"key":"plugin.restapi.allowedIPs","value":"192.0.2.1"}"#,
         )
-        .is(201);
-    page("GET").fails(401, "NotAuthorizedException", "Unauthorized", "/metrics");
+        .assert_status(201);
+    page("GET").assert_error(401, "NotAuthorizedException", "Unauthorized", "/metrics");
 }
 
 #[test]
 fn the_page_can_be_disabled() {
     let node = Node::configured("[metrics]\nenabled = false\nlisten = \"127.0.0.1:0\"\n");
     assert_eq!(
-        node.stranger().absolute("GET", "/metrics", None).status,
+        node.anonymous_client()
+            .absolute("GET", "/metrics", None)
+            .status,
         404
     );
     assert!(!node.log().contains("serving metrics"));
@@ -246,7 +255,9 @@ fn the_page_can_have_a_listener_of_its_own() {
     let address = behind.split('/').next().unwrap();
     assert_eq!(Scrape::of(address).value("hearth_users"), Some(1.0));
     assert_eq!(
-        node.stranger().absolute("GET", "/metrics", None).status,
+        node.anonymous_client()
+            .absolute("GET", "/metrics", None)
+            .status,
         404
     );
     let other = cluster_tests::rest::Client::new(address);

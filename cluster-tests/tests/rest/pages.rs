@@ -36,31 +36,31 @@ fn items(body: &str) -> &str {
 }
 
 #[test]
-fn all_pages_show_the_moment_of_the_first_one() {
+fn all_pages_come_from_one_snapshot() {
     let node = Node::start();
     let names: Vec<String> = (10..35).map(|n| format!("u{n}")).collect();
     users(&node, &names.iter().map(String::as_str).collect::<Vec<_>>());
     let mut number = 0;
     for base in ["/plugins/restapi/v1/users", "/hearth/v1/users"] {
-        for (client, joint) in [(node.client().json(), ","), (node.client().xml(), "<user>")] {
+        for (client, separator) in [(node.client().json(), ","), (node.client().xml(), "<user>")] {
             let whole = client.absolute("GET", base, None).text();
             let pages = pages(&client, &format!("{base}?limit=7"), || {
                 number += 1;
                 users(&node, &[&format!("u2x{number}")]);
                 node.client()
                     .delete(&format!("/users/u{}", 10 + number))
-                    .is(200);
+                    .assert_status(200);
             });
             assert_eq!(pages.len(), 4);
             assert!(pages.iter().all(|(_, position)| *position == pages[0].1));
             let joined: Vec<&str> = pages.iter().map(|(body, _)| items(body)).collect();
-            assert_eq!(joined.join(joint), items(&whole));
+            assert_eq!(joined.join(separator), items(&whole));
         }
     }
 }
 
 #[test]
-fn a_list_is_filtered_sorted_and_cut_as_the_client_says() {
+fn a_list_is_filtered_sorted_and_limited_as_requested() {
     let node = Node::start();
     for (name, full, mail) in [
         ("ann", "Lee", "a@x.org"),
@@ -69,24 +69,26 @@ fn a_list_is_filtered_sorted_and_cut_as_the_client_says() {
     ] {
         let user =
             format!(r#"{{"username":"{name}","password":"p","name":"{full}","email":"{mail}"}}"#);
-        node.client().body("POST", "/users", &user).is(201);
+        node.client()
+            .body("POST", "/users", &user)
+            .assert_status(201);
     }
     let (json, xml) = (node.client().json(), node.client().xml());
     let query = "/users?sort=-name&filter=email:%22.org%22&fields=username,name";
     let expected = r#"{"users":[{"username":"ann","name":"Lee"},{"username":"cyd","name":"Lee"},{"username":"bob","name":"Kim"}]}"#;
-    json.get(query).says(expected);
+    json.get(query).assert_body(expected);
     let sorted = pages(&json, &format!("/plugins/restapi/v1{query}&limit=1"), || {});
     let joined: Vec<&str> = sorted.iter().map(|(body, _)| items(body)).collect();
     assert_eq!(joined.join(","), items(expected));
     let prolog = crate::PROLOG;
     xml.get("/users?filter=name=Kim&fields=email")
-        .says(&format!(
+        .assert_body(&format!(
             "{prolog}<users><user><email>b@y.org</email></user></users>"
         ));
     xml.get("/users?filter=name=Nobody")
-        .says(&format!("{prolog}<users/>"));
+        .assert_body(&format!("{prolog}<users/>"));
     json.get("/system/properties?filter=key=xmpp.domain&fields=value")
-        .says(r#"{"property":[{"value":"example.org"}]}"#);
+        .assert_body(r#"{"property":[{"value":"example.org"}]}"#);
     let log = pages(
         &json,
         "/plugins/restapi/v1/logs/security?after=&limit=2&fields=logId",
@@ -103,7 +105,7 @@ fn a_list_is_filtered_sorted_and_cut_as_the_client_says() {
         "fields=name,color",
         "after=x",
     ] {
-        let answer = json.get(&format!("/users?{bad}"));
-        assert_eq!(answer.status, 400, "{bad}: {}", answer.text());
+        let response = json.get(&format!("/users?{bad}"));
+        assert_eq!(response.status, 400, "{bad}: {}", response.text());
     }
 }

@@ -7,11 +7,11 @@ use crate::PROLOG;
 const PATH: &str = "/system/properties";
 const UNKNOWN: (u16, &str, &str) = (404, "PropertyNotFoundException", "Could not find property");
 
-fn unknown(client: &Client, method: &str, key: &str) {
+fn assert_not_found(client: &Client, method: &str, key: &str) {
     let (status, exception, message) = UNKNOWN;
     client
         .send(method, &format!("{PATH}/{key}"), None)
-        .fails(status, exception, message, key);
+        .assert_error(status, exception, message, key);
 }
 
 fn json(key: &str, value: &str) -> String {
@@ -19,57 +19,60 @@ fn json(key: &str, value: &str) -> String {
 }
 
 #[test]
-fn a_property_is_made_read_changed_and_deleted() {
+fn a_property_is_created_read_updated_and_deleted() {
     let node = Node::start();
     let (xml, client) = (node.client().xml(), node.client().json());
-    unknown(&client, "GET", "lamp.color");
+    assert_not_found(&client, "GET", "lamp.color");
     client
         .body(
             "POST",
             PATH,
             r#"<property key="lamp.color" value="amber"/>"#,
         )
-        .is(201);
+        .assert_status(201);
     client
         .get("/system/properties/lamp.color")
-        .says(r#"{"key":"lamp.color","value":"amber"}"#);
-    xml.get("/system/properties/lamp.color").says(&format!(
-        r#"{PROLOG}<property key="lamp.color" value="amber"/>"#
-    ));
+        .assert_body(r#"{"key":"lamp.color","value":"amber"}"#);
+    xml.get("/system/properties/lamp.color")
+        .assert_body(&format!(
+            r#"{PROLOG}<property key="lamp.color" value="amber"/>"#
+        ));
     // It never conflicts, and scalars become text.
     client
         .body("POST", PATH, r#"{"key":"lamp.color","value":12.50}"#)
-        .is(201);
+        .assert_status(201);
     client
         .get("/system/properties/lamp.color")
-        .says(&json("lamp.color", "12.50"));
+        .assert_body(&json("lamp.color", "12.50"));
     client
         .body(
             "PUT",
             "/system/properties/lamp.color",
             r#"{"@key":"lamp.color","@value":"red"}"#,
         )
-        .is(200);
+        .assert_status(200);
     client
         .get("/system/properties/lamp.color")
-        .says(&json("lamp.color", "red"));
+        .assert_body(&json("lamp.color", "red"));
     client
         .body(
             "PUT",
             "/system/properties/lamp.color",
             &json("lamp.color", ""),
         )
-        .is(200);
+        .assert_status(200);
     xml.get("/system/properties/lamp.color")
-        .says(&format!(r#"{PROLOG}<property key="lamp.color" value=""/>"#));
-    client.delete("/system/properties/lamp.color").is(200);
-    unknown(&client, "GET", "lamp.color");
-    unknown(&client, "DELETE", "lamp.color");
-    unknown(&client, "GET", "LAMP.color");
+        .assert_body(&format!(r#"{PROLOG}<property key="lamp.color" value=""/>"#));
+    client
+        .delete("/system/properties/lamp.color")
+        .assert_status(200);
+    assert_not_found(&client, "GET", "lamp.color");
+    assert_not_found(&client, "DELETE", "lamp.color");
+    assert_not_found(&client, "GET", "LAMP.color");
 }
 
 #[test]
-fn keys_are_stored_without_a_dot_at_the_end_and_without_space_around() {
+fn keys_are_stored_without_a_trailing_dot_or_surrounding_space() {
     let node = Node::start();
     let client = node.client().json();
     for (given, stored) in [
@@ -78,35 +81,45 @@ fn keys_are_stored_without_a_dot_at_the_end_and_without_space_around() {
         ("..", "."),
         (" . ", "."),
     ] {
-        client.body("POST", PATH, &json(given, "1")).is(201);
+        client
+            .body("POST", PATH, &json(given, "1"))
+            .assert_status(201);
         client
             .get(&format!("{PATH}/{}", stored.replace(' ', "%20")))
-            .says(&json(stored, "1"));
+            .assert_body(&json(stored, "1"));
     }
     // Names have no structure, whatever they look like.
     for key in ["x.jsp", "a..b", "a/b", "50%", "\u{e9}"] {
-        client.body("POST", PATH, &json(key, "1")).is(201);
+        client
+            .body("POST", PATH, &json(key, "1"))
+            .assert_status(201);
         let escaped: String = key.bytes().map(|byte| format!("%{byte:02X}")).collect();
         client
             .get(&format!("{PATH}/{escaped}"))
-            .says(&json(key, "1"));
+            .assert_body(&json(key, "1"));
     }
 }
 
 #[test]
-fn deleting_a_property_deletes_those_below() {
+fn deleting_a_property_deletes_its_children() {
     let node = Node::start();
     let client = node.client().json();
     for key in ["t", "t.a", "t.a.b", "tt", "u.a"] {
-        client.body("POST", PATH, &json(key, "1")).is(201);
+        client
+            .body("POST", PATH, &json(key, "1"))
+            .assert_status(201);
     }
-    unknown(&client, "DELETE", "u");
-    client.delete("/system/properties/t").is(200);
+    assert_not_found(&client, "DELETE", "u");
+    client.delete("/system/properties/t").assert_status(200);
     for key in ["t", "t.a", "t.a.b"] {
-        unknown(&client, "GET", key);
+        assert_not_found(&client, "GET", key);
     }
-    client.get("/system/properties/tt").says(&json("tt", "1"));
-    client.get("/system/properties/u.a").says(&json("u.a", "1"));
+    client
+        .get("/system/properties/tt")
+        .assert_body(&json("tt", "1"));
+    client
+        .get("/system/properties/u.a")
+        .assert_body(&json("u.a", "1"));
     let log = client.get("/logs/security?limit=1").value();
     assert_eq!(log["logs"][0]["summary"], "deleted server property t");
     let details = log["logs"][0]["details"].as_str().unwrap();
@@ -122,16 +135,18 @@ fn an_update_is_checked_in_order() {
     let node = Node::start();
     let client = node.client().json();
     let mismatch = "Path property name and entity property name doesn't match";
-    client.body("POST", PATH, &json("here", "1")).is(201);
+    client
+        .body("POST", PATH, &json("here", "1"))
+        .assert_status(201);
     let put = |path: &str, body: &str| client.body("PUT", &format!("{PATH}/{path}"), body);
     // A missing property is reported first, with the key of the body.
-    put("none", &json("none", "1")).fails(
+    put("none", &json("none", "1")).assert_error(
         404,
         "PropertyNotFoundException",
         "Could not find property for update",
         "none",
     );
-    put("none", &json("here", "1")).fails(
+    put("none", &json("here", "1")).assert_error(
         404,
         "PropertyNotFoundException",
         "Could not find property for update",
@@ -145,12 +160,17 @@ fn an_update_is_checked_in_order() {
             r#"{"message":"Could not find property for update","exception":"PropertyNotFoundException"}"#
         )
     );
-    put("here", &json("there", "1")).fails(400, "IllegalArgumentException", mismatch, "here");
-    put("here", &json("Here", "1")).fails(400, "IllegalArgumentException", mismatch, "here");
-    put("here", r#"{"value":"1"}"#).fails(400, "IllegalArgumentException", mismatch, "here");
-    put("here", "").fails(400, "IllegalArgumentException", mismatch, "here");
-    put("here", "null").fails(400, "IllegalArgumentException", mismatch, "here");
-    put("here", r#"{"key":"here"}"#).fails(
+    put("here", &json("there", "1")).assert_error(
+        400,
+        "IllegalArgumentException",
+        mismatch,
+        "here",
+    );
+    put("here", &json("Here", "1")).assert_error(400, "IllegalArgumentException", mismatch, "here");
+    put("here", r#"{"value":"1"}"#).assert_error(400, "IllegalArgumentException", mismatch, "here");
+    put("here", "").assert_error(400, "IllegalArgumentException", mismatch, "here");
+    put("here", "null").assert_error(400, "IllegalArgumentException", mismatch, "here");
+    put("here", r#"{"key":"here"}"#).assert_error(
         400,
         "IllegalArgumentException",
         "Property value is missing",
@@ -158,7 +178,7 @@ fn an_update_is_checked_in_order() {
     );
     client
         .get("/system/properties/here")
-        .says(&json("here", "1"));
+        .assert_body(&json("here", "1"));
 }
 
 #[test]
@@ -174,33 +194,41 @@ fn bad_properties_are_refused() {
         "null",
         "",
     ] {
-        client.body("POST", PATH, body).fails(
+        client.body("POST", PATH, body).assert_error(
             400,
             "IllegalArgumentException",
             "Property key is missing",
             "",
         );
     }
-    client.body("POST", PATH, r#"{"key":"k"}"#).fails(
+    client.body("POST", PATH, r#"{"key":"k"}"#).assert_error(
         400,
         "IllegalArgumentException",
         "Property value is missing",
         "k",
     );
-    client.body("POST", PATH, &json("k", &long(16_384))).is(201);
-    client.body("POST", PATH, &json("k", &long(16_385))).fails(
-        400,
-        "IllegalArgumentException",
-        "The property value is longer than 16384 characters",
-        "k",
-    );
-    client.body("POST", PATH, &json(&long(255), "v")).is(201);
-    client.body("POST", PATH, &json(&long(256), "v")).fails(
-        400,
-        "IllegalArgumentException",
-        "The property key is longer than 255 characters",
-        &long(256),
-    );
+    client
+        .body("POST", PATH, &json("k", &long(16_384)))
+        .assert_status(201);
+    client
+        .body("POST", PATH, &json("k", &long(16_385)))
+        .assert_error(
+            400,
+            "IllegalArgumentException",
+            "The property value is longer than 16384 characters",
+            "k",
+        );
+    client
+        .body("POST", PATH, &json(&long(255), "v"))
+        .assert_status(201);
+    client
+        .body("POST", PATH, &json(&long(256), "v"))
+        .assert_error(
+            400,
+            "IllegalArgumentException",
+            "The property key is longer than 255 characters",
+            &long(256),
+        );
     for (kind, body) in [
         ("application/json", "{"),
         ("application/json", "[1]"),
@@ -221,13 +249,15 @@ fn bad_properties_are_refused() {
 fn the_list_has_the_effective_values_in_order() {
     let node = Node::start();
     let (xml, client) = (node.client().xml(), node.client().json());
-    client.body("POST", PATH, &json("Zed", "1")).is(201);
+    client
+        .body("POST", PATH, &json("Zed", "1"))
+        .assert_status(201);
     client
         .body("POST", PATH, &json("update.frequency", "nonsense"))
-        .is(201);
+        .assert_status(201);
     client
         .body("POST", PATH, &json("httpbind.enabled", "yes"))
-        .is(201);
+        .assert_status(201);
     let listing = client.get(PATH).value();
     let properties = listing["property"].as_array().unwrap();
     assert!(properties.len() > 270);
@@ -262,22 +292,22 @@ fn the_list_has_the_effective_values_in_order() {
     // Registered properties can be read and updated before they are stored, but not deleted.
     client
         .get("/system/properties/sasl.realm")
-        .says(r#"{"key":"sasl.realm"}"#);
+        .assert_body(r#"{"key":"sasl.realm"}"#);
     client
         .get("/system/properties/xmpp.auth.anonymous")
-        .says(&json("xmpp.auth.anonymous", "false"));
-    unknown(&client, "DELETE", "xmpp.auth.anonymous");
+        .assert_body(&json("xmpp.auth.anonymous", "false"));
+    assert_not_found(&client, "DELETE", "xmpp.auth.anonymous");
     client
         .body(
             "PUT",
             "/system/properties/xmpp.auth.anonymous",
             &json("xmpp.auth.anonymous", "TRUE"),
         )
-        .is(200);
+        .assert_status(200);
     // The list has the effective value, the property itself the stored text.
     client
         .get("/system/properties/xmpp.auth.anonymous")
-        .says(&json("xmpp.auth.anonymous", "TRUE"));
+        .assert_body(&json("xmpp.auth.anonymous", "TRUE"));
     assert!(
         client
             .get(PATH)
@@ -286,22 +316,22 @@ fn the_list_has_the_effective_values_in_order() {
     );
     client
         .get("/system/properties/update.frequency")
-        .says(&json("update.frequency", "nonsense"));
+        .assert_body(&json("update.frequency", "nonsense"));
     client
         .delete("/system/properties/xmpp.auth.anonymous")
-        .is(200);
+        .assert_status(200);
     client
         .get("/system/properties/xmpp.auth.anonymous")
-        .says(&json("xmpp.auth.anonymous", "false"));
+        .assert_body(&json("xmpp.auth.anonymous", "false"));
 }
 
 #[test]
-fn secrets_are_masked_and_the_mask_is_no_secret() {
+fn secrets_are_masked_and_the_mask_is_refused_as_a_value() {
     let node = Node::start();
     let client = node.client().json();
     client
         .get("/system/properties/plugin.restapi.secret")
-        .says(&json("plugin.restapi.secret", "***"));
+        .assert_body(&json("plugin.restapi.secret", "***"));
     let listed = client.get(PATH).text();
     assert!(
         listed.contains(r#"{"key":"plugin.restapi.secret","value":"***"}"#)
@@ -310,26 +340,28 @@ fn secrets_are_masked_and_the_mask_is_no_secret() {
     let refusal = "the mask of plugin.restapi.secret is not its value";
     client
         .body("POST", PATH, &json("plugin.restapi.secret", "***"))
-        .fails(
+        .assert_error(
             400,
             "IllegalArgumentException",
             refusal,
             "plugin.restapi.secret",
         );
-    client.body("POST", PATH, &json("lamp", "***")).is(201);
+    client
+        .body("POST", PATH, &json("lamp", "***"))
+        .assert_status(201);
     client
         .body("POST", PATH, &json("mail.smtp.Password", "hunter2"))
-        .is(201);
+        .assert_status(201);
     client
         .get("/system/properties/mail.smtp.Password")
-        .says(&json("mail.smtp.Password", "***"));
+        .assert_body(&json("mail.smtp.Password", "***"));
     assert!(!client.get("/logs/security").text().contains("hunter2"));
     let clear = Node::configured("[rest]\nmask_secrets = false\n");
     clear
         .client()
         .json()
         .get("/system/properties/plugin.restapi.secret")
-        .says(&json("plugin.restapi.secret", SECRET));
+        .assert_body(&json("plugin.restapi.secret", SECRET));
 }
 
 #[test]
@@ -337,21 +369,23 @@ fn the_secret_is_never_empty() {
     let node = Node::start();
     let (client, admin) = (
         node.client().json(),
-        node.stranger()
+        node.anonymous_client()
             .json()
             .basic("admin", cluster_tests::node::PASSWORD),
     );
     client
         .body("POST", PATH, &json("plugin.restapi.secret", "other-secret"))
-        .is(201);
+        .assert_status(201);
     assert_eq!(client.get(PATH).status, 401);
-    let other = node.stranger().header("Authorization", "other-secret");
+    let other = node
+        .anonymous_client()
+        .header("Authorization", "other-secret");
     other
         .delete("/system/properties/plugin.restapi.secret")
-        .is(200);
+        .assert_status(200);
     for offered in ["other-secret", "", " ", "***"] {
         assert_eq!(
-            node.stranger()
+            node.anonymous_client()
                 .header("Authorization", offered)
                 .get(PATH)
                 .status,
@@ -361,19 +395,22 @@ fn the_secret_is_never_empty() {
     }
     admin
         .get("/system/properties/plugin.restapi.secret")
-        .says(&json("plugin.restapi.secret", "***"));
+        .assert_body(&json("plugin.restapi.secret", "***"));
     admin
         .body(
             "PUT",
             "/system/properties/plugin.restapi.secret",
             &json("plugin.restapi.secret", ""),
         )
-        .is(200);
+        .assert_status(200);
     admin
         .get("/system/properties/plugin.restapi.secret")
-        .says(&json("plugin.restapi.secret", "***"));
+        .assert_body(&json("plugin.restapi.secret", "***"));
     assert_eq!(
-        node.stranger().header("Authorization", "").get(PATH).status,
+        node.anonymous_client()
+            .header("Authorization", "")
+            .get(PATH)
+            .status,
         401
     );
 }
@@ -383,7 +420,7 @@ fn dynamic_properties_take_effect_at_once() {
     let node = Node::start();
     let (client, admin) = (
         node.client().json(),
-        node.stranger()
+        node.anonymous_client()
             .json()
             .basic("admin", cluster_tests::node::PASSWORD),
     );
@@ -405,7 +442,7 @@ fn dynamic_properties_take_effect_at_once() {
     assert_eq!(
         (
             admin.get(PATH).status,
-            node.stranger().get("/system/liveness").status
+            node.anonymous_client().get("/system/liveness").status
         ),
         (403, 200)
     );
@@ -415,17 +452,25 @@ fn dynamic_properties_take_effect_at_once() {
 fn a_missing_value_deletes_if_that_is_configured() {
     let node = Node::configured("[rest]\nnull_property_deletes = true\n");
     let client = node.client().json();
-    client.body("POST", PATH, &json("t", "1")).is(201);
-    client.body("POST", PATH, &json("t.a", "1")).is(201);
+    client
+        .body("POST", PATH, &json("t", "1"))
+        .assert_status(201);
+    client
+        .body("POST", PATH, &json("t.a", "1"))
+        .assert_status(201);
     client
         .body(
             "PUT",
             "/system/properties/t.a",
             r#"{"key":"t.a","value":null}"#,
         )
-        .is(200);
-    unknown(&client, "GET", "t.a");
-    client.body("POST", PATH, r#"{"key":"t"}"#).is(201);
-    unknown(&client, "GET", "t");
-    client.body("POST", PATH, r#"{"key":"t"}"#).is(201);
+        .assert_status(200);
+    assert_not_found(&client, "GET", "t.a");
+    client
+        .body("POST", PATH, r#"{"key":"t"}"#)
+        .assert_status(201);
+    assert_not_found(&client, "GET", "t");
+    client
+        .body("POST", PATH, r#"{"key":"t"}"#)
+        .assert_status(201);
 }

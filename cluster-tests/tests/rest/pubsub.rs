@@ -25,7 +25,7 @@ fn publish(node: &Node, user: &str, picture: &str) {
     let vcard = format!("<vCard xmlns=\"vcard-temp\">{photo}<FN>Mira</FN></vCard>");
     let client = node.client();
     let path = format!("/users/{user}/vcard");
-    client.body("PUT", &path, &vcard).is(200);
+    client.body("PUT", &path, &vcard).assert_status(200);
 }
 
 #[test]
@@ -46,16 +46,16 @@ fn an_avatar_is_listed_read_and_removed() {
     let payload = item["payload"].as_str().unwrap();
     assert!(payload.contains(GIF), "{payload}");
 
-    own(&node, "DELETE", "/users/mira/avatar").is(200);
-    own(&node, "DELETE", "/users/mira/avatar").is(200);
+    own(&node, "DELETE", "/users/mira/avatar").assert_status(200);
+    own(&node, "DELETE", "/users/mira/avatar").assert_status(200);
     let vcard = node.client().get("/users/mira/vcard").text();
     assert!(vcard.contains("Mira") && !vcard.contains(GIF), "{vcard}");
-    own(&node, "DELETE", &path).is(200);
+    own(&node, "DELETE", &path).assert_status(200);
     assert_eq!(own(&node, "GET", &path).status, 404);
 }
 
 #[test]
-fn the_console_shows_real_pictures_and_no_markup() {
+fn the_console_serves_only_raster_images_and_escapes_markup() {
     let node = Node::start();
     users(&node, &["mira"]);
     publish(&node, "mira", GIF);
@@ -85,10 +85,12 @@ fn the_console_shows_real_pictures_and_no_markup() {
 }
 
 #[test]
-fn the_picture_of_a_room_comes_from_another_server_and_goes_in_the_console() {
+fn a_room_avatar_is_imported_and_can_be_removed_in_the_console() {
     let node = Node::start();
     let room = r#"{"roomName":"tea","persistent":true}"#;
-    node.client().body("POST", "/chatrooms", room).is(201);
+    node.client()
+        .body("POST", "/chatrooms", room)
+        .assert_status(201);
     let xml = format!(
         "<vCard xmlns='vcard-temp'><PHOTO><TYPE>image/gif</TYPE><BINVAL>{GIF}</BINVAL></PHOTO></vCard>"
     );
@@ -119,7 +121,7 @@ fn the_picture_of_a_room_comes_from_another_server_and_goes_in_the_console() {
 }
 
 #[test]
-fn what_is_not_there_is_named() {
+fn errors_name_the_missing_resource() {
     let node = Node::start();
     users(&node, &["mira"]);
     publish(&node, "mira", GIF);
@@ -142,6 +144,6 @@ fn what_is_not_there_is_named() {
         ("DELETE", &item, no_item, "x"),
     ] {
         eprintln!("{method} {path}"); // shown only if the test fails
-        own(&node, method, path).fails(status, exception, message, resource);
+        own(&node, method, path).assert_error(status, exception, message, resource);
     }
 }

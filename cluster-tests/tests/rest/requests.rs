@@ -5,16 +5,16 @@ use cluster_tests::{Client, Node, node, rest::BASE};
 #[test]
 fn requests_are_checked_in_a_fixed_order() {
     let node = Node::start();
-    let stranger = node.stranger();
+    let anonymous = node.anonymous_client();
     let path = |path: &str| format!("{BASE}{path}");
     // The order is: credentials, route, method, media types.
-    stranger.get("/nope").fails(
+    anonymous.get("/nope").assert_error(
         401,
         "NotAuthorizedException",
         "Unauthorized",
         &path("/nope"),
     );
-    stranger.get("/users").fails(
+    anonymous.get("/users").assert_error(
         401,
         "NotAuthorizedException",
         "Unauthorized",
@@ -23,10 +23,10 @@ fn requests_are_checked_in_a_fixed_order() {
     let client = node.client();
     client
         .get("/nope")
-        .fails(404, "NotFoundException", "Not Found", &path("/nope"));
+        .assert_error(404, "NotFoundException", "Not Found", &path("/nope"));
     client
         .send("PATCH", "/users", Some(("text/plain", b"x")))
-        .fails(
+        .assert_error(
             405,
             "NotAllowedException",
             "Method Not Allowed",
@@ -34,29 +34,33 @@ fn requests_are_checked_in_a_fixed_order() {
         );
     client
         .send("POST", "/users", Some(("text/plain", b"x")))
-        .fails(
+        .assert_error(
             415,
             "NotSupportedException",
             "Unsupported Media Type",
             &path("/users"),
         );
-    client.send("POST", "/users", Some(("", b"{}"))).fails(
-        415,
-        "NotSupportedException",
-        "Unsupported Media Type",
-        &path("/users"),
-    );
-    client.send("POST", "/users", Some(("bogus", b"{}"))).fails(
-        400,
-        "IllegalArgumentException",
-        "Bad Request",
-        &path("/users"),
-    );
+    client
+        .send("POST", "/users", Some(("", b"{}")))
+        .assert_error(
+            415,
+            "NotSupportedException",
+            "Unsupported Media Type",
+            &path("/users"),
+        );
+    client
+        .send("POST", "/users", Some(("bogus", b"{}")))
+        .assert_error(
+            400,
+            "IllegalArgumentException",
+            "Bad Request",
+            &path("/users"),
+        );
     client
         .clone()
         .header("Accept", "text/html")
         .get("/users")
-        .fails(
+        .assert_error(
             406,
             "NotAcceptableException",
             "Not Acceptable",
@@ -65,16 +69,16 @@ fn requests_are_checked_in_a_fixed_order() {
 }
 
 #[test]
-fn every_answer_has_the_headers_of_the_api() {
+fn every_response_has_the_cors_and_cache_headers() {
     let node = Node::start();
-    for answer in [
+    for response in [
         node.client().get("/users"),
-        node.stranger().get("/users"),
+        node.anonymous_client().get("/users"),
         node.client().get("/nope"),
-        node.stranger().send("OPTIONS", "/users", None),
+        node.anonymous_client().send("OPTIONS", "/users", None),
     ] {
-        assert_eq!(answer.header("access-control-allow-origin"), Some("*"));
-        let allowed = answer.header("access-control-allow-headers").unwrap();
+        assert_eq!(response.header("access-control-allow-origin"), Some("*"));
+        let allowed = response.header("access-control-allow-headers").unwrap();
         let allowed: Vec<&str> = allowed.split(", ").collect();
         // The first four are Openfire's. Browsers send the others only if they are listed.
         let own = [
@@ -90,28 +94,36 @@ fn every_answer_has_the_headers_of_the_api() {
         );
         assert_eq!(allowed[4..], own);
         assert_eq!(
-            answer.header("access-control-allow-methods"),
+            response.header("access-control-allow-methods"),
             Some("GET, POST, PUT, DELETE, OPTIONS, HEAD")
         );
-        assert_eq!(answer.header("access-control-allow-credentials"), None);
-        assert_eq!(answer.header("cache-control"), Some("no-store"));
-        assert_eq!(answer.header("set-cookie"), None);
+        assert_eq!(response.header("access-control-allow-credentials"), None);
+        assert_eq!(response.header("cache-control"), Some("no-store"));
+        assert_eq!(response.header("set-cookie"), None);
     }
 }
 
 #[test]
 fn options_needs_no_credentials_and_lists_the_methods() {
     let node = Node::start();
-    let answer = node.stranger().send("OPTIONS", "/users/ann", None);
-    answer.is(200);
-    assert_eq!(answer.header("allow"), Some("GET,PUT,DELETE,HEAD,OPTIONS"));
+    let response = node.anonymous_client().send("OPTIONS", "/users/ann", None);
+    response.assert_status(200);
+    assert_eq!(
+        response.header("allow"),
+        Some("GET,PUT,DELETE,HEAD,OPTIONS")
+    );
     assert_eq!(
         node.client()
             .send("PATCH", "/users/ann", None)
             .header("allow"),
         Some("GET,PUT,DELETE,HEAD,OPTIONS")
     );
-    assert_eq!(node.stranger().send("OPTIONS", "/nope", None).status, 404);
+    assert_eq!(
+        node.anonymous_client()
+            .send("OPTIONS", "/nope", None)
+            .status,
+        404
+    );
 }
 
 #[test]
@@ -137,10 +149,16 @@ fn head_is_get_without_the_body() {
 fn administrators_and_holders_of_the_secret_may_call() {
     let node = Node::start();
     let status = |client: Client| client.get("/users").status;
-    let with = |value: &str| node.stranger().header("Authorization", value);
+    let with = |value: &str| node.anonymous_client().header("Authorization", value);
     assert_eq!(status(node.client()), 200);
-    assert_eq!(status(node.stranger().basic("admin", node::PASSWORD)), 200);
-    assert_eq!(status(node.stranger().basic("ADMIN", node::PASSWORD)), 200);
+    assert_eq!(
+        status(node.anonymous_client().basic("admin", node::PASSWORD)),
+        200
+    );
+    assert_eq!(
+        status(node.anonymous_client().basic("ADMIN", node::PASSWORD)),
+        200
+    );
     assert_eq!(status(with("basic YWRtaW46dGVzdC1wYXNzd29yZA==")), 200);
     assert_eq!(status(with("YWRtaW46dGVzdC1wYXNzd29yZA==")), 200);
     for wrong in [
@@ -154,8 +172,11 @@ fn administrators_and_holders_of_the_secret_may_call() {
     ] {
         assert_eq!(status(with(wrong)), 401, "{wrong:?}");
     }
-    assert_eq!(status(node.stranger().basic("admin", "wrong")), 401);
-    assert_eq!(status(node.stranger().basic("nobody", node::PASSWORD)), 401);
+    assert_eq!(status(node.anonymous_client().basic("admin", "wrong")), 401);
+    assert_eq!(
+        status(node.anonymous_client().basic("nobody", node::PASSWORD)),
+        401
+    );
     assert_eq!(
         status(node.client().header("Authorization", node::SECRET)),
         401,
@@ -164,7 +185,7 @@ fn administrators_and_holders_of_the_secret_may_call() {
 }
 
 #[test]
-fn a_user_who_is_no_administrator_may_not_call() {
+fn a_user_who_is_not_an_administrator_may_not_call() {
     let node = Node::start();
     node.client()
         .body(
@@ -172,9 +193,12 @@ fn a_user_who_is_no_administrator_may_not_call() {
             "/users",
             r#"{"username":"ann","password":"secret"}"#,
         )
-        .is(201);
+        .assert_status(201);
     assert_eq!(
-        node.stranger().basic("ann", "secret").get("/users").status,
+        node.anonymous_client()
+            .basic("ann", "secret")
+            .get("/users")
+            .status,
         401
     );
 }
@@ -182,13 +206,13 @@ fn a_user_who_is_no_administrator_may_not_call() {
 #[test]
 fn a_changed_password_takes_effect_at_once() {
     let node = Node::start();
-    let old = node.stranger().basic("admin", node::PASSWORD);
+    let old = node.anonymous_client().basic("admin", node::PASSWORD);
     assert_eq!(old.get("/users/admin").status, 200);
     old.body("PUT", "/users/admin", r#"{"password":"another"}"#)
-        .is(200);
+        .assert_status(200);
     assert_eq!(old.get("/users/admin").status, 401);
     assert_eq!(
-        node.stranger()
+        node.anonymous_client()
             .basic("admin", "another")
             .get("/users/admin")
             .status,
@@ -214,7 +238,7 @@ fn access_can_be_restored_at_a_start() {
                 "/system/properties",
                 &format!(r#"{{"key":"{key}","value":"{value}"}}"#),
             )
-            .is(201);
+            .assert_status(201);
         assert!(
             matches!(node.client().get("/users").status, 401 | 403),
             "{key} blocks access"
@@ -232,7 +256,9 @@ fn access_can_be_restored_at_a_start() {
             .arg("--restore-access")
             .env("HEARTH_API_SECRET", "found-again-0123");
         let node = Node::spawn(command, dir.path());
-        let client = node.stranger().header("Authorization", "found-again-0123");
+        let client = node
+            .anonymous_client()
+            .header("Authorization", "found-again-0123");
         assert_eq!(client.get("/users").status, 200);
         assert!(
             client.get("/logs/security").text().contains("operator"),
@@ -248,7 +274,7 @@ fn access_can_be_restored_at_a_start() {
                     node::SECRET
                 ),
             )
-            .is(200);
+            .assert_status(200);
         assert!(node.stop().success());
     }
     assert_eq!(
@@ -260,8 +286,8 @@ fn access_can_be_restored_at_a_start() {
 #[test]
 fn failed_logins_are_throttled() {
     let node = Node::configured("[throttle]\nper_address = 5\nper_name = 3\n");
-    let guess = |name: &str| node.stranger().basic(name, "guess").get("/users");
-    let known = node.stranger().basic("admin", node::PASSWORD);
+    let guess = |name: &str| node.anonymous_client().basic(name, "guess").get("/users");
+    let known = node.anonymous_client().basic("admin", node::PASSWORD);
     assert_eq!(known.get("/users").status, 200);
     let statuses: Vec<u16> = (0..4).map(|_| guess("admin").status).collect();
     assert_eq!(statuses, [401, 401, 401, 429]);
@@ -281,9 +307,9 @@ fn requests_with_one_idempotency_key_are_executed_once() {
     let node = Node::start();
     let client = node.client().header("Idempotency-Key", "k1");
     let body = r#"{"username":"ann","password":"secret"}"#;
-    client.body("POST", "/users", body).is(201);
-    client.body("POST", "/users", body).is(201);
-    node.client().body("POST", "/users", body).fails(
+    client.body("POST", "/users", body).assert_status(201);
+    client.body("POST", "/users", body).assert_status(201);
+    node.client().body("POST", "/users", body).assert_error(
         409,
         "UserAlreadyExistsException",
         "Could not create new user",
@@ -294,7 +320,7 @@ fn requests_with_one_idempotency_key_are_executed_once() {
         "/users",
         r#"{"username":"bob","password":"secret"}"#,
     );
-    other.fails(
+    other.assert_error(
         422,
         "IllegalArgumentException",
         "The Idempotency-Key was used with another request",

@@ -12,28 +12,28 @@ fn node() -> Node {
     node
 }
 
-fn ask(client: &Client, method: &str, path: &str, body: &Value) -> Response {
+fn request(client: &Client, method: &str, path: &str, body: &Value) -> Response {
     let bytes = body.to_string().into_bytes();
     let body = (!body.is_null()).then_some(("application/json", bytes.as_slice()));
     client.absolute(method, &format!("/hearth/v1{path}"), body)
 }
 
 #[track_caller]
-fn entrust(client: &Client, name: &str, scopes: &[&str]) {
+fn grant_scopes(client: &Client, name: &str, scopes: &[&str]) {
     let path = format!("/users/{name}/rights");
-    ask(client, "PUT", &path, &json!({ "scopes": scopes })).is(200);
+    request(client, "PUT", &path, &json!({ "scopes": scopes })).assert_status(200);
 }
 
 fn as_mira(node: &Node) -> Client {
-    node.stranger().json().basic("mira", "secret")
+    node.anonymous_client().json().basic("mira", "secret")
 }
 
 #[test]
-fn an_assistant_does_what_his_scopes_allow() {
+fn a_delegated_administrator_is_limited_to_the_granted_scopes() {
     let node = node();
     let (admin, mira) = (node.client(), as_mira(&node));
     assert_eq!(mira.get("/users").status, 401);
-    entrust(&admin, "mira", &["users:write", "groups:read"]);
+    grant_scopes(&admin, "mira", &["users:write", "groups:read"]);
     assert_eq!(mira.get("/users").status, 200);
     assert_eq!(mira.delete("/users/ben").status, 200);
     let refused = mira.delete("/groups/Crew");
@@ -48,24 +48,24 @@ fn an_assistant_does_what_his_scopes_allow() {
         ),
     ] {
         let method = if path == "/keys" { "POST" } else { "PUT" };
-        assert_eq!(ask(&mira, method, path, &body).status, 403, "{path}");
+        assert_eq!(request(&mira, method, path, &body).status, 403, "{path}");
     }
-    ask(&admin, "DELETE", "/users/mira/rights", &Value::Null).is(200);
+    request(&admin, "DELETE", "/users/mira/rights", &Value::Null).assert_status(200);
     assert_eq!(mira.get("/users").status, 401);
     let log = crate::json(&node, "/logs/security");
     assert!(log.contains("made mira@example.org an assistant"), "{log}");
 }
 
 #[test]
-fn an_assistant_gives_others_no_more_than_he_has() {
+fn a_delegated_administrator_cannot_escalate_permissions() {
     let node = node();
     let (admin, mira) = (node.client(), as_mira(&node));
-    entrust(&admin, "mira", &["keys:write", "users:write"]);
-    entrust(&admin, "kim", &["rooms:write"]);
-    entrust(&mira, "ben", &["users:read"]);
+    grant_scopes(&admin, "mira", &["keys:write", "users:write"]);
+    grant_scopes(&admin, "kim", &["rooms:write"]);
+    grant_scopes(&mira, "ben", &["users:read"]);
     let rights = |name: &str, body: Value| {
         let path = format!("/users/{name}/rights");
-        ask(&mira, "PUT", &path, &body).status
+        request(&mira, "PUT", &path, &body).status
     };
     assert_eq!(rights("ben", json!({ "scopes": ["rooms:read"] })), 403);
     assert_eq!(rights("mira", json!({ "scopes": ["rooms:read"] })), 403);
@@ -78,13 +78,13 @@ fn an_assistant_gives_others_no_more_than_he_has() {
 }
 
 #[test]
-fn rights_are_listed_and_bad_ones_refused() {
+fn permissions_are_listed_and_invalid_ones_refused() {
     let node = node();
     let admin = node.client();
-    entrust(&admin, "mira", &["users:read"]);
+    grant_scopes(&admin, "mira", &["users:read"]);
     let body = json!({ "administrator": true });
-    ask(&admin, "PUT", "/users/ben/rights", &body).is(200);
-    let listed = ask(&admin, "GET", "/rights", &Value::Null).value();
+    request(&admin, "PUT", "/users/ben/rights", &body).assert_status(200);
+    let listed = request(&admin, "GET", "/rights", &Value::Null).value();
     let named = |entry: &Value| (entry["username"].clone(), entry["administrator"].clone());
     let listed: Vec<_> = listed["rights"]
         .as_array()
@@ -114,18 +114,23 @@ fn rights_are_listed_and_bad_ones_refused() {
         ("nobody", json!({ "scopes": ["users:read"] }), 404),
         ("nobody", json!({ "administrator": true }), 404),
     ] {
-        let answer = ask(&admin, "PUT", &format!("/users/{name}/rights"), &body);
-        assert_eq!(answer.status, status, "{name} {body}: {}", answer.text());
+        let response = request(&admin, "PUT", &format!("/users/{name}/rights"), &body);
+        assert_eq!(
+            response.status,
+            status,
+            "{name} {body}: {}",
+            response.text()
+        );
     }
 }
 
 #[test]
-fn the_console_shows_an_assistant_what_he_may_see_and_do() {
+fn the_console_shows_a_delegated_administrator_only_permitted_pages_and_forms() {
     let node = node();
     let mut admin = Browser::logged_in(&node);
-    let given = [("scope", "users:read"), ("scope", "rooms:write")];
+    let fields = [("scope", "users:read"), ("scope", "rooms:write")];
     let page = "user?name=mira&tab=rights";
-    assert_eq!(admin.submit(page, "entrust", &given).status, 303);
+    assert_eq!(admin.submit(page, "entrust", &fields).status, 303);
     assert!(admin.page(page).contains("users:read, rooms:write"));
     let mut mira = Browser::new(&node);
     assert_eq!(mira.log_in("mira", "secret").status, 303);
@@ -159,27 +164,27 @@ fn the_console_shows_an_assistant_what_he_may_see_and_do() {
         .iter()
         .map(|(name, value)| (name.as_str(), value.as_str()));
     let late: Vec<_> = hidden.chain([("name", "late"), ("owner", "ben")]).collect();
-    let answer = mira.send(&to, &late);
-    assert!(answer.header("location").unwrap().starts_with("login"));
+    let response = mira.send(&to, &late);
+    assert!(response.header("location").unwrap().starts_with("login"));
     assert_eq!(node.client().get("/chatrooms/late").status, 404);
 }
 
 #[test]
-fn the_console_makes_and_ends_keys() {
+fn the_console_creates_and_revokes_api_keys() {
     let node = node();
     let mut admin = Browser::logged_in(&node);
-    let given = [
+    let fields = [
         ("name", "portal"),
         ("scope", "users:read"),
         ("ends", "2999-12-31"),
     ];
-    let made = admin.submit("new-key", "create", &given);
+    let made = admin.submit("new-key", "create", &fields);
     assert_eq!(made.status, 200);
     let text = made.text();
     let secret = text.split("id=\"secret\">").nth(1).unwrap();
     let secret = secret.split('<').next().unwrap();
     let portal = node
-        .stranger()
+        .anonymous_client()
         .header("Authorization", &format!("Bearer {secret}"));
     assert_eq!(portal.get("/users").status, 200);
     let listed = admin.page("keys");

@@ -8,7 +8,9 @@ const CREATE: &str = "Could not create the channel";
 
 fn set(client: &Client, key: &str, value: &str) {
     let body = format!(r#"{{"key":"{key}","value":"{value}"}}"#);
-    client.body("POST", "/system/properties", &body).is(201);
+    client
+        .body("POST", "/system/properties", &body)
+        .assert_status(201);
 }
 
 fn post(client: &Client, name: &str, owner: &str) -> Response {
@@ -30,8 +32,8 @@ fn only_some_users_may_create_rooms() {
             "/groups",
             r#"{"name":"Some","description":"d","members":["fay"]}"#,
         )
-        .is(201);
-    post(&client, "old", "zoe").is(201);
+        .assert_status(201);
+    post(&client, "old", "zoe").assert_status(201);
     set(&client, "xmpp.muc.create.anyone", "true");
     set(
         &client,
@@ -40,7 +42,7 @@ fn only_some_users_may_create_rooms() {
     );
     set(&client, "xmpp.muc.sysadmin.jid", "root@other.example");
     let refused = |owner: &str| {
-        post(&client, "Tea", owner).fails(403, "NotAllowedException", CREATE, "tea");
+        post(&client, "Tea", owner).assert_error(403, "NotAllowedException", CREATE, "tea");
     };
     for owner in ["ann", "zoe@other.example", "bob@other.example", "Some"] {
         refused(owner);
@@ -49,29 +51,29 @@ fn only_some_users_may_create_rooms() {
         .into_iter()
         .enumerate()
     {
-        post(&client, &format!("r{n}"), owner).is(201);
+        post(&client, &format!("r{n}"), owner).assert_status(201);
     }
     set(&client, "xmpp.muc.create.all-registered", "TRUE");
-    post(&client, "tea", "ann").is(201);
-    refused_again(&client);
+    post(&client, "tea", "ann").assert_status(201);
+    assert_put_and_bulk_refused(&client);
     // Existing rooms can still be changed.
-    post(&client, "old", "zoe").is(201);
+    post(&client, "old", "zoe").assert_status(201);
     client
         .body(
             "PUT",
             "/chatrooms/old",
             r#"{"roomName":"old","owners":["zoe"]}"#,
         )
-        .is(200);
+        .assert_status(200);
 }
 
-fn refused_again(client: &Client) {
+fn assert_put_and_bulk_refused(client: &Client) {
     let put = client.body(
         "PUT",
         "/chatrooms/mug",
         r#"{"roomName":"mug","owners":["zoe"]}"#,
     );
-    put.fails(
+    put.assert_error(
         403,
         "NotAllowedException",
         "Could not update the channel",
@@ -82,7 +84,7 @@ fn refused_again(client: &Client) {
         "/chatrooms/bulk",
         r#"{"chatRooms":[{"roomName":"mug","owners":["zoe"]},{"roomName":"jug","owners":["ann"]}]}"#,
     );
-    bulk.says(
+    bulk.assert_body(
         r#"{"success":[{"roomName":"jug","resultType":"Success","message":"Room was successfully created"}],"failure":[{"roomName":"mug","resultType":"Failure","message":"Room creation failed due to NotAllowedException: null"}],"other":[]}"#,
     );
 }
@@ -92,16 +94,16 @@ fn names_of_destroyed_rooms_can_be_reserved() {
     let node = Node::start();
     let client = node.client();
     set(&client, "xmpp.muc.room.retireOnDeletion", "true");
-    post(&client, "tea", "ann").is(201);
-    client.delete("/chatrooms/tea").is(200);
-    post(&client, "tea", "ann").fails(403, "NotAllowedException", CREATE, "tea");
+    post(&client, "tea", "ann").assert_status(201);
+    client.delete("/chatrooms/tea").assert_status(200);
+    post(&client, "tea", "ann").assert_error(403, "NotAllowedException", CREATE, "tea");
     client
         .body(
             "POST",
             "/chatrooms?servicename=other",
             r#"{"roomName":"tea"}"#,
         )
-        .is(201);
+        .assert_status(201);
 }
 
 #[test]
@@ -114,19 +116,19 @@ fn creating_missing_services_can_be_disabled() {
         "false",
     );
     for (method, path) in [("POST", "/chatrooms"), ("PUT", "/chatrooms/tea")] {
-        let answer = client.body(
+        let response = client.body(
             method,
             &format!("{path}?servicename=Nowhere"),
             r#"{"roomName":"tea"}"#,
         );
-        answer.fails(
+        response.assert_error(
             404,
             "MUCServiceNotFoundException",
             "Chat service does not exist or is not accessible.",
             "Nowhere",
         );
     }
-    post(&client, "tea", "ann").is(201);
+    post(&client, "tea", "ann").assert_status(201);
     assert_eq!(
         client.json().get("/chatservices").value()["chatService"]
             .as_array()
@@ -141,7 +143,7 @@ fn a_bulk_request_with_one_idempotency_key_is_executed_once() {
     let client = node.client().json().header("Idempotency-Key", "k");
     let body = r#"{"chatRooms":[{"roomName":"tea"},{"roomName":"a b"}]}"#;
     let first = client.body("POST", "/chatrooms/bulk", body);
-    node.client().delete("/chatrooms/tea").is(200);
+    node.client().delete("/chatrooms/tea").assert_status(200);
     assert_eq!(
         client.body("POST", "/chatrooms/bulk", body).text(),
         first.text()
@@ -155,27 +157,33 @@ fn changes_are_in_the_audit_log() {
     let client = node.client();
     client
         .body("POST", "/groups", r#"{"name":"Crew","description":"d"}"#)
-        .is(201);
+        .assert_status(201);
     client
         .body(
             "POST",
             "/chatservices",
             r#"{"serviceName":"chat","description":"For talk"}"#,
         )
-        .is(201);
+        .assert_status(201);
     let room = r#"{"roomName":"tea","subject":"Green?","naturalName":"Tea Room","description":"Leaves","maxUsers":3,"password":"hidden-word","owners":["ann"]}"#;
-    client.body("POST", "/chatrooms", room).is(201);
-    client.body("PUT", "/chatrooms/tea", room).is(200);
-    client.post("/chatrooms/tea/members/bob").is(201);
-    client.post("/chatrooms/tea/members/nobody@").fails(
+    client.body("POST", "/chatrooms", room).assert_status(201);
+    client
+        .body("PUT", "/chatrooms/tea", room)
+        .assert_status(200);
+    client.post("/chatrooms/tea/members/bob").assert_status(201);
+    client.post("/chatrooms/tea/members/nobody@").assert_error(
         400,
         "IllegalArgumentException",
         "Unable to parse value as jid: nobody@",
         "tea",
     );
-    client.post("/chatrooms/tea/admins/group/Crew").is(201);
-    client.delete("/chatrooms/tea/members/bob").is(200);
-    client.delete("/chatrooms/tea/members/bob").fails(
+    client
+        .post("/chatrooms/tea/admins/group/Crew")
+        .assert_status(201);
+    client
+        .delete("/chatrooms/tea/members/bob")
+        .assert_status(200);
+    client.delete("/chatrooms/tea/members/bob").assert_error(
         409,
         "NotAllowedException",
         "Could not delete affiliation",
@@ -187,10 +195,10 @@ fn changes_are_in_the_audit_log() {
             "/chatrooms/tea/members",
             r#"{"members":["cid","dan"]}"#,
         )
-        .is(201);
+        .assert_status(201);
     client
         .body("POST", "/chatrooms/tea/invite/bob", "{}")
-        .is(200);
+        .assert_status(200);
     assert_eq!(
         client
             .body(
@@ -201,12 +209,12 @@ fn changes_are_in_the_audit_log() {
             .status,
         200
     );
-    client.delete("/chatrooms/tea").is(200);
+    client.delete("/chatrooms/tea").assert_status(200);
     let log = client.json().get("/logs/security");
     assert!(!log.text().contains("hidden-word"));
     let log = log.value();
     let entries = log["logs"].as_array().unwrap();
-    let said: Vec<&str> = entries
+    let summaries: Vec<&str> = entries
         .iter()
         .filter_map(|entry| entry["summary"].as_str())
         .collect();
@@ -223,7 +231,7 @@ fn changes_are_in_the_audit_log() {
         "created MUC service chat",
         "created new group Crew",
     ];
-    assert_eq!(said[..expected.len()], expected);
+    assert_eq!(summaries[..expected.len()], expected);
     let details = |n: usize| entries[n]["details"].as_str().unwrap_or_default();
     let about = "subject = Green?\nroomdesc = Leaves\nroomname = Tea Room\nmaxusers = 3\nvia REST API from 127.0.0.1";
     assert_eq!((details(7), details(8)), (about, about));

@@ -10,8 +10,8 @@ const DIFFERENT: &str =
     "Could not update the channel. The room name is different to the entity room name.";
 
 #[track_caller]
-fn no_service(answer: &Response, name: &str) {
-    answer.fails(
+fn assert_service_not_found(response: &Response, name: &str) {
+    response.assert_error(
         404,
         "MUCServiceNotFoundException",
         "Chat service does not exist or is not accessible.",
@@ -20,8 +20,8 @@ fn no_service(answer: &Response, name: &str) {
 }
 
 #[track_caller]
-fn no_room(answer: &Response, name: &str) {
-    answer.fails(
+fn assert_room_not_found(response: &Response, name: &str) {
+    response.assert_error(
         404,
         "RoomNotFoundException",
         "Chat room does not exist or is not accessible.",
@@ -83,25 +83,39 @@ fn with_group() -> (Node, Client) {
             "/groups",
             r#"{"name":"Brewers","description":"d","members":["fay","cid"]}"#,
         )
-        .is(201);
+        .assert_status(201);
     (node, client)
 }
 
 #[test]
 fn a_room_reads_back_as_it_was_written_in_both_formats() {
     let (_node, client) = with_group();
-    post(&client, FULL_JSON).is(201);
-    client.clone().json().get("/chatrooms/tea").says(FULL_JSON);
-    client.clone().xml().get("/chatrooms/tea").says(&full_xml());
-    client.delete("/chatrooms/tea").is(200);
-    post(&client, &full_xml()).is(201);
+    post(&client, FULL_JSON).assert_status(201);
+    client
+        .clone()
+        .json()
+        .get("/chatrooms/tea")
+        .assert_body(FULL_JSON);
+    client
+        .clone()
+        .xml()
+        .get("/chatrooms/tea")
+        .assert_body(&full_xml());
+    client.delete("/chatrooms/tea").assert_status(200);
+    post(&client, &full_xml()).assert_status(201);
     client
         .clone()
         .json()
         .get("/chatrooms/TEA?servicename=CONFERENCE")
-        .says(FULL_JSON);
-    client.body("PUT", "/chatrooms/tea", &full_xml()).is(200);
-    client.clone().json().get("/chatrooms/tea").says(FULL_JSON);
+        .assert_body(FULL_JSON);
+    client
+        .body("PUT", "/chatrooms/tea", &full_xml())
+        .assert_status(200);
+    client
+        .clone()
+        .json()
+        .get("/chatrooms/tea")
+        .assert_body(FULL_JSON);
     let expanded = FULL_JSON.replace(
         r#""dan@example.org"]"#,
         r#""dan@example.org","fay@example.org"]"#,
@@ -110,23 +124,23 @@ fn a_room_reads_back_as_it_was_written_in_both_formats() {
         .clone()
         .json()
         .get("/chatrooms/tea?expandGroups=TRUE")
-        .says(&expanded);
+        .assert_body(&expanded);
     let list = format!(
         "{PROLOG}<chatRooms>{}</chatRooms>",
         full_xml().strip_prefix(PROLOG).unwrap()
     );
-    client.clone().xml().get("/chatrooms").says(&list);
+    client.clone().xml().get("/chatrooms").assert_body(&list);
     client
         .json()
         .get("/chatrooms")
-        .says(&format!(r#"{{"chatRooms":[{FULL_JSON}]}}"#));
+        .assert_body(&format!(r#"{{"chatRooms":[{FULL_JSON}]}}"#));
 }
 
 #[test]
 fn the_old_form_of_lists_is_read() {
     let (_node, client) = with_group();
     let old = r#"{"roomName":"tea","naturalName":"Tea","maxUsers":"12","persistent":"true","owners":{"owner":"ann@example.org"},"admins":{"admin":["bob@example.org","cid@example.org"]},"members":null,"outcasts":{},"broadcastPresenceRoles":{"broadcastPresenceRole":["moderator"]},"memberGroups":{"memberGroup":"Brewers"}}"#;
-    post(&client, old).is(201);
+    post(&client, old).assert_status(201);
     let room = room(&client, "tea");
     assert_eq!(
         room["admins"],
@@ -142,10 +156,10 @@ fn the_old_form_of_lists_is_read() {
 #[test]
 fn missing_fields_are_reset() {
     let (_node, client) = with_group();
-    post(&client, FULL_JSON).is(201);
+    post(&client, FULL_JSON).assert_status(201);
     client
         .body("PUT", "/chatrooms/tea", r#"{"roomName":"TEA"}"#)
-        .is(200);
+        .assert_status(200);
     let mut room = room(&client, "tea");
     assert_eq!(
         room["creationDate"], 1_935_648_000_510_i64,
@@ -169,14 +183,14 @@ fn odd_values_become_defaults() {
         &client,
         r#"{"roomName":"tea","maxUsers":-5,"allowPM":"JUNK","password":"","unknown":1}"#,
     )
-    .is(201);
+    .assert_status(201);
     let tea = room(&client, "tea");
     assert_eq!(
         (&tea["maxUsers"], &tea["allowPM"], &tea["password"]),
         (&0.into(), &"anyone".into(), &"".into())
     );
     let names = r#"{"roomName":"tea","owners":["Ann","ann.example","Brewers"],"admins":["BOB@Example.org/desk"],"members":["adnmqp8=@example.org"],"adminGroups":["cid"]}"#;
-    post(&client, names).is(201);
+    post(&client, names).assert_status(201);
     let tea = room(&client, "tea");
     assert_eq!(
         tea["owners"],
@@ -197,12 +211,12 @@ fn post_replaces_and_put_creates() {
         &client,
         r#"{"roomName":"tea","naturalName":"One","owners":["ann"],"members":["bob"]}"#,
     )
-    .is(201);
+    .assert_status(201);
     post(
         &client,
         r#"{"roomName":"tea","naturalName":"Two","owners":["bob"]}"#,
     )
-    .is(201);
+    .assert_status(201);
     let tea = room(&client, "tea");
     assert_eq!(
         (&tea["naturalName"], &tea["owners"]),
@@ -210,14 +224,14 @@ fn post_replaces_and_put_creates() {
     );
     client
         .body("PUT", "/chatrooms/mug", r#"{"roomName":"mug"}"#)
-        .is(200);
+        .assert_status(200);
     assert_eq!(client.get("/chatrooms/mug").status, 200);
     client
         .body("PUT", "/chatrooms/bulk", r#"{"roomName":"bulk"}"#)
-        .is(200);
+        .assert_status(200);
     assert_eq!(client.get("/chatrooms/bulk").status, 200);
-    client.delete("/chatrooms/bulk").is(200);
-    no_room(&client.get("/chatrooms/bulk"), "bulk");
+    client.delete("/chatrooms/bulk").assert_status(200);
+    assert_room_not_found(&client.get("/chatrooms/bulk"), "bulk");
 }
 
 #[test]
@@ -230,14 +244,14 @@ fn a_missing_service_is_created_unless_that_is_turned_off() {
             "/chatrooms?servicename=Chat.example.org",
             r#"{"roomName":"tea"}"#,
         )
-        .is(201);
+        .assert_status(201);
     client
         .body(
             "PUT",
             "/chatrooms/mug?servicename=chat",
             r#"{"roomName":"mug"}"#,
         )
-        .is(200);
+        .assert_status(200);
     assert_eq!(names(&client, "?servicename=CHAT&type=all"), ["mug", "tea"]);
     let chat = &client.clone().json().get("/chatservices").value()["chatService"][0];
     assert_eq!(
@@ -266,17 +280,20 @@ fn conflicting_affiliations_are_refused() {
         r#"{"roomName":"Tea","admins":["admin@example.org"]}"#,
     ];
     for body in twice {
-        post(&client.clone().json(), body).fails(409, "NotAllowedException", CREATE, "tea");
-        client
-            .body("PUT", "/chatrooms/TEA", body)
-            .fails(409, "NotAllowedException", UPDATE, "tea");
+        post(&client.clone().json(), body).assert_error(409, "NotAllowedException", CREATE, "tea");
+        client.body("PUT", "/chatrooms/TEA", body).assert_error(
+            409,
+            "NotAllowedException",
+            UPDATE,
+            "tea",
+        );
     }
-    no_room(&client.get("/chatrooms/Tea"), "tea");
+    assert_room_not_found(&client.get("/chatrooms/Tea"), "tea");
     post(
         &client,
         r#"{"roomName":"tea","ownerGroups":["Brewers"],"memberGroups":["Brewers"]}"#,
     )
-    .is(201);
+    .assert_status(201);
     assert_eq!(
         room(&client, "tea")["memberGroups"],
         serde_json::json!(["Brewers"])
@@ -299,7 +316,7 @@ fn a_user_named_without_a_domain_keeps_the_highest_affiliation() {
         ),
     ] {
         let body = format!(r#"{{"roomName":"tea","naturalName":"n","description":"d",{lists}}}"#);
-        post(&client, &body).is(201);
+        post(&client, &body).assert_status(201);
         let tea = room(&client, "tea");
         let found = ["owners", "admins", "members", "outcasts"].map(|list| tea[list].clone());
         let none = serde_json::json!([]);
@@ -314,7 +331,7 @@ fn roles_are_read_in_any_letter_case() {
     let client = node.client().json();
     let roles = r#"["Moderator","Participant","VISITOR"]"#;
     let body = format!(r#"{{"roomName":"tea","broadcastPresenceRoles":{roles}}}"#);
-    post(&client, &body).is(201);
+    post(&client, &body).assert_status(201);
     let roles = serde_json::json!(["moderator", "participant", "visitor"]);
     assert_eq!(room(&client, "tea")["broadcastPresenceRoles"], roles);
 }
@@ -328,7 +345,7 @@ fn owners_that_differ_only_in_their_resource_are_one() {
         &client,
         &format!(r#"{{"roomName":"tea","owners":{owners}}}"#),
     )
-    .is(201);
+    .assert_status(201);
     let tea = room(&client, "tea");
     assert_eq!(tea["owners"], serde_json::json!(["ann@example.org"]));
 }
@@ -341,13 +358,13 @@ fn a_date_may_lack_seconds_in_json_and_be_unreadable_in_xml() {
         &client,
         r#"{"roomName":"tea","creationDate":"2014-02-12T15:52Z"}"#,
     )
-    .is(201);
+    .assert_status(201);
     let created = |name: &str| room(&client, name)["creationDate"].as_i64().unwrap();
     assert_eq!(created("tea"), 1_392_220_320_000);
     let now = created("tea").max(1_750_000_000_000);
     let date = "<creationDate>Wed, 12 Feb 2014 15:52:37 GMT</creationDate>";
     let mug = format!("<chatRoom><roomName>mug</roomName>{date}</chatRoom>");
-    post(&client, &mug).is(201);
+    post(&client, &mug).assert_status(201);
     assert!(created("mug") > now, "it was created now");
 }
 
@@ -355,8 +372,8 @@ fn a_date_may_lack_seconds_in_json_and_be_unreadable_in_xml() {
 fn bad_rooms_are_refused() {
     let node = Node::start();
     let client = node.client();
-    let illegal = |answer: Response, message: &str, about: &str| {
-        answer.fails(400, "IllegalArgumentException", message, about);
+    let illegal = |response: Response, message: &str, about: &str| {
+        response.assert_error(400, "IllegalArgumentException", message, about);
     };
     illegal(
         post(
@@ -428,7 +445,7 @@ fn bad_rooms_are_refused() {
 }
 
 #[test]
-fn a_room_is_not_renamed() {
+fn a_room_cannot_be_renamed() {
     let node = Node::start();
     let client = node.client();
     for (path, body, about) in [
@@ -441,9 +458,12 @@ fn a_room_is_not_renamed() {
         ),
         ("/chatrooms/a%20b", r#"{"roomName":"a b"}"#, "a b"),
     ] {
-        client
-            .body("PUT", path, body)
-            .fails(400, "IllegalArgumentException", DIFFERENT, about);
+        client.body("PUT", path, body).assert_error(
+            400,
+            "IllegalArgumentException",
+            DIFFERENT,
+            about,
+        );
     }
     assert_eq!(client.send("PUT", "/chatrooms/tea", None).status, 400);
 }
@@ -464,25 +484,25 @@ fn unknown_rooms_and_services_are_not_found() {
     ];
     for path in below {
         for accept in [client.clone().json(), client.clone().xml()] {
-            no_service(
+            assert_service_not_found(
                 &accept.get(&format!("/chatrooms/Tea{path}?servicename=Nowhere")),
                 "Nowhere",
             );
-            no_service(
+            assert_service_not_found(
                 &accept.get(&format!("/chatrooms/Tea{path}?servicename=")),
                 "",
             );
-            no_room(&accept.get(&format!("/chatrooms/Tea{path}")), "tea");
-            no_room(&accept.get(&format!("/chatrooms/a%20b{path}")), "a b");
+            assert_room_not_found(&accept.get(&format!("/chatrooms/Tea{path}")), "tea");
+            assert_room_not_found(&accept.get(&format!("/chatrooms/a%20b{path}")), "a b");
         }
     }
-    no_service(&client.get("/chatrooms?servicename="), "");
-    no_service(
+    assert_service_not_found(&client.get("/chatrooms?servicename="), "");
+    assert_service_not_found(
         &client.delete("/chatrooms/tea?servicename=nowhere"),
         "nowhere",
     );
-    no_room(&client.delete("/chatrooms/TEA"), "tea");
-    no_room(&client.delete("/chatrooms/a%20b"), "a b");
+    assert_room_not_found(&client.delete("/chatrooms/TEA"), "tea");
+    assert_room_not_found(&client.delete("/chatrooms/a%20b"), "a b");
     assert_eq!(client.send("HEAD", "/chatrooms/tea", None).status, 404);
     for path in [
         "/chatrooms/tea/member/x/y",
@@ -517,7 +537,10 @@ fn unknown_rooms_and_services_are_not_found() {
 fn rooms_are_listed_by_type_and_name() {
     let node = Node::start();
     let client = node.client();
-    client.json().get("/chatrooms").says(r#"{"chatRooms":[]}"#);
+    client
+        .json()
+        .get("/chatrooms")
+        .assert_body(r#"{"chatRooms":[]}"#);
     for (name, natural, public) in [
         ("tea", "Green Leaves", true),
         ("mug", "Tea Cups", true),
@@ -526,7 +549,7 @@ fn rooms_are_listed_by_type_and_name() {
     ] {
         let body =
             format!(r#"{{"roomName":"{name}","naturalName":"{natural}","publicRoom":{public}}}"#);
-        post(&node.client(), &body).is(201);
+        post(&node.client(), &body).assert_status(201);
     }
     let client = node.client();
     for (query, expected) in [
@@ -553,13 +576,13 @@ fn thousands_of_rooms_are_listed_completely() {
         .map(|n| format!(r#"{{"roomName":"r{n:04}","publicRoom":{}}}"#, n % 2 == 0))
         .collect();
     for part in rooms.chunks(500) {
-        let answer = client.clone().json().body(
+        let response = client.clone().json().body(
             "POST",
             "/chatrooms/bulk",
             &format!(r#"{{"chatRooms":[{}]}}"#, part.join(",")),
         );
         assert_eq!(
-            answer.value()["success"].as_array().map(Vec::len),
+            response.value()["success"].as_array().map(Vec::len),
             Some(500)
         );
     }
@@ -582,17 +605,17 @@ fn thousands_of_rooms_are_listed_completely() {
 fn a_destroyed_room_is_gone() {
     let node = Node::start();
     let client = node.client();
-    post(&client, r#"{"roomName":"tea"}"#).is(201);
-    client.delete("/chatrooms/tea").is(200);
-    no_room(&client.get("/chatrooms/tea"), "tea");
-    post(&client, r#"{"roomName":"tea"}"#).is(201);
+    post(&client, r#"{"roomName":"tea"}"#).assert_status(201);
+    client.delete("/chatrooms/tea").assert_status(200);
+    assert_room_not_found(&client.get("/chatrooms/tea"), "tea");
+    post(&client, r#"{"roomName":"tea"}"#).assert_status(201);
 }
 
 #[test]
 fn an_empty_room_has_no_occupants_and_no_history() {
     let node = Node::start();
     let client = node.client();
-    post(&client, r#"{"roomName":"tea"}"#).is(201);
+    post(&client, r#"{"roomName":"tea"}"#).assert_status(201);
     for (path, xml, json) in [
         ("participants", "<participants/>", r#"{"participants":[]}"#),
         ("occupants", "<occupants/>", r#"{"occupants":[]}"#),
@@ -602,12 +625,12 @@ fn an_empty_room_has_no_occupants_and_no_history() {
             .clone()
             .xml()
             .get(&format!("/chatrooms/tea/{path}"))
-            .says(&format!("{PROLOG}{xml}"));
+            .assert_body(&format!("{PROLOG}{xml}"));
         client
             .clone()
             .json()
             .get(&format!("/chatrooms/tea/{path}"))
-            .says(json);
+            .assert_body(json);
     }
 }
 
@@ -616,16 +639,16 @@ fn many_rooms_are_created_in_one_request() {
     let node = Node::start();
     let client = node.client();
     let body = r#"{"chatRooms":[{"roomName":"Tea"},{"roomName":"mug","owners":["a@x.org","b@x.org"],"admins":["a@x.org"],"members":["b@x.org"]},{"roomName":"a b"},{},{"roomName":"pot","broadcastPresenceRoles":["x"]},{"roomName":"tea","naturalName":"Again"},{"roomName":"jug","members":["@x"]}]}"#;
-    client.clone().json().body("POST", "/chatrooms/bulk", body).says(
+    client.clone().json().body("POST", "/chatrooms/bulk", body).assert_body(
         r#"{"success":[{"roomName":"tea","resultType":"Success","message":"Room was successfully created"},{"roomName":"tea","resultType":"Success","message":"Room was successfully created"}],"failure":[{"roomName":"mug","resultType":"Failure","message":"Room creation failed due to ConflictException: The requested room defines duplicate affiliations for the following entities: a@x.org, b@x.org"},{"roomName":"a b","resultType":"Failure","message":"Room creation failed due to IllegalArgumentException: not a legal name of a chat room: a b"},{"resultType":"Failure","message":"Room creation failed due to IllegalArgumentException: roomName is missing"},{"roomName":"pot","resultType":"Failure","message":"Room creation failed due to IllegalArgumentException: not a role: x"},{"roomName":"jug","resultType":"Failure","message":"Room creation failed due to IllegalArgumentException: Unable to parse value as jid: @x"}],"other":[]}"#,
     );
     assert_eq!(room(&client, "tea")["naturalName"], "Again");
-    let answer = client.body(
+    let response = client.body(
         "POST",
         "/chatrooms/bulk",
         "<chatRooms><chatRoom><roomName>pot</roomName></chatRoom></chatRooms>",
     );
-    answer.says(&format!(
+    response.assert_body(&format!(
         "{PROLOG}<results><success><result><roomName>pot</roomName><resultType>Success</resultType><message>Room was successfully created</message>\
          </result></success><failure/><other/></results>"
     ));
@@ -639,7 +662,7 @@ fn many_rooms_are_created_in_one_request() {
             .clone()
             .json()
             .body("POST", "/chatrooms/bulk", body)
-            .says(r#"{"success":[],"failure":[],"other":[]}"#);
+            .assert_body(r#"{"success":[],"failure":[],"other":[]}"#);
     }
     assert_eq!(
         client
@@ -666,11 +689,14 @@ fn rooms_survive_a_restart() {
     let node = Node::start_on(data.path());
     node.client()
         .body("POST", "/groups", r#"{"name":"Brewers","description":"d"}"#)
-        .is(201);
-    post(&node.client(), FULL_JSON).is(201);
+        .assert_status(201);
+    post(&node.client(), FULL_JSON).assert_status(201);
     node.kill();
     let node = Node::start_on(data.path());
-    node.client().json().get("/chatrooms/tea").says(FULL_JSON);
+    node.client()
+        .json()
+        .get("/chatrooms/tea")
+        .assert_body(FULL_JSON);
 }
 
 #[test]
@@ -678,20 +704,20 @@ fn affiliations_follow_accounts_and_groups() {
     let (node, client) = with_group();
     client
         .body("POST", "/users", r#"{"username":"ann","password":"p"}"#)
-        .is(201);
+        .assert_status(201);
     client
         .body("POST", "/users", r#"{"username":"bob","password":"p"}"#)
-        .is(201);
+        .assert_status(201);
     post(
         &client,
         r#"{"roomName":"tea","owners":["ann"],"members":["bob"],"memberGroups":["Brewers"]}"#,
     )
-    .is(201);
+    .assert_status(201);
     client
         .body("PUT", "/users/ann", r#"{"username":"zoe"}"#)
-        .is(200);
-    client.delete("/users/bob").is(200);
-    client.delete("/groups/Brewers").is(200);
+        .assert_status(200);
+    client.delete("/users/bob").assert_status(200);
+    client.delete("/groups/Brewers").assert_status(200);
     let tea = room(&node.client(), "tea");
     assert_eq!(
         (&tea["owners"], &tea["members"], &tea["memberGroups"]),
@@ -711,12 +737,14 @@ fn a_room_whose_only_owner_is_deleted_belongs_to_the_first_administrator() {
     let owners = |name: &str| room(&node.client(), name)["owners"].clone();
     for (name, owner) in [("tea", "ann"), ("mug", "bob")] {
         let body = format!(r#"{{"roomName":"{name}","owners":["{owner}"]}}"#);
-        post(&client, &body).is(201);
+        post(&client, &body).assert_status(201);
     }
-    client.delete("/users/ann").is(200);
+    client.delete("/users/ann").assert_status(200);
     assert_eq!(owners("tea"), serde_json::json!(["admin@example.org"]));
     let admins = r#"{"key":"admin.authorizedJIDs","value":"bob@example.org,zoe@example.org"}"#;
-    client.body("POST", "/system/properties", admins).is(201);
-    client.delete("/users/bob").is(200);
+    client
+        .body("POST", "/system/properties", admins)
+        .assert_status(201);
+    client.delete("/users/bob").assert_status(200);
     assert_eq!(owners("mug"), serde_json::json!(["zoe@example.org"]));
 }

@@ -2,7 +2,7 @@
 
 use cluster_tests::Node;
 
-use crate::{PROLOG, json, refused, users};
+use crate::{PROLOG, assert_refused, json, users};
 
 const ILLEGAL: &str = "IllegalArgumentException";
 const UNKNOWN: &str = "UserNotFoundException";
@@ -12,7 +12,7 @@ const UPDATE: &str = "Could not update the roster";
 fn add(node: &Node, body: &str) {
     node.client()
         .body("POST", "/users/mira/roster", body)
-        .is(201);
+        .assert_status(201);
 }
 
 fn roster(node: &Node) -> String {
@@ -25,7 +25,7 @@ fn a_contact_is_added_and_read_in_both_forms() {
     users(&node, &["mira"]);
     node.client()
         .get("/users/mira/roster")
-        .says(&format!("{PROLOG}<roster/>"));
+        .assert_body(&format!("{PROLOG}<roster/>"));
     add(
         &node,
         r#"{"jid":"Tobias@example.org/phone","nickname":"Tobi","subscriptionType":"3","groups":["Crew","Crew","A"]}"#,
@@ -35,17 +35,17 @@ fn a_contact_is_added_and_read_in_both_forms() {
     let ann = "<rosterItem><jid>ann@else.org</jid><subscriptionType>0</subscriptionType><groups/></rosterItem>";
     node.client()
         .get("/users/MIRA/roster")
-        .says(&format!("{PROLOG}<roster>{ann}{tobias}</roster>"));
+        .assert_body(&format!("{PROLOG}<roster>{ann}{tobias}</roster>"));
     let ann = r#"{"jid":"ann@else.org","subscriptionType":0,"groups":[]}"#;
     let tobias = r#"{"jid":"tobias@example.org","nickname":"Tobi","subscriptionType":3,"groups":["Crew","A"]}"#;
     node.client()
         .json()
         .get("/users/mira/roster")
-        .says(&format!(r#"{{"rosterItem":[{ann},{tobias}]}}"#));
+        .assert_body(&format!(r#"{{"rosterItem":[{ann},{tobias}]}}"#));
 }
 
 #[test]
-fn contacts_are_taken_as_other_clients_send_them() {
+fn roster_items_are_accepted_in_the_forms_that_other_clients_send() {
     let node = Node::start();
     users(&node, &["mira"]);
     // A client in PHP, and one in C#.
@@ -72,7 +72,7 @@ fn an_empty_nickname_becomes_the_contacts_own_name() {
             "/users",
             r#"{"username":"bob","password":"x","name":"Bob Holt"}"#,
         )
-        .is(201);
+        .assert_status(201);
     add(
         &node,
         r#"{"jid":"bob@example.org","nickname":"","subscriptionType":1}"#,
@@ -107,7 +107,7 @@ fn bad_contacts_are_refused() {
             "/groups",
             r#"{"name":"Team","members":["mira","ann"],"shared":true}"#,
         )
-        .is(201);
+        .assert_status(201);
     add(&node, r#"{"jid":"bob@example.org"}"#);
     let owner = |name| (404, UNKNOWN, "Could not get user roster", name);
     let null = (400, ILLEGAL, "JID is null", "JID");
@@ -116,7 +116,7 @@ fn bad_contacts_are_refused() {
         r#"{{"jid":"c@example.org","nickname":"{}"}}"#,
         "x".repeat(256)
     );
-    refused(
+    assert_refused(
         &node,
         &[
             ("GET", "/users/nobody/roster", "", owner("nobody")),
@@ -203,7 +203,7 @@ fn bad_contacts_are_refused() {
 }
 
 #[test]
-fn an_update_leaves_what_it_does_not_name_but_the_subscription() {
+fn an_update_keeps_omitted_fields_except_the_subscription() {
     let node = Node::start();
     users(&node, &["mira"]);
     add(
@@ -235,7 +235,7 @@ fn an_update_leaves_what_it_does_not_name_but_the_subscription() {
     for (body, expected) in cases {
         node.client()
             .body("PUT", "/users/mira/roster/BOB@example.org%2Fphone", body)
-            .is(200);
+            .assert_status(200);
         assert_eq!(
             roster(&node),
             format!(r#"{{"rosterItem":[{{"jid":"bob@example.org",{expected}}}]}}"#),
@@ -248,7 +248,7 @@ fn an_update_leaves_what_it_does_not_name_but_the_subscription() {
             "/users/mira/roster/bob@example.org",
             r#"{"subscriptionType":-1}"#,
         )
-        .is(200);
+        .assert_status(200);
     assert_eq!(roster(&node), r#"{"rosterItem":[]}"#);
 }
 
@@ -262,7 +262,7 @@ fn bad_changes_of_contacts_are_refused() {
             "/groups",
             r#"{"name":"Team","members":["mira","ann"],"shared":true}"#,
         )
-        .is(201);
+        .assert_status(201);
     add(&node, r#"{"jid":"bob@example.org","nickname":"B"}"#);
     let (bob, ann, cyd) = (
         "/users/mira/roster/bob@example.org",
@@ -279,7 +279,7 @@ fn bad_changes_of_contacts_are_refused() {
             jid,
         )
     };
-    refused(
+    assert_refused(
         &node,
         &[
             (
@@ -354,13 +354,13 @@ fn bad_changes_of_contacts_are_refused() {
     assert!(roster(&node).contains(r#""nickname":"B""#));
     node.client()
         .delete("/users/mira/roster/Bob@example.org")
-        .is(200);
+        .assert_status(200);
     assert!(!roster(&node).contains("bob"));
     assert_eq!(node.client().get(bob).status, 405);
 }
 
 #[test]
-fn shared_groups_make_contacts_on_both_sides() {
+fn shared_groups_add_roster_items_on_both_sides() {
     let node = Node::start();
     users(&node, &["mira", "ann"]);
     add(
@@ -373,7 +373,7 @@ fn shared_groups_make_contacts_on_both_sides() {
             "/groups",
             r#"{"name":"Team","admins":["mira"],"members":["ann","x@else.org"],"shared":true}"#,
         )
-        .is(201);
+        .assert_status(201);
     let ann = r#"{"jid":"ann@example.org","nickname":"A","subscriptionType":3,"groups":["Mine"]}"#;
     let x = r#"{"jid":"x@else.org","nickname":"x@else.org","subscriptionType":3,"groups":[]}"#;
     assert_eq!(roster(&node), format!(r#"{{"rosterItem":[{ann},{x}]}}"#));
@@ -389,7 +389,7 @@ fn shared_groups_make_contacts_on_both_sides() {
             "/users/mira/roster/x@else.org",
             r#"{"nickname":"X","groups":["Team","Far"]}"#,
         )
-        .is(200);
+        .assert_status(200);
     assert!(
         roster(&node).contains(
             r#"{"jid":"x@else.org","nickname":"X","subscriptionType":3,"groups":["Far"]}"#
@@ -397,7 +397,7 @@ fn shared_groups_make_contacts_on_both_sides() {
     );
     node.client()
         .body("PUT", "/groups/Team", r#"{"shared":false}"#)
-        .is(200);
+        .assert_status(200);
     let ann = ann.replace(":3", ":1");
     assert_eq!(
         roster(&node),
@@ -413,7 +413,9 @@ fn contacts_from_shared_groups_have_the_names_of_their_accounts() {
     let node = Node::start();
     users(&node, &["mira", "ann"]);
     let group = r#"{"name":"Team","members":["mira","ann","ghost"],"shared":true}"#;
-    node.client().body("POST", "/groups", group).is(201);
+    node.client()
+        .body("POST", "/groups", group)
+        .assert_status(201);
     let listed = |nickname: &str| {
         format!(
             r#"{{"rosterItem":[{{"jid":"ann@example.org","nickname":"{nickname}","subscriptionType":3,"groups":[]}}]}}"#
@@ -422,10 +424,12 @@ fn contacts_from_shared_groups_have_the_names_of_their_accounts() {
     // A member without an account is not listed.
     assert_eq!(roster(&node), listed("ann"));
     let named = r#"{"name":"Ann <4>"}"#;
-    node.client().body("PUT", "/users/ann", named).is(200);
+    node.client()
+        .body("PUT", "/users/ann", named)
+        .assert_status(200);
     assert_eq!(roster(&node), listed("Ann <4>"));
     // So it can be added.
     let ghost = "/users/mira/roster/ghost@example.org";
-    node.client().delete(ghost).is(404);
+    node.client().delete(ghost).assert_status(404);
     add(&node, r#"{"jid":"ghost@example.org"}"#);
 }

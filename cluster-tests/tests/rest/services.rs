@@ -7,14 +7,14 @@ use crate::PROLOG;
 const CREATE: &str = "Could not create the chat service";
 
 #[test]
-fn the_first_service_is_there_from_the_start() {
+fn the_default_service_exists_from_the_start() {
     let node = Node::start();
-    node.client().get("/chatservices").says(&format!(
+    node.client().get("/chatservices").assert_body(&format!(
         "{PROLOG}<chatServices><chatService><serviceName>conference</serviceName><description>Public Chatrooms</description>\
          <hidden>false</hidden></chatService></chatServices>"
     ));
     let json = r#"{"chatService":[{"serviceName":"conference","description":"Public Chatrooms","hidden":false}]}"#;
-    node.client().json().get("/chatservices").says(json);
+    node.client().json().get("/chatservices").assert_body(json);
 }
 
 #[test]
@@ -27,35 +27,35 @@ fn services_are_created_and_listed_by_name() {
             "/chatservices",
             "<chatService><serviceName>Tearooms</serviceName><hidden>true</hidden></chatService>",
         )
-        .is(201);
+        .assert_status(201);
     client
         .body(
             "POST",
             "/chatservices",
             r#"{"serviceName":"bar.example.org","description":"For drinks"}"#,
         )
-        .is(201);
+        .assert_status(201);
     client
         .body(
             "POST",
             "/chatservices",
             r#"{"serviceName":"cafe","description":"  "}"#,
         )
-        .is(201);
-    client.json().get("/chatservices").says(
+        .assert_status(201);
+    client.json().get("/chatservices").assert_body(
         r#"{"chatService":[{"serviceName":"Tearooms","description":"Public Chatrooms","hidden":true},{"serviceName":"bar","description":"For drinks","hidden":false},{"serviceName":"cafe","description":"Public Chatrooms","hidden":false},{"serviceName":"conference","description":"Public Chatrooms","hidden":false}]}"#,
     );
 }
 
 #[test]
-fn a_name_is_taken_once() {
+fn a_duplicate_name_is_refused() {
     let node = Node::start();
     for name in ["conference", "Conference", "conference.example.org"] {
         let body = format!(r#"{{"serviceName":"{name}"}}"#);
         node.client()
             .json()
             .body("POST", "/chatservices", &body)
-            .fails(409, "AlreadyExistsException", CREATE, name);
+            .assert_error(409, "AlreadyExistsException", CREATE, name);
     }
 }
 

@@ -11,23 +11,25 @@ fn send(node: &Node, query: &str, list: &[u8]) -> Response {
     node.client().absolute("POST", &path, body)
 }
 
-fn take(node: &Node, query: &str, list: &[u8]) -> Value {
-    let answer = send(node, query, list);
-    assert_eq!(answer.status, 200, "{}", answer.text());
-    answer.value()
+fn import(node: &Node, query: &str, list: &[u8]) -> Value {
+    let response = send(node, query, list);
+    assert_eq!(response.status, 200, "{}", response.text());
+    response.value()
 }
 
 #[test]
-fn a_list_says_who_comes_who_changes_and_who_leaves() {
+fn an_import_creates_updates_and_locks_users() {
     let node = Node::start();
     users(&node, &["ann", "bob", "cyd"]);
-    node.client().post("/users/ann/groups/Day").is(201);
+    node.client()
+        .post("/users/ann/groups/Day")
+        .assert_status(201);
     // As Excel saves it on German Windows.
     let list = b"Benutzername;Voller Name;Anzeigename;Passwort;Gruppen\r\nANN;;Ann Wei\xdf;;Night\r\nbob;;;;\r\n;;;;\r\ndan;;Dan;pass-1;Day, Night\r\neve;;Eve;;\r\n";
-    let tried = take(&node, "absent=lock&dryRun=true", list);
+    let dry_run = import(&node, "absent=lock&dryRun=true", list);
     assert_eq!(node.client().get("/users/dan").status, 404);
-    let done = take(&node, "absent=lock", list);
-    assert_eq!(tried, done);
+    let done = import(&node, "absent=lock", list);
+    assert_eq!(dry_run, done);
     let changes = ["name = Ann Weiß", "joins Night", "leaves Day"];
     assert_eq!(done["created"], json!(["dan"]));
     assert_eq!(
@@ -37,7 +39,7 @@ fn a_list_says_who_comes_who_changes_and_who_leaves() {
     assert_eq!(done["left"], json!(["cyd"]));
     assert_eq!(done["refused"][0]["line"], 6);
     assert_eq!(done["encoding"], "windows-1252");
-    let again = take(&node, "absent=lock", list);
+    let again = import(&node, "absent=lock", list);
     for kind in ["created", "changed", "left"] {
         assert_eq!(again[kind], json!([]), "{kind}");
     }
@@ -49,7 +51,7 @@ fn a_list_says_who_comes_who_changes_and_who_leaves() {
 }
 
 #[test]
-fn a_list_that_is_not_complete_removes_nobody() {
+fn an_incomplete_list_removes_no_users() {
     let node = Node::start();
     users(&node, &["ann", "bob", "cyd", "dan", "eve", "fay", "gus"]);
     let left = send(&node, "absent=delete", b"user\nann\n");
@@ -58,7 +60,7 @@ fn a_list_that_is_not_complete_removes_nobody() {
     let unclear = send(&node, "absent=delete&most=9", b"user,name\nann,Ann\n,Bob\n");
     assert_eq!(unclear.status, 400);
     assert_eq!(node.client().get("/users/gus").status, 200);
-    let done = take(&node, "absent=delete&most=6", b"user\nann\n");
+    let done = import(&node, "absent=delete&most=6", b"user\nann\n");
     assert_eq!(done["left"].as_array().unwrap().len(), 6);
     assert_eq!(node.client().get("/users/admin").status, 200);
 }

@@ -19,12 +19,12 @@ fn probes_need_no_credentials_and_have_no_body() {
     ];
     for probe in probes.iter().chain(&["readiness/connections"]) {
         for client in [
-            node.stranger(),
+            node.anonymous_client(),
             node.client(),
-            node.stranger().header("Accept", "image/png"),
+            node.anonymous_client().header("Accept", "image/png"),
         ] {
-            client.get(&format!("/system/{probe}")).is(200);
-            client.get(&format!("/system/{probe}/")).is(200);
+            client.get(&format!("/system/{probe}")).assert_status(200);
+            client.get(&format!("/system/{probe}/")).assert_status(200);
             assert_eq!(
                 client
                     .send("HEAD", &format!("/system/{probe}"), None)
@@ -33,20 +33,22 @@ fn probes_need_no_credentials_and_have_no_body() {
             );
         }
         assert_eq!(
-            node.stranger().post(&format!("/system/{probe}")).status,
+            node.anonymous_client()
+                .post(&format!("/system/{probe}"))
+                .status,
             405
         );
     }
-    for client in [node.stranger(), node.client()] {
+    for client in [node.anonymous_client(), node.client()] {
         assert_eq!(client.get("/system/liveness/nothing").status, 404);
     }
-    assert_eq!(node.stranger().get("/system/nothing").status, 401);
+    assert_eq!(node.anonymous_client().get("/system/nothing").status, 401);
 }
 
 #[test]
 fn listeners_are_checked_by_type() {
     let node = Node::start();
-    let client = node.stranger().json();
+    let client = node.anonymous_client().json();
     for kind in [
         "SOCKET_S2S",
         "SOCKET_C2S",
@@ -68,12 +70,12 @@ fn listeners_are_checked_by_type() {
                 .get(&format!(
                     "/system/readiness/connections?connectionType={kind}{rest}"
                 ))
-                .is(200);
+                .assert_status(200);
         }
     }
     client
         .get("/system/readiness/connections?connectionType=TELEX")
-        .fails(
+        .assert_error(
             400,
             "IllegalArgumentException",
             "Unknown connectionType",
@@ -84,47 +86,51 @@ fn listeners_are_checked_by_type() {
 #[test]
 fn a_change_that_needs_a_restart_is_reported_until_then() {
     let node = Node::start();
-    let (client, stranger) = (node.client().json(), node.stranger().json());
+    let (client, anonymous) = (node.client().json(), node.anonymous_client().json());
     client
         .body(
             "POST",
             "/system/properties",
             r#"{"key":"xmpp.domain.alias","value":"x"}"#,
         )
-        .is(201);
-    stranger.get("/system/liveness/properties").is(200);
+        .assert_status(201);
+    anonymous
+        .get("/system/liveness/properties")
+        .assert_status(200);
     client
         .body(
             "POST",
             "/system/properties",
             r#"{"key":"xmpp.jmx.port","value":"1100"}"#,
         )
-        .is(201);
+        .assert_status(201);
     for probe in ["/system/liveness/properties", "/system/liveness"] {
         let message = "Not live: the change of property xmpp.jmx.port needs a restart";
-        stranger.get(probe).fails(
+        anonymous.get(probe).assert_error(
             503,
             "ServiceUnavailableException",
             message,
             &format!("{BASE}{probe}"),
         );
     }
-    stranger.get("/system/liveness/deadlock").is(200);
+    anonymous
+        .get("/system/liveness/deadlock")
+        .assert_status(200);
     client
         .body(
             "PUT",
             "/system/properties/xmpp.jmx.port",
             r#"{"key":"xmpp.jmx.port","value":"1099"}"#,
         )
-        .is(200);
-    stranger.get("/system/liveness").is(200);
+        .assert_status(200);
+    anonymous.get("/system/liveness").assert_status(200);
     client
         .body(
             "POST",
             "/system/properties",
             r#"{"key":"xmpp.jmx.port","value":"1100"}"#,
         )
-        .is(201);
+        .assert_status(201);
     let data = tempfile::tempdir().unwrap();
     let first = Node::start_on(data.path());
     first
@@ -134,13 +140,13 @@ fn a_change_that_needs_a_restart_is_reported_until_then() {
             "/system/properties",
             r#"{"key":"xmpp.jmx.port","value":"1100"}"#,
         )
-        .is(201);
-    assert_eq!(first.stranger().get("/system/liveness").status, 503);
+        .assert_status(201);
+    assert_eq!(first.anonymous_client().get("/system/liveness").status, 503);
     assert!(first.stop().success());
     Node::start_on(data.path())
-        .stranger()
+        .anonymous_client()
         .get("/system/liveness")
-        .is(200);
+        .assert_status(200);
 }
 
 #[test]
@@ -148,9 +154,9 @@ fn without_clients_there_are_no_sessions() {
     let node = Node::start();
     let (xml, json) = (node.client().xml(), node.client().json());
     xml.get("/system/statistics/sessions")
-        .says(&format!("{PROLOG}<sessions><clusterSessions>0</clusterSessions><localSessions>0</localSessions></sessions>"));
+        .assert_body(&format!("{PROLOG}<sessions><clusterSessions>0</clusterSessions><localSessions>0</localSessions></sessions>"));
     json.get("/system/statistics/sessions")
-        .says(r#"{"localSessions":0,"clusterSessions":0}"#);
+        .assert_body(r#"{"localSessions":0,"clusterSessions":0}"#);
     for path in [
         "/sessions",
         "/sessions/",
@@ -158,11 +164,11 @@ fn without_clients_there_are_no_sessions() {
         "/sessions/nobody",
         "/sessions/not%20legal",
     ] {
-        xml.get(path).says(&format!("{PROLOG}<sessions/>"));
-        json.get(path).says(r#"{"sessions":[]}"#);
+        xml.get(path).assert_body(&format!("{PROLOG}<sessions/>"));
+        json.get(path).assert_body(r#"{"sessions":[]}"#);
     }
     for name in ["admin", "nobody", "not%20legal", "admin@elsewhere.org"] {
-        json.delete(&format!("/sessions/{name}")).is(200);
+        json.delete(&format!("/sessions/{name}")).assert_status(200);
     }
     assert_eq!(json.delete("/sessions").status, 405);
     let log = json.get("/logs/security?limit=2").value();
@@ -179,10 +185,10 @@ fn a_broadcast_needs_a_body() {
     let path = "/messages/users";
     client
         .body("POST", path, r#"{"body":"Maintenance at 22:00"}"#)
-        .is(201);
+        .assert_status(201);
     client
         .body("POST", path, "<message><body> </body></message>")
-        .is(201);
+        .assert_status(201);
     for body in [
         "{}",
         r#"{"body":""}"#,
@@ -192,7 +198,7 @@ fn a_broadcast_needs_a_body() {
         "null",
         "",
     ] {
-        client.body("POST", path, body).fails(
+        client.body("POST", path, body).assert_error(
             400,
             "IllegalArgumentException",
             "Message content/body is null or empty",
@@ -213,7 +219,7 @@ fn the_audit_log_says_who_did_what() {
     let node = Node::start();
     let (client, admin) = (
         node.client().json(),
-        node.stranger()
+        node.anonymous_client()
             .json()
             .basic("admin", cluster_tests::node::PASSWORD),
     );
@@ -221,13 +227,13 @@ fn the_audit_log_says_who_did_what() {
     node.client()
         .xml()
         .get("/logs/security")
-        .says(&format!("{PROLOG}<logs/>"));
+        .assert_body(&format!("{PROLOG}<logs/>"));
     client
         .body("POST", "/system/properties", r#"{"key":"a","value":"1"}"#)
-        .is(201);
+        .assert_status(201);
     admin
         .body("POST", "/system/properties", r#"{"key":"b","value":"2"}"#)
-        .is(201);
+        .assert_status(201);
     client.body(
         "PUT",
         "/system/properties/none",
@@ -240,7 +246,7 @@ fn the_audit_log_says_who_did_what() {
         2,
         "a refusal changes nothing and is not in the log"
     );
-    let told =
+    let entry =
         |n: usize| ["logId", "username", "summary", "details"].map(|key| logs[n][key].clone());
     let by = |id: u64, user: &str, key: &str, value: &str| {
         let details =
@@ -252,8 +258,8 @@ fn the_audit_log_says_who_did_what() {
             details.into(),
         ]
     };
-    assert_eq!(told(0), by(2, "admin", "b", "2"));
-    assert_eq!(told(1), by(1, "REST API", "a", "1"));
+    assert_eq!(entry(0), by(2, "admin", "b", "2"));
+    assert_eq!(entry(1), by(1, "REST API", "a", "1"));
     let ids = |query: &str| {
         let value = client.get(&format!("/logs/security?{query}")).value();
         value["logs"]
@@ -283,9 +289,9 @@ fn the_audit_log_says_who_did_what() {
         "limit=2147483648",
         "endTime=%201",
     ] {
-        let answer = client.get(&format!("/logs/security?{query}"));
+        let response = client.get(&format!("/logs/security?{query}"));
         assert_eq!(
-            (answer.status, answer.value()["exception"].as_str()),
+            (response.status, response.value()["exception"].as_str()),
             (400, Some("IllegalArgumentException")),
             "{query}"
         );
@@ -296,7 +302,10 @@ fn the_audit_log_says_who_did_what() {
 fn a_failed_login_is_in_the_audit_log() {
     let node = Node::start();
     assert_eq!(
-        node.stranger().basic("admin", "wrong").get("/users").status,
+        node.anonymous_client()
+            .basic("admin", "wrong")
+            .get("/users")
+            .status,
         401
     );
     let log = node.client().json().get("/logs/security").value();
@@ -307,20 +316,21 @@ fn a_failed_login_is_in_the_audit_log() {
 }
 
 #[test]
-fn a_standalone_node_is_no_cluster() {
+fn a_standalone_node_reports_clustering_as_disabled() {
     let node = Node::start();
     let (xml, json) = (node.client().xml(), node.client().json());
-    xml.get("/clustering/status").says(&format!(
+    xml.get("/clustering/status").assert_body(&format!(
         "{PROLOG}<clustering><status>Disabled</status></clustering>"
     ));
     json.get("/clustering/status")
-        .says(r#"{"status":"Disabled"}"#);
+        .assert_body(r#"{"status":"Disabled"}"#);
     xml.get("/clustering/nodes")
-        .says(&format!("{PROLOG}<clusterNodes/>"));
-    json.get("/clustering/nodes").says(r#"{"clusterNodes":[]}"#);
+        .assert_body(&format!("{PROLOG}<clusterNodes/>"));
+    json.get("/clustering/nodes")
+        .assert_body(r#"{"clusterNodes":[]}"#);
     let message = "Could not find a cluster node with this NodeID.";
     for client in [xml, json] {
-        client.get("/clustering/nodes/0b8e7b1e").fails(
+        client.get("/clustering/nodes/0b8e7b1e").assert_error(
             404,
             "ClusterNodeNotFoundException",
             message,
@@ -332,7 +342,7 @@ fn a_standalone_node_is_no_cluster() {
 #[test]
 fn the_openapi_documents_are_equal() {
     let node = Node::start();
-    let yaml = node.stranger().get("/openapi.yaml");
+    let yaml = node.anonymous_client().get("/openapi.yaml");
     assert_eq!(
         (yaml.status, yaml.header("content-type")),
         (200, Some("application/yaml"))
@@ -345,7 +355,7 @@ fn the_openapi_documents_are_equal() {
     ] {
         assert!(yaml.text().lines().any(|found| found == line), "{line}");
     }
-    assert_eq!(node.stranger().get("/openapi.json").status, 401);
+    assert_eq!(node.anonymous_client().get("/openapi.json").status, 401);
     let json = node.client().get("/openapi.json");
     assert_eq!(
         (json.status, json.header("content-type")),
@@ -357,7 +367,7 @@ fn the_openapi_documents_are_equal() {
             yaml.text().matches(&format!("\n  \"{path}\":\n")).count(),
             1
         );
-        let allowed = node.stranger().absolute(
+        let allowed = node.anonymous_client().absolute(
             "OPTIONS",
             &format!("/plugins{}", path.replace("{affiliation}", "owners")),
             None,
@@ -375,14 +385,14 @@ fn the_openapi_documents_are_equal() {
     let closed = Node::configured("[rest]\nopenapi_public = false\ndocs = false\n");
     assert_eq!(
         (
-            closed.stranger().get("/openapi.yaml").status,
+            closed.anonymous_client().get("/openapi.yaml").status,
             closed.client().get("/openapi.yaml").status
         ),
         (401, 200)
     );
     assert_eq!(
         closed
-            .stranger()
+            .anonymous_client()
             .absolute("GET", "/plugins/restapi/docs/", None)
             .status,
         404
@@ -393,7 +403,7 @@ fn the_openapi_documents_are_equal() {
 fn the_documentation_page_is_served() {
     let node = Node::start();
     let page = |path: &str| {
-        node.stranger()
+        node.anonymous_client()
             .absolute("GET", &format!("/plugins/restapi/docs{path}"), None)
     };
     assert_eq!(
@@ -413,7 +423,7 @@ fn the_documentation_page_is_served() {
     );
     assert_eq!(page("/nothing").status, 404);
     let script = |accepted: &str| {
-        let client = node.stranger().header("Accept-Encoding", accepted);
+        let client = node.anonymous_client().header("Accept-Encoding", accepted);
         client.absolute("GET", "/plugins/restapi/docs/swagger-ui-bundle.js", None)
     };
     let plain = page("/swagger-ui-bundle.js");
@@ -431,7 +441,7 @@ fn the_documentation_page_is_served() {
 }
 
 #[test]
-fn no_path_avoids_authentication() {
+fn no_path_bypasses_authentication() {
     let node = Node::start();
     let tries = [
         "/users;/system/liveness",
@@ -447,12 +457,17 @@ fn no_path_avoids_authentication() {
         "/sessions/restapi%2Fv1%2Fuserservice",
     ];
     for path in tries {
-        assert_eq!(node.stranger().get(path).status, 401, "{path}");
+        assert_eq!(node.anonymous_client().get(path).status, 401, "{path}");
     }
     // A path below a public one is not found, with or without credentials.
     for path in ["/system/liveness/none", "/system/liveness/../properties"] {
-        assert_eq!(node.stranger().get(path).status, 404, "{path}");
+        assert_eq!(node.anonymous_client().get(path).status, 404, "{path}");
     }
     // Matrix parameters are dropped, also from public paths.
-    assert_eq!(node.stranger().get("/system;a=b/liveness;c=d").status, 200);
+    assert_eq!(
+        node.anonymous_client()
+            .get("/system;a=b/liveness;c=d")
+            .status,
+        200
+    );
 }

@@ -4,7 +4,7 @@ use std::time::{Duration, Instant};
 
 use cluster_tests::{Node, node};
 
-use crate::{PROLOG, json, refused, users};
+use crate::{PROLOG, assert_refused, json, users};
 
 const ILLEGAL: &str = "IllegalArgumentException";
 const UNKNOWN: &str = "UserNotFoundException";
@@ -21,24 +21,26 @@ fn a_user_is_created_and_read_in_both_forms() {
             "/users",
             "<user><username>tobias</username><password>s3cret!</password></user>",
         )
-        .is(201);
-    client.get("/users/tobias").says(&format!(
+        .assert_status(201);
+    client.get("/users/tobias").assert_body(&format!(
         "{PROLOG}<user><username>tobias</username><name></name><properties/></user>"
     ));
     client
         .json()
         .get("/users/tobias")
-        .says(r#"{"username":"tobias","name":"","properties":[]}"#);
+        .assert_body(r#"{"username":"tobias","name":"","properties":[]}"#);
     let mira = r#"{"username":"MIRA","name":"Mira Holt","email":"mira@mail.example","password":"x","properties":[{"key":"shift","value":"night"},{"key":"a","value":"<&>"}]}"#;
-    node.client().body("POST", "/users", mira).is(201);
+    node.client()
+        .body("POST", "/users", mira)
+        .assert_status(201);
     let expected = "<user><username>mira</username><name>Mira Holt</name><email>mira@mail.example</email><properties>\
                     <property key=\"a\" value=\"&lt;&amp;&gt;\"/><property key=\"shift\" value=\"night\"/></properties></user>";
     node.client()
         .get("/users/Mira")
-        .says(&format!("{PROLOG}{expected}"));
+        .assert_body(&format!("{PROLOG}{expected}"));
     node.client()
         .get("/users/mira@example.org/")
-        .says(&format!("{PROLOG}{expected}"));
+        .assert_body(&format!("{PROLOG}{expected}"));
 }
 
 #[test]
@@ -55,15 +57,17 @@ fn a_new_password_follows_the_rules() {
         client.body("PUT", "/users/mira", &body)
     };
     let none = "Could not create new user, because password is null";
-    create("  ").fails(400, "PasswordIsNull", none, "ben");
-    change("  ").fails(400, ILLEGAL, "Could not update user", "mira");
+    create("  ").assert_error(400, "PasswordIsNull", none, "ben");
+    change("  ").assert_error(400, ILLEGAL, "Could not update user", "mira");
     let rule = r#"{"key":"user.credentials.minLength","value":"8"}"#;
-    client.body("POST", "/system/properties", rule).is(201);
+    client
+        .body("POST", "/system/properties", rule)
+        .assert_status(201);
     let short = |name: &str| format!("the password of {name} has fewer than 8 characters");
-    create("7 chars").fails(400, ILLEGAL, &short("ben"), "ben");
-    change("7 chars").fails(400, ILLEGAL, &short("mira"), "mira");
-    create("8  chars").is(201);
-    change("8  chars").is(200);
+    create("7 chars").assert_error(400, ILLEGAL, &short("ben"), "ben");
+    change("7 chars").assert_error(400, ILLEGAL, &short("mira"), "mira");
+    create("8  chars").assert_status(201);
+    change("8  chars").assert_status(200);
 }
 
 #[test]
@@ -80,7 +84,9 @@ fn older_forms_of_properties_are_read() {
     for (n, shape) in shapes.iter().enumerate() {
         let body =
             format!(r#"{{"username":"u{n}","password":"x","properties":{shape},"unknown":1}}"#);
-        node.client().body("POST", "/users", &body).is(201);
+        node.client()
+            .body("POST", "/users", &body)
+            .assert_status(201);
         assert_eq!(
             json(&node, &format!("/users/u{n}")),
             format!(r#"{{"username":"u{n}","name":"","properties":[{{"key":"k","value":"v"}}]}}"#)
@@ -107,7 +113,7 @@ fn bad_users_are_refused() {
         r#"{{"username":"ok","password":"x","name":"{}"}}"#,
         "x".repeat(101)
     );
-    refused(
+    assert_refused(
         &node,
         &[
             ("POST", "/users", "", nobody),
@@ -175,11 +181,11 @@ fn many_users_are_created_together_or_not_at_all() {
             "/users",
             &format!("<users>{}{}</users>", user("a"), user("b")),
         )
-        .is(201);
+        .assert_status(201);
     let twice = r#"{"user":[{"username":"c","password":"x"},{"username":"C","password":"x"}]}"#;
     let taken = r#"{"users":[{"username":"c","password":"x"},{"username":"b","password":"x"}]}"#;
     let bad = r#"{"users":[{"username":"c","password":"x"},{"username":"d"}]}"#;
-    refused(
+    assert_refused(
         &node,
         &[
             ("POST", "/users", twice, (409, EXISTS, CREATE, "C")),
@@ -215,7 +221,7 @@ fn many_users_are_created_together_or_not_at_all() {
             "/users",
             r#"{"user":{"username":"e","password":"x"}}"#,
         )
-        .is(201);
+        .assert_status(201);
     let listed = json(&node, "/users");
     let names: Vec<&str> = listed
         .split("\"username\":\"")
@@ -234,7 +240,9 @@ fn users_are_listed_searched_and_found_by_property() {
         ("ann", "[]"),
     ] {
         let body = format!(r#"{{"username":"{name}","password":"x","properties":{properties}}}"#);
-        node.client().body("POST", "/users", &body).is(201);
+        node.client()
+            .body("POST", "/users", &body)
+            .assert_status(201);
     }
     let names = |query: &str| {
         let listed = node.client().json().get(&format!("/users{query}")).value();
@@ -260,19 +268,21 @@ fn users_are_listed_searched_and_found_by_property() {
     assert_eq!(names("?propertyKey=Shift"), [""; 0]);
     // Non-ASCII characters need not be encoded either.
     let accented = r#"{"username":"bärbel","password":"x"}"#;
-    node.client().body("POST", "/users", accented).is(201);
+    node.client()
+        .body("POST", "/users", accented)
+        .assert_status(201);
     assert_eq!(names("?search=bä"), ["bärbel"]);
     assert_eq!(names("?search=B%C3%84"), ["bärbel"]);
     assert_eq!(names("?search=\"<b>\""), [""; 0]);
     assert_eq!(node.client().get("/users/bärbel").status, 200);
     node.client()
         .get("/users?search=zz")
-        .says(&format!("{PROLOG}<users/>"));
+        .assert_body(&format!("{PROLOG}<users/>"));
     node.client()
         .json()
         .get("/users?propertyKey=")
-        .says(r#"{"users":[]}"#);
-    node.client().get("/users?search=ann").says(&format!(
+        .assert_body(r#"{"users":[]}"#);
+    node.client().get("/users?search=ann").assert_body(&format!(
         "{PROLOG}<users><user><username>ann</username><name></name><properties/></user></users>"
     ));
 }
@@ -284,32 +294,40 @@ fn a_property_may_have_a_long_value() {
     let body = format!(
         r#"{{"username":"ann","password":"x","properties":[{{"key":"k","value":"{value}"}}]}}"#
     );
-    node.client().body("POST", "/users", &body).is(201);
+    node.client()
+        .body("POST", "/users", &body)
+        .assert_status(201);
     let ann = node.client().json().get("/users/ann").value();
     assert_eq!(ann["properties"][0]["value"], value);
 }
 
 #[test]
-fn an_update_sets_what_it_names_and_replaces_properties() {
+fn an_update_sets_the_given_fields_and_replaces_properties() {
     let node = Node::start();
     let start = r#"{"username":"mira","password":"x","name":"Mira","email":"m@x","properties":[{"key":"k","value":"v"}]}"#;
-    node.client().body("POST", "/users", start).is(201);
-    node.client().body("PUT", "/users/mira", "null").is(200);
-    node.client().send("PUT", "/users/mira", None).is(200);
+    node.client()
+        .body("POST", "/users", start)
+        .assert_status(201);
+    node.client()
+        .body("PUT", "/users/mira", "null")
+        .assert_status(200);
+    node.client()
+        .send("PUT", "/users/mira", None)
+        .assert_status(200);
     assert!(json(&node, "/users/mira").contains("\"key\":\"k\""));
     node.client()
         .body("PUT", "/users/MIRA", r#"{"username":"mira","name":" "}"#)
-        .is(200);
+        .assert_status(200);
     assert_eq!(
         json(&node, "/users/mira"),
         r#"{"username":"mira","name":"","email":"m@x","properties":[]}"#
     );
-    node.client().body("PUT", "/users/mira", "<user><email/><name>M</name><properties><property key=\"a\" value=\"b\"/></properties></user>").is(200);
+    node.client().body("PUT", "/users/mira", "<user><email/><name>M</name><properties><property key=\"a\" value=\"b\"/></properties></user>").assert_status(200);
     assert_eq!(
         json(&node, "/users/mira"),
         r#"{"username":"mira","name":"M","properties":[{"key":"a","value":"b"}]}"#
     );
-    refused(
+    assert_refused(
         &node,
         &[
             (
@@ -348,11 +366,13 @@ fn an_update_sets_what_it_names_and_replaces_properties() {
 }
 
 #[test]
-fn many_passwords_take_longer_than_one_request_may() {
+fn hashing_many_passwords_may_exceed_the_request_timeout() {
     let node = Node::configured("[limits]\nrequest_timeout_s = 1\n[hashing]\nthreads = 1\n");
-    let client = node.client().patience(Duration::from_secs(300));
+    let client = node.client().timeout(Duration::from_secs(300));
     let rounds = r#"{"key":"sasl.scram-sha-1.iteration-count","value":"10000"}"#;
-    client.body("POST", "/system/properties", rounds).is(201);
+    client
+        .body("POST", "/system/properties", rounds)
+        .assert_status(201);
     // Many quick hashes, so that no single one takes a second on a busy machine.
     let many = |count: usize| {
         let user = |n| format!(r#"{{"username":"u{n}","password":"x"}}"#);
@@ -360,20 +380,20 @@ fn many_passwords_take_longer_than_one_request_may() {
         format!(r#"{{"users":[{}]}}"#, users.join(","))
     };
     let began = Instant::now();
-    client.body("POST", "/users", &many(600)).is(201);
+    client.body("POST", "/users", &many(600)).assert_status(201);
     let took = began.elapsed();
     assert!(took > Duration::from_secs(1), "{took:?} proves nothing");
     // A duplicate name is detected before the passwords are hashed.
     let began = Instant::now();
     client
         .body("POST", "/users", &many(601))
-        .fails(409, EXISTS, CREATE, "u0");
+        .assert_error(409, EXISTS, CREATE, "u0");
     assert!(began.elapsed() < took / 2);
     assert_eq!(client.get("/users/u600").status, 404);
 }
 
 #[test]
-fn xml_is_read_as_other_systems_save_it() {
+fn xml_is_read_in_other_encodings() {
     let node = Node::start();
     let user = |name: &str, encoding: &str, text: &[u8]| {
         let head = format!("<?xml version=\"1.0\" encoding=\"{encoding}\"?>");
@@ -389,14 +409,18 @@ fn xml_is_read_as_other_systems_save_it() {
         ),
     ] {
         let sent = Some(("application/xml", body.as_slice()));
-        node.client().send("POST", "/users", sent).is(201);
+        node.client()
+            .send("POST", "/users", sent)
+            .assert_status(201);
         let found = node.client().json().get(&format!("/users/{name}")).value();
         assert_eq!(found["name"], "Größe", "{name}");
     }
     let vcard =
         b"<?xml version='1.0' encoding='GBK'?><vCard xmlns='vcard-temp'><FN>\xC0\xEE</FN></vCard>";
     let sent = Some(("application/xml", &vcard[..]));
-    node.client().send("PUT", "/users/cp/vcard", sent).is(200);
+    node.client()
+        .send("PUT", "/users/cp/vcard", sent)
+        .assert_status(200);
     let found = node.client().get("/users/cp/vcard").text();
     assert_eq!(found, "<vCard xmlns='vcard-temp'><FN>李</FN></vCard>");
 }
@@ -405,9 +429,13 @@ fn xml_is_read_as_other_systems_save_it() {
 fn a_name_cannot_forge_a_line_of_the_audit_log() {
     let node = Node::start();
     let forged = r#"{"name":"A\nvia REST API from 10.9.9.9"}"#;
-    node.client().body("PUT", "/users/admin", forged).is(200);
+    node.client()
+        .body("PUT", "/users/admin", forged)
+        .assert_status(200);
     let group = r#"{"name":"crew\ndeleted user admin","description":""}"#;
-    node.client().body("POST", "/groups", group).is(201);
+    node.client()
+        .body("POST", "/groups", group)
+        .assert_status(201);
     let log = node.client().json().get("/logs/security").value();
     let text = |n: usize, key: &str| log["logs"][n][key].as_str().unwrap().to_owned();
     assert_eq!(
@@ -430,14 +458,16 @@ fn false_in_an_update_changes_nothing() {
     // A client in PHP sends this for a user whose name alone changes.
     let update =
         r#"{"username":"admin","password":false,"name":"Ann","email":false,"groups":false}"#;
-    node.client().body("PUT", "/users/admin", update).is(200);
+    node.client()
+        .body("PUT", "/users/admin", update)
+        .assert_status(200);
     let after = node.client().json().get("/users/admin").value();
     assert_eq!(
         (&after["name"], &after["email"]),
         (&"Ann".into(), &before["email"])
     );
     let login = |password| {
-        node.stranger()
+        node.anonymous_client()
             .basic("admin", password)
             .get("/users")
             .status
@@ -456,43 +486,43 @@ fn a_rename_moves_everything() {
             "/groups",
             r#"{"name":"Crew","admins":["mira"],"members":["tobias"]}"#,
         )
-        .is(201);
+        .assert_status(201);
     client
         .body(
             "PUT",
             "/users/mira/vcard",
             "<vCard xmlns=\"vcard-temp\"><FN>Mira</FN></vCard>",
         )
-        .is(200);
+        .assert_status(200);
     client
         .body(
             "POST",
             "/users/mira/roster",
             r#"{"jid":"tobias@example.org","nickname":"T","subscriptionType":3}"#,
         )
-        .is(201);
+        .assert_status(201);
     client
         .body(
             "POST",
             "/users/mira/roster",
             r#"{"jid":"lone@example.org"}"#,
         )
-        .is(201);
+        .assert_status(201);
     client
         .body(
             "POST",
             "/users/tobias/roster",
             r#"{"jid":"mira@example.org","nickname":"M","groups":["Pals"],"subscriptionType":1}"#,
         )
-        .is(201);
-    client.post("/lockouts/mira").is(201);
+        .assert_status(201);
+    client.post("/lockouts/mira").assert_status(201);
     client
         .body(
             "PUT",
             "/users/MIRA",
             r#"{"username":"Nora","name":"Nora Holt"}"#,
         )
-        .is(200);
+        .assert_status(200);
     assert_eq!(client.get("/users/mira").status, 404);
     assert_eq!(
         json(&node, "/users/nora"),
@@ -511,7 +541,7 @@ fn a_rename_moves_everything() {
     assert_eq!(json(&node, "/users/lone/roster"), r#"{"rosterItem":[]}"#);
     let nora = r#"{"rosterItem":[{"jid":"lone@example.org","subscriptionType":0,"groups":[]},{"jid":"tobias@example.org","nickname":"T","subscriptionType":3,"groups":[]}]}"#;
     assert_eq!(json(&node, "/users/nora/roster"), nora);
-    refused(
+    assert_refused(
         &node,
         &[
             (
@@ -559,32 +589,36 @@ fn a_renamed_user_keeps_administration_and_lockout() {
             "/system/properties/admin.authorizedJIDs",
             &admins("mira@example.org,admin@example.org"),
         )
-        .is(200);
-    let status =
-        |name: &str, password: &str| node.stranger().basic(name, password).get("/users").status;
+        .assert_status(200);
+    let status = |name: &str, password: &str| {
+        node.anonymous_client()
+            .basic(name, password)
+            .get("/users")
+            .status
+    };
     assert_eq!(status("mira", "secret"), 200);
     node.client()
         .body("PUT", "/users/mira", r#"{"username":"nora"}"#)
-        .is(200);
+        .assert_status(200);
     assert_eq!(
         (status("nora", "secret"), status("mira", "secret")),
         (200, 401)
     );
-    node.client().post("/lockouts/nora").is(201);
+    node.client().post("/lockouts/nora").assert_status(201);
     node.client()
         .body(
             "PUT",
             "/users/nora",
             r#"{"username":"mira","password":"another"}"#,
         )
-        .is(200);
+        .assert_status(200);
     assert_eq!(status("mira", "another"), 401);
-    node.client().delete("/lockouts/mira").is(200);
+    node.client().delete("/lockouts/mira").assert_status(200);
     assert_eq!(
         (status("mira", "another"), status("mira", "secret")),
         (200, 401)
     );
-    node.client().delete("/users/mira").is(200);
+    node.client().delete("/users/mira").assert_status(200);
     users(&node, &["mira"]);
     assert_eq!(
         status("mira", "secret"),
@@ -604,26 +638,26 @@ fn a_deleted_user_leaves_nothing_behind() {
             "/groups",
             r#"{"name":"Crew","admins":["mira"],"members":["tobias"]}"#,
         )
-        .is(201);
+        .assert_status(201);
     client
         .body("PUT", "/users/mira/vcard", "<vCard xmlns=\"vcard-temp\"/>")
-        .is(200);
+        .assert_status(200);
     client
         .body(
             "POST",
             "/users/tobias/roster",
             r#"{"jid":"mira@example.org","subscriptionType":3}"#,
         )
-        .is(201);
+        .assert_status(201);
     client
         .body(
             "POST",
             "/users/mira/roster",
             r#"{"jid":"x@elsewhere.org","subscriptionType":3}"#,
         )
-        .is(201);
-    client.delete("/users/MIRA").is(200);
-    refused(
+        .assert_status(201);
+    client.delete("/users/MIRA").assert_status(200);
+    assert_refused(
         &node,
         &[(
             "DELETE",
@@ -640,13 +674,13 @@ fn a_deleted_user_leaves_nothing_behind() {
     users(&node, &["mira"]);
     assert_eq!(json(&node, "/users/mira/roster"), r#"{"rosterItem":[]}"#);
     assert_eq!(json(&node, "/users/mira/groups"), r#"{"groupnames":[]}"#);
-    client.get("/users/mira/vcard").is(204);
+    client.get("/users/mira/vcard").assert_status(204);
 }
 
 #[test]
 fn unknown_users_are_not_found_by_any_method() {
     let node = Node::start();
-    refused(
+    assert_refused(
         &node,
         &[
             (
@@ -692,7 +726,7 @@ fn escaped_names_are_reached_through_the_path() {
             "/users",
             r#"{"username":"ann\\20lee","password":"x"}"#,
         )
-        .is(201);
+        .assert_status(201);
     assert_eq!(
         json(&node, "/users/ann%5C20lee"),
         r#"{"username":"ann\\20lee","name":"","properties":[]}"#

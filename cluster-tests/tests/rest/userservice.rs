@@ -8,21 +8,25 @@ const CURRENT: &str = "/plugins/restapi/v1/userservice";
 const FORM: &str = "application/x-www-form-urlencoded";
 
 /// Sends a `GET` with the secret to the current path.
-fn ask(node: &Node, query: &str) -> String {
-    answered(
-        &node
-            .stranger()
-            .absolute("GET", &format!("{CURRENT}?secret={SECRET}&{query}"), None),
-    )
+fn call(node: &Node, query: &str) -> String {
+    result_line(&node.anonymous_client().absolute(
+        "GET",
+        &format!("{CURRENT}?secret={SECRET}&{query}"),
+        None,
+    ))
 }
 
 #[track_caller]
-fn answered(answer: &Response) -> String {
+fn result_line(response: &Response) -> String {
     assert_eq!(
-        (answer.status, answer.header("content-type")),
+        (response.status, response.header("content-type")),
         (200, Some("text/xml;charset=utf-8"))
     );
-    answer.text().strip_suffix('\n').expect("a line").to_owned()
+    response
+        .text()
+        .strip_suffix('\n')
+        .expect("a line")
+        .to_owned()
 }
 
 fn error(code: &str) -> String {
@@ -32,9 +36,9 @@ fn error(code: &str) -> String {
 const OK: &str = "<result>ok</result>";
 
 #[test]
-fn letters_in_a_query_need_not_be_encoded() {
+fn non_ascii_characters_in_a_query_need_not_be_encoded() {
     let node = Node::start();
-    assert_eq!(ask(&node, "type=add&username=li&password=x&name=李"), OK);
+    assert_eq!(call(&node, "type=add&username=li&password=x&name=李"), OK);
     let li = node.client().json().get("/users/li").value();
     assert_eq!(li["name"], "李");
 }
@@ -42,7 +46,7 @@ fn letters_in_a_query_need_not_be_encoded() {
 #[test]
 fn it_has_three_paths_and_two_methods() {
     let node = Node::start();
-    let stranger = node.stranger();
+    let anonymous = node.anonymous_client();
     let groups = "<result></result>";
     for path in [
         CURRENT,
@@ -51,33 +55,39 @@ fn it_has_three_paths_and_two_methods() {
         "/plugins/USERSERVICE/userservice/",
     ] {
         let query = format!("{path}?type=grouplist&secret={SECRET}");
-        assert_eq!(answered(&stranger.absolute("GET", &query, None)), groups);
-        assert_eq!(answered(&stranger.absolute("POST", &query, None)), groups);
-        let form = format!("type=grouplist&secret={SECRET}");
         assert_eq!(
-            answered(&stranger.absolute("POST", path, Some((FORM, form.as_bytes())))),
+            result_line(&anonymous.absolute("GET", &query, None)),
             groups
         );
         assert_eq!(
-            answered(&stranger.absolute("POST", path, Some(("text/plain", form.as_bytes())))),
+            result_line(&anonymous.absolute("POST", &query, None)),
+            groups
+        );
+        let form = format!("type=grouplist&secret={SECRET}");
+        assert_eq!(
+            result_line(&anonymous.absolute("POST", path, Some((FORM, form.as_bytes())))),
+            groups
+        );
+        assert_eq!(
+            result_line(&anonymous.absolute("POST", path, Some(("text/plain", form.as_bytes())))),
             error("RequestNotAuthorised")
         );
-        let head = stranger.absolute("HEAD", &query, None);
+        let head = anonymous.absolute("HEAD", &query, None);
         assert_eq!(
             (head.status, head.header("allow")),
             (405, Some("GET,POST,OPTIONS"))
         );
-        assert_eq!(stranger.absolute("PUT", &query, None).status, 405);
-        assert_eq!(stranger.absolute("OPTIONS", path, None).status, 200);
+        assert_eq!(anonymous.absolute("PUT", &query, None).status, 405);
+        assert_eq!(anonymous.absolute("OPTIONS", path, None).status, 200);
     }
     let both = format!("{CURRENT}?secret={SECRET}&type=grouplist");
     assert_eq!(
-        answered(&stranger.absolute("POST", &both, Some((FORM, b"type=add&secret=x")))),
+        result_line(&anonymous.absolute("POST", &both, Some((FORM, b"type=add&secret=x")))),
         groups,
         "the query wins"
     );
     assert_eq!(
-        stranger
+        anonymous
             .absolute("GET", "/plugins/restapi/v1/users/userservice", None)
             .status,
         401
@@ -89,18 +99,24 @@ fn only_the_secret_authenticates() {
     let node = Node::start();
     let refused = error("RequestNotAuthorised");
     let with = |client: Client, query: &str| {
-        answered(&client.absolute("GET", &format!("{CURRENT}?{query}"), None))
+        result_line(&client.absolute("GET", &format!("{CURRENT}?{query}"), None))
     };
-    assert_eq!(with(node.stranger(), "type=grouplist"), refused);
-    assert_eq!(with(node.stranger(), "type=grouplist&secret="), refused);
+    assert_eq!(with(node.anonymous_client(), "type=grouplist"), refused);
     assert_eq!(
-        with(node.stranger(), "type=grouplist&secret=Test-secret-0123"),
+        with(node.anonymous_client(), "type=grouplist&secret="),
+        refused
+    );
+    assert_eq!(
+        with(
+            node.anonymous_client(),
+            "type=grouplist&secret=Test-secret-0123"
+        ),
         refused
     );
     assert_eq!(with(node.client(), "type=grouplist"), refused);
     assert_eq!(
         with(
-            node.stranger()
+            node.anonymous_client()
                 .basic("admin", cluster_tests::node::PASSWORD),
             "type=grouplist"
         ),
@@ -112,40 +128,43 @@ fn only_the_secret_authenticates() {
 fn failed_logins_count_for_all_services() {
     let node = Node::configured("[throttle]\nper_address = 3\n");
     let guess = || {
-        node.stranger()
+        node.anonymous_client()
             .absolute("GET", &format!("{CURRENT}?secret=guess"), None)
     };
     let statuses: Vec<u16> = (0..4).map(|_| guess().status).collect();
     assert_eq!(statuses, [200, 200, 200, 429]);
     assert!(guess().header("retry-after").is_some());
     assert_eq!(
-        node.stranger().basic("admin", "guess").get("/users").status,
+        node.anonymous_client()
+            .basic("admin", "guess")
+            .get("/users")
+            .status,
         429
     );
-    assert_eq!(ask(&node, "type=grouplist"), "<result></result>");
+    assert_eq!(call(&node, "type=grouplist"), "<result></result>");
 }
 
 #[test]
 fn it_can_be_disabled() {
     let node = Node::configured("[userservice]\nenabled = false\n");
-    let ask = |path: &str| {
-        node.stranger().absolute(
+    let call = |path: &str| {
+        node.anonymous_client().absolute(
             "GET",
             &format!("{path}?type=grouplist&secret={SECRET}"),
             None,
         )
     };
-    let answer = ask(CURRENT);
+    let response = call(CURRENT);
     assert_eq!(
-        (answer.status, answer.text().as_str()),
+        (response.status, response.text().as_str()),
         (403, "<error>UserServiceDisabled</error>\n")
     );
     assert_eq!(
-        answered(&ask("/plugins/restapi/userservice")),
+        result_line(&call("/plugins/restapi/userservice")),
         error("UserServiceDisabled")
     );
     assert_eq!(
-        answered(&ask("/plugins/userService/userservice")),
+        result_line(&call("/plugins/userService/userservice")),
         error("UserServiceDisabled")
     );
 }
@@ -166,43 +185,43 @@ fn properties_enable_it_and_restrict_its_callers() {
         );
     };
     set("plugin.userservice.enabled", "false");
-    let answer = node.stranger().absolute(
+    let response = node.anonymous_client().absolute(
         "GET",
         &format!("{CURRENT}?type=grouplist&secret={SECRET}"),
         None,
     );
     assert_eq!(
-        (answer.status, answer.text().as_str()),
+        (response.status, response.text().as_str()),
         (403, "<error>UserServiceDisabled</error>\n")
     );
     set("plugin.userservice.enabled", "TRUE");
-    assert_eq!(ask(&node, "type=grouplist"), "<result></result>");
+    assert_eq!(call(&node, "type=grouplist"), "<result></result>");
     set("plugin.restapi.allowedIPs", "192.0.2.1");
-    assert_eq!(ask(&node, "type=grouplist"), error("RequestNotAuthorised"));
+    assert_eq!(call(&node, "type=grouplist"), error("RequestNotAuthorised"));
 }
 
 #[test]
 fn its_changes_are_in_the_audit_log_without_secrets() {
     let node = Node::start();
     assert_eq!(
-        ask(
+        call(
             &node,
             "type=add&username=mira&password=hidden-word&groups=Crew"
         ),
         OK
     );
-    let wrong = node
-        .stranger()
-        .absolute("GET", &format!("{CURRENT}?secret=wrong-word"), None);
+    let wrong =
+        node.anonymous_client()
+            .absolute("GET", &format!("{CURRENT}?secret=wrong-word"), None);
     assert_eq!(wrong.status, 200);
     let log = json(&node, "/logs/security");
-    for said in [
+    for expected in [
         "created new user mira",
         "added group member to Crew",
         "Failed User Service login attempt",
         "via User Service from 127.0.0.1",
     ] {
-        assert!(log.contains(said), "{said}: {log}");
+        assert!(log.contains(expected), "{expected}: {log}");
     }
     assert!(
         !log.contains("hidden-word") && !log.contains("wrong-word") && !log.contains(SECRET),
@@ -236,7 +255,7 @@ fn missing_and_unknown_parameters_are_refused() {
         "type=update&username=mira&groups=%20",
     ] {
         assert_eq!(
-            ask(&node, query),
+            call(&node, query),
             error("IllegalArgumentException"),
             "{query}"
         );
@@ -252,13 +271,13 @@ fn missing_and_unknown_parameters_are_refused() {
         "delete_roster&item_jid=a@b",
     ] {
         assert_eq!(
-            ask(&node, &format!("username=nobody&type={kind}")),
+            call(&node, &format!("username=nobody&type={kind}")),
             error("UserNotFoundException"),
             "{kind}"
         );
     }
     assert_eq!(
-        ask(&node, "type=add&username=MIRA&password=x"),
+        call(&node, "type=add&username=MIRA&password=x"),
         error("UserAlreadyExistsException")
     );
     assert_eq!(node.client().get("/users/new").status, 404);
@@ -268,7 +287,7 @@ fn missing_and_unknown_parameters_are_refused() {
 fn a_user_is_added_updated_locked_and_deleted() {
     let node = Node::start();
     assert_eq!(
-        ask(
+        call(
             &node,
             "type=add&username=%20Ann+Lee%20&password=pw&name=Ann&email=a@x&groups=Drivers,,Night%20Shift,"
         ),
@@ -279,7 +298,7 @@ fn a_user_is_added_updated_locked_and_deleted() {
         r#"{"username":"ann\\20lee","name":"Ann","email":"a@x","properties":[]}"#
     );
     assert_eq!(
-        ask(&node, "type=usergrouplist&username=ann%20lee"),
+        call(&node, "type=usergrouplist&username=ann%20lee"),
         "<result><groupname>Drivers</groupname><groupname>Night Shift</groupname></result>"
     );
     assert_eq!(
@@ -292,9 +311,9 @@ fn a_user_is_added_updated_locked_and_deleted() {
             "/users/ann%5C20lee",
             r#"{"properties":[{"key":"k","value":"v"}]}"#,
         )
-        .is(200);
+        .assert_status(200);
     assert_eq!(
-        ask(
+        call(
             &node,
             "type=update&username=Ann%20Lee&name=&groups=Drivers,%3CNew%26%3E"
         ),
@@ -305,37 +324,37 @@ fn a_user_is_added_updated_locked_and_deleted() {
         r#"{"username":"ann\\20lee","name":"","email":"a@x","properties":[{"key":"k","value":"v"}]}"#
     );
     assert_eq!(
-        ask(&node, "type=usergrouplist&username=ann%20lee"),
+        call(&node, "type=usergrouplist&username=ann%20lee"),
         "<result><groupname>&lt;New&amp;&gt;</groupname><groupname>Drivers</groupname></result>"
     );
-    assert_eq!(ask(&node, "type=update&username=Ann%20Lee&email=b@x"), OK);
+    assert_eq!(call(&node, "type=update&username=Ann%20Lee&email=b@x"), OK);
     assert_eq!(
-        ask(&node, "type=grouplist"),
+        call(&node, "type=grouplist"),
         "<result><groupname>&lt;New&amp;&gt;</groupname><groupname>Drivers</groupname><groupname>Night Shift</groupname></result>"
     );
-    assert_eq!(ask(&node, "type=update&username=Ann%20Lee&groups="), OK);
+    assert_eq!(call(&node, "type=update&username=Ann%20Lee&groups="), OK);
     assert_eq!(
-        ask(&node, "type=usergrouplist&username=ann%20lee"),
+        call(&node, "type=usergrouplist&username=ann%20lee"),
         "<result></result>"
     );
-    assert_eq!(ask(&node, "type=delete&username=ann%20lee"), OK);
+    assert_eq!(call(&node, "type=delete&username=ann%20lee"), OK);
     assert_eq!(
-        ask(&node, "type=delete&username=ann%20lee"),
+        call(&node, "type=delete&username=ann%20lee"),
         error("UserNotFoundException")
     );
     let admin = node
-        .stranger()
+        .anonymous_client()
         .basic("admin", cluster_tests::node::PASSWORD);
-    assert_eq!(ask(&node, "type=disable&username=admin"), OK);
+    assert_eq!(call(&node, "type=disable&username=admin"), OK);
     assert_eq!(admin.get("/users").status, 401);
-    assert_eq!(ask(&node, "type=enable&username=admin"), OK);
+    assert_eq!(call(&node, "type=enable&username=admin"), OK);
     assert_eq!(admin.get("/users").status, 200);
     assert_eq!(
-        ask(&node, "type=update&username=admin&password=another"),
+        call(&node, "type=update&username=admin&password=another"),
         OK
     );
     assert_eq!(
-        node.stranger()
+        node.anonymous_client()
             .basic("admin", "another")
             .get("/users")
             .status,
@@ -349,16 +368,16 @@ fn the_groups_of_a_user_are_replaced_but_admins_stay() {
     users(&node, &["mira"]);
     node.client()
         .body("POST", "/groups", r#"{"name":"Led","admins":["mira"]}"#)
-        .is(201);
+        .assert_status(201);
     node.client()
         .body("POST", "/groups", r#"{"name":"Old","members":["mira"]}"#)
-        .is(201);
-    assert_eq!(ask(&node, "type=update&username=mira&groups=New"), OK);
+        .assert_status(201);
+    assert_eq!(call(&node, "type=update&username=mira&groups=New"), OK);
     assert_eq!(
         json(&node, "/users/mira/groups"),
         r#"{"groupnames":["Led","New"]}"#
     );
-    assert_eq!(ask(&node, "type=update&username=mira&groups=Led"), OK);
+    assert_eq!(call(&node, "type=update&username=mira&groups=Led"), OK);
     assert!(json(&node, "/groups/Led").contains(r#""admins":["mira@example.org"]"#));
 }
 
@@ -372,8 +391,8 @@ fn contacts_are_added_replaced_and_removed() {
             "/groups",
             r#"{"name":"Team","members":["mira","ann"],"shared":true}"#,
         )
-        .is(201);
-    let roster = |query: &str| ask(&node, &format!("username=mira&{query}"));
+        .assert_status(201);
+    let roster = |query: &str| call(&node, &format!("username=mira&{query}"));
     let has = |item: &str| {
         assert!(
             json(&node, "/users/mira/roster").contains(item),

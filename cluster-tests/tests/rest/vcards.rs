@@ -2,7 +2,7 @@
 
 use cluster_tests::Node;
 
-use crate::{refused, users};
+use crate::{assert_refused, users};
 
 const VCARD: &str = "<vCard xmlns=\"vcard-temp\">\n <FN>Mira &amp; Høj</FN></vCard>";
 const PARSE: &str = "Could not parse the provided data as a vCard";
@@ -12,32 +12,36 @@ fn a_vcard_comes_back_as_it_was_sent() {
     let node = Node::start();
     users(&node, &["mira"]);
     let client = node.client();
-    client.get("/users/mira/vcard").is(204);
+    client.get("/users/mira/vcard").assert_status(204);
     client
         .body(
             "PUT",
             "/users/MIRA/vcard",
             &format!("<?xml version=\"1.0\"?>\n<!-- mine -->{VCARD}\n"),
         )
-        .is(200);
-    client.get("/users/mira@example.org/vcard").says(VCARD);
-    client.body("PUT", "/users/mira/vcard", VCARD).is(200);
+        .assert_status(200);
+    client
+        .get("/users/mira@example.org/vcard")
+        .assert_body(VCARD);
+    client
+        .body("PUT", "/users/mira/vcard", VCARD)
+        .assert_status(200);
     client
         .send(
             "PUT",
             "/users/mira/vcard",
             Some(("text/xml", b"<v:vCard xmlns:v='vcard-temp'/>")),
         )
-        .is(200);
+        .assert_status(200);
     client
         .get("/users/mira/vcard")
-        .says("<v:vCard xmlns:v='vcard-temp'/>");
+        .assert_body("<v:vCard xmlns:v='vcard-temp'/>");
     client
         .send("PUT", "/users/mira/vcard", Some(("", VCARD.as_bytes())))
-        .is(200);
-    client.delete("/users/Mira/vcard").is(200);
-    client.delete("/users/mira/vcard").is(200);
-    client.get("/users/mira/vcard").is(204);
+        .assert_status(200);
+    client.delete("/users/Mira/vcard").assert_status(200);
+    client.delete("/users/mira/vcard").assert_status(200);
+    client.get("/users/mira/vcard").assert_status(204);
 }
 
 #[test]
@@ -73,7 +77,7 @@ fn bad_vcards_are_refused() {
         "x@else.org",
     );
     let unknown = |name| (404, "UserNotFoundException", "Could not get user", name);
-    refused(
+    assert_refused(
         &node,
         &[
             ("PUT", "/users/mira/vcard", "", bad("mira")),
@@ -112,11 +116,13 @@ fn bad_vcards_are_refused() {
     node.client()
         .xml()
         .get("/users/x@else.org/vcard")
-        .fails(foreign.0, foreign.1, foreign.2, foreign.3);
+        .assert_error(foreign.0, foreign.1, foreign.2, foreign.3);
     for nobody in ["nobody", "a%20b", "a@"] {
-        node.client().get(&format!("/users/{nobody}/vcard")).is(204);
+        node.client()
+            .get(&format!("/users/{nobody}/vcard"))
+            .assert_status(204);
         node.client()
             .delete(&format!("/users/{nobody}/vcard"))
-            .is(200);
+            .assert_status(200);
     }
 }

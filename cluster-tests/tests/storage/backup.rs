@@ -13,9 +13,9 @@ use cluster_tests::xmpp::{self, Server};
 use cluster_tests::{Client, Node, Response, wait_for};
 use serde_json::Value;
 
-use super::tools::{copy, held};
+use super::tools::{copy, stored_state};
 
-const PATIENCE: Duration = Duration::from_secs(60);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
 /// An age key, made for this test.
 const IDENTITY: &str = "AGE-SECRET-KEY-1GFPYYSJZGFPYYSJZGFPYYSJZGFPYYSJZGFPYYSJZGFPYYSJZGFPQ4EGAEX";
 
@@ -27,13 +27,13 @@ fn hearth(words: &[&str]) -> Command {
 }
 
 /// A path as an argument.
-fn word(path: &Path) -> &str {
+fn path_arg(path: &Path) -> &str {
     path.to_str().unwrap()
 }
 
 /// Runs a command that must succeed. Returns its output.
 #[track_caller]
-fn done(mut command: Command) -> String {
+fn run_ok(mut command: Command) -> String {
     let Output {
         status,
         stdout,
@@ -46,34 +46,45 @@ fn done(mut command: Command) -> String {
 
 /// Runs a command that must fail. Returns its one-line error.
 #[track_caller]
-fn refused(mut command: Command) -> String {
+fn run_failing(mut command: Command) -> String {
     let output = command.output().unwrap();
-    let said = String::from_utf8(output.stderr).unwrap();
+    let printed = String::from_utf8(output.stderr).unwrap();
     assert!(!output.status.success() && output.stdout.is_empty());
-    assert_eq!(said.lines().count(), 1, "{said}");
-    said
+    assert_eq!(printed.lines().count(), 1, "{printed}");
+    printed
 }
 
 fn back_up(node: &Node, words: &[&str]) -> Value {
-    let mut command = hearth(&["backup", "--json", "--data-dir", word(node.data())]);
+    let mut command = hearth(&["backup", "--json", "--data-dir", path_arg(node.data())]);
     command.args(words);
-    serde_json::from_str(&done(command)).unwrap()
+    serde_json::from_str(&run_ok(command)).unwrap()
 }
 
 fn verify(file: &Path) -> Value {
-    serde_json::from_str(&done(hearth(&["backup", "verify", "--json", word(file)]))).unwrap()
+    serde_json::from_str(&run_ok(hearth(&[
+        "backup",
+        "verify",
+        "--json",
+        path_arg(file),
+    ])))
+    .unwrap()
 }
 
 fn restore(file: &Path, to: &Path) {
-    let said = done(hearth(&["restore", word(file), "--data-dir", word(to)]));
-    assert!(said.contains("new cluster"), "{said}");
+    let printed = run_ok(hearth(&[
+        "restore",
+        path_arg(file),
+        "--data-dir",
+        path_arg(to),
+    ]));
+    assert!(printed.contains("new cluster"), "{printed}");
 }
 
 /// Asserts a 2xx status.
 #[track_caller]
-fn given(answer: Response) -> Response {
-    assert!((200..300).contains(&answer.status), "{}", answer.text());
-    answer
+fn assert_success(response: Response) -> Response {
+    assert!((200..300).contains(&response.status), "{}", response.text());
+    response
 }
 
 /// Fills a node with data of every kind, and returns a backup of it.
@@ -104,9 +115,9 @@ fn sample(node: &Node) -> Vec<u8> {
         ("/system/properties", r#"{"key":"colour","value":"green"}"#),
         ("/lockouts/u1", ""),
     ] {
-        client.body("POST", path, body).is(201);
+        client.body("POST", path, body).assert_status(201);
     }
-    client.delete("/lockouts/u1").is(200);
+    client.delete("/lockouts/u1").assert_status(200);
     let log = node.log();
     let tls = log.lines().find_map(|line| {
         let (_, rest) = line.split_once("serving XMPP clients on ")?;
@@ -124,7 +135,7 @@ fn sample(node: &Node) -> Vec<u8> {
         ann.send("<iq type='get' id='p' to='example.org'><ping xmlns='urn:xmpp:ping'/></iq></stream:stream>").await.unwrap();
         ann.incoming.until("</stream:stream>").await.unwrap();
     });
-    wait_for("the client to leave", PATIENCE, || {
+    wait_for("the client to leave", WAIT_TIMEOUT, || {
         let sessions = client.clone().json().get("/sessions").text();
         if sessions.contains("u0") {
             Err(sessions)
@@ -132,11 +143,11 @@ fn sample(node: &Node) -> Vec<u8> {
             Ok(())
         }
     });
-    given(client.absolute("GET", "/hearth/v1/backup", None)).body
+    assert_success(client.absolute("GET", "/hearth/v1/backup", None)).body
 }
 
 /// The API's responses for everything that [`sample`] created.
-fn answers(client: &Client) -> Vec<String> {
+fn responses(client: &Client) -> Vec<String> {
     let client = client.clone().json();
     let paths = [
         "/users",
@@ -151,34 +162,37 @@ fn answers(client: &Client) -> Vec<String> {
         "/system/properties",
         "/logs/security?limit=1000",
     ];
-    let answer = |path: &&str| given(client.get(path)).text();
-    paths.iter().map(answer).collect()
+    let response = |path: &&str| assert_success(client.get(path)).text();
+    paths.iter().map(response).collect()
 }
 
 #[test]
-fn a_restored_node_gives_the_same_answers_and_has_the_same_checksum() {
+fn a_restored_node_gives_the_same_responses_and_has_the_same_checksum() {
     let dir = tempfile::tempdir().unwrap();
     let (file, restored) = (dir.path().join("b"), dir.path().join("restored"));
     let (old, looked_at) = (dir.path().join("old"), dir.path().join("looked-at"));
     let node = Node::start_on(&old);
     fs::write(&file, sample(&node)).unwrap();
-    let before = answers(&node.client());
+    let before = responses(&node.client());
     node.kill();
     copy(&old, &looked_at);
-    let known = verify(&file);
-    assert_eq!(known["checksum"], held(&looked_at).checksum);
+    let summary = verify(&file);
+    assert_eq!(summary["checksum"], stored_state(&looked_at).checksum);
     assert_eq!(
-        (&known["users"], &known["messages"], &known["domain"]),
+        (&summary["users"], &summary["messages"], &summary["domain"]),
         (&3.into(), &5.into(), &"example.org".into())
     );
     restore(&file, &restored);
     copy(&restored, &dir.path().join("again"));
-    assert_eq!(known["checksum"], held(&dir.path().join("again")).checksum);
+    assert_eq!(
+        summary["checksum"],
+        stored_state(&dir.path().join("again")).checksum
+    );
     let node = Node::start_on(&restored);
-    assert_eq!(answers(&node.client()), before);
+    assert_eq!(responses(&node.client()), before);
     node.client()
         .body("POST", "/system/properties", r#"{"key":"new","value":"1"}"#)
-        .is(201);
+        .assert_status(201);
     assert!(node.stop().success());
 }
 
@@ -210,30 +224,31 @@ fn a_backup_under_load_has_all_that_was_acknowledged_before() {
         while !stop.load(Ordering::Relaxed) {
             let n = counts[writer].load(Ordering::SeqCst) + 1;
             let body = format!(r#"{{"key":"{}","value":"{n}"}}"#, key(writer, n));
-            client.body("POST", "/system/properties", &body).is(201);
+            client
+                .body("POST", "/system/properties", &body)
+                .assert_status(201);
             counts[writer].store(n, Ordering::SeqCst);
         }
     };
     let acknowledged = || counts.each_ref().map(|count| count.load(Ordering::SeqCst));
-    let (before, after, known) = std::thread::scope(|scope| {
+    let (before, after, summary) = std::thread::scope(|scope| {
         let _stop = Stop(&stop);
         (0..WRITERS).for_each(|writer| drop(scope.spawn(move || write(writer))));
-        wait_for("some writes", PATIENCE, || {
-            let least = acknowledged().into_iter().min();
-            least
-                .filter(|least| *least > 5)
+        wait_for("some writes", WAIT_TIMEOUT, || {
+            let min = acknowledged().into_iter().min();
+            min.filter(|min| *min > 5)
                 .ok_or_else(|| "too few".to_owned())
         });
         let before = acknowledged();
-        let known = back_up(&node, &["--keep", "1", word(&backups)]);
+        let summary = back_up(&node, &["--keep", "1", path_arg(&backups)]);
         let after = acknowledged();
-        (before, after, known)
+        (before, after, summary)
     });
-    let file = PathBuf::from(known["file"].as_str().unwrap());
+    let file = PathBuf::from(summary["file"].as_str().unwrap());
     assert_eq!(file.parent(), Some(&*backups));
     let mode = fs::metadata(&file).unwrap().permissions().mode();
     assert_eq!(mode & 0o777, 0o600);
-    assert_eq!(verify(&file)["checksum"], known["checksum"]);
+    assert_eq!(verify(&file)["checksum"], summary["checksum"]);
     let metrics = node.client().absolute("GET", "/metrics", None).text();
     let last = metrics
         .lines()
@@ -245,15 +260,15 @@ fn a_backup_under_load_has_all_that_was_acknowledged_before() {
     let properties = restored.client().json().get("/system/properties").text();
     for writer in 0..WRITERS {
         let has = |n: u64| properties.contains(&format!("\"{}\"", key(writer, n)));
-        let (least, most) = (before[writer], after[writer] + 1);
-        assert!((1..=least).all(has), "{writer} had {least} before");
+        let (min, max) = (before[writer], after[writer] + 1);
+        assert!((1..=min).all(has), "{writer} had {min} before");
         let end = (1..).find(|n| !has(*n)).unwrap();
-        assert!(end - 1 <= most && !(end..most + 20).any(has), "{writer}");
+        assert!(end - 1 <= max && !(end..max + 20).any(has), "{writer}");
     }
 }
 
 #[test]
-fn a_backup_that_is_no_good_is_refused_with_the_cause() {
+fn an_invalid_backup_is_refused_with_the_cause() {
     let dir = tempfile::tempdir().unwrap();
     let (good, bad, to) = (
         dir.path().join("good"),
@@ -261,7 +276,7 @@ fn a_backup_that_is_no_good_is_refused_with_the_cause() {
         dir.path().join("to"),
     );
     let node = Node::start();
-    back_up(&node, &[word(&good)]);
+    back_up(&node, &[path_arg(&good)]);
     let bytes = fs::read(&good).unwrap();
     let changed = |at: usize| {
         let mut bytes = bytes.clone();
@@ -280,21 +295,24 @@ fn a_backup_that_is_no_good_is_refused_with_the_cause() {
     ] {
         fs::write(&bad, content).unwrap();
         for command in [
-            hearth(&["backup", "verify", word(&bad)]),
-            hearth(&["restore", word(&bad), "--data-dir", word(&to)]),
+            hearth(&["backup", "verify", path_arg(&bad)]),
+            hearth(&["restore", path_arg(&bad), "--data-dir", path_arg(&to)]),
         ] {
-            let said = refused(command);
-            assert!(said.contains(cause) && said.contains(word(&bad)), "{said}");
+            let printed = run_failing(command);
+            assert!(
+                printed.contains(cause) && printed.contains(path_arg(&bad)),
+                "{printed}"
+            );
             assert!(!to.exists());
         }
     }
-    let said = refused(hearth(&[
+    let printed = run_failing(hearth(&[
         "restore",
-        word(&good),
+        path_arg(&good),
         "--data-dir",
-        word(node.data()),
+        path_arg(node.data()),
     ]));
-    assert!(said.contains("is not empty"), "{said}");
+    assert!(printed.contains("is not empty"), "{printed}");
 }
 
 #[test]
@@ -304,7 +322,7 @@ fn an_encrypted_backup_opens_with_its_key_alone() {
     let node = Node::start();
     let identity: age::x25519::Identity = IDENTITY.parse().unwrap();
     let recipient = identity.to_public().to_string();
-    let known = back_up(&node, &["--recipient", &recipient, word(&file)]);
+    let summary = back_up(&node, &["--recipient", &recipient, path_arg(&file)]);
     let bytes = fs::read(&file).unwrap();
     assert!(!bytes.windows(8).any(|part| part == b"HRTHBKUP"));
     let with = |key: &str| {
@@ -313,20 +331,20 @@ fn an_encrypted_backup_opens_with_its_key_alone() {
         hearth(&[
             "backup",
             "verify",
-            word(&file),
+            path_arg(&file),
             "--json",
             "--identity",
-            word(&named),
+            path_arg(&named),
         ])
     };
-    let read: Value = serde_json::from_str(&done(with(IDENTITY))).unwrap();
-    assert_eq!(read["checksum"], known["checksum"]);
+    let read: Value = serde_json::from_str(&run_ok(with(IDENTITY))).unwrap();
+    assert_eq!(read["checksum"], summary["checksum"]);
     let other = age::x25519::Identity::generate().to_string();
-    let said = refused(with(age::secrecy::ExposeSecret::expose_secret(&other)));
-    assert!(said.contains("another key"), "{said}");
+    let printed = run_failing(with(age::secrecy::ExposeSecret::expose_secret(&other)));
+    assert!(printed.contains("another key"), "{printed}");
     fs::write(&file, &bytes[..bytes.len() - 9]).unwrap();
-    let said = refused(with(IDENTITY));
-    assert!(said.contains("damaged or cut off"), "{said}");
+    let printed = run_failing(with(IDENTITY));
+    assert!(printed.contains("damaged or cut off"), "{printed}");
 }
 
 #[test]
@@ -335,18 +353,18 @@ fn a_node_that_dies_leaves_no_backup() {
     let (data, backups) = (dir.path().join("data"), dir.path().join("backups"));
     fs::create_dir(&backups).unwrap();
     let node = Node::start_on(&data);
-    let mut dice = super::tools::Dice::new("a node that dies");
-    let mut noise = || format!("{:016x}", dice.roll(u64::MAX));
+    let mut dice = super::tools::SeededRng::new("a node that dies");
+    let mut noise = || format!("{:016x}", dice.below(u64::MAX));
     for n in 0..400 {
         let value: String = (0..1000).map(|_| noise()).collect();
         let body = format!(r#"{{"key":"noise{n}","value":"{value}"}}"#);
         node.client()
             .body("POST", "/system/properties", &body)
-            .is(201);
+            .assert_status(201);
     }
-    let words = ["backup", "--data-dir", word(&data), word(&backups)];
+    let words = ["backup", "--data-dir", path_arg(&data), path_arg(&backups)];
     let process = hearth(&words).spawn().unwrap();
-    wait_for("the backup to begin", PATIENCE, || {
+    wait_for("the backup to begin", WAIT_TIMEOUT, || {
         let begun = fs::metadata(backups.join(".hearth.unfinished"));
         begun
             .ok()
@@ -355,8 +373,8 @@ fn a_node_that_dies_leaves_no_backup() {
     });
     node.kill();
     let ended = process.wait_with_output().unwrap();
-    let said = String::from_utf8(ended.stderr).unwrap();
-    assert!(!ended.status.success() && !said.is_empty(), "{said}");
+    let printed = String::from_utf8(ended.stderr).unwrap();
+    assert!(!ended.status.success() && !printed.is_empty(), "{printed}");
     assert_eq!(fs::read_dir(&backups).unwrap().count(), 0);
 }
 
@@ -364,37 +382,37 @@ fn a_node_that_dies_leaves_no_backup() {
 fn a_backup_goes_through_a_pipe() {
     let dir = tempfile::tempdir().unwrap();
     let node = Node::start();
-    let data = word(node.data());
+    let data = path_arg(node.data());
     let output = hearth(&["backup", "--data-dir", data, "-"])
         .output()
         .unwrap();
     assert!(output.status.success());
     let to = dir.path().join("to");
-    let mut command = hearth(&["restore", "-", "--data-dir", word(&to)]);
+    let mut command = hearth(&["restore", "-", "--data-dir", path_arg(&to)]);
     let mut process = command.stdin(Stdio::piped()).spawn().unwrap();
     let mut stdin = process.stdin.take().unwrap();
     stdin.write_all(&output.stdout).unwrap();
     drop(stdin);
     assert!(process.wait().unwrap().success());
-    assert!(held(&to).users == 1);
+    assert!(stored_state(&to).users == 1);
 }
 
 #[test]
-fn a_key_needs_a_scope_of_its_own() {
+fn an_api_key_needs_the_backup_scope() {
     let node = Node::start();
     let key = |name: &str, scope: &str| {
         let body = format!(r#"{{"name":"{name}","scopes":["{scope}"],"expires":null}}"#);
         let body = Some(("application/json", body.as_bytes()));
         node.client().absolute("POST", "/hearth/v1/keys", body)
     };
-    key("no", "backup:write").is(400);
+    key("no", "backup:write").assert_status(400);
     for (name, scope, status) in [("few", "cluster:write", 403), ("all", "backup:read", 200)] {
-        let made: Value = serde_json::from_str(&given(key(name, scope)).text()).unwrap();
+        let made: Value = serde_json::from_str(&assert_success(key(name, scope)).text()).unwrap();
         let client = Client::new(&node.address);
         let client = client.header("Authorization", made["key"].as_str().unwrap());
         for method in ["GET", "POST"] {
-            let answer = client.absolute(method, "/hearth/v1/backup", None);
-            assert_eq!(answer.status, status, "{name}, {method}");
+            let response = client.absolute(method, "/hearth/v1/backup", None);
+            assert_eq!(response.status, status, "{name}, {method}");
         }
     }
     let log = node.client().json().get("/logs/security").text();
@@ -426,8 +444,11 @@ fn backups_of_every_format_are_restored() {
             ("/chatrooms/tea", &["Tea"]),
             ("/system/properties/colour", &["green"]),
         ] {
-            let answer = given(client.get(path)).text();
-            assert!(parts.iter().all(|part| answer.contains(part)), "{answer}");
+            let response = assert_success(client.get(path)).text();
+            assert!(
+                parts.iter().all(|part| response.contains(part)),
+                "{response}"
+            );
         }
         let audit = client.absolute("GET", "/hearth/v1/audit/verification", None);
         assert!(audit.text().contains("\"intact\":true"));

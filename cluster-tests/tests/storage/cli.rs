@@ -11,7 +11,7 @@ fn run(arguments: &[&str]) -> Output {
     Command::new(binary()).args(arguments).output().unwrap()
 }
 
-fn said(output: &Output) -> (String, String) {
+fn stdout_and_stderr(output: &Output) -> (String, String) {
     (
         String::from_utf8(output.stdout.clone()).unwrap(),
         String::from_utf8(output.stderr.clone()).unwrap(),
@@ -22,7 +22,7 @@ fn said(output: &Output) -> (String, String) {
 fn help_names_every_command_and_flag() {
     let help = run(&["--help"]);
     assert!(help.status.success());
-    let (out, err) = said(&help);
+    let (out, err) = stdout_and_stderr(&help);
     assert!(
         err.is_empty()
             && [
@@ -32,7 +32,7 @@ fn help_names_every_command_and_flag() {
             .all(|name| out.contains(name)),
         "{out}"
     );
-    let (out, _) = said(&run(&["serve", "--help"]));
+    let (out, _) = stdout_and_stderr(&run(&["serve", "--help"]));
     for word in [
         "--config",
         "--data-dir",
@@ -46,7 +46,11 @@ fn help_names_every_command_and_flag() {
     ] {
         assert!(out.contains(word), "{word} is not in {out}");
     }
-    assert!(said(&run(&["--version"])).0.starts_with("hearth "));
+    assert!(
+        stdout_and_stderr(&run(&["--version"]))
+            .0
+            .starts_with("hearth ")
+    );
 }
 
 #[test]
@@ -60,7 +64,9 @@ fn unknown_arguments_are_refused() {
     ] {
         let output = run(arguments);
         assert_eq!(output.status.code(), Some(2), "{arguments:?}");
-        assert!(said(&output).0.is_empty() && !said(&output).1.is_empty());
+        assert!(
+            stdout_and_stderr(&output).0.is_empty() && !stdout_and_stderr(&output).1.is_empty()
+        );
     }
 }
 
@@ -73,10 +79,10 @@ fn the_example_configuration_is_valid_and_has_the_defaults() {
     fs::write(&file, &example.stdout).unwrap();
     let checked = run(&["config", "check", "--config", file.to_str().unwrap()]);
     assert_eq!(
-        (checked.status.code(), said(&checked).1),
+        (checked.status.code(), stdout_and_stderr(&checked).1),
         (Some(0), String::new())
     );
-    assert!(said(&checked).0.contains("good"));
+    assert!(stdout_and_stderr(&checked).0.contains("good"));
     let data = dir.path().join("data");
     let mut command = serve(&data);
     command.arg("--config").arg(&file);
@@ -97,7 +103,7 @@ fn an_error_in_a_file_is_reported_with_line_and_key() {
     ] {
         fs::write(&file, text).unwrap();
         let output = run(&["config", "check", "--config", file.to_str().unwrap()]);
-        let (out, err) = said(&output);
+        let (out, err) = stdout_and_stderr(&output);
         assert_eq!(
             (output.status.code(), out.as_str(), err.lines().count()),
             (Some(1), "", 1),
@@ -108,7 +114,7 @@ fn an_error_in_a_file_is_reported_with_line_and_key() {
 }
 
 #[test]
-fn health_asks_a_running_node() {
+fn health_probes_a_running_node() {
     let node = Node::start();
     let url = format!("http://{}", node.address);
     for arguments in [
@@ -117,14 +123,14 @@ fn health_asks_a_running_node() {
     ] {
         let output = run(arguments);
         assert_eq!(
-            (output.status.code(), said(&output)),
+            (output.status.code(), stdout_and_stderr(&output)),
             (Some(0), Default::default()),
             "{arguments:?}"
         );
     }
     node.kill();
     let output = run(&["health", "--url", &url]);
-    let (out, err) = said(&output);
+    let (out, err) = stdout_and_stderr(&output);
     assert_eq!(
         (output.status.code(), out.as_str(), err.lines().count()),
         (Some(1), "", 1),
@@ -147,11 +153,11 @@ fn health_says_why_a_node_is_not_live() {
             "/system/properties",
             r#"{"key":"xmpp.jmx.port","value":"1100"}"#,
         )
-        .is(201);
+        .assert_status(201);
     let output = run(&["health", "--url", &format!("http://{}", node.address)]);
     let message = "hearth: the node answered 503: Not live: the change of property xmpp.jmx.port needs a restart\n";
     assert_eq!(
-        (output.status.code(), said(&output)),
+        (output.status.code(), stdout_and_stderr(&output)),
         (Some(1), (String::new(), message.to_owned()))
     );
 }
@@ -162,7 +168,7 @@ fn a_secret_is_created_once_and_only_its_owner_can_read_it() {
     let file = dir.path().join("cluster");
     let make = || run(&["secret", file.to_str().unwrap()]);
     assert_eq!(
-        (make().status.code(), said(&make())),
+        (make().status.code(), stdout_and_stderr(&make())),
         (Some(0), Default::default())
     );
     let secret = fs::read_to_string(&file).unwrap();
@@ -180,7 +186,10 @@ fn a_secret_is_created_once_and_only_its_owner_can_read_it() {
     );
     let output = run(&["secret", "/nowhere/at/all"]);
     assert_eq!(
-        (output.status.code(), said(&output).1.lines().count()),
+        (
+            output.status.code(),
+            stdout_and_stderr(&output).1.lines().count()
+        ),
         (Some(1), 1)
     );
 }

@@ -11,7 +11,7 @@ use cluster_tests::node::{SECRET, binary};
 use cluster_tests::{Node, skip};
 
 /// A command's exit status and output.
-struct Said {
+struct CommandOutput {
     status: i32,
     out: String,
     err: String,
@@ -30,14 +30,14 @@ fn command(home: &Path, line: &str) -> Command {
     command
 }
 
-fn run(mut command: Command, input: &str) -> Said {
+fn run(mut command: Command, input: &str) -> CommandOutput {
     let mut process = command.spawn().unwrap();
     let mut stdin = process.stdin.take().unwrap();
     let _ = stdin.write_all(input.as_bytes()); // some commands do not read it
     drop(stdin);
     let output = process.wait_with_output().unwrap();
     let text = |bytes| String::from_utf8(bytes).unwrap();
-    Said {
+    CommandOutput {
         status: output.status.code().unwrap(),
         out: text(output.stdout),
         err: text(output.stderr),
@@ -45,7 +45,7 @@ fn run(mut command: Command, input: &str) -> Said {
 }
 
 /// Runs a command on the machine of the node. `_` stands for a space in a word.
-fn hearth(node: &Node, line: &str, input: &str) -> Said {
+fn hearth(node: &Node, line: &str, input: &str) -> CommandOutput {
     let mut command = command(node.data(), line);
     command.env("HEARTH_DATA_DIR", node.data());
     run(command, input)
@@ -295,7 +295,7 @@ const TOUR: &[(&str, &str, &str)] = &[
 fn every_command_works_on_the_machine_of_a_node() {
     let node = Node::start();
     for (line, input, wanted) in TOUR {
-        let Said { status, out, err } = hearth(&node, line, input);
+        let CommandOutput { status, out, err } = hearth(&node, line, input);
         assert_eq!(
             (status, out.as_str(), err.as_str()),
             (0, *wanted, ""),
@@ -326,7 +326,7 @@ fn every_command_works_on_the_machine_of_a_node() {
 #[test]
 fn the_exit_status_says_what_happened() {
     let node = Node::start();
-    for (line, status, why) in [
+    for (line, status, cause) in [
         ("user show nobody", 3, "Could not get user (nobody)"),
         ("vcard show admin", 3, "no vCard"),
         ("group create Crew", 0, ""),
@@ -345,12 +345,12 @@ fn the_exit_status_says_what_happened() {
         ("user list --url http://127.0.0.1:1", 5, "refused"),
         ("user list --context missing", 3, "missing"),
     ] {
-        let said = hearth(&node, line, "");
-        assert_eq!(said.status, status, "hearth {line}: {}", said.err);
+        let result = hearth(&node, line, "");
+        assert_eq!(result.status, status, "hearth {line}: {}", result.err);
         assert!(
-            said.out.is_empty() && said.err.contains(why),
+            result.out.is_empty() && result.err.contains(cause),
             "hearth {line}: {}",
-            said.err
+            result.err
         );
     }
     let url = format!("http://{}", node.address);
@@ -360,13 +360,17 @@ fn the_exit_status_says_what_happened() {
 }
 
 #[test]
-fn a_context_passes_over_a_node_that_is_dead() {
+fn a_context_skips_a_dead_node() {
     let (node, dead) = (Node::start(), Node::start());
     let home = tempfile::tempdir().unwrap();
     let hearth = |line: &str, input: &str| {
-        let said = run(command(home.path(), line), input);
-        assert_eq!((said.status, said.err.as_str()), (0, ""), "hearth {line}");
-        said.out
+        let result = run(command(home.path(), line), input);
+        assert_eq!(
+            (result.status, result.err.as_str()),
+            (0, ""),
+            "hearth {line}"
+        );
+        result.out
     };
     let urls = format!("http://{} http://{}", dead.address, node.address);
     hearth(&format!("context add home {urls} --secret-file -"), SECRET);
@@ -382,7 +386,7 @@ fn a_context_passes_over_a_node_that_is_dead() {
 }
 
 #[test]
-fn who_is_locked_out_of_the_api_gets_in_by_the_socket() {
+fn the_socket_works_when_the_api_is_locked_down() {
     let node = Node::start();
     for line in [
         "property set plugin.restapi.allowedIPs 192.0.2.1",
@@ -395,8 +399,8 @@ fn who_is_locked_out_of_the_api_gets_in_by_the_socket() {
         "property set plugin.restapi.enabled true",
         "property delete plugin.restapi.allowedIPs --yes",
     ] {
-        let said = hearth(&node, line, "");
-        assert_eq!(said.status, 0, "hearth {line}: {}", said.err);
+        let result = hearth(&node, line, "");
+        assert_eq!(result.status, 0, "hearth {line}: {}", result.err);
     }
     assert_eq!(node.client().get("/users").status, 200);
 }
@@ -408,8 +412,8 @@ fn a_killed_node_leaves_a_socket_that_the_next_start_replaces() {
     let socket = dir.path().join("hearth.sock");
     assert!(socket.exists());
     let line = format!("user list --data-dir {}", dir.path().display());
-    let said = run(command(dir.path(), &line), "");
-    assert_eq!(said.status, 5, "{}", said.err);
+    let result = run(command(dir.path(), &line), "");
+    assert_eq!(result.status, 5, "{}", result.err);
     let node = Node::start_on(dir.path());
     assert_eq!(run(command(dir.path(), &line), "").status, 0);
     assert!(node.stop().success() && !socket.exists());
@@ -443,12 +447,22 @@ fn the_socket_is_closed_to_other_users() {
             .stderr(Stdio::piped());
         run(command, "")
     };
-    let said = as_nobody();
-    assert_eq!((said.status, said.out.as_str()), (4, ""), "{}", said.err);
+    let result = as_nobody();
+    assert_eq!(
+        (result.status, result.out.as_str()),
+        (4, ""),
+        "{}",
+        result.err
+    );
     fs::set_permissions(node.data(), Permissions::from_mode(0o755)).unwrap();
     fs::set_permissions(&socket, Permissions::from_mode(0o666)).unwrap();
-    let said = as_nobody();
-    assert_eq!((said.status, said.out.as_str()), (4, ""), "{}", said.err);
+    let result = as_nobody();
+    assert_eq!(
+        (result.status, result.out.as_str()),
+        (4, ""),
+        "{}",
+        result.err
+    );
 }
 
 fn binary_path() -> std::path::PathBuf {
@@ -456,7 +470,7 @@ fn binary_path() -> std::path::PathBuf {
 }
 
 #[test]
-fn passwords_that_are_made_up_are_in_a_file_for_the_caller_alone() {
+fn generated_passwords_are_written_to_a_file_that_only_the_caller_can_read() {
     let (node, folder) = (Node::start(), tempfile::tempdir().unwrap());
     let list = "user;name\r\nmaren;Maren Vogt\r\n";
     fs::write(folder.path().join("people.csv"), list).unwrap();
@@ -464,8 +478,8 @@ fn passwords_that_are_made_up_are_in_a_file_for_the_caller_alone() {
     import
         .env("HEARTH_DATA_DIR", node.data())
         .current_dir(folder.path());
-    let said = run(import, "");
-    assert_eq!(said.status, 0, "{}", said.err);
+    let result = run(import, "");
+    assert_eq!(result.status, 0, "{}", result.err);
     let mut files = fs::read_dir(folder.path())
         .unwrap()
         .map(|file| file.unwrap().path());

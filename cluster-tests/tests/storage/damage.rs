@@ -11,10 +11,12 @@ use cluster_tests::node::serve;
 use cluster_tests::{Node, wait_for};
 
 use super::load::Load;
-use super::tools::{Dice, Held, copy, held, refusal, serve_with, state};
+use super::tools::{
+    SeededRng, StoredState, copy, failure_message, serve_with, state, stored_state,
+};
 
 /// A data directory after a crash, with a snapshot, a log and audit entries, and its contents.
-fn filled(dice: &mut Dice, dir: &Path) -> Held {
+fn filled(dice: &mut SeededRng, dir: &Path) -> StoredState {
     let data = dir.join("data");
     let start = || {
         let command = serve_with(&data, "snapshot_log_entries = 150\nkept_log_bytes = 4000\n");
@@ -25,7 +27,7 @@ fn filled(dice: &mut Dice, dir: &Path) -> Held {
     load.run(node, Duration::from_millis(1500), Node::kill);
     let node = start();
     load.check_and_retry(&node);
-    fatten(&node, &data, 40);
+    grow_log(&node, &data, 40);
     // All writers have received their responses, so every part of the log matters.
     let node = load.run(node, Duration::from_millis(500), |node| node);
     // A snapshot has replaced the old log. Without it data would be missing.
@@ -40,7 +42,7 @@ fn filled(dice: &mut Dice, dir: &Path) -> Held {
     node.kill();
     let looked_at = dir.join("looked-at");
     copy(&data, &looked_at);
-    let held = held(&looked_at);
+    let held = stored_state(&looked_at);
     assert!(held.audited >= load.acknowledged());
     held
 }
@@ -61,11 +63,11 @@ fn snapshots(data: &Path) -> Vec<PathBuf> {
 }
 
 /// Writes until the log has several segments and there is a snapshot.
-fn fatten(node: &Node, data: &Path, writes: u32) {
+fn grow_log(node: &Node, data: &Path, writes: u32) {
     let client = node.client();
     client
         .body("POST", "/users", r#"{"username":"fat","password":"p"}"#)
-        .is(201);
+        .assert_status(201);
     let value = "x".repeat(3500);
     let properties: Vec<_> = (0..8)
         .map(|i| format!(r#"{{"key":"k{i}","value":"{value}"}}"#))
@@ -83,22 +85,22 @@ fn fatten(node: &Node, data: &Path, writes: u32) {
                     properties.join(",")
                 ),
             )
-            .is(200);
+            .assert_status(200);
     }
 }
 
 /// The result of a start on a damaged directory.
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
-enum Fate {
+enum StartOutcome {
     /// It refused with one line.
     Refused(String),
     /// It started and has all data.
-    Whole,
+    Intact,
     Wrong(String),
 }
 
 /// Starts a node on a directory that may be damaged.
-fn start(data: &Path, before: &Held) -> Fate {
+fn start(data: &Path, before: &StoredState) -> StartOutcome {
     let mut process = state(data)
         .stderr(Stdio::piped())
         .stdout(Stdio::null())
@@ -111,24 +113,24 @@ fn start(data: &Path, before: &Held) -> Fate {
             None if since.elapsed() > Duration::from_secs(30) => {
                 process.kill().unwrap();
                 process.wait().unwrap();
-                return Fate::Wrong("it hangs".into());
+                return StartOutcome::Wrong("it hangs".into());
             }
             None => std::thread::sleep(Duration::from_millis(5)),
         }
     };
-    let said = std::io::read_to_string(process.stderr.take().unwrap()).unwrap();
+    let output = std::io::read_to_string(process.stderr.take().unwrap()).unwrap();
     if status.success() {
-        let now = held(data);
+        let now = stored_state(data);
         return if now == *before {
-            Fate::Whole
+            StartOutcome::Intact
         } else {
-            Fate::Wrong(format!("{now:?}"))
+            StartOutcome::Wrong(format!("{now:?}"))
         };
     }
-    if status.code() != Some(1) || said.lines().count() != 1 {
-        return Fate::Wrong(format!("{status}: {said}"));
+    if status.code() != Some(1) || output.lines().count() != 1 {
+        return StartOutcome::Wrong(format!("{status}: {output}"));
     }
-    Fate::Refused(said)
+    StartOutcome::Refused(output)
 }
 
 /// All files with data.
@@ -139,11 +141,11 @@ fn targets(data: &Path) -> Vec<PathBuf> {
     files.map(|(name, _)| PathBuf::from(name)).collect()
 }
 
-fn pick<'a>(files: &[&'a PathBuf], dice: &mut Dice) -> &'a Path {
-    files[usize::try_from(dice.roll(files.len() as u64)).unwrap()]
+fn pick<'a>(files: &[&'a PathBuf], dice: &mut SeededRng) -> &'a Path {
+    files[usize::try_from(dice.below(files.len() as u64)).unwrap()]
 }
 
-fn bend(file: &Path, dice: &mut Dice) -> String {
+fn corrupt(file: &Path, dice: &mut SeededRng) -> String {
     let mut bytes = fs::read(file).unwrap();
     // The file is longer than its contents. Damage after them has no effect.
     let used = bytes
@@ -151,8 +153,8 @@ fn bend(file: &Path, dice: &mut Dice) -> String {
         .rposition(|byte| *byte != 0)
         .unwrap_or_default();
     let length = used as u64 + 1;
-    let at = usize::try_from(dice.roll(length)).unwrap();
-    let what = match dice.roll(4) {
+    let at = usize::try_from(dice.below(length)).unwrap();
+    let what = match dice.below(4) {
         0 => {
             bytes.truncate(at);
             "cut"
@@ -163,7 +165,7 @@ fn bend(file: &Path, dice: &mut Dice) -> String {
             "4096 bytes zeroed"
         }
         _ => {
-            bytes[at] ^= 1 << dice.roll(8);
+            bytes[at] ^= 1 << dice.below(8);
             "a bit flipped"
         }
     };
@@ -175,7 +177,7 @@ fn bend(file: &Path, dice: &mut Dice) -> String {
 }
 
 fn damaged(rounds: u32) {
-    let mut dice = Dice::new("damaged");
+    let mut dice = SeededRng::new("damaged");
     let dir = tempfile::tempdir().unwrap();
     let before = filled(&mut dice, dir.path());
     let data = dir.path().join("data");
@@ -194,15 +196,15 @@ fn damaged(rounds: u32) {
         } else {
             pick(&files.iter().collect::<Vec<_>>(), &mut dice)
         };
-        let how = bend(&copied.join(file), &mut dice);
-        let fate = start(&copied, &before);
-        match &fate {
-            Fate::Wrong(_) => wrong.push(format!("{how}: {fate:?}")),
-            Fate::Refused(_) => refused += 1,
-            Fate::Whole => {}
+        let how = corrupt(&copied.join(file), &mut dice);
+        let outcome = start(&copied, &before);
+        match &outcome {
+            StartOutcome::Wrong(_) => wrong.push(format!("{how}: {outcome:?}")),
+            StartOutcome::Refused(_) => refused += 1,
+            StartOutcome::Intact => {}
         }
         if std::env::var_os("HEARTH_TEST_LOG").is_some() {
-            eprintln!("{how}: {fate:?}");
+            eprintln!("{how}: {outcome:?}");
         }
         fs::remove_dir_all(&copied).unwrap();
     }
@@ -223,7 +225,7 @@ fn damage_is_refused_or_harmless_many_times() {
 
 /// The sizes of a segment of sled's file and of its header.
 const SEGMENT: usize = 512 << 10;
-const HEAD: usize = 20;
+const SEGMENT_HEADER: usize = 20;
 
 /// The offsets of the two newest segments, which have the last writes. A header has a checksum and
 /// the segment's number, as its complement. Free segments have none.
@@ -231,7 +233,7 @@ fn newest_segments(bytes: &[u8]) -> [usize; 2] {
     let number = |head: &[u8]| i64::from_le_bytes(head[4..12].try_into().unwrap()) ^ i64::MAX;
     let heads = (0..bytes.len())
         .step_by(SEGMENT)
-        .filter_map(|at| Some((bytes.get(at..at + HEAD)?, at)));
+        .filter_map(|at| Some((bytes.get(at..at + SEGMENT_HEADER)?, at)));
     let mut used: Vec<_> = heads
         .filter(|(head, _)| head.iter().any(|byte| *byte != 0))
         .map(|(head, at)| (number(head), at))
@@ -251,34 +253,34 @@ fn cut_newest(db: &Path) {
 }
 
 /// Copies the header of the newest segment to the one before it.
-fn twin_segments(db: &Path) {
+fn duplicate_segment_header(db: &Path) {
     let mut bytes = fs::read(db).unwrap();
     let [first, second] = newest_segments(&bytes);
-    bytes.copy_within(first..first + HEAD, second);
+    bytes.copy_within(first..first + SEGMENT_HEADER, second);
     fs::write(db, bytes).unwrap();
 }
 
 /// Each error is one line with words that an operator understands.
 #[test]
 fn a_damaged_file_is_reported_in_one_line() {
-    let mut dice = Dice::new("one line");
+    let mut dice = SeededRng::new("one line");
     let dir = tempfile::tempdir().unwrap();
     filled(&mut dice, dir.path());
-    let (data, bent) = (dir.path().join("data"), dir.path().join("bent"));
-    let says = |change: &dyn Fn(&Path), words: &str| {
-        copy(&data, &bent);
-        change(&bent);
-        let said = refusal(serve(&bent));
+    let (data, corrupted) = (dir.path().join("data"), dir.path().join("bent"));
+    let assert_refused = |change: &dyn Fn(&Path), words: &str| {
+        copy(&data, &corrupted);
+        change(&corrupted);
+        let output = failure_message(serve(&corrupted));
         assert!(
-            said.starts_with("hearth: ") && said.contains(words),
-            "{said}"
+            output.starts_with("hearth: ") && output.contains(words),
+            "{output}"
         );
-        let again = refusal(serve(&bent));
+        let again = failure_message(serve(&corrupted));
         assert!(
             again.contains(words),
             "the second start reports a different error: {again}"
         );
-        fs::remove_dir_all(&bent).unwrap();
+        fs::remove_dir_all(&corrupted).unwrap();
     };
     let cut = |file: PathBuf, keep: u64| {
         fs::OpenOptions::new()
@@ -291,22 +293,22 @@ fn a_damaged_file_is_reported_in_one_line() {
     let snapshot = |dir: &Path| snapshots(dir).pop().unwrap();
     let length = |file: &Path| fs::metadata(file).unwrap().len();
 
-    says(&|dir| cut_newest(&dir.join("log/db")), "is damaged");
-    says(&|dir| cut(dir.join("log/db"), 0), "is damaged");
+    assert_refused(&|dir| cut_newest(&dir.join("log/db")), "is damaged");
+    assert_refused(&|dir| cut(dir.join("log/db"), 0), "is damaged");
     // sled panics on this one: two segments claim the same position.
-    says(
-        &|dir| twin_segments(&dir.join("log/db")),
+    assert_refused(
+        &|dir| duplicate_segment_header(&dir.join("log/db")),
         "is damaged (sled at",
     );
-    says(
+    assert_refused(
         &|dir| fs::remove_file(dir.join("log/synced")).unwrap(),
         "is damaged",
     );
-    says(
+    assert_refused(
         &|dir| cut(snapshot(dir), length(&snapshot(dir)) - 1),
         "a snapshot ends too soon",
     );
-    says(
+    assert_refused(
         &|dir| {
             snapshots(dir)
                 .iter()
@@ -314,20 +316,20 @@ fn a_damaged_file_is_reported_in_one_line() {
         },
         "snapshot",
     );
-    says(&|dir| cut(dir.join("node.json"), 20), "node.json");
-    says(
+    assert_refused(&|dir| cut(dir.join("node.json"), 20), "node.json");
+    assert_refused(
         &|dir| fs::write(dir.join("node.json"), "{}").unwrap(),
         "node.json",
     );
-    says(
+    assert_refused(
         &|dir| fs::remove_file(dir.join("node.json")).unwrap(),
         "its node.json is missing",
     );
-    says(
+    assert_refused(
         &|dir| fs::remove_dir_all(dir.join("log")).unwrap(),
         "its log is gone",
     );
-    says(
+    assert_refused(
         &|dir| fs::remove_file(dir.join("log/db")).unwrap(),
         "its log is gone",
     );

@@ -4,7 +4,7 @@ use cluster_tests::node::serve;
 use cluster_tests::small_disk::SmallDisk;
 use cluster_tests::{Client, Node, skip};
 
-use super::tools::refusal;
+use super::tools::failure_message;
 
 const PROPERTIES: &str = "/plugins/restapi/v1/system/properties";
 
@@ -17,7 +17,7 @@ fn store(client: &Client, n: u32) -> bool {
     let body = Some(("application/json", body.as_bytes()));
     client
         .try_absolute("POST", PROPERTIES, body)
-        .is_ok_and(|answer| answer.status < 300)
+        .is_ok_and(|response| response.status < 300)
 }
 
 #[test]
@@ -36,19 +36,19 @@ fn starts_on_a_full_disk_lose_nothing() {
     let acknowledged = acknowledged.expect("the full disk refuses a write at last");
     node.kill();
     for spared in [0, 0, 1, 60, 500, 1000] {
-        disk.spare(spared);
-        let said = refusal(serve(&data));
+        disk.free_kibibytes(spared);
+        let output = failure_message(serve(&data));
         assert!(
-            said.contains("make room and start again") && said.contains(data.to_str().unwrap()),
-            "{said}"
+            output.contains("make room and start again") && output.contains(data.to_str().unwrap()),
+            "{output}"
         );
     }
-    disk.make_room();
+    disk.free_all();
     let node = Node::start_on(&data);
     let client = node.client().json();
     for n in 0..acknowledged {
-        let answer = client.get(&format!("/system/properties/test.p{n}"));
-        assert_eq!(answer.status, 200, "{n} of {acknowledged}");
+        let response = client.get(&format!("/system/properties/test.p{n}"));
+        assert_eq!(response.status, 200, "{n} of {acknowledged}");
     }
     node.kill();
 }

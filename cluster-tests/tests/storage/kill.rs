@@ -5,7 +5,7 @@ use std::time::Duration;
 use cluster_tests::Node;
 
 use super::load::Load;
-use super::tools::{Dice, held};
+use super::tools::{SeededRng, stored_state};
 
 const WRITERS: usize = 6;
 
@@ -13,19 +13,19 @@ const KILLS: u32 = 50;
 
 #[test]
 fn acknowledged_writes_survive_fifty_kills_under_load() {
-    let mut dice = Dice::new("killed");
+    let mut dice = SeededRng::new("killed");
     let dir = tempfile::tempdir().unwrap();
     let data = dir.path().join("data");
     let mut node = Node::start_on(&data);
     let mut load = Load::new(WRITERS, &mut dice, &node);
     for _ in 0..KILLS {
-        let time = Duration::from_millis(20 + dice.roll(300));
+        let time = Duration::from_millis(20 + dice.below(300));
         load.run(node, time, Node::kill);
         node = Node::start_on(&data);
         load.check_and_retry(&node);
     }
     node.kill();
-    let first = held(&data);
+    let first = stored_state(&data);
     eprintln!(
         "{} changes acknowledged over {KILLS} kills",
         load.acknowledged()
@@ -33,7 +33,7 @@ fn acknowledged_writes_survive_fifty_kills_under_load() {
     // Each change took effect once: none is lost, and no retry was executed again.
     assert_eq!(first.audited, load.acknowledged());
     assert_eq!(
-        held(&data),
+        stored_state(&data),
         first,
         "the state is the same each time it is read"
     );

@@ -5,13 +5,13 @@ use std::time::Duration;
 
 use cluster_tests::{Client, Node};
 
-use super::tools::Dice;
+use super::tools::SeededRng;
 
 /// A client that writes to its own users. It tracks which changes were acknowledged and which is
 /// pending.
 pub struct Writer {
     name: String,
-    dice: Dice,
+    dice: SeededRng,
     /// The number of its last write. Every field of the user gets this number.
     n: u64,
     value: u64,
@@ -53,7 +53,7 @@ fn second(name: &str, n: u64) -> String {
 
 impl Writer {
     /// Creates the user.
-    pub fn new(name: &str, dice: Dice, client: &Client) -> Self {
+    pub fn new(name: &str, dice: SeededRng, client: &Client) -> Self {
         let mut writer = Self {
             name: name.to_owned(),
             dice,
@@ -64,7 +64,7 @@ impl Writer {
             acknowledged: 1,
         };
         let user = writer.user(0, Some("secret"));
-        client.body("POST", "/users", &user).is(201);
+        client.body("POST", "/users", &user).assert_status(201);
         writer.n = 1;
         writer
     }
@@ -94,7 +94,7 @@ impl Writer {
     fn choose(&mut self) -> Write {
         let n = self.n;
         self.n += 1;
-        match self.dice.roll(20) {
+        match self.dice.below(20) {
             0 => Write::Create(n),
             1 if !self.batches.is_empty() => Write::Delete(n, self.batches[0]),
             2 if !self.batches.is_empty() => Write::Lock(n, self.batches[0]),
@@ -138,12 +138,12 @@ impl Writer {
         let body = body
             .as_ref()
             .map(|(kind, text)| (kind.as_str(), text.as_bytes()));
-        let answer = client.try_absolute(method, &path, body).map_err(drop)?;
+        let response = client.try_absolute(method, &path, body).map_err(drop)?;
         assert!(
-            answer.status < 300,
+            response.status < 300,
             "{write:?}: {} {}",
-            answer.status,
-            answer.text()
+            response.status,
+            response.text()
         );
         Ok(())
     }
@@ -165,9 +165,9 @@ impl Writer {
         let n: u64 = found["name"].as_str().unwrap().parse().unwrap();
         let expected: serde_json::Value = serde_json::from_str(&self.user(n, None)).unwrap();
         assert_eq!(found, expected, "half a write");
-        let under_way = matches!(self.pending, Some(Write::Update(pending)) if pending == n);
+        let in_flight = matches!(self.pending, Some(Write::Update(pending)) if pending == n);
         assert!(
-            n == self.value || under_way,
+            n == self.value || in_flight,
             "{}: {n} is there, {} was acknowledged, {:?} was in flight",
             self.name,
             self.value,
@@ -214,7 +214,7 @@ pub struct Load {
 
 impl Load {
     /// Creates the writers and their users.
-    pub fn new(writers: usize, dice: &mut Dice, node: &Node) -> Self {
+    pub fn new(writers: usize, dice: &mut SeededRng, node: &Node) -> Self {
         let client = node.client();
         Self {
             writers: (0..writers)

@@ -17,32 +17,32 @@ fn no_secret_is_in_any_line_at_any_level() {
     command.env("HEARTH_LOG", "trace");
     let node = Node::spawn(command, dir.path());
     let (own, wrong) = ("her-own-password-77", "not-the-password-78");
-    let basic = |password: &str| node.stranger().basic("admin", password);
+    let basic = |password: &str| node.anonymous_client().basic("admin", password);
     node.client()
         .body(
             "POST",
             "/users",
             &format!(r#"{{"username":"ann","password":"{own}"}}"#),
         )
-        .is(201);
+        .assert_status(201);
     node.client()
         .body(
             "POST",
             "/users",
             &format!("<user><username>bob</username><password>{own}</password></user>"),
         )
-        .is(201);
+        .assert_status(201);
     node.client()
         .body(
             "PUT",
             "/users/ann",
             &format!(r#"{{"username":"ann","password":"{wrong}-2"}}"#),
         )
-        .is(200);
+        .assert_status(200);
     assert_eq!(basic(PASSWORD).get("/users/ann").status, 200);
     assert_eq!(basic(wrong).get("/users/ann").status, 401);
     assert_eq!(
-        node.stranger()
+        node.anonymous_client()
             .header("Authorization", "not-the-secret-79")
             .get("/users/ann")
             .status,
@@ -80,7 +80,7 @@ fn no_secret_is_in_any_line_at_any_level() {
 }
 
 /// A command without secrets. Its terminal output goes to a file.
-fn unfurnished(data: &Path, shown: &Path) -> Command {
+fn serve_without_secrets(data: &Path, shown: &Path) -> Command {
     let mut command = Command::new(binary());
     command
         .args(["serve", "--rest-listen", "127.0.0.1:0", "--data-dir"])
@@ -100,12 +100,13 @@ fn unfurnished(data: &Path, shown: &Path) -> Command {
 fn generated_secrets_are_shown_once_and_only_the_owner_can_read_them() {
     let dir = tempfile::tempdir().unwrap();
     let (data, shown) = (dir.path().join("data"), dir.path().join("shown"));
-    let node = Node::spawn(unfurnished(&data, &shown), &data);
-    let said = fs::read_to_string(&shown).unwrap();
+    let node = Node::spawn(serve_without_secrets(&data, &shown), &data);
+    let output = fs::read_to_string(&shown).unwrap();
     let after = |what: &str| {
-        said.lines()
+        output
+            .lines()
             .find_map(|line| line.strip_prefix(what))
-            .unwrap_or_else(|| panic!("{said}"))
+            .unwrap_or_else(|| panic!("{output}"))
             .to_owned()
     };
     let (password, secret) = (
@@ -114,14 +115,14 @@ fn generated_secrets_are_shown_once_and_only_the_owner_can_read_them() {
     );
     assert!(password.len() >= 16 && secret.len() >= 16 && password != secret);
     assert_eq!(
-        node.stranger()
+        node.anonymous_client()
             .basic("admin", &password)
             .get("/users/admin")
             .status,
         200
     );
     assert_eq!(
-        node.stranger()
+        node.anonymous_client()
             .header("Authorization", &secret)
             .get("/users/admin")
             .status,
@@ -142,14 +143,14 @@ fn generated_secrets_are_shown_once_and_only_the_owner_can_read_them() {
     }
     node.stop();
 
-    let node = Node::spawn(unfurnished(&data, &shown), &data);
+    let node = Node::spawn(serve_without_secrets(&data, &shown), &data);
     assert_eq!(
         fs::read_to_string(&shown).unwrap(),
         "",
         "the second start shows nothing"
     );
     assert_eq!(
-        node.stranger()
+        node.anonymous_client()
             .basic("admin", &password)
             .get("/users/admin")
             .status,

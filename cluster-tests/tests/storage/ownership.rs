@@ -7,17 +7,17 @@ use std::path::Path;
 
 use cluster_tests::{Node, skip};
 
-use super::tools::{held, refusal, state};
+use super::tools::{failure_message, state, stored_state};
 
 /// The user `nobody`.
-const SERVICE: u32 = 65_534;
+const SERVICE_UID: u32 = 65_534;
 
 /// The paths in a directory tree that the service user does not own.
 fn foreign(dir: &Path) -> Vec<String> {
     let mut found = Vec::new();
     for file in fs::read_dir(dir).unwrap() {
         let file = file.unwrap();
-        if file.metadata().unwrap().uid() != SERVICE {
+        if file.metadata().unwrap().uid() != SERVICE_UID {
             found.push(file.path().display().to_string());
         }
         if file.file_type().unwrap().is_dir() {
@@ -28,18 +28,18 @@ fn foreign(dir: &Path) -> Vec<String> {
 }
 
 #[test]
-fn what_root_leaves_belongs_to_the_owner_of_the_directory() {
+fn files_created_by_root_belong_to_the_owner_of_the_directory() {
     let dir = tempfile::tempdir().unwrap();
-    if let Err(why) = chown(dir.path(), Some(SERVICE), Some(SERVICE)) {
+    if let Err(why) = chown(dir.path(), Some(SERVICE_UID), Some(SERVICE_UID)) {
         return skip(format!("only root can do this ({why})"));
     }
     Node::start_on(dir.path()).stop();
     assert_eq!(foreign(dir.path()), [""; 0], "after serving");
-    held(dir.path());
+    stored_state(dir.path());
     assert_eq!(foreign(dir.path()), [""; 0], "after `hearth state`");
     // A command that fails has written something, too.
     fs::remove_file(dir.path().join("node.json")).unwrap();
     fs::write(dir.path().join("node.json"), "{}").unwrap();
-    refusal(state(dir.path()));
+    failure_message(state(dir.path()));
     assert_eq!(foreign(dir.path()), [""; 0], "after a refusal");
 }

@@ -7,12 +7,12 @@ use cluster_tests::power::{Disk, many_rooms};
 use cluster_tests::{Node, skip, wait_for};
 
 use super::load::Load;
-use super::tools::{Dice, held, serve_with};
+use super::tools::{SeededRng, serve_with, stored_state};
 
 /// Cuts the power of a node several times, mostly under load. Returns the reason if this machine
 /// cannot do that.
 fn cut(times: u32, load_for: Duration) -> Result<(), String> {
-    let mut dice = Dice::new("power");
+    let mut dice = SeededRng::new("power");
     let dir = tempfile::tempdir().unwrap();
     let data = dir.path().join("data");
     let mut disk = Disk::mount(&data)?;
@@ -26,24 +26,24 @@ fn cut(times: u32, load_for: Duration) -> Result<(), String> {
     let mut node = start();
     let mut load = Load::new(4, &mut dice, &node);
     for _ in 0..times {
-        let time = load_for.mul_f64(0.5) + Duration::from_millis(dice.roll(500));
+        let time = load_for.mul_f64(0.5) + Duration::from_millis(dice.below(500));
         let mut lose_power = |node: Node| {
             node.kill();
             disk.lose_power();
         };
-        if dice.roll(3) > 0 {
+        if dice.below(3) > 0 {
             load.run(node, time, lose_power);
         } else {
             // No client writes any more, but the node may still delete old files.
             let node = load.run(node, time, |node| node);
-            std::thread::sleep(Duration::from_millis(dice.roll(300)));
+            std::thread::sleep(Duration::from_millis(dice.below(300)));
             lose_power(node);
         }
         node = start();
         load.check_and_retry(&node);
     }
     node.kill();
-    assert_eq!(held(&data).audited, load.acknowledged());
+    assert_eq!(stored_state(&data).audited, load.acknowledged());
     eprintln!(
         "{} changes acknowledged over {times} power cuts",
         load.acknowledged()
@@ -51,18 +51,18 @@ fn cut(times: u32, load_for: Duration) -> Result<(), String> {
     Ok(())
 }
 
-fn cut_or_say_why_not(times: u32, load_for: Duration) {
+fn cut_or_skip(times: u32, load_for: Duration) {
     if let Err(why) = cut(times, load_for) {
         skip(format!("no power can be cut here ({why})"));
     }
 }
 
 /// How much of a large request must be on its way to the disk when the power is cut, in bytes.
-const UNDER_WAY: u64 = 6 << 20;
+const IN_FLIGHT_BYTES: u64 = 6 << 20;
 
 /// Cuts the power while a node writes one large entry.
 fn cut_a_large_request() -> Result<(), String> {
-    let mut dice = Dice::new("large request");
+    let mut dice = SeededRng::new("large request");
     let dir = tempfile::tempdir().unwrap();
     let data = dir.path().join("data");
     let mut disk = Disk::mount(&data)?;
@@ -81,7 +81,7 @@ fn cut_a_large_request() -> Result<(), String> {
             Duration::from_secs(60),
             || {
                 let grown = length().saturating_sub(before);
-                if grown < UNDER_WAY {
+                if grown < IN_FLIGHT_BYTES {
                     return Err(format!("{grown} bytes"));
                 }
                 Ok(())
@@ -97,7 +97,7 @@ fn cut_a_large_request() -> Result<(), String> {
 }
 
 #[test]
-fn a_power_cut_during_a_large_request_takes_nothing_older() {
+fn a_power_cut_during_a_large_request_loses_no_earlier_write() {
     if let Err(why) = cut_a_large_request() {
         skip(format!("no power can be cut here ({why})"));
     }
@@ -105,11 +105,11 @@ fn a_power_cut_during_a_large_request_takes_nothing_older() {
 
 #[test]
 fn acknowledged_writes_survive_two_power_cuts() {
-    cut_or_say_why_not(2, Duration::from_secs(1));
+    cut_or_skip(2, Duration::from_secs(1));
 }
 
 #[test]
 #[ignore = "takes minutes: make power-cut"]
 fn acknowledged_writes_survive_many_power_cuts() {
-    cut_or_say_why_not(30, Duration::from_secs(3));
+    cut_or_skip(30, Duration::from_secs(3));
 }

@@ -8,7 +8,7 @@ use std::process::{Command, Stdio};
 use cluster_tests::Node;
 use cluster_tests::node::{DOMAIN, binary, serve};
 
-use super::tools::{files, held, refusal, state};
+use super::tools::{failure_message, files, state, stored_state};
 
 /// A command that serves with these arguments alone.
 fn bare(data: &Path, arguments: &[&str]) -> Command {
@@ -43,8 +43,8 @@ fn a_directory_in_use_is_refused() {
     // Paused, so that every change would come from the second process.
     signal("-STOP");
     let before = files(node.data());
-    assert!(refusal(serve(node.data())).contains("is in use by another process"));
-    assert!(refusal(state(node.data())).contains("is in use by another process"));
+    assert!(failure_message(serve(node.data())).contains("is in use by another process"));
+    assert!(failure_message(state(node.data())).contains("is in use by another process"));
     assert!(files(node.data()) == before, "nothing is changed");
     signal("-CONT");
     assert_eq!(
@@ -61,16 +61,16 @@ fn a_port_in_use_is_refused() {
     let taken = TcpListener::bind("127.0.0.1:0").unwrap();
     let address = taken.local_addr().unwrap().to_string();
     let data = dir.path().join("data");
-    let said = refusal(bare(&data, &["--rest-listen", &address]));
+    let output = failure_message(bare(&data, &["--rest-listen", &address]));
     assert!(
-        said.contains(&format!("cannot listen on {address}")),
-        "{said}"
+        output.contains(&format!("cannot listen on {address}")),
+        "{output}"
     );
     assert!(!data.exists(), "nothing is made");
 }
 
 #[test]
-fn a_certificate_that_cannot_be_used_is_refused_before_anything_is_made() {
+fn an_unusable_certificate_is_refused_before_anything_is_created() {
     let dir = tempfile::tempdir().unwrap();
     let (cert, key) = (dir.path().join("cert.pem"), dir.path().join("key.pem"));
     let (file, data) = (dir.path().join("hearth.toml"), dir.path().join("data"));
@@ -80,19 +80,19 @@ fn a_certificate_that_cannot_be_used_is_refused_before_anything_is_made() {
     check.args(["config", "check", "--config"]).arg(&file);
     check.stdout(Stdio::null()).stderr(Stdio::piped());
     for command in [bare(&data, &["--config", file.to_str().unwrap()]), check] {
-        let said = refusal(command);
-        assert!(said.contains("cannot read the key"), "{said}");
-        assert!(said.contains("key.pem: No such file"), "{said}");
+        let output = failure_message(command);
+        assert!(output.contains("cannot read the key"), "{output}");
+        assert!(output.contains("key.pem: No such file"), "{output}");
     }
     fs::write(&key, "no key").unwrap();
-    let said = refusal(bare(&data, &["--config", file.to_str().unwrap()]));
-    assert!(said.contains("there is no certificate in"), "{said}");
+    let output = failure_message(bare(&data, &["--config", file.to_str().unwrap()]));
+    assert!(output.contains("there is no certificate in"), "{output}");
     assert!(!data.exists(), "nothing is made");
 }
 
 /// These errors are detected after the node has started its threads for XMPP clients.
 #[test]
-fn a_port_of_its_own_that_is_taken_is_told_in_one_line() {
+fn a_console_or_metrics_port_in_use_is_reported_in_one_line() {
     let dir = tempfile::tempdir().unwrap();
     let taken = TcpListener::bind("127.0.0.1:0").unwrap();
     let address = taken.local_addr().unwrap().to_string();
@@ -101,8 +101,11 @@ fn a_port_of_its_own_that_is_taken_is_told_in_one_line() {
         fs::write(&file, format!("[{section}]\nlisten = \"{address}\"\n")).unwrap();
         let mut command = serve(&dir.path().join("data"));
         command.arg("--config").arg(&file);
-        let said = refusal(command);
-        assert!(said.contains(&address) && said.contains("in use"), "{said}");
+        let output = failure_message(command);
+        assert!(
+            output.contains(&address) && output.contains("in use"),
+            "{output}"
+        );
     }
 }
 
@@ -110,31 +113,34 @@ fn a_port_of_its_own_that_is_taken_is_told_in_one_line() {
 fn a_bad_configuration_is_refused() {
     let dir = tempfile::tempdir().unwrap();
     let (file, data) = (dir.path().join("hearth.toml"), dir.path().join("data"));
-    let says = |text: &str, words: &str| {
+    let assert_refused = |text: &str, words: &str| {
         fs::write(&file, text).unwrap();
-        let said = refusal(bare(&data, &["--config", file.to_str().unwrap()]));
+        let output = failure_message(bare(&data, &["--config", file.to_str().unwrap()]));
         assert!(
-            said.contains("hearth.toml:2") && said.contains(words),
-            "{said}"
+            output.contains("hearth.toml:2") && output.contains(words),
+            "{output}"
         );
     };
-    says("[rest]\nworkerz = 3\n", "workerz");
-    says("[rest]\nlisten = \"nowhere\"\n", "rest.listen");
-    says("[limits]\nbody_bytes = 0\n", "limits.body_bytes");
-    says("[log]\nfilter = 3\n", "log.filter");
+    assert_refused("[rest]\nworkerz = 3\n", "workerz");
+    assert_refused("[rest]\nlisten = \"nowhere\"\n", "rest.listen");
+    assert_refused("[limits]\nbody_bytes = 0\n", "limits.body_bytes");
+    assert_refused("[log]\nfilter = 3\n", "log.filter");
     let absent = dir.path().join("absent.toml");
-    assert!(refusal(bare(&data, &["--config", absent.to_str().unwrap()])).contains("absent.toml"));
+    assert!(
+        failure_message(bare(&data, &["--config", absent.to_str().unwrap()]))
+            .contains("absent.toml")
+    );
     let mut filter = bare(&data, &[]);
     filter.env("HEARTH_LOG", "hearth=oops");
-    assert!(refusal(filter).contains("HEARTH_LOG"));
+    assert!(failure_message(filter).contains("HEARTH_LOG"));
     let mut empty = bare(&data, &[]);
     empty.env("HEARTH_ADMIN_PASSWORD", "");
-    assert!(refusal(empty).contains("HEARTH_ADMIN_PASSWORD is empty"));
+    assert!(failure_message(empty).contains("HEARTH_ADMIN_PASSWORD is empty"));
     assert!(!data.exists(), "nothing is made");
 }
 
 #[test]
-fn a_read_only_directory_is_refused() {
+fn a_data_directory_that_cannot_be_created_is_refused() {
     let dir = tempfile::tempdir().unwrap();
     let file = dir.path().join("file");
     fs::write(&file, "in the way").unwrap();
@@ -143,32 +149,32 @@ fn a_read_only_directory_is_refused() {
         file.clone(),
         Path::new("/proc/hearth").to_owned(),
     ] {
-        let said = refusal(bare(&data, &["--rest-listen", "127.0.0.1:0"]));
+        let output = failure_message(bare(&data, &["--rest-listen", "127.0.0.1:0"]));
         assert!(
-            said.contains("cannot open the data directory")
-                && said.contains(data.to_str().unwrap()),
-            "{said}"
+            output.contains("cannot open the data directory")
+                && output.contains(data.to_str().unwrap()),
+            "{output}"
         );
     }
     assert_eq!(fs::read(&file).unwrap(), b"in the way");
 }
 
 #[test]
-fn another_domain_than_the_stored_one_is_refused() {
+fn a_domain_other_than_the_stored_one_is_refused() {
     let dir = tempfile::tempdir().unwrap();
     Node::start_on(dir.path()).stop();
-    let before = held(dir.path());
-    let said = refusal(bare(
+    let before = stored_state(dir.path());
+    let output = failure_message(bare(
         dir.path(),
         &["--rest-listen", "127.0.0.1:0", "--domain", "other.example"],
     ));
     assert!(
-        said.contains(&format!(
+        output.contains(&format!(
             "belongs to the domain {DOMAIN}, not to other.example"
         )),
-        "{said}"
+        "{output}"
     );
-    assert_eq!(held(dir.path()), before);
+    assert_eq!(stored_state(dir.path()), before);
     // Without `--domain` the stored one is used.
     let node = Node::spawn(
         bare(dir.path(), &["--rest-listen", "127.0.0.1:0"]),
@@ -189,7 +195,7 @@ fn a_log_without_its_identity_is_refused_and_the_reverse() {
     let kept = fs::read_to_string(&identity).unwrap();
 
     fs::remove_file(&identity).unwrap();
-    assert!(refusal(serve(dir.path())).contains("its node.json is missing"));
+    assert!(failure_message(serve(dir.path())).contains("its node.json is missing"));
     assert!(!identity.exists(), "no new one is made");
 
     let cluster = kept.find("cluster_id").unwrap() + r#"cluster_id": ""#.len();
@@ -201,12 +207,12 @@ fn a_log_without_its_identity_is_refused_and_the_reverse() {
     };
     other.replace_range(cluster..=cluster, digit);
     fs::write(&identity, other).unwrap();
-    assert!(refusal(serve(dir.path())).contains("belongs to another one"));
+    assert!(failure_message(serve(dir.path())).contains("belongs to another one"));
 
     fs::write(&identity, &kept).unwrap();
     let (log, aside) = (dir.path().join("log"), dir.path().join("aside"));
     fs::rename(&log, &aside).unwrap();
-    assert!(refusal(serve(dir.path())).contains("its log is gone"));
+    assert!(failure_message(serve(dir.path())).contains("its log is gone"));
     assert!(!log.exists(), "no new one is made");
 
     fs::rename(&aside, &log).unwrap();
@@ -214,8 +220,8 @@ fn a_log_without_its_identity_is_refused_and_the_reverse() {
 }
 
 #[test]
-fn a_file_in_place_of_the_directory_is_refused() {
+fn the_state_command_refuses_an_empty_directory() {
     let dir = tempfile::tempdir().unwrap();
-    assert!(refusal(state(dir.path())).contains("is not a data directory"));
+    assert!(failure_message(state(dir.path())).contains("is not a data directory"));
     assert!(files(dir.path()).is_empty(), "looking at it makes nothing");
 }

@@ -10,7 +10,7 @@ const SCHED_BATCH: u32 = 3;
 const SCHED_IDLE: u32 = 5;
 
 /// Starts a node through this command.
-fn behind(wrapper: &[&str], data: &Path) -> Node {
+fn start_with_wrapper(wrapper: &[&str], data: &Path) -> Node {
     let bare = serve(data);
     let mut command = Command::new(wrapper[0]);
     command
@@ -53,9 +53,9 @@ fn threads(process: &str) -> Vec<(i32, u32)> {
 
 /// Starts a node through `wrapper`. Returns the niceness and policy, which all its threads must
 /// share.
-fn started(wrapper: &[&str]) -> (i32, u32) {
+fn scheduling_of(wrapper: &[&str]) -> (i32, u32) {
     let dir = tempfile::tempdir().unwrap();
-    let node = behind(wrapper, dir.path());
+    let node = start_with_wrapper(wrapper, dir.path());
     let threads = threads(&node.pid().to_string());
     assert!(
         threads.len() > 3 && threads.iter().all(|thread| *thread == threads[0]),
@@ -69,7 +69,7 @@ fn all_threads_have_the_batch_policy_and_the_given_niceness() {
     let (own, _) = threads("self")[0];
     for more in [0, 3, 11] {
         assert_eq!(
-            started(&["nice", "-n", &more.to_string()]),
+            scheduling_of(&["nice", "-n", &more.to_string()]),
             ((own + more).min(19), SCHED_BATCH)
         );
     }
@@ -77,5 +77,5 @@ fn all_threads_have_the_batch_policy_and_the_given_niceness() {
 
 #[test]
 fn a_policy_that_the_operator_chose_is_kept() {
-    assert_eq!(started(&["chrt", "--idle", "0"]).1, SCHED_IDLE);
+    assert_eq!(scheduling_of(&["chrt", "--idle", "0"]).1, SCHED_IDLE);
 }

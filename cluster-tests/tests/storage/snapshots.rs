@@ -9,7 +9,7 @@ use cluster_tests::{Node, wait_for};
 use serde_json::Value;
 
 use super::load::Load;
-use super::tools::{Dice, held};
+use super::tools::{SeededRng, stored_state};
 
 const ENTRIES: u64 = 100;
 
@@ -34,7 +34,7 @@ fn restored(node: &Node) -> Value {
 
 #[test]
 fn a_restart_replays_only_the_log_after_the_snapshot() {
-    let mut dice = Dice::new("snapshots");
+    let mut dice = SeededRng::new("snapshots");
     let dir = tempfile::tempdir().unwrap();
     let mut node = start(dir.path());
     assert_eq!(restored(&node)["snapshot"], 0);
@@ -85,6 +85,6 @@ fn a_restart_replays_only_the_log_after_the_snapshot() {
     );
     assert!(restored(&node)["snapshot"].as_u64().unwrap() > 0);
     node.kill();
-    let before = held(&dir.path().join("data"));
+    let before = stored_state(&dir.path().join("data"));
     assert_eq!(before.audited, load.acknowledged());
 }

@@ -8,7 +8,7 @@ use cluster_tests::power::Disk;
 use cluster_tests::{Node, skip};
 use serde_json::json;
 
-use super::tools::{held, serve_with};
+use super::tools::{serve_with, stored_state};
 
 /// Replaces the large properties of one user again and again. So the log grows, and the state does
 /// not.
@@ -23,7 +23,9 @@ impl Writer {
         let writer = Self { data, written: 1 };
         let node = writer.start();
         let user = r#"{"username":"heavy","password":"p"}"#;
-        node.client().body("POST", "/users", user).is(201);
+        node.client()
+            .body("POST", "/users", user)
+            .assert_status(201);
         (writer, node)
     }
 
@@ -41,7 +43,7 @@ impl Writer {
         let (client, last) = (node.client(), self.written + 5000);
         while !is_done(self.file()) {
             assert!(self.written < last, "{} bytes", self.file().len());
-            client.body("PUT", "/users/heavy", &user).is(200);
+            client.body("PUT", "/users/heavy", &user).assert_status(200);
             self.written += 1;
         }
     }
@@ -53,7 +55,7 @@ impl Writer {
 
 /// Left alone, sled's file grows without bound, by more than half of all bytes written.
 #[test]
-fn the_space_of_purged_entries_is_given_back() {
+fn the_space_of_purged_entries_is_reclaimed() {
     let dir = tempfile::tempdir().unwrap();
     let (mut writer, node) = Writer::new(&dir.path().join("data"));
     let mut longest = 0;
@@ -62,13 +64,13 @@ fn the_space_of_purged_entries_is_given_back() {
         file.len() + (8 << 20) < longest && file.len() < longest / 2
     });
     node.kill();
-    assert_eq!(held(&writer.data).audited, writer.written);
+    assert_eq!(stored_state(&writer.data).audited, writer.written);
 }
 
 /// Cuts the power during a copy, and just after the copy has replaced the file.
 #[test]
 #[ignore = "takes long: make power-cut"]
-fn power_cuts_while_the_file_is_replaced_take_nothing() {
+fn power_cuts_while_the_file_is_replaced_lose_nothing() {
     let dir = tempfile::tempdir().unwrap();
     let data = dir.path().join("data");
     let mut disk = match Disk::mount(&data) {
@@ -87,5 +89,5 @@ fn power_cuts_while_the_file_is_replaced_take_nothing() {
         node = writer.start();
     }
     node.kill();
-    assert_eq!(held(&data).audited, writer.written);
+    assert_eq!(stored_state(&data).audited, writer.written);
 }

@@ -13,19 +13,19 @@ fn running_requests_are_finished_and_new_connections_refused() {
     let node = Node::start_on(dir.path());
     let body = r#"{"username":"late","password":"p"}"#;
     let (begun, rest) = body.split_at(10);
-    let mut under_way = TcpStream::connect(&node.address).unwrap();
+    let mut in_flight = TcpStream::connect(&node.address).unwrap();
     let head = "POST /plugins/restapi/v1/users HTTP/1.1\r\nHost: h\r\nContent-Type: application/json\r\nConnection: close\r\nExpect: 100-continue\r\n";
     write!(
-        under_way,
+        in_flight,
         "{head}Authorization: {SECRET}\r\nContent-Length: {}\r\n\r\n",
         body.len()
     )
     .unwrap();
     // The node reads the body.
-    let mut goes_on = [0; 25];
-    under_way.read_exact(&mut goes_on).unwrap();
-    assert_eq!(&goes_on, b"HTTP/1.1 100 Continue\r\n\r\n");
-    under_way.write_all(begun.as_bytes()).unwrap();
+    let mut interim_response = [0; 25];
+    in_flight.read_exact(&mut interim_response).unwrap();
+    assert_eq!(&interim_response, b"HTTP/1.1 100 Continue\r\n\r\n");
+    in_flight.write_all(begun.as_bytes()).unwrap();
     node.signal("TERM");
     wait_for(
         "new connections to be refused",
@@ -35,9 +35,9 @@ fn running_requests_are_finished_and_new_connections_refused() {
             Err(_) => Ok(()),
         },
     );
-    under_way.write_all(rest.as_bytes()).unwrap();
-    let answer = std::io::read_to_string(under_way).unwrap();
-    assert!(answer.starts_with("HTTP/1.1 201"), "{answer}");
+    in_flight.write_all(rest.as_bytes()).unwrap();
+    let response = std::io::read_to_string(in_flight).unwrap();
+    assert!(response.starts_with("HTTP/1.1 201"), "{response}");
     assert!(node.stop().success());
     assert_eq!(
         Node::start_on(dir.path())

@@ -4,8 +4,8 @@ use std::fs;
 use std::path::Path;
 use std::process::{Command, Stdio};
 
-pub use cluster_tests::Dice;
-use cluster_tests::node::{binary, refused, serve};
+pub use cluster_tests::SeededRng;
+use cluster_tests::node::{binary, run_expecting_failure, serve};
 
 /// A command that serves `data` with these settings of `[store]`. The configuration file is beside
 /// `data`.
@@ -19,7 +19,7 @@ pub fn serve_with(data: &Path, store: &str) -> Command {
 
 /// The output of `hearth state` for a data directory.
 #[derive(Debug, PartialEq, Eq)]
-pub struct Held {
+pub struct StoredState {
     pub checksum: String,
     pub users: u64,
     pub audited: u64,
@@ -37,23 +37,23 @@ pub fn state(data: &Path) -> Command {
 }
 
 /// The contents of the data directory of a stopped node.
-pub fn held(data: &Path) -> Held {
+pub fn stored_state(data: &Path) -> StoredState {
     let output = state(data).stdout(Stdio::piped()).output().unwrap();
-    let (said, complaint) = (
+    let (text, stderr) = (
         String::from_utf8(output.stdout).unwrap(),
         String::from_utf8_lossy(&output.stderr),
     );
-    assert!(output.status.success(), "{said}{complaint}");
+    assert!(output.status.success(), "{text}{stderr}");
     let field = |name: &str| {
-        let line = said
+        let line = text
             .lines()
             .find(|line| line.split_whitespace().next() == Some(name));
         line.and_then(|line| line.split_whitespace().nth(1))
-            .unwrap_or_else(|| panic!("no {name} in {said}"))
+            .unwrap_or_else(|| panic!("no {name} in {text}"))
             .to_owned()
     };
-    assert!(said.contains("chain whole"), "{said}");
-    Held {
+    assert!(text.contains("chain whole"), "{text}");
+    StoredState {
         checksum: field("checksum"),
         users: field("users").parse().unwrap(),
         audited: field("audit").parse().unwrap(),
@@ -98,13 +98,13 @@ pub fn files(dir: &Path) -> Vec<(String, Vec<u8>)> {
 
 /// Runs a command that must fail. Returns its one line of output, without JSON log lines.
 #[track_caller]
-pub fn refusal(command: Command) -> String {
-    let (code, said) = refused(command);
-    let lines: Vec<_> = said.lines().filter(|line| !line.starts_with('{')).collect();
+pub fn failure_message(command: Command) -> String {
+    let (code, text) = run_expecting_failure(command);
+    let lines: Vec<_> = text.lines().filter(|line| !line.starts_with('{')).collect();
     assert!(
         code.is_some_and(|code| code != 0),
-        "it ends with {code:?}: {said}"
+        "it ends with {code:?}: {text}"
     );
-    assert_eq!(lines.len(), 1, "not one line: {said}");
+    assert_eq!(lines.len(), 1, "not one line: {text}");
     lines[0].to_owned()
 }

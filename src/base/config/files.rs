@@ -29,10 +29,10 @@ impl Default for Files {
 
 impl Files {
     /// The address if none is configured.
-    pub const LISTEN: SocketAddr = SocketAddr::new(IpAddr::V4(Ipv4Addr::LOCALHOST), 5443);
+    pub const DEFAULT_LISTEN: SocketAddr = SocketAddr::new(IpAddr::V4(Ipv4Addr::LOCALHOST), 5443);
 
     /// The configured address, or else the default.
     pub fn address(&self) -> SocketAddr {
-        self.listen.unwrap_or(Self::LISTEN)
+        self.listen.unwrap_or(Self::DEFAULT_LISTEN)
     }
 }

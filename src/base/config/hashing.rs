@@ -33,13 +33,13 @@ impl Hashing {
     /// The number of threads, with 0 resolved to the CPU count.
     pub fn pool_threads(&self) -> usize {
         if self.threads == 0 {
-            super::processors()
+            super::cpu_count()
         } else {
             self.threads
         }
     }
 
-    pub fn remembered_for(&self) -> Duration {
+    pub fn cache_ttl(&self) -> Duration {
         Duration::from_secs(self.remembered_s)
     }
 }

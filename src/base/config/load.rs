@@ -14,25 +14,25 @@ pub enum ConfigError {
         source: std::io::Error,
     },
     /// The file is not valid TOML, a key is unknown, or a value has the wrong type.
-    #[error("{}:{line}: {key}{why}", file.display())]
+    #[error("{}:{line}: {key}{reason}", file.display())]
     Malformed {
         file: PathBuf,
         /// Counted from 1.
         line: usize,
         /// The key with its section and a colon, or empty if the line has no key.
         key: String,
-        why: String,
+        reason: String,
     },
     /// A value is out of range.
-    #[error("{}{key}: {why}", place(file.as_deref(), *line))]
-    Unusable {
+    #[error("{}{key}: {reason}", location_prefix(file.as_deref(), *line))]
+    InvalidValue {
         /// Absent if the value does not come from a file.
         file: Option<PathBuf>,
         /// Counted from 1; absent if the file does not have the key.
         line: Option<usize>,
         /// The key with its section.
         key: &'static str,
-        why: String,
+        reason: String,
     },
 }
 
@@ -52,12 +52,14 @@ impl Config {
     /// Like [`Self::load`], for text that was read from `file`.
     pub(super) fn read(text: &str, file: &Path) -> Result<Self, ConfigError> {
         let config: Self = toml::from_str(text).map_err(|error| malformed(&error, text, file))?;
-        config.check().map_err(|(key, why)| ConfigError::Unusable {
-            file: Some(file.to_owned()),
-            line: line_of_key(text, key),
-            key,
-            why,
-        })?;
+        config
+            .check()
+            .map_err(|(key, reason)| ConfigError::InvalidValue {
+                file: Some(file.to_owned()),
+                line: line_of_key(text, key),
+                key,
+                reason,
+            })?;
         Ok(config)
     }
 
@@ -66,12 +68,12 @@ impl Config {
     /// # Errors
     /// A value is out of range. The message names the key and the range.
     pub fn validate(&self) -> Result<(), ConfigError> {
-        let checked = self.check().and_then(|()| self.check_whole());
-        checked.map_err(|(key, why)| ConfigError::Unusable {
+        let checked = self.check().and_then(|()| self.check_complete());
+        checked.map_err(|(key, reason)| ConfigError::InvalidValue {
             file: None,
             line: None,
             key,
-            why,
+            reason,
         })
     }
 }
@@ -85,7 +87,7 @@ fn malformed(error: &toml::de::Error, text: &str, file: &Path) -> ConfigError {
         .filter(|&&byte| byte == b'\n')
         .count();
     let key = key_of_line(text, line).map_or_else(String::new, |key| key + ": ");
-    let why = match bare_text(text, line) {
+    let reason = match unquoted_string(text, line) {
         Some(value) => format!("text needs quotes: \"{value}\""),
         None => {
             let words: Vec<_> = error.message().split_whitespace().collect();
@@ -96,13 +98,13 @@ fn malformed(error: &toml::de::Error, text: &str, file: &Path) -> ConfigError {
         file: file.to_owned(),
         line: line + 1,
         key,
-        why,
+        reason,
     }
 }
 
 /// The value on this line, if it is an unquoted string. TOML's own error would describe it as a
 /// misspelt `true`, a date or a missing value.
-fn bare_text(text: &str, line: usize) -> Option<&str> {
+fn unquoted_string(text: &str, line: usize) -> Option<&str> {
     let (_, value) = text.lines().nth(line)?.split_once('=')?;
     let value = value.split('#').next()?.trim();
     let is_text = value.starts_with(|first: char| first.is_alphabetic() || first == '/');
@@ -138,7 +140,7 @@ fn line_of_key(text: &str, wanted: &str) -> Option<usize> {
         .map(|(number, _)| number + 1)
 }
 
-fn place(file: Option<&Path>, line: Option<usize>) -> String {
+fn location_prefix(file: Option<&Path>, line: Option<usize>) -> String {
     match (file, line) {
         (Some(file), Some(line)) => format!("{}:{line}: ", file.display()),
         (Some(file), None) => format!("{}: ", file.display()),

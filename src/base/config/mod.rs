@@ -108,6 +108,6 @@ fn prepared_domain<'de, D: Deserializer<'de>>(from: D) -> Result<Option<Domain>,
 }
 
 /// How many CPUs this process may use; at least 1.
-pub fn processors() -> usize {
+pub fn cpu_count() -> usize {
     std::thread::available_parallelism().map_or(1, std::num::NonZero::get)
 }

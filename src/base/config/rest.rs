@@ -40,7 +40,7 @@ impl Rest {
     /// The number of threads, with 0 resolved to the CPU count.
     pub fn worker_threads(&self) -> usize {
         if self.workers == 0 {
-            super::processors()
+            super::cpu_count()
         } else {
             self.workers
         }

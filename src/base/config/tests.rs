@@ -132,14 +132,14 @@ fn errors_name_file_line_and_key_on_one_line() {
             "h.toml:3: cluster.advertise: \"[::]:1\" is no address",
         ),
     ] {
-        let said = read(text).unwrap_err();
+        let error_text = read(text).unwrap_err();
         assert!(
-            said.starts_with(message) && !said.contains('\n'),
-            "{text:?} gave {said:?}"
+            error_text.starts_with(message) && !error_text.contains('\n'),
+            "{text:?} gave {error_text:?}"
         );
         assert!(
-            said.len() > message.len() || !message.ends_with(": "),
-            "{said:?}"
+            error_text.len() > message.len() || !message.ends_with(": "),
+            "{error_text:?}"
         );
     }
 }
@@ -166,13 +166,16 @@ fn values_from_elsewhere_are_named_by_key_alone() {
         },
         ..Config::default()
     };
-    let said = config.validate().unwrap_err().to_string();
-    assert_eq!(said, "hashing.queue: must be from 1 to 100000000, not 0");
+    let error_text = config.validate().unwrap_err().to_string();
+    assert_eq!(
+        error_text,
+        "hashing.queue: must be from 1 to 100000000, not 0"
+    );
     let cluster = Cluster {
         seeds: vec!["a:1".to_owned()],
         ..Cluster::default()
     };
-    let said = Config {
+    let error_text = Config {
         cluster,
         ..Config::default()
     }
@@ -180,7 +183,7 @@ fn values_from_elsewhere_are_named_by_key_alone() {
     .unwrap_err()
     .to_string();
     assert_eq!(
-        said,
+        error_text,
         "cluster.listen: is needed for a node of a cluster; without it this one would stand alone"
     );
     assert!(
@@ -190,7 +193,7 @@ fn values_from_elsewhere_are_named_by_key_alone() {
 }
 
 #[test]
-fn zero_threads_are_one_per_processor() {
+fn zero_threads_means_one_per_cpu() {
     assert!(Rest::default().worker_threads() >= 1 && Hashing::default().pool_threads() >= 1);
     assert_eq!(
         Rest {

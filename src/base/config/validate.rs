@@ -7,7 +7,7 @@ use super::Config;
 use crate::formats;
 
 /// The key, and what is wrong with its value.
-type Fault = (&'static str, String);
+type Violation = (&'static str, String);
 
 const SECONDS: RangeInclusive<u64> = 1..=31_536_000;
 const MILLISECONDS: RangeInclusive<u64> = 500..=3_600_000;
@@ -20,10 +20,10 @@ const STORE_BYTES: RangeInclusive<u64> = 1 << 20..=1 << 40;
 const DEPTH: RangeInclusive<u64> = 8..=512;
 
 impl Config {
-    pub(super) fn check(&self) -> Result<(), Fault> {
+    pub(super) fn check(&self) -> Result<(), Violation> {
         self.ranges().into_iter().try_for_each(in_range)?;
         self.check_cluster()?;
-        self.check_rest()
+        self.check_remaining()
     }
 
     /// Every numeric setting with its key and valid range.
@@ -31,43 +31,43 @@ impl Config {
     fn ranges(&self) -> Vec<(&'static str, u64, RangeInclusive<u64>)> {
         let (limits, throttle, store, hashing, cluster) = (&self.limits, &self.throttle, &self.store, &self.hashing, &self.cluster);
         vec![
-            ("rest.workers", wide(self.rest.workers), THREADS),
-            ("xmpp.connections", wide(self.xmpp.connections), COUNT),
-            ("xmpp.logins", wide(self.xmpp.logins), COUNT),
-            ("xmpp.logins_per_address", wide(self.xmpp.logins_per_address), COUNT),
-            ("xmpp.sessions_per_user", wide(self.xmpp.sessions_per_user), 1..=100),
+            ("rest.workers", to_u64(self.rest.workers), THREADS),
+            ("xmpp.connections", to_u64(self.xmpp.connections), COUNT),
+            ("xmpp.logins", to_u64(self.xmpp.logins), COUNT),
+            ("xmpp.logins_per_address", to_u64(self.xmpp.logins_per_address), COUNT),
+            ("xmpp.sessions_per_user", to_u64(self.xmpp.sessions_per_user), 1..=100),
             ("xmpp.stanzas_per_s", self.xmpp.stanzas_per_s, COUNT_OR_NONE),
             ("xmpp.bytes_per_s", self.xmpp.bytes_per_s, 0..=*BYTES.end()),
-            ("xmpp.workers", wide(self.xmpp.workers), THREADS),
+            ("xmpp.workers", to_u64(self.xmpp.workers), THREADS),
             ("files.scrub_interval_s", self.files.scrub_interval_s, SECONDS),
-            ("limits.body_bytes", wide(limits.body_bytes), BYTES),
-            ("limits.bulk_body_bytes", wide(limits.bulk_body_bytes), BYTES),
-            ("limits.depth", wide(limits.depth), DEPTH),
-            ("limits.body_values", wide(limits.body_values), COUNT),
-            ("limits.audit_entries", wide(limits.audit_entries), COUNT),
+            ("limits.body_bytes", to_u64(limits.body_bytes), BYTES),
+            ("limits.bulk_body_bytes", to_u64(limits.bulk_body_bytes), BYTES),
+            ("limits.depth", to_u64(limits.depth), DEPTH),
+            ("limits.body_values", to_u64(limits.body_values), COUNT),
+            ("limits.audit_entries", to_u64(limits.audit_entries), COUNT),
             ("limits.request_timeout_s", limits.request_timeout_s, SECONDS),
             ("limits.idle_s", limits.idle_s, SECONDS),
-            ("limits.connections", wide(limits.connections), COUNT),
+            ("limits.connections", to_u64(limits.connections), COUNT),
             ("throttle.window_s", throttle.window_s, SECONDS),
-            ("throttle.remembered", wide(throttle.remembered), COUNT),
+            ("throttle.remembered", to_u64(throttle.remembered), COUNT),
             ("store.cache_bytes", store.cache_bytes, STORE_BYTES),
             ("store.snapshot_log_bytes", store.snapshot_log_bytes, STORE_BYTES),
             ("store.snapshot_log_entries", store.snapshot_log_entries, COUNT),
             ("store.kept_log_bytes", store.kept_log_bytes, 0..=*STORE_BYTES.end()),
-            ("cluster.bootstrap_expect", wide(cluster.bootstrap_expect), 1..=5),
+            ("cluster.bootstrap_expect", to_u64(cluster.bootstrap_expect), 1..=5),
             ("cluster.down_after_ms", cluster.down_after_ms, MILLISECONDS),
             ("cluster.fence_after_ms", cluster.fence_after_ms, MILLISECONDS),
             ("cluster.transfer_after_ms", cluster.transfer_after_ms, MILLISECONDS),
             ("cluster.remove_after_s", cluster.remove_after_s, COUNT_OR_NONE),
             ("cluster.format", cluster.format.into(), 0..=formats::NEWEST.into()),
-            ("hashing.threads", wide(hashing.threads), THREADS),
-            ("hashing.queue", wide(hashing.queue), COUNT),
-            ("hashing.remembered", wide(hashing.remembered), COUNT_OR_NONE),
+            ("hashing.threads", to_u64(hashing.threads), THREADS),
+            ("hashing.queue", to_u64(hashing.queue), COUNT),
+            ("hashing.remembered", to_u64(hashing.remembered), COUNT_OR_NONE),
             ("hashing.remembered_s", hashing.remembered_s, SECONDS),
         ]
     }
 
-    fn check_cluster(&self) -> Result<(), Fault> {
+    fn check_cluster(&self) -> Result<(), Violation> {
         let cluster = &self.cluster;
         if cluster.fence_after_ms >= cluster.down_after_ms {
             return Err((
@@ -85,7 +85,7 @@ impl Config {
             .chain(cluster.seeds.iter().map(|at| ("cluster.seeds", at)));
         addresses
             .into_iter()
-            .try_for_each(|(key, at)| is_address(at).map_err(|why| (key, why)))?;
+            .try_for_each(|(key, at)| check_address(at).map_err(|reason| (key, reason)))?;
         if cluster.advertise.is_none() && listen.ip().is_unspecified() {
             return Err((
                 "cluster.advertise",
@@ -104,12 +104,12 @@ impl Config {
 
     /// Checks that can run only after command-line options are applied, such as whether a cluster
     /// member has a listen address.
-    pub(super) fn check_whole(&self) -> Result<(), Fault> {
+    pub(super) fn check_complete(&self) -> Result<(), Violation> {
         let cluster = &self.cluster;
-        let is_meant = cluster.advertise.is_some()
+        let is_clustered = cluster.advertise.is_some()
             || !cluster.seeds.is_empty()
             || cluster.bootstrap_expect > 1;
-        if is_meant && cluster.listen.is_none() {
+        if is_clustered && cluster.listen.is_none() {
             return Err((
                 "cluster.listen",
                 "is needed for a node of a cluster; without it this one would stand alone"
@@ -119,7 +119,7 @@ impl Config {
         Ok(())
     }
 
-    fn check_rest(&self) -> Result<(), Fault> {
+    fn check_remaining(&self) -> Result<(), Violation> {
         if self.data_dir.as_os_str().is_empty() {
             return Err(("data_dir", "must not be empty".to_owned()));
         }
@@ -145,23 +145,23 @@ impl Config {
         ];
         lists
             .iter()
-            .try_for_each(|(key, list)| match list.unreadable() {
+            .try_for_each(|(key, list)| match list.invalid_entries() {
                 [] => Ok(()),
                 [entry, ..] => {
-                    let why = format!("{entry:?} is neither an address nor a range");
-                    Err((*key, why))
+                    let reason = format!("{entry:?} is neither an address nor a range");
+                    Err((*key, reason))
                 }
             })
     }
 }
 
-fn is_address(text: &str) -> Result<(), String> {
-    let none = || format!("{text:?} is not host:port");
-    let (host, port) = text.rsplit_once(':').ok_or_else(none)?;
+fn check_address(text: &str) -> Result<(), String> {
+    let malformed = || format!("{text:?} is not host:port");
+    let (host, port) = text.rsplit_once(':').ok_or_else(malformed)?;
     let is_host =
         !host.is_empty() && !host.contains(|c: char| c.is_whitespace() || c == '@' || c == '/');
     if !is_host || !port.parse::<u16>().is_ok_and(|port| port > 0) {
-        return Err(none());
+        return Err(malformed());
     }
     let address = host
         .trim_start_matches('[')
@@ -174,11 +174,13 @@ fn is_address(text: &str) -> Result<(), String> {
     }
 }
 
-fn wide(number: usize) -> u64 {
+fn to_u64(number: usize) -> u64 {
     u64::try_from(number).unwrap_or(u64::MAX)
 }
 
-fn in_range((key, value, range): (&'static str, u64, RangeInclusive<u64>)) -> Result<(), Fault> {
+fn in_range(
+    (key, value, range): (&'static str, u64, RangeInclusive<u64>),
+) -> Result<(), Violation> {
     if range.contains(&value) {
         return Ok(());
     }

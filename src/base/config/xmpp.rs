@@ -71,15 +71,16 @@ impl Default for Xmpp {
 
 impl Xmpp {
     /// The port for STARTTLS if none is configured.
-    pub const LISTEN: SocketAddr = SocketAddr::new(std::net::IpAddr::V4(Ipv4Addr::LOCALHOST), 5222);
+    pub const DEFAULT_LISTEN: SocketAddr =
+        SocketAddr::new(std::net::IpAddr::V4(Ipv4Addr::LOCALHOST), 5222);
     /// The port for direct TLS if none is configured.
-    pub const TLS_LISTEN: SocketAddr =
+    pub const DEFAULT_TLS_LISTEN: SocketAddr =
         SocketAddr::new(std::net::IpAddr::V4(Ipv4Addr::LOCALHOST), 5223);
 
     /// The number of threads, with 0 resolved from the CPU count.
     pub fn worker_threads(&self) -> usize {
         if self.workers == 0 {
-            super::processors().div_ceil(2)
+            super::cpu_count().div_ceil(2)
         } else {
             self.workers
         }

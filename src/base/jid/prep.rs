@@ -113,13 +113,13 @@ fn is_new_symbol(c: char) -> bool {
 /// Prepares a resource while preserving new symbols. During preparation they are replaced by a
 /// placeholder that the profile leaves unchanged.
 fn with_new_symbols(text: &str) -> Option<Cow<'_, str>> {
-    const OLD: char = '\u{2603}';
-    let is_kept = |c: char| c == OLD || is_new_symbol(c);
-    let old = text.replace(is_new_symbol, OLD.encode_utf8(&mut [0; 4]));
-    let prepared = apply(&old, stringprep::resourceprep)?;
+    const PLACEHOLDER: char = '\u{2603}';
+    let is_kept = |c: char| c == PLACEHOLDER || is_new_symbol(c);
+    let masked = text.replace(is_new_symbol, PLACEHOLDER.encode_utf8(&mut [0; 4]));
+    let prepared = apply(&masked, stringprep::resourceprep)?;
     let mut kept = text.chars().filter(|c| is_kept(*c));
     let restore = |c| {
-        if c == OLD {
+        if c == PLACEHOLDER {
             kept.next().unwrap_or(c)
         } else {
             c

@@ -10,7 +10,7 @@ fn local(text: &str) -> Result<String, BadJid> {
 
 #[test]
 fn names_are_folded_and_normalised() {
-    for (given, prepared) in [
+    for (input, prepared) in [
         ("MIRA", "mira"),
         ("TeaRoom", "tearoom"),
         ("Straße", "strasse"),
@@ -25,7 +25,7 @@ fn names_are_folded_and_normalised() {
         ("имя", "имя"),
         ("שם", "שם"),
     ] {
-        assert_eq!(local(given).as_deref(), Ok(prepared), "{given}");
+        assert_eq!(local(input).as_deref(), Ok(prepared), "{input}");
     }
 }
 
@@ -71,14 +71,14 @@ fn the_length_counts_bytes_after_preparation() {
 #[test]
 fn resources_may_have_emoji() {
     let prepared = |text| Resource::parse(text).map(|text| text.to_string());
-    for (given, expected) in [
+    for (input, expected) in [
         ("Ann 😀", "Ann 😀"),
         ("👍🏽", "👍🏽"),
         ("☃🦊☃", "☃🦊☃"),
         ("❤\u{fe0f}🦊ﬁ", "❤🦊fi"),
         ("GRO\u{1e9e}", "GRO\u{1e9e}"),
     ] {
-        assert_eq!(prepared(given).as_deref(), Ok(expected));
+        assert_eq!(prepared(input).as_deref(), Ok(expected));
         assert_eq!(prepared(expected).as_deref(), Ok(expected));
     }
     // Invisible characters added after Unicode 3.2: a variation selector and a bidi control.
@@ -89,7 +89,7 @@ fn resources_may_have_emoji() {
 
 #[test]
 fn domains_are_ascii_and_lower_case() {
-    for (given, prepared) in [
+    for (input, prepared) in [
         ("Example.ORG", "example.org"),
         ("example.org.", "example.org"),
         ("münchen.example", "xn--mnchen-3ya.example"),
@@ -98,7 +98,7 @@ fn domains_are_ascii_and_lower_case() {
         ("192.0.2.7", "192.0.2.7"),
         ("[2001:DB8::1]", "[2001:db8::1]"),
     ] {
-        assert_eq!(Domain::parse(given).unwrap(), prepared, "{given}");
+        assert_eq!(Domain::parse(input).unwrap(), prepared, "{input}");
     }
     assert_eq!(Domain::parse(""), Err(BadJid::EmptyDomain));
     for text in [
@@ -132,8 +132,8 @@ fn a_jid_is_split_at_the_first_slash_and_the_at_before_it() {
 }
 
 #[test]
-fn broken_jids_say_what_is_missing() {
-    for (text, why) in [
+fn invalid_jids_report_the_specific_error() {
+    for (text, error) in [
         ("", BadJid::Empty),
         ("@example.org", BadJid::EmptyLocalpart),
         ("mira@", BadJid::EmptyDomain),
@@ -144,7 +144,7 @@ fn broken_jids_say_what_is_missing() {
         ("a b@c", BadJid::ForbiddenInLocalpart),
         ("a@c/\u{7}", BadJid::ForbiddenInResource),
     ] {
-        assert_eq!(Jid::parse(text), Err(why), "{text:?}");
+        assert_eq!(Jid::parse(text), Err(error), "{text:?}");
     }
 }
 
@@ -224,7 +224,7 @@ proptest! {
     }
 
     #[test]
-    fn the_ascii_short_cut_agrees_with_the_profile(text in "[ -~]{1,12}") {
+    fn the_ascii_fast_path_agrees_with_the_profile(text in "[ -~]{1,12}") {
         let full = stringprep::nodeprep(&text).ok().map(std::borrow::Cow::into_owned);
         prop_assert_eq!(Localpart::parse(&text).ok().map(|name| name.to_string()), full);
     }

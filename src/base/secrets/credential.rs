@@ -14,7 +14,7 @@ use subtle::ConstantTimeEq;
 use super::hash::ScramHash;
 
 /// The accepted salt lengths.
-const SALT: RangeInclusive<usize> = 1..=64;
+const SALT_LENGTHS: RangeInclusive<usize> = 1..=64;
 
 /// The accepted iteration counts. The maximum bounds the duration of a login.
 const ITERATIONS: RangeInclusive<u32> = 1..=1_000_000;
@@ -70,19 +70,29 @@ impl Credential {
 
     /// Hashes a password. This takes milliseconds.
     pub(super) fn derive(hash: ScramHash, password: &str, salt: [u8; 16], iterations: u32) -> Self {
-        Self::of_text(hash, &prepare(password), salt, iterations)
+        Self::derive_verbatim(hash, &prepare(password), salt, iterations)
     }
 
     /// Hashes a string verbatim, without SASLprep.
-    pub(super) fn of_text(hash: ScramHash, text: &str, salt: [u8; 16], iterations: u32) -> Self {
-        let salted = hash.salted(text.as_bytes(), &salt, iterations);
-        Self::of_salted(hash, &salted, salt, iterations)
+    pub(super) fn derive_verbatim(
+        hash: ScramHash,
+        matching_form: &str,
+        salt: [u8; 16],
+        iterations: u32,
+    ) -> Self {
+        let salted = hash.salted(matching_form.as_bytes(), &salt, iterations);
+        Self::from_salted_password(hash, &salted, salt, iterations)
     }
 
     /// Builds a credential from `SaltedPassword` (RFC 5802 §3), which can only be computed from the
     /// password.
-    pub fn of_salted(hash: ScramHash, salted: &[u8], salt: [u8; 16], iterations: u32) -> Self {
-        let (stored_key, server_key) = keys_of(hash, salted);
+    pub fn from_salted_password(
+        hash: ScramHash,
+        salted: &[u8],
+        salt: [u8; 16],
+        iterations: u32,
+    ) -> Self {
+        let (stored_key, server_key) = keys_from_salted(hash, salted);
         let bytes = [&salt[..], &stored_key, &server_key].concat().into();
         Self {
             iterations,
@@ -94,18 +104,18 @@ impl Credential {
     /// A decoy credential for an unknown user, to prevent user enumeration. It is stable for a
     /// name, and no password matches it. `secret` is private to the cluster, so outsiders cannot
     /// distinguish a decoy from a real credential.
-    pub fn of_nobody(hash: ScramHash, name: &str, secret: &[u8], iterations: u32) -> Self {
-        Self::unmatched(hash, name, secret, iterations, 16)
+    pub fn decoy(hash: ScramHash, name: &str, secret: &[u8], iterations: u32) -> Self {
+        Self::build_decoy(hash, name, secret, iterations, 16)
     }
 
     /// A decoy with the same hash, iteration count and salt length as this credential. Credentials
     /// migrated from other servers have longer salts than Hearth's.
-    pub(super) fn imitated(&self, name: &str, secret: &[u8]) -> Self {
+    pub(super) fn decoy_like(&self, name: &str, secret: &[u8]) -> Self {
         let (iterations, salt_size) = (self.iterations, self.salt_size);
-        Self::unmatched(self.hash(), name, secret, iterations, salt_size)
+        Self::build_decoy(self.hash(), name, secret, iterations, salt_size)
     }
 
-    fn unmatched(
+    fn build_decoy(
         hash: ScramHash,
         name: &str,
         secret: &[u8],
@@ -162,20 +172,20 @@ impl Credential {
     /// Compares in constant time. It takes as long as creating the credential, or twice as long if
     /// SASLprep changes the password.
     pub fn verify(&self, password: &str) -> bool {
-        self.text(password).is_some()
+        self.matching_form(password).is_some()
     }
 
     /// The form of `password` that matches this credential, if any: prepared or verbatim. Other
     /// servers, such as Openfire, hash it without SASLprep.
-    pub(super) fn text<'p>(&self, password: &'p str) -> Option<Cow<'p, str>> {
+    pub(super) fn matching_form<'p>(&self, password: &'p str) -> Option<Cow<'p, str>> {
         let prepared = prepare(password);
-        let as_it_is = (prepared != password).then_some(Cow::Borrowed(password));
-        let mut texts = [Some(prepared), as_it_is].into_iter().flatten();
-        texts.find(|text| self.fits(text))
+        let verbatim = (prepared != password).then_some(Cow::Borrowed(password));
+        let mut texts = [Some(prepared), verbatim].into_iter().flatten();
+        texts.find(|matching_form| self.matches(matching_form))
     }
 
-    fn fits(&self, text: &str) -> bool {
-        let (stored_key, _) = keys(self.hash(), text, self.salt(), self.iterations);
+    fn matches(&self, matching_form: &str) -> bool {
+        let (stored_key, _) = keys(self.hash(), matching_form, self.salt(), self.iterations);
         stored_key.ct_eq(self.stored_key()).into()
     }
 }
@@ -188,10 +198,10 @@ impl fmt::Debug for Credential {
 
 /// Computes `StoredKey` and `ServerKey`.
 fn keys(hash: ScramHash, text: &str, salt: &[u8], iterations: u32) -> (Vec<u8>, Vec<u8>) {
-    keys_of(hash, &hash.salted(text.as_bytes(), salt, iterations))
+    keys_from_salted(hash, &hash.salted(text.as_bytes(), salt, iterations))
 }
 
-fn keys_of(hash: ScramHash, salted: &[u8]) -> (Vec<u8>, Vec<u8>) {
+fn keys_from_salted(hash: ScramHash, salted: &[u8]) -> (Vec<u8>, Vec<u8>) {
     let client_key = hash.hmac(salted, b"Client Key");
     (hash.digest(&client_key), hash.hmac(salted, b"Server Key"))
 }
@@ -220,7 +230,7 @@ impl TryFrom<Unchecked> for Credential {
             bytes,
         } = unchecked;
         let salt = usize::from(salt_size);
-        if !SALT.contains(&salt) {
+        if !SALT_LENGTHS.contains(&salt) {
             return Err(BadCredential::Salt);
         }
         if !ITERATIONS.contains(&iterations) {

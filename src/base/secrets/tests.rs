@@ -16,7 +16,7 @@ fn xor(a: &[u8], b: &[u8]) -> Vec<u8> {
 }
 
 /// Checks the credential for the password `pencil` against an RFC test vector.
-fn fits(hash: ScramHash, salt: &str, auth: &str, proof: &str, signature: &str) {
+fn check_vector(hash: ScramHash, salt: &str, auth: &str, proof: &str, signature: &str) {
     let salt = base64(salt);
     let salted = hash.salted(b"pencil", &salt, 4096);
     let stored_key = hash.digest(&hash.hmac(&salted, b"Client Key"));
@@ -36,7 +36,7 @@ fn fits(hash: ScramHash, salt: &str, auth: &str, proof: &str, signature: &str) {
 }
 
 #[test]
-fn keys_fit_the_exchange_of_rfc_5802() {
+fn keys_match_the_rfc_5802_example() {
     let auth = "n=user,r=fyko+d2lbbFgONRv9qkxdawL,\
         r=fyko+d2lbbFgONRv9qkxdawL3rfcNHYJY1ZVvWVs7j,s=QSXCR+Q6sek8bf92,i=4096,\
         c=biws,r=fyko+d2lbbFgONRv9qkxdawL3rfcNHYJY1ZVvWVs7j";
@@ -44,17 +44,17 @@ fn keys_fit_the_exchange_of_rfc_5802() {
         "v0X8v3Bz2T0CJGbJQyF0X+HI4Ts=",
         "rmF9pqV8S7suAoZWja4dJRkFsKQ=",
     );
-    fits(ScramHash::Sha1, "QSXCR+Q6sek8bf92", auth, proof, signature);
+    check_vector(ScramHash::Sha1, "QSXCR+Q6sek8bf92", auth, proof, signature);
 }
 
 #[test]
-fn keys_fit_the_exchange_of_rfc_7677() {
+fn keys_match_the_rfc_7677_example() {
     let auth = "n=user,r=rOprNGfwEbeRWgbNEkqO,\
         r=rOprNGfwEbeRWgbNEkqO%hvYDpWUa2RaTCAfuxFIlj)hNlF$k0,s=W22ZaJ0SNY7soEsUEjb6gQ==,i=4096,\
         c=biws,r=rOprNGfwEbeRWgbNEkqO%hvYDpWUa2RaTCAfuxFIlj)hNlF$k0";
     let proof = "dHzbZapWIk4jUhN+Ute9ytag9zjfMHgsqmmiz7AndVQ=";
     let signature = "6rriTRBi23WpRR/wtup+mMhUZUn/dB5nLTJRsjl95G4=";
-    fits(
+    check_vector(
         ScramHash::Sha256,
         "W22ZaJ0SNY7soEsUEjb6gQ==",
         auth,
@@ -69,7 +69,7 @@ fn only_the_password_verifies() {
     assert!(verifier.verify("pencil"));
     assert!(!verifier.verify("pencil "));
     assert!(!verifier.verify(""));
-    assert!(!Verifier::nobody(4096).verify(""));
+    assert!(!Verifier::dummy(4096).verify(""));
 }
 
 #[test]
@@ -106,23 +106,23 @@ fn imported(text: &str) -> Credential {
 }
 
 #[test]
-fn a_password_that_another_server_has_not_prepared_is_found() {
+fn a_password_hashed_without_saslprep_verifies() {
     for (text, wrong) in [("soft\u{ad}hyphen", "softhypen"), ("I\u{ad}X", "\u{2168}")] {
         let verifier = Verifier::new(imported(text), None);
         assert!(verifier.verify(text) && !verifier.verify(wrong));
-        let better = verifier.strengthened(text, SALTS[0], 4096).unwrap();
-        let of_text = Credential::of_text(ScramHash::Sha256, text, SALTS[0], 4096);
+        let better = verifier.upgraded(text, SALTS[0], 4096).unwrap();
+        let of_text = Credential::derive_verbatim(ScramHash::Sha256, text, SALTS[0], 4096);
         assert_eq!(better.credential(ScramHash::Sha256), Some(&of_text));
         assert!(better.verify(text));
     }
 }
 
 #[test]
-fn weak_keys_stay_when_better_ones_come() {
+fn a_hash_upgrade_keeps_the_weak_credential() {
     let old = Verifier::new(imported("pencil"), None);
     assert!(!old.has(ScramHash::Sha256));
-    assert_eq!(old.strengthened("pencils", SALTS[0], 4096), None);
-    let new = old.strengthened("pencil", SALTS[0], 1).unwrap();
+    assert_eq!(old.upgraded("pencils", SALTS[0], 4096), None);
+    let new = old.upgraded("pencil", SALTS[0], 1).unwrap();
     let sha1 = ScramHash::Sha1;
     assert_eq!(new.credential(sha1), old.credential(sha1));
     let better = new.credential(ScramHash::Sha256).unwrap();
@@ -130,7 +130,7 @@ fn weak_keys_stay_when_better_ones_come() {
 }
 
 #[test]
-fn an_unknown_user_looks_like_somebody_else() {
+fn a_decoy_has_the_shape_of_a_real_verifier() {
     let shape = |verifier: &Verifier| {
         [ScramHash::Sha1, ScramHash::Sha256].map(|hash| {
             let credential = verifier.credential(hash)?;
@@ -143,10 +143,10 @@ fn an_unknown_user_looks_like_somebody_else() {
         Verifier::new(imported("pencil"), Some(long)),
         Verifier::derive("pencil", SALTS, DEFAULT_ITERATIONS),
     ] {
-        let eve = model.imitated("eve", b"secret");
+        let eve = model.decoy_like("eve", b"secret");
         assert_eq!(shape(&eve), shape(&model));
-        assert_eq!(eve, model.imitated("eve", b"secret"));
-        assert_ne!(eve, model.imitated("bob", b"secret"));
+        assert_eq!(eve, model.decoy_like("eve", b"secret"));
+        assert_ne!(eve, model.decoy_like("bob", b"secret"));
         assert!(!eve.verify("pencil") && !eve.verify(""));
     }
 }
@@ -161,7 +161,7 @@ fn own_iterations_are_bounded_and_nothing_is_printed() {
 }
 
 #[test]
-fn credentials_of_other_servers_are_taken_as_they_are() {
+fn credentials_from_other_servers_are_accepted_within_bounds() {
     let keys = |size: usize| (vec![1; size], vec![2; size]);
     let new = |salt: usize, iterations, (stored, server): (Vec<u8>, Vec<u8>)| {
         Credential::new(&vec![3; salt], iterations, &stored, &server)
@@ -185,7 +185,7 @@ fn credentials_of_other_servers_are_taken_as_they_are() {
 
 #[test]
 fn an_unknown_user_has_a_constant_salt() {
-    let of = |name, secret: &[u8], hash| Credential::of_nobody(hash, name, secret, 5000);
+    let of = |name, secret: &[u8], hash| Credential::decoy(hash, name, secret, 5000);
     let one = of("ann", b"secret", ScramHash::Sha1);
     let own = Verifier::derive("pencil", SALTS, 5000);
     let own = own.credential(ScramHash::Sha1).unwrap();

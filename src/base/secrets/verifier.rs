@@ -20,7 +20,7 @@ pub const ITERATIONS: RangeInclusive<u32> = DEFAULT_ITERATIONS..=1_000_000;
 pub struct Verifier {
     /// The one with the strongest hash. Only this one checks passwords, since a weaker hash may be
     /// broken.
-    best: Credential,
+    strongest: Credential,
     other: Option<Credential>,
 }
 
@@ -29,15 +29,15 @@ impl Verifier {
     pub fn new(one: Credential, other: Option<Credential>) -> Self {
         match other {
             Some(other) if other.hash() > one.hash() => Self {
-                best: other,
+                strongest: other,
                 other: Some(one),
             },
             Some(other) if other.hash() < one.hash() => Self {
-                best: one,
+                strongest: one,
                 other: Some(other),
             },
             _ => Self {
-                best: one,
+                strongest: one,
                 other: None,
             },
         }
@@ -48,13 +48,13 @@ impl Verifier {
     ///
     /// The iteration count is clamped to [`ITERATIONS`].
     pub fn derive(password: &str, salts: [[u8; 16]; 2], iterations: u32) -> Self {
-        let iterations = bounded(iterations);
+        let iterations = clamp_iterations(iterations);
         let other = Credential::derive(ScramHash::Sha1, password, salts[0], iterations);
         // Let short tasks that are waiting for a CPU run.
         std::thread::yield_now();
-        let best = Credential::derive(ScramHash::Sha256, password, salts[1], iterations);
+        let strongest = Credential::derive(ScramHash::Sha256, password, salts[1], iterations);
         Self {
-            best,
+            strongest,
             other: Some(other),
         }
     }
@@ -63,32 +63,40 @@ impl Verifier {
     ///
     /// The new credential is derived from the same form of the password as the old one, so a client
     /// that skips SASLprep can log in with either.
-    pub fn strengthened(&self, password: &str, salt: [u8; 16], iterations: u32) -> Option<Self> {
-        let text = self.best.text(password)?;
-        let better = Credential::of_text(ScramHash::Sha256, &text, salt, bounded(iterations));
-        Some(Self::new(better, Some(self.best.clone())))
+    pub fn upgraded(&self, password: &str, salt: [u8; 16], iterations: u32) -> Option<Self> {
+        let text = self.strongest.matching_form(password)?;
+        let better = Credential::derive_verbatim(
+            ScramHash::Sha256,
+            &text,
+            salt,
+            clamp_iterations(iterations),
+        );
+        Some(Self::new(better, Some(self.strongest.clone())))
     }
 
     /// A decoy for an unknown user, with the same shape as this real verifier. See
     /// [`Credential::decoy`].
-    pub fn imitated(&self, name: &str, secret: &[u8]) -> Self {
-        let imitated = |one: &Credential| one.imitated(name, secret);
+    pub fn decoy_like(&self, name: &str, secret: &[u8]) -> Self {
+        let decoy_like = |one: &Credential| one.decoy_like(name, secret);
         Self {
-            best: imitated(&self.best),
-            other: self.other.as_ref().map(imitated),
+            strongest: decoy_like(&self.strongest),
+            other: self.other.as_ref().map(decoy_like),
         }
     }
 
     /// A verifier for unknown users. No password matches, and the check takes as long as for an
     /// account with this iteration count.
-    pub fn nobody(iterations: u32) -> Self {
-        let best = Credential::of_nobody(ScramHash::Sha256, "", &[], iterations);
-        Self { best, other: None }
+    pub fn dummy(iterations: u32) -> Self {
+        let strongest = Credential::decoy(ScramHash::Sha256, "", &[], iterations);
+        Self {
+            strongest,
+            other: None,
+        }
     }
 
     /// The credential for a mechanism, if the account has one.
     pub fn credential(&self, hash: ScramHash) -> Option<&Credential> {
-        [Some(&self.best), self.other.as_ref()]
+        [Some(&self.strongest), self.other.as_ref()]
             .into_iter()
             .flatten()
             .find(|one| one.hash() == hash)
@@ -101,18 +109,18 @@ impl Verifier {
 
     /// Compares in constant time. It takes half as long as [`derive`](Self::derive).
     pub fn verify(&self, password: &str) -> bool {
-        self.best.verify(password)
+        self.strongest.verify(password)
     }
 }
 
 /// Clamps an iteration count to the range for new passwords.
-fn bounded(iterations: u32) -> u32 {
+fn clamp_iterations(iterations: u32) -> u32 {
     iterations.clamp(*ITERATIONS.start(), *ITERATIONS.end())
 }
 
 impl fmt::Debug for Verifier {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let credentials = [Some(&self.best), self.other.as_ref()]
+        let credentials = [Some(&self.strongest), self.other.as_ref()]
             .into_iter()
             .flatten();
         f.write_str("Verifier")?;

@@ -4,7 +4,7 @@
 //! the checks that need the whole cluster, and the result decides `hearth cluster status`, the
 //! console's headline, the metric and the alerts.
 //!
-//! To add a check, add it to [`Check`] and to the table in `docs/operating/watching.md`. Then report
+//! To add a check, add it to [`Check`] and to the table in `docs/operating/monitoring.md`. Then report
 //! it, usually from a worker. The registry is `findings()` on the Raft node, on `Cluster` and on
 //! `Service`.
 //!
@@ -195,7 +195,7 @@ mod tests {
 
     #[test]
     fn the_manual_lists_every_check() {
-        let manual = include_str!("../../../docs/operating/watching.md");
+        let manual = include_str!("../../../docs/operating/monitoring.md");
         for check in Check::ALL {
             assert!(
                 manual.contains(&format!("| `{}` |", check.name())),

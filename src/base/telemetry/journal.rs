@@ -10,7 +10,7 @@ use tracing::{Level, Metadata};
 use tracing_subscriber::fmt::MakeWriter;
 
 /// Whether this file descriptor goes to the journal (systemd.exec(5), `JOURNAL_STREAM`).
-pub fn is_at(descriptor: u8) -> bool {
+pub fn is_journal_fd(descriptor: u8) -> bool {
     let journal = std::env::var("JOURNAL_STREAM").unwrap_or_default();
     fs::metadata(format!("/proc/self/fd/{descriptor}"))
         .is_ok_and(|out| journal == format!("{}:{}", out.dev(), out.ino()))
@@ -18,7 +18,11 @@ pub fn is_at(descriptor: u8) -> bool {
 
 /// Prints why the process is exiting to standard error.
 pub fn print_failure(line: &str) {
-    let priority = if is_at(2) { priority(Level::ERROR) } else { "" };
+    let priority = if is_journal_fd(2) {
+        priority(Level::ERROR)
+    } else {
+        ""
+    };
     eprintln!("{priority}hearth: {line}");
 }
 
@@ -33,57 +37,58 @@ const fn priority(level: Level) -> &'static str {
 }
 
 /// Standard error; with priorities if that is the journal.
-pub struct ErrorOutput {
+pub(super) struct ErrorOutput {
     is_journal: bool,
 }
 
 impl ErrorOutput {
     pub fn new() -> Self {
-        let is_journal = is_at(2);
+        let is_journal = is_journal_fd(2);
         Self { is_journal }
     }
 }
 
 impl<'w> MakeWriter<'w> for ErrorOutput {
-    type Writer = Line<io::Stderr>;
+    type Writer = PrefixedLine<io::Stderr>;
 
     fn make_writer(&'w self) -> Self::Writer {
-        Line {
+        PrefixedLine {
             priority: "",
-            to: io::stderr(),
+            inner: io::stderr(),
         }
     }
 
-    fn make_writer_for(&'w self, about: &Metadata<'_>) -> Self::Writer {
+    fn make_writer_for(&'w self, metadata: &Metadata<'_>) -> Self::Writer {
         let priority = match self.is_journal {
-            true => priority(*about.level()),
+            true => priority(*metadata.level()),
             false => "",
         };
-        Line {
+        PrefixedLine {
             priority,
-            to: io::stderr(),
+            inner: io::stderr(),
         }
     }
 }
 
 /// A writer for one log line, which emits the priority and the line in a single write.
-pub struct Line<W> {
+pub struct PrefixedLine<W> {
     priority: &'static str,
-    to: W,
+    inner: W,
 }
 
-impl<W: Write> Write for Line<W> {
+impl<W: Write> Write for PrefixedLine<W> {
     fn write(&mut self, line: &[u8]) -> io::Result<usize> {
         let priority = std::mem::take(&mut self.priority);
         if priority.is_empty() {
-            return self.to.write(line);
+            return self.inner.write(line);
         }
-        self.to.write_all(&[priority.as_bytes(), line].concat())?;
+        self.inner
+            .write_all(&[priority.as_bytes(), line].concat())?;
         Ok(line.len())
     }
 
     fn flush(&mut self) -> io::Result<()> {
-        self.to.flush()
+        self.inner.flush()
     }
 }
 
@@ -94,12 +99,12 @@ mod tests {
 
     #[test]
     fn a_line_begins_with_its_priority() {
-        let mut line = Line {
+        let mut line = PrefixedLine {
             priority: priority(Level::WARN),
-            to: Vec::new(),
+            inner: Vec::new(),
         };
         line.write_all(b"a disk ").unwrap();
         line.write_all(b"is slow\n").unwrap();
-        assert_eq!(line.to, b"<4>a disk is slow\n");
+        assert_eq!(line.inner, b"<4>a disk is slow\n");
     }
 }

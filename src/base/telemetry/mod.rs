@@ -26,11 +26,11 @@ pub const FILTER_VARIABLE: &str = "HEARTH_LOG";
 #[derive(Debug, thiserror::Error)]
 pub enum TelemetryError {
     /// The filter is not valid.
-    #[error("{from}: {why}")]
+    #[error("{from}: {reason}")]
     BadFilter {
         /// The environment variable or configuration key that the filter came from.
         from: &'static str,
-        why: String,
+        reason: String,
     },
     /// Logging was set up before.
     #[error("logging is already set up")]
@@ -47,7 +47,7 @@ pub fn start(log: &Log) -> Result<(), TelemetryError> {
     let terminal = std::io::stderr().is_terminal();
     let recent = recent::Recent::default.with_max_level(Level::WARN);
     subscriber(
-        look(log.format, terminal),
+        style(log.format, terminal),
         filter,
         journal::ErrorOutput::new().and(recent),
     )
@@ -58,7 +58,7 @@ pub fn start(log: &Log) -> Result<(), TelemetryError> {
 /// Prepended to every filter. actix-http logs an error when a client disconnects or sends invalid
 /// HTTP, and rustls logs a warning when Java clients disconnect. Neither is a server problem. To
 /// see them, name the target in the filter.
-const ALWAYS: &str = "rustls::common_state=error,actix_http::h1=off";
+const BASE_FILTER: &str = "rustls::common_state=error,actix_http::h1=off";
 
 /// An empty variable counts as absent.
 fn filter(variable: Option<&str>, log: &Log) -> Result<Targets, TelemetryError> {
@@ -66,40 +66,44 @@ fn filter(variable: Option<&str>, log: &Log) -> Result<Targets, TelemetryError> 
         Some(text) if !text.trim().is_empty() => (FILTER_VARIABLE, text),
         _ => ("log.filter", log.filter.as_str()),
     };
-    format!("{ALWAYS},{text}")
+    format!("{BASE_FILTER},{text}")
         .parse()
         .map_err(|error| TelemetryError::BadFilter {
             from,
-            why: format!("{error}"),
+            reason: format!("{error}"),
         })
 }
 
 /// The format of the lines, after `auto` was resolved.
 #[derive(Clone, Copy, Debug, PartialEq)]
-enum Look {
+enum OutputStyle {
     Colored,
     Plain,
     Json,
 }
 
-fn look(format: LogFormat, terminal: bool) -> Look {
+fn style(format: LogFormat, terminal: bool) -> OutputStyle {
     match (format, terminal) {
-        (LogFormat::Auto | LogFormat::Human, true) => Look::Colored,
-        (LogFormat::Human, false) => Look::Plain,
-        (LogFormat::Auto, false) | (LogFormat::Json, _) => Look::Json,
+        (LogFormat::Auto | LogFormat::Human, true) => OutputStyle::Colored,
+        (LogFormat::Human, false) => OutputStyle::Plain,
+        (LogFormat::Auto, false) | (LogFormat::Json, _) => OutputStyle::Json,
     }
 }
 
-fn subscriber<W>(look: Look, filter: Targets, writer: W) -> Box<dyn Subscriber + Send + Sync>
+fn subscriber<W>(
+    style: OutputStyle,
+    filter: Targets,
+    writer: W,
+) -> Box<dyn Subscriber + Send + Sync>
 where
     W: for<'a> MakeWriter<'a> + Send + Sync + 'static,
 {
     let filtered = tracing_subscriber::registry().with(filter);
     let lines = tracing_subscriber::fmt::layer().with_writer(writer);
-    match look {
-        Look::Json => Box::new(filtered.with(lines.json().flatten_event(true))),
-        Look::Colored => Box::new(filtered.with(lines.with_ansi(true))),
-        Look::Plain => Box::new(filtered.with(lines.with_ansi(false))),
+    match style {
+        OutputStyle::Json => Box::new(filtered.with(lines.json().flatten_event(true))),
+        OutputStyle::Colored => Box::new(filtered.with(lines.with_ansi(true))),
+        OutputStyle::Plain => Box::new(filtered.with(lines.with_ansi(false))),
     }
 }
 
@@ -112,9 +116,9 @@ mod tests {
     use super::*;
 
     #[derive(Clone, Default)]
-    struct Page(Arc<Mutex<Vec<u8>>>);
+    struct Capture(Arc<Mutex<Vec<u8>>>);
 
-    impl Write for Page {
+    impl Write for Capture {
         fn write(&mut self, bytes: &[u8]) -> std::io::Result<usize> {
             self.0.lock().unwrap().write(bytes)
         }
@@ -123,21 +127,21 @@ mod tests {
         }
     }
 
-    fn logged(look: Look, filter: &str) -> String {
-        let page = Page::default();
-        let writer = page.clone();
-        let subscriber = subscriber(look, filter.parse().unwrap(), move || writer.clone());
+    fn logged(style: OutputStyle, filter: &str) -> String {
+        let capture = Capture::default();
+        let writer = capture.clone();
+        let subscriber = subscriber(style, filter.parse().unwrap(), move || writer.clone());
         tracing::subscriber::with_default(subscriber, || {
             tracing::info!(port = 9090, secret = ?crate::secrets::Secret::new("hunter2"), "listening");
             tracing::debug!("details");
         });
-        let bytes = page.0.lock().unwrap().clone();
+        let bytes = capture.0.lock().unwrap().clone();
         String::from_utf8(bytes).unwrap()
     }
 
     #[test]
     fn json_is_one_object_per_line() {
-        let lines = logged(Look::Json, "info");
+        let lines = logged(OutputStyle::Json, "info");
         let line: serde_json::Value = serde_json::from_str(&lines).unwrap();
         assert_eq!(
             (&line["message"], &line["port"], &line["level"]),
@@ -148,19 +152,21 @@ mod tests {
 
     #[test]
     fn human_output_has_colours_only_on_a_terminal() {
-        let plain = logged(Look::Plain, "debug");
+        let plain = logged(OutputStyle::Plain, "debug");
         assert!(
             plain.contains("listening") && plain.contains("port=9090") && plain.contains("details")
         );
-        assert!(!plain.contains('\u{1b}') && logged(Look::Colored, "info").contains('\u{1b}'));
+        assert!(
+            !plain.contains('\u{1b}') && logged(OutputStyle::Colored, "info").contains('\u{1b}')
+        );
     }
 
     #[test]
     fn the_format_follows_the_terminal_unless_configured() {
-        assert_eq!(look(LogFormat::Auto, true), Look::Colored);
-        assert_eq!(look(LogFormat::Auto, false), Look::Json);
-        assert_eq!(look(LogFormat::Human, false), Look::Plain);
-        assert_eq!(look(LogFormat::Json, true), Look::Json);
+        assert_eq!(style(LogFormat::Auto, true), OutputStyle::Colored);
+        assert_eq!(style(LogFormat::Auto, false), OutputStyle::Json);
+        assert_eq!(style(LogFormat::Human, false), OutputStyle::Plain);
+        assert_eq!(style(LogFormat::Json, true), OutputStyle::Json);
     }
 
     #[test]
@@ -169,8 +175,8 @@ mod tests {
             filter: "hearth=oops".to_owned(),
             ..Log::default()
         };
-        let given = filter(Some("warn"), &log).unwrap().to_string();
-        assert_eq!(given, format!("{ALWAYS},warn"));
+        let parsed = filter(Some("warn"), &log).unwrap().to_string();
+        assert_eq!(parsed, format!("{BASE_FILTER},warn"));
         assert!(
             filter(Some(" "), &log)
                 .unwrap_err()

@@ -5,14 +5,14 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 /// The minimum time between two lines.
-const QUIET: Duration = Duration::from_secs(1);
+const MIN_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Allows one line per second, and counts the suppressed ones.
 #[derive(Debug)]
 pub struct LogRateLimit {
     /// When the next line is allowed, in milliseconds since [`LogRateLimit::started`].
     quiet_until: AtomicU64,
-    left_out: AtomicU64,
+    suppressed: AtomicU64,
     started: OnceLock<Instant>,
 }
 
@@ -20,7 +20,7 @@ impl LogRateLimit {
     pub const fn new() -> Self {
         Self {
             quiet_until: AtomicU64::new(0),
-            left_out: AtomicU64::new(0),
+            suppressed: AtomicU64::new(0),
             started: OnceLock::new(),
         }
     }
@@ -35,15 +35,15 @@ impl LogRateLimit {
                 .quiet_until
                 .compare_exchange(
                     until,
-                    millis(elapsed + QUIET),
+                    millis(elapsed + MIN_INTERVAL),
                     Ordering::Relaxed,
                     Ordering::Relaxed,
                 )
                 .is_ok();
         if ours {
-            return Some(self.left_out.swap(0, Ordering::Relaxed));
+            return Some(self.suppressed.swap(0, Ordering::Relaxed));
         }
-        self.left_out.fetch_add(1, Ordering::Relaxed);
+        self.suppressed.fetch_add(1, Ordering::Relaxed);
         None
     }
 }
@@ -61,10 +61,10 @@ mod tests {
 
     #[test]
     fn one_line_a_second_is_logged_and_the_rest_counted() {
-        let seldom = LogRateLimit::new();
-        let told: Vec<u64> = std::thread::scope(|scope| {
+        let limit = LogRateLimit::new();
+        let logged: Vec<u64> = std::thread::scope(|scope| {
             let threads: Vec<_> = (0..4)
-                .map(|_| scope.spawn(|| (0..1000).filter_map(|_| seldom.due()).collect::<Vec<_>>()))
+                .map(|_| scope.spawn(|| (0..1000).filter_map(|_| limit.due()).collect::<Vec<_>>()))
                 .collect();
             threads
                 .into_iter()
@@ -72,18 +72,21 @@ mod tests {
                 .collect()
         });
         assert_eq!(
-            told.len() as u64 + told.iter().sum::<u64>() + seldom.left_out.load(Ordering::Relaxed),
+            logged.len() as u64
+                + logged.iter().sum::<u64>()
+                + limit.suppressed.load(Ordering::Relaxed),
             4000
         );
         // A slow machine may need more than a second.
         assert!(
-            told.len() as u128
-                <= 1 + seldom.started.get().unwrap().elapsed().as_millis() / QUIET.as_millis()
+            logged.len() as u128
+                <= 1 + limit.started.get().unwrap().elapsed().as_millis()
+                    / MIN_INTERVAL.as_millis()
         );
-        seldom.quiet_until.store(0, Ordering::Relaxed);
-        let left_out = seldom.left_out.load(Ordering::Relaxed);
-        assert_eq!(seldom.due(), Some(left_out));
-        seldom.quiet_until.store(u64::MAX, Ordering::Relaxed);
-        assert_eq!(seldom.due(), None);
+        limit.quiet_until.store(0, Ordering::Relaxed);
+        let suppressed = limit.suppressed.load(Ordering::Relaxed);
+        assert_eq!(limit.due(), Some(suppressed));
+        limit.quiet_until.store(u64::MAX, Ordering::Relaxed);
+        assert_eq!(limit.due(), None);
     }
 }

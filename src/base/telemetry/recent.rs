@@ -7,9 +7,9 @@ use std::io::{self, Write};
 use std::sync::{Mutex, PoisonError};
 
 /// How many lines are kept.
-const LINES_MAX: usize = 200;
+const MAX_LINES: usize = 200;
 /// How much of a line is kept, in bytes.
-const LINE_MAX: usize = 1000;
+const MAX_LINE_BYTES: usize = 1000;
 
 static LINES: Mutex<VecDeque<String>> = Mutex::new(VecDeque::new());
 
@@ -25,7 +25,7 @@ pub struct Recent(Vec<u8>);
 
 impl Write for Recent {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        let room = LINE_MAX.saturating_sub(self.0.len());
+        let room = MAX_LINE_BYTES.saturating_sub(self.0.len());
         self.0.extend(bytes.iter().take(room));
         Ok(bytes.len())
     }
@@ -39,7 +39,7 @@ impl Drop for Recent {
     fn drop(&mut self) {
         let line = without_colours(&String::from_utf8_lossy(&self.0));
         let mut lines = LINES.lock().unwrap_or_else(PoisonError::into_inner);
-        if lines.len() >= LINES_MAX {
+        if lines.len() >= MAX_LINES {
             lines.pop_front();
         }
         lines.push_back(line);
@@ -48,10 +48,10 @@ impl Drop for Recent {
 
 /// Strips ANSI colour codes.
 fn without_colours(text: &str) -> String {
-    let mut pieces = text.trim_end().split('\u{1b}');
-    let first = pieces.next().unwrap_or_default().to_owned();
-    pieces.fold(first, |whole, piece| {
-        whole + piece.split_once('m').map_or("", |(_, text)| text)
+    let mut parts = text.trim_end().split('\u{1b}');
+    let first = parts.next().unwrap_or_default().to_owned();
+    parts.fold(first, |whole, part| {
+        whole + part.split_once('m').map_or("", |(_, text)| text)
     })
 }
 
@@ -60,15 +60,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_line_is_kept_without_its_colours_and_not_for_ever() {
-        let tell = |text: &str| {
+    fn lines_are_stripped_of_colours_and_bounded() {
+        let log = |text: &str| {
             let mut line = Recent::default();
             assert!(line.write_all(text.as_bytes()).is_ok());
         };
-        tell("\u{1b}[33m WARN\u{1b}[0m a disk is slow\n");
+        log("\u{1b}[33m WARN\u{1b}[0m a disk is slow\n");
         assert_eq!(warnings(), [" WARN a disk is slow"]);
-        (0..LINES_MAX).for_each(|_| tell(&"x".repeat(2 * LINE_MAX)));
-        assert_eq!(warnings().len(), LINES_MAX);
-        assert!(warnings().iter().all(|line| line.len() == LINE_MAX));
+        (0..MAX_LINES).for_each(|_| log(&"x".repeat(2 * MAX_LINE_BYTES)));
+        assert_eq!(warnings().len(), MAX_LINES);
+        assert!(warnings().iter().all(|line| line.len() == MAX_LINE_BYTES));
     }
 }

@@ -16,13 +16,13 @@ pub enum Comparison {
 /// Compares the checksums that the nodes computed at one log index. `None` stands for a node that
 /// did not respond in time.
 pub fn compare<T: PartialEq>(sums: impl IntoIterator<Item = Option<T>>) -> Comparison {
-    let told: Vec<T> = sums.into_iter().flatten().collect();
-    match told.split_first() {
+    let reported: Vec<T> = sums.into_iter().flatten().collect();
+    match reported.split_first() {
         None => Comparison::Unknown,
         Some((first, others)) if others.iter().all(|other| other == first) => {
-            Comparison::Equal(told.len())
+            Comparison::Equal(reported.len())
         }
-        Some(_) => Comparison::Different(told.len()),
+        Some(_) => Comparison::Different(reported.len()),
     }
 }
 
@@ -31,7 +31,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_node_that_does_not_answer_hides_no_difference() {
+    fn an_unresponsive_node_does_not_hide_a_difference() {
         assert_eq!(compare::<u8>([None, None]), Comparison::Unknown);
         assert_eq!(compare([Some(7), None, Some(7)]), Comparison::Equal(2));
         assert_eq!(compare([None, Some(7), Some(8)]), Comparison::Different(2));

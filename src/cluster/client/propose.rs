@@ -12,7 +12,7 @@ use crate::raft_group::{RaftCallError, RaftClient};
 use crate::{OpenraftGroup, Unavailable};
 
 /// After this timeout the caller gets an error and may retry.
-const PATIENCE: Duration = Duration::from_secs(20);
+const PROPOSE_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// Submits proposals to the Raft log. Clones share the same log.
 #[derive(Clone)]
@@ -58,11 +58,13 @@ impl<G: RaftClient> Proposer<G> {
         }
         let (id, fingerprint) = (proposal.id, proposal.fingerprint);
         let payload = self.encode(proposal)?;
-        let done = self.group.within(PATIENCE, self.carried_out(payload));
+        let done = self
+            .group
+            .within(PROPOSE_TIMEOUT, self.write_and_await_apply(payload));
         tokio::select! {
             biased;
-            () = self.group.lease_lost() => return Err(Unavailable::NoMajority),
-            done = done => done.ok_or(Unavailable::TooSlow)??,
+            () = self.group.lease_lost() => return Err(Unavailable::NoQuorum),
+            done = done => done.ok_or(Unavailable::TimedOut)??,
         }
         let Some(id) = id else {
             return Ok(Ok(Reply::Done));
@@ -72,7 +74,7 @@ impl<G: RaftClient> Proposer<G> {
             .load()
             .requests
             .recall(id, fingerprint)
-            .ok_or(Unavailable::TooSlow)
+            .ok_or(Unavailable::TimedOut)
     }
 
     fn encode(&self, proposal: Proposal) -> Result<Bytes, Unavailable> {
@@ -82,7 +84,7 @@ impl<G: RaftClient> Proposer<G> {
             proposal,
         };
         let payload = entry.encode().map_err(|error| match error {
-            DecodeError::Needs(_) => Unavailable::TooOld(error.to_string()),
+            DecodeError::NeedsFormat(_) => Unavailable::TooOld(error.to_string()),
             error => Unavailable::Stopped(error.to_string()),
         })?;
         Ok(payload.into())
@@ -90,14 +92,14 @@ impl<G: RaftClient> Proposer<G> {
 
     /// Retries until the proposal is in the log and applied here. The state remembers its id, so a
     /// second copy in the log has no effect.
-    async fn carried_out(&self, payload: Bytes) -> Result<(), Unavailable> {
+    async fn write_and_await_apply(&self, payload: Bytes) -> Result<(), Unavailable> {
         loop {
-            match self.group.write_anywhere(payload.clone()).await {
+            match self.group.write_via_leader(payload.clone()).await {
                 Ok(index) => {
                     self.group.wait_applied(index).await;
                     return Ok(());
                 }
-                Err(RaftCallError::Stopped(why)) => return Err(Unavailable::Stopped(why)),
+                Err(RaftCallError::Stopped(reason)) => return Err(Unavailable::Stopped(reason)),
                 Err(RaftCallError::Retry) => self.group.backoff().await,
             }
         }

@@ -10,7 +10,7 @@ use crate::raft_group::{RaftCallError, RaftClient};
 use crate::rpc::batching::CoalescedQuery;
 use crate::{OpenraftGroup, Unavailable};
 
-const PATIENCE: Duration = Duration::from_secs(10);
+const READ_TIMEOUT: Duration = Duration::from_secs(10);
 
 #[derive(Clone)]
 pub struct Reads<G = OpenraftGroup> {
@@ -40,11 +40,11 @@ impl<G: RaftClient> Reads<G> {
     /// # Errors
     /// There is no leader with a quorum.
     pub async fn linearizable(&self) -> Result<Arc<State>, Unavailable> {
-        let caught_up = self.group.within(PATIENCE, self.caught_up());
+        let caught_up = self.group.within(READ_TIMEOUT, self.caught_up());
         tokio::select! {
             biased;
-            () = self.group.lease_lost() => return Err(Unavailable::NoMajority),
-            done = caught_up => done.ok_or(Unavailable::TooSlow)??,
+            () = self.group.lease_lost() => return Err(Unavailable::NoQuorum),
+            done = caught_up => done.ok_or(Unavailable::TimedOut)??,
         }
         Ok(self.local())
     }
@@ -52,19 +52,23 @@ impl<G: RaftClient> Reads<G> {
     async fn caught_up(&self) -> Result<(), Unavailable> {
         loop {
             let group = self.group.clone();
-            match self.rounds.join(|| async move { ask(&group).await }).await {
+            match self
+                .rounds
+                .join(|| async move { request_read_index(&group).await })
+                .await
+            {
                 Ok(index) => {
                     self.group.wait_applied(index).await;
                     return Ok(());
                 }
-                Err(RaftCallError::Stopped(why)) => return Err(Unavailable::Stopped(why)),
+                Err(RaftCallError::Stopped(reason)) => return Err(Unavailable::Stopped(reason)),
                 Err(RaftCallError::Retry) => self.group.backoff().await,
             }
         }
     }
 }
 
-async fn ask<G: RaftClient>(group: &G) -> Result<u64, RaftCallError> {
+async fn request_read_index<G: RaftClient>(group: &G) -> Result<u64, RaftCallError> {
     match group.leader() {
         Some(leader) if leader == group.me() => group.read_index().await,
         Some(leader) => group.read_index_at(leader).await,

@@ -6,13 +6,13 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use futures_util::{StreamExt, stream};
 use hearth_state::files::{File, FileHash};
-use hearth_store::NotReceived;
+use hearth_store::ReceiveError;
 use hearth_transport::files::files_client::FilesClient;
 use tokio::sync::Semaphore;
 use tonic::Code;
 use tonic::transport::Channel;
 
-use super::{SILENCE, bulk_client, read_range, verified};
+use super::{IDLE_TIMEOUT, bulk_client, read_range, verified};
 use crate::Cluster;
 use crate::raft_group::{RaftClient, RaftMember};
 
@@ -78,7 +78,7 @@ impl Cluster {
         if store.has(&hash) {
             return Ok(());
         }
-        if !store.has_room(size) {
+        if !store.has_space(size) {
             return Err(FetchError::Local("the disk is too full".to_owned()));
         }
         // The hash picks the first source, which spreads the load evenly.
@@ -87,8 +87,9 @@ impl Cluster {
             if source.is_unreachable.load(Ordering::Relaxed) {
                 continue;
             }
-            let pieces = match read_range(source.client.clone(), hash, 0, size, SILENCE).await {
-                Ok(pieces) => verified(pieces, hash, size),
+            let chunks = match read_range(source.client.clone(), hash, 0, size, IDLE_TIMEOUT).await
+            {
+                Ok(chunks) => verified(chunks, hash, size),
                 Err(status) if status.code() == Code::NotFound => continue,
                 Err(status) => {
                     tracing::debug!(%status, "cannot fetch files from a node");
@@ -96,9 +97,9 @@ impl Cluster {
                     continue;
                 }
             };
-            match store.receive(size, pieces).await {
+            match store.receive(size, chunks).await {
                 Ok(_) => return Ok(()),
-                Err(error @ (NotReceived::NoRoom | NotReceived::Disk(_))) => {
+                Err(error @ (ReceiveError::NoSpace | ReceiveError::Disk(_))) => {
                     return Err(FetchError::Local(error.to_string()));
                 }
                 Err(error) => tracing::debug!(%hash, %error, "a node sent a bad copy of a file"),

@@ -98,7 +98,7 @@ impl FileGuard {
     /// The change is not safe, or the cluster has no majority.
     pub async fn check(&self, change: Change) -> Result<(), AdminError> {
         let state = self.reads.linearizable().await;
-        let state = state.map_err(|error| AdminError::NotNow(error.to_string()))?;
+        let state = state.map_err(|error| AdminError::Temporary(error.to_string()))?;
         if state.files.is_empty() {
             return Ok(());
         }
@@ -117,7 +117,7 @@ fn roles(members: &[GroupMember]) -> Vec<(NodeId, bool)> {
 }
 
 fn membership_changed() -> AdminError {
-    AdminError::NotNow("the membership changed while the uploaded files were checked".to_owned())
+    AdminError::Temporary("the membership changed while the uploaded files were checked".to_owned())
 }
 
 /// A change is unsafe for a file that would be on fewer than a majority of the new voters, if the
@@ -139,7 +139,7 @@ fn evaluate(
             |file: &&usize| !inventory.stores(node, **file) && inventory.has_any_copy(**file);
         let pending = short.iter().filter(is_pending).count();
         if pending > 0 {
-            return Err(AdminError::NotNow(format!(
+            return Err(AdminError::Temporary(format!(
                 "node {node} cannot vote yet: it has to fetch {pending} more uploaded files"
             )));
         }
@@ -164,7 +164,7 @@ fn evaluate(
                 true => "Wait until the other nodes have fetched them; `hearth cluster status` shows the progress".to_owned(),
                 false => format!("These nodes did not report their files: {}", silent.join(", ")),
             };
-            Err(AdminError::NotNow(format!(
+            Err(AdminError::Temporary(format!(
                 "cannot remove node {node} yet: {count} uploaded files would be on fewer than a majority of the remaining voters. {advice}"
             )))
         }
@@ -174,7 +174,7 @@ fn evaluate(
 /// False for a node that is not a member, and for one that has come back at its address with an empty
 /// data directory and therefore a newer id.
 fn may_hold_files(members: &[GroupMember], node: NodeId) -> bool {
-    let address = |member: &GroupMember| Some(member.address.as_ref()?.at.clone());
+    let address = |member: &GroupMember| Some(member.address.as_ref()?.host_port.clone());
     let Some(member) = members.iter().find(|member| member.id == node) else {
         return false;
     };
@@ -186,7 +186,7 @@ fn may_hold_files(members: &[GroupMember], node: NodeId) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use hearth_raft::Address;
+    use hearth_raft::MemberAddress;
     use hearth_state::files::FileHash;
     use uuid::Uuid;
 
@@ -205,9 +205,9 @@ mod tests {
                 let stored = letter.eq_ignore_ascii_case(&'y');
                 inventory.stored.insert(id, vec![stored]);
             }
-            let address = Address {
+            let address = MemberAddress {
                 uuid: Uuid::from_u128(id.into()),
-                at: format!("node-{id}:5275"),
+                host_port: format!("node-{id}:5275"),
             };
             members.push(GroupMember {
                 id,
@@ -221,7 +221,7 @@ mod tests {
     fn outcome(result: Result<(), AdminError>) -> &'static str {
         match result {
             Ok(()) => "allowed",
-            Err(AdminError::NotNow(_)) => "later",
+            Err(AdminError::Temporary(_)) => "later",
             Err(AdminError::Refused(_)) => "refused",
         }
     }

@@ -47,9 +47,9 @@ impl Inventory {
         }
         let members = group.members();
         let ids: Vec<NodeId> = members.iter().map(|member| member.id).collect();
-        let answers = join_all(ids.iter().map(|id| query(group, *id, &hashes))).await;
-        let answers = ids.into_iter().zip(answers);
-        let stored = answers.filter_map(|(id, stored)| Some((id, stored?)));
+        let responses = join_all(ids.iter().map(|id| query(group, *id, &hashes))).await;
+        let responses = ids.into_iter().zip(responses);
+        let stored = responses.filter_map(|(id, stored)| Some((id, stored?)));
         Self {
             stored: stored.collect(),
             hashes,
@@ -141,14 +141,14 @@ async fn probe(mut client: FilesClient<Channel>, hash: FileHash) -> Result<bool,
     };
     match within(RPC_TIMEOUT, client.read(request)).await {
         // Reading to the end avoids a stream reset for each file.
-        Ok(mut pieces) => pieces.message().await.map(|_| true),
+        Ok(mut chunks) => chunks.message().await.map(|_| true),
         Err(status) if status.code() == Code::NotFound => Ok(false),
         Err(status) => Err(status),
     }
 }
 
 /// Answers the `Inventory` call of another node.
-pub(super) async fn answer(
+pub(super) async fn handle_inventory(
     store: &FileStore,
     request: &InventoryRequest,
 ) -> Result<InventoryResponse, Status> {

@@ -17,7 +17,7 @@ pub use catch_up::FetchError;
 use futures_util::StreamExt;
 use futures_util::stream::{self, BoxStream, FuturesUnordered};
 pub use guard::{Change, FileGuard};
-use hearth_raft::{Address, NodeId};
+use hearth_raft::{MemberAddress, NodeId};
 use hearth_state::files::{File, FileHash};
 use hearth_store::FileStore;
 use hearth_transport::files::files_client::FilesClient;
@@ -38,18 +38,18 @@ use super::server::for_member;
 use super::{Cluster, OpenraftGroup};
 
 /// How long a peer may take to start its response.
-const ANSWERING: Duration = Duration::from_secs(5);
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(5);
 /// How long a peer may stall in the middle of a file.
-const SILENCE: Duration = Duration::from_secs(10);
-/// The time a node gets to fetch a file is this plus one second per [`BYTES_PER_S`].
-pub const KEEPING: Duration = Duration::from_secs(20);
-const BYTES_PER_S: u64 = 1024 * 1024;
-const SPREAD_ATTEMPTS: usize = 3;
+const IDLE_TIMEOUT: Duration = Duration::from_secs(10);
+/// The time a node gets to fetch a file is this plus one second per [`FETCH_BYTES_PER_S`].
+pub const FETCH_BASE_TIMEOUT: Duration = Duration::from_secs(20);
+const FETCH_BYTES_PER_S: u64 = 1024 * 1024;
+const REPLICATION_ATTEMPTS: usize = 3;
 /// The slowest rate at which a peer is expected to verify a file before it responds.
 const VERIFIED_BYTES_PER_S: u64 = 10 * 1024 * 1024;
 
 /// The content of a file, in chunks.
-pub type Pieces = BoxStream<'static, io::Result<Bytes>>;
+pub type ChunkStream = BoxStream<'static, io::Result<Bytes>>;
 
 /// What the background workers last found.
 #[derive(Debug, Default)]
@@ -72,12 +72,12 @@ impl Cluster {
 
     /// Waits until a quorum of the voters has stored a file that this node has. False if too few
     /// can. A transfer that overlaps a membership change is repeated for the new voters.
-    pub(super) async fn spread_file(&self, hash: FileHash, size: u64) -> bool {
-        for _ in 0..SPREAD_ATTEMPTS {
+    pub(super) async fn replicate_file(&self, hash: FileHash, size: u64) -> bool {
+        for _ in 0..REPLICATION_ATTEMPTS {
             let voters = self.voter_ids();
-            let has_majority = self.spread_to(&voters, hash, size).await;
+            let has_quorum = self.replicate_to(&voters, hash, size).await;
             if self.voter_ids() == voters {
-                return has_majority;
+                return has_quorum;
             }
         }
         false
@@ -89,23 +89,23 @@ impl Cluster {
         voters.map(|voter| voter.id).collect()
     }
 
-    async fn spread_to(&self, voters: &[NodeId], hash: FileHash, size: u64) -> bool {
-        let majority = voters.len() / 2 + 1;
+    async fn replicate_to(&self, voters: &[NodeId], hash: FileHash, size: u64) -> bool {
+        let quorum = voters.len() / 2 + 1;
         let mut others = voters.to_vec();
         others.retain(|voter| *voter != self.group.me());
-        let mut kept = voters.len() - others.len();
-        let mut asked = FuturesUnordered::new();
+        let mut stored = voters.len() - others.len();
+        let mut pending = FuturesUnordered::new();
         // Spawned, so that slower transfers continue after a quorum is reached.
-        if let Ok(calls) = self.group.calls() {
+        if let Ok(calls) = self.group.peer_client() {
             for node in others {
                 let cluster = self.clone();
-                let ask = async move { cluster.ask_to_keep(node, hash, size).await };
-                asked.push(calls.runtime().spawn(ask));
+                let request = async move { cluster.request_replication(node, hash, size).await };
+                pending.push(calls.runtime().spawn(request));
             }
         }
-        while kept < majority {
-            match asked.next().await {
-                Some(Ok(Ok(()))) => kept += 1,
+        while stored < quorum {
+            match pending.next().await {
+                Some(Ok(Ok(()))) => stored += 1,
                 Some(Ok(Err(status))) => {
                     tracing::warn!(%status, "cannot replicate a file to a node")
                 }
@@ -116,15 +116,20 @@ impl Cluster {
         true
     }
 
-    async fn ask_to_keep(&self, node: NodeId, hash: FileHash, size: u64) -> Result<(), Status> {
+    async fn request_replication(
+        &self,
+        node: NodeId,
+        hash: FileHash,
+        size: u64,
+    ) -> Result<(), Status> {
         let name = hash.to_string();
-        let mut client = self.files_at(node)?;
-        let kept = timeout(keeping_time(size), client.keep(KeepRequest { name, size })).await;
-        let late = |_| Status::deadline_exceeded("the file transfer timed out");
-        kept.map_err(late)?.map(drop)
+        let mut client = self.files_client(node)?;
+        let stored = timeout(fetch_timeout(size), client.keep(KeepRequest { name, size })).await;
+        let timed_out = |_| Status::deadline_exceeded("the file transfer timed out");
+        stored.map_err(timed_out)?.map(drop)
     }
 
-    pub(super) fn files_at(&self, node: NodeId) -> Result<FilesClient<Channel>, Status> {
+    pub(super) fn files_client(&self, node: NodeId) -> Result<FilesClient<Channel>, Status> {
         let (calls, address) = route(&self.group, node)?;
         Ok(FilesClient::new(calls.channel_for_files(node, &address)))
     }
@@ -136,21 +141,21 @@ impl Cluster {
 
     /// Streams a byte range of a file, from a peer if this node has no intact copy. `None` if no
     /// reachable node has one.
-    pub async fn read_file(&self, file: &File, from: u64, length: u64) -> Option<Pieces> {
+    pub async fn read_file(&self, file: &File, from: u64, length: u64) -> Option<ChunkStream> {
         let is_whole = length == file.size;
         // A whole download is worth hashing the file again; a range relies on a recent result.
         if (!is_whole || self.files().verify(file.hash).await.is_ok())
-            && let Ok(pieces) = self.files().read(&file.hash, from, length).await
+            && let Ok(chunks) = self.files().read(&file.hash, from, length).await
         {
-            return Some(pieces.boxed());
+            return Some(chunks.boxed());
         }
         let members = self.group.members().into_iter();
         for member in members.filter(|member| member.id != self.group.me()) {
-            let pieces = self.read_file_at(member.id, file.hash, from, length, SILENCE);
-            match pieces.await {
+            let chunks = self.read_file_at(member.id, file.hash, from, length, IDLE_TIMEOUT);
+            match chunks.await {
                 // Releases before store format 3 do not verify what they send.
-                Ok(pieces) if is_whole => return Some(verified(pieces, file.hash, file.size)),
-                Ok(pieces) => return Some(pieces),
+                Ok(chunks) if is_whole => return Some(verified(chunks, file.hash, file.size)),
+                Ok(chunks) => return Some(chunks),
                 Err(_) => {}
             }
         }
@@ -164,13 +169,18 @@ impl Cluster {
         hash: FileHash,
         from: u64,
         length: u64,
-        silence: Duration,
-    ) -> Result<Pieces, Status> {
-        read_range(self.files_at(node)?, hash, from, length, silence).await
+        idle_timeout: Duration,
+    ) -> Result<ChunkStream, Status> {
+        read_range(self.files_client(node)?, hash, from, length, idle_timeout).await
     }
 
-    async fn keep(&self, hash: FileHash, size: u64, pieces: Pieces) -> Result<(), String> {
-        match self.files().receive(size, pieces).await {
+    async fn store_file(
+        &self,
+        hash: FileHash,
+        size: u64,
+        chunks: ChunkStream,
+    ) -> Result<(), String> {
+        match self.files().receive(size, chunks).await {
             Ok(received) if received == hash => Ok(()),
             Ok(_) => Err("the received content does not match the hash".to_owned()),
             Err(error) => Err(error.to_string()),
@@ -178,9 +188,9 @@ impl Cluster {
     }
 }
 
-fn route(group: &OpenraftGroup, node: NodeId) -> Result<(&PeerClient, Address), Status> {
+fn route(group: &OpenraftGroup, node: NodeId) -> Result<(&PeerClient, MemberAddress), Status> {
     let unknown = || Status::unavailable("the node cannot be reached");
-    let calls = group.calls().map_err(|_| unknown())?;
+    let calls = group.peer_client().map_err(|_| unknown())?;
     Ok((calls, group.address_of(node).ok_or_else(unknown)?))
 }
 
@@ -195,40 +205,40 @@ async fn read_range(
     hash: FileHash,
     from: u64,
     length: u64,
-    silence: Duration,
-) -> Result<Pieces, Status> {
+    idle_timeout: Duration,
+) -> Result<ChunkStream, Status> {
     let request = ReadRequest {
         name: hash.to_string(),
         from,
         length,
     };
-    let limit = ANSWERING + Duration::from_secs(length / VERIFIED_BYTES_PER_S);
-    let late = |_| Status::deadline_exceeded("no answer in time");
+    let limit = RESPONSE_TIMEOUT + Duration::from_secs(length / VERIFIED_BYTES_PER_S);
+    let timed_out = |_| Status::deadline_exceeded("no answer in time");
     let begun = timeout(limit, client.read(request)).await;
-    let pieces = begun.map_err(late)??.into_inner();
-    let next = move |mut pieces: tonic::Streaming<Piece>| async move {
-        let piece = timeout(silence, pieces.message()).await;
-        let piece = piece.map_err(io::Error::from)?.map_err(io::Error::other)?;
-        Ok::<_, io::Error>(piece.map(|piece| (piece.bytes, pieces)))
+    let chunks = begun.map_err(timed_out)??.into_inner();
+    let next = move |mut chunks: tonic::Streaming<Piece>| async move {
+        let chunk = timeout(idle_timeout, chunks.message()).await;
+        let chunk = chunk.map_err(io::Error::from)?.map_err(io::Error::other)?;
+        Ok::<_, io::Error>(chunk.map(|chunk| (chunk.bytes, chunks)))
     };
-    Ok(stream::try_unfold(pieces, next).boxed())
+    Ok(stream::try_unfold(chunks, next).boxed())
 }
 
 /// Passes a whole file through, but yields an error in place of the last chunk if the content does
 /// not match the hash. The reader therefore never receives a complete corrupt file.
-fn verified(pieces: Pieces, hash: FileHash, size: u64) -> Pieces {
+fn verified(chunks: ChunkStream, hash: FileHash, size: u64) -> ChunkStream {
     let (mut context, mut remaining) = (digest::Context::new(&SHA256), size);
-    let check = move |piece: io::Result<Bytes>| {
-        let piece = piece?;
-        context.update(&piece);
-        remaining = remaining.saturating_sub(piece.len() as u64);
+    let check = move |chunk: io::Result<Bytes>| {
+        let chunk = chunk?;
+        context.update(&chunk);
+        remaining = remaining.saturating_sub(chunk.len() as u64);
         if remaining == 0 && context.clone().finish().as_ref() != hash.0 {
             let reason = "the content does not match the hash";
             return Err(io::Error::new(io::ErrorKind::InvalidData, reason));
         }
-        Ok(piece)
+        Ok(chunk)
     };
-    pieces.map(check).boxed()
+    chunks.map(check).boxed()
 }
 
 /// The gRPC service that serves files to other nodes and accepts new ones.
@@ -244,8 +254,8 @@ impl FileService {
 }
 
 /// How long a node may take to fetch a file.
-pub fn keeping_time(size: u64) -> Duration {
-    KEEPING + Duration::from_secs(size / BYTES_PER_S)
+pub fn fetch_timeout(size: u64) -> Duration {
+    FETCH_BASE_TIMEOUT + Duration::from_secs(size / FETCH_BYTES_PER_S)
 }
 
 /// Parses a file name, which is its hash, from a peer's request.
@@ -261,18 +271,20 @@ impl Files for FileService {
         let &KeepRequest { ref name, size } = request.get_ref();
         let hash = self::name(name)?;
         let store = cluster.files();
-        if !store.need(&hash) || store.verify(hash).await.is_err() {
-            let _coming = store.announce(hash);
-            let pieces = cluster.read_file_at(from, hash, 0, size, SILENCE).await?;
-            let kept = cluster.keep(hash, size, pieces).await;
-            kept.map_err(Status::unavailable)?;
+        if !store.touch(&hash) || store.verify(hash).await.is_err() {
+            let _incoming = store.mark_incoming(hash);
+            let chunks = cluster
+                .read_file_at(from, hash, 0, size, IDLE_TIMEOUT)
+                .await?;
+            let stored = cluster.store_file(hash, size, chunks).await;
+            stored.map_err(Status::unavailable)?;
         }
         Ok(Response::new(KeepResponse {}))
     }
 
     async fn take(&self, request: Request<TakeRequest>) -> Result<Response<TakeResponse>, Status> {
         let (cluster, from) = for_member(&self.cluster, &request)?;
-        let taken = cluster.take_from(from, request.get_ref()).await?;
+        let taken = cluster.store_forwarded(from, request.get_ref()).await?;
         let name = taken.to_string();
         Ok(Response::new(TakeResponse { name }))
     }
@@ -282,8 +294,8 @@ impl Files for FileService {
         request: Request<InventoryRequest>,
     ) -> Result<Response<InventoryResponse>, Status> {
         let (cluster, _) = for_member(&self.cluster, &request)?;
-        let answer = inventory::answer(cluster.files(), request.get_ref());
-        answer.await.map(Response::new)
+        let response = inventory::handle_inventory(cluster.files(), request.get_ref());
+        response.await.map(Response::new)
     }
 
     type ReadStream = BoxStream<'static, Result<Piece, Status>>;
@@ -295,18 +307,18 @@ impl Files for FileService {
         let (cluster, _) = for_member(&self.cluster, &request)?;
         let ReadRequest { name, from, length } = request.get_ref();
         let name = self::name(name)?;
-        let pieces = match cluster.uploads.take(&name) {
-            Some(pieces) => pieces,
+        let chunks = match cluster.uploads.take(&name) {
+            Some(chunks) => chunks,
             None => {
-                let pieces = cluster.files().read(&name, *from, *length).await;
+                let chunks = cluster.files().read(&name, *from, *length).await;
                 let absent = |error: io::Error| Status::not_found(error.to_string());
-                pieces.map_err(absent)?.boxed()
+                chunks.map_err(absent)?.boxed()
             }
         };
-        let piece = |bytes| match bytes {
+        let chunk = |bytes| match bytes {
             Ok(bytes) => Ok(Piece { bytes }),
             Err(error) => Err(Status::internal(format!("the disk failed: {error}"))),
         };
-        Ok(Response::new(pieces.map(piece).boxed()))
+        Ok(Response::new(chunks.map(chunk).boxed()))
     }
 }

@@ -8,7 +8,7 @@ use std::time::Duration;
 use futures_util::future;
 use hearth_actors::Views;
 use hearth_base::ids::process;
-use hearth_raft::Address;
+use hearth_raft::MemberAddress;
 use hearth_state::{Outcome, Reply, RequestId};
 use hearth_transport::cluster::{JoinRequest, JoinResponse, join_response};
 use tokio::sync::watch;
@@ -27,7 +27,7 @@ const REPORT_TIMEOUT: Duration = Duration::from_secs(2);
 /// The timeout for writing the start entry to the log.
 const LOG_TIMEOUT: Duration = Duration::from_secs(3);
 /// How long another member may take to respond.
-const ANSWER_TIMEOUT: Duration = Duration::from_secs(3);
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// The task that announces this process to the cluster.
 #[derive(Clone)]
@@ -55,7 +55,7 @@ impl<G: RaftMember> Announcer<G> {
                 is_reported |= self.report_address(is_reported).await;
                 id = self.announce(id).await;
             }
-            self.group.until(next).await;
+            self.group.sleep_until(next).await;
         }
     }
 
@@ -80,13 +80,13 @@ impl<G: RaftMember> Announcer<G> {
         false
     }
 
-    async fn report(&self, address: Address) -> Result<(), String> {
+    async fn report(&self, address: MemberAddress) -> Result<(), String> {
         let (me, leader) = (self.group.me(), self.group.leader());
         let leader = leader.ok_or("no leader is known")?;
         if leader == me {
             let applicant = Applicant {
                 address,
-                had: Some((self.group.cluster(), me)),
+                existing_identity: Some((self.group.cluster(), me)),
                 format: self.own.formats.1,
                 process: Some(process()),
             };
@@ -95,15 +95,15 @@ impl<G: RaftMember> Announcer<G> {
         }
         match self.group.join(leader, self.request(true)).await?.result {
             Some(join_response::Result::Joined(_)) => Ok(()),
-            Some(join_response::Result::Refused(why)) => Err(why),
+            Some(join_response::Result::Refused(reason)) => Err(reason),
             None => Err("the response is empty".to_owned()),
         }
     }
 
-    fn address(&self) -> Address {
-        Address {
+    fn address(&self) -> MemberAddress {
+        MemberAddress {
             uuid: self.own.uuid,
-            at: self.advertise.clone(),
+            host_port: self.advertise.clone(),
         }
     }
 
@@ -155,10 +155,14 @@ impl<G: RaftMember> Announcer<G> {
     /// The outcome may refer to an incarnation that has already ended. The state keeps no record of
     /// a node that is down.
     async fn write_start(&self, id: Uuid) -> Result<Outcome, String> {
-        let shown = |error: RaftCallError| format!("{error:?}");
-        let payload =
-            local_node::encode(&self.group, &self.views, id, self.own.up(), None).map_err(shown)?;
-        let index = self.group.write_anywhere(payload).await.map_err(shown)?;
+        let describe = |error: RaftCallError| format!("{error:?}");
+        let payload = local_node::encode(&self.group, &self.views, id, self.own.up(), None)
+            .map_err(describe)?;
+        let index = self
+            .group
+            .write_via_leader(payload)
+            .await
+            .map_err(describe)?;
         self.group.wait_applied(index).await;
         let outcome = self.views.load().requests.recall(RequestId(id), None);
         outcome.ok_or_else(|| "the result is not known".to_owned())
@@ -167,24 +171,24 @@ impl<G: RaftMember> Announcer<G> {
     /// Reports the address to every member and seed, and checks that this node is still a member.
     /// Returns the reason if it was removed. Peers do not contact a node that was removed or has
     /// changed its address, and the leader known to it may be long outdated.
-    pub async fn ask_others(&self) -> Option<String> {
+    pub async fn check_membership(&self) -> Option<String> {
         let (me, request) = (self.group.me(), self.request(false));
         let members = self.group.members().into_iter();
         let members = members.filter(|member| member.id != me).map(|member| {
-            let answer = self.group.join(member.id, request.clone());
-            self.group.within(ANSWER_TIMEOUT, answer)
+            let response = self.group.join(member.id, request.clone());
+            self.group.within(RESPONSE_TIMEOUT, response)
         });
         let seeds = self.seeds.iter().filter(|seed| **seed != self.advertise);
         let seeds = seeds.map(|seed| {
-            let answer = self.group.join_via(seed, request.clone());
-            self.group.within(ANSWER_TIMEOUT, answer)
+            let response = self.group.join_via(seed, request.clone());
+            self.group.within(RESPONSE_TIMEOUT, response)
         });
         let (members, seeds) =
             future::join(future::join_all(members), future::join_all(seeds)).await;
-        let refusal = |answer| match answer {
+        let refusal = |response| match response {
             Some(Ok(JoinResponse {
-                result: Some(join_response::Result::Refused(why)),
-            })) => Some(why),
+                result: Some(join_response::Result::Refused(reason)),
+            })) => Some(reason),
             _ => None,
         };
         members.into_iter().chain(seeds).find_map(refusal)

@@ -28,23 +28,23 @@ use crate::openraft_group::OpenraftGroup;
 use crate::raft_group::RaftCandidate;
 
 /// How long the response to a ping is delayed, which paces the pings.
-const PING: Duration = Duration::from_millis(100);
+const PING_INTERVAL: Duration = Duration::from_millis(100);
 /// The ping timeout is counted in steps of this length. If this process is itself paused, only one
 /// step elapses, so it does not blame the leader.
-const STEP: Duration = Duration::from_millis(100);
-const STEPS: u128 = 7;
+const TIMEOUT_STEP: Duration = Duration::from_millis(100);
+const TIMEOUT_STEPS: u128 = 7;
 /// A call on a new connection takes three round trips: TCP, TLS and the call itself.
 const ROUND_TRIPS_PER_CALL: u32 = 3;
 /// A latency warning is logged after this many consecutive pings above [`MAX_ROUND_TRIP`].
 const SLOW_PINGS: u32 = 8;
 /// How long a voter that is asked about the leader waits for its own suspicion before it says no.
-const ASKING: Duration = Duration::from_millis(200);
+const SUSPICION_TIMEOUT: Duration = Duration::from_millis(200);
 /// How long a voter delays its campaign for each more senior voter.
-const TURN: Duration = Duration::from_millis(250);
+const CAMPAIGN_STAGGER: Duration = Duration::from_millis(250);
 /// How long a voter waits for others to elect a candidate that it had to reject.
-const REFUSED: Duration = Duration::from_millis(20);
+const REJECTED_CANDIDATE_DELAY: Duration = Duration::from_millis(20);
 /// How many times a node campaigns to get past the term of a rejected candidate.
-const ATTEMPTS: usize = 4;
+const MAX_CAMPAIGNS: usize = 4;
 
 /// The latency of the last answered ping.
 #[derive(Default)]
@@ -100,7 +100,7 @@ impl Suspicion {
     }
 
     /// Waits until this leader is suspected.
-    async fn of(&self, leader: NodeId) {
+    async fn wait_suspected(&self, leader: NodeId) {
         loop {
             let mut changed = pin!(self.inner.changed.notified());
             changed.as_mut().enable();
@@ -113,17 +113,20 @@ impl Suspicion {
 }
 
 /// Answers a ping.
-pub async fn answer_ping(group: &impl RaftCandidate) {
-    group.until(group.now() + PING).await;
+pub async fn handle_ping(group: &impl RaftCandidate) {
+    group.sleep_until(group.now() + PING_INTERVAL).await;
 }
 
 /// Whether this node also suspects `leader`, as asked by another voter.
-pub async fn answer_suspects(
+pub async fn handle_suspects(
     group: &impl RaftCandidate,
     suspicion: &Suspicion,
     leader: NodeId,
 ) -> bool {
-    group.within(ASKING, suspicion.of(leader)).await.is_some()
+    group
+        .within(SUSPICION_TIMEOUT, suspicion.wait_suspected(leader))
+        .await
+        .is_some()
 }
 
 /// The task that monitors the leader and replaces it when it fails.
@@ -144,7 +147,7 @@ impl<G: RaftCandidate> FastFailover<G> {
                 continue;
             };
             // A learner pings too, because it may be promoted at any time.
-            if self.answers(leader, &mut latency).await {
+            if self.is_responsive(leader, &mut latency).await {
                 self.suspicion.set(None);
                 continue;
             }
@@ -152,18 +155,26 @@ impl<G: RaftCandidate> FastFailover<G> {
             if self.turn(leader).is_some() {
                 self.replace(leader, latency.allowance(leader)).await;
             } else {
-                self.group.until(self.group.now() + PING).await;
+                self.group
+                    .sleep_until(self.group.now() + PING_INTERVAL)
+                    .await;
             }
         }
     }
 
     /// Pings the leader. A connection can break spuriously, so a connection error is retried once.
-    async fn answers(&self, leader: NodeId, latency: &mut Latency) -> bool {
+    async fn is_responsive(&self, leader: NodeId, latency: &mut Latency) -> bool {
         for _ in 0..2 {
             let (sent, allowance) = (self.group.now(), latency.allowance(leader));
-            match self.patiently(allowance, self.group.ping(leader)).await {
+            match self
+                .with_stepped_timeout(allowance, self.group.ping(leader))
+                .await
+            {
                 Some(Ok(())) => {
-                    latency.record(leader, self.group.now().saturating_sub(sent + PING));
+                    latency.record(
+                        leader,
+                        self.group.now().saturating_sub(sent + PING_INTERVAL),
+                    );
                     return true;
                 }
                 Some(Err(error)) => tracing::debug!(leader, %error, "the leader cannot be pinged"),
@@ -173,14 +184,14 @@ impl<G: RaftCandidate> FastFailover<G> {
         false
     }
 
-    async fn patiently<T: Send>(
+    async fn with_stepped_timeout<T: Send>(
         &self,
         allowance: Duration,
         work: impl Future<Output = T> + Send,
     ) -> Option<T> {
         let mut work = pin!(work);
-        for _ in 0..STEPS + allowance.as_millis() / STEP.as_millis() {
-            let done = self.group.within(STEP, &mut work).await;
+        for _ in 0..TIMEOUT_STEPS + allowance.as_millis() / TIMEOUT_STEP.as_millis() {
+            let done = self.group.within(TIMEOUT_STEP, &mut work).await;
             if done.is_some() {
                 return done;
             }
@@ -190,29 +201,31 @@ impl<G: RaftCandidate> FastFailover<G> {
 
     /// Replaces the leader, unless it responds or the leader changes before a quorum agrees.
     async fn replace(&self, leader: NodeId, allowance: Duration) {
-        let answers = async {
+        let recovered = async {
             while self.group.ping(leader).await.is_err() {
-                self.group.until(self.group.now() + PING).await;
+                self.group
+                    .sleep_until(self.group.now() + PING_INTERVAL)
+                    .await;
             }
         };
         let agreed = async {
-            while !self.is_agreed(leader).await {
+            while !self.quorum_suspects(leader).await {
                 self.group.backoff().await;
             }
         };
         tokio::select! {
             biased;
             () = self.group.wait_for_leader(|now, _| now != Some(leader)) => {}
-            () = answers => {}
+            () = recovered => {}
             () = agreed => {
                 tracing::warn!(leader, "a majority gets no answer from the leader");
-                self.succeed(leader, allowance).await;
+                self.campaign_in_turn(leader, allowance).await;
             }
         }
     }
 
     /// Whether a majority of the voters suspects the leader.
-    async fn is_agreed(&self, leader: NodeId) -> bool {
+    async fn quorum_suspects(&self, leader: NodeId) -> bool {
         let me = self.group.me();
         let members = self.group.members();
         let voters: Vec<NodeId> = members
@@ -221,11 +234,11 @@ impl<G: RaftCandidate> FastFailover<G> {
             .map(|member| member.id)
             .collect();
         let others = voters.iter().filter(|id| **id != leader && **id != me);
-        let mut answers: FuturesUnordered<_> =
+        let mut responses: FuturesUnordered<_> =
             others.map(|id| self.group.suspects(*id, leader)).collect();
         let mut suspect = 1;
         while suspect * 2 <= voters.len() {
-            match answers.next().await {
+            match responses.next().await {
                 Some(suspects) => suspect += usize::from(suspects),
                 None => return false,
             }
@@ -234,23 +247,28 @@ impl<G: RaftCandidate> FastFailover<G> {
     }
 
     /// Campaigns when it is this node's turn, unless another leader is elected first.
-    async fn succeed(&self, gone: NodeId, allowance: Duration) {
-        let Some(turn) = self.turn(gone) else { return };
+    async fn campaign_in_turn(&self, failed_leader: NodeId, allowance: Duration) {
+        let Some(turn) = self.turn(failed_leader) else {
+            return;
+        };
         if turn > 0 {
             tokio::select! {
                 biased;
-                () = self.group.wait_for_leader(|leader, _| leader != Some(gone)) => return,
-                () = self.turn_comes((TURN + allowance) * turn) => {}
+                () = self.group.wait_for_leader(|leader, _| leader != Some(failed_leader)) => return,
+                () = self.wait_for_turn((CAMPAIGN_STAGGER + allowance) * turn) => {}
             }
         }
         // A rejected candidate has voted for itself in its term, so this node has to campaign in a
         // higher one.
-        for _ in 0..ATTEMPTS {
+        for _ in 0..MAX_CAMPAIGNS {
             let before = self.group.term();
             self.group.campaign().await;
             let _ = self
                 .group
-                .within(REFUSED, self.group.wait_for_leader(|_, term| term > before))
+                .within(
+                    REJECTED_CANDIDATE_DELAY,
+                    self.group.wait_for_leader(|_, term| term > before),
+                )
                 .await;
             if *self.group.election_hints().refused().borrow() < self.group.term() {
                 return;
@@ -260,23 +278,25 @@ impl<G: RaftCandidate> FastFailover<G> {
 
     /// Waits for `wait`, or until this node has rejected a candidate and the others have had time
     /// to elect it.
-    async fn turn_comes(&self, wait: Duration) {
+    async fn wait_for_turn(&self, wait: Duration) {
         let mut refused = self.group.election_hints().refused();
         // Ignores rejections from earlier elections, whose terms are over.
         let candidate = async { drop(refused.wait_for(|term| *term > self.group.term()).await) };
         if self.group.within(wait, candidate).await.is_some() {
-            self.group.until(self.group.now() + REFUSED).await;
+            self.group
+                .sleep_until(self.group.now() + REJECTED_CANDIDATE_DELAY)
+                .await;
         }
     }
 
     /// This node's position among the live voters by seniority, not counting the failed leader.
     /// `None` if this node is not a voter.
-    fn turn(&self, gone: NodeId) -> Option<u32> {
+    fn turn(&self, failed_leader: NodeId) -> Option<u32> {
         let voters = self
             .group
             .members()
             .into_iter()
-            .filter(|member| member.voter && member.id != gone);
+            .filter(|member| member.voter && member.id != failed_leader);
         let voters: Vec<(NodeId, _)> = voters
             .filter_map(|member| Some((member.id, member.address?.uuid)))
             .collect();

@@ -19,7 +19,7 @@ const INTERVAL: Duration = Duration::from_millis(500);
 
 /// After this many consecutive failures, a node without a lease asks the other members whether it
 /// has been removed.
-const FAILURES: u32 = 10;
+const FAILURE_THRESHOLD: u32 = 10;
 
 /// The task that sends heartbeats and renews the majority lease.
 pub struct HeartbeatSender<G = OpenraftGroup> {
@@ -34,43 +34,43 @@ impl<G: RaftMember> HeartbeatSender<G> {
     pub async fn run(self, lease: Duration) {
         let (mut timer, mut failures) = (LeaseTimer::new(lease), 0);
         loop {
-            let begun = self.group.now();
-            let limit = timer.left(begun).unwrap_or(lease);
+            let sent_at = self.group.now();
+            let limit = timer.remaining(sent_at).unwrap_or(lease);
             match self.heartbeat(limit).await {
                 Ok(()) => {
-                    timer.renew(begun);
+                    timer.renew(sent_at);
                     failures = 0;
                 }
-                Err(HeartbeatError::Removed(why)) => return self.stop(why),
+                Err(HeartbeatError::Removed(reason)) => return self.stop(reason),
                 Err(HeartbeatError::Temporary(error)) => {
                     tracing::debug!(error, "the leader did not answer a heartbeat");
                     failures += 1;
-                    if failures == FAILURES && timer.end().is_some() {
+                    if failures == FAILURE_THRESHOLD && timer.end().is_some() {
                         tracing::warn!(error, "heartbeats to the leader keep failing");
                     }
                 }
             }
             self.group.set_lease(timer.end());
-            if failures >= FAILURES
-                && timer.left(self.group.now()).is_none()
-                && let Some(why) = self.announcer.ask_others().await
+            if failures >= FAILURE_THRESHOLD
+                && timer.remaining(self.group.now()).is_none()
+                && let Some(reason) = self.announcer.check_membership().await
             {
-                return self.stop(why);
+                return self.stop(reason);
             }
-            let next = timer.look_again(begun, begun + INTERVAL);
-            self.group.until(next).await;
+            let next = timer.next_check(sent_at, sent_at + INTERVAL);
+            self.group.sleep_until(next).await;
             self.group.set_lease(timer.end());
         }
     }
 
-    fn stop(&self, why: String) {
+    fn stop(&self, reason: String) {
         self.group.set_lease(None);
-        self.stopped.send_replace(Some(why));
+        self.stopped.send_replace(Some(reason));
     }
 
     async fn heartbeat(&self, limit: Duration) -> Result<(), HeartbeatError> {
         let temporary = |error: &str| HeartbeatError::Temporary(error.to_owned());
-        let answer = async {
+        let response = async {
             match self.group.leader() {
                 None => Err(temporary("no leader is known")),
                 Some(leader) if leader == self.group.me() => {
@@ -80,8 +80,8 @@ impl<G: RaftMember> HeartbeatSender<G> {
                 Some(leader) => self.group.heartbeat(leader, self.request()).await,
             }
         };
-        let answer = self.group.within(limit, answer).await;
-        answer
+        let response = self.group.within(limit, response).await;
+        response
             .unwrap_or_else(|| Err(temporary("the heartbeat timed out")))
             .map(drop)
     }
@@ -96,7 +96,7 @@ impl<G: RaftMember> HeartbeatSender<G> {
             version: env!("CARGO_PKG_VERSION").to_owned(),
             draining: own.is_draining(),
             process: process().into_bytes().to_vec().into(),
-            clock: Some(Timestamp::of_machine().0),
+            clock: Some(Timestamp::local_now().0),
         }
     }
 }

@@ -10,7 +10,7 @@ use hearth_base::system::uptime;
 use tokio::sync::watch;
 
 /// How long a newly started node waits for its first quorum contact before it rejects requests.
-const FIRST_CONTACT: Duration = Duration::from_secs(3);
+const FIRST_CONTACT_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// A lease that every contact with a quorum extends. Clones share the same lease.
 ///
@@ -18,40 +18,40 @@ const FIRST_CONTACT: Duration = Duration::from_secs(3);
 /// machine sees that its lease has expired as soon as it resumes.
 #[derive(Clone, Debug)]
 pub struct MajorityLease {
-    end: Arc<watch::Sender<End>>,
+    end: Arc<watch::Sender<Expiry>>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum End {
+enum Expiry {
     /// A standalone node, which needs no peers.
     Never,
     /// Expires at this system uptime. All times in this module use that clock.
     At(Duration),
     /// The node has just started, and expects its first contact before this deadline.
-    Expected(Duration),
+    AwaitingFirstContact(Duration),
     /// Contact is lost, or the cluster has removed the node.
-    Over,
+    Expired,
 }
 
-impl End {
-    fn is_ahead(self) -> bool {
+impl Expiry {
+    fn is_unexpired(self) -> bool {
         match self {
             Self::Never => true,
             Self::At(end) => uptime() < end,
-            Self::Expected(_) | Self::Over => false,
+            Self::AwaitingFirstContact(_) | Self::Expired => false,
         }
     }
 
-    fn is_over(self) -> bool {
+    fn is_expired(self) -> bool {
         match self {
-            Self::Expected(until) => uptime() >= until,
-            end => !end.is_ahead(),
+            Self::AwaitingFirstContact(until) => uptime() >= until,
+            end => !end.is_unexpired(),
         }
     }
 }
 
 impl MajorityLease {
-    fn new(end: End) -> Self {
+    fn new(end: Expiry) -> Self {
         Self {
             end: Arc::new(watch::channel(end).0),
         }
@@ -59,39 +59,41 @@ impl MajorityLease {
 
     /// A lease that never expires, for a node that is a quorum by itself.
     pub fn unlimited() -> Self {
-        Self::new(End::Never)
+        Self::new(Expiry::Never)
     }
 
     /// The lease of a newly started cluster member. Requests wait for its first contact.
-    pub fn expected() -> Self {
-        Self::new(End::Expected(uptime() + FIRST_CONTACT))
+    pub fn awaiting_first_contact() -> Self {
+        Self::new(Expiry::AwaitingFirstContact(
+            uptime() + FIRST_CONTACT_TIMEOUT,
+        ))
     }
 
     /// Whether this node may serve.
     pub fn is_valid(&self) -> bool {
-        self.end.borrow().is_ahead()
+        self.end.borrow().is_unexpired()
     }
 
     /// Sets the expiry; `None` expires the lease immediately. Logs when the node starts or stops
     /// serving.
     pub fn set(&self, end: Option<Duration>) {
-        let end = end.map_or(End::Over, End::At);
-        let is_valid = end.is_ahead();
+        let end = end.map_or(Expiry::Expired, Expiry::At);
+        let is_valid = end.is_unexpired();
         let mut changed = false;
         self.end.send_if_modified(|now| {
             // A lease that expired unnoticed counts as valid here, so that its expiry is logged and
             // waiters are woken.
             changed = match now {
-                End::Never | End::At(_) => !is_valid,
-                End::Expected(_) if !is_valid && !now.is_over() => return false,
-                End::Expected(_) => true,
-                End::Over => is_valid,
+                Expiry::Never | Expiry::At(_) => !is_valid,
+                Expiry::AwaitingFirstContact(_) if !is_valid && !now.is_expired() => return false,
+                Expiry::AwaitingFirstContact(_) => true,
+                Expiry::Expired => is_valid,
             };
             // A task may have seen the lease expire and be waiting for it, even though the expiry
             // was never recorded here.
-            let is_back = is_valid && !now.is_ahead();
-            *now = if is_valid { end } else { End::Over };
-            changed || is_back
+            let is_reacquired = is_valid && !now.is_unexpired();
+            *now = if is_valid { end } else { Expiry::Expired };
+            changed || is_reacquired
         });
         match (changed, is_valid) {
             (true, true) => tracing::info!("in contact with a majority: serving requests"),
@@ -105,13 +107,17 @@ impl MajorityLease {
     /// Waits until the lease is valid.
     pub async fn acquired(&self) {
         // The sender lives as long as `self`.
-        let _ = self.end.subscribe().wait_for(|end| end.is_ahead()).await;
+        let _ = self
+            .end
+            .subscribe()
+            .wait_for(|end| end.is_unexpired())
+            .await;
     }
 
     /// Waits until the lease has expired.
     pub async fn lost(&self) {
         // The sender lives as long as `self`.
-        let _ = self.end.subscribe().wait_for(|end| end.is_over()).await;
+        let _ = self.end.subscribe().wait_for(|end| end.is_expired()).await;
     }
 
     /// Polls `work` only while the lease is valid, so its reads and writes wait for a quorum
@@ -136,36 +142,40 @@ impl MajorityLease {
 /// so it always waits longer.
 #[derive(Clone, Copy, Debug)]
 pub struct LeaseTimer {
-    begun: Option<Duration>,
-    after: Duration,
+    sent_at: Option<Duration>,
+    duration: Duration,
 }
 
 impl LeaseTimer {
     /// A timer for leases that last `duration`, with no contact yet.
-    pub fn new(after: Duration) -> Self {
-        Self { begun: None, after }
+    pub fn new(duration: Duration) -> Self {
+        Self {
+            sent_at: None,
+            duration,
+        }
     }
 
     /// Records that a heartbeat sent at this time has succeeded.
-    pub fn renew(&mut self, begun: Duration) {
-        self.begun = self.begun.max(Some(begun));
+    pub fn renew(&mut self, sent_at: Duration) {
+        self.sent_at = self.sent_at.max(Some(sent_at));
     }
 
     /// When the lease expires.
     pub fn end(&self) -> Option<Duration> {
-        Some(self.begun? + self.after)
+        Some(self.sent_at? + self.duration)
     }
 
     /// The time left on the lease; `None` if it has expired.
-    pub fn left(&self, now: Duration) -> Option<Duration> {
-        let left = self.end()?.saturating_sub(now);
-        (!left.is_zero()).then_some(left)
+    pub fn remaining(&self, now: Duration) -> Option<Duration> {
+        let remaining = self.end()?.saturating_sub(now);
+        (!remaining.is_zero()).then_some(remaining)
     }
 
     /// When to check again: at `next`, or at the lease's expiry if that falls between `since` and
     /// `next`.
-    pub fn look_again(&self, since: Duration, next: Duration) -> Duration {
-        self.left(since).map_or(next, |left| next.min(since + left))
+    pub fn next_check(&self, since: Duration, next: Duration) -> Duration {
+        self.remaining(since)
+            .map_or(next, |remaining| next.min(since + remaining))
     }
 }
 
@@ -176,24 +186,24 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_contact_counts_from_its_beginning() {
+    fn a_lease_counts_from_when_the_heartbeat_was_sent() {
         let seconds = Duration::from_secs;
         let mut last = LeaseTimer::new(seconds(3));
-        assert_eq!(last.left(seconds(0)), None);
+        assert_eq!(last.remaining(seconds(0)), None);
         last.renew(seconds(10));
         last.renew(seconds(9));
         assert_eq!(
-            (last.left(seconds(11)), last.left(seconds(13))),
+            (last.remaining(seconds(11)), last.remaining(seconds(13))),
             (Some(seconds(2)), None)
         );
-        assert_eq!(last.look_again(seconds(11), seconds(12)), seconds(12));
-        assert_eq!(last.look_again(seconds(11), seconds(15)), seconds(13));
-        assert_eq!(last.look_again(seconds(13), seconds(15)), seconds(15));
+        assert_eq!(last.next_check(seconds(11), seconds(12)), seconds(12));
+        assert_eq!(last.next_check(seconds(11), seconds(15)), seconds(13));
+        assert_eq!(last.next_check(seconds(13), seconds(15)), seconds(15));
     }
 
     #[tokio::test]
-    async fn a_lease_ends_by_the_clock_alone() {
-        let lease = MajorityLease::expected();
+    async fn a_lease_expires_without_a_timer_task() {
+        let lease = MajorityLease::awaiting_first_contact();
         lease.set(Some(uptime() + Duration::from_millis(20)));
         lease.acquired().await;
         std::thread::sleep(Duration::from_millis(20));
@@ -203,19 +213,19 @@ mod tests {
 
     #[tokio::test]
     async fn a_node_that_has_just_started_expects_its_first_contact() {
-        let lease = MajorityLease::expected();
+        let lease = MajorityLease::awaiting_first_contact();
         lease.set(None);
         assert!(!lease.is_valid());
         let lost = lease.lost().now_or_never();
         assert!(lost.is_none(), "requests wait for the first contact");
-        let late = MajorityLease::new(End::Expected(uptime()));
+        let late = MajorityLease::new(Expiry::AwaitingFirstContact(uptime()));
         late.set(None);
         late.lost().await;
     }
 
     #[test]
-    fn a_lease_that_ran_out_unnoticed_wakes_those_who_wait_for_it() {
-        let lease = MajorityLease::new(End::At(uptime()));
+    fn renewing_a_lease_that_expired_unnoticed_wakes_waiters() {
+        let lease = MajorityLease::new(Expiry::At(uptime()));
         let mut waiting = std::pin::pin!(lease.acquired());
         assert_eq!(waiting.as_mut().now_or_never(), None);
         lease.set(Some(uptime() + Duration::from_secs(3600)));
@@ -223,7 +233,7 @@ mod tests {
     }
 
     #[test]
-    fn work_that_waits_for_the_lease_does_not_see_its_end() {
+    fn work_paused_by_while_valid_does_not_observe_the_expiry() {
         let lease = MajorityLease::unlimited();
         let (finish, finished) = tokio::sync::oneshot::channel();
         let work = std::pin::pin!(async {
@@ -241,8 +251,8 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn the_end_of_a_lease_wakes_those_who_wait() {
-        let lease = MajorityLease::expected();
+    async fn lease_expiry_wakes_waiters() {
+        let lease = MajorityLease::awaiting_first_contact();
         lease.set(Some(uptime() + Duration::from_secs(3600)));
         let other = lease.clone();
         let waiting = tokio::spawn(async move { other.lost().await });

@@ -17,7 +17,7 @@ use crate::openraft_group::OpenraftGroup;
 use crate::raft_group::RaftMember;
 
 /// The timeout for each of the two steps.
-const PATIENCE: Duration = Duration::from_secs(3);
+const STEP_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// The cluster-level steps of shutting down this node.
 pub struct GracefulShutdown<G = OpenraftGroup> {
@@ -38,7 +38,7 @@ impl<G: RaftMember> GracefulShutdown<G> {
         }
         match self
             .group
-            .within(PATIENCE, self.admin.transfer_leadership(None))
+            .within(STEP_TIMEOUT, self.admin.transfer_leadership(None))
             .await
         {
             Some(Err(error)) => tracing::info!(%error, "leadership was not transferred"),
@@ -61,12 +61,12 @@ impl<G: RaftMember> GracefulShutdown<G> {
         else {
             return false;
         };
-        let said = async {
-            while self.group.write_anywhere(payload.clone()).await.is_err() {
+        let write = async {
+            while self.group.write_via_leader(payload.clone()).await.is_err() {
                 self.group.backoff().await;
             }
         };
-        let done = self.group.within(PATIENCE, said).await.is_some();
+        let done = self.group.within(STEP_TIMEOUT, write).await.is_some();
         if !done {
             tracing::info!("cannot write this shutdown to the log; the other nodes will detect it");
         }

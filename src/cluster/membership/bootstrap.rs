@@ -16,16 +16,16 @@ use uuid::Uuid;
 use crate::rpc::client::{seed, within};
 
 /// The timeout for probing a seed.
-const ASKING: Duration = Duration::from_secs(2);
+const PROBE_TIMEOUT: Duration = Duration::from_secs(2);
 /// The timeout for a join request.
-const JOINING: Duration = Duration::from_secs(20);
+const JOIN_TIMEOUT: Duration = Duration::from_secs(20);
 /// The delay before the seeds are probed again.
-const PAUSE: Duration = Duration::from_millis(250);
+const RETRY_INTERVAL: Duration = Duration::from_millis(250);
 /// How often to log what this node is waiting for.
-const TELLING: Duration = Duration::from_secs(10);
+const LOG_INTERVAL: Duration = Duration::from_secs(10);
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum SeedAnswer {
+pub enum SeedStatus {
     /// Carries the connection error.
     Unreachable(String),
     /// The seed has no cluster. Carries its seed list and the newest store format that it may
@@ -37,8 +37,8 @@ pub enum SeedAnswer {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Next {
-    Found,
+pub enum BootstrapStep {
+    CreateCluster,
     /// Join through these seeds, given as indexes into the seed list.
     Join(Vec<usize>),
     /// Probe again. The string says what is being waited for.
@@ -60,7 +60,7 @@ pub struct JoiningNode {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Formed {
+pub enum BootstrapOutcome {
     /// This node creates the cluster. If some seeds may not support its store format, it waits for
     /// `awaited` members before writing that format; 0 if all support it.
     Founder {
@@ -74,15 +74,15 @@ pub enum Formed {
 
 impl JoiningNode {
     /// Chooses the next step from the other seeds' probe results.
-    pub fn next(&self, answers: &[(usize, SeedAnswer)]) -> Next {
-        if let Some((seed, _)) = answers
+    pub fn next_step(&self, statuses: &[(usize, SeedStatus)]) -> BootstrapStep {
+        if let Some((seed, _)) = statuses
             .iter()
-            .find(|(_, answers)| *answers == SeedAnswer::SameNode)
+            .find(|(_, statuses)| *statuses == SeedStatus::SameNode)
         {
-            return Next::Refuse(self.duplicate(*seed));
+            return BootstrapStep::Refuse(self.duplicate(*seed));
         }
-        let clusters = answers.iter().filter_map(|(seed, answers)| {
-            if let SeedAnswer::Member(cluster) = answers {
+        let clusters = statuses.iter().filter_map(|(seed, statuses)| {
+            if let SeedStatus::Member(cluster) = statuses {
                 Some((*seed, *cluster))
             } else {
                 None
@@ -91,50 +91,50 @@ impl JoiningNode {
         let (seeds, clusters): (Vec<usize>, Vec<Uuid>) = clusters.unzip();
         if let Some(cluster) = clusters.first() {
             return match clusters.iter().find(|other| *other != cluster) {
-                Some(other) => Next::Refuse(format!(
+                Some(other) => BootstrapStep::Refuse(format!(
                     "the seeds belong to two clusters, {cluster} and {other}"
                 )),
-                None => Next::Join(seeds),
+                None => BootstrapStep::Join(seeds),
             };
         }
         let own = self.seeds.join(",");
-        let blank = answers
+        let blank = statuses
             .iter()
             .filter(
-                |(_, answers)| matches!(answers, SeedAnswer::NoCluster(seeds, _) if *seeds == own),
+                |(_, statuses)| matches!(statuses, SeedStatus::NoCluster(seeds, _) if *seeds == own),
             )
             .count();
-        let different = answers.iter().find_map(|(seed, answers)| {
-            if let SeedAnswer::NoCluster(seeds, _) = answers {
+        let different = statuses.iter().find_map(|(seed, statuses)| {
+            if let SeedStatus::NoCluster(seeds, _) = statuses {
                 (*seeds != own).then_some((*seed, seeds))
             } else {
                 None
             }
         });
         if let Some((seed, seeds)) = different {
-            return Next::Wait(format!(
+            return BootstrapStep::Wait(format!(
                 "{} has another list of seeds: {seeds}",
                 self.seeds[seed]
             ));
         }
         let founder = self.seeds.first();
         if founder != Some(&self.advertise) {
-            let stranger = if self.seeds.contains(&self.advertise) {
+            let note = if self.seeds.contains(&self.advertise) {
                 ""
             } else {
                 ", which is not in the list of seeds"
             };
             let founder = founder.map_or("nobody", String::as_str);
-            return Next::Wait(format!(
-                "{founder} to create the cluster, or for a seed that has one; this node is {}{stranger}",
+            return BootstrapStep::Wait(format!(
+                "{founder} to create the cluster, or for a seed that has one; this node is {}{note}",
                 self.advertise
             ));
         }
-        let there = blank + 1;
-        if there >= self.expect {
-            Next::Found
+        let present = blank + 1;
+        if present >= self.expect {
+            BootstrapStep::CreateCluster
         } else {
-            Next::Wait(format!("{} seeds; {there} are there", self.expect))
+            BootstrapStep::Wait(format!("{} seeds; {present} are there", self.expect))
         }
     }
 
@@ -142,38 +142,38 @@ impl JoiningNode {
     ///
     /// # Errors
     /// A permanent failure, with its reason.
-    pub async fn form(&self, dialer: &Dialer) -> Result<Formed, String> {
-        let mut told: Option<Instant> = None;
+    pub async fn form(&self, dialer: &Dialer) -> Result<BootstrapOutcome, String> {
+        let mut last_logged: Option<Instant> = None;
         loop {
-            let answers = self.ask_seeds(dialer).await;
-            let waiting = match self.next(&answers) {
-                Next::Found => {
-                    let awaited = self.awaited(&answers);
-                    return Ok(Formed::Founder { awaited });
+            let statuses = self.probe_seeds(dialer).await;
+            let waiting = match self.next_step(&statuses) {
+                BootstrapStep::CreateCluster => {
+                    let awaited = self.awaited(&statuses);
+                    return Ok(BootstrapOutcome::Founder { awaited });
                 }
-                Next::Refuse(why) => return Err(why),
-                Next::Wait(what) => what,
-                Next::Join(seeds) => match self.join(dialer, &seeds).await? {
+                BootstrapStep::Refuse(reason) => return Err(reason),
+                BootstrapStep::Wait(what) => what,
+                BootstrapStep::Join(seeds) => match self.join(dialer, &seeds).await? {
                     Ok(formed) => return Ok(formed),
-                    Err(why) => format!("the cluster to add this node ({why})"),
+                    Err(reason) => format!("the cluster to add this node ({reason})"),
                 },
             };
-            if told.is_none_or(|told| told.elapsed() > TELLING) {
-                told = Some(Instant::now());
-                let silent: Vec<String> = answers
+            if last_logged.is_none_or(|last_logged| last_logged.elapsed() > LOG_INTERVAL) {
+                last_logged = Some(Instant::now());
+                let silent: Vec<String> = statuses
                     .iter()
-                    .filter_map(|(seed, answers)| silence(&self.seeds[*seed], answers))
+                    .filter_map(|(seed, statuses)| unreachable_reason(&self.seeds[*seed], statuses))
                     .collect();
                 tracing::info!(silent = silent.join("; "), "waiting for {waiting}");
             }
-            sleep(PAUSE).await;
+            sleep(RETRY_INTERVAL).await;
         }
     }
 
     /// How many members a new cluster must have before it writes the format of this node.
-    fn awaited(&self, answers: &[(usize, SeedAnswer)]) -> usize {
-        let formats = answers.iter().filter_map(|(_, answer)| match answer {
-            SeedAnswer::NoCluster(_, format) => Some(*format),
+    fn awaited(&self, statuses: &[(usize, SeedStatus)]) -> usize {
+        let formats = statuses.iter().filter_map(|(_, answer)| match answer {
+            SeedStatus::NoCluster(_, format) => Some(*format),
             _ => None,
         });
         let formats: Vec<u8> = formats.collect();
@@ -192,16 +192,16 @@ impl JoiningNode {
 
     /// Checks that no seed belongs to a different cluster than this node's data, or is another
     /// process running as this node.
-    pub async fn agree(&self, dialer: &Dialer, own: Uuid) -> Result<(), String> {
-        let answers = self.ask_seeds(dialer).await;
-        if let Some((seed, _)) = answers
+    pub async fn verify_seeds(&self, dialer: &Dialer, own: Uuid) -> Result<(), String> {
+        let statuses = self.probe_seeds(dialer).await;
+        if let Some((seed, _)) = statuses
             .iter()
-            .find(|(_, answers)| *answers == SeedAnswer::SameNode)
+            .find(|(_, statuses)| *statuses == SeedStatus::SameNode)
         {
             return Err(self.duplicate(*seed));
         }
-        let other = answers.iter().find_map(|(seed, answers)| {
-            if let SeedAnswer::Member(other) = answers {
+        let other = statuses.iter().find_map(|(seed, statuses)| {
+            if let SeedStatus::Member(other) = statuses {
                 (*other != own).then_some((seed, other))
             } else {
                 None
@@ -213,7 +213,7 @@ impl JoiningNode {
         })
     }
 
-    async fn ask_seeds(&self, dialer: &Dialer) -> Vec<(usize, SeedAnswer)> {
+    async fn probe_seeds(&self, dialer: &Dialer) -> Vec<(usize, SeedStatus)> {
         let others = self
             .seeds
             .iter()
@@ -229,27 +229,32 @@ impl JoiningNode {
 
     /// Whether the seed is another process with this node's UUID. It may also be this very process
     /// under another address.
-    fn is_same_node(&self, told: &ProbeResponse) -> bool {
+    fn is_same_node(&self, response: &ProbeResponse) -> bool {
         let process = process();
-        told.uuid == self.uuid.as_bytes()[..]
-            && !told.process.is_empty()
-            && told.process != process.as_bytes()[..]
+        response.uuid == self.uuid.as_bytes()[..]
+            && !response.process.is_empty()
+            && response.process != process.as_bytes()[..]
     }
 
-    async fn probe(&self, dialer: &Dialer, at: &str, seeds: String) -> SeedAnswer {
-        match within(ASKING, seed(dialer, at).probe(ProbeRequest { seeds })).await {
-            Ok(told) if self.is_same_node(&told) => SeedAnswer::SameNode,
+    async fn probe(&self, dialer: &Dialer, at: &str, seeds: String) -> SeedStatus {
+        match within(
+            PROBE_TIMEOUT,
+            seed(dialer, at).probe(ProbeRequest { seeds }),
+        )
+        .await
+        {
+            Ok(response) if self.is_same_node(&response) => SeedStatus::SameNode,
             Ok(ProbeResponse {
                 cluster: Some(cluster),
                 ..
             }) => Uuid::from_slice(&cluster).map_or_else(
-                |error| SeedAnswer::Unreachable(error.to_string()),
-                SeedAnswer::Member,
+                |error| SeedStatus::Unreachable(error.to_string()),
+                SeedStatus::Member,
             ),
             Ok(ProbeResponse { seeds, format, .. }) => {
-                SeedAnswer::NoCluster(seeds, u8::try_from(format).unwrap_or(u8::MAX))
+                SeedStatus::NoCluster(seeds, u8::try_from(format).unwrap_or(u8::MAX))
             }
-            Err(status) => SeedAnswer::Unreachable(cause(&status)),
+            Err(status) => SeedStatus::Unreachable(cause(&status)),
         }
     }
 
@@ -259,18 +264,22 @@ impl JoiningNode {
         &self,
         dialer: &Dialer,
         seeds: &[usize],
-    ) -> Result<Result<Formed, String>, String> {
-        let mut undone = Vec::new();
+    ) -> Result<Result<BootstrapOutcome, String>, String> {
+        let mut errors = Vec::new();
         for via in seeds.iter().map(|seed| &self.seeds[*seed]) {
             match self.join_at(dialer, via).await? {
                 Ok(formed) => return Ok(Ok(formed)),
-                Err(why) => undone.push(format!("{via}: {why}")),
+                Err(reason) => errors.push(format!("{via}: {reason}")),
             }
         }
-        Ok(Err(undone.join("; ")))
+        Ok(Err(errors.join("; ")))
     }
 
-    async fn join_at(&self, dialer: &Dialer, via: &str) -> Result<Result<Formed, String>, String> {
+    async fn join_at(
+        &self,
+        dialer: &Dialer,
+        via: &str,
+    ) -> Result<Result<BootstrapOutcome, String>, String> {
         let uuid = self.uuid.into_bytes().to_vec().into();
         let request = JoinRequest {
             uuid,
@@ -278,7 +287,7 @@ impl JoiningNode {
             format: self.format.into(),
             ..JoinRequest::default()
         };
-        let answer = match within(JOINING, seed(dialer, via).join(request)).await {
+        let answer = match within(JOIN_TIMEOUT, seed(dialer, via).join(request)).await {
             Ok(answer) => answer.result,
             Err(status) => return Ok(Err(status.message().to_owned())),
         };
@@ -286,12 +295,12 @@ impl JoiningNode {
             Some(join_response::Result::Joined(joined)) => {
                 let cluster =
                     Uuid::from_slice(&joined.cluster).map_err(|error| error.to_string())?;
-                Ok(Ok(Formed::Joined {
+                Ok(Ok(BootstrapOutcome::Joined {
                     cluster,
                     node: joined.node,
                 }))
             }
-            Some(join_response::Result::Refused(why)) => Err(why),
+            Some(join_response::Result::Refused(reason)) => Err(reason),
             None => Ok(Err("the response is empty".to_owned())),
         }
     }
@@ -303,17 +312,17 @@ fn cause(status: &tonic::Status) -> String {
     while let Some(inner) = error.source() {
         error = inner;
     }
-    let why = error.to_string();
-    if why.contains("certificate") {
-        format!("{why}; does it have the same secret?")
+    let reason = error.to_string();
+    if reason.contains("certificate") {
+        format!("{reason}; does it have the same secret?")
     } else {
-        why
+        reason
     }
 }
 
-fn silence(at: &str, answers: &SeedAnswer) -> Option<String> {
-    if let SeedAnswer::Unreachable(why) = answers {
-        Some(format!("{at}: {why}"))
+fn unreachable_reason(at: &str, statuses: &SeedStatus) -> Option<String> {
+    if let SeedStatus::Unreachable(reason) = statuses {
+        Some(format!("{at}: {reason}"))
     } else {
         None
     }
@@ -334,76 +343,88 @@ mod tests {
         }
     }
 
-    fn same() -> SeedAnswer {
-        SeedAnswer::NoCluster("a:1,b:1,c:1".to_owned(), 2)
+    fn same() -> SeedStatus {
+        SeedStatus::NoCluster("a:1,b:1,c:1".to_owned(), 2)
     }
 
-    fn nothing() -> SeedAnswer {
-        SeedAnswer::Unreachable("refused".to_owned())
+    fn unreachable_seed() -> SeedStatus {
+        SeedStatus::Unreachable("refused".to_owned())
     }
 
     #[test]
     fn only_the_first_seed_creates_a_cluster_and_only_with_enough_others() {
-        assert_eq!(blank("a:1").next(&[(1, same()), (2, same())]), Next::Found);
+        assert_eq!(
+            blank("a:1").next_step(&[(1, same()), (2, same())]),
+            BootstrapStep::CreateCluster
+        );
         assert!(matches!(
-            blank("a:1").next(&[(1, same()), (2, nothing())]),
-            Next::Wait(_)
+            blank("a:1").next_step(&[(1, same()), (2, unreachable_seed())]),
+            BootstrapStep::Wait(_)
         ));
         let two = JoiningNode {
             expect: 2,
             ..blank("a:1")
         };
-        assert_eq!(two.next(&[(1, same()), (2, nothing())]), Next::Found);
+        assert_eq!(
+            two.next_step(&[(1, same()), (2, unreachable_seed())]),
+            BootstrapStep::CreateCluster
+        );
         assert!(matches!(
-            blank("b:1").next(&[(0, same()), (2, same())]),
-            Next::Wait(_)
+            blank("b:1").next_step(&[(0, same()), (2, same())]),
+            BootstrapStep::Wait(_)
         ));
         assert!(matches!(
-            blank("d:1").next(&[(0, same()), (1, same()), (2, same())]),
-            Next::Wait(_)
+            blank("d:1").next_step(&[(0, same()), (1, same()), (2, same())]),
+            BootstrapStep::Wait(_)
         ));
     }
 
     #[test]
     fn a_founder_waits_for_seeds_that_do_not_know_its_format() {
-        let old = SeedAnswer::NoCluster("a:1,b:1,c:1".to_owned(), 0);
+        let old = SeedStatus::NoCluster("a:1,b:1,c:1".to_owned(), 0);
         let node = blank("a:1");
         assert_eq!(node.awaited(&[(1, same()), (2, same())]), 0);
         assert_eq!(node.awaited(&[(1, same()), (2, old.clone())]), 3);
-        assert_eq!(node.awaited(&[(1, nothing()), (2, old)]), 2);
+        assert_eq!(node.awaited(&[(1, unreachable_seed()), (2, old)]), 2);
     }
 
     #[test]
     fn a_known_cluster_is_joined_and_never_created_again() {
-        let cluster = SeedAnswer::Member(Uuid::from_u128(1));
+        let cluster = SeedStatus::Member(Uuid::from_u128(1));
         assert_eq!(
-            blank("a:1").next(&[(1, same()), (2, cluster.clone())]),
-            Next::Join(vec![2])
+            blank("a:1").next_step(&[(1, same()), (2, cluster.clone())]),
+            BootstrapStep::Join(vec![2])
         );
         assert_eq!(
-            blank("d:1").next(&[(0, nothing()), (1, cluster.clone()), (2, cluster.clone())]),
-            Next::Join(vec![1, 2])
+            blank("d:1").next_step(&[
+                (0, unreachable_seed()),
+                (1, cluster.clone()),
+                (2, cluster.clone())
+            ]),
+            BootstrapStep::Join(vec![1, 2])
         );
         assert!(matches!(
-            blank("a:1").next(&[(1, SeedAnswer::Member(Uuid::from_u128(2))), (2, cluster)]),
-            Next::Refuse(_)
+            blank("a:1").next_step(&[(1, SeedStatus::Member(Uuid::from_u128(2))), (2, cluster)]),
+            BootstrapStep::Refuse(_)
         ));
     }
 
     #[test]
     fn another_process_of_this_node_is_a_reason_to_stop() {
-        let answers = [
-            (1, SeedAnswer::SameNode),
-            (2, SeedAnswer::Member(Uuid::from_u128(1))),
+        let statuses = [
+            (1, SeedStatus::SameNode),
+            (2, SeedStatus::Member(Uuid::from_u128(1))),
         ];
-        assert!(matches!(blank("a:1").next(&answers), Next::Refuse(why) if why.contains("at b:1")));
+        assert!(
+            matches!(blank("a:1").next_step(&statuses), BootstrapStep::Refuse(reason) if reason.contains("at b:1"))
+        );
     }
 
     #[test]
     fn seeds_with_different_lists_create_nothing() {
-        let other = SeedAnswer::NoCluster("a:1,b:1".to_owned(), 2);
+        let other = SeedStatus::NoCluster("a:1,b:1".to_owned(), 2);
         assert!(
-            matches!(blank("a:1").next(&[(1, other), (2, same())]), Next::Wait(why) if why.contains("another list"))
+            matches!(blank("a:1").next_step(&[(1, other), (2, same())]), BootstrapStep::Wait(reason) if reason.contains("another list"))
         );
     }
 }

@@ -10,69 +10,69 @@ use uuid::Uuid;
 
 /// A process that is silent for this long has exited. A running one sends three heartbeats in this
 /// time.
-pub(super) const SILENCE: Duration = Duration::from_millis(1500);
+pub(super) const EXIT_TIMEOUT: Duration = Duration::from_millis(1500);
 
 #[derive(Clone, Debug)]
 pub struct DuplicateNodeDetector {
-    elder: Uuid,
-    heard: Duration,
-    younger: Option<Uuid>,
+    incumbent: Uuid,
+    last_heard: Duration,
+    newcomer: Option<Uuid>,
     /// How many heartbeats the older process has sent since a newer one appeared. The first may
     /// have been delayed in transit, so it proves nothing.
-    again: u32,
+    overlapping_heartbeats: u32,
     refused: Option<Uuid>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Verdict {
+pub enum ProcessVerdict {
     /// The process is accepted as the node.
-    Is,
+    Accepted,
     /// The process will be accepted if the other one turns out to have exited.
-    Waits,
+    Pending,
     /// The process runs on a copy of the data directory.
-    Copy,
+    Duplicate,
 }
 
 impl DuplicateNodeDetector {
     pub fn first(process: Uuid, now: Duration) -> Self {
         Self {
-            elder: process,
-            heard: now,
-            younger: None,
-            again: 0,
+            incumbent: process,
+            last_heard: now,
+            newcomer: None,
+            overlapping_heartbeats: 0,
             refused: None,
         }
     }
 
     /// Whether another process has recently sent a heartbeat.
     pub fn has_other_process(&self, process: Uuid, now: Duration) -> bool {
-        self.elder != process && now.saturating_sub(self.heard) <= SILENCE
+        self.incumbent != process && now.saturating_sub(self.last_heard) <= EXIT_TIMEOUT
     }
 
     /// Classifies the process that has sent a heartbeat.
-    pub fn observe(&mut self, process: Uuid, now: Duration) -> Verdict {
+    pub fn observe(&mut self, process: Uuid, now: Duration) -> ProcessVerdict {
         if self.refused == Some(process) {
-            return Verdict::Copy;
+            return ProcessVerdict::Duplicate;
         }
-        if process == self.elder {
-            self.heard = now;
-            self.again += u32::from(self.younger.is_some());
-            if self.again > 1 {
-                (self.refused, self.again) = (self.younger.take(), 0);
+        if process == self.incumbent {
+            self.last_heard = now;
+            self.overlapping_heartbeats += u32::from(self.newcomer.is_some());
+            if self.overlapping_heartbeats > 1 {
+                (self.refused, self.overlapping_heartbeats) = (self.newcomer.take(), 0);
             }
-            return Verdict::Is;
+            return ProcessVerdict::Accepted;
         }
-        if now.saturating_sub(self.heard) > SILENCE {
+        if now.saturating_sub(self.last_heard) > EXIT_TIMEOUT {
             *self = Self {
                 refused: self.refused,
                 ..Self::first(process, now)
             };
-            return Verdict::Is;
+            return ProcessVerdict::Accepted;
         }
-        if self.younger.replace(process) != Some(process) {
-            self.again = 0;
+        if self.newcomer.replace(process) != Some(process) {
+            self.overlapping_heartbeats = 0;
         }
-        Verdict::Waits
+        ProcessVerdict::Pending
     }
 }
 
@@ -88,12 +88,12 @@ mod tests {
     }
 
     #[test]
-    fn a_restarted_node_goes_on_once_its_earlier_process_is_silent() {
+    fn a_restarted_node_is_accepted_once_its_earlier_process_is_silent() {
         let mut duplicates = DuplicateNodeDetector::first(OLD, at(0));
-        assert_eq!(duplicates.observe(NEW, at(5)), Verdict::Waits);
+        assert_eq!(duplicates.observe(NEW, at(5)), ProcessVerdict::Pending);
         assert_eq!(
             duplicates.observe(OLD, at(6)),
-            Verdict::Is,
+            ProcessVerdict::Accepted,
             "its last heartbeat was delayed"
         );
         let heard: Vec<_> = (10..40)
@@ -103,12 +103,12 @@ mod tests {
         assert_eq!(
             heard,
             [
-                Verdict::Waits,
-                Verdict::Waits,
-                Verdict::Waits,
-                Verdict::Is,
-                Verdict::Is,
-                Verdict::Is
+                ProcessVerdict::Pending,
+                ProcessVerdict::Pending,
+                ProcessVerdict::Pending,
+                ProcessVerdict::Accepted,
+                ProcessVerdict::Accepted,
+                ProcessVerdict::Accepted
             ]
         );
         assert_eq!(
@@ -121,7 +121,7 @@ mod tests {
         );
         assert_eq!(
             duplicates.observe(Uuid::from_u128(3), at(60)),
-            Verdict::Is,
+            ProcessVerdict::Accepted,
             "it was silent before that"
         );
     }
@@ -138,10 +138,19 @@ mod tests {
                 )
             })
             .collect();
-        assert!(heard.iter().all(|(_, old)| *old == Verdict::Is));
-        assert_eq!(heard[..2], [(Verdict::Waits, Verdict::Is); 2]);
         assert!(
-            heard[2..].iter().all(|(new, _)| *new == Verdict::Copy),
+            heard
+                .iter()
+                .all(|(_, old)| *old == ProcessVerdict::Accepted)
+        );
+        assert_eq!(
+            heard[..2],
+            [(ProcessVerdict::Pending, ProcessVerdict::Accepted); 2]
+        );
+        assert!(
+            heard[2..]
+                .iter()
+                .all(|(new, _)| *new == ProcessVerdict::Duplicate),
             "{heard:?}"
         );
     }

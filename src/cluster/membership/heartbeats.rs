@@ -10,11 +10,11 @@ use hearth_raft::NodeId;
 use hearth_transport::cluster::HeartbeatRequest;
 use uuid::Uuid;
 
-use super::duplicates::{DuplicateNodeDetector, Verdict};
-use crate::raft_group::{HeartbeatError, RaftMember, confirmed};
+use super::duplicates::{DuplicateNodeDetector, ProcessVerdict};
+use crate::raft_group::{HeartbeatError, RaftMember, confirmed_read_index};
 
 /// Clock readings older than this are ignored.
-const CLOCKS: Duration = Duration::from_secs(5);
+const MAX_CLOCK_READING_AGE: Duration = Duration::from_secs(5);
 
 /// The content of a heartbeat.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -33,7 +33,7 @@ pub struct Heartbeat {
 }
 
 impl Heartbeat {
-    pub fn said(at: Duration, request: HeartbeatRequest) -> Self {
+    pub fn from_request(at: Duration, request: HeartbeatRequest) -> Self {
         let format = |format: u32| u8::try_from(format).unwrap_or(u8::MAX);
         let HeartbeatRequest {
             applied,
@@ -44,7 +44,7 @@ impl Heartbeat {
             clock,
             ..
         } = request;
-        let here = Timestamp::of_machine();
+        let here = Timestamp::local_now();
         Self {
             at,
             applied,
@@ -59,37 +59,39 @@ impl Heartbeat {
 /// The last heartbeat of each node. Clones share the table.
 #[derive(Clone, Debug, Default)]
 pub struct HeartbeatTable {
-    heard: Arc<Mutex<HashMap<NodeId, Heartbeat>>>,
+    latest: Arc<Mutex<HashMap<NodeId, Heartbeat>>>,
     processes: Arc<Mutex<HashMap<NodeId, DuplicateNodeDetector>>>,
     /// The last term in which this node was the leader, and since when.
-    leads: Arc<Mutex<Option<(u64, Duration)>>>,
+    leadership: Arc<Mutex<Option<(u64, Duration)>>>,
 }
 
 impl HeartbeatTable {
-    fn heard(&self) -> MutexGuard<'_, HashMap<NodeId, Heartbeat>> {
-        self.heard.lock().unwrap_or_else(PoisonError::into_inner)
+    fn latest(&self) -> MutexGuard<'_, HashMap<NodeId, Heartbeat>> {
+        self.latest.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// The caller has checked that the node is a member, so the table is bounded.
-    pub fn note(&self, node: NodeId, heartbeat: Heartbeat) {
-        self.heard().insert(node, heartbeat);
+    pub fn record(&self, node: NodeId, heartbeat: Heartbeat) {
+        self.latest().insert(node, heartbeat);
     }
 
     /// The last heartbeat of a node.
     pub fn of(&self, node: NodeId) -> Option<Heartbeat> {
-        self.heard().get(&node).cloned()
+        self.latest().get(&node).cloned()
     }
 
     /// Cluster time: the median of all recently reported clocks. With an even number, the middle
     /// value that is closer to this node's clock.
     pub fn time(&self, now: Duration) -> Timestamp {
-        let heard = self.heard();
-        let fresh = heard
+        let latest = self.latest();
+        let fresh = latest
             .values()
-            .filter(|one| now.saturating_sub(one.at) <= CLOCKS);
-        let mut ahead: Vec<i64> = fresh.filter_map(|one| one.clock_ahead).collect();
+            .filter(|heartbeat| now.saturating_sub(heartbeat.at) <= MAX_CLOCK_READING_AGE);
+        let mut ahead: Vec<i64> = fresh
+            .filter_map(|heartbeat| heartbeat.clock_ahead)
+            .collect();
         ahead.sort_unstable();
-        let Timestamp(here) = Timestamp::of_machine();
+        let Timestamp(here) = Timestamp::local_now();
         let middle = [ahead.len().saturating_sub(1) / 2, ahead.len() / 2];
         let middle = middle.into_iter().filter_map(|at| ahead.get(at));
         let nearest = middle.min_by_key(|ahead| ahead.saturating_abs());
@@ -97,14 +99,17 @@ impl HeartbeatTable {
     }
 
     /// When this node became the leader in this term, taken as the time of the first call.
-    pub fn leads_since(&self, term: u64, now: Duration) -> Duration {
-        let mut leads = self.leads.lock().unwrap_or_else(PoisonError::into_inner);
-        let known = leads.filter(|(led, _)| *led == term);
-        leads.insert(known.unwrap_or((term, now))).1
+    pub fn leader_since(&self, term: u64, now: Duration) -> Duration {
+        let mut leadership = self
+            .leadership
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner);
+        let known = leadership.filter(|(led, _)| *led == term);
+        leadership.insert(known.unwrap_or((term, now))).1
     }
 
     /// See [`DuplicateNodeDetector`].
-    pub fn observe(&self, node: NodeId, process: Uuid, now: Duration) -> Verdict {
+    pub fn observe(&self, node: NodeId, process: Uuid, now: Duration) -> ProcessVerdict {
         let mut processes = self
             .processes
             .lock()
@@ -127,12 +132,12 @@ impl HeartbeatTable {
     }
 
     /// Keeps only these members.
-    pub fn keep(&self, members: &[NodeId]) {
+    pub fn retain(&self, members: &[NodeId]) {
         self.processes
             .lock()
             .unwrap_or_else(PoisonError::into_inner)
             .retain(|node, _| members.contains(node));
-        self.heard().retain(|node, _| members.contains(node));
+        self.latest().retain(|node, _| members.contains(node));
     }
 }
 
@@ -141,26 +146,26 @@ pub const DUPLICATE_PROCESS: &str =
     "another process runs as the same node already; a copy of a data directory cannot be used";
 
 /// Checks that only one process runs as this node.
-fn is_the_node(
-    seat: &impl RaftMember,
+fn check_not_duplicate(
+    group: &impl RaftMember,
     heartbeats: &HeartbeatTable,
     from: NodeId,
     request: &HeartbeatRequest,
 ) -> Result<(), HeartbeatError> {
-    let Ok(speaker) = Uuid::from_slice(&request.process) else {
+    let Ok(process_id) = Uuid::from_slice(&request.process) else {
         return Ok(());
     };
-    let verdict = match from == seat.me() {
-        true if speaker == process() => Verdict::Is,
-        true => Verdict::Copy,
-        false => heartbeats.observe(from, speaker, seat.now()),
+    let verdict = match from == group.me() {
+        true if process_id == process() => ProcessVerdict::Accepted,
+        true => ProcessVerdict::Duplicate,
+        false => heartbeats.observe(from, process_id, group.now()),
     };
     match verdict {
-        Verdict::Is => Ok(()),
-        Verdict::Waits => Err(HeartbeatError::Temporary(
+        ProcessVerdict::Accepted => Ok(()),
+        ProcessVerdict::Pending => Err(HeartbeatError::Temporary(
             "another process ran as the same node a moment ago".to_owned(),
         )),
-        Verdict::Copy => Err(HeartbeatError::Removed(DUPLICATE_PROCESS.to_owned())),
+        ProcessVerdict::Duplicate => Err(HeartbeatError::Removed(DUPLICATE_PROCESS.to_owned())),
     }
 }
 
@@ -170,20 +175,20 @@ fn is_the_node(
 /// # Errors
 /// The sender is no longer a member, or is a duplicate process of a node.
 pub async fn receive_heartbeat(
-    seat: &impl RaftMember,
+    group: &impl RaftMember,
     heartbeats: &HeartbeatTable,
     from: NodeId,
     request: HeartbeatRequest,
 ) -> Result<Option<u64>, HeartbeatError> {
-    if seat.leader() != Some(seat.me()) {
+    if group.leader() != Some(group.me()) {
         return Ok(None);
     }
-    let is_member = seat.address_of(from).is_some();
+    let is_member = group.address_of(from).is_some();
     if is_member {
-        is_the_node(seat, heartbeats, from, &request)?;
-        heartbeats.note(from, Heartbeat::said(seat.now(), request));
+        check_not_duplicate(group, heartbeats, from, &request)?;
+        heartbeats.record(from, Heartbeat::from_request(group.now(), request));
     }
-    match confirmed(seat).await {
+    match confirmed_read_index(group).await {
         Some(_) if !is_member => {
             Err(HeartbeatError::Removed("this node was removed from the cluster; move its data directory away and start it again, so that it joins as a new node".to_owned()))
         }

@@ -15,7 +15,7 @@ use uuid::Uuid;
 
 use super::admin::{AdminError, MembershipAdmin};
 use super::heartbeats::{Heartbeat, HeartbeatTable};
-use super::plan::{Action, ClusterView, MISSED, MemberView, Planner, Timeouts};
+use super::plan::{Action, ClusterView, MISSED_HEARTBEAT_AFTER, MemberView, Planner, Timeouts};
 use crate::files::{Change, FileGuard};
 use crate::liveness::MAX_ROUND_TRIP;
 use crate::local_node;
@@ -26,13 +26,13 @@ use crate::raft_group::{RaftMember, RaftStatus};
 
 const INTERVAL: Duration = Duration::from_millis(200);
 /// Long enough for a refused connection to be reported from the farthest node.
-const PINGING: Duration = MAX_ROUND_TRIP;
+const PING_TIMEOUT: Duration = MAX_ROUND_TRIP;
 /// How often a membership change that waits for uploaded files is tried again.
 const GUARDED_RETRY: Duration = Duration::from_secs(2);
 /// How often a change that is still postponed is logged.
 const GUARDED_LOG_INTERVAL: Duration = Duration::from_secs(60);
 /// Once in this many rounds all nodes are pinged, not only the silent ones.
-const ALL: u64 = 10;
+const PING_ALL_ROUNDS: u64 = 10;
 
 /// The task that runs the reconciliation loop.
 pub struct Reconciler<G = OpenraftGroup> {
@@ -63,18 +63,18 @@ impl GuardedLog {
 /// What was logged last, so that it is not logged in every round.
 #[derive(Default)]
 struct LastLogged {
-    leads: Option<(u64, NodeId)>,
-    undone: Option<Action>,
+    leadership: Option<(u64, NodeId)>,
+    failed_action: Option<Action>,
 }
 
 impl LastLogged {
-    fn leader(&mut self, standing: &RaftStatus) {
-        if let Some(leader) = standing.leader
-            && self.leads.replace((standing.term, leader)) != Some((standing.term, leader))
+    fn leader(&mut self, status: &RaftStatus) {
+        if let Some(leader) = status.leader
+            && self.leadership.replace((status.term, leader)) != Some((status.term, leader))
         {
             tracing::info!(
                 node = leader,
-                term = standing.term,
+                term = status.term,
                 "a new leader was elected"
             );
         }
@@ -82,8 +82,8 @@ impl LastLogged {
 
     fn done(&mut self, action: Action, done: Result<(), String>) {
         match done {
-            Ok(()) => self.undone = None,
-            Err(error) if self.undone.replace(action) != Some(action) => {
+            Ok(()) => self.failed_action = None,
+            Err(error) if self.failed_action.replace(action) != Some(action) => {
                 tracing::info!(?action, error, "an action failed and will be tried again")
             }
             Err(error) => tracing::debug!(?action, error, "the action failed again"),
@@ -99,20 +99,23 @@ impl<G: RaftMember> Reconciler<G> {
         for number in 0_u64.. {
             let next = self.group.now() + INTERVAL;
             logged.leader(&self.group.raft_status());
-            let ended = match self.view(&[]) {
-                Some(view) => self.ended(&view, number.is_multiple_of(ALL)).await,
+            let exited = match self.view(&[]) {
+                Some(view) => {
+                    self.find_exited(&view, number.is_multiple_of(PING_ALL_ROUNDS))
+                        .await
+                }
                 None => Vec::new(),
             };
             // A heartbeat may have arrived in the meantime.
-            let view = self.view(&ended);
+            let view = self.view(&exited);
             if let Some(action) = view.and_then(|view| planner.next_action(&view)) {
                 if self.spawn_guarded(action, &guarded_log) {
                     planner.postpone(action, self.group.now() + GUARDED_RETRY);
                 } else {
-                    logged.done(action, self.carry_out(action).await);
+                    logged.done(action, self.execute(action).await);
                 }
             }
-            self.group.until(next).await;
+            self.group.sleep_until(next).await;
         }
     }
 
@@ -148,7 +151,7 @@ impl<G: RaftMember> Reconciler<G> {
     }
 
     /// `None` unless this node is the leader. `exited` lists the nodes whose process has exited.
-    fn view(&self, ended: &[NodeId]) -> Option<ClusterView> {
+    fn view(&self, exited: &[NodeId]) -> Option<ClusterView> {
         let (me, now) = (self.group.me(), self.group.now());
         let RaftStatus {
             leader,
@@ -159,20 +162,20 @@ impl<G: RaftMember> Reconciler<G> {
         if leader != Some(me) {
             return None;
         }
-        let leads_since = self.heartbeats.leads_since(term, now);
-        self.heartbeats.note(me, self.own_contact(now));
-        clock::agree_on(self.heartbeats.time(now));
+        let leads_since = self.heartbeats.leader_since(term, now);
+        self.heartbeats.record(me, self.own_heartbeat(now));
+        clock::set_cluster_time(self.heartbeats.time(now));
         let state = self.views.load();
         let nodes = &state.nodes;
         Some(ClusterView {
             now,
-            leads_since,
+            leader_since: leads_since,
             me,
             members: self
                 .group
                 .members()
                 .into_iter()
-                .map(|member| self.member_view(member, ended))
+                .map(|member| self.member_view(member, exited))
                 .collect(),
             up: nodes
                 .iter()
@@ -188,7 +191,7 @@ impl<G: RaftMember> Reconciler<G> {
     fn member_view(
         &self,
         GroupMember { id, address, voter }: GroupMember,
-        ended: &[NodeId],
+        exited: &[NodeId],
     ) -> MemberView {
         let known = address.as_ref().map_or(Uuid::nil(), |address| address.uuid);
         let uuid = if id == self.group.me() {
@@ -199,10 +202,10 @@ impl<G: RaftMember> Reconciler<G> {
         MemberView {
             id,
             uuid,
-            at: address.map(|address| address.at),
+            at: address.map(|address| address.host_port),
             voter,
             heartbeat: self.heartbeats.of(id),
-            ended: ended.contains(&id),
+            exited: exited.contains(&id),
         }
     }
 
@@ -210,19 +213,20 @@ impl<G: RaftMember> Reconciler<G> {
     /// closed, and its port refuses new ones. Silence alone proves nothing. The other nodes are
     /// pinged periodically, so that there is a connection whose closing can be observed. A firewall
     /// between nodes should drop packets, not reject them.
-    async fn ended(&self, view: &ClusterView, all: bool) -> Vec<NodeId> {
-        let is_due =
-            |member: &&MemberView| view.is_up(member) && (all || view.silence(member) > MISSED);
+    async fn find_exited(&self, view: &ClusterView, all: bool) -> Vec<NodeId> {
+        let is_due = |member: &&MemberView| {
+            view.is_up(member) && (all || view.silence(member) > MISSED_HEARTBEAT_AFTER)
+        };
         let others = view.members.iter().filter(|member| member.id != view.me);
         let pings = others.filter(is_due).map(|member| async {
-            let answer = self.group.within(PINGING, self.group.ping(member.id));
+            let answer = self.group.within(PING_TIMEOUT, self.group.ping(member.id));
             let refused = answer.await == Some(Err(io::ErrorKind::ConnectionRefused));
             refused.then_some(member.id)
         });
         join_all(pings).await.into_iter().flatten().collect()
     }
 
-    fn own_contact(&self, at: Duration) -> Heartbeat {
+    fn own_heartbeat(&self, at: Duration) -> Heartbeat {
         Heartbeat {
             at,
             applied: self.group.applied(),
@@ -233,7 +237,7 @@ impl<G: RaftMember> Reconciler<G> {
         }
     }
 
-    async fn carry_out(&self, action: Action) -> Result<(), String> {
+    async fn execute(&self, action: Action) -> Result<(), String> {
         match action {
             Action::Down { node, incarnation } => {
                 self.write(Nodes::Down { node, incarnation }).await?;
@@ -243,7 +247,7 @@ impl<G: RaftMember> Reconciler<G> {
             Action::EndSessions { node, incarnation } => self.end_sessions(node, incarnation).await,
             Action::Raise(format) => {
                 self.admin
-                    .raise(format)
+                    .raise_format(format)
                     .await
                     .map_err(|error| error.to_string())?;
                 tracing::info!(
@@ -252,7 +256,11 @@ impl<G: RaftMember> Reconciler<G> {
                 );
                 Ok(())
             }
-            Action::Finish => self.admin.finish().await.map_err(|error| error.to_string()),
+            Action::Finish => self
+                .admin
+                .finish_joint_change()
+                .await
+                .map_err(|error| error.to_string()),
             Action::Replace { old, new } => self
                 .admin
                 .replace(old, new)

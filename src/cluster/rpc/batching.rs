@@ -18,7 +18,7 @@ pub struct CoalescedQuery<T: Clone> {
 
 struct State<T: Clone> {
     /// The last query that was sent.
-    asked: Option<Round<T>>,
+    in_flight: Option<Round<T>>,
     /// The query to send once `in_flight` completes.
     next: Option<Round<T>>,
 }
@@ -27,7 +27,7 @@ impl<T: Clone> Default for CoalescedQuery<T> {
     fn default() -> Self {
         Self {
             state: Arc::new(Mutex::new(State {
-                asked: None,
+                in_flight: None,
                 next: None,
             })),
         }
@@ -36,7 +36,7 @@ impl<T: Clone> Default for CoalescedQuery<T> {
 
 impl<T: Clone + Send + Sync + 'static> CoalescedQuery<T> {
     /// Joins the next query, creating it with `query` if there is none yet.
-    pub fn join<A, F>(&self, ask: A) -> impl Future<Output = T> + Send + use<A, F, T>
+    pub fn join<A, F>(&self, query: A) -> impl Future<Output = T> + Send + use<A, F, T>
     where
         A: FnOnce() -> F + Send + 'static,
         F: Future<Output = T> + Send + 'static,
@@ -45,16 +45,16 @@ impl<T: Clone + Send + Sync + 'static> CoalescedQuery<T> {
         if let Some(next) = &state.next {
             return next.clone();
         }
-        let (before, rounds) = (state.asked.clone(), Arc::downgrade(&self.state));
+        let (before, rounds) = (state.in_flight.clone(), Arc::downgrade(&self.state));
         let round = async move {
             if let Some(before) = before {
                 before.await;
             }
             if let Some(rounds) = rounds.upgrade() {
                 let mut state = rounds.lock().unwrap_or_else(PoisonError::into_inner);
-                state.asked = state.next.take();
+                state.in_flight = state.next.take();
             }
-            ask().await
+            query().await
         };
         let round = round.boxed().shared();
         state.next = Some(round.clone());
@@ -73,16 +73,16 @@ mod tests {
 
     #[tokio::test]
     async fn callers_during_a_query_share_the_next_one() {
-        let (rounds, asked, answers) = (
+        let (rounds, sent, responses) = (
             CoalescedQuery::default(),
             Arc::new(AtomicU64::new(0)),
             Arc::new(Semaphore::new(0)),
         );
         let join = || {
-            let (asked, answers) = (Arc::clone(&asked), Arc::clone(&answers));
+            let (sent, responses) = (Arc::clone(&sent), Arc::clone(&responses));
             Box::pin(rounds.join(move || async move {
-                let number = asked.fetch_add(1, Ordering::Relaxed);
-                answers.acquire().await.unwrap().forget();
+                let number = sent.fetch_add(1, Ordering::Relaxed);
+                responses.acquire().await.unwrap().forget();
                 number
             }))
         };
@@ -90,13 +90,13 @@ mod tests {
         assert!((&mut first).now_or_never().is_none());
         let (mut second, mut third) = (join(), join());
         assert!((&mut second).now_or_never().is_none() && (&mut third).now_or_never().is_none());
-        assert_eq!(asked.load(Ordering::Relaxed), 1, "one query at a time");
-        answers.add_permits(1);
+        assert_eq!(sent.load(Ordering::Relaxed), 1, "one query at a time");
+        responses.add_permits(1);
         assert_eq!(first.await, 0);
-        answers.add_permits(1);
+        responses.add_permits(1);
         assert_eq!((second.await, third.await), (1, 1));
         drop(join());
-        answers.add_permits(1);
+        responses.add_permits(1);
         assert_eq!(
             join().await,
             2,

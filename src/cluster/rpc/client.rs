@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use hearth_base::clock::{self, Timestamp};
-use hearth_raft::{Address, NodeId};
+use hearth_raft::{MemberAddress, NodeId};
 use hearth_transport::cluster::cluster_client::ClusterClient;
 use hearth_transport::cluster::{
     DrainRequest, DrainResponse, HeartbeatRequest, JoinRequest, JoinResponse, PingRequest,
@@ -14,7 +14,7 @@ use hearth_transport::cluster::{
     ShareResponse, StatusRequest, StatusResponse, SuspectsRequest, TransferRequest,
     TransferResponse,
 };
-use hearth_transport::{Dialer, Name, NodeName};
+use hearth_transport::{Dialer, NodeName, PeerName};
 use tokio::runtime::Handle;
 use tokio::time::timeout;
 use tonic::transport::Channel;
@@ -25,15 +25,15 @@ use super::proposals::ProposalStream;
 use crate::raft_group::RaftCallError;
 
 /// The maximum message size in bytes; see [`crate::state::budget::Budget::ADMINISTRATIVE`].
-pub const LONGEST_MESSAGE: usize = 64 * 1024 * 1024;
+pub const MAX_MESSAGE_BYTES: usize = 64 * 1024 * 1024;
 /// The flow-control window of a connection for files, in bytes.
 const FILE_WINDOW: u32 = 1024 * 1024;
 /// The timeout for short RPCs, which includes the leader's round trip to a quorum.
-const CONFIRMING: Duration = Duration::from_secs(2);
+const RPC_TIMEOUT: Duration = Duration::from_secs(2);
 /// A heartbeat response that takes longer than this is not used to adjust cluster time.
-const TIMELY: Duration = Duration::from_millis(1500);
+const MAX_CLOCK_SYNC_LATENCY: Duration = Duration::from_millis(1500);
 /// The timeout for membership changes and other administrative RPCs.
-const ACTING: Duration = Duration::from_secs(15);
+const ADMIN_RPC_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// An RPC client for all peers. Clones share the connections.
 #[derive(Clone)]
@@ -47,16 +47,16 @@ struct Inner {
     dialer: Dialer,
     cluster: Uuid,
     /// The connections to each peer, with the address that they were opened to.
-    ways: Mutex<HashMap<NodeId, Way>>,
+    connections: Mutex<HashMap<NodeId, PeerConnection>>,
 }
 
 #[derive(Clone)]
-struct Way {
+struct PeerConnection {
     at: String,
     client: ClusterClient<Channel>,
     /// A separate connection, so that a ping does not wait behind proposals.
     pings: ClusterClient<Channel>,
-    pipe: ProposalStream,
+    proposals: ProposalStream,
 }
 
 impl PeerClient {
@@ -67,7 +67,7 @@ impl PeerClient {
                 runtime: Handle::current(),
                 dialer,
                 cluster,
-                ways: Mutex::default(),
+                connections: Mutex::default(),
             }),
         }
     }
@@ -78,8 +78,8 @@ impl PeerClient {
     }
 
     /// The name in the certificate of a member.
-    pub fn name(&self, node: NodeId) -> Name {
-        Name::Node(NodeName {
+    pub fn name(&self, node: NodeId) -> PeerName {
+        PeerName::Node(NodeName {
             cluster: self.inner.cluster,
             node,
         })
@@ -89,42 +89,44 @@ impl PeerClient {
         &self.inner.dialer
     }
 
-    fn way(&self, node: NodeId, address: &Address) -> Way {
-        let mut ways = self
+    fn connection(&self, node: NodeId, address: &MemberAddress) -> PeerConnection {
+        let mut connections = self
             .inner
-            .ways
+            .connections
             .lock()
             .unwrap_or_else(PoisonError::into_inner);
-        match ways.get(&node) {
-            Some(way) if way.at == address.at => way.clone(),
+        match connections.get(&node) {
+            Some(connection) if connection.at == address.host_port => connection.clone(),
             _ => {
                 let channel = self.channel(node, address);
                 let client = ClusterClient::new(channel)
-                    .max_decoding_message_size(LONGEST_MESSAGE)
-                    .max_encoding_message_size(LONGEST_MESSAGE);
-                let way = Way {
-                    at: address.at.clone(),
+                    .max_decoding_message_size(MAX_MESSAGE_BYTES)
+                    .max_encoding_message_size(MAX_MESSAGE_BYTES);
+                let connection = PeerConnection {
+                    at: address.host_port.clone(),
                     pings: ClusterClient::new(self.channel(node, address)),
-                    pipe: ProposalStream::new(self.inner.runtime.clone(), client.clone()),
+                    proposals: ProposalStream::new(self.inner.runtime.clone(), client.clone()),
                     client,
                 };
-                ways.insert(node, way.clone());
-                way
+                connections.insert(node, connection.clone());
+                connection
             }
         }
     }
 
     /// A new connection to a member.
-    pub fn channel(&self, node: NodeId, address: &Address) -> Channel {
+    pub fn channel(&self, node: NodeId, address: &MemberAddress) -> Channel {
         let _entered = self.inner.runtime.enter();
-        self.inner.dialer.channel(&address.at, self.name(node))
+        self.inner
+            .dialer
+            .channel(&address.host_port, self.name(node))
     }
 
     /// A new connection for file contents. Its small window limits buffering for a slow reader.
-    pub fn channel_for_files(&self, node: NodeId, address: &Address) -> Channel {
+    pub fn channel_for_files(&self, node: NodeId, address: &MemberAddress) -> Channel {
         let _entered = self.inner.runtime.enter();
         let dialer = &self.inner.dialer;
-        dialer.channel_with(&address.at, self.name(node), FILE_WINDOW)
+        dialer.channel_with_window(&address.host_port, self.name(node), FILE_WINDOW)
     }
 
     /// Sends a proposal to the leader and returns the index at which it was applied.
@@ -134,23 +136,26 @@ impl PeerClient {
     pub async fn propose(
         &self,
         leader: NodeId,
-        address: &Address,
+        address: &MemberAddress,
         payload: Bytes,
     ) -> Result<u64, RaftCallError> {
-        self.way(leader, address).pipe.propose(payload).await
+        self.connection(leader, address)
+            .proposals
+            .propose(payload)
+            .await
     }
 
     /// The index that a new read must include.
     pub async fn read_index(
         &self,
         leader: NodeId,
-        address: &Address,
+        address: &MemberAddress,
     ) -> Result<u64, RaftCallError> {
-        let mut client = self.way(leader, address).client;
-        let answer = within(CONFIRMING, client.read_index(ReadIndexRequest {}))
+        let mut client = self.connection(leader, address).client;
+        let response = within(RPC_TIMEOUT, client.read_index(ReadIndexRequest {}))
             .await
             .map_err(|_| RaftCallError::Retry)?;
-        answer.index.ok_or(RaftCallError::Retry)
+        response.index.ok_or(RaftCallError::Retry)
     }
 
     /// # Errors
@@ -158,54 +163,57 @@ impl PeerClient {
     pub async fn heartbeat(
         &self,
         leader: NodeId,
-        address: &Address,
+        address: &MemberAddress,
         heartbeat: HeartbeatRequest,
     ) -> Result<u64, Status> {
-        let mut client = self.way(leader, address).client;
-        let begun = Instant::now();
-        let answer = within(CONFIRMING, client.heartbeat(heartbeat)).await?;
+        let mut client = self.connection(leader, address).client;
+        let sent_at = Instant::now();
+        let response = within(RPC_TIMEOUT, client.heartbeat(heartbeat)).await?;
         // The timestamp in a slow response is too imprecise.
-        if let Some(time) = answer.time.filter(|_| begun.elapsed() < TIMELY) {
-            clock::agree_on(Timestamp(time));
+        if let Some(time) = response
+            .time
+            .filter(|_| sent_at.elapsed() < MAX_CLOCK_SYNC_LATENCY)
+        {
+            clock::set_cluster_time(Timestamp(time));
         }
-        answer
+        response
             .index
             .ok_or_else(|| Status::unavailable("the node cannot confirm its leadership"))
     }
 
     /// Waits for the response without a timeout.
-    pub async fn ping(&self, node: NodeId, address: &Address) -> Result<(), Status> {
-        let mut client = self.way(node, address).pings;
+    pub async fn ping(&self, node: NodeId, address: &MemberAddress) -> Result<(), Status> {
+        let mut client = self.connection(node, address).pings;
         client.ping(PingRequest {}).await.map(drop)
     }
 
     /// Asks a voter whether it suspects the leader. No response counts as no.
-    pub async fn suspects(&self, voter: NodeId, address: &Address, leader: NodeId) -> bool {
-        let mut client = self.way(voter, address).pings;
-        within(CONFIRMING, client.suspects(SuspectsRequest { leader }))
+    pub async fn suspects(&self, voter: NodeId, address: &MemberAddress, leader: NodeId) -> bool {
+        let mut client = self.connection(voter, address).pings;
+        within(RPC_TIMEOUT, client.suspects(SuspectsRequest { leader }))
             .await
-            .is_ok_and(|answer| answer.suspects)
+            .is_ok_and(|response| response.suspects)
     }
 
     /// Requests a share of a quota from the leader.
     pub async fn share(
         &self,
         leader: NodeId,
-        address: &Address,
+        address: &MemberAddress,
         request: ShareRequest,
     ) -> Result<ShareResponse, Status> {
-        let mut client = self.way(leader, address).client;
-        within(CONFIRMING, client.share(request)).await
+        let mut client = self.connection(leader, address).client;
+        within(RPC_TIMEOUT, client.share(request)).await
     }
 
     pub async fn status(
         &self,
         node: NodeId,
-        address: &Address,
+        address: &MemberAddress,
         request: StatusRequest,
         limit: Duration,
     ) -> Result<StatusResponse, Status> {
-        let mut client = self.way(node, address).client;
+        let mut client = self.connection(node, address).client;
         within(limit, client.status(request)).await
     }
 
@@ -213,17 +221,17 @@ impl PeerClient {
     pub async fn join(
         &self,
         leader: NodeId,
-        address: &Address,
+        address: &MemberAddress,
         request: JoinRequest,
     ) -> Result<JoinResponse, Status> {
-        let mut client = self.way(leader, address).client;
-        within(ACTING, client.join(request)).await
+        let mut client = self.connection(leader, address).client;
+        within(ADMIN_RPC_TIMEOUT, client.join(request)).await
     }
 
     /// Identifies the node at this address.
     pub async fn probe(&self, at: &str) -> Result<ProbeResponse, Status> {
         within(
-            CONFIRMING,
+            RPC_TIMEOUT,
             seed(&self.inner.dialer, at).probe(ProbeRequest {
                 seeds: String::new(),
             }),
@@ -238,37 +246,41 @@ impl PeerClient {
         if probed.cluster.as_deref() != Some(self.inner.cluster.as_bytes()) {
             return Err(Status::unavailable("it is not in this cluster"));
         }
-        within(ACTING, seed(&self.inner.dialer, at).join(request)).await
+        within(
+            ADMIN_RPC_TIMEOUT,
+            seed(&self.inner.dialer, at).join(request),
+        )
+        .await
     }
 
     pub async fn transfer(
         &self,
         leader: NodeId,
-        address: &Address,
+        address: &MemberAddress,
         request: TransferRequest,
     ) -> Result<TransferResponse, Status> {
-        let mut client = self.way(leader, address).client;
-        within(ACTING, client.transfer(request)).await
+        let mut client = self.connection(leader, address).client;
+        within(ADMIN_RPC_TIMEOUT, client.transfer(request)).await
     }
 
     pub async fn drain(
         &self,
         node: NodeId,
-        address: &Address,
+        address: &MemberAddress,
         request: DrainRequest,
     ) -> Result<DrainResponse, Status> {
-        let mut client = self.way(node, address).client;
-        within(ACTING, client.drain(request)).await
+        let mut client = self.connection(node, address).client;
+        within(ADMIN_RPC_TIMEOUT, client.drain(request)).await
     }
 
     pub async fn remove(
         &self,
         leader: NodeId,
-        address: &Address,
+        address: &MemberAddress,
         request: RemoveRequest,
     ) -> Result<RemoveResponse, Status> {
-        let mut client = self.way(leader, address).client;
-        within(ACTING, client.remove(request)).await
+        let mut client = self.connection(leader, address).client;
+        within(ADMIN_RPC_TIMEOUT, client.remove(request)).await
     }
 }
 
@@ -278,12 +290,12 @@ pub async fn within<T>(
     call: impl Future<Output = Result<Response<T>, Status>>,
 ) -> Result<T, Status> {
     match timeout(limit, call).await {
-        Ok(answer) => answer.map(Response::into_inner),
+        Ok(response) => response.map(Response::into_inner),
         Err(_) => Err(Status::deadline_exceeded("the request timed out")),
     }
 }
 
 /// A client for a node known only by its address.
 pub fn seed(dialer: &Dialer, at: &str) -> ClusterClient<Channel> {
-    ClusterClient::new(dialer.channel(at, Name::Member))
+    ClusterClient::new(dialer.channel(at, PeerName::Member))
 }

@@ -15,17 +15,17 @@ use tonic::{Status, Streaming};
 use crate::raft_group::RaftCallError;
 
 /// The maximum number of proposals queued for sending.
-const WAITING: usize = 1024;
+const MAX_QUEUED_PROPOSALS: usize = 1024;
 /// The maximum number of proposals in one message.
-const TOGETHER: usize = 256;
+const MAX_BATCH_SIZE: usize = 256;
 /// The maximum bytes in one message, unless a single proposal is larger.
-const BYTES: usize = 1024 * 1024;
+const MAX_BATCH_BYTES: usize = 1024 * 1024;
 /// The maximum number of messages queued for sending.
-const MESSAGES: usize = 4;
+const MAX_QUEUED_MESSAGES: usize = 4;
 
 type Waiter = oneshot::Sender<Option<u64>>;
 
-struct Ask {
+struct PendingProposal {
     payload: Bytes,
     waiter: Waiter,
 }
@@ -37,7 +37,7 @@ pub struct ProposalStream {
     /// earlier.
     runtime: Handle,
     client: ClusterClient<Channel>,
-    asks: Arc<Mutex<Option<mpsc::Sender<Ask>>>>,
+    queue: Arc<Mutex<Option<mpsc::Sender<PendingProposal>>>>,
 }
 
 impl ProposalStream {
@@ -45,7 +45,7 @@ impl ProposalStream {
         Self {
             runtime,
             client,
-            asks: Arc::default(),
+            queue: Arc::default(),
         }
     }
 
@@ -54,47 +54,47 @@ impl ProposalStream {
     /// # Errors
     /// [`RaftCallError::Retry`]: the proposal may or may not be in the log.
     pub async fn propose(&self, payload: Bytes) -> Result<u64, RaftCallError> {
-        let (waiter, answer) = oneshot::channel();
-        self.asks()
-            .send(Ask { payload, waiter })
+        let (waiter, response) = oneshot::channel();
+        self.queue()
+            .send(PendingProposal { payload, waiter })
             .await
             .map_err(|_| RaftCallError::Retry)?;
-        answer.await.ok().flatten().ok_or(RaftCallError::Retry)
+        response.await.ok().flatten().ok_or(RaftCallError::Retry)
     }
 
-    fn asks(&self) -> mpsc::Sender<Ask> {
-        let mut asks = self.asks.lock().unwrap_or_else(PoisonError::into_inner);
-        if let Some(open) = asks.as_ref().filter(|open| !open.is_closed()) {
+    fn queue(&self) -> mpsc::Sender<PendingProposal> {
+        let mut queue = self.queue.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some(open) = queue.as_ref().filter(|open| !open.is_closed()) {
             return open.clone();
         }
-        let (open, waiting) = mpsc::channel(WAITING);
+        let (open, waiting) = mpsc::channel(MAX_QUEUED_PROPOSALS);
         self.runtime.spawn(run(self.client.clone(), waiting));
-        *asks = Some(open.clone());
+        *queue = Some(open.clone());
         open
     }
 }
 
 /// Runs until the stream fails. Callers that are still waiting then get a retryable error.
-async fn run(mut client: ClusterClient<Channel>, mut asks: mpsc::Receiver<Ask>) {
-    let (out, outgoing) = mpsc::channel(MESSAGES);
+async fn run(mut client: ClusterClient<Channel>, mut queue: mpsc::Receiver<PendingProposal>) {
+    let (out, outgoing) = mpsc::channel(MAX_QUEUED_MESSAGES);
     let answers = match client.propose(ReceiverStream::new(outgoing)).await {
         Ok(answers) => answers.into_inner(),
         Err(status) => return tracing::debug!(?status, "cannot send proposals"),
     };
-    if let Err(status) = exchange(&mut asks, &out, answers).await {
+    if let Err(status) = exchange(&mut queue, &out, answers).await {
         tracing::debug!(%status, "the stream of proposals broke");
     }
 }
 
 async fn exchange(
-    asks: &mut mpsc::Receiver<Ask>,
+    queue: &mut mpsc::Receiver<PendingProposal>,
     out: &mpsc::Sender<Proposals>,
     mut answers: Streaming<Answers>,
 ) -> Result<(), Status> {
     let (mut waiting, mut tickets, mut batch) = (HashMap::<u64, Waiter>::new(), 0_u64, Vec::new());
     loop {
         tokio::select! {
-            taken = asks.recv_many(&mut batch, TOGETHER) => {
+            taken = queue.recv_many(&mut batch, MAX_BATCH_SIZE) => {
                 if taken == 0 {
                     return Ok(()); // the `ProposalStream` was dropped
                 }
@@ -102,9 +102,9 @@ async fn exchange(
                     out.send(message).await.map_err(|_| Status::unavailable("the stream of proposals is closed"))?;
                 }
             }
-            answered = answers.message() => {
-                let answered = answered?.ok_or_else(|| Status::unavailable("the leader ended the stream of proposals"))?;
-                for Answer { ticket, index } in answered.answers {
+            received = answers.message() => {
+                let received = received?.ok_or_else(|| Status::unavailable("the leader ended the stream of proposals"))?;
+                for Answer { ticket, index } in received.answers {
                     let waiter = waiting.remove(&ticket);
                     let _ = waiter.map(|waiter| waiter.send(index)); // the caller may have given up
                 }
@@ -115,15 +115,15 @@ async fn exchange(
 
 /// Gives each proposal a ticket, and packs them into as few messages as possible.
 fn messages(
-    asks: impl Iterator<Item = Ask>,
+    queue: impl Iterator<Item = PendingProposal>,
     tickets: &mut u64,
     waiting: &mut HashMap<u64, Waiter>,
 ) -> Vec<Proposals> {
     let (mut messages, mut size) = (vec![Proposals::default()], 0);
-    for Ask { payload, waiter } in asks {
+    for PendingProposal { payload, waiter } in queue {
         *tickets += 1;
         waiting.insert(*tickets, waiter);
-        if size > 0 && size + payload.len() > BYTES {
+        if size > 0 && size + payload.len() > MAX_BATCH_BYTES {
             messages.push(Proposals::default());
             size = 0;
         }

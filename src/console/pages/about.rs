@@ -3,12 +3,12 @@
 use hearth_base::scopes::Area;
 use maud::html;
 
-use super::Shown;
+use super::PageContent;
 use crate::server::request::Call;
 use crate::ui::errors::Result;
 use crate::ui::format::count;
 
-pub async fn show(call: &Call) -> Result<Shown> {
+pub async fn show(call: &Call) -> Result<PageContent> {
     let overview = call.console.overview().await;
     let (config, state) = (call.service().config(), &call.state);
     let setup = toml::to_string(config).unwrap_or_default();
@@ -17,7 +17,7 @@ pub async fn show(call: &Call) -> Result<Shown> {
         p { "The Openfire REST API and XMPP, served by a cluster. Free software under the Apache License 2.0." }
         dl.facts {
             div { dt { "Domain" } dd { (call.service().domain()) } }
-            div { dt { "This node" } dd { (call.service().parts.host) } }
+            div { dt { "This node" } dd { (call.service().deps.host) } }
             div { dt { "Cluster" } dd { (count(overview.members.len(), "node", "nodes")) } }
             div { dt { "Accounts" } dd { (count(state.users.len(), "user", "users")) } }
         }
@@ -28,5 +28,5 @@ pub async fn show(call: &Call) -> Result<Shown> {
             pre { (setup) }
         }
     };
-    Ok(Shown::new("About", main))
+    Ok(PageContent::new("About", main))
 }

@@ -2,21 +2,21 @@
 
 use hearth_base::clock::Timestamp;
 use hearth_state::keys::Key;
-use hearth_state::permissions::Rights;
+use hearth_state::permissions::Permissions;
 use maud::{Markup, html};
 
-use super::permissions::{described, fields, filled, last_day};
-use super::{Done, Shown};
+use super::permissions::{describe, fields, last_day, parse_form};
+use super::{FormOutcome, PageContent};
 use crate::server::fields::link;
 use crate::server::request::Call;
-use crate::ui::confirm::Question;
-use crate::ui::errors::{Fault, Result};
+use crate::ui::confirm::Confirmation;
+use crate::ui::errors::{PageError, Result};
 use crate::ui::format::{ago, count, id};
 
 /// The default lifetime of a new key, in milliseconds.
-const LASTS: i64 = 365 * 24 * 60 * 60 * 1000;
+const DEFAULT_KEY_LIFETIME_MS: i64 = 365 * 24 * 60 * 60 * 1000;
 
-pub async fn show(call: &Call) -> Result<Shown> {
+pub async fn show(call: &Call) -> Result<PageContent> {
     let keys: Vec<_> = call.state.keys.iter().collect();
     let main = html! {
         h1 { (count(keys.len(), "API key", "API keys")) }
@@ -32,9 +32,9 @@ pub async fn show(call: &Call) -> Result<Shown> {
             } }
         }
         h2 { "Administrators" }
-        (people(call))
+        (administrators(call))
     };
-    Ok(Shown::new("API keys", main))
+    Ok(PageContent::new("API keys", main))
 }
 
 fn row(call: &Call, name: &str, key: &Key) -> Markup {
@@ -47,61 +47,65 @@ fn row(call: &Call, name: &str, key: &Key) -> Markup {
             td {
                 @match rights.expires {
                     _ if key.is_paused => span.bad { "paused: the user is locked" },
-                    Some(end) if rights.are_over(Timestamp::now()) => span.bad { "expired " (last_day(end)) },
+                    Some(end) if rights.is_expired(Timestamp::now()) => span.bad { "expired " (last_day(end)) },
                     Some(end) => (last_day(end)),
                     None => "no expiry",
                 }
             }
-            (call.cell(&id("used", name), "", key.used.map_or_else(|| "–".into(), ago)))
-            td { (call.act("keys", "end", &[("name", name)], "Revoke…")) }
+            (call.cell(&id("used", name), "", key.last_used.map_or_else(|| "–".into(), ago)))
+            td { (call.action_button("keys", "end", &[("name", name)], "Revoke…")) }
         }
     }
 }
 
-fn people(call: &Call) -> Markup {
+fn administrators(call: &Call) -> Markup {
     let domain = call.service().domain();
     let admins = call.state.properties.distinct_admins(domain);
     let admins = admins.map(|jid| (jid.to_string(), jid.local_user(domain), "everything".into()));
-    let assistants = call.state.users.assistants();
-    let assistants = assistants.map(|(name, rights)| {
+    let delegated_admins = call.state.users.delegated_admins();
+    let delegated_admins = delegated_admins.map(|(name, rights)| {
         let jid = call.service().jid(name);
-        (jid.to_string(), Some(name.clone()), described(rights))
+        (jid.to_string(), Some(name.clone()), describe(rights))
     });
     html! {
         div.scroll { table {
             thead { tr { th { "User" } th { "Permissions" } } }
-            tbody { @for (jid, user, what) in admins.chain(assistants) {
+            tbody { @for (jid, user, permissions) in admins.chain(delegated_admins) {
                 tr {
                     td { @if let Some(user) = user { (call.anchor(&link("user", &[("name", &user), ("tab", "rights")]), jid)) } @else { (jid) } }
-                    td { (what) }
+                    td { (permissions) }
                 }
             } }
         } }
     }
 }
 
-pub async fn new(call: &Call) -> Result<Shown> {
-    let in_a_year = Rights {
-        expires: Some(Timestamp(Timestamp::now().0 + LASTS)),
-        ..Rights::default()
+pub async fn new(call: &Call) -> Result<PageContent> {
+    let in_a_year = Permissions {
+        expires: Some(Timestamp(Timestamp::now().0 + DEFAULT_KEY_LIFETIME_MS)),
+        ..Permissions::default()
     };
     let main = html! {
         h1 { "New API key" }
         form.form method="post" action="new-key" {
-            (call.hidden("create"))
+            (call.hidden_fields("create"))
             label for="name" { "Name" }
-            input id="name" name="name" value=(call.filled("name", "")) required autofocus maxlength="32" pattern="[a-z0-9\\-]+" autocomplete="off" autocapitalize="none" spellcheck="false" aria-describedby="name-hint";
+            input id="name" name="name" value=(call.field_value("name", "")) required autofocus maxlength="32" pattern="[a-z0-9\\-]+" autocomplete="off" autocapitalize="none" spellcheck="false" aria-describedby="name-hint";
             p.hint id="name-hint" { "Lowercase letters, digits and hyphens. The name appears in the audit log." }
             (fields(call, &in_a_year))
             (call.button("main", "Create the key"))
         }
     };
-    Ok(Shown::new("New API key", main))
+    Ok(PageContent::new("New API key", main))
 }
 
 /// Creates a key and shows its secret, which is never shown again.
-pub async fn create(call: &Call) -> Result<Done> {
-    let (name, rights, caller) = (call.form.get("name").trim(), filled(call)?, call.caller());
+pub async fn create(call: &Call) -> Result<FormOutcome> {
+    let (name, rights, caller) = (
+        call.form.get("name").trim(),
+        parse_form(call)?,
+        call.caller(),
+    );
     let secret = call.service().create_key(&caller, name, rights).await?;
     let main = html! {
         h1 { "The API key " (name) }
@@ -111,31 +115,31 @@ pub async fn create(call: &Call) -> Result<Done> {
         pre { "Authorization: Bearer " (secret.expose()) }
         p { a.button href="keys" { "Done" } }
     };
-    Ok(Done::Asks(Shown::new("New API key", main)))
+    Ok(FormOutcome::Render(PageContent::new("New API key", main)))
 }
 
-pub async fn act(call: &Call) -> Result<Done> {
+pub async fn act(call: &Call) -> Result<FormOutcome> {
     let name = call.form.get("name");
-    if call.state.keys.get(name).is_none() && !call.has_acted() {
-        return Err(Fault::missing("API key", name));
+    if call.state.keys.get(name).is_none() && !call.was_applied() {
+        return Err(PageError::not_found("API key", name));
     }
     if call.form.get("do") != "end" {
-        return Err(Fault::unknown_form());
+        return Err(PageError::unknown_form());
     }
-    if call.is_sure() {
+    if call.is_confirmed() {
         call.service().delete_key(&call.caller(), name).await?;
-        return Ok(Done::said(
+        return Ok(FormOutcome::flash(
             "keys",
             format!("The API key {name} was revoked."),
         ));
     }
-    let question = Question {
-        what: format!("Revoke the API key {name}"),
-        about: html! { p { "Requests that use it are rejected immediately. This cannot be undone." } },
+    let question = Confirmation {
+        title: format!("Revoke the API key {name}"),
+        consequences: html! { p { "Requests that use it are rejected immediately. This cannot be undone." } },
         form: ("keys", "end"),
         fields: vec![("name", name)],
         button: "Revoke the key",
-        back: "keys".into(),
+        cancel_url: "keys".into(),
     };
     Ok(question.ask(call))
 }

@@ -5,18 +5,18 @@ use hearth_service::audit::Search;
 use hearth_state::audit::Entry;
 use maud::{Markup, html};
 
-use super::{Done, Shown};
+use super::{FormOutcome, PageContent};
 use crate::server::fields::link;
 use crate::server::request::Call;
-use crate::ui::errors::{Fault, Result};
+use crate::ui::errors::{PageError, Result};
 use crate::ui::format::{number, time};
 
 /// Entries per page.
-const ENTRIES: usize = 50;
+const PAGE_SIZE: usize = 50;
 /// Entries in the history of a single object.
-const HISTORY: usize = 20;
+const HISTORY_SIZE: usize = 20;
 
-pub async fn show(call: &Call) -> Result<Shown> {
+pub async fn show(call: &Call) -> Result<PageContent> {
     let text = |name: &str| call.query.get(name).trim().to_owned();
     let wanted = Search {
         by: text("by"),
@@ -27,10 +27,10 @@ pub async fn show(call: &Call) -> Result<Shown> {
     let (is_first, count) = (wanted.before == 0, call.state.audit.count());
     let (entries, end) = call
         .service()
-        .search_audit(&call.state, wanted, ENTRIES)
+        .search_audit(&call.state, wanted, PAGE_SIZE)
         .await?;
     let next = end.to_string();
-    let kept = [
+    let filters = [
         ("by", call.query.get("by")),
         ("about", call.query.get("about")),
     ];
@@ -43,15 +43,15 @@ pub async fn show(call: &Call) -> Result<Shown> {
                 button { "Find" }
             }
             @if is_first { button type="button" id="news" hidden data-spare="0" {} }
-            span.end { (call.act("audit", "verify", &[], "Verify integrity")) }
+            span.end { (call.action_button("audit", "verify", &[], "Verify integrity")) }
         }
         @if entries.is_empty() { p.empty { "No matches among the entries searched." } } @else { (table(call, &entries)) }
         nav.more aria-label="More" {
-            @if !is_first { a href=(link("audit", &kept)) { "Newest" } }
-            @if end > call.state.audit.first() { a href=(link("audit", &[kept.as_slice(), &[("before", &next)]].concat())) rel="next" { "Older than entry " (number(end)) } }
+            @if !is_first { a href=(link("audit", &filters)) { "Newest" } }
+            @if end > call.state.audit.first() { a href=(link("audit", &[filters.as_slice(), &[("before", &next)]].concat())) rel="next" { "Older than entry " (number(end)) } }
         }
     };
-    Ok(Shown::new("Audit log", main))
+    Ok(PageContent::new("Audit log", main))
 }
 
 /// Renders entries with all their details.
@@ -83,14 +83,14 @@ fn changes(entry: &Entry) -> Markup {
 }
 
 /// The recent audit entries about a user, room, group or setting.
-pub async fn about(call: &Call, name: &str) -> Result<Markup> {
+pub async fn history_of(call: &Call, name: &str) -> Result<Markup> {
     let wanted = Search {
         about: name.to_owned(),
         ..Search::default()
     };
     let (entries, _) = call
         .service()
-        .search_audit(&call.state, wanted, HISTORY)
+        .search_audit(&call.state, wanted, HISTORY_SIZE)
         .await?;
     Ok(html! {
         @if entries.is_empty() {
@@ -112,15 +112,16 @@ pub fn origin(entry: &Entry) -> String {
     address.map_or_else(String::new, |(_, address)| format!(", from {address}"))
 }
 
-pub async fn act(call: &Call) -> Result<Done> {
+pub async fn act(call: &Call) -> Result<FormOutcome> {
     if call.form.get("do") != "verify" {
-        return Err(Fault::unknown_form());
+        return Err(PageError::unknown_form());
     }
     let checked = call.service().verify_audit().await?;
-    let count = checked.map_err(|error| Fault::new(StatusCode::CONFLICT, format!("{error}.")))?;
+    let count =
+        checked.map_err(|error| PageError::new(StatusCode::CONFLICT, format!("{error}.")))?;
     let text = format!(
         "The audit log is intact: the hash chain of its {} entries is valid.",
         number(count)
     );
-    Ok(Done::said("audit", text))
+    Ok(FormOutcome::flash("audit", text))
 }

@@ -19,15 +19,15 @@ use crate::server::request::Call;
 use crate::ui::errors::Result;
 
 /// The largest avatar that is served, in bytes of Base64.
-const SHOWN_MAX: u32 = 1024 * 1024;
+const MAX_AVATAR_SIZE: u32 = 1024 * 1024;
 /// Keeps a browser that opens the image directly from running or loading anything.
-const POLICY: &str = "default-src 'none'; sandbox";
+const IMAGE_CSP: &str = "default-src 'none'; sandbox";
 
 /// Sends the avatar of the user or the room that the query names.
 pub async fn response(call: &Call) -> HttpResponse {
     match picture(call).await {
         Ok(Some((kind, picture))) => headers::response(StatusCode::OK)
-            .insert_header((header::CONTENT_SECURITY_POLICY, POLICY))
+            .insert_header((header::CONTENT_SECURITY_POLICY, IMAGE_CSP))
             .content_type(kind)
             .body(picture),
         Ok(None) => headers::response(StatusCode::NOT_FOUND).finish(),
@@ -50,7 +50,7 @@ async fn of_user(call: &Call) -> Result<Option<Photo>> {
     let Ok(name) = Localpart::parse(call.query.get("name")) else {
         return Ok(None);
     };
-    if !is_shown(call.state.pubsub.avatar(&name)) {
+    if !is_servable(call.state.pubsub.avatar(&name)) {
         return Ok(None);
     }
     Ok(call.service().avatar(&call.state, &name).await?)
@@ -64,14 +64,14 @@ async fn of_room(call: &Call, jid: &str) -> Result<Option<Photo>> {
         return Ok(None);
     };
     let address = Address { service, room };
-    if !is_shown(call.state.pubsub.vcard_of(&address)) {
+    if !is_servable(call.state.pubsub.vcard_of(&address)) {
         return Ok(None);
     }
-    Ok(call.service().room_picture(&call.state, &address).await?)
+    Ok(call.service().room_avatar(&call.state, &address).await?)
 }
 
-fn is_shown(item: Option<&Arc<Item>>) -> bool {
-    item.is_some_and(|item| item.size <= SHOWN_MAX)
+fn is_servable(item: Option<&Arc<Item>>) -> bool {
+    item.is_some_and(|item| item.size <= MAX_AVATAR_SIZE)
 }
 
 /// Detects an image's media type from its magic bytes.
@@ -104,7 +104,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_four_kinds_of_pictures_are_known() {
+    fn only_four_image_formats_are_recognized() {
         for (picture, known) in [
             (&b"\x89PNG\r\n\x1a\n..."[..], Some("image/png")),
             (b"\xff\xd8\xff\xe0", Some("image/jpeg")),

@@ -9,8 +9,8 @@ use maud::{Markup, html};
 
 use crate::server::headers::response;
 use crate::server::request::Call;
-use crate::server::router::problem;
-use crate::ui::errors::Fault;
+use crate::server::router::error_page;
+use crate::ui::errors::PageError;
 use crate::ui::format::time;
 
 /// The backup section of the cluster page.
@@ -26,9 +26,9 @@ pub fn section(call: &Call) -> Markup {
         (call.block("backup", last))
         @if call.may_send("backup", "backup") {
             p { "A backup contains everything, including password hashes, the API secret and all messages. Protect it like the server itself." }
-            (call.act("backup", "backup", &[], "Download a backup"))
+            (call.action_button("backup", "backup", &[], "Download a backup"))
             p { "An export can be imported by other XMPP servers: accounts with password hashes, rosters and messages. It also contains groups, rooms and settings, for Hearth." }
-            (call.act("backup", "backup", &[("what", "export")], "Download an export"))
+            (call.action_button("backup", "backup", &[("what", "export")], "Download an export"))
         }
     }
 }
@@ -36,28 +36,31 @@ pub fn section(call: &Call) -> Markup {
 /// Streams the backup or export that the form requests.
 pub async fn download(call: &Call) -> HttpResponse {
     if let Err(fault) = call.check_form("backup", "backup") {
-        return problem(fault.status, &fault.text);
+        return error_page(fault.status, &fault.text);
     }
-    sent(match call.form.get("what") {
+    download_response(match call.form.get("what") {
         "export" => call.service().export_all(&call.caller()).await,
         _ => call.service().backup(&call.caller(), false).await,
     })
 }
 
 /// Streams all stored data of the user that the form names.
-pub async fn person(call: &Call) -> HttpResponse {
+pub async fn export_user(call: &Call) -> HttpResponse {
     if let Err(fault) = call.check_form("export", "export") {
-        return problem(fault.status, &fault.text);
+        return error_page(fault.status, &fault.text);
     }
     match Localpart::parse(call.form.get("name")) {
-        Ok(name) => sent(call.service().export_user(&call.caller(), name).await),
-        Err(_) => problem(StatusCode::NOT_FOUND, "There is no such user."),
+        Ok(name) => download_response(call.service().export_user(&call.caller(), name).await),
+        Err(_) => error_page(StatusCode::NOT_FOUND, "There is no such user."),
     }
 }
 
-fn sent(download: Result<Download, ServiceError>) -> HttpResponse {
+fn download_response(download: Result<Download, ServiceError>) -> HttpResponse {
     match download {
-        Ok(Download { name, parts }) => response(StatusCode::OK)
+        Ok(Download {
+            name,
+            chunks: parts,
+        }) => response(StatusCode::OK)
             .insert_header((
                 header::CONTENT_DISPOSITION,
                 format!("attachment; filename=\"{name}\""),
@@ -65,8 +68,8 @@ fn sent(download: Result<Download, ServiceError>) -> HttpResponse {
             .content_type("application/octet-stream")
             .streaming(parts),
         Err(error) => {
-            let fault = Fault::from(error);
-            problem(fault.status, &fault.text)
+            let fault = PageError::from(error);
+            error_page(fault.status, &fault.text)
         }
     }
 }

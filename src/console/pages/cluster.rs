@@ -11,30 +11,30 @@ use super::backup;
 use super::health::{health, name, next_to_restart};
 use super::import;
 use super::jobs;
-use super::{Done, Shown};
+use super::{FormOutcome, PageContent};
 use crate::server::request::Call;
-use crate::ui::errors::{Fault, Result};
+use crate::ui::errors::{PageError, Result};
 use crate::ui::format::{count, number, size, time};
 
-pub async fn show(call: &Call) -> Result<Shown> {
+pub async fn show(call: &Call) -> Result<PageContent> {
     let overview = call.console.overview().await;
     let main = html! {
         (health(call, &overview))
         (table(call, &overview))
-        (call.block("facts", facts(&overview)))
+        (call.block("facts", raft_summary(&overview)))
         h2 id="next" { "Next node to restart" }
-        (call.block("restart", next(&overview)))
+        (call.block("restart", restart_advice(&overview)))
         h2 { "Consistency check" }
         p { "Each node computes a checksum of its state at the same log entry. With many accounts this takes a few seconds." }
-        (call.act("cluster", "compare", &[], "Compare now"))
+        (call.action_button("cluster", "compare", &[], "Compare now"))
         @if call.may_read(Area::Backup) { (backup::section(call)) }
         (jobs::section())
         @if call.may_open("import") { (import::section()) }
     };
-    Ok(Shown::new("Cluster", main))
+    Ok(PageContent::new("Cluster", main))
 }
 
-fn facts(overview: &Overview) -> Markup {
+fn raft_summary(overview: &Overview) -> Markup {
     let leader = overview
         .members
         .iter()
@@ -58,17 +58,17 @@ fn next_format(overview: &Overview) -> Markup {
     let named = |id: NodeId| overview.members.iter().find(|member| member.id == id);
     html! {
         @if waits_for.is_empty() { "; " (format) " will be enabled shortly" }
-        @for (id, why) in waits_for {
-            br; (format) " waits for " @if let Some(member) = named(id) { (name(member)) } ": " (why)
+        @for (id, reason) in waits_for {
+            br; (format) " waits for " @if let Some(member) = named(id) { (name(member)) } ": " (reason)
         }
     }
 }
 
-fn next(overview: &Overview) -> Markup {
+fn restart_advice(overview: &Overview) -> Markup {
     html! {
         @match next_to_restart(overview) {
             Ok(member) => p { b { a href={ "node?id=" (member.id) } { (name(member)) } } ". Drain it first, so that load balancers send new requests elsewhere." },
-            Err(why) => p { (why) },
+            Err(reason) => p { (reason) },
         }
     }
 }
@@ -96,7 +96,7 @@ fn row(call: &Call, overview: &Overview, member: &MemberStatus) -> Markup {
         tr id=(call.row(id("node"))) {
             (call.cell(&id("name"), "", html! {
                 a href={ "node?id=" (member.id) } { b { (name(member)) } }
-                @if member.place == Some(1) { " " span.quiet { "senior" } }
+                @if member.seniority == Some(1) { " " span.quiet { "senior" } }
             }))
             (call.cell(&id("state"), "", state(overview, member)))
             (call.cell(&id("lag"), "n", report.map_or_else(unknown, |own| match own.lag {
@@ -120,7 +120,7 @@ fn row(call: &Call, overview: &Overview, member: &MemberStatus) -> Markup {
 pub fn state(overview: &Overview, member: &MemberStatus) -> Markup {
     let is_leader = overview.leader == Some(member.id);
     let (class, sign, text) = match &member.report {
-        None if member.place.is_none() => ("bad", "■", "down"),
+        None if member.seniority.is_none() => ("bad", "■", "down"),
         None => ("bad", "■", "unreachable"),
         Some(own) if own.draining => ("warn", "▲", "drained"),
         Some(_) if is_leader => ("good", "●", "leader"),
@@ -130,34 +130,37 @@ pub fn state(overview: &Overview, member: &MemberStatus) -> Markup {
     html! { span class=(class) aria-hidden="true" { (sign) } " " (text) }
 }
 
-pub async fn act(call: &Call) -> Result<Done> {
+pub async fn act(call: &Call) -> Result<FormOutcome> {
     match call.form.get("do") {
         "compare" => compare_all(call).await,
         "lead" => {
-            let to = chosen(call)?;
+            let to = selected_node(call)?;
             let leader = call
                 .service()
                 .transfer_leadership(&call.caller(), to)
                 .await?;
             call.console.refresh();
-            Ok(Done::said(
+            Ok(FormOutcome::flash(
                 "cluster",
                 format!("Node {leader} is now the leader."),
             ))
         }
-        _ => Err(Fault::unknown_form()),
+        _ => Err(PageError::unknown_form()),
     }
 }
 
 /// The node that the form names.
-pub fn chosen(call: &Call) -> Result<Option<NodeId>> {
+pub fn selected_node(call: &Call) -> Result<Option<NodeId>> {
     match call.form.get("node") {
         "" => Ok(None),
-        id => id.parse().map(Some).map_err(|_| Fault::missing("node", id)),
+        id => id
+            .parse()
+            .map(Some)
+            .map_err(|_| PageError::not_found("node", id)),
     }
 }
 
-async fn compare_all(call: &Call) -> Result<Done> {
+async fn compare_all(call: &Call) -> Result<FormOutcome> {
     let overview = call.service().cluster_overview(true).await;
     let sum = |member: &MemberStatus| member.report.as_ref()?.checksum.clone();
     let sums: Vec<_> = overview.members.iter().map(sum).collect();
@@ -166,7 +169,7 @@ async fn compare_all(call: &Call) -> Result<Done> {
     let all = count(sums.len(), "node", "nodes");
     let text = match compare(sums.iter().map(Option::as_ref)) {
         Comparison::Unknown => {
-            return Err(Fault::new(
+            return Err(PageError::new(
                 actix_web::http::StatusCode::SERVICE_UNAVAILABLE,
                 "No node responded in time. Try again.",
             ));
@@ -174,10 +177,10 @@ async fn compare_all(call: &Call) -> Result<Done> {
         Comparison::Different(_) => format!(
             "DIFFERENT: the nodes do not have the same data at entry {at}. See the documentation on damaged data."
         ),
-        Comparison::Equal(told) if told < sums.len() => format!(
-            "{told} of {all} have the same data at entry {at}. The others did not respond in time."
+        Comparison::Equal(responded) if responded < sums.len() => format!(
+            "{responded} of {all} have the same data at entry {at}. The others did not respond in time."
         ),
         Comparison::Equal(_) => format!("Equal: all {all} have the same data at entry {at}."),
     };
-    Ok(Done::said("cluster", text))
+    Ok(FormOutcome::flash("cluster", text))
 }

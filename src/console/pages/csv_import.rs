@@ -11,24 +11,24 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use encoding_rs::Encoding;
 use hearth_base::jid::Localpart;
-use hearth_migrate::csv_users::{MadeUp, Staff, encoding_for_label};
-use hearth_service::csv_import::{Absent, Person, Rules, Taken};
+use hearth_migrate::csv_users::{CsvUserList, GeneratedPasswords, encoding_for_label};
+use hearth_service::csv_import::{AbsentUserPolicy, CsvImportOptions, CsvUser, Taken};
 use hearth_service::{Caller, ServiceError};
 use maud::{Markup, html};
 use tokio::runtime::Handle;
 
 use super::csv_report::outcome;
-use super::{Done, Shown};
+use super::{FormOutcome, PageContent};
 use crate::server::multipart::receive;
 use crate::server::request::Call;
-use crate::ui::errors::{Fault, Result};
+use crate::ui::errors::{PageError, Result};
 use crate::ui::format::count;
 
 /// The name of the page.
 const PAGE: &str = "user-list";
 const TITLE: &str = "Import users from CSV";
 /// The maximum number of imports that this node keeps, one per uploading user.
-const LISTS_MAX: usize = 8;
+const MAX_IMPORTS: usize = 8;
 
 /// The selectable encodings: the WHATWG label and a description.
 const ENCODINGS: &[(&str, &str)] = &[
@@ -51,7 +51,7 @@ const ENCODINGS: &[(&str, &str)] = &[
 ];
 
 /// The CSV imports on this node, by uploading user.
-pub struct Lists {
+pub struct CsvImports {
     /// The runtime on which the import thread submits its commands.
     runtime: Handle,
     steps: Mutex<Vec<(Localpart, Step)>>,
@@ -59,19 +59,19 @@ pub struct Lists {
 
 #[derive(Clone)]
 enum Step {
-    Nothing,
-    Read(Arc<List>),
+    Idle,
+    Previewed(Arc<CsvUpload>),
     /// The number of users processed so far.
-    Runs(Arc<AtomicUsize>),
+    Running(Arc<AtomicUsize>),
     /// The outcome.
-    Over(Arc<std::result::Result<Taken, ServiceError>>),
+    Finished(Arc<std::result::Result<Taken, ServiceError>>),
 }
 
 /// An uploaded and parsed CSV file.
-struct List {
+struct CsvUpload {
     name: String,
-    people: Vec<Person>,
-    rules: Rules,
+    users: Vec<CsvUser>,
+    rules: CsvImportOptions,
     ignored: Vec<String>,
     /// How the file was read, with sample rows.
     description: Vec<String>,
@@ -81,7 +81,7 @@ struct List {
     passwords: String,
 }
 
-impl Lists {
+impl CsvImports {
     /// Must be called within a Tokio runtime.
     pub fn new() -> Self {
         Self {
@@ -90,42 +90,42 @@ impl Lists {
         }
     }
 
-    fn step(&self, of: &Localpart) -> Step {
+    fn step(&self, uploader: &Localpart) -> Step {
         let steps = self.steps.lock().unwrap_or_else(PoisonError::into_inner);
-        let step = steps.iter().find(|(name, _)| name == of);
-        step.map_or(Step::Nothing, |(_, step)| step.clone())
+        let step = steps.iter().find(|(name, _)| name == uploader);
+        step.map_or(Step::Idle, |(_, step)| step.clone())
     }
 
-    fn set(&self, of: &Localpart, step: Step) {
+    fn set(&self, uploader: &Localpart, step: Step) {
         let mut steps = self.steps.lock().unwrap_or_else(PoisonError::into_inner);
-        steps.retain(|(name, _)| name != of);
-        if steps.len() == LISTS_MAX {
+        steps.retain(|(name, _)| name != uploader);
+        if steps.len() == MAX_IMPORTS {
             steps.remove(0);
         }
-        steps.push((of.clone(), step));
+        steps.push((uploader.clone(), step));
     }
 }
 
-pub async fn show(call: &Call) -> Result<Shown> {
-    let main = match call.console.lists.step(&call.viewer.who.name) {
-        Step::Nothing => choose(call),
-        Step::Read(list) => preview(call, &list),
+pub async fn show(call: &Call) -> Result<PageContent> {
+    let main = match call.console.csv_imports.step(&call.viewer.operator.name) {
+        Step::Idle => upload_form(call),
+        Step::Previewed(list) => preview(call, &list),
         step => html! {
             h1 { (TITLE) }
             (call.block("list", running(&step)))
-            @if matches!(step, Step::Over(_)) { (call.act(PAGE, "forget", &[], "Import another file")) }
+            @if matches!(step, Step::Finished(_)) { (call.action_button(PAGE, "forget", &[], "Import another file")) }
         },
     };
-    Ok(Shown::new(TITLE, main))
+    Ok(PageContent::new(TITLE, main))
 }
 
-fn choose(call: &Call) -> Markup {
+fn upload_form(call: &Call) -> Markup {
     html! {
         h1 { (TITLE) }
         p { "Upload a CSV file from a spreadsheet or HR system to preview which users would be created, changed and removed. Nothing is changed yet." }
         p { "The first line names the columns, such as " code { "username" } ", " code { "name" } ", " code { "email" } " and " code { "groups" } "." }
         form.form method="post" action=(PAGE) enctype="multipart/form-data" {
-            (call.hidden("send"))
+            (call.hidden_fields("send"))
             label for="absent" { "Users who are not in the file" }
             select id="absent" name="absent" {
                 @for (value, label) in [("stay", "are kept"), ("lock", "are locked out"), ("delete", "are deleted")] {
@@ -133,7 +133,7 @@ fn choose(call: &Call) -> Markup {
                 }
             }
             label for="most" { "Maximum removals" }
-            input id="most" name="most" value=(call.filled("most", "")) inputmode="numeric" placeholder="a tenth of all, at least 5" aria-describedby="most-hint";
+            input id="most" name="most" value=(call.field_value("most", "")) inputmode="numeric" placeholder="a tenth of all, at least 5" aria-describedby="most-hint";
             p.hint id="most-hint" { "If more users are missing, the file is assumed to be incomplete and nothing is changed." }
             label for="encoding" { "Encoding" }
             select id="encoding" name="encoding" {
@@ -149,7 +149,7 @@ fn choose(call: &Call) -> Markup {
     }
 }
 
-fn preview(call: &Call, list: &List) -> Markup {
+fn preview(call: &Call, list: &CsvUpload) -> Markup {
     let href = format!("data:text/csv;base64,{}", STANDARD.encode(&list.passwords));
     html! {
         h1 { (list.name) }
@@ -163,85 +163,93 @@ fn preview(call: &Call, list: &List) -> Markup {
         }
         div.tools {
             @if !list.preview.changes_nothing() { (call.form("act", PAGE, "import", call.button("main", "Import"))) }
-            (call.act(PAGE, "forget", &[], "Choose another file"))
+            (call.action_button(PAGE, "forget", &[], "Choose another file"))
         }
     }
 }
 
 fn running(step: &Step) -> Markup {
     match step {
-        Step::Runs(done) => {
+        Step::Running(done) => {
             html! { p { (count(done.load(Ordering::Relaxed), "user is", "users are")) " done…" } }
         }
-        Step::Over(done) => html! {
+        Step::Finished(done) => html! {
             @match &**done {
-                Ok(taken) => (outcome(taken)),
+                Ok(report) => (outcome(report)),
                 Err(error) => p { "The import has failed: " (error) ". Import the same file again to continue." },
             }
             p { a href="users" { "View users" } }
         },
-        Step::Nothing | Step::Read(_) => html! { p { a href=(PAGE) { "Continue" } } },
+        Step::Idle | Step::Previewed(_) => html! { p { a href=(PAGE) { "Continue" } } },
     }
 }
 
-pub async fn act(call: &Call) -> Result<Done> {
-    let (lists, who) = (&call.console.lists, &call.viewer.who.name);
-    match (call.form.get("do"), lists.step(who)) {
-        (_, Step::Runs(_)) => Err(Fault::wrong("An import is running.")),
+pub async fn act(call: &Call) -> Result<FormOutcome> {
+    let (lists, uploader) = (&call.console.csv_imports, &call.viewer.operator.name);
+    match (call.form.get("do"), lists.step(uploader)) {
+        (_, Step::Running(_)) => Err(PageError::invalid("An import is running.")),
         ("forget", _) => {
-            lists.set(who, Step::Nothing);
-            Ok(Done::said(PAGE, "The uploaded file was discarded."))
+            lists.set(uploader, Step::Idle);
+            Ok(FormOutcome::flash(PAGE, "The uploaded file was discarded."))
         }
-        ("import", Step::Read(list)) => {
-            let (console, caller, who) = (Arc::clone(&call.console), call.caller(), who.clone());
+        ("import", Step::Previewed(list)) => {
+            let (console, caller, uploader) =
+                (Arc::clone(&call.console), call.caller(), uploader.clone());
             let done = Arc::new(AtomicUsize::new(0));
-            lists.set(&who, Step::Runs(Arc::clone(&done)));
+            lists.set(&uploader, Step::Running(Arc::clone(&done)));
             let work = move || {
-                let got_on = || {
+                let on_progress = || {
                     done.fetch_add(1, Ordering::Relaxed);
                 };
-                let people = list.people.clone();
-                let taken = console
-                    .service
-                    .take_staff(&caller, people, list.rules, got_on);
-                let taken = console.lists.runtime.block_on(taken);
-                console.lists.set(&who, Step::Over(Arc::new(taken)));
+                let users = list.users.clone();
+                let report =
+                    console
+                        .service
+                        .import_csv_users(&caller, users, list.rules, on_progress);
+                let report = console.csv_imports.runtime.block_on(report);
+                console
+                    .csv_imports
+                    .set(&uploader, Step::Finished(Arc::new(report)));
             };
             // Use a detached thread: the import may take minutes, and must not block shutdown.
-            let begun = thread::Builder::new().name("user list".into()).spawn(work);
-            begun.map_err(|error| Fault::wrong(format!("Cannot start the import: {error}.")))?;
-            Ok(Done::said(PAGE, "The import was started."))
+            let spawned = thread::Builder::new().name("user list".into()).spawn(work);
+            spawned.map_err(|error| {
+                PageError::invalid(format!("Cannot start the import: {error}."))
+            })?;
+            Ok(FormOutcome::flash(PAGE, "The import was started."))
         }
-        _ => Err(Fault::wrong(
+        _ => Err(PageError::invalid(
             "No file was uploaded to this node. Upload it again.",
         )),
     }
 }
 
 /// Handles the CSV upload form.
-pub async fn take(call: &mut Call, request: &HttpRequest, payload: Payload) -> Result<Done> {
+pub async fn take(call: &mut Call, request: &HttpRequest, payload: Payload) -> Result<FormOutcome> {
     let list = read(call, request, payload).await?;
-    let step = Step::Read(Arc::new(list));
-    call.console.lists.set(&call.viewer.who.name, step);
-    Ok(Done::said(PAGE, "Nothing is changed yet."))
+    let step = Step::Previewed(Arc::new(list));
+    call.console
+        .csv_imports
+        .set(&call.viewer.operator.name, step);
+    Ok(FormOutcome::flash(PAGE, "Nothing is changed yet."))
 }
 
-async fn read(call: &mut Call, request: &HttpRequest, payload: Payload) -> Result<List> {
+async fn read(call: &mut Call, request: &HttpRequest, payload: Payload) -> Result<CsvUpload> {
     call.check_form(PAGE, "send")?;
-    if let Step::Runs(_) = call.console.lists.step(&call.viewer.who.name) {
-        return Err(Fault::wrong("An import is running."));
+    if let Step::Running(_) = call.console.csv_imports.step(&call.viewer.operator.name) {
+        return Err(PageError::invalid("An import is running."));
     }
     let (name, file) = receive(call, request, payload, "list").await?;
-    let rules = Rules {
+    let rules = CsvImportOptions {
         absent: match call.form.get("absent") {
-            "lock" => Absent::Lock,
-            "delete" => Absent::Delete,
-            _ => Absent::Stay,
+            "lock" => AbsentUserPolicy::Lock,
+            "delete" => AbsentUserPolicy::Delete,
+            _ => AbsentUserPolicy::Stay,
         },
-        most: match call.form.get("most").trim() {
+        max_removals: match call.form.get("most").trim() {
             "" => None,
             number => {
-                let bad = |_| Fault::wrong("The maximum removals must be a number.");
+                let bad = |_| PageError::invalid("The maximum removals must be a number.");
                 Some(number.parse().map_err(bad)?)
             }
         },
@@ -250,26 +258,27 @@ async fn read(call: &mut Call, request: &HttpRequest, payload: Payload) -> Resul
     let encoding = label
         .map(encoding_for_label)
         .transpose()
-        .map_err(Fault::wrong)?;
-    let most = call.service().config().limits.bulk_body_bytes;
-    let staff = tokio::task::spawn_blocking(move || parsed(file, most, encoding)).await;
-    let staff = staff.map_err(|error| Fault::wrong(error.to_string()))??;
+        .map_err(PageError::invalid)?;
+    let max_bytes = call.service().config().limits.bulk_body_bytes;
+    let staff = tokio::task::spawn_blocking(move || parse_file(file, max_bytes, encoding)).await;
+    let staff = staff.map_err(|error| PageError::invalid(error.to_string()))??;
     let description = staff.description();
-    let mut people = staff.people;
-    let made = MadeUp::fill(&mut people).map_err(|error| Fault::wrong(error.to_string()))?;
+    let mut users = staff.users;
+    let generated = GeneratedPasswords::fill(&mut users)
+        .map_err(|error| PageError::invalid(error.to_string()))?;
     let caller = Caller {
-        key: None,
+        idempotency_key: None,
         ..call.caller()
     };
-    let trying = caller.trying(&call.state);
+    let dry_run = caller.into_dry_run(&call.state);
     let preview = call
         .service()
-        .take_staff(&trying, people.clone(), rules, || ());
+        .import_csv_users(&dry_run, users.clone(), rules, || ());
     let preview = preview.await?;
-    let passwords = made.file(&preview.created);
-    Ok(List {
+    let passwords = generated.to_csv(&preview.created);
+    Ok(CsvUpload {
         name,
-        people,
+        users,
         rules,
         ignored: staff.ignored,
         description,
@@ -279,21 +288,21 @@ async fn read(call: &mut Call, request: &HttpRequest, payload: Payload) -> Resul
     })
 }
 
-fn parsed(
+fn parse_file(
     mut file: std::fs::File,
-    most: usize,
+    max_bytes: usize,
     encoding: Option<&'static Encoding>,
-) -> Result<Staff> {
+) -> Result<CsvUserList> {
     let mut bytes = Vec::new();
-    let most = u64::try_from(most).unwrap_or(u64::MAX);
+    let max_bytes = u64::try_from(max_bytes).unwrap_or(u64::MAX);
     let read = file.seek(SeekFrom::Start(0));
-    let read = read.and_then(|_| file.take(most + 1).read_to_end(&mut bytes));
-    read.map_err(|error| Fault::wrong(format!("The file cannot be read: {error}.")))?;
-    if bytes.len() as u64 > most {
-        return Err(Fault::wrong(format!(
-            "The file is larger than the limit of {most} bytes."
+    let read = read.and_then(|_| file.take(max_bytes + 1).read_to_end(&mut bytes));
+    read.map_err(|error| PageError::invalid(format!("The file cannot be read: {error}.")))?;
+    if bytes.len() as u64 > max_bytes {
+        return Err(PageError::invalid(format!(
+            "The file is larger than the limit of {max_bytes} bytes."
         )));
     }
-    let bad = |error| Fault::wrong(format!("Nothing was changed: {error}."));
-    Staff::read(&bytes, encoding).map_err(bad)
+    let bad = |error| PageError::invalid(format!("Nothing was changed: {error}."));
+    CsvUserList::read(&bytes, encoding).map_err(bad)
 }

@@ -6,10 +6,10 @@ use hearth_state::devices::Device;
 use maud::{Markup, html};
 use uuid::Uuid;
 
-use super::Done;
+use super::FormOutcome;
 use crate::server::fields::link;
 use crate::server::request::Call;
-use crate::ui::errors::{Fault, Result};
+use crate::ui::errors::{PageError, Result};
 use crate::ui::format::{day, time};
 
 /// The name of the tab.
@@ -26,7 +26,7 @@ pub fn of_user(call: &Call, name: &Localpart) -> Markup {
                 thead { tr { th { "Device" } th { "Client" } th.less { "First login" } th { "Last login" } th.less { "Token valid until" } th { span.unseen { "Actions" } } } }
                 tbody { @for device in devices { (row(call, name, device)) } }
             } }
-            div.tools { (call.act("user", "end-devices", &[("name", name)], "Revoke all devices")) }
+            div.tools { (call.action_button("user", "end-devices", &[("name", name)], "Revoke all devices")) }
         }
     }
 }
@@ -34,7 +34,9 @@ pub fn of_user(call: &Call, name: &Localpart) -> Markup {
 fn row(call: &Call, name: &Localpart, device: &Device) -> Markup {
     let id = device.id.to_string();
     let text = |text: &Option<std::sync::Arc<str>>| text.as_deref().unwrap_or("–").to_owned();
-    let until = device.token_ends().filter(|end| *end > Timestamp::now());
+    let until = device
+        .token_expires_at()
+        .filter(|end| *end > Timestamp::now());
     html! {
         tr id=(call.row(format!("d{id}"))) {
             td { (text(&device.name)) }
@@ -42,24 +44,26 @@ fn row(call: &Call, name: &Localpart, device: &Device) -> Markup {
             td.less { (time(device.first_login)) }
             (call.cell(&format!("l{id}"), "", time(device.last_login)))
             (call.cell(&format!("u{id}"), "less", until.map_or_else(|| "–".into(), day)))
-            td { (call.act("user", "end-device", &[("name", name), ("device", &id)], "Revoke")) }
+            td { (call.action_button("user", "end-device", &[("name", name), ("device", &id)], "Revoke")) }
         }
     }
 }
 
 /// Revokes the device that the form names, or all of the user's devices.
-pub async fn end(call: &Call, name: &Localpart, all: bool) -> Result<Done> {
-    let given = call.form.get("device");
+pub async fn revoke(call: &Call, name: &Localpart, all: bool) -> Result<FormOutcome> {
+    let raw_id = call.form.get("device");
     let device = match all {
         true => None,
-        false => Some(Uuid::try_parse(given).map_err(|_| Fault::missing("device", given))?),
+        false => Some(Uuid::try_parse(raw_id).map_err(|_| PageError::not_found("device", raw_id))?),
     };
     let (service, caller) = (call.service(), call.caller());
-    service.end_devices(&caller, name.clone(), device).await?;
+    service
+        .revoke_devices(&caller, name.clone(), device)
+        .await?;
     let text = match all {
         true => format!("All devices of {name} were revoked."),
         false => "The device was revoked.".into(),
     };
     let page = link("user", &[("name", name), ("tab", TAB)]);
-    Ok(Done::said(page, text))
+    Ok(FormOutcome::flash(page, text))
 }

@@ -5,25 +5,25 @@ use hearth_service::ldap::{Check, Summary};
 use hearth_state::State;
 use maud::{Markup, html};
 
-use super::{Done, Shown};
+use super::{FormOutcome, PageContent};
 use crate::server::fields::link;
 use crate::server::request::Call;
-use crate::ui::errors::{Fault, Result};
+use crate::ui::errors::{PageError, Result};
 use crate::ui::format::count;
 
-pub async fn show(call: &Call) -> Result<Shown> {
+pub async fn show(call: &Call) -> Result<PageContent> {
     Ok(page(call, &call.state, Markup::default()))
 }
 
 /// `outcome` is the result of the form that was just submitted.
-fn page(call: &Call, state: &State, outcome: Markup) -> Shown {
+fn page(call: &Call, state: &State, outcome: Markup) -> PageContent {
     let groups = state.groups.iter();
     let groups = groups.filter(|(_, group)| group.entry.is_some()).count();
     let main = html! {
         h1 { "Directory " small { "users and groups from LDAP or Active Directory" } }
         @if state.properties.has_directory() {
             p {
-                (count(state.users.of_directory(), "account comes", "accounts come")) " from the directory, and "
+                (count(state.users.directory_count(), "account comes", "accounts come")) " from the directory, and "
                 (count(groups, "group", "groups")) ". They are managed there and synced every few minutes."
             }
         } @else {
@@ -41,33 +41,33 @@ fn page(call: &Call, state: &State, outcome: Markup) -> Shown {
         }))
         @if state.properties.has_directory() {
             h2 { "Sync" }
-            (call.act("directory", "renew", &[], "Sync users and groups now"))
+            (call.action_button("directory", "renew", &[], "Sync users and groups now"))
         }
     };
-    Shown::new("Directory", main)
+    PageContent::new("Directory", main)
 }
 
-pub async fn act(call: &Call) -> Result<Done> {
+pub async fn act(call: &Call) -> Result<FormOutcome> {
     let (service, caller) = (call.service(), call.caller());
     let outcome = match call.form.get("do") {
         "check" => {
             let username = call.form.get("username").trim().to_owned();
             let password = Secret::new(call.form.get("password"));
             let login = (!username.is_empty()).then_some((username, password));
-            checked(&service.check_directory(&caller, login).await?)
+            check_report(&service.check_directory(&caller, login).await?)
         }
         "renew" => {
             let is_confirmed = call.form.has("confirmed");
-            let summary = service.renew_directory(Some(&caller), is_confirmed).await?;
-            renewed(call, &summary)
+            let summary = service.sync_directory(Some(&caller), is_confirmed).await?;
+            sync_report(call, &summary)
         }
-        _ => return Err(Fault::unknown_form()),
+        _ => return Err(PageError::unknown_form()),
     };
     // The request's state snapshot predates the sync.
-    Ok(Done::Asks(page(call, &service.local(), outcome)))
+    Ok(FormOutcome::Render(page(call, &service.local(), outcome)))
 }
 
-fn checked(check: &Check) -> Markup {
+fn check_report(check: &Check) -> Markup {
     let is_good = check.steps.iter().all(|step| step.good);
     html! {
         h2 { @if is_good { "The settings work" } @else { "The check failed" } }
@@ -81,12 +81,12 @@ fn checked(check: &Check) -> Markup {
     }
 }
 
-fn renewed(call: &Call, summary: &Summary) -> Markup {
+fn sync_report(call: &Call, summary: &Summary) -> Markup {
     html! {
         @for warning in &summary.warnings { p.notice { span { (warning) } } }
         @for held in &summary.held { p.notice { span { (held) } } }
         @if !summary.held.is_empty() {
-            (call.act("directory", "renew", &[("confirmed", "yes")], "Confirm these changes"))
+            (call.action_button("directory", "renew", &[("confirmed", "yes")], "Confirm these changes"))
         }
         p {
             (count(summary.people, "user", "users")) " found: " (summary.came) " new, " (summary.changed) " changed, "
@@ -95,7 +95,7 @@ fn renewed(call: &Call, summary: &Summary) -> Markup {
         }
         @if !summary.reasons.is_empty() {
             p { (count(summary.left_out, "entry was", "entries were")) " skipped:" }
-            ul { @for why in &summary.reasons { li { (why) } } }
+            ul { @for reason in &summary.reasons { li { (reason) } } }
         }
     }
 }

@@ -4,16 +4,16 @@ use std::sync::Arc;
 
 use hearth_base::jid::Localpart;
 use hearth_service::pagination::FieldType;
-use hearth_service::users::lookup::Words;
+use hearth_service::users::lookup::SearchTerms;
 use hearth_state::files::File;
 use maud::{Markup, html};
 use serde_json::Value;
 
-use super::{Done, Shown};
+use super::{FormOutcome, PageContent};
 use crate::server::fields::link;
 use crate::server::request::Call;
-use crate::ui::confirm::Question;
-use crate::ui::errors::{Fault, Result};
+use crate::ui::confirm::Confirmation;
+use crate::ui::errors::{PageError, Result};
 use crate::ui::format::{count, size, time};
 use crate::ui::listing::{Fields, Listing, Row, search};
 
@@ -40,14 +40,14 @@ impl Row for (u64, &Arc<File>) {
             "name" => (*file.name).into(),
             "username" => file.owner.as_str().into(),
             "size" => file.size.into(),
-            "type" => (*file.kind).into(),
+            "type" => (*file.media_type).into(),
             _ => file.uploaded.0.into(),
         }
     }
 }
 
 /// The page of all files.
-pub async fn show(call: &Call) -> Result<Shown> {
+pub async fn show(call: &Call) -> Result<PageContent> {
     let files = &call.state.files;
     let usage = format!(
         "{}, {}",
@@ -62,7 +62,7 @@ pub async fn show(call: &Call) -> Result<Shown> {
         }
         (list(call, None).await)
     };
-    Ok(Shown::new("Uploaded files", main))
+    Ok(PageContent::new("Uploaded files", main))
 }
 
 /// The files tab of a user's page.
@@ -72,13 +72,13 @@ pub async fn of_user(call: &Call, name: &Localpart) -> Markup {
 
 /// Lists files, newest first.
 async fn list(call: &Call, owner: Option<&Localpart>) -> Markup {
-    let (page, fields) = place(owner);
+    let (page, fields) = page_and_fields(owner);
     let rows = |after: &str, words| {
-        let (last, words) = (after.parse().unwrap_or(u64::MAX), Words::new(words));
+        let (last, words) = (after.parse().unwrap_or(u64::MAX), SearchTerms::new(words));
         call.state.files.iter().rev().map(move |(number, file)| {
             let is_theirs = owner.is_none_or(|owner| file.owner == *owner);
-            let fits = number < last && is_theirs && words.are_in([Some(&*file.name)]);
-            fits.then_some((number, file))
+            let is_match = number < last && is_theirs && words.matches_fields([Some(&*file.name)]);
+            is_match.then_some((number, file))
         })
     };
     let listing = Listing::read(call, page, rows).await;
@@ -98,45 +98,45 @@ async fn list(call: &Call, owner: Option<&Localpart>) -> Markup {
                         td { (file.name) }
                         @if owner.is_none() { td { (call.anchor(&link("user", &[("name", &file.owner), ("tab", TAB)]), file.owner.as_str())) } }
                         td.n { (size(file.size)) }
-                        td.less { (file.kind) }
+                        td.less { (file.media_type) }
                         td.time { (time(file.uploaded)) }
-                        td { (call.act(page, "remove-file", &[fields.as_slice(), &[("file", &number.to_string())]].concat(), "Remove…")) }
+                        td { (call.action_button(page, "remove-file", &[fields.as_slice(), &[("file", &number.to_string())]].concat(), "Remove…")) }
                     }
                 } }
             } }
         }
-        (listing.news())
-        (listing.more(call))
+        (listing.new_rows_button())
+        (listing.pagination(call))
     }
 }
 
 /// The page that lists the files of `owner` (or of all users), and the fields that its forms carry.
-fn place(owner: Option<&Localpart>) -> (&'static str, Vec<(&str, &str)>) {
+fn page_and_fields(owner: Option<&Localpart>) -> (&'static str, Vec<(&str, &str)>) {
     match owner {
         Some(name) => ("user", vec![("name", name.as_str()), ("tab", TAB)]),
         None => (PAGE, Vec::new()),
     }
 }
 
-pub async fn act(call: &Call) -> Result<Done> {
+pub async fn act(call: &Call) -> Result<FormOutcome> {
     match call.form.get("do") {
         "remove-file" => remove(call, None).await,
-        _ => Err(Fault::unknown_form()),
+        _ => Err(PageError::unknown_form()),
     }
 }
 
-pub async fn remove(call: &Call, owner: Option<&Localpart>) -> Result<Done> {
+pub async fn remove(call: &Call, owner: Option<&Localpart>) -> Result<FormOutcome> {
     let text = call.form.get("file");
-    let missing = || Fault::missing("file", text);
+    let missing = || PageError::not_found("file", text);
     let number = text.parse().map_err(|_| missing())?;
     let file = call.state.files.get(number).ok_or_else(missing)?;
-    let (page, fields) = place(owner);
-    if !call.is_sure() {
-        let question = Question {
-            what: format!("Remove the file {}", file.name),
-            about: html! { p { "This cannot be undone. Links to it stop working, including those in old messages. Clients keep the copies they have downloaded." } },
+    let (page, fields) = page_and_fields(owner);
+    if !call.is_confirmed() {
+        let question = Confirmation {
+            title: format!("Remove the file {}", file.name),
+            consequences: html! { p { "This cannot be undone. Links to it stop working, including those in old messages. Clients keep the copies they have downloaded." } },
             form: (page, "remove-file"),
-            back: link(page, &fields),
+            cancel_url: link(page, &fields),
             fields: [fields, vec![("file", text)]].concat(),
             button: "Remove it",
         };
@@ -144,5 +144,5 @@ pub async fn remove(call: &Call, owner: Option<&Localpart>) -> Result<Done> {
     }
     call.service().remove_file(&call.caller(), number).await?;
     let text = format!("The file {} was removed.", file.name);
-    Ok(Done::said(link(page, &fields), text))
+    Ok(FormOutcome::flash(link(page, &fields), text))
 }

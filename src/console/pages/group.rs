@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use hearth_base::jid::BareJid;
 use hearth_base::scopes::Area;
-use hearth_service::groups::Description;
+use hearth_service::groups::GroupInput;
 use hearth_service::pagination::FieldType;
 use hearth_state::Item;
 use hearth_state::affiliations::Affiliate;
@@ -12,12 +12,12 @@ use hearth_state::groups::{Group, Role};
 use maud::{Markup, html};
 use serde_json::Value;
 
-use super::{Done, Shown};
+use super::{FormOutcome, PageContent};
 use super::{audit, ldap_managed, shared_groups};
 use crate::server::edit_conflict;
 use crate::server::fields::link;
 use crate::server::request::Call;
-use crate::ui::errors::{Fault, Result};
+use crate::ui::errors::{PageError, Result};
 use crate::ui::format::{count, number, time};
 use crate::ui::listing::{Fields, Listing, Row};
 
@@ -44,58 +44,61 @@ fn title(role: Role) -> &'static str {
     }
 }
 
-fn named(call: &Call) -> Result<(&str, &Arc<Group>)> {
+fn requested_group(call: &Call) -> Result<(&str, &Arc<Group>)> {
     let name = call.query.get("name");
     let group = call.state.groups.get(name);
-    Ok((name, group.ok_or_else(|| Fault::missing("group", name))?))
+    Ok((
+        name,
+        group.ok_or_else(|| PageError::not_found("group", name))?,
+    ))
 }
 
-pub async fn show(call: &Call) -> Result<Shown> {
-    let (name, group) = named(call)?;
+pub async fn show(call: &Call) -> Result<PageContent> {
+    let (name, group) = requested_group(call)?;
     let entry = ldap_managed::group(call, name);
     let may_delete =
-        call.may_send("group", "delete") && entry.is_none_or(|entry| entry.gone.is_some());
+        call.may_send("group", "delete") && entry.is_none_or(|entry| entry.missing_since.is_some());
     if call.query.get("do") == "delete" && may_delete {
-        return Ok(deletion(call, name, group));
+        return Ok(confirm_deletion(call, name, group));
     }
     let main = html! {
         h1 { (name) " " small { (count(group.len(), "member", "members")) (ldap_managed::group_tag(call, name)) } }
         @if let Some(entry) = entry {
             dl.facts {
                 div { dt { "Directory entry" } dd.mono { (entry.dn) } }
-                @if let Some(gone) = entry.gone { div { dt { "Removed from the directory" } dd { (time(gone)) } } }
+                @if let Some(gone) = entry.missing_since { div { dt { "Removed from the directory" } dd { (time(gone)) } } }
             }
             p.quiet { "Name, description and members are managed in the directory." }
         }
-        (people(call, name, group).await)
+        (members(call, name, group).await)
         @if call.may_send("group", "edit") {
             h2 { "Settings" @if may_delete { a href=(link("group", &[("name", name), ("do", "delete")])) { "Delete the group…" } } }
             (settings(call, name, group))
         } @else { p { (group.description.as_deref().unwrap_or_default()) } }
-        @if call.may_read(Area::Audit) { h2 { "History" } (audit::about(call, name).await?) }
+        @if call.may_read(Area::Audit) { h2 { "History" } (audit::history_of(call, name).await?) }
     };
-    Ok(Shown::new(format!("{name} · Groups"), main))
+    Ok(PageContent::new(format!("{name} · Groups"), main))
 }
 
 fn settings(call: &Call, name: &str, group: &Group) -> Markup {
     html! {
         form.form method="post" action="group" {
-            (call.hidden("edit"))
-            (edit_conflict::mark(call, &Item::Group(name.to_owned()), &described(group)))
+            (call.hidden_fields("edit"))
+            (edit_conflict::version_field(call, &Item::Group(name.to_owned()), &describe(group)))
             input type="hidden" name="name" value=(name);
             label for="about" { "Description" }
-            input id="about" name="about" value=(call.filled("about", group.description.as_deref().unwrap_or_default())) maxlength="255" autocomplete="off" readonly[ldap_managed::group(call, name).is_some()];
+            input id="about" name="about" value=(call.field_value("about", group.description.as_deref().unwrap_or_default())) maxlength="255" autocomplete="off" readonly[ldap_managed::group(call, name).is_some()];
             (shared_groups::fields(call, name, group))
             (call.button("main", "Save"))
         }
     }
 }
 
-async fn people(call: &Call, name: &str, group: &Group) -> Markup {
+async fn members(call: &Call, name: &str, group: &Group) -> Markup {
     let rows = |after: &str, _| {
         let after = BareJid::parse(after).ok();
-        let people = group.roles();
-        people.map(move |(jid, role)| (Some(jid) > after.as_ref()).then_some((jid, role)))
+        let members = group.roles();
+        members.map(move |(jid, role)| (Some(jid) > after.as_ref()).then_some((jid, role)))
     };
     let listing = Listing::read(call, "group", rows).await;
     let is_local = ldap_managed::group(call, name).is_none();
@@ -110,12 +113,12 @@ async fn people(call: &Call, name: &str, group: &Group) -> Markup {
                         td { (call.anchor(&link("user", &[("name", jid.node().unwrap_or_default())]), jid.as_str())) }
                         td { (user.and_then(|user| user.name.as_deref()).unwrap_or_default()) }
                         td { (title(*role)) }
-                        @if is_local { td { (call.act("group", "remove", &[("name", name), ("user", jid)], "Remove")) } }
+                        @if is_local { td { (call.action_button("group", "remove", &[("name", name), ("user", jid)], "Remove")) } }
                     }
                 } }
             } }
         }
-        (listing.more(call))
+        (listing.pagination(call))
         @if is_local {
             (call.form("tools", "group", "add", html! {
                 input type="hidden" name="name" value=(name);
@@ -126,12 +129,12 @@ async fn people(call: &Call, name: &str, group: &Group) -> Markup {
     }
 }
 
-fn described(group: &Group) -> String {
+fn describe(group: &Group) -> String {
     let about = group.description.as_deref().unwrap_or_default();
-    format!("Description: {about}\n{}", shared_groups::described(group))
+    format!("Description: {about}\n{}", shared_groups::describe(group))
 }
 
-fn deletion(call: &Call, name: &str, group: &Group) -> Shown {
+fn confirm_deletion(call: &Call, name: &str, group: &Group) -> PageContent {
     let affiliate = Affiliate::Group(name.to_owned());
     let rooms = call.state.rooms.of(&affiliate).count();
     let main = html! {
@@ -143,7 +146,7 @@ fn deletion(call: &Call, name: &str, group: &Group) -> Shown {
             li { "its affiliations to " (number(rooms as u64)) " rooms" }
         }
         form.form method="post" action="group" {
-            (call.hidden("delete"))
+            (call.hidden_fields("delete"))
             input type="hidden" name="name" value=(name);
             label for="typed" { "Type " b { (name) } " to confirm" }
             input id="typed" name="typed" required autofocus autocomplete="off" spellcheck="false";
@@ -151,10 +154,10 @@ fn deletion(call: &Call, name: &str, group: &Group) -> Shown {
             a.button href=(link("group", &[("name", name)])) { "Cancel" }
         }
     };
-    Shown::new(format!("Delete {name}"), main)
+    PageContent::new(format!("Delete {name}"), main)
 }
 
-pub async fn act(call: &Call) -> Result<Done> {
+pub async fn act(call: &Call) -> Result<FormOutcome> {
     let (name, user) = (call.form.get("name"), call.form.get("user"));
     let (page, caller) = (link("group", &[("name", name)]), call.caller());
     let about = [("name", name), ("user", user)];
@@ -163,16 +166,16 @@ pub async fn act(call: &Call) -> Result<Done> {
             call.service()
                 .join_groups(&caller, user, vec![name.to_owned()])
                 .await?;
-            Ok(Done::said(page, format!("{user} is in the group."))
-                .or_undo("Undo", "group", "remove", &about))
+            Ok(FormOutcome::flash(page, format!("{user} is in the group."))
+                .with_undo("Undo", "group", "remove", &about))
         }
         "remove" => {
             call.service()
                 .leave_groups(&caller, user, vec![name.to_owned()])
                 .await?;
             Ok(
-                Done::said(page, format!("{user} is no longer in the group."))
-                    .or_undo("Undo", "group", "add", &about),
+                FormOutcome::flash(page, format!("{user} is no longer in the group."))
+                    .with_undo("Undo", "group", "add", &about),
             )
         }
         "edit" => {
@@ -184,29 +187,32 @@ pub async fn act(call: &Call) -> Result<Done> {
                 }
                 _ => Some(call.form.get("about")),
             };
-            let group = Description {
+            let group = GroupInput {
                 description: description.map(str::to_owned),
                 shared: call.form.has("shared"),
                 sharing: Some(shared_groups::read(call)),
-                ..Description::default()
+                ..GroupInput::default()
             };
             call.service()
                 .update_group(&caller, name.to_owned(), group)
                 .await?;
-            Ok(Done::said(page, format!("The group {name} is saved.")))
+            Ok(FormOutcome::flash(
+                page,
+                format!("The group {name} is saved."),
+            ))
         }
-        "delete" if call.form.get("typed").trim() != name.trim() => Err(Fault::wrong(format!(
-            "The name that you typed is not {name}."
-        ))),
+        "delete" if call.form.get("typed").trim() != name.trim() => Err(PageError::invalid(
+            format!("The name that you typed is not {name}."),
+        )),
         "delete" => {
             call.service()
                 .delete_group(&caller, name.to_owned())
                 .await?;
-            Ok(Done::said(
+            Ok(FormOutcome::flash(
                 "groups",
                 format!("The group {name} is deleted."),
             ))
         }
-        _ => Err(Fault::unknown_form()),
+        _ => Err(PageError::unknown_form()),
     }
 }

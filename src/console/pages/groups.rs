@@ -2,14 +2,14 @@
 
 use std::sync::Arc;
 
-use hearth_service::groups::Description;
+use hearth_service::groups::GroupInput;
 use hearth_service::pagination::FieldType;
-use hearth_service::users::lookup::Words;
+use hearth_service::users::lookup::SearchTerms;
 use hearth_state::groups::Group;
 use maud::html;
 use serde_json::Value;
 
-use super::{Done, Shown};
+use super::{FormOutcome, PageContent};
 use super::{ldap_managed, shared_groups};
 use crate::server::fields::link;
 use crate::server::request::Call;
@@ -40,14 +40,14 @@ impl Row for (&Arc<str>, &Arc<Group>) {
     }
 }
 
-pub async fn show(call: &Call) -> Result<Shown> {
+pub async fn show(call: &Call) -> Result<PageContent> {
     let (groups, find) = (&call.state.groups, call.query.get("find"));
     let rows = |after: &str, words| {
-        let words = Words::new(words);
-        let groups = groups.beginning("", after);
+        let words = SearchTerms::new(words);
+        let groups = groups.with_prefix("", after);
         groups.map(move |(name, group)| {
             let texts = [Some(&**name), group.description.as_deref()];
-            words.are_in(texts).then_some((name, group))
+            words.matches_fields(texts).then_some((name, group))
         })
     };
     let listing = Listing::read(call, "groups", rows).await;
@@ -55,7 +55,7 @@ pub async fn show(call: &Call) -> Result<Shown> {
         h1 { (call.value("count", count(groups.len(), "group", "groups"))) }
         div.tools {
             (search(call, "groups", "Part of a name or description"))
-            (listing.news())
+            (listing.new_rows_button())
             @if call.may_open("new-group") { a.button.end href="new-group" { "New group" } }
         }
         @if listing.rows.is_empty() {
@@ -76,39 +76,39 @@ pub async fn show(call: &Call) -> Result<Shown> {
                 } }
             } }
         }
-        (listing.more(call))
+        (listing.pagination(call))
     };
-    Ok(Shown::new("Groups", main))
+    Ok(PageContent::new("Groups", main))
 }
 
-pub async fn new(call: &Call) -> Result<Shown> {
+pub async fn new(call: &Call) -> Result<PageContent> {
     let main = html! {
         h1 { "New group" }
         form.form method="post" action="new-group" {
-            (call.hidden("create"))
+            (call.hidden_fields("create"))
             label for="name" { "Name" }
-            input id="name" name="name" value=(call.filled("name", "")) required autofocus maxlength="50" autocomplete="off";
+            input id="name" name="name" value=(call.field_value("name", "")) required autofocus maxlength="50" autocomplete="off";
             label for="about" { "Description" }
-            input id="about" name="about" value=(call.filled("about", "")) maxlength="255" autocomplete="off";
+            input id="about" name="about" value=(call.field_value("about", "")) maxlength="255" autocomplete="off";
             (shared_groups::fields(call, "", &Group::default()))
             (call.button("main", "Create the group"))
         }
     };
-    Ok(Shown::new("New group", main))
+    Ok(PageContent::new("New group", main))
 }
 
-pub async fn create(call: &Call) -> Result<Done> {
+pub async fn create(call: &Call) -> Result<FormOutcome> {
     let name = call.form.get("name").to_owned();
-    let group = Description {
+    let group = GroupInput {
         description: Some(call.form.get("about").to_owned()),
         shared: call.form.has("shared"),
         sharing: Some(shared_groups::read(call)),
-        ..Description::default()
+        ..GroupInput::default()
     };
     call.service()
         .create_group(&call.caller(), name.clone(), group)
         .await?;
-    Ok(Done::said(
+    Ok(FormOutcome::flash(
         link("group", &[("name", &name)]),
         format!("The group {name} was created. You can add members now."),
     ))

@@ -2,7 +2,7 @@
 
 use hearth_base::telemetry::health::{Check, Severity};
 use hearth_service::cluster::health_report::Problem;
-use hearth_service::cluster::restart::{self, Candidate, Obstacle};
+use hearth_service::cluster::restart::{self, Candidate, RestartBlocker};
 use hearth_service::cluster::{MemberStatus, Overview};
 use maud::{Markup, html};
 
@@ -16,7 +16,7 @@ pub fn name(member: &MemberStatus) -> String {
 }
 
 /// Adds the port to the names of nodes that share a host.
-pub fn tell_apart(overview: &mut Overview) {
+pub fn disambiguate_names(overview: &mut Overview) {
     let names = overview.names();
     for (member, name) in overview.members.iter_mut().zip(names) {
         member.host = Some(name);
@@ -82,9 +82,9 @@ pub fn next_to_restart(overview: &Overview) -> Result<&MemberStatus, String> {
         );
     }
     let candidate = |member: &MemberStatus| Candidate {
-        place: member.place.and_then(|place| u64::try_from(place).ok()),
+        seniority: member.seniority.and_then(|place| u64::try_from(place).ok()),
         voter: member.voter,
-        answers: member.report.is_some(),
+        reachable: member.report.is_some(),
         draining: member.report.as_ref().is_some_and(|own| own.draining),
         lag: member.report.as_ref().map_or(0, |own| own.lag),
         awaits_files: member
@@ -96,12 +96,12 @@ pub fn next_to_restart(overview: &Overview) -> Result<&MemberStatus, String> {
     let candidates: Vec<Candidate> = members.iter().map(candidate).collect();
     match restart::next(&candidates, overview.leader.is_some()) {
         Ok(at) => Ok(&members[at]),
-        Err(Obstacle::Node(at, why)) => {
+        Err(RestartBlocker::Node(at, reason)) => {
             let name = name(&members[at]);
-            Err(format!("None: {name} {why}. Wait until it is healthy."))
+            Err(format!("None: {name} {reason}. Wait until it is healthy."))
         }
-        Err(Obstacle::NoLeader) => Err("None: the cluster has no leader.".into()),
-        Err(Obstacle::FewVoters(_)) => Err(
+        Err(RestartBlocker::NoLeader) => Err("None: the cluster has no leader.".into()),
+        Err(RestartBlocker::TooFewVoters(_)) => Err(
             "None without an interruption: with fewer than three voting nodes, all must run."
                 .into(),
         ),

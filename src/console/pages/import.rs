@@ -10,32 +10,32 @@ use std::time::{Duration, Instant};
 use actix_web::http::{Method, StatusCode};
 use actix_web::web::Payload;
 use actix_web::{HttpRequest, HttpResponse};
-use hearth_migrate::{Dump, Options, Problem, Report, SecurityFile};
+use hearth_migrate::{Dump, DumpError, Options, Report, SecurityFile};
 use hearth_service::Caller;
-use hearth_service::import::{Done as Tallies, Import};
+use hearth_service::import::{Import, ImportResult as Tallies};
 use maud::{Markup, html};
 use tokio::runtime::Handle;
 
 use super::import_report;
-use super::{Done, Shown};
+use super::{FormOutcome, PageContent};
 use crate::Console;
 use crate::server::cookies::{Cookie, is_signed, sign};
 use crate::server::headers;
 use crate::server::multipart::receive;
 use crate::server::request::Call;
 use crate::server::router::Client;
-use crate::ui::errors::{Fault, Result};
+use crate::ui::errors::{PageError, Result};
 use crate::ui::layout;
 
-const BEGUN: &str = "The import was started.";
-const READING: &str = "reading the dump";
+const STARTED_MESSAGE: &str = "The import was started.";
+const READING_MESSAGE: &str = "reading the dump";
 /// The purpose string for signing the token of the login that started the import.
-const STARTER: &str = "import";
+const STARTER_PURPOSE: &str = "import";
 /// How long that login can still see the outcome after it has ended.
 const OUTCOME_GRACE: Duration = Duration::from_secs(600);
 
 /// The state of the import on this node.
-pub struct Moving {
+pub struct ImportState {
     /// The runtime on which the import thread submits its batches.
     runtime: Handle,
     step: Mutex<Step>,
@@ -45,13 +45,13 @@ pub struct Moving {
 
 #[derive(Clone)]
 enum Step {
-    Nothing,
+    Idle,
     /// A dump was uploaded and analyzed.
-    Read(Arc<Upload>, Arc<Report>),
+    Previewed(Arc<Upload>, Arc<Report>),
     /// The current activity, and what has been imported so far.
-    Runs(String, Arc<Tallies>),
+    Running(String, Arc<Tallies>),
     /// The outcome or error, and when the import ended.
-    Over(Arc<std::result::Result<Tallies, String>>, Instant),
+    Finished(Arc<std::result::Result<Tallies, String>>, Instant),
 }
 
 /// An uploaded dump. Its temporary file is deleted on drop.
@@ -61,12 +61,12 @@ struct Upload {
     options: Options,
 }
 
-impl Moving {
+impl ImportState {
     /// Must be called within a Tokio runtime.
     pub fn new() -> Self {
         Self {
             runtime: Handle::current(),
-            step: Mutex::new(Step::Nothing),
+            step: Mutex::new(Step::Idle),
             starter: Mutex::default(),
         }
     }
@@ -88,7 +88,7 @@ impl Moving {
 
     fn is_starter(&self, token: &str) -> bool {
         let signature = self.starter.lock().unwrap_or_else(PoisonError::into_inner);
-        is_signed(token, STARTER, "", &signature)
+        is_signed(token, STARTER_PURPOSE, "", &signature)
     }
 
     /// Revokes the token's access to the status page on logout.
@@ -108,10 +108,10 @@ impl Moving {
         let step = self.step();
         let mut response = headers::response(StatusCode::OK);
         match &step {
-            Step::Runs(..) => {
+            Step::Running(..) => {
                 response.insert_header(("refresh", "2"));
             }
-            Step::Over(_, at) if at.elapsed() < OUTCOME_GRACE => {}
+            Step::Finished(_, at) if at.elapsed() < OUTCOME_GRACE => {}
             _ => return None,
         }
         let body = html! {
@@ -135,7 +135,7 @@ impl Upload {
         // The file is unlinked, so it is reopened through its descriptor.
         let path = PathBuf::from(format!("/proc/self/fd/{}", self.file.as_raw_fd()));
         let dump = Dump::read(&path, self.options.clone(), &|file| Box::new(file));
-        let named = |error: Problem| {
+        let named = |error: DumpError| {
             error
                 .to_string()
                 .replace(&*path.to_string_lossy(), &self.name)
@@ -145,24 +145,30 @@ impl Upload {
 
     fn import(&self, console: &Console, caller: &Caller) -> std::result::Result<Tallies, String> {
         let dump = self.dump()?;
-        let (total, moving) = (dump.messages, &console.moving);
+        let (total, moving) = (dump.messages, &console.import);
         let mut import = Import {
             id: dump.id,
             replaces: false,
-            before: 0,
+            message_offset: 0,
         };
         let mut so_far = Tallies::default();
         let mut send = |batch: hearth_migrate::Batch| {
-            import.before = batch.before;
-            moving.set(Step::Runs(batch.progress(total), Arc::new(so_far.clone())));
-            let taken = console
+            import.message_offset = batch.before;
+            moving.set(Step::Running(
+                batch.progress(total),
+                Arc::new(so_far.clone()),
+            ));
+            let tallies = console
                 .service
                 .import(caller, &mut import, batch.lines, || ());
-            let taken = moving.runtime.block_on(taken);
-            let taken = taken.map_err(|error| Problem::Taker(Box::new(error)))?;
-            so_far.merge(taken.clone());
-            moving.set(Step::Runs(READING.into(), Arc::new(so_far.clone())));
-            Ok(taken)
+            let tallies = moving.runtime.block_on(tallies);
+            let tallies = tallies.map_err(|error| DumpError::Sink(Box::new(error)))?;
+            so_far.merge(tallies.clone());
+            moving.set(Step::Running(
+                READING_MESSAGE.into(),
+                Arc::new(so_far.clone()),
+            ));
+            Ok(tallies)
         };
         let done = dump.deliver(self.name.clone(), &|file| Box::new(file), &mut send);
         done.map_err(|error| error.to_string())
@@ -177,34 +183,34 @@ pub fn section() -> Markup {
     }
 }
 
-pub async fn show(call: &Call) -> Result<Shown> {
-    let main = match call.console.moving.step() {
-        Step::Nothing => choose(call),
-        Step::Over(..) if call.query.has("again") => choose(call),
-        Step::Read(upload, report) => html! {
+pub async fn show(call: &Call) -> Result<PageContent> {
+    let main = match call.console.import.step() {
+        Step::Idle => upload_form(call),
+        Step::Finished(..) if call.query.has("again") => upload_form(call),
+        Step::Previewed(upload, report) => html! {
             h1 { (upload.name) }
             (import_report::report(&report))
             @if report.is_undecided() { p { "You can still import it, with the limitations above." } }
-            (own_password(call))
+            (password_warning(call))
             div.tools {
                 (call.form("act", "import", "import", call.button("main", "Import")))
-                (call.act("import", "forget", &[], "Choose another file"))
+                (call.action_button("import", "forget", &[], "Choose another file"))
             }
         },
-        step @ (Step::Runs(..) | Step::Over(..)) => html! {
+        step @ (Step::Running(..) | Step::Finished(..)) => html! {
             h1 { "Import" }
             (call.block("moving", running(&step)))
         },
     };
-    Ok(Shown::new("Import", main))
+    Ok(PageContent::new("Import", main))
 }
 
-fn choose(call: &Call) -> Markup {
+fn upload_form(call: &Call) -> Markup {
     html! {
         h1 { "Import from Openfire" }
         p { "This reads a dump of Openfire’s database, made with " code { "pg_dump" } " or " code { "mysqldump" } ", and shows what would be imported. Nothing is changed yet." }
         form.form method="post" action="import" enctype="multipart/form-data" {
-            (call.hidden("upload"))
+            (call.hidden_fields("upload"))
             label for="security" { "conf/security.xml of Openfire" }
             input id="security" name="security" type="file" accept=".xml";
             p.hint { "Newer installations need it to decrypt passwords. Without it, accounts keep their existing SCRAM credentials." }
@@ -215,16 +221,16 @@ fn choose(call: &Call) -> Markup {
             }
             label for="dump" { "Dump" }
             input id="dump" name="dump" type="file" required;
-            (own_password(call))
+            (password_warning(call))
             (call.button("main", "Upload the dump"))
         }
     }
 }
 
 /// Warns the `admin` user that the import replaces their password and logs them out.
-fn own_password(call: &Call) -> Markup {
+fn password_warning(call: &Call) -> Markup {
     html! {
-        @if call.viewer.who.name.as_str() == "admin" {
+        @if call.viewer.operator.name.as_str() == "admin" {
             p { "An import gives the account " code { "admin" } " the password that it has in Openfire. Log in again with that one." }
         }
     }
@@ -239,7 +245,7 @@ fn own_name(call: &Call) -> String {
 fn running(step: &Step) -> Markup {
     html! {
         (status(step))
-        @if matches!(step, Step::Over(..)) {
+        @if matches!(step, Step::Finished(..)) {
             p { a href="users" { "View users" } " · " a href="import?again=yes" { "Import again" } }
         }
     }
@@ -247,33 +253,36 @@ fn running(step: &Step) -> Markup {
 
 fn status(step: &Step) -> Markup {
     match step {
-        Step::Runs(text, so_far) => html! {
+        Step::Running(text, so_far) => html! {
             p { "The import is running: " (text) "…" }
             @if !so_far.kinds.is_empty() { (import_report::outcome(so_far)) }
         },
-        Step::Over(done, _) => match &**done {
+        Step::Finished(done, _) => match &**done {
             Ok(done) => html! { p { "The import has finished." } (import_report::outcome(done)) },
             Err(error) => {
                 html! { p { "The import has failed: " (error) ". Import the same file again to continue." } }
             }
         },
-        Step::Nothing | Step::Read(..) => html! {},
+        Step::Idle | Step::Previewed(..) => html! {},
     }
 }
 
-pub async fn act(call: &Call) -> Result<Done> {
-    let moving = &call.console.moving;
+pub async fn act(call: &Call) -> Result<FormOutcome> {
+    let moving = &call.console.import;
     match (call.form.get("do"), moving.step()) {
-        (_, Step::Runs(..)) => Err(Fault::wrong("An import is running.")),
+        (_, Step::Running(..)) => Err(PageError::invalid("An import is running.")),
         ("forget", _) => {
-            moving.set(Step::Nothing);
-            Ok(Done::said("import", "The uploaded file was discarded."))
+            moving.set(Step::Idle);
+            Ok(FormOutcome::flash(
+                "import",
+                "The uploaded file was discarded.",
+            ))
         }
-        ("import", Step::Read(upload, _)) => {
-            begin(call, upload)?;
-            Ok(Done::said("import", BEGUN))
+        ("import", Step::Previewed(upload, _)) => {
+            start_import(call, upload)?;
+            Ok(FormOutcome::flash("import", STARTED_MESSAGE))
         }
-        _ => Err(Fault::wrong(format!(
+        _ => Err(PageError::invalid(format!(
             "No dump was uploaded to this node, {}. Open the console on the node that received it, or upload it again.",
             own_name(call)
         ))),
@@ -281,45 +290,51 @@ pub async fn act(call: &Call) -> Result<Done> {
 }
 
 /// Starts the import on a detached thread: it may take hours, and must not block shutdown.
-fn begin(call: &Call, upload: Arc<Upload>) -> Result<()> {
+fn start_import(call: &Call, upload: Arc<Upload>) -> Result<()> {
     let console = Arc::clone(&call.console);
     let caller = Caller {
-        key: None,
+        idempotency_key: None,
         ..call.caller()
     };
     console
-        .moving
-        .set(Step::Runs(READING.into(), Arc::default()));
+        .import
+        .set(Step::Running(READING_MESSAGE.into(), Arc::default()));
     console
-        .moving
-        .set_starter(sign(&call.viewer.token, STARTER, ""));
+        .import
+        .set_starter(sign(&call.viewer.token, STARTER_PURPOSE, ""));
     let work = move || {
         let done = upload.import(&console, &caller);
         console
-            .moving
-            .set(Step::Over(Arc::new(done), Instant::now()));
+            .import
+            .set(Step::Finished(Arc::new(done), Instant::now()));
     };
-    let begun = thread::Builder::new().name("import".into()).spawn(work);
-    begun.map_err(|error| {
-        call.console.moving.set(Step::Nothing);
-        Fault::wrong(format!("Cannot start the import: {error}."))
+    let spawned = thread::Builder::new().name("import".into()).spawn(work);
+    spawned.map_err(|error| {
+        call.console.import.set(Step::Idle);
+        PageError::invalid(format!("Cannot start the import: {error}."))
     })?;
     Ok(())
 }
 
 /// Handles the dump upload form.
-pub async fn take(call: &mut Call, request: &HttpRequest, payload: Payload) -> Result<Done> {
+pub async fn handle_upload(
+    call: &mut Call,
+    request: &HttpRequest,
+    payload: Payload,
+) -> Result<FormOutcome> {
     call.check_form("import", "upload")?;
     let console = Arc::clone(&call.console);
-    let moving = &console.moving;
-    if matches!(moving.step(), Step::Runs(..)) {
-        return Err(Fault::wrong("An import is running."));
+    let moving = &console.import;
+    if matches!(moving.step(), Step::Running(..)) {
+        return Err(PageError::invalid("An import is running."));
     }
     let (name, file) = receive(call, request, payload, "dump").await?;
     let security = call.form.get("security");
     let security = match security.trim() {
         "" => None,
-        text => Some(SecurityFile::parse(text).map_err(|error| Fault::wrong(error.to_string()))?),
+        text => {
+            Some(SecurityFile::parse(text).map_err(|error| PageError::invalid(error.to_string()))?)
+        }
     };
     let options = Options {
         security,
@@ -335,13 +350,13 @@ pub async fn take(call: &mut Call, request: &HttpRequest, payload: Payload) -> R
     let report = tokio::task::spawn_blocking(move || reading.dump().map(|dump| dump.report));
     let report = report
         .await
-        .map_err(|error| Fault::wrong(error.to_string()))?;
-    let mut report = report.map_err(|error| Fault::wrong(format!("{error}.")))?;
+        .map_err(|error| PageError::invalid(error.to_string()))?;
+    let mut report = report.map_err(|error| PageError::invalid(format!("{error}.")))?;
     report.apply_remedies(|key| call.state.properties.value(key).map(str::to_owned));
     if call.form.has("now") && !report.is_undecided() {
-        begin(call, upload)?;
-        return Ok(Done::said("import", BEGUN));
+        start_import(call, upload)?;
+        return Ok(FormOutcome::flash("import", STARTED_MESSAGE));
     }
-    moving.set(Step::Read(upload, Arc::new(report)));
-    Ok(Done::said("import", "Nothing is changed yet."))
+    moving.set(Step::Previewed(upload, Arc::new(report)));
+    Ok(FormOutcome::flash("import", "Nothing is changed yet."))
 }

@@ -1,7 +1,7 @@
 //! Renders the preview and the outcome of an import.
 
 use hearth_migrate::{Lines, Report, Section};
-use hearth_service::import::{Done, Tally};
+use hearth_service::import::{ImportResult, Tally};
 use maud::{Markup, html};
 
 use crate::ui::format::{count, number};
@@ -26,7 +26,7 @@ fn table(section: &Section) -> Markup {
             Lines::Notes { shown, more } => {
                 div.scroll { table {
                     thead { tr { th { "Item" } th { "Reason" } } }
-                    tbody { @for (what, why) in shown { tr { td { b { (what) } } td { (why) } } } }
+                    tbody { @for (what, reason) in shown { tr { td { b { (what) } } td { (reason) } } } }
                 } }
                 @if *more > 0 { p.quiet { "And " (count(*more, "more reason", "more reasons")) ", which " code { "hearth import --check --json" } " shows." } }
             },
@@ -35,7 +35,7 @@ fn table(section: &Section) -> Markup {
 }
 
 /// What was imported.
-pub fn outcome(done: &Done) -> Markup {
+pub fn outcome(done: &ImportResult) -> Markup {
     let kinds = &done.kinds;
     let differing = kinds.iter().flat_map(|(kind, tally)| {
         let names = tally.differing.iter();
@@ -49,9 +49,9 @@ pub fn outcome(done: &Done) -> Markup {
     });
     let refused = kinds.iter().flat_map(|(kind, tally)| {
         let reasons = tally.reasons.iter();
-        reasons.map(move |(name, why)| (kind, name, why.as_str()))
+        reasons.map(move |(name, reason)| (kind, name, reason.as_str()))
     });
-    let odd: Vec<_> = refused.chain(differing).collect();
+    let problems: Vec<_> = refused.chain(differing).collect();
     html! {
         div.scroll { table {
             thead { tr { th { "Type" } @for (_, label) in Tally::default().counts() { th.n { (label) } } } }
@@ -60,11 +60,11 @@ pub fn outcome(done: &Done) -> Markup {
                 @for (count, _) in tally.counts() { td.n { (number(count)) } }
             } } }
         } }
-        @if !odd.is_empty() {
+        @if !problems.is_empty() {
             h2 { "Needs review" }
             div.scroll { table {
                 thead { tr { th { "Type" } th { "Name" } th { "Reason" } } }
-                tbody { @for (kind, name, why) in odd { tr { td { (kind) } td { b { (name) } } td { (why) } } } }
+                tbody { @for (kind, name, reason) in problems { tr { td { (kind) } td { b { (name) } } td { (reason) } } } }
             } }
         }
     }

@@ -2,16 +2,16 @@
 
 use std::sync::Arc;
 
-use hearth_service::jobs::is_seen;
+use hearth_service::jobs::is_visible;
 use hearth_state::jobs::{Failure, Job, Phase};
 use maud::{Markup, html};
 use serde_json::Value;
 
-use super::{Done, Shown};
+use super::{FormOutcome, PageContent};
 use crate::server::fields::link;
 use crate::server::request::Call;
-use crate::ui::confirm::Question;
-use crate::ui::errors::{Fault, Result};
+use crate::ui::confirm::Confirmation;
+use crate::ui::errors::{PageError, Result};
 use crate::ui::format::{id, number, time};
 use crate::ui::listing::{Fields, Listing, Row};
 
@@ -36,14 +36,14 @@ pub fn section() -> Markup {
     }
 }
 
-pub async fn show(call: &Call) -> Result<Shown> {
+pub async fn show(call: &Call) -> Result<PageContent> {
     let name = call.query.get("name");
     if !name.is_empty() {
-        return failures(call, named(call, name)?).await;
+        return failures(call, visible_job(call, name)?).await;
     }
     let caller = call.caller();
     let jobs = call.state.jobs.iter();
-    let mut jobs: Vec<_> = jobs.filter(|(_, job)| is_seen(job, &caller)).collect();
+    let mut jobs: Vec<_> = jobs.filter(|(_, job)| is_visible(job, &caller)).collect();
     jobs.reverse();
     let main = html! {
         h1 { "Jobs" }
@@ -56,7 +56,7 @@ pub async fn show(call: &Call) -> Result<Shown> {
             } }
         }
     };
-    Ok(Shown::new("Jobs", main))
+    Ok(PageContent::new("Jobs", main))
 }
 
 fn row(call: &Call, job_number: u64, job: &Job) -> Markup {
@@ -69,12 +69,16 @@ fn row(call: &Call, job_number: u64, job: &Job) -> Markup {
         }
     };
     let state = match job.phase {
-        Phase::Arrives => "uploading",
-        Phase::Runs => "running",
+        Phase::Uploading => "uploading",
+        Phase::Running => "running",
         Phase::Done => "done",
         Phase::Stopped => "stopped",
     };
-    let label = if job.is_over() { "Delete" } else { "Stop…" };
+    let label = if job.is_finished() {
+        "Delete"
+    } else {
+        "Stop…"
+    };
     html! {
         tr id=(call.row(id("job", &name))) {
             td { (name) }
@@ -83,17 +87,17 @@ fn row(call: &Call, job_number: u64, job: &Job) -> Markup {
             (call.cell(&id("done", &name), "n", done))
             (call.cell(&id("failed", &name), "n", failed))
             (call.cell(&id("phase", &name), "", state))
-            td { (call.act("jobs", "stop", &[("name", &name)], label)) }
+            td { (call.action_button("jobs", "stop", &[("name", &name)], label)) }
         }
     }
 }
 
 /// The page of a job's failed lines.
-async fn failures(call: &Call, job: u64) -> Result<Shown> {
+async fn failures(call: &Call, job: u64) -> Result<PageContent> {
     let rows = |after: &str, _| {
         let last = after.parse().unwrap_or(0);
         let failures = call.state.jobs.failures(job);
-        failures.map(move |(line, why)| (line > last).then_some((line, why)))
+        failures.map(move |(line, failure)| (line > last).then_some((line, failure)))
     };
     let listing = Listing::read(call, "jobs", rows).await;
     let main = html! {
@@ -101,50 +105,54 @@ async fn failures(call: &Call, job: u64) -> Result<Shown> {
         @if listing.rows.is_empty() { p.empty { "No line has failed." } } @else {
             div.scroll { table {
                 thead { tr { th { "Line" } th { "Reason" } } }
-                tbody { @for (line, why) in &listing.rows { tr {
+                tbody { @for (line, failure) in &listing.rows { tr {
                     td { (number(*line)) }
-                    td { (reason(why)) }
+                    td { (reason(failure)) }
                 } } }
             } }
         }
-        (listing.more(call))
+        (listing.pagination(call))
         p { a href="jobs" { "All jobs" } }
     };
-    Ok(Shown::new(format!("Job {job}"), main))
+    Ok(PageContent::new(format!("Job {job}"), main))
 }
 
 fn reason(failure: &Failure) -> String {
     match failure {
         Failure::Refused(refusal) => refusal.to_string(),
-        Failure::Wrong(flaw) => match &flaw.resource {
-            Some(resource) => format!("{}: {resource}", flaw.message),
-            None => flaw.message.clone(),
+        Failure::Invalid(error) => match &error.resource {
+            Some(resource) => format!("{}: {resource}", error.message),
+            None => error.message.clone(),
         },
     }
 }
 
 /// Parses the id of a job that the viewer may see.
-fn named(call: &Call, name: &str) -> Result<u64> {
+fn visible_job(call: &Call, name: &str) -> Result<u64> {
     let caller = call.caller();
     let found = name.parse().ok().filter(|job| {
         let job = call.state.jobs.get(*job);
-        job.is_some_and(|job| is_seen(job, &caller))
+        job.is_some_and(|job| is_visible(job, &caller))
     });
-    found.ok_or_else(|| Fault::missing("job", name))
+    found.ok_or_else(|| PageError::not_found("job", name))
 }
 
-pub async fn act(call: &Call) -> Result<Done> {
+pub async fn act(call: &Call) -> Result<FormOutcome> {
     let name = call.form.get("name");
-    let job = named(call, name)?;
-    let is_over = call.state.jobs.get(job).is_some_and(|job| job.is_over());
-    if !is_over && !call.is_sure() {
-        let question = Question {
-            what: format!("Stop the job {name}"),
-            about: html! { p { "Completed requests are not rolled back. The remaining ones are not executed." } },
+    let job = visible_job(call, name)?;
+    let is_over = call
+        .state
+        .jobs
+        .get(job)
+        .is_some_and(|job| job.is_finished());
+    if !is_over && !call.is_confirmed() {
+        let question = Confirmation {
+            title: format!("Stop the job {name}"),
+            consequences: html! { p { "Completed requests are not rolled back. The remaining ones are not executed." } },
             form: ("jobs", "stop"),
             fields: vec![("name", name)],
             button: "Stop the job",
-            back: "jobs".into(),
+            cancel_url: "jobs".into(),
         };
         return Ok(question.ask(call));
     }
@@ -153,5 +161,5 @@ pub async fn act(call: &Call) -> Result<Done> {
         true => format!("The job {name} was deleted."),
         false => format!("The job {name} was stopped."),
     };
-    Ok(Done::said("jobs", text))
+    Ok(FormOutcome::flash("jobs", text))
 }

@@ -20,7 +20,7 @@ pub fn group<'c>(call: &'c Call, name: &str) -> Option<&'c groups::Entry> {
 pub fn group_tag(call: &Call, name: &str) -> Markup {
     html! {
         @if let Some(entry) = group(call, name) {
-            " " span.tag { @if entry.gone.is_some() { "removed from the directory" } @else { "directory" } }
+            " " span.tag { @if entry.missing_since.is_some() { "removed from the directory" } @else { "directory" } }
         }
     }
 }
@@ -33,8 +33,8 @@ pub fn lock_reason(call: &Call, name: &str) -> String {
         .users
         .get(name)
         .and_then(|user| user.entry.as_ref());
-    let entry = entry.filter(|entry| entry.is_closed() && lockouts.contains(name));
-    let by_directory = entry.map(|entry| match entry.gone {
+    let entry = entry.filter(|entry| entry.is_locked() && lockouts.contains(name));
+    let by_directory = entry.map(|entry| match entry.missing_since {
         Some(_) => "removed from the directory",
         None => "disabled or expired in the directory",
     });

@@ -17,18 +17,22 @@ use crate::server::fields::{Fields, link};
 use crate::server::headers::{html, redirect, response};
 use crate::server::origin;
 use crate::server::request::{Call, VIA};
-use crate::server::router::{Client, problem};
-use crate::ui::errors::Fault;
+use crate::server::router::{Client, error_page};
+use crate::ui::errors::PageError;
 use crate::ui::layout;
 
 /// The maximum size of the login form, in bytes.
-const FORM_MAX: usize = 8 * 1024;
+const MAX_FORM_SIZE: usize = 8 * 1024;
 
 /// Redirects to the login page, which returns to the requested page afterwards.
-pub fn needed(service: &Service, request: &HttpRequest, client: &Client) -> HttpResponse {
+pub fn redirect_to_login(
+    service: &Service,
+    request: &HttpRequest,
+    client: &Client,
+) -> HttpResponse {
     let is_link = request.method() == actix_web::http::Method::GET;
-    if is_link && origin::is_from_elsewhere(service, request) {
-        return again();
+    if is_link && origin::is_cross_site(service, request) {
+        return reload_page();
     }
     if request.path().ends_with("/live") {
         return response(StatusCode::NO_CONTENT).finish(); // 204 stops `EventSource` from reconnecting
@@ -41,13 +45,13 @@ pub fn needed(service: &Service, request: &HttpRequest, client: &Client) -> Http
     } else {
         format!("{name}?{query}")
     };
-    let why = if had_login { "ended" } else { "" };
-    redirect(&link("login", &[("to", &to), ("why", why)])).finish()
+    let reason = if had_login { "ended" } else { "" };
+    redirect(&link("login", &[("to", &to), ("why", reason)])).finish()
 }
 
 /// Reloads the page. A cross-site link does not send the `SameSite=Strict` cookie, but the reload
 /// does.
-fn again() -> HttpResponse {
+fn reload_page() -> HttpResponse {
     let page = "<!doctype html><meta http-equiv=refresh content=0><title>Hearth</title>";
     html(response(StatusCode::OK), page.to_owned())
 }
@@ -94,25 +98,25 @@ fn page(status: StatusCode, theme: &str, to: &str, name: &str, message: Markup) 
 }
 
 /// Handles the login form.
-pub async fn enter(
+pub async fn submit(
     console: &Arc<Console>,
     request: &HttpRequest,
     payload: Payload,
     client: &Client,
 ) -> HttpResponse {
-    if !origin::is_own_form(&console.service, request) {
-        return problem(StatusCode::FORBIDDEN, "This form comes from another site.");
+    if !origin::is_same_origin(&console.service, request) {
+        return error_page(StatusCode::FORBIDDEN, "This form comes from another site.");
     }
-    let patience = console.service.config().limits.request_timeout();
-    let Some(form) = Fields::read(payload, FORM_MAX, patience).await else {
-        return problem(StatusCode::BAD_REQUEST, "This form cannot be read.");
+    let timeout = console.service.config().limits.request_timeout();
+    let Some(form) = Fields::read(payload, MAX_FORM_SIZE, timeout).await else {
+        return error_page(StatusCode::BAD_REQUEST, "This form cannot be read.");
     };
     let theme = Cookie::Theme
         .of(request, client.is_secure)
         .unwrap_or_default();
     match console.log_in(&form, client).await {
         // Always issue a new token, to prevent session fixation.
-        Ok(token) => redirect(own_path(form.get("to")))
+        Ok(token) => redirect(safe_redirect_path(form.get("to")))
             .append_header((
                 header::SET_COOKIE,
                 Cookie::Login.set(&token, client.is_secure, None),
@@ -132,7 +136,7 @@ pub async fn enter(
 }
 
 /// Restricts the redirect after login to console pages, to prevent an open redirect.
-fn own_path(to: &str) -> &str {
+fn safe_redirect_path(to: &str) -> &str {
     let name = to.split('?').next().unwrap_or_default();
     match super::find(name) {
         Some(_) if !to.is_empty() && !to.contains(['\r', '\n']) => to,
@@ -141,10 +145,10 @@ fn own_path(to: &str) -> &str {
 }
 
 impl Console {
-    async fn log_in(&self, form: &Fields, client: &Client) -> Result<String, Fault> {
+    async fn log_in(&self, form: &Fields, client: &Client) -> Result<String, PageError> {
         let (name, password) = (form.get("name").trim(), form.get("password"));
         let (service, address) = (&self.service, client.address);
-        let operator = match service.login_wait(address, Some(name)) {
+        let operator = match service.login_retry_after(address, Some(name)) {
             Some(_) => None,
             None => self.operator(name, password, client).await?,
         };
@@ -152,18 +156,18 @@ impl Console {
             return Err(match service.login_failed(address, Some(name), VIA).await {
                 Some(seconds) => {
                     let text = format!("Too many failed logins. Try again in {seconds} s.");
-                    Fault::new(StatusCode::TOO_MANY_REQUESTS, text)
+                    PageError::new(StatusCode::TOO_MANY_REQUESTS, text)
                 }
                 None => {
                     let text = "Wrong name or password, or this user is not an administrator.";
-                    Fault::new(StatusCode::UNAUTHORIZED, text)
+                    PageError::new(StatusCode::UNAUTHORIZED, text)
                 }
             });
         };
         let caller = Caller::operator(&operator, client.address, VIA);
         let name = operator.name;
         match self.service.begin_login(&caller, name.clone()).await {
-            Err(ServiceError::Unavailable(_)) => Ok(self.begin_alone(name)?),
+            Err(ServiceError::Unavailable(_)) => Ok(self.begin_local_login(name)?),
             begun => Ok(begun?),
         }
     }
@@ -173,7 +177,7 @@ impl Console {
         name: &str,
         password: &str,
         client: &Client,
-    ) -> Result<Option<Operator>, Fault> {
+    ) -> Result<Option<Operator>, PageError> {
         let state = match self.service.read().await {
             Ok(state) => state,
             Err(_) => self.service.local(),
@@ -184,17 +188,20 @@ impl Console {
 }
 
 /// Logs out on all nodes.
-pub async fn leave(call: &Call, client: &Client) -> HttpResponse {
-    call.console.end_alone(&call.viewer.token);
-    call.console.moving.forget_login(&call.viewer.token);
+pub async fn log_out(call: &Call, client: &Client) -> HttpResponse {
+    call.console.end_local_login(&call.viewer.token);
+    call.console.import.forget_login(&call.viewer.token);
     let ended = call
         .service()
         .end_login(&call.caller(), &call.viewer.token)
         .await;
     if let Err(error) = ended
-        && call.viewer.reads_only.is_none()
+        && call.viewer.read_only_reason.is_none()
     {
-        return problem(StatusCode::SERVICE_UNAVAILABLE, &Fault::from(error).text);
+        return error_page(
+            StatusCode::SERVICE_UNAVAILABLE,
+            &PageError::from(error).text,
+        );
     }
     redirect("login?why=out")
         .append_header((
@@ -209,7 +216,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn after_the_login_only_a_page_of_the_console_is_shown() {
+    fn login_redirects_only_to_console_pages() {
         for (to, path) in [
             ("cluster", "cluster"),
             ("cluster?x=1", "cluster?x=1"),
@@ -219,7 +226,7 @@ mod tests {
             ("cluster/../../x", "./"),
             ("\\\\evil.example", "./"),
         ] {
-            assert_eq!(own_path(to), path, "{to}");
+            assert_eq!(safe_redirect_path(to), path, "{to}");
         }
     }
 }

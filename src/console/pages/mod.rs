@@ -47,51 +47,51 @@ use hearth_base::scopes::Area::{
 };
 use maud::Markup;
 
-use super::server::permission::Need::{Everything, Nothing};
-use super::server::permission::{Need, read, write};
+use super::server::permission::RequiredPermission::{Administrator, Nothing};
+use super::server::permission::{RequiredPermission, read, write};
 use super::server::request::Call;
 use super::ui::errors::Result;
 
 /// A page's title and content, without the shared layout.
-pub struct Shown {
+pub struct PageContent {
     pub title: String,
     pub main: Markup,
     /// A page to redirect to instead.
-    pub instead: Option<String>,
+    pub redirect_to: Option<String>,
 }
 
-impl Shown {
+impl PageContent {
     pub fn new(title: impl Into<String>, main: Markup) -> Self {
         Self {
             title: title.into(),
             main,
-            instead: None,
+            redirect_to: None,
         }
     }
 
-    pub fn elsewhere(page: String) -> Self {
+    pub fn redirect(page: String) -> Self {
         Self {
-            instead: Some(page),
+            redirect_to: Some(page),
             ..Self::new("", Markup::default())
         }
     }
 }
 
 /// The outcome of a form submission.
-pub enum Done {
+pub enum FormOutcome {
     /// The action was executed. Redirects to `to`, which shows `text` as a flash message.
-    Said {
+    Redirect {
         to: String,
         text: String,
         undo: Option<Undo>,
     },
     /// Shows a page directly, typically a confirmation prompt.
-    Asks(Shown),
+    Render(PageContent),
 }
 
-impl Done {
-    pub fn said(to: impl Into<String>, text: impl Into<String>) -> Self {
-        Self::Said {
+impl FormOutcome {
+    pub fn flash(to: impl Into<String>, text: impl Into<String>) -> Self {
+        Self::Redirect {
             to: to.into(),
             text: text.into(),
             undo: None,
@@ -99,8 +99,8 @@ impl Done {
     }
 
     #[must_use]
-    pub fn or_undo(self, label: &str, page: &str, action: &str, fields: &[(&str, &str)]) -> Self {
-        let Self::Said { to, text, .. } = self else {
+    pub fn with_undo(self, label: &str, page: &str, action: &str, fields: &[(&str, &str)]) -> Self {
+        let Self::Redirect { to, text, .. } = self else {
             return self;
         };
         let fields = fields
@@ -112,7 +112,7 @@ impl Done {
             action: action.to_owned(),
             fields: fields.collect(),
         });
-        Self::Said { to, text, undo }
+        Self::Redirect { to, text, undo }
     }
 }
 
@@ -125,9 +125,10 @@ pub struct Undo {
     pub fields: Vec<(String, String)>,
 }
 
-type Show = for<'c> fn(&'c Call) -> LocalBoxFuture<'c, Result<Shown>>;
-type Act = for<'c> fn(&'c Call) -> LocalBoxFuture<'c, Result<Done>>;
-type Take = for<'c> fn(&'c mut Call, &'c HttpRequest, Payload) -> LocalBoxFuture<'c, Result<Done>>;
+type ShowHandler = for<'c> fn(&'c Call) -> LocalBoxFuture<'c, Result<PageContent>>;
+type FormHandler = for<'c> fn(&'c Call) -> LocalBoxFuture<'c, Result<FormOutcome>>;
+type UploadHandler =
+    for<'c> fn(&'c mut Call, &'c HttpRequest, Payload) -> LocalBoxFuture<'c, Result<FormOutcome>>;
 
 pub struct Page {
     /// The path relative to the console.
@@ -135,17 +136,17 @@ pub struct Page {
     /// The navigation entry that the page belongs to.
     pub tab: &'static str,
     /// The permission that a delegated administrator needs to see the page.
-    pub needs: Need,
-    show: Show,
-    pub act: Option<Act>,
+    pub needs: RequiredPermission,
+    show: ShowHandler,
+    pub act: Option<FormHandler>,
     /// Handles a form with a file upload.
-    pub take: Option<Take>,
+    pub take: Option<UploadHandler>,
 }
 
 impl Page {
     /// # Errors
     /// The page's subject does not exist, or the viewer may not see it.
-    pub async fn show(&self, call: &Call) -> Result<Shown> {
+    pub async fn show(&self, call: &Call) -> Result<PageContent> {
         call.check(self.needs)?;
         (self.show)(call).await
     }
@@ -185,7 +186,7 @@ pub const PAGES: &[Page] = &[
     page!("" in "", Nothing; overview::show),
     page!("cluster" in "cluster", read(Cluster); cluster::show, cluster::act),
     page!("node" in "cluster", read(Cluster); node::show, node::act),
-    page!("import" in "cluster", Everything; import::show, import::act, import::take),
+    page!("import" in "cluster", Administrator; import::show, import::act, import::handle_upload),
     page!("jobs" in "cluster", Nothing; jobs::show, jobs::act),
     page!("sessions" in "sessions", read(Sessions); sessions::show, sessions::act),
     page!("rooms" in "rooms", read(Rooms); rooms::show),
@@ -203,12 +204,12 @@ pub const PAGES: &[Page] = &[
     page!("group" in "groups", read(Groups); group::show, group::act),
     page!("audit" in "audit", read(Audit); audit::show, audit::act),
     page!("settings" in "settings", read(Properties); settings::show),
-    page!("setting" in "settings", read(Properties); settings::one, settings::act),
-    page!("directory" in "settings", Everything; directory::show, directory::act),
+    page!("setting" in "settings", read(Properties); settings::show_one, settings::act),
+    page!("directory" in "settings", Administrator; directory::show, directory::act),
     page!("keys" in "keys", read(Keys); api_keys::show, api_keys::act),
     page!("new-key" in "keys", write(Keys); api_keys::new, api_keys::create),
-    page!("webhooks" in "keys", Everything; webhooks::show, webhooks::act),
-    page!("new-webhook" in "keys", Everything; webhooks::new, webhooks::create),
+    page!("webhooks" in "keys", Administrator; webhooks::show, webhooks::act),
+    page!("new-webhook" in "keys", Administrator; webhooks::new, webhooks::create),
     page!("announce" in "about", write(Messages); announce::show, announce::act),
     page!("about" in "about", Nothing; about::show),
     page!("find" in "find", Nothing; search::show),

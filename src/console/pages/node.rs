@@ -3,28 +3,28 @@
 use hearth_service::cluster::{MemberStatus, Overview};
 use maud::{Markup, html};
 
-use super::cluster::{chosen, state};
+use super::cluster::{selected_node, state};
 use super::health::name;
-use super::{Done, Shown};
+use super::{FormOutcome, PageContent};
 use crate::server::request::Call;
-use crate::ui::errors::{Fault, Result};
+use crate::ui::errors::{PageError, Result};
 use crate::ui::format::{day, number, size, time};
 
-pub async fn show(call: &Call) -> Result<Shown> {
+pub async fn show(call: &Call) -> Result<PageContent> {
     let overview = call.console.overview().await;
     let id = call.query.find("node").unwrap_or(call.query.get("id"));
     let found = overview
         .members
         .iter()
         .find(|member| member.id.to_string() == id);
-    let member = found.ok_or_else(|| Fault::missing("node", id))?;
+    let member = found.ok_or_else(|| PageError::not_found("node", id))?;
     if call.query.get("do") == "remove" && call.may_send("node", "remove") {
-        return Ok(removal(call, member));
+        return Ok(confirm_removal(call, member));
     }
     let warnings = call.service().node_warnings(member.id).await;
     let main = html! {
         h1 { (name(member)) " " small { (call.value("state", state(&overview, member))) } }
-        (call.block("figures", figures(call, member)))
+        (call.block("figures", details(call, member)))
         (actions(call, &overview, member))
         h2 { "Background tasks" }
         (call.block("workers", workers(member)))
@@ -32,20 +32,23 @@ pub async fn show(call: &Call) -> Result<Shown> {
         @match warnings {
             None => p.empty { "The node does not respond." },
             Some(lines) if lines.is_empty() => p.empty { "No warnings since the node started." },
-            Some(lines) => pre { @for line in lines.iter().rev() { (readable(line)) "\n" } },
+            Some(lines) => pre { @for line in lines.iter().rev() { (format_log_line(line)) "\n" } },
         }
     };
-    Ok(Shown::new(format!("{} · Cluster", name(member)), main))
+    Ok(PageContent::new(
+        format!("{} · Cluster", name(member)),
+        main,
+    ))
 }
 
-fn figures(call: &Call, member: &MemberStatus) -> Markup {
+fn details(call: &Call, member: &MemberStatus) -> Markup {
     let up = call.state.nodes.get(member.uuid);
     let report = member.report.as_ref();
     html! {
         dl.facts {
             div { dt { "Address" } dd.mono { (member.address.as_deref().unwrap_or("none (standalone)")) } }
             div { dt { "Up since" } dd { @if let Some(up) = up { (time(up.joined)) } @else { "down" } } }
-            div { dt { "Seniority" } dd { (member.place.map_or_else(|| "–".into(), |place| place.to_string())) } }
+            div { dt { "Seniority" } dd { (member.seniority.map_or_else(|| "–".into(), |place| place.to_string())) } }
             div { dt { "Sessions" } dd { (number(call.state.sessions.len_on(member.uuid) as u64)) } }
             @if let Some(own) = report {
                 div { dt { "Applied" } dd { "entry " (number(own.applied)) } }
@@ -53,7 +56,7 @@ fn figures(call: &Call, member: &MemberStatus) -> Markup {
                 div { dt { "Memory" } dd { (size(own.memory)) } }
                 div { dt { "Disk free" } dd { (size(own.disk[0])) " of " (size(own.disk[1])) } }
                 div { dt { "Version" } dd { (own.version) } }
-                @if let Some(end) = own.certificate_end { div { dt { "TLS certificate expires" } dd { (day(end)) } } }
+                @if let Some(end) = own.certificate_expiry { div { dt { "TLS certificate expires" } dd { (day(end)) } } }
             }
             div { dt { "Id" } dd.mono { (member.id) } }
         }
@@ -90,16 +93,16 @@ fn actions(call: &Call, overview: &Overview, member: &MemberStatus) -> Markup {
     let is_drained = member.report.as_ref().is_some_and(|own| own.draining);
     html! {
         div.tools {
-            @if member.voter && !is_leader && member.report.is_some() { (call.act("node", "lead", &node, "Make leader")) }
-            @if is_leader && overview.members.len() > 1 { (call.act("node", "hand-over", &node, "Transfer leadership")) }
-            @if is_drained { (call.act("node", "undrain", &node, "Undrain")) } @else if member.report.is_some() { (call.act("node", "drain", &node, "Drain for a restart")) }
+            @if member.voter && !is_leader && member.report.is_some() { (call.action_button("node", "lead", &node, "Make leader")) }
+            @if is_leader && overview.members.len() > 1 { (call.action_button("node", "hand-over", &node, "Transfer leadership")) }
+            @if is_drained { (call.action_button("node", "undrain", &node, "Undrain")) } @else if member.report.is_some() { (call.action_button("node", "drain", &node, "Drain for a restart")) }
             @if overview.members.len() > 1 && call.may_send("node", "remove") { a.button.end href={ "node?id=" (id) "&do=remove" } { "Remove from the cluster…" } }
         }
     }
 }
 
 /// Formats a log line for display, since the log may be JSON.
-fn readable(line: &str) -> String {
+fn format_log_line(line: &str) -> String {
     let Ok(serde_json::Value::Object(fields)) = serde_json::from_str(line) else {
         return line.to_owned();
     };
@@ -124,13 +127,13 @@ fn readable(line: &str) -> String {
     )
 }
 
-fn removal(call: &Call, member: &MemberStatus) -> Shown {
+fn confirm_removal(call: &Call, member: &MemberStatus) -> PageContent {
     let (name, id) = (name(member), member.id.to_string());
     let main = html! {
         h1 { "Remove " (name) " from the cluster?" }
         p { "The node cannot rejoin with its data, only as a new node. Its sessions are closed, and it no longer counts towards the quorum." }
         form.form method="post" action="node" {
-            (call.hidden("remove"))
+            (call.hidden_fields("remove"))
             input type="hidden" name="node" value=(id);
             label for="typed" { "Type " b { (name) } " to confirm" }
             input id="typed" name="typed" required autofocus autocomplete="off" spellcheck="false";
@@ -138,52 +141,55 @@ fn removal(call: &Call, member: &MemberStatus) -> Shown {
             a.button href={ "node?id=" (id) } { "Cancel" }
         }
     };
-    Shown::new(format!("Remove {name}"), main)
+    PageContent::new(format!("Remove {name}"), main)
 }
 
-pub async fn act(call: &Call) -> Result<Done> {
-    let node = chosen(call)?;
-    let id = node.ok_or_else(|| Fault::missing("node", ""))?;
+pub async fn act(call: &Call) -> Result<FormOutcome> {
+    let node = selected_node(call)?;
+    let id = node.ok_or_else(|| PageError::not_found("node", ""))?;
     let (page, service, caller) = (format!("node?id={id}"), call.service(), call.caller());
     let overview = call.console.overview().await;
-    let named = overview
+    let node_name = overview
         .members
         .iter()
         .find(|member| member.id == id)
         .map(name);
-    let named = named.ok_or_else(|| Fault::missing("node", &id.to_string()))?;
+    let node_name = node_name.ok_or_else(|| PageError::not_found("node", &id.to_string()))?;
     let done = match call.form.get("do") {
         "lead" => {
             service.transfer_leadership(&caller, node).await?;
-            Done::said(page, format!("{named} is now the leader."))
+            FormOutcome::flash(page, format!("{node_name} is now the leader."))
         }
         "hand-over" => {
             let leader = service.transfer_leadership(&caller, None).await?;
-            Done::said(page, format!("Node {leader} is now the leader."))
+            FormOutcome::flash(page, format!("Node {leader} is now the leader."))
         }
         "drain" => {
             service.drain_node(&caller, node, true).await?;
-            Done::said(
+            FormOutcome::flash(
                 page,
                 format!(
-                    "{named} is drained: load balancers send new requests elsewhere. Restart it now."
+                    "{node_name} is drained: load balancers send new requests elsewhere. Restart it now."
                 ),
             )
         }
         "undrain" => {
             service.drain_node(&caller, node, false).await?;
-            Done::said(page, format!("{named} is back in service."))
+            FormOutcome::flash(page, format!("{node_name} is back in service."))
         }
-        "remove" if call.form.get("typed").trim() != named => {
-            return Err(Fault::wrong(format!(
-                "The name that you typed is not {named}."
+        "remove" if call.form.get("typed").trim() != node_name => {
+            return Err(PageError::invalid(format!(
+                "The name that you typed is not {node_name}."
             )));
         }
         "remove" => {
             service.remove_node(&caller, id, false).await?;
-            Done::said("cluster", format!("{named} is no longer in the cluster."))
+            FormOutcome::flash(
+                "cluster",
+                format!("{node_name} is no longer in the cluster."),
+            )
         }
-        _ => return Err(Fault::unknown_form()),
+        _ => return Err(PageError::unknown_form()),
     };
     call.console.refresh();
     Ok(done)

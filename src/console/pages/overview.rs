@@ -4,9 +4,9 @@ use hearth_base::scopes::Area;
 use hearth_service::audit::Search;
 use maud::{Markup, html};
 
-use super::Shown;
+use super::PageContent;
 use super::health::health;
-use super::permissions::described;
+use super::permissions::describe;
 use super::{audit, cluster};
 use crate::server::history::Sample;
 use crate::server::request::Call;
@@ -15,9 +15,9 @@ use crate::ui::errors::Result;
 use crate::ui::format::{number, time};
 
 /// The number of audit entries shown.
-const ENTRIES: usize = 5;
+const RECENT_ENTRIES: usize = 5;
 
-pub async fn show(call: &Call) -> Result<Shown> {
+pub async fn show(call: &Call) -> Result<PageContent> {
     let overview = match call.may_read(Area::Cluster) {
         true => Some(call.console.overview().await),
         false => None,
@@ -27,7 +27,7 @@ pub async fn show(call: &Call) -> Result<Shown> {
             Some(overview) => (health(call, overview)),
             None => h1 { "Overview" },
         }
-        @if let Some(rights) = &call.viewer.who.rights { p { "You are a delegated administrator: " (described(rights)) "." } }
+        @if let Some(rights) = &call.viewer.operator.permissions { p { "You are a delegated administrator: " (describe(rights)) "." } }
         (figures(call))
         @if let Some(overview) = &overview {
             h2 { "Nodes" a href="cluster#next" { "Next node to restart" } }
@@ -38,19 +38,19 @@ pub async fn show(call: &Call) -> Result<Shown> {
             (last(call).await?)
         }
     };
-    Ok(Shown::new("Overview", main))
+    Ok(PageContent::new("Overview", main))
 }
 
 fn figures(call: &Call) -> Markup {
     let samples = call.console.history.samples();
-    let now = call.console.now();
-    let of = |figure: fn(&Sample) -> u64| {
-        let values = samples.iter().chain([&now]).map(figure).collect::<Vec<_>>();
+    let now = call.console.current_sample();
+    let of = |metric: fn(&Sample) -> u64| {
+        let values = samples.iter().chain([&now]).map(metric).collect::<Vec<_>>();
         let last = number(values.last().copied().unwrap_or(0));
         (last, values)
     };
-    let per_second = |figure: fn(&Sample) -> u64| {
-        let values = rates(&samples, &now, figure);
+    let per_second = |metric: fn(&Sample) -> u64| {
+        let values = rates(&samples, &now, metric);
         let last = values.last().copied().unwrap_or(0);
         let text = match last {
             0 | 100.. => number(last / 10),
@@ -63,7 +63,7 @@ fn figures(call: &Call) -> Markup {
             Area::Sessions,
             "people",
             "users online",
-            of(|sample| sample.people),
+            of(|sample| sample.online_users),
         ),
         (
             Area::Rooms,
@@ -102,10 +102,10 @@ fn figures(call: &Call) -> Markup {
 }
 
 /// A counter's rates, in tenths per second. The last value covers the last 15 to 30 seconds.
-fn rates(samples: &[Sample], now: &Sample, figure: fn(&Sample) -> u64) -> Vec<u64> {
+fn rates(samples: &[Sample], now: &Sample, metric: fn(&Sample) -> u64) -> Vec<u64> {
     let rate = |from: &Sample, to: &Sample| {
         let millis = (to.at.0 - from.at.0).max(1000).unsigned_abs();
-        figure(to).saturating_sub(figure(from)) * 10_000 / millis
+        metric(to).saturating_sub(metric(from)) * 10_000 / millis
     };
     let past = samples.windows(2).map(|pair| rate(&pair[0], &pair[1]));
     let before = samples.iter().rev().nth(1).or(samples.last());
@@ -119,7 +119,7 @@ async fn last(call: &Call) -> Result<Markup> {
     };
     let (entries, _) = call
         .service()
-        .search_audit(&call.state, newest, ENTRIES)
+        .search_audit(&call.state, newest, RECENT_ENTRIES)
         .await?;
     Ok(call.block(
         "done",
@@ -149,7 +149,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_rate_is_that_of_the_last_seconds() {
+    fn the_last_rate_covers_the_most_recent_seconds() {
         let sample = |seconds: i64, index| Sample {
             at: Timestamp(seconds * 1000),
             index,

@@ -8,15 +8,15 @@ use hearth_base::clock::Timestamp;
 use hearth_base::jid::Localpart;
 use hearth_base::scopes::{Area, Scope};
 use hearth_service::auth::credentials::is_admin;
-use hearth_state::permissions::Rights;
+use hearth_state::permissions::Permissions;
 use hearth_state::users::User;
 use maud::{Markup, html};
 
-use super::Done;
-use super::user::not_yourself;
+use super::FormOutcome;
+use super::user::reject_own_account;
 use crate::server::fields::link;
 use crate::server::request::Call;
-use crate::ui::errors::{Fault, Result};
+use crate::ui::errors::{PageError, Result};
 use crate::ui::format::day;
 
 const DAY: Duration = Duration::from_secs(24 * 60 * 60);
@@ -41,12 +41,12 @@ const AREAS: [(Area, &str); Area::ALL.len()] = [
 /// Whether the viewer can change this account. Nobody can change an account that has permissions
 /// they lack.
 pub fn may_change(call: &Call, name: &Localpart, user: &User) -> bool {
-    let covers = |own: &Arc<Rights>| {
-        let theirs = user.rights.as_deref();
+    let covers = |own: &Arc<Permissions>| {
+        let theirs = user.permissions.as_deref();
         !is_admin(&call.state, &call.service().jid(name))
-            && theirs.is_none_or(|theirs| own.cover(theirs))
+            && theirs.is_none_or(|theirs| own.covers(theirs))
     };
-    call.viewer.who.rights.as_ref().is_none_or(covers)
+    call.viewer.operator.permissions.as_ref().is_none_or(covers)
 }
 
 /// The permissions tab of a user's page.
@@ -55,7 +55,7 @@ pub fn of_user(call: &Call, name: &Localpart, user: &User) -> Markup {
     let entrust = html! {
         input type="hidden" name="name" value=(name);
         input type="hidden" name="tab" value="rights";
-        (fields(call, user.rights.as_deref().unwrap_or(&Rights::default())))
+        (fields(call, user.permissions.as_deref().unwrap_or(&Permissions::default())))
         (call.button("main", "Save"))
     };
     html! {
@@ -64,16 +64,16 @@ pub fn of_user(call: &Call, name: &Localpart, user: &User) -> Markup {
             @if let Some(group) = call.state.properties.admin_group_of(&call.service().jid(name)) {
                 p { "To revoke that, remove " (name) " from the group " (call.anchor(&link("group", &[("name", group)]), group)) "." }
             } @else {
-                (call.act("user", "dismiss", &about, "Revoke administrator access"))
+                (call.action_button("user", "dismiss", &about, "Revoke administrator access"))
             }
         } @else {
-            @match &user.rights {
-                Some(rights) => p { (name) " is a delegated administrator: " (described(rights)) "." },
+            @match &user.permissions {
+                Some(rights) => p { (name) " is a delegated administrator: " (describe(rights)) "." },
                 None => p { (name) " has no administrative permissions." },
             }
             div.tools {
-                (call.act("user", "appoint", &about, "Make administrator"))
-                @if user.rights.is_some() && may_change(call, name, user) { (call.act("user", "release", &about, "Revoke permissions")) }
+                (call.action_button("user", "appoint", &about, "Make administrator"))
+                @if user.permissions.is_some() && may_change(call, name, user) { (call.action_button("user", "release", &about, "Revoke permissions")) }
             }
             @if may_change(call, name, user) && call.may_send("user", "entrust") {
                 h2 { "Delegated administrator" }
@@ -85,7 +85,7 @@ pub fn of_user(call: &Call, name: &Localpart, user: &User) -> Markup {
 }
 
 /// Describes the scopes and their expiry.
-pub fn described(rights: &Rights) -> String {
+pub fn describe(rights: &Permissions) -> String {
     let scopes = rights.scopes.iter().map(Scope::to_string);
     let scopes = scopes.collect::<Vec<_>>().join(", ");
     let until = rights.expires.map(last_day);
@@ -107,17 +107,17 @@ fn date(end: Timestamp) -> String {
 }
 
 /// The fields of a form that grants permissions. Only scopes that the viewer has are offered.
-pub fn fields(call: &Call, now: &Rights) -> Markup {
+pub fn fields(call: &Call, current: &Permissions) -> Markup {
     let sent: Vec<&str> = call.form.all("scope").collect();
     let is_chosen = |scope: Scope| match sent.is_empty() {
-        true => now.scopes.contains(&scope),
+        true => current.scopes.contains(&scope),
         false => sent.contains(&scope.to_string().as_str()),
     };
-    let ends = now.expires.map(date).unwrap_or_default();
+    let ends = current.expires.map(date).unwrap_or_default();
     let choice = |area: Area, writes: bool, label: &str| {
         let scope = Scope { area, writes };
         html! {
-            @if call.viewer.who.has(scope) {
+            @if call.viewer.operator.has_scope(scope) {
                 option value=(scope) selected[is_chosen(scope)] { (label) }
             }
         }
@@ -138,19 +138,19 @@ pub fn fields(call: &Call, now: &Rights) -> Markup {
             }
         }
         label for="ends" { "Valid through" }
-        input id="ends" name="ends" type="date" value=(call.filled("ends", &ends)) aria-describedby="ends-hint";
+        input id="ends" name="ends" type="date" value=(call.field_value("ends", &ends)) aria-describedby="ends-hint";
         p.hint id="ends-hint" { "Leave it empty for no expiry. Dates are in UTC." }
         label for="addresses" { "Allowed IP addresses" }
-        input id="addresses" name="addresses" value=(call.filled("addresses", &now.addresses)) autocomplete="off" spellcheck="false" aria-describedby="addresses-hint";
+        input id="addresses" name="addresses" value=(call.field_value("addresses", &current.addresses)) autocomplete="off" spellcheck="false" aria-describedby="addresses-hint";
         p.hint id="addresses-hint" { "For example 10.0.0.0/8. Leave it empty to allow all." }
     }
 }
 
 /// Parses the permissions of a submitted form.
-pub fn filled(call: &Call) -> Result<Rights> {
+pub fn parse_form(call: &Call) -> Result<Permissions> {
     let scope = |text: &str| {
         let scope = text.parse::<Scope>();
-        scope.map_err(|()| Fault::wrong(format!("“{text}” is not a valid scope.")))
+        scope.map_err(|()| PageError::invalid(format!("“{text}” is not a valid scope.")))
     };
     let scopes = call.form.all("scope").filter(|text| !text.is_empty());
     let scopes = scopes.map(scope).collect::<Result<_>>()?;
@@ -158,12 +158,13 @@ pub fn filled(call: &Call) -> Result<Rights> {
         "" => None,
         text => {
             let begin = DateTime::parse_from_rfc3339(&format!("{text}T00:00:00Z"));
-            let wrong = |_| Fault::wrong(format!("“{text}” is not a date of the form 2027-02-28."));
-            let begin = begin.map_err(wrong)?.timestamp_millis();
+            let invalid =
+                |_| PageError::invalid(format!("“{text}” is not a date of the form 2027-02-28."));
+            let begin = begin.map_err(invalid)?.timestamp_millis();
             Some(Timestamp(begin).later(DAY))
         }
     };
-    Ok(Rights {
+    Ok(Permissions {
         scopes,
         expires,
         addresses: call.form.get("addresses").trim().to_owned(),
@@ -172,37 +173,41 @@ pub fn filled(call: &Call) -> Result<Rights> {
 }
 
 /// Grants or revokes a user's permissions.
-pub async fn act(call: &Call, name: &Localpart) -> Result<Done> {
+pub async fn act(call: &Call, name: &Localpart) -> Result<FormOutcome> {
     let about = [("name", name.as_str()), ("tab", "rights")];
     let (page, service, caller) = (link("user", &about), call.service(), call.caller());
     match call.form.get("do") {
         "appoint" => {
-            service.appoint(&caller, name, true).await?;
+            service.set_admin(&caller, name, true).await?;
             let text = format!("{name} is an administrator and may change everything.");
-            Ok(Done::said(page, text).or_undo("Undo", "user", "dismiss", &about))
+            Ok(FormOutcome::flash(page, text).with_undo("Undo", "user", "dismiss", &about))
         }
         "dismiss" => {
-            not_yourself(call, name, "revoke the permissions of")?;
-            service.appoint(&caller, name, false).await?;
+            reject_own_account(call, name, "revoke the permissions of")?;
+            service.set_admin(&caller, name, false).await?;
             let text = format!("{name} is no longer an administrator.");
-            Ok(Done::said(page, text).or_undo("Undo", "user", "appoint", &about))
+            Ok(FormOutcome::flash(page, text).with_undo("Undo", "user", "appoint", &about))
         }
         "release" => {
-            not_yourself(call, name, "revoke the permissions of")?;
-            service.entrust(&caller, name, None).await?;
-            Ok(Done::said(
+            reject_own_account(call, name, "revoke the permissions of")?;
+            service
+                .set_delegated_permissions(&caller, name, None)
+                .await?;
+            Ok(FormOutcome::flash(
                 page,
                 format!("{name} is no longer a delegated administrator."),
             ))
         }
         _ => {
-            let rights = filled(call)?;
+            let rights = parse_form(call)?;
             let text = format!(
                 "{name} is a delegated administrator: {}.",
-                described(&rights)
+                describe(&rights)
             );
-            service.entrust(&caller, name, Some(rights)).await?;
-            Ok(Done::said(page, text))
+            service
+                .set_delegated_permissions(&caller, name, Some(rights))
+                .await?;
+            Ok(FormOutcome::flash(page, text))
         }
     }
 }

@@ -10,18 +10,18 @@ use maud::{Markup, html};
 use serde_json::Value;
 
 use super::ldap_managed;
-use super::{Done, Shown};
+use super::{FormOutcome, PageContent};
 use crate::server::fields::link;
 use crate::server::request::Call;
-use crate::ui::confirm::Question;
-use crate::ui::errors::{Fault, Result};
+use crate::ui::confirm::Confirmation;
+use crate::ui::errors::{PageError, Result};
 use crate::ui::format::{count, id, number, size, time};
 use crate::ui::listing::{Fields, Listing, Row};
 
 /// The tab on the page of a user.
 pub const TAB: &str = "published";
 /// The maximum number of owners listed for a node.
-const OWNERS_MAX: usize = 3;
+const MAX_OWNERS_SHOWN: usize = 3;
 
 impl Row for (&Arc<str>, &Arc<Node>) {
     const FIELDS: Fields = &[
@@ -67,14 +67,14 @@ impl Row for &Arc<Item> {
 }
 
 /// The host of the nodes, and the page that shows them.
-struct Place<'p> {
+struct HostView<'p> {
     host: Host,
     page: &'static str,
     /// The fields that every link and form to that page carries.
     fields: Vec<(&'p str, &'p str)>,
 }
 
-impl<'p> Place<'p> {
+impl<'p> HostView<'p> {
     fn of_service() -> Self {
         Self {
             host: Host::Service,
@@ -101,7 +101,7 @@ impl<'p> Place<'p> {
     }
 
     /// The button that starts removing a node or one of its items.
-    fn removal(&self, call: &Call, what: &[(&str, &str)], label: &str) -> Markup {
+    fn remove_button(&self, call: &Call, what: &[(&str, &str)], label: &str) -> Markup {
         let is_avatar = [AVATAR_DATA, AVATAR_METADATA]
             .iter()
             .any(|node| what.contains(&("node", *node)));
@@ -111,70 +111,70 @@ impl<'p> Place<'p> {
         {
             return html! { span.tag { "directory" } };
         }
-        call.act(self.page, "unpublish", &self.with(what), label)
+        call.action_button(self.page, "unpublish", &self.with(what), label)
     }
 }
 
 /// The page of the PubSub service.
-pub async fn show(call: &Call) -> Result<Shown> {
+pub async fn show(call: &Call) -> Result<PageContent> {
     let jid = service(call.service().domain());
     let title = jid.map_or_else(|| "Pubsub service".to_owned(), |jid| jid.to_string());
-    let content = content(call, &Place::of_service()).await?;
+    let content = content(call, &HostView::of_service()).await?;
     let main = html! { h1 { (title) " " small { "publish-subscribe" } } (content) };
-    Ok(Shown::new(title, main))
+    Ok(PageContent::new(title, main))
 }
 
-pub async fn act(call: &Call) -> Result<Done> {
+pub async fn act(call: &Call) -> Result<FormOutcome> {
     match call.form.get("do") {
-        "unpublish" => remove(call, &Place::of_service()).await,
-        _ => Err(Fault::unknown_form()),
+        "unpublish" => remove(call, &HostView::of_service()).await,
+        _ => Err(PageError::unknown_form()),
     }
 }
 
 /// The PEP tab of a user's page.
 pub async fn of_user(call: &Call, name: &Localpart) -> Result<Markup> {
-    content(call, &Place::of_user(name)).await
+    content(call, &HostView::of_user(name)).await
 }
 
-pub async fn remove_of_user(call: &Call, name: &Localpart) -> Result<Done> {
-    remove(call, &Place::of_user(name)).await
+pub async fn remove_of_user(call: &Call, name: &Localpart) -> Result<FormOutcome> {
+    remove(call, &HostView::of_user(name)).await
 }
 
 /// Renders what the query selects: all nodes, one node with its items, or one item.
-async fn content(call: &Call, place: &Place<'_>) -> Result<Markup> {
+async fn content(call: &Call, view: &HostView<'_>) -> Result<Markup> {
     let (name, item) = (call.query.get("node"), call.query.get("item"));
     if name.is_empty() {
-        return Ok(nodes(call, place).await);
+        return Ok(nodes(call, view).await);
     }
-    let address = Address::new(place.host.clone(), name);
+    let address = Address::new(view.host.clone(), name);
     let node = call.state.pubsub.get(&address);
-    let node = node.ok_or_else(|| Fault::missing("node", name))?;
+    let node = node.ok_or_else(|| PageError::not_found("node", name))?;
     if item.is_empty() {
-        return Ok(items(call, place, name, node).await);
+        return Ok(items(call, view, name, node).await);
     }
     let found = node.item(item);
     payload(
         call,
-        place,
+        view,
         name,
-        found.ok_or_else(|| Fault::missing("item", item))?,
+        found.ok_or_else(|| PageError::not_found("item", item))?,
     )
     .await
 }
 
-async fn nodes(call: &Call, place: &Place<'_>) -> Markup {
+async fn nodes(call: &Call, view: &HostView<'_>) -> Markup {
     let pubsub = &call.state.pubsub;
-    let rows = |after: &str, _| pubsub.after(&place.host, after).map(Some);
-    let listing = Listing::read(call, place.page, rows).await;
-    let usage = pubsub.usage(&place.host);
+    let rows = |after: &str, _| pubsub.after(&view.host, after).map(Some);
+    let listing = Listing::read(call, view.page, rows).await;
+    let usage = pubsub.usage(&view.host);
     let all = count(
         usize::try_from(usage.nodes).unwrap_or(usize::MAX),
         "node",
         "nodes",
     );
-    let has_owners = place.host == Host::Service;
+    let has_owners = view.host == Host::Service;
     html! {
-        div.tools { (call.value("usage", format!("{all}, {}", size(usage.bytes)))) (listing.news()) }
+        div.tools { (call.value("usage", format!("{all}, {}", size(usage.bytes)))) (listing.new_rows_button()) }
         @if listing.rows.is_empty() {
             p.empty { "Nothing is published here. Clients publish items such as bookmarks and avatars." }
         } @else {
@@ -187,17 +187,17 @@ async fn nodes(call: &Call, place: &Place<'_>) -> Markup {
                 } }
                 tbody { @for (name, node) in &listing.rows {
                     tr id=(call.row(id("node", name))) {
-                        td { a href=(place.link(&[("node", name)])) { (name) } }
+                        td { a href=(view.link(&[("node", name)])) { (name) } }
                         (call.cell(&id("items", name), "n", number(node.items().len() as u64)))
                         (call.cell(&id("size", name), "n", size(node.bytes())))
                         @if has_owners { td { (owners(node)) } }
                         td.less { (time(node.created)) }
-                        td { (place.removal(call, &[("node", name)], "Remove…")) }
+                        td { (view.remove_button(call, &[("node", name)], "Remove…")) }
                     }
                 } }
             } }
         }
-        (listing.more(call))
+        (listing.pagination(call))
     }
 }
 
@@ -205,22 +205,22 @@ fn owners(node: &Node) -> String {
     let owners = node
         .affiliations()
         .filter(|(_, what)| *what == Affiliation::Owner);
-    let owners = owners.map(|(who, _)| who.as_str()).take(OWNERS_MAX);
+    let owners = owners.map(|(who, _)| who.as_str()).take(MAX_OWNERS_SHOWN);
     owners.collect::<Vec<_>>().join(", ")
 }
 
 /// Lists a node's items, newest first.
-async fn items(call: &Call, place: &Place<'_>, name: &str, node: &Node) -> Markup {
+async fn items(call: &Call, view: &HostView<'_>, name: &str, node: &Node) -> Markup {
     let rows = |after: &str, _| {
         let last = after.parse().unwrap_or(u64::MAX);
         let items = node.items().iter().rev();
         items.filter(move |item| item.number < last).map(Some)
     };
-    let listing = Listing::read(call, place.page, rows).await;
+    let listing = Listing::read(call, view.page, rows).await;
     let publisher = |item: &Item| item.publisher.as_ref().map(BareJid::to_string);
     html! {
-        h2 { (name) a href=(place.link(&[])) { "All nodes" } }
-        div.tools { (place.removal(call, &[("node", name)], "Remove the node…")) (listing.news()) }
+        h2 { (name) a href=(view.link(&[])) { "All nodes" } }
+        div.tools { (view.remove_button(call, &[("node", name)], "Remove the node…")) (listing.new_rows_button()) }
         @if listing.rows.is_empty() { p.empty { "The node has no items." } } @else {
             div.scroll { table {
                 thead { tr {
@@ -229,53 +229,58 @@ async fn items(call: &Call, place: &Place<'_>, name: &str, node: &Node) -> Marku
                 } }
                 tbody { @for item in &listing.rows {
                     tr id=(call.row(format!("i{}", item.number))) {
-                        td { a href=(place.link(&[("node", name), ("item", &item.id)])) { (item.id) } }
+                        td { a href=(view.link(&[("node", name), ("item", &item.id)])) { (item.id) } }
                         td.n { (size(item.size.into())) }
                         td.less { (publisher(item).unwrap_or_default()) }
                         td.time { (time(item.at)) }
-                        td { (place.removal(call, &[("node", name), ("item", &item.id)], "Remove…")) }
+                        td { (view.remove_button(call, &[("node", name), ("item", &item.id)], "Remove…")) }
                     }
                 } }
             } }
         }
-        (listing.more(call))
+        (listing.pagination(call))
     }
 }
 
 /// An item with its payload, which is shown as escaped text.
-async fn payload(call: &Call, place: &Place<'_>, name: &str, item: &Arc<Item>) -> Result<Markup> {
-    let read = call.service().published(vec![Arc::clone(item)]).await?;
+async fn payload(call: &Call, view: &HostView<'_>, name: &str, item: &Arc<Item>) -> Result<Markup> {
+    let read = call.service().read_payloads(vec![Arc::clone(item)]).await?;
     let payload = read.first().map_or("", |(_, payload)| payload.as_ref());
     Ok(html! {
-        h2 { (item.id) a href=(place.link(&[("node", name)])) { (name) } }
-        div.tools { (place.removal(call, &[("node", name), ("item", &item.id)], "Remove the item…")) }
+        h2 { (item.id) a href=(view.link(&[("node", name)])) { (name) } }
+        div.tools { (view.remove_button(call, &[("node", name), ("item", &item.id)], "Remove the item…")) }
         @if payload.is_empty() { p.empty { "The item has no payload." } } @else { pre { (payload) } }
     })
 }
 
-async fn remove(call: &Call, place: &Place<'_>) -> Result<Done> {
+async fn remove(call: &Call, view: &HostView<'_>) -> Result<FormOutcome> {
     let (name, item) = (call.form.get("node"), call.form.find("item"));
-    if !call.is_sure() {
-        return Ok(sure(call, place, name, item));
+    if !call.is_confirmed() {
+        return Ok(confirm_removal(call, view, name, item));
     }
-    let (address, caller) = (Address::new(place.host.clone(), name), call.caller());
+    let (address, caller) = (Address::new(view.host.clone(), name), call.caller());
     let Some(item) = item else {
         call.service().remove_pubsub_node(&caller, address).await?;
-        return Ok(Done::said(
-            place.link(&[]),
+        return Ok(FormOutcome::flash(
+            view.link(&[]),
             format!("The node {name} is removed."),
         ));
     };
     call.service()
         .remove_pubsub_items(&caller, address, vec![item.into()])
         .await?;
-    Ok(Done::said(
-        place.link(&[("node", name)]),
+    Ok(FormOutcome::flash(
+        view.link(&[("node", name)]),
         format!("The item {item} is removed."),
     ))
 }
 
-fn sure(call: &Call, place: &Place<'_>, name: &str, item: Option<&str>) -> Done {
+fn confirm_removal(
+    call: &Call,
+    view: &HostView<'_>,
+    name: &str,
+    item: Option<&str>,
+) -> FormOutcome {
     let node = [("node", name)];
     let (what, about) = match item {
         Some(item) => (format!("Remove the item {item}"), ""),
@@ -285,13 +290,13 @@ fn sure(call: &Call, place: &Place<'_>, name: &str, item: Option<&str>) -> Done 
         ),
     };
     let item = item.map(|item| ("item", item));
-    let question = Question {
-        what,
-        about: html! { p { "This cannot be undone. " (about) "Clients may publish it again." } },
-        form: (place.page, "unpublish"),
-        fields: place.with(&node).into_iter().chain(item).collect(),
+    let question = Confirmation {
+        title: what,
+        consequences: html! { p { "This cannot be undone. " (about) "Clients may publish it again." } },
+        form: (view.page, "unpublish"),
+        fields: view.with(&node).into_iter().chain(item).collect(),
         button: "Remove it",
-        back: place.link(&node),
+        cancel_url: view.link(&node),
     };
     question.ask(call)
 }

@@ -5,7 +5,7 @@ use hearth_service::quotas::{Usage, limit};
 use hearth_state::quotas::Quota;
 use maud::{Markup, html};
 
-use super::Shown;
+use super::PageContent;
 use crate::server::fields::link;
 use crate::server::request::Call;
 use crate::ui::errors::Result;
@@ -17,7 +17,7 @@ pub const TAB: &str = "quotas";
 const TOP: usize = 10;
 
 /// The largest consumers. Ranking visits every account, so the page has no live updates.
-pub async fn show(call: &Call) -> Result<Shown> {
+pub async fn show(call: &Call) -> Result<PageContent> {
     let mut rankings = Vec::new();
     if !call.is_update {
         for quota in Quota::ALL {
@@ -41,7 +41,7 @@ pub async fn show(call: &Call) -> Result<Shown> {
             }
         }
     };
-    Ok(Shown::new("Quotas", main))
+    Ok(PageContent::new("Quotas", main))
 }
 
 pub fn of_user(call: &Call, name: &Localpart) -> Markup {

@@ -4,20 +4,20 @@ use std::sync::Arc;
 
 use hearth_base::jid::{BareJid, Resource};
 use hearth_base::scopes::Area;
-use hearth_service::pubsub::pictures_of;
-use hearth_service::rooms::{GrantOptions, Named, NamedRoom};
+use hearth_service::pubsub::room_avatar_hashes;
+use hearth_service::rooms::{AffiliateName, GrantOptions, NamedRoom};
 use hearth_state::Item;
 use hearth_state::affiliations::Affiliation;
 use hearth_state::rooms::{Address, Occupant, Password, Role, Room, Settings};
 use maud::{Markup, html};
 
-use super::{Done, Shown};
+use super::{FormOutcome, PageContent};
 use super::{audit, rooms};
 use crate::server::edit_conflict;
 use crate::server::fields::{Fields, link};
 use crate::server::permission::Tab;
 use crate::server::request::Call;
-use crate::ui::errors::{Fault, Result};
+use crate::ui::errors::{PageError, Result};
 use crate::ui::format::{count, number, time};
 
 const TABS: &[Tab] = &[
@@ -29,10 +29,10 @@ const TABS: &[Tab] = &[
 ];
 
 /// A boolean setting: its form field, its label, and an accessor.
-type Switch = (&'static str, &'static str, fn(&mut Settings) -> &mut bool);
+type BooleanField = (&'static str, &'static str, fn(&mut Settings) -> &mut bool);
 
 /// The boolean settings.
-const SWITCHES: [Switch; 10] = [
+const BOOLEAN_FIELDS: [BooleanField; 10] = [
     ("persistent", "Stays when the last occupant leaves", |s| {
         &mut s.persistent
     }),
@@ -62,9 +62,9 @@ const SWITCHES: [Switch; 10] = [
 ];
 
 /// The room that the page is about.
-fn named(call: &Call) -> Result<(Address, &Arc<Room>)> {
+fn requested_room(call: &Call) -> Result<(Address, &Arc<Room>)> {
     let text = call.query.get("name");
-    let jid = BareJid::parse(text).map_err(|_| Fault::missing("room", text))?;
+    let jid = BareJid::parse(text).map_err(|_| PageError::not_found("room", text))?;
     let found = NamedRoom::new(
         jid.domain(),
         jid.node().unwrap_or_default(),
@@ -72,41 +72,41 @@ fn named(call: &Call) -> Result<(Address, &Arc<Room>)> {
     );
     found
         .find(&call.state)
-        .map_err(|_| Fault::missing("room", text))
+        .map_err(|_| PageError::not_found("room", text))
 }
 
-pub async fn show(call: &Call) -> Result<Shown> {
-    let (address, room) = named(call)?;
+pub async fn show(call: &Call) -> Result<PageContent> {
+    let (address, room) = requested_room(call)?;
     let jid = address.jid();
     let tabs = call.tabs("room", &jid, TABS)?;
     if call.query.get("do") == "destroy" && call.may_send("room", "destroy") {
-        return Ok(destruction(call, &jid, room));
+        return Ok(confirm_destruction(call, &jid, room));
     }
     let content = match call.query.get("tab") {
         "settings" => settings(call, &address, room),
         "people" => affiliations(call, &jid, room),
-        "words" => words(room),
-        "history" => audit::about(call, &address.room).await?,
-        _ => inside(call, &address, room),
+        "words" => recent_messages(room),
+        "history" => audit::history_of(call, &address.room).await?,
+        _ => occupants_tab(call, &address, room),
     };
     let subject = room.subject.as_ref().map(|subject| subject.text.as_ref());
     let main = html! {
         h1 {
             @if has_picture(call, &address) { img.avatar src=(link("avatar", &[("room", &jid)])) alt=""; " " }
-            (address.room) " " small { (address.service) " " (rooms::rights(room)) }
+            (address.room) " " small { (address.service) " " (rooms::setting_tags(room)) }
         }
         @if let Some(subject) = subject { p { "Subject: " (subject) } }
         (tabs)
         (content)
     };
-    Ok(Shown::new(format!("{} · Rooms", address.room), main))
+    Ok(PageContent::new(format!("{} · Rooms", address.room), main))
 }
 
 fn has_picture(call: &Call, address: &Address) -> bool {
-    pictures_of(&call.state, address).next().is_some()
+    room_avatar_hashes(&call.state, address).next().is_some()
 }
 
-fn inside(call: &Call, address: &Address, room: &Room) -> Markup {
+fn occupants_tab(call: &Call, address: &Address, room: &Room) -> Markup {
     let jid = &address.jid();
     let occupants = room.occupants();
     let may_change = call.may_send("room", "role");
@@ -125,37 +125,37 @@ fn inside(call: &Call, address: &Address, room: &Room) -> Markup {
             (table)
         } @else {
             form method="post" action="room" {
-                (call.hidden("role"))
+                (call.hidden_fields("role"))
                 input type="hidden" name="name" value=(jid);
                 (table)
                 div.tools {
                     label for="reason" { "Reason" }
                     input id="reason" type="text" name="reason" maxlength="1000" autocomplete="off";
                     @for (value, label) in [("", "Kick"), ("visitor", "Revoke voice"), ("participant", "Grant voice"), ("moderator", "Make moderator")] {
-                        button name="role" value=(value) disabled[call.viewer.reads_only.is_some()] { (label) }
+                        button name="role" value=(value) disabled[call.viewer.read_only_reason.is_some()] { (label) }
                     }
                 }
             }
         }
         (call.form("tools", "room", "invite", html! {
             input type="hidden" name="name" value=(jid);
-            input type="text" name="who" value=(call.filled("who", "")) aria-label="User or group" placeholder="User or group" required autocapitalize="none";
-            input type="text" name="why" value=(call.filled("why", "")) aria-label="Message" placeholder="Message (optional)" maxlength="1000" autocomplete="off";
+            input type="text" name="who" value=(call.field_value("who", "")) aria-label="User or group" placeholder="User or group" required autocapitalize="none";
+            input type="text" name="why" value=(call.field_value("why", "")) aria-label="Message" placeholder="Message (optional)" maxlength="1000" autocomplete="off";
             (call.button("", "Invite"))
         }))
         div.tools {
-            @if has_picture(call, address) { (call.act("room", "remove-picture", &[("name", jid)], "Remove the picture")) }
+            @if has_picture(call, address) { (call.action_button("room", "remove-picture", &[("name", jid)], "Remove the picture")) }
             @if may_change { a.button href=(link("room", &[("name", jid), ("do", "destroy")])) { "Destroy the room…" } }
         }
     }
 }
 
-fn occupant(call: &Call, one: &Occupant, tick: bool) -> Markup {
+fn occupant(call: &Call, one: &Occupant, is_selectable: bool) -> Markup {
     let user = one.session.node().unwrap_or_default();
     let id = |what: &str| format!("{what}{}", one.serial);
     html! {
         tr id=(call.row(id("o"))) {
-            @if tick { td.tick-cell { input type="checkbox" name="nick" value=(one.nick.as_str()) aria-label={ "Select " (one.nick.as_str()) }; } }
+            @if is_selectable { td.tick-cell { input type="checkbox" name="nick" value=(one.nick.as_str()) aria-label={ "Select " (one.nick.as_str()) }; } }
             (call.cell(&id("n"), "", one.nick.as_str()))
             td { (call.anchor(&link("user", &[("name", user)]), user)) }
             (call.cell(&id("r"), "", one.role.as_str()))
@@ -166,30 +166,30 @@ fn occupant(call: &Call, one: &Occupant, tick: bool) -> Markup {
 }
 
 fn settings(call: &Call, address: &Address, room: &Room) -> Markup {
-    let now = &room.settings;
+    let current = &room.settings;
     if !call.may_send("room", "settings") {
-        return html! { pre { (described(now)) } };
+        return html! { pre { (describe(current)) } };
     }
     let was_sent = call.form.has("title");
     html! {
         form.form method="post" action="room" {
-            (call.hidden("settings"))
-            (edit_conflict::mark(call, &Item::Room(address.clone()), &described(now)))
+            (call.hidden_fields("settings"))
+            (edit_conflict::version_field(call, &Item::Room(address.clone()), &describe(current)))
             input type="hidden" name="name" value=(address.jid());
             input type="hidden" name="tab" value="settings";
             label for="title" { "Title" }
-            input id="title" name="title" value=(call.filled("title", now.natural_name.as_deref().unwrap_or_default())) maxlength="1000" autocomplete="off";
+            input id="title" name="title" value=(call.field_value("title", current.natural_name.as_deref().unwrap_or_default())) maxlength="1000" autocomplete="off";
             label for="description" { "Description" }
-            textarea id="description" name="description" rows="3" maxlength="4000" { (call.filled("description", now.description.as_deref().unwrap_or_default())) }
+            textarea id="description" name="description" rows="3" maxlength="4000" { (call.field_value("description", current.description.as_deref().unwrap_or_default())) }
             label for="most" { "Maximum occupants" }
-            input id="most" name="most" type="number" min="0" value=(call.filled("most", &now.max_users.to_string())) aria-describedby="most-hint";
+            input id="most" name="most" type="number" min="0" value=(call.field_value("most", &current.max_users.to_string())) aria-describedby="most-hint";
             p.hint id="most-hint" { "0 means that there is no limit." }
             label for="password" { "Password" }
             input id="password" name="password" type="password" autocomplete="new-password" aria-describedby="password-hint";
             p.hint id="password-hint" { "Leave it empty to keep the old one." }
-            @if now.needed_password().is_some() { label.tick { input type="checkbox" name="open" checked[call.form.has("open")]; "Remove the password" } }
-            @for (key, label, of) in SWITCHES {
-                @let is_on = if was_sent { call.form.has(key) } else { *of(&mut Settings::clone(now)) };
+            @if current.required_password().is_some() { label.tick { input type="checkbox" name="open" checked[call.form.has("open")]; "Remove the password" } }
+            @for (key, label, of) in BOOLEAN_FIELDS {
+                @let is_on = if was_sent { call.form.has(key) } else { *of(&mut Settings::clone(current)) };
                 label.tick { input type="checkbox" name=(key) checked[is_on]; (label) }
             }
             (call.button("main", "Save"))
@@ -198,7 +198,7 @@ fn settings(call: &Call, address: &Address, room: &Room) -> Markup {
 }
 
 fn affiliations(call: &Call, jid: &BareJid, room: &Room) -> Markup {
-    const SHOWN_MAX: usize = 500;
+    const MAX_ROWS: usize = 500;
     let server = call.service().domain();
     let all = room.affiliations.in_order();
     let about = |who: &str, affiliation: Affiliation| {
@@ -212,11 +212,11 @@ fn affiliations(call: &Call, jid: &BareJid, room: &Room) -> Markup {
     html! {
         div.scroll { table {
             thead { tr { th { "User or group" } th { "Affiliation" } th { span.unseen { "Actions" } } } }
-            tbody { @for (who, affiliation) in all.iter().take(SHOWN_MAX) {
+            tbody { @for (who, affiliation) in all.iter().take(MAX_ROWS) {
                 @let who = who.jid(server);
                 @let fields = about(&who, *affiliation);
                 @let fields = fields.each_ref().map(|(name, value)| (*name, value.as_str()));
-                tr { td { (who) } td { (affiliation.as_str()) } td { (call.act("room", "revoke", &fields, "Remove")) } }
+                tr { td { (who) } td { (affiliation.as_str()) } td { (call.action_button("room", "revoke", &fields, "Remove")) } }
             } }
         } }
         (call.form("tools", "room", "grant", html! {
@@ -231,7 +231,7 @@ fn affiliations(call: &Call, jid: &BareJid, room: &Room) -> Markup {
     }
 }
 
-fn words(room: &Room) -> Markup {
+fn recent_messages(room: &Room) -> Markup {
     html! {
         @if room.history.is_empty() { p.empty { "No messages yet." } } @else {
             div.scroll { table {
@@ -244,7 +244,7 @@ fn words(room: &Room) -> Markup {
     }
 }
 
-fn destruction(call: &Call, jid: &BareJid, room: &Room) -> Shown {
+fn confirm_destruction(call: &Call, jid: &BareJid, room: &Room) -> PageContent {
     let name = jid.node().unwrap_or_default();
     let main = html! {
         h1 { "Destroy " (name) "?" }
@@ -255,35 +255,33 @@ fn destruction(call: &Call, jid: &BareJid, room: &Room) -> Shown {
             li { "its discussion history: " b { (count(room.history.len(), "message", "messages")) } }
         }
         form.form method="post" action="room" {
-            (call.hidden("destroy"))
+            (call.hidden_fields("destroy"))
             input type="hidden" name="name" value=(jid);
             label for="reason" { "Reason, shown to occupants" }
-            input id="reason" name="reason" value=(call.filled("reason", "")) autofocus maxlength="1000" autocomplete="off";
+            input id="reason" name="reason" value=(call.field_value("reason", "")) autofocus maxlength="1000" autocomplete="off";
             label for="other" { "Alternate room" }
-            input id="other" name="other" value=(call.filled("other", "")) placeholder={ "name@" (jid.domain()) } autocomplete="off" autocapitalize="none";
+            input id="other" name="other" value=(call.field_value("other", "")) placeholder={ "name@" (jid.domain()) } autocomplete="off" autocapitalize="none";
             label for="typed" { "Type " b { (name) } " to confirm" }
             input id="typed" name="typed" required autocomplete="off" autocapitalize="none" spellcheck="false";
             (call.button("danger", &format!("Destroy {name}"))) " "
             a.button href=(link("room", &[("name", jid)])) { "Cancel" }
         }
     };
-    Shown::new(format!("Destroy {name}"), main)
+    PageContent::new(format!("Destroy {name}"), main)
 }
 
-pub async fn act(call: &Call) -> Result<Done> {
+pub async fn act(call: &Call) -> Result<FormOutcome> {
     let text = call.form.get("name");
-    let jid = BareJid::parse(text).map_err(|_| Fault::missing("room", text))?;
+    let jid = BareJid::parse(text).map_err(|_| PageError::not_found("room", text))?;
     let name = jid.node().unwrap_or_default();
     let room = NamedRoom::new(jid.domain(), name, call.service().domain());
     let page = link("room", &[("name", &jid), ("tab", call.form.get("tab"))]);
     let (service, caller) = (call.service(), call.caller());
     let who = call.form.get("who");
     let affiliation = || {
-        let given = call.form.get("affiliation");
-        let known = Affiliation::ALL
-            .into_iter()
-            .find(|one| one.as_str() == given);
-        known.ok_or_else(|| Fault::missing("affiliation", given))
+        let raw = call.form.get("affiliation");
+        let known = Affiliation::ALL.into_iter().find(|one| one.as_str() == raw);
+        known.ok_or_else(|| PageError::not_found("affiliation", raw))
     };
     match call.form.get("do") {
         "role" => set_role(call, &room, page).await,
@@ -295,25 +293,28 @@ pub async fn act(call: &Call) -> Result<Done> {
                 invite: false,
             };
             service
-                .grant_affiliation(&caller, &room, options, &[Named::Any(who)])
+                .grant_affiliation(&caller, &room, options, &[AffiliateName::Any(who)])
                 .await?;
-            Ok(Done::said(
+            Ok(FormOutcome::flash(
                 page,
                 format!("{who} is {} of {name}.", options.affiliation.as_str()),
             ))
         }
         "invite" => {
-            let why = Some(call.form.get("why")).filter(|why| !why.is_empty());
+            let reason = Some(call.form.get("why")).filter(|reason| !reason.is_empty());
             let invited = [who.to_owned()];
             service
-                .invite(&caller, &room, &invited, why.map(Into::into))
+                .invite(&caller, &room, &invited, reason.map(Into::into))
                 .await?;
-            Ok(Done::said(page, format!("{who} is invited to {name}.")))
+            Ok(FormOutcome::flash(
+                page,
+                format!("{who} is invited to {name}."),
+            ))
         }
         "revoke" => {
             let old = affiliation()?;
             service
-                .revoke_affiliation(&caller, &room, old, Named::Any(who))
+                .revoke_affiliation(&caller, &room, old, AffiliateName::Any(who))
                 .await?;
             let text = format!("{who} is no longer {} of {name}.", old.as_str());
             let fields = [
@@ -322,44 +323,50 @@ pub async fn act(call: &Call) -> Result<Done> {
                 ("who", who),
                 ("affiliation", old.as_str()),
             ];
-            Ok(Done::said(page, text).or_undo("Undo", "room", "grant", &fields))
+            Ok(FormOutcome::flash(page, text).with_undo("Undo", "room", "grant", &fields))
         }
         "remove-picture" => {
             let (address, _) = room.find(&call.state)?;
             service.remove_room_vcard(&caller, address).await?;
             let text = format!("The picture of {name} is removed.");
-            Ok(Done::said(page, text))
+            Ok(FormOutcome::flash(page, text))
         }
-        "destroy" if call.form.get("typed").trim() != name => Err(Fault::wrong(format!(
+        "destroy" if call.form.get("typed").trim() != name => Err(PageError::invalid(format!(
             "The name that you typed is not {name}."
         ))),
         "destroy" => {
             let other = Some(call.form.get("other")).filter(|other| !other.is_empty());
             let other = other.map(|other| {
-                BareJid::parse(other)
-                    .map_err(|_| Fault::wrong(format!("“{other}” is not the address of a room.")))
+                BareJid::parse(other).map_err(|_| {
+                    PageError::invalid(format!("“{other}” is not the address of a room."))
+                })
             });
             let reason = Some(call.form.get("reason")).filter(|reason| !reason.is_empty());
             service
-                .replace_room(&caller, &room, reason.map(Into::into), other.transpose()?)
+                .destroy_room_with_notice(
+                    &caller,
+                    &room,
+                    reason.map(Into::into),
+                    other.transpose()?,
+                )
                 .await?;
-            Ok(Done::said(
+            Ok(FormOutcome::flash(
                 "rooms",
                 format!("The room {name} is destroyed."),
             ))
         }
-        _ => Err(Fault::unknown_form()),
+        _ => Err(PageError::unknown_form()),
     }
 }
 
-async fn set_role(call: &Call, room: &NamedRoom<'_>, page: String) -> Result<Done> {
+async fn set_role(call: &Call, room: &NamedRoom<'_>, page: String) -> Result<FormOutcome> {
     let nicks = call
         .form
         .all("nick")
         .filter_map(|nick| Resource::parse(nick).ok());
     let nicks: Vec<Resource> = nicks.collect();
     if nicks.is_empty() {
-        return Err(Fault::wrong("No occupants are selected."));
+        return Err(PageError::invalid("No occupants are selected."));
     }
     let role = Role::from_name(call.form.get("role"));
     let reason = Some(call.form.get("reason")).filter(|reason| !reason.is_empty());
@@ -371,31 +378,31 @@ async fn set_role(call: &Call, room: &NamedRoom<'_>, page: String) -> Result<Don
         Some(role) => format!("New role for {who}: {}.", role.as_str()),
         None => format!("Removed {who} from the room."),
     };
-    Ok(Done::said(page, text))
+    Ok(FormOutcome::flash(page, text))
 }
 
 /// The settings in readable form, one per line.
-fn described(settings: &Settings) -> String {
-    let values = settings.values();
+fn describe(settings: &Settings) -> String {
+    let values = settings.audit_values();
     let lines = values
         .iter()
         .map(|(name, value)| format!("{name}: {value}"));
     lines.collect::<Vec<_>>().join("\n")
 }
 
-async fn save(call: &Call, room: &NamedRoom<'_>, page: String) -> Result<Done> {
+async fn save(call: &Call, room: &NamedRoom<'_>, page: String) -> Result<FormOutcome> {
     let (address, stored) = room.find(&call.state)?;
     let caller = edit_conflict::unless_changed(call, Item::Room(address));
-    let settings = filled(&call.form, &stored.settings)?;
+    let settings = parse_settings(&call.form, &stored.settings)?;
     call.service()
         .set_room_settings(&caller, room, settings)
         .await?;
-    Ok(Done::said(page, "The settings are saved."))
+    Ok(FormOutcome::flash(page, "The settings are saved."))
 }
 
-fn filled(form: &Fields, old: &Settings) -> Result<Settings> {
+fn parse_settings(form: &Fields, old: &Settings) -> Result<Settings> {
     let mut settings = old.clone();
-    for (key, _, of) in SWITCHES {
+    for (key, _, of) in BOOLEAN_FIELDS {
         *of(&mut settings) = form.has(key);
     }
     let text = |name: &str| {
@@ -405,10 +412,10 @@ fn filled(form: &Fields, old: &Settings) -> Result<Settings> {
     };
     settings.natural_name = text("title");
     settings.description = text("description");
-    let most = form.get("most");
-    settings.max_users = most
-        .parse()
-        .map_err(|_| Fault::wrong(format!("“{most}” is not a number of occupants.")))?;
+    let raw_max_users = form.get("most");
+    settings.max_users = raw_max_users.parse().map_err(|_| {
+        PageError::invalid(format!("“{raw_max_users}” is not a number of occupants."))
+    })?;
     match form.get("password") {
         _ if form.has("open") => settings.password = None,
         "" => {}

@@ -4,16 +4,16 @@ use std::sync::Arc;
 
 use hearth_base::jid::{Domain, Localpart};
 use hearth_service::pagination::FieldType;
-use hearth_service::rooms::{Affiliates, Form};
-use hearth_service::users::lookup::Words;
+use hearth_service::rooms::{Affiliates, RoomForm};
+use hearth_service::users::lookup::SearchTerms;
 use hearth_state::rooms::{Address, Role, Room, Settings};
 use maud::{Markup, html};
 use serde_json::Value;
 
-use super::{Done, Shown};
+use super::{FormOutcome, PageContent};
 use crate::server::fields::link;
 use crate::server::request::Call;
-use crate::ui::errors::{Fault, Result};
+use crate::ui::errors::{PageError, Result};
 use crate::ui::format::{self, ago, count, number};
 use crate::ui::listing::{Fields, Listing, Row, search};
 
@@ -51,26 +51,26 @@ impl Row for (&Localpart, &Arc<Room>) {
     }
 }
 
-pub async fn show(call: &Call) -> Result<Shown> {
+pub async fn show(call: &Call) -> Result<PageContent> {
     let services: Vec<&Domain> = call
         .state
         .services
         .iter()
         .map(|(domain, _)| domain)
         .collect();
-    let asked = call.query.get("service");
-    let chosen = services.iter().find(|domain| domain.as_str() == asked);
+    let requested = call.query.get("service");
+    let chosen = services.iter().find(|domain| domain.as_str() == requested);
     let Some(service) = chosen.or(services.first()) else {
         let main = html! { h1 { "Rooms" } p.empty { "There is no chat service. Creating a room through the API creates one." } };
-        return Ok(Shown::new("Rooms", main));
+        return Ok(PageContent::new("Rooms", main));
     };
     let find = call.query.get("find");
     let rows = |after: &str, words| {
-        let words = Words::new(words);
-        let rooms = call.state.rooms.beginning(service, "", after);
+        let words = SearchTerms::new(words);
+        let rooms = call.state.rooms.with_prefix(service, "", after);
         rooms.map(move |(name, room)| {
             let texts = [Some(name.as_str()), room.settings.natural_name.as_deref()];
-            words.are_in(texts).then_some((name, room))
+            words.matches_fields(texts).then_some((name, room))
         })
     };
     let listing = Listing::read(call, "rooms", rows).await;
@@ -86,7 +86,7 @@ pub async fn show(call: &Call) -> Result<Shown> {
         }
         div.tools {
             (search(call, "rooms", "Part of a name or title"))
-            (listing.news())
+            (listing.new_rows_button())
             @if call.may_open("new-room") { a.button.end href=(link("new-room", &[("service", service)])) { "New room" } }
             @if call.may_open("pubsub") { a.button href="pubsub" { "Pubsub service" } }
         }
@@ -95,9 +95,9 @@ pub async fn show(call: &Call) -> Result<Shown> {
         } @else {
             (table(call, service, &listing))
         }
-        (listing.more(call))
+        (listing.pagination(call))
     };
-    Ok(Shown::new("Rooms", main))
+    Ok(PageContent::new("Rooms", main))
 }
 
 fn table(call: &Call, service: &Domain, rooms: &Listing<(&Localpart, &Arc<Room>)>) -> Markup {
@@ -124,64 +124,70 @@ fn row(call: &Call, service: &Domain, name: &Localpart, room: &Room) -> Markup {
             td { a href=(link("room", &[("name", address.jid().as_str())])) { b { (name) } } }
             (call.cell(&id("in"), "n", number(room.iter().count() as u64)))
             (call.cell(&id("t"), "less", title))
-            (call.cell(&id("g"), "less", rights(room)))
+            (call.cell(&id("g"), "less", setting_tags(room)))
             (call.cell(&id("w"), "n", room.history.last().map_or_else(|| "–".into(), |last| ago(last.at))))
         }
     }
 }
 
 /// Tags for the room's notable settings, such as members-only or moderated.
-pub fn rights(room: &Room) -> Markup {
+pub fn setting_tags(room: &Room) -> Markup {
     let settings = &room.settings;
     let tags = [
         (room.is_locked, "locked until configured"),
-        (settings.needed_password().is_some(), "password"),
+        (settings.required_password().is_some(), "password"),
         (settings.members_only, "members only"),
         (settings.moderated, "moderated"),
         (!settings.public, "hidden"),
         (!settings.persistent, "temporary"),
     ];
-    html! { @for (_, tag) in tags.iter().filter(|(is_so, _)| *is_so) { span.tag { (tag) } " " } }
+    html! { @for (_, tag) in tags.iter().filter(|(is_set, _)| *is_set) { span.tag { (tag) } " " } }
 }
 
-pub async fn new(call: &Call) -> Result<Shown> {
+pub async fn new(call: &Call) -> Result<PageContent> {
     // A URL that was typed in directly may name no service.
     let first = call.state.services.iter().next();
     let first = first.map_or("", |(domain, _)| domain.as_str());
-    let asked = call.query.get("service");
-    let service = if asked.is_empty() { first } else { asked };
+    let requested = call.query.get("service");
+    let service = if requested.is_empty() {
+        first
+    } else {
+        requested
+    };
     let main = html! {
         h1 { "New room" }
         form.form method="post" action="new-room" {
-            (call.hidden("create"))
+            (call.hidden_fields("create"))
             input type="hidden" name="service" value=(service);
             label for="name" { "Name" }
-            input id="name" name="name" value=(call.filled("name", "")) required autofocus autocomplete="off" autocapitalize="none" aria-describedby="name-hint";
+            input id="name" name="name" value=(call.field_value("name", "")) required autofocus autocomplete="off" autocapitalize="none" aria-describedby="name-hint";
             p.hint id="name-hint" { "The address will be name@" (service) "." }
             label for="title" { "Title" }
-            input id="title" name="title" value=(call.filled("title", "")) autocomplete="off";
+            input id="title" name="title" value=(call.field_value("title", "")) autocomplete="off";
             label for="owner" { "Owner" }
-            input id="owner" name="owner" value=(call.filled("owner", &call.viewer.who.name)) required autocomplete="off" autocapitalize="none";
+            input id="owner" name="owner" value=(call.field_value("owner", &call.viewer.operator.name)) required autocomplete="off" autocapitalize="none";
             label.tick { input type="checkbox" name="members_only" checked[call.form.has("members_only")]; "Only members may enter" }
             (call.button("main", "Create the room"))
         }
     };
-    Ok(Shown::new("New room", main))
+    Ok(PageContent::new("New room", main))
 }
 
-pub async fn create(call: &Call) -> Result<Done> {
+pub async fn create(call: &Call) -> Result<FormOutcome> {
     let (name, service) = (call.form.get("name"), call.form.get("service"));
     let room = Localpart::parse(name)
-        .map_err(|_| Fault::wrong(format!("“{name}” is not a valid room name.")))?;
+        .map_err(|_| PageError::invalid(format!("“{name}” is not a valid room name.")))?;
     let service_domain =
-        Domain::parse(service).map_err(|_| Fault::missing("chat service", service))?;
-    if call.state.rooms.get(&service_domain, &room).is_some() && !call.has_acted() {
-        return Err(Fault::wrong(format!("The room {room} already exists.")));
+        Domain::parse(service).map_err(|_| PageError::not_found("chat service", service))?;
+    if call.state.rooms.get(&service_domain, &room).is_some() && !call.was_applied() {
+        return Err(PageError::invalid(format!(
+            "The room {room} already exists."
+        )));
     }
     let title = Some(call.form.get("title")).filter(|title| !title.trim().is_empty());
-    let form = Form {
+    let form = RoomForm {
         name: Some(name.to_owned()),
-        switches: Settings {
+        flags: Settings {
             persistent: true,
             public: true,
             registration_enabled: true,
@@ -197,7 +203,7 @@ pub async fn create(call: &Call) -> Result<Done> {
             users: vec![call.form.get("owner").to_owned()],
             groups: Vec::new(),
         },
-        ..Form::default()
+        ..RoomForm::default()
     };
     let label = hearth_state::services::label(service, call.service().domain());
     call.service()
@@ -208,7 +214,7 @@ pub async fn create(call: &Call) -> Result<Done> {
         room,
     };
     let to = link("room", &[("name", address.jid().as_str())]);
-    Ok(Done::said(
+    Ok(FormOutcome::flash(
         to,
         format!("The room {} was created.", address.room),
     ))

@@ -2,15 +2,15 @@
 
 use hearth_base::jid::{BareJid, Localpart};
 use hearth_service::pagination::FieldType;
-use hearth_service::rosters::{self, Item, Seen};
+use hearth_service::rosters::{self, EffectiveContact, Item};
 use hearth_state::rosters::Subscription;
 use maud::{Markup, html};
 use serde_json::Value;
 
-use super::Done;
+use super::FormOutcome;
 use crate::server::fields::link;
 use crate::server::request::Call;
-use crate::ui::errors::{Fault, Result};
+use crate::ui::errors::{PageError, Result};
 use crate::ui::listing::{Fields, Listing, Row};
 
 /// Subscription states and their labels, in the order of the API's numeric values.
@@ -21,7 +21,7 @@ const SUBSCRIPTIONS: [(Subscription, &str); 4] = [
     (Subscription::Both, "both see each other"),
 ];
 
-impl Row for (BareJid, Seen) {
+impl Row for (BareJid, EffectiveContact) {
     const FIELDS: Fields = &[("jid", FieldType::Text), ("nickname", FieldType::Text)];
 
     fn key(&self) -> String {
@@ -75,17 +75,17 @@ pub async fn list(call: &Call, name: &Localpart) -> Markup {
                         td { (seen.contact.nickname.as_deref().unwrap_or_default()) }
                         td { (presence(seen.contact.subscription)) }
                         td { (seen.contact.groups.join(", ")) }
-                        td { @if seen.through.is_empty() { (call.act("user", "remove-contact", &fields, "Remove")) } @else { "through " (seen.through.join(", ")) } }
+                        td { @if seen.shared_groups.is_empty() { (call.action_button("user", "remove-contact", &fields, "Remove")) } @else { "through " (seen.shared_groups.join(", ")) } }
                     }
                 } }
             } }
         }
-        (listing.more(call))
+        (listing.pagination(call))
         (call.form("tools", "user", "add-contact", html! {
             input type="hidden" name="name" value=(name);
             input type="hidden" name="tab" value="contacts";
-            input type="text" name="jid" value=(call.filled("jid", "")) aria-label="Contact" placeholder="Contact JID" required maxlength="2047" autocomplete="off" autocapitalize="none";
-            input type="text" name="nickname" value=(call.filled("nickname", "")) aria-label="Nickname" placeholder="Nickname" maxlength="255" autocomplete="off";
+            input type="text" name="jid" value=(call.field_value("jid", "")) aria-label="Contact" placeholder="Contact JID" required maxlength="2047" autocomplete="off" autocapitalize="none";
+            input type="text" name="nickname" value=(call.field_value("nickname", "")) aria-label="Nickname" placeholder="Nickname" maxlength="255" autocomplete="off";
             select name="subscription" aria-label="Presence" {
                 @for (number, (subscription, text)) in SUBSCRIPTIONS.iter().enumerate() {
                     option value=(number) selected[*subscription == Subscription::Both] { (text) }
@@ -96,7 +96,7 @@ pub async fn list(call: &Call, name: &Localpart) -> Markup {
     }
 }
 
-pub async fn add(call: &Call, name: &Localpart) -> Result<Done> {
+pub async fn add(call: &Call, name: &Localpart) -> Result<FormOutcome> {
     let jid = call.form.get("jid").trim();
     let nickname = call.form.get("nickname").trim();
     let item = Item {
@@ -107,19 +107,19 @@ pub async fn add(call: &Call, name: &Localpart) -> Result<Done> {
     call.service()
         .add_contact(&call.caller(), name, Some(jid.to_owned()), item)
         .await?;
-    Ok(Done::said(
+    Ok(FormOutcome::flash(
         page(name),
         format!("{jid} is a contact of {name}."),
     ))
 }
 
-pub async fn remove(call: &Call, name: &Localpart) -> Result<Done> {
+pub async fn remove(call: &Call, name: &Localpart) -> Result<FormOutcome> {
     let text = call.form.get("jid");
-    let jid = BareJid::parse(text).map_err(|_| Fault::missing("contact", text))?;
+    let jid = BareJid::parse(text).map_err(|_| PageError::not_found("contact", text))?;
     call.service()
         .remove_contact(&call.caller(), name, jid)
         .await?;
-    Ok(Done::said(
+    Ok(FormOutcome::flash(
         page(name),
         format!("{text} is no longer a contact of {name}."),
     ))

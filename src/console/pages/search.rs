@@ -3,20 +3,20 @@
 
 use hearth_base::jid::{BareJid, Localpart};
 use hearth_service::properties::registry::REGISTRY;
-use hearth_service::users::lookup::Words;
+use hearth_service::users::lookup::SearchTerms;
 use hearth_state::pubsub::service;
 use maud::{Markup, html};
 
-use super::Shown;
+use super::PageContent;
 use crate::server::fields::link;
 use crate::server::request::Call;
 use crate::ui::errors::Result;
-use crate::ui::listing::look;
+use crate::ui::listing::scan;
 
 /// The maximum number of results of each kind.
-const SHOWN_MAX: usize = 10;
+const MAX_RESULTS: usize = 10;
 
-pub async fn show(call: &Call) -> Result<Shown> {
+pub async fn show(call: &Call) -> Result<PageContent> {
     let text = call.query.get("q").trim();
     let lower = text.to_lowercase();
     // For a JID, search by its localpart.
@@ -26,18 +26,18 @@ pub async fn show(call: &Call) -> Result<Shown> {
         .unwrap_or_else(|| lower.clone());
     let state = &call.state;
     if let Some(page) = exact(call, text).filter(|page| call.may_open(page)) {
-        return Ok(Shown::elsewhere(page));
+        return Ok(PageContent::redirect(page));
     }
-    let users = people(call, &name, text).await;
+    let users = find_users(call, &name, text).await;
     let rooms = state.services.iter().flat_map(|(domain, _)| {
-        let rooms = state.rooms.beginning(domain, &name, "");
+        let rooms = state.rooms.with_prefix(domain, &name, "");
         rooms.map(move |(room, _)| format!("{room}@{domain}"))
     });
     let rooms = rooms
-        .take(SHOWN_MAX)
+        .take(MAX_RESULTS)
         .map(|jid| (jid.clone(), link("room", &[("name", &jid)])))
         .collect();
-    let groups = state.groups.beginning(text, "").take(SHOWN_MAX);
+    let groups = state.groups.with_prefix(text, "").take(MAX_RESULTS);
     let groups = groups
         .map(|(name, _)| (name.to_string(), link("group", &[("name", name)])))
         .collect();
@@ -53,9 +53,9 @@ pub async fn show(call: &Call) -> Result<Shown> {
         .collect();
     let settings = REGISTRY
         .keys()
-        .filter(|key| !lower.is_empty() && has_part(key, &lower));
+        .filter(|key| !lower.is_empty() && has_segment_with_prefix(key, &lower));
     let settings = settings
-        .take(SHOWN_MAX)
+        .take(MAX_RESULTS)
         .map(|key| ((*key).to_owned(), link("setting", &[("key", key)])))
         .collect();
     let found = [
@@ -75,23 +75,23 @@ pub async fn show(call: &Call) -> Result<Shown> {
         @if is_empty { p.empty { "No results. Users match on any part of their name or email address; everything else matches on the start of its name." } }
         @for (kind, found) in &found { (list(kind, found)) }
     };
-    Ok(Shown::new(format!("{text} · Search"), main))
+    Ok(PageContent::new(format!("{text} · Search"), main))
 }
 
 /// Finds users. Username prefix matches come first.
-async fn people(call: &Call, beginning: &str, text: &str) -> Vec<(String, String)> {
+async fn find_users(call: &Call, prefix: &str, text: &str) -> Vec<(String, String)> {
     let users = &call.state.users;
-    let first = users.beginning(beginning, "").take(SHOWN_MAX);
+    let first = users.with_prefix(prefix, "").take(MAX_RESULTS);
     let mut names: Vec<Localpart> = first.map(|(name, _)| name.clone()).collect();
-    if names.len() < SHOWN_MAX && !text.is_empty() {
-        let words = Words::new(text);
-        let others = users.beginning("", "");
-        let others = others.map(|(name, user)| words.fits(name, user).then_some(name));
-        look(others, |name| {
+    if names.len() < MAX_RESULTS && !text.is_empty() {
+        let words = SearchTerms::new(text);
+        let others = users.with_prefix("", "");
+        let others = others.map(|(name, user)| words.matches_user(name, user).then_some(name));
+        scan(others, |name| {
             if !names.contains(name) {
                 names.push(name.clone());
             }
-            names.len() == SHOWN_MAX
+            names.len() == MAX_RESULTS
         })
         .await;
     }
@@ -105,18 +105,17 @@ async fn people(call: &Call, beginning: &str, text: &str) -> Vec<(String, String
 }
 
 /// Whether any `.`- or `-`-separated segment of the key starts with `prefix`.
-fn has_part(key: &str, beginning: &str) -> bool {
+fn has_segment_with_prefix(key: &str, prefix: &str) -> bool {
     let key = key.to_lowercase();
-    key.split(['.', '-'])
-        .any(|part| part.starts_with(beginning))
+    key.split(['.', '-']).any(|part| part.starts_with(prefix))
 }
 
 /// The page of the user, room or PubSub service with exactly this JID.
 fn exact(call: &Call, text: &str) -> Option<String> {
     let jid = BareJid::parse(text).ok()?;
     if let Some(user) = jid.local_user(call.service().domain()) {
-        let is_there = call.state.users.contains(&user);
-        return is_there.then(|| link("user", &[("name", &user)]));
+        let exists = call.state.users.contains(&user);
+        return exists.then(|| link("user", &[("name", &user)]));
     }
     if service(call.service().domain()).as_ref() == Some(&jid) {
         return Some("pubsub".to_owned());

@@ -9,11 +9,11 @@ use maud::{Markup, html};
 use serde_json::Value;
 use uuid::Uuid;
 
-use super::{Done, Shown};
+use super::{FormOutcome, PageContent};
 use crate::server::fields::link;
 use crate::server::request::Call;
-use crate::ui::confirm::Question;
-use crate::ui::errors::{Fault, Result};
+use crate::ui::confirm::Confirmation;
+use crate::ui::errors::{PageError, Result};
 use crate::ui::format::{ago, count, number, time};
 use crate::ui::listing::{Fields, Listing, Row, search};
 
@@ -43,46 +43,50 @@ impl Row for &Arc<Session> {
     }
 }
 
-pub async fn show(call: &Call) -> Result<Shown> {
+pub async fn show(call: &Call) -> Result<PageContent> {
     let sessions = &call.state.sessions;
     let rows = |after: &str, words| {
-        let (filter, after) = (Filter::parse(call, words), Jid::parse(after).ok());
+        let (filter, after) = (SessionFilter::parse(call, words), Jid::parse(after).ok());
         let sessions = sessions.after(after.as_ref());
-        sessions.map(move |session| filter.fits(session).then_some(session))
+        sessions.map(move |session| filter.matches(session).then_some(session))
     };
     let listing = Listing::read(call, "sessions", rows).await;
     let main = html! {
         h1 { (call.value("count", count(sessions.len(), "session", "sessions"))) }
         div.tools {
             (search(call, "sessions", "Name, node:, address:, idle>10m"))
-            (listing.news())
+            (listing.new_rows_button())
             @if call.may_open("announce") { a.button.end href="announce" { "Announce…" } }
         }
         @if listing.rows.is_empty() {
-            p.empty { (nobody(call)) }
+            p.empty { (empty_message(call)) }
         } @else {
             (list(call, &listing))
         }
-        (listing.more(call))
+        (listing.pagination(call))
     };
-    Ok(Shown::new("Sessions", main))
+    Ok(PageContent::new("Sessions", main))
 }
 
 /// The sessions tab of a user's page.
 pub async fn of_user(call: &Call, name: &Localpart) -> Markup {
     let rows = |after: &str, _| {
         let after = Jid::parse(after).ok();
-        let is_left = move |session: &&Arc<Session>| Some(&session.jid) > after.as_ref();
-        call.state.sessions.of(name).filter(is_left).map(Some)
+        let is_after_cursor = move |session: &&Arc<Session>| Some(&session.jid) > after.as_ref();
+        call.state
+            .sessions
+            .of(name)
+            .filter(is_after_cursor)
+            .map(Some)
     };
     let listing = Listing::read(call, "user", rows).await;
     html! {
         @if listing.rows.is_empty() { p.empty { (name) " is not connected." } } @else { (list(call, &listing)) }
-        (listing.more(call))
+        (listing.pagination(call))
     }
 }
 
-fn nobody(call: &Call) -> String {
+fn empty_message(call: &Call) -> String {
     let xmpp = &call.service().config().xmpp;
     match (call.query.get("find"), xmpp.enabled) {
         ("", true) => "Nobody is connected. XMPP clients connect to port 5222, or with TLS to port 5223, unless the configuration says otherwise.".into(),
@@ -104,22 +108,22 @@ fn list(call: &Call, sessions: &Listing<&Arc<Session>>) -> Markup {
 }
 
 /// `is_selectable` adds a checkbox to each row.
-fn table(call: &Call, sessions: &Listing<&Arc<Session>>, tick: bool) -> Markup {
+fn table(call: &Call, sessions: &Listing<&Arc<Session>>, is_selectable: bool) -> Markup {
     html! {
         div.scroll { table {
             thead { tr {
-                @if tick { th.tick-cell { input type="checkbox" data-all aria-label="Select all" hidden; } }
+                @if is_selectable { th.tick-cell { input type="checkbox" data-all aria-label="Select all" hidden; } }
                 (sessions.column(call, "", "username", "User")) (sessions.column(call, "less", "resource", "Client"))
                 th { "Presence" } th { "Node" } (sessions.column(call, "less", "hostAddress", "Address"))
                 (sessions.column(call, "less", "secure", "Encrypted")) (sessions.column(call, "less", "-creationDate", "Since"))
                 (sessions.column(call, "n", "lastActionDate", "Idle"))
             } }
-            tbody { @for session in &sessions.rows { (row(call, session, tick)) } }
+            tbody { @for session in &sessions.rows { (row(call, session, is_selectable)) } }
         } }
     }
 }
 
-fn row(call: &Call, session: &Session, tick: bool) -> Markup {
+fn row(call: &Call, session: &Session, is_selectable: bool) -> Markup {
     let jid = &session.jid;
     let (user, resource) = (
         jid.node().unwrap_or_default(),
@@ -129,7 +133,7 @@ fn row(call: &Call, session: &Session, tick: bool) -> Markup {
     let presence = presence(session);
     html! {
         tr id=(call.row(id("s"))) {
-            @if tick { td.tick-cell { input type="checkbox" name="session" value=(jid) aria-label={ "Select " (jid) }; } }
+            @if is_selectable { td.tick-cell { input type="checkbox" name="session" value=(jid) aria-label={ "Select " (jid) }; } }
             td { (call.anchor(&link("user", &[("name", user)]), user)) }
             td.less { (resource) }
             (call.cell(&id("p"), "", presence))
@@ -159,7 +163,7 @@ fn presence(session: &Session) -> Markup {
 }
 
 /// A parsed search such as `node:b user:mi idle>1h`.
-struct Filter {
+struct SessionFilter {
     user: String,
     nodes: Option<Vec<Uuid>>,
     address: String,
@@ -167,7 +171,7 @@ struct Filter {
     before: Option<i64>,
 }
 
-impl Filter {
+impl SessionFilter {
     fn parse(call: &Call, text: &str) -> Self {
         let mut filter = Self {
             user: String::new(),
@@ -194,7 +198,7 @@ impl Filter {
         filter
     }
 
-    fn fits(&self, session: &Session) -> bool {
+    fn matches(&self, session: &Session) -> bool {
         let address = || {
             session
                 .address
@@ -225,51 +229,51 @@ fn millis(text: &str) -> Option<i64> {
     digits.parse::<i64>().ok()?.checked_mul(seconds * 1000)
 }
 
-pub async fn act(call: &Call) -> Result<Done> {
-    let chosen: Vec<&str> = call.form.all("session").collect();
+pub async fn act(call: &Call) -> Result<FormOutcome> {
+    let selected: Vec<&str> = call.form.all("session").collect();
     match call.form.get("do") {
-        "end" if chosen.is_empty() => Err(Fault::wrong("No sessions are selected.")),
-        "end" if chosen.len() > 1 && !call.is_sure() => Ok(sure(call, &chosen)),
-        "end" => end(call, &chosen).await,
+        "end" if selected.is_empty() => Err(PageError::invalid("No sessions are selected.")),
+        "end" if selected.len() > 1 && !call.is_confirmed() => Ok(confirm_close(call, &selected)),
+        "end" => close(call, &selected).await,
         "end-all" => {
             let name = call.form.get("name");
-            let user = Localpart::parse(name).map_err(|_| Fault::missing("user", name))?;
+            let user = Localpart::parse(name).map_err(|_| PageError::not_found("user", name))?;
             call.service().kick_user(&call.caller(), user).await?;
-            Ok(Done::said(
+            Ok(FormOutcome::flash(
                 link("user", &[("name", name)]),
                 format!("All sessions of {name} were closed."),
             ))
         }
-        _ => Err(Fault::unknown_form()),
+        _ => Err(PageError::unknown_form()),
     }
 }
 
-fn sure(call: &Call, chosen: &[&str]) -> Done {
-    let question = Question {
-        what: format!("Close {} sessions", number(chosen.len() as u64)),
-        about: html! {
+fn confirm_close(call: &Call, selected: &[&str]) -> FormOutcome {
+    let question = Confirmation {
+        title: format!("Close {} sessions", number(selected.len() as u64)),
+        consequences: html! {
             p { "The clients receive a not-authorized stream error. Most reconnect immediately." }
-            ul { @for jid in chosen { li { (jid) } } }
+            ul { @for jid in selected { li { (jid) } } }
         },
         form: ("sessions", "end"),
-        fields: chosen.iter().map(|jid| ("session", *jid)).collect(),
+        fields: selected.iter().map(|jid| ("session", *jid)).collect(),
         button: "Close the sessions",
-        back: "sessions".into(),
+        cancel_url: "sessions".into(),
     };
     question.ask(call)
 }
 
-async fn end(call: &Call, chosen: &[&str]) -> Result<Done> {
+async fn close(call: &Call, selected: &[&str]) -> Result<FormOutcome> {
     let caller = call.caller();
-    for (n, jid) in chosen.iter().enumerate() {
-        let jid = Jid::parse(jid).map_err(|_| Fault::missing("session", jid))?;
-        call.service().end_session(&caller.nth(n), jid).await?;
+    for (n, jid) in selected.iter().enumerate() {
+        let jid = Jid::parse(jid).map_err(|_| PageError::not_found("session", jid))?;
+        call.service().kick_session(&caller.nth(n), jid).await?;
     }
-    let text = match chosen {
+    let text = match selected {
         [one] => format!("The session {one} was closed."),
         more => format!("{} sessions were closed.", more.len()),
     };
-    Ok(Done::said("sessions", text))
+    Ok(FormOutcome::flash("sessions", text))
 }
 
 #[cfg(test)]

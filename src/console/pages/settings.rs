@@ -6,36 +6,38 @@ use std::collections::BTreeSet;
 
 use hearth_base::scopes::Area;
 use hearth_service::properties::registry::{Kind, REGISTRY, Registered};
-use hearth_service::properties::{invalid_values, is_masked, keys, shown, shown_as_stored};
+use hearth_service::properties::{
+    displayed_stored_value, displayed_value, invalid_values, is_masked, keys,
+};
 use hearth_state::{Item, is_guarded_property};
 use maud::{Markup, html};
 
 use super::audit;
-use super::{Done, Shown};
+use super::{FormOutcome, PageContent};
 use crate::server::edit_conflict;
 use crate::server::fields::link;
 use crate::server::request::Call;
-use crate::ui::errors::{Fault, Result};
+use crate::ui::errors::{PageError, Result};
 use crate::ui::format::{count, id};
 
 /// The maximum number of settings listed.
-const SHOWN_MAX: usize = 400;
+const MAX_ROWS: usize = 400;
 
-pub async fn show(call: &Call) -> Result<Shown> {
+pub async fn show(call: &Call) -> Result<PageContent> {
     let find = call.query.get("find").trim().to_lowercase();
     let state = &call.state;
     let is_set = |key: &str| state.properties.get(key).is_some();
     let only_set = find.is_empty() && call.query.get("all").is_empty();
-    let fits = |key: &str| {
+    let is_match = |key: &str| {
         let meaning = REGISTRY.get(key).map_or("", |known| known.meaning);
         key.to_lowercase().contains(&find) || meaning.to_lowercase().contains(&find)
     };
     let known = REGISTRY.keys().copied().map(Cow::Borrowed);
     let all: BTreeSet<Cow<str>> = keys(state).into_iter().chain(known).collect();
-    let fitting = all
+    let matching = all
         .iter()
-        .filter(|key| fits(key) && (is_set(key) || !only_set));
-    let fitting: Vec<&str> = fitting.map(AsRef::as_ref).take(SHOWN_MAX).collect();
+        .filter(|key| is_match(key) && (is_set(key) || !only_set));
+    let matching: Vec<&str> = matching.map(AsRef::as_ref).take(MAX_ROWS).collect();
     let main = html! {
         h1 { "Settings " small { "the same on all nodes" } }
         div.tools {
@@ -48,10 +50,10 @@ pub async fn show(call: &Call) -> Result<Shown> {
             @if call.may_open("directory") { a href="directory" { "Directory" } }
             @if call.may_send("setting", "set") { a.button.end href="setting" { "New setting" } }
         }
-        @if fitting.is_empty() { p.empty { "No setting matches. A new one can have any name." } } @else {
+        @if matching.is_empty() { p.empty { "No setting matches. A new one can have any name." } } @else {
             div.scroll { table {
                 thead { tr { th { "Setting" } th { "Value" } th.less { "Default" } } }
-                tbody { @for key in &fitting { (row(call, key)) } }
+                tbody { @for key in &matching { (row(call, key)) } }
             } }
         }
         @let services: Vec<_> = state.services.iter().collect();
@@ -64,12 +66,12 @@ pub async fn show(call: &Call) -> Result<Shown> {
             } } }
         } }
     };
-    Ok(Shown::new("Settings", main))
+    Ok(PageContent::new("Settings", main))
 }
 
 fn row(call: &Call, key: &str) -> Markup {
     let known = REGISTRY.get(key);
-    let value = shown(&call.state, key, true).unwrap_or_default();
+    let value = displayed_value(&call.state, key, true).unwrap_or_default();
     let is_set = call.state.properties.get(key).is_some();
     html! {
         tr {
@@ -95,17 +97,17 @@ fn invalid_notice(call: &Call, key: &str) -> Markup {
 }
 
 /// The page of one setting, or the form for a new one.
-pub async fn one(call: &Call) -> Result<Shown> {
+pub async fn show_one(call: &Call) -> Result<PageContent> {
     let key = call.query.get("key");
     let (known, stored) = (REGISTRY.get(key), call.state.properties.get(key));
     let is_new = known.is_none() && stored.is_none();
     if is_new && !key.is_empty() && !call.form.has("key") {
-        return Err(Fault::missing("setting", key));
+        return Err(PageError::not_found("setting", key));
     }
     let may_change = call.may_send("setting", "set")
-        && (call.viewer.who.rights.is_none() || !is_guarded_property(key));
+        && (call.viewer.operator.permissions.is_none() || !is_guarded_property(key));
     let is_hidden = is_masked(&call.state, key);
-    let value = shown_as_stored(&call.state, key, true).unwrap_or_default();
+    let value = displayed_stored_value(&call.state, key, true).unwrap_or_default();
     let value = if is_hidden { "" } else { &value };
     let main = html! {
         h1 { @if is_new { "New setting" } @else { (key) } }
@@ -114,29 +116,29 @@ pub async fn one(call: &Call) -> Result<Shown> {
         @if !may_change {
             p { @if is_hidden { "Its value is secret." } @else { "Its value is “" (value) "”." } }
         } @else { form.form method="post" action="setting" {
-            (call.hidden("set"))
-            (edit_conflict::mark(call, &Item::Property(key.to_owned()), value))
+            (call.hidden_fields("set"))
+            (edit_conflict::version_field(call, &Item::Property(key.to_owned()), value))
             @if is_new {
                 label for="key" { "Name" }
-                input id="key" name="key" value=(call.filled("key", "")) required autofocus maxlength="255" autocomplete="off" autocapitalize="none" spellcheck="false";
+                input id="key" name="key" value=(call.field_value("key", "")) required autofocus maxlength="255" autocomplete="off" autocapitalize="none" spellcheck="false";
             } @else { input type="hidden" name="key" value=(key); }
             label for="value" { "Value" }
             @if known.is_some_and(|known| known.kind == Kind::Bool) {
                 select id="value" name="value" { @for choice in ["true", "false"] {
-                    option value=(choice) selected[call.filled("value", value).eq_ignore_ascii_case(choice)] { (choice) }
+                    option value=(choice) selected[call.field_value("value", value).eq_ignore_ascii_case(choice)] { (choice) }
                 } }
             } @else {
-                textarea.mono id="value" name="value" rows="2" maxlength="16384" spellcheck="false" aria-describedby="value-hint" { (call.filled("value", value)) }
+                textarea.mono id="value" name="value" rows="2" maxlength="16384" spellcheck="false" aria-describedby="value-hint" { (call.field_value("value", value)) }
             }
             @if is_hidden { p.hint id="value-hint" { "This value is secret and cannot be displayed. A new value replaces it." } }
             (call.button("main", "Save"))
         } }
         @if stored.is_some() && may_change {
-            p { (call.act("setting", "reset", &[("key", key)], if known.is_some() { "Reset to the default" } else { "Delete" })) }
+            p { (call.action_button("setting", "reset", &[("key", key)], if known.is_some() { "Reset to the default" } else { "Delete" })) }
         }
-        @if !is_new && call.may_read(Area::Audit) { h2 { "History" } (audit::about(call, key).await?) }
+        @if !is_new && call.may_read(Area::Audit) { h2 { "History" } (audit::history_of(call, key).await?) }
     };
-    Ok(Shown::new(
+    Ok(PageContent::new(
         format!("{} · Settings", if is_new { "New" } else { key }),
         main,
     ))
@@ -152,7 +154,7 @@ fn meaning(known: &Registered) -> Markup {
     }
 }
 
-pub async fn act(call: &Call) -> Result<Done> {
+pub async fn act(call: &Call) -> Result<FormOutcome> {
     let (key, value) = (call.form.get("key").trim(), call.form.get("value"));
     let page = link("setting", &[("key", key)]);
     let old = call.state.properties.value(key).map(str::to_owned);
@@ -163,12 +165,12 @@ pub async fn act(call: &Call) -> Result<Done> {
             call.service()
                 .set_property(&caller, key, value.to_owned())
                 .await?;
-            let done = Done::said(page, format!("{key} is set."));
+            let done = FormOutcome::flash(page, format!("{key} is set."));
             Ok(match old {
                 Some(old) if !is_hidden => {
-                    done.or_undo("Undo", "setting", "set", &[("key", key), ("value", &old)])
+                    done.with_undo("Undo", "setting", "set", &[("key", key), ("value", &old)])
                 }
-                None if !is_hidden => done.or_undo("Undo", "setting", "reset", &[("key", key)]),
+                None if !is_hidden => done.with_undo("Undo", "setting", "reset", &[("key", key)]),
                 _ => done,
             })
         }
@@ -176,14 +178,14 @@ pub async fn act(call: &Call) -> Result<Done> {
             call.service()
                 .delete_property(&call.caller(), key, true)
                 .await?;
-            let done = Done::said("settings", format!("{key} is no longer set."));
+            let done = FormOutcome::flash("settings", format!("{key} is no longer set."));
             Ok(match old {
                 Some(old) if !is_hidden => {
-                    done.or_undo("Undo", "setting", "set", &[("key", key), ("value", &old)])
+                    done.with_undo("Undo", "setting", "set", &[("key", key), ("value", &old)])
                 }
                 _ => done,
             })
         }
-        _ => Err(Fault::unknown_form()),
+        _ => Err(PageError::unknown_form()),
     }
 }

@@ -9,17 +9,17 @@ pub fn fields(call: &Call, name: &str, group: &Group) -> Markup {
     let sharing = &group.sharing;
     let title = sharing.display_name.as_deref().unwrap_or_default();
     // Browsers do not submit unchecked checkboxes.
-    let is_ticked = |name, stored| match call.form.has("about") {
+    let is_checked = |name, stored| match call.form.has("about") {
         true => call.form.has(name),
         false => stored,
     };
     html! {
-        label.tick { input type="checkbox" name="shared" checked[is_ticked("shared", group.shared)]; "Share the group in its members’ rosters" }
-        label.tick { input type="checkbox" name="everybody" checked[is_ticked("everybody", sharing.with_everybody)]; "… and in the rosters of all other users" }
+        label.tick { input type="checkbox" name="shared" checked[is_checked("shared", group.shared)]; "Share the group in its members’ rosters" }
+        label.tick { input type="checkbox" name="everybody" checked[is_checked("everybody", sharing.with_everybody)]; "… and in the rosters of all other users" }
         label for="seen-by" { "Also share with these groups, one per line" }
-        textarea id="seen-by" name="seen-by" rows="2" spellcheck="false" { (call.filled("seen-by", &groups(sharing, "\n"))) }
+        textarea id="seen-by" name="seen-by" rows="2" spellcheck="false" { (call.field_value("seen-by", &groups(sharing, "\n"))) }
         label for="title" { "Roster group name" }
-        input id="title" name="title" value=(call.filled("title", title)) placeholder=(name) maxlength="255" autocomplete="off";
+        input id="title" name="title" value=(call.field_value("title", title)) placeholder=(name) maxlength="255" autocomplete="off";
     }
 }
 
@@ -45,8 +45,8 @@ pub fn brief(group: &Group) -> &'static str {
 }
 
 /// All sharing settings in readable form.
-pub fn described(group: &Group) -> String {
-    let yes = |is_so| if is_so { "yes" } else { "no" };
+pub fn describe(group: &Group) -> String {
+    let yes = |is_set| if is_set { "yes" } else { "no" };
     let sharing = &group.sharing;
     format!(
         "Shared with members: {}\nShared with all users: {}\nShared with groups: {}\nRoster group name: {}",
@@ -57,7 +57,7 @@ pub fn described(group: &Group) -> String {
     )
 }
 
-fn groups(sharing: &Sharing, between: &str) -> String {
+fn groups(sharing: &Sharing, separator: &str) -> String {
     let names: Vec<&str> = sharing.with_groups.iter().map(|name| &**name).collect();
-    names.join(between)
+    names.join(separator)
 }

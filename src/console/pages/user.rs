@@ -6,14 +6,14 @@ use hearth_base::jid::Localpart;
 use hearth_base::scopes::Area;
 use hearth_base::secrets::Secret;
 use hearth_service::users::Account;
-use hearth_service::users::erasure::Messages;
+use hearth_service::users::erasure::MessageCounts;
 use hearth_state::Item;
 use hearth_state::affiliations::{Affiliate, Affiliation};
 use hearth_state::rooms::Address;
 use hearth_state::users::User;
 use maud::{Markup, html};
 
-use super::{Done, Shown};
+use super::{FormOutcome, PageContent};
 use super::{
     audit, devices, files, ldap_managed, permissions, pubsub, quotas, roster, sessions, users,
 };
@@ -21,11 +21,11 @@ use crate::server::edit_conflict;
 use crate::server::fields::link;
 use crate::server::permission::Tab;
 use crate::server::request::Call;
-use crate::ui::errors::{Fault, Result};
+use crate::ui::errors::{PageError, Result};
 use crate::ui::format::{number, time};
 
 /// The maximum number of rooms listed.
-const SHOWN_MAX: usize = 200;
+const MAX_ROOMS_SHOWN: usize = 200;
 
 const TABS: &[Tab] = &[
     ("", "Profile", Area::Users),
@@ -43,18 +43,21 @@ const TABS: &[Tab] = &[
 ];
 
 /// The account that the page is about.
-fn named(call: &Call) -> Result<(Localpart, &Arc<User>)> {
+fn requested_user(call: &Call) -> Result<(Localpart, &Arc<User>)> {
     let text = call.query.get("name");
-    let name = Localpart::parse(text).map_err(|_| Fault::missing("user", text))?;
+    let name = Localpart::parse(text).map_err(|_| PageError::not_found("user", text))?;
     let user = call.state.users.get(&name);
-    Ok((name, user.ok_or_else(|| Fault::missing("user", text))?))
+    Ok((
+        name,
+        user.ok_or_else(|| PageError::not_found("user", text))?,
+    ))
 }
 
-pub async fn show(call: &Call) -> Result<Shown> {
-    let (name, user) = named(call)?;
+pub async fn show(call: &Call) -> Result<PageContent> {
+    let (name, user) = requested_user(call)?;
     let tabs = call.tabs("user", &name, TABS)?;
     if call.query.get("do") == "delete" && may_delete(call, &name) {
-        return Ok(deletion(call, &name));
+        return Ok(confirm_deletion(call, &name));
     }
     let content = match call.query.get("tab") {
         "sessions" => sessions::of_user(call, &name).await,
@@ -67,7 +70,7 @@ pub async fn show(call: &Call) -> Result<Shown> {
         files::TAB => files::of_user(call, &name).await,
         quotas::TAB => quotas::of_user(call, &name),
         "rights" => permissions::of_user(call, &name, user),
-        "history" => audit::about(call, &name).await?,
+        "history" => audit::history_of(call, &name).await?,
         _ => profile(call, &name, user),
     };
     let main = html! {
@@ -78,12 +81,12 @@ pub async fn show(call: &Call) -> Result<Shown> {
         (tabs)
         (content)
     };
-    Ok(Shown::new(format!("{name} · Users"), main))
+    Ok(PageContent::new(format!("{name} · Users"), main))
 }
 
 fn may_delete(call: &Call, name: &Localpart) -> bool {
     let entry = ldap_managed::user(call, name);
-    call.may_send("user", "delete") && entry.is_none_or(|entry| entry.gone.is_some())
+    call.may_send("user", "delete") && entry.is_none_or(|entry| entry.missing_since.is_some())
 }
 
 fn profile(call: &Call, name: &Localpart, user: &User) -> Markup {
@@ -91,7 +94,7 @@ fn profile(call: &Call, name: &Localpart, user: &User) -> Markup {
     let may_change = permissions::may_change(call, name, user);
     let entry = ldap_managed::user(call, name);
     let may_edit = may_change && entry.is_none() && call.may_send("user", "edit");
-    let may_unlock = may_change && entry.is_none_or(|entry| !entry.is_closed());
+    let may_unlock = may_change && entry.is_none_or(|entry| !entry.is_locked());
     let has_own_avatar =
         call.state.pubsub.avatar(name).is_some() && entry.is_none_or(|entry| entry.photo.is_none());
     let about = [("name", name.as_str())];
@@ -111,19 +114,19 @@ fn profile(call: &Call, name: &Localpart, user: &User) -> Markup {
             }
             @if let Some(entry) = &user.entry {
                 div { dt { "Directory entry" } dd.mono { (entry.dn) } }
-                @if let Some(gone) = entry.gone { div { dt { "Removed from the directory" } dd { (time(gone)) } } }
+                @if let Some(gone) = entry.missing_since { div { dt { "Removed from the directory" } dd { (time(gone)) } } }
             }
         }
         div.tools {
-            @if may_unlock && is_locked { (call.act("user", "unlock", &about, "Unlock")) }
-            @if may_change && !is_locked { (call.act("user", "lock", &about, "Lock")) }
-            (call.act("sessions", "end-all", &about, "Close all sessions"))
-            @if may_change && has_own_avatar { (call.act("user", "remove-avatar", &about, "Remove the avatar")) }
-            (call.act("export", "export", &about, "Download all data"))
+            @if may_unlock && is_locked { (call.action_button("user", "unlock", &about, "Unlock")) }
+            @if may_change && !is_locked { (call.action_button("user", "lock", &about, "Lock")) }
+            (call.action_button("sessions", "end-all", &about, "Close all sessions"))
+            @if may_change && has_own_avatar { (call.action_button("user", "remove-avatar", &about, "Remove the avatar")) }
+            (call.action_button("export", "export", &about, "Download all data"))
             @if may_change && may_delete(call, name) { a.button.end href=(link("user", &[("name", name), ("do", "delete")])) { "Delete…" } }
         }
         @if entry.is_some() { p.quiet { "Name, email and password are managed in the directory." } }
-        @if may_change && entry.is_none() { (changes(call, name, user, [full, mail])) }
+        @if may_change && entry.is_none() { (edit_forms(call, name, user, [full, mail])) }
         @if !user.properties.is_empty() {
             h2 { "Properties" }
             div.scroll { table {
@@ -134,26 +137,26 @@ fn profile(call: &Call, name: &Localpart, user: &User) -> Markup {
     }
 }
 
-fn changes(call: &Call, name: &Localpart, user: &User, [full, mail]: [&str; 2]) -> Markup {
+fn edit_forms(call: &Call, name: &Localpart, user: &User, [full, mail]: [&str; 2]) -> Markup {
     let edit = html! {
-        (edit_conflict::mark(call, &Item::User(name.clone()), &profile_now(user)))
+        (edit_conflict::version_field(call, &Item::User(name.clone()), &describe_profile(user)))
         input type="hidden" name="name" value=(name);
         label for="full" { "Full name" }
-        input id="full" name="full" value=(call.filled("full", full)) maxlength="100" autocomplete="off";
+        input id="full" name="full" value=(call.field_value("full", full)) maxlength="100" autocomplete="off";
         label for="email" { "Email" }
-        input id="email" name="email" type="email" value=(call.filled("email", mail)) maxlength="100" autocomplete="off";
+        input id="email" name="email" type="email" value=(call.field_value("email", mail)) maxlength="100" autocomplete="off";
         label for="password" { "New password" }
         input id="password" name="password" type="password" autocomplete="new-password" aria-describedby="password-hint";
         p.hint id="password-hint" {
             "Leave it empty to keep the old one."
-            @if let Some(least) = users::least_password(call) { " It needs at least " (least) " characters." }
+            @if let Some(min_length) = users::min_password_length(call) { " It needs at least " (min_length) " characters." }
         }
         (call.button("main", "Save"))
     };
     let rename = html! {
         input type="hidden" name="name" value=(name);
         label for="to" { "New name" }
-        input id="to" name="to" value=(call.filled("to", "")) required maxlength="64" autocomplete="off" autocapitalize="none" aria-describedby="to-hint";
+        input id="to" name="to" value=(call.field_value("to", "")) required maxlength="64" autocomplete="off" autocapitalize="none" aria-describedby="to-hint";
         p.hint id="to-hint" { "Groups, rosters and rooms are updated. All sessions are closed." }
         (call.button("", "Rename"))
     };
@@ -163,7 +166,7 @@ fn changes(call: &Call, name: &Localpart, user: &User, [full, mail]: [&str; 2]) 
     }
 }
 
-fn profile_now(user: &User) -> String {
+fn describe_profile(user: &User) -> String {
     let text = |text: &Option<Box<str>>| text.as_deref().unwrap_or("(none)").to_owned();
     format!(
         "Full name: {}\nEmail: {}",
@@ -198,7 +201,7 @@ async fn vcard(call: &Call, name: &Localpart) -> Result<Markup> {
                 @if ldap_managed::user(call, name).is_some_and(|entry| entry.has_vcard) {
                     p.quiet { "This vCard comes from the directory (ldap.vcard-mapping)." }
                 } @else {
-                    (call.act("user", "delete-vcard", &[("name", name), ("tab", "vcard")], "Delete the vCard"))
+                    (call.action_button("user", "delete-vcard", &[("name", name), ("tab", "vcard")], "Delete the vCard"))
                 }
             },
             None => p.empty { (name) " has no vCard. Clients create it." },
@@ -209,22 +212,22 @@ async fn vcard(call: &Call, name: &Localpart) -> Result<Markup> {
 /// The rooms that the user is affiliated with or currently in.
 fn rooms(call: &Call, name: &Localpart) -> Markup {
     let user = Affiliate::User(call.service().jid(name));
-    let all: Vec<_> = call.state.rooms.of(&user).take(SHOWN_MAX).collect();
-    let inside = call
+    let all: Vec<_> = call.state.rooms.of(&user).take(MAX_ROOMS_SHOWN).collect();
+    let joined = call
         .state
         .sessions
         .of(name)
-        .flat_map(|session| call.state.rooms.with(&session.serial));
-    let mut inside: Vec<&Address> = inside.take(SHOWN_MAX).collect();
-    inside.dedup();
+        .flat_map(|session| call.state.rooms.entered_by(&session.serial));
+    let mut joined: Vec<&Address> = joined.take(MAX_ROOMS_SHOWN).collect();
+    joined.dedup();
     let link = |address: &Address| {
         let jid = address.jid();
         call.anchor(&link("room", &[("name", jid.as_str())]), jid.as_str())
     };
     html! {
         h2 { "Joined rooms" }
-        @if inside.is_empty() { p.empty { (name) " is in no room." } }
-        ul { @for address in inside { li { (link(address)) } } }
+        @if joined.is_empty() { p.empty { (name) " is in no room." } }
+        ul { @for address in joined { li { (link(address)) } } }
         h2 { "Affiliations" }
         @if all.is_empty() { p.empty { (name) " has no affiliation to a room." } }
         ul { @for (address, affiliation) in all { li { (link(address)) " " span.tag { (affiliation.as_str()) } } } }
@@ -232,13 +235,13 @@ fn rooms(call: &Call, name: &Localpart) -> Markup {
 }
 
 /// Lists what is deleted with the account, and asks for its name as confirmation.
-fn deletion(call: &Call, name: &Localpart) -> Shown {
+fn confirm_deletion(call: &Call, name: &Localpart) -> PageContent {
     let jid = call.service().jid(name);
     let state = &call.state;
     let user = Affiliate::User(jid.clone());
     let owned = state.rooms.of(&user);
     let owned = owned.filter(|(_, affiliation)| *affiliation == Affiliation::Owner);
-    let alone = owned.filter(|(address, _)| {
+    let solely_owned = owned.filter(|(address, _)| {
         let room = state.rooms.get(&address.service, &address.room);
         room.is_some_and(|room| room.affiliations.owners() == 1)
     });
@@ -249,11 +252,11 @@ fn deletion(call: &Call, name: &Localpart) -> Shown {
             li { "open sessions: " b { (state.sessions.of(name).count()) } }
             li { "group memberships: " b { (state.groups.of(&jid).count()) } }
             li { "contacts: " b { (state.rosters.of(name).count()) } ", and the user's entries in other rosters" }
-            li { "sole ownership of rooms, which passes to an administrator: " b { (alone.count()) } }
+            li { "sole ownership of rooms, which passes to an administrator: " b { (solely_owned.count()) } }
             li { "offline messages, vCard, private XML storage and published items" }
         }
         form.form method="post" action="user" {
-            (call.hidden("delete"))
+            (call.hidden_fields("delete"))
             input type="hidden" name="name" value=(name);
             label for="typed" { "Type " b { (name) } " to confirm" }
             input id="typed" name="typed" required autofocus autocomplete="off" autocapitalize="none" spellcheck="false";
@@ -262,25 +265,25 @@ fn deletion(call: &Call, name: &Localpart) -> Shown {
             a.button href=(link("user", &[("name", name)])) { "Cancel" }
         }
     };
-    Shown::new(format!("Delete {name}"), main)
+    PageContent::new(format!("Delete {name}"), main)
 }
 
-pub async fn act(call: &Call) -> Result<Done> {
+pub async fn act(call: &Call) -> Result<FormOutcome> {
     let text = call.form.get("name");
-    let name = Localpart::parse(text).map_err(|_| Fault::missing("user", text))?;
+    let name = Localpart::parse(text).map_err(|_| PageError::not_found("user", text))?;
     let about = [("name", name.as_str())];
     let (page, caller) = (link("user", &about), call.caller());
     match call.form.get("do") {
         "lock" => {
-            not_yourself(call, &name, "lock")?;
+            reject_own_account(call, &name, "lock")?;
             call.service().lock_user(&caller, name.clone()).await?;
             let text = format!("{name} is locked, and all their sessions were closed.");
-            Ok(Done::said(page, text).or_undo("Unlock", "user", "unlock", &about))
+            Ok(FormOutcome::flash(page, text).with_undo("Unlock", "user", "unlock", &about))
         }
         "unlock" => {
             call.service().unlock_user(&caller, name.clone()).await?;
             let text = format!("{name} can log in again.");
-            Ok(Done::said(page, text).or_undo("Lock", "user", "lock", &about))
+            Ok(FormOutcome::flash(page, text).with_undo("Lock", "user", "lock", &about))
         }
         "appoint" | "dismiss" | "entrust" | "release" => permissions::act(call, &name).await,
         "edit" => edit(call, &name, page).await,
@@ -290,7 +293,7 @@ pub async fn act(call: &Call) -> Result<Done> {
             call.service()
                 .join_groups(&caller, &name, vec![group])
                 .await?;
-            Ok(Done::said(
+            Ok(FormOutcome::flash(
                 link("user", &[("name", &name), ("tab", "groups")]),
                 text,
             ))
@@ -299,18 +302,21 @@ pub async fn act(call: &Call) -> Result<Done> {
         "remove-contact" => roster::remove(call, &name).await,
         "delete-vcard" => {
             call.service().delete_vcard(&caller, name.clone()).await?;
-            Ok(Done::said(page, format!("The vCard of {name} is deleted.")))
+            Ok(FormOutcome::flash(
+                page,
+                format!("The vCard of {name} is deleted."),
+            ))
         }
         "remove-avatar" => {
             call.service().remove_avatar(&caller, name.clone()).await?;
-            Ok(Done::said(
+            Ok(FormOutcome::flash(
                 page,
                 format!("The avatar of {name} is removed."),
             ))
         }
         "unpublish" => pubsub::remove_of_user(call, &name).await,
-        "end-device" => devices::end(call, &name, false).await,
-        "end-devices" => devices::end(call, &name, true).await,
+        "end-device" => devices::revoke(call, &name, false).await,
+        "end-devices" => devices::revoke(call, &name, true).await,
         "remove-file" => files::remove(call, Some(&name)).await,
         "rename" => {
             let to = call.form.get("to");
@@ -321,36 +327,39 @@ pub async fn act(call: &Call) -> Result<Done> {
             call.service()
                 .rename_user(&caller, name.clone(), account)
                 .await?;
-            Ok(Done::said(
+            Ok(FormOutcome::flash(
                 link("user", &[("name", &to.to_lowercase())]),
                 format!("{name} was renamed to {to}."),
             ))
         }
         "delete" => {
-            not_yourself(call, &name, "delete")?;
+            reject_own_account(call, &name, "delete")?;
             if call.form.get("typed").trim() != name.as_str() {
-                return Err(Fault::wrong(format!(
+                return Err(PageError::invalid(format!(
                     "The name that you typed is not {name}."
                 )));
             }
             if !call.form.has("messages") {
                 call.service().delete_user(&caller, name.clone()).await?;
-                return Ok(Done::said("users", format!("The user {name} is deleted.")));
+                return Ok(FormOutcome::flash(
+                    "users",
+                    format!("The user {name} is deleted."),
+                ));
             }
             call.check_form("user", "erase")?;
             let erasure = call
                 .service()
                 .erase_user(&caller, name.clone(), true, || ());
-            let Messages { own, written } = erasure.await?.messages;
+            let MessageCounts { own, written } = erasure.await?.messages;
             let count = number(own + written);
             let text = format!("The user {name} is erased, with {count} messages.");
-            Ok(Done::said("users", text))
+            Ok(FormOutcome::flash("users", text))
         }
-        _ => Err(Fault::unknown_form()),
+        _ => Err(PageError::unknown_form()),
     }
 }
 
-async fn edit(call: &Call, name: &Localpart, page: String) -> Result<Done> {
+async fn edit(call: &Call, name: &Localpart, page: String) -> Result<FormOutcome> {
     let caller = edit_conflict::unless_changed(call, Item::User(name.clone()));
     let password = call.form.get("password");
     let account = Account {
@@ -366,15 +375,15 @@ async fn edit(call: &Call, name: &Localpart, page: String) -> Result<Done> {
         "" => format!("{name} is saved."),
         _ => format!("{name} is saved, and has a new password."),
     };
-    Ok(Done::said(page, text))
+    Ok(FormOutcome::flash(page, text))
 }
 
 /// Rejects an action on the viewer's own account, so that at least one administrator always
 /// remains.
-pub fn not_yourself(call: &Call, name: &Localpart, what: &str) -> Result<()> {
-    match *name == call.viewer.who.name {
-        true => Err(Fault::wrong(format!(
-            "You cannot {what} your own account. Another administrator can."
+pub fn reject_own_account(call: &Call, name: &Localpart, verb: &str) -> Result<()> {
+    match *name == call.viewer.operator.name {
+        true => Err(PageError::invalid(format!(
+            "You cannot {verb} your own account. Another administrator can."
         ))),
         false => Ok(()),
     }

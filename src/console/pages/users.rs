@@ -8,16 +8,16 @@ use hearth_base::secrets::Secret;
 use hearth_service::auth::credentials::is_admin;
 use hearth_service::pagination::FieldType;
 use hearth_service::users::Account;
-use hearth_service::users::lookup::Words;
+use hearth_service::users::lookup::SearchTerms;
 use hearth_state::users::User;
 use maud::{Markup, html};
 use serde_json::{Value, json};
 
 use super::ldap_managed;
-use super::{Done, Shown};
+use super::{FormOutcome, PageContent};
 use crate::server::fields::link;
 use crate::server::request::Call;
-use crate::ui::errors::{Fault, Result};
+use crate::ui::errors::{PageError, Result};
 use crate::ui::format::{count, id, time};
 use crate::ui::listing::{Fields, Listing, Row, search};
 
@@ -52,19 +52,19 @@ impl Row for (&Localpart, &Arc<User>) {
     }
 }
 
-pub async fn show(call: &Call) -> Result<Shown> {
+pub async fn show(call: &Call) -> Result<PageContent> {
     let (users, find) = (&call.state.users, call.query.get("find"));
     let rows = |after: &str, words| {
-        let words = Words::new(words);
-        let users = users.beginning("", after);
-        users.map(move |(name, user)| words.fits(name, user).then_some((name, user)))
+        let words = SearchTerms::new(words);
+        let users = users.with_prefix("", after);
+        users.map(move |(name, user)| words.matches_user(name, user).then_some((name, user)))
     };
     let listing = Listing::read(call, "users", rows).await;
     let main = html! {
         h1 { (call.value("count", count(users.len(), "user", "users"))) }
         div.tools {
             (search(call, "users", "Part of a name or email address"))
-            (listing.news())
+            (listing.new_rows_button())
             a.button href="files" { "Uploaded files" }
             a.button href="quotas" { "Quotas" }
             @if call.may_open("new-user") {
@@ -77,9 +77,9 @@ pub async fn show(call: &Call) -> Result<Shown> {
         } @else {
             (table(call, &listing))
         }
-        (listing.more(call))
+        (listing.pagination(call))
     };
-    Ok(Shown::new("Users", main))
+    Ok(PageContent::new("Users", main))
 }
 
 fn table(call: &Call, users: &Listing<(&Localpart, &Arc<User>)>) -> Markup {
@@ -121,38 +121,38 @@ pub fn state(call: &Call, name: &Localpart) -> Markup {
         }
         @if ldap_managed::user(call, name).is_some() { " " span.tag { "directory" } }
         @if is_admin { " " span.tag { "administrator" } }
-        @if user.is_some_and(|user| user.rights.is_some()) { " " span.tag { "delegated administrator" } }
+        @if user.is_some_and(|user| user.permissions.is_some()) { " " span.tag { "delegated administrator" } }
     }
 }
 
 /// The minimum length of a new password, if one is configured.
-pub fn least_password(call: &Call) -> Option<usize> {
-    Some(call.service().least_password()).filter(|least| *least > 1)
+pub fn min_password_length(call: &Call) -> Option<usize> {
+    Some(call.service().min_password_length()).filter(|min_length| *min_length > 1)
 }
 
-pub async fn new(call: &Call) -> Result<Shown> {
-    let least = least_password(call);
+pub async fn new(call: &Call) -> Result<PageContent> {
+    let min_length = min_password_length(call);
     let main = html! {
         h1 { "New user" }
         form.form method="post" action="new-user" {
-            (call.hidden("create"))
+            (call.hidden_fields("create"))
             label for="username" { "Name" }
-            input id="username" name="username" value=(call.filled("username", "")) required autofocus maxlength="64" autocomplete="off" autocapitalize="none" spellcheck="false" aria-describedby="username-hint";
+            input id="username" name="username" value=(call.field_value("username", "")) required autofocus maxlength="64" autocomplete="off" autocapitalize="none" spellcheck="false" aria-describedby="username-hint";
             p.hint id="username-hint" { "The JID will be name@" (call.service().domain()) "." }
             label for="password" { "Password" }
-            input id="password" name="password" type="password" required autocomplete="new-password" aria-describedby=[least.map(|_| "password-hint")];
-            @if let Some(least) = least { p.hint id="password-hint" { "It needs at least " (least) " characters." } }
+            input id="password" name="password" type="password" required autocomplete="new-password" aria-describedby=[min_length.map(|_| "password-hint")];
+            @if let Some(min_length) = min_length { p.hint id="password-hint" { "It needs at least " (min_length) " characters." } }
             label for="name" { "Full name" }
-            input id="name" name="name" value=(call.filled("name", "")) maxlength="100" autocomplete="off";
+            input id="name" name="name" value=(call.field_value("name", "")) maxlength="100" autocomplete="off";
             label for="email" { "Email" }
-            input id="email" name="email" type="email" value=(call.filled("email", "")) maxlength="100" autocomplete="off";
+            input id="email" name="email" type="email" value=(call.field_value("email", "")) maxlength="100" autocomplete="off";
             (call.button("main", "Create the user"))
         }
     };
-    Ok(Shown::new("New user", main))
+    Ok(PageContent::new("New user", main))
 }
 
-pub async fn create(call: &Call) -> Result<Done> {
+pub async fn create(call: &Call) -> Result<FormOutcome> {
     let name = call.form.get("username");
     let text = |name: &str| Some(call.form.get(name).to_owned());
     let account = Account {
@@ -165,8 +165,8 @@ pub async fn create(call: &Call) -> Result<Done> {
     call.service()
         .create_users(&call.caller(), vec![account])
         .await?;
-    let name = Localpart::parse(name).map_err(|_| Fault::missing("user", name))?;
-    Ok(Done::said(
+    let name = Localpart::parse(name).map_err(|_| PageError::not_found("user", name))?;
+    Ok(FormOutcome::flash(
         link("user", &[("name", &name)]),
         format!("The user {name} can log in now."),
     ))

@@ -1,18 +1,18 @@
 //! The webhook pages: the list with delivery status, creation and deletion.
 
 use hearth_base::clock::Timestamp;
-use hearth_service::webhooks::Activity;
+use hearth_service::webhooks::WebhookStatus;
 use hearth_state::changes::Kind;
 use hearth_state::webhooks::{Authorization, Settings, Webhook};
 use maud::{Markup, html};
 
-use super::{Done, Shown};
+use super::{FormOutcome, PageContent};
 use crate::server::request::Call;
-use crate::ui::confirm::Question;
-use crate::ui::errors::{Fault, Result};
+use crate::ui::confirm::Confirmation;
+use crate::ui::errors::{PageError, Result};
 use crate::ui::format::{count, id, time};
 
-pub async fn show(call: &Call) -> Result<Shown> {
+pub async fn show(call: &Call) -> Result<PageContent> {
     let all: Vec<_> = call.state.webhooks.iter().collect();
     let main = html! {
         h1 { (count(all.len(), "webhook", "webhooks")) }
@@ -27,19 +27,19 @@ pub async fn show(call: &Call) -> Result<Shown> {
             } }
         }
     };
-    Ok(Shown::new("Webhooks", main))
+    Ok(PageContent::new("Webhooks", main))
 }
 
 fn row(call: &Call, number: u64, webhook: &Webhook) -> Markup {
     let name = number.to_string();
-    let (settings, standing) = (&webhook.settings, &webhook.standing);
+    let (settings, status) = (&webhook.settings, &webhook.status);
     let kinds: Vec<&str> = settings.kinds.iter().map(|kind| kind.name()).collect();
-    let told = if kinds.is_empty() {
+    let event_types = if kinds.is_empty() {
         "everything".to_owned()
     } else {
         kinds.join(", ")
     };
-    let delay = match standing.behind(Timestamp::now()) {
+    let delay = match status.lag_seconds(Timestamp::now()) {
         0 => "none".to_owned(),
         seconds if seconds < 120 => {
             count(usize::try_from(seconds).unwrap_or(0), "second", "seconds")
@@ -50,37 +50,37 @@ fn row(call: &Call, number: u64, webhook: &Webhook) -> Markup {
             "minutes",
         ),
     };
-    let activity = call.service().activity(webhook, &call.state);
+    let activity = call.service().webhook_status(webhook, &call.state);
     let state = html! {
-        @match (activity, &standing.failure) {
-            (Activity::Active, None) => { span.good aria-hidden="true" { "●" } " active" },
-            (Activity::Active, Some(failure)) => {
-                span.bad aria-hidden="true" { "■" } " failing: " (failure.why) br;
-                span.quiet { "next attempt: " (time(failure.next)) }
+        @match (activity, &status.failure) {
+            (WebhookStatus::Active, None) => { span.good aria-hidden="true" { "●" } " active" },
+            (WebhookStatus::Active, Some(failure)) => {
+                span.bad aria-hidden="true" { "■" } " failing: " (failure.reason) br;
+                span.quiet { "next attempt: " (time(failure.retry_at)) }
             },
-            (Activity::Off, _) => "○ disabled: the receiver responded with 410 Gone",
-            (Activity::OfFormerLife, _) => "○ paused since a backup was restored",
-            (Activity::Resting, _) => { "○ paused: " (webhook.owner.name) " no longer has the required permissions" },
+            (WebhookStatus::Disabled, _) => "○ disabled: the receiver responded with 410 Gone",
+            (WebhookStatus::StaleEpoch, _) => "○ paused since a backup was restored",
+            (WebhookStatus::Suspended, _) => { "○ paused: " (webhook.owner.name) " no longer has the required permissions" },
         }
     };
     html! {
         tr id=(call.row(id("webhook", &name))) {
             td.mono { b { (settings.url) } br; span.quiet { "created by " (webhook.owner.name) @if settings.authorization.is_some() { ", sends an Authorization header" } } }
-            td { (told) }
+            td { (event_types) }
             (call.cell(&id("delay", &name), "", delay))
             (call.cell(&id("state", &name), "", state))
-            td { (call.act("webhooks", "delete", &[("name", &name)], "Delete…")) }
+            td { (call.action_button("webhooks", "delete", &[("name", &name)], "Delete…")) }
         }
     }
 }
 
-pub async fn new(call: &Call) -> Result<Shown> {
+pub async fn new(call: &Call) -> Result<PageContent> {
     let main = html! {
         h1 { "New webhook" }
         form.form method="post" action="new-webhook" {
-            (call.hidden("create"))
+            (call.hidden_fields("create"))
             label for="url" { "URL" }
-            input id="url" name="url" type="url" value=(call.filled("url", "")) required autofocus maxlength="2048" pattern="https://.*" autocomplete="off" aria-describedby="url-hint";
+            input id="url" name="url" type="url" value=(call.field_value("url", "")) required autofocus maxlength="2048" pattern="https://.*" autocomplete="off" aria-describedby="url-hint";
             p.hint id="url-hint" { "Must start with https://. Each change is sent there, signed and in order." }
             label for="authorization" { "Authorization header" }
             input id="authorization" name="authorization" type="password" autocomplete="new-password" aria-describedby="authorization-hint";
@@ -95,14 +95,14 @@ pub async fn new(call: &Call) -> Result<Shown> {
             (call.button("main", "Create the webhook"))
         }
     };
-    Ok(Shown::new("New webhook", main))
+    Ok(PageContent::new("New webhook", main))
 }
 
 /// Creates a webhook and shows its secret, which is never shown again.
-pub async fn create(call: &Call) -> Result<Done> {
+pub async fn create(call: &Call) -> Result<FormOutcome> {
     let kind = |name: &str| {
-        let unknown = || Fault::wrong(format!("{name} is not an event type."));
-        Kind::named(name).ok_or_else(unknown)
+        let unknown = || PageError::invalid(format!("{name} is not an event type."));
+        Kind::from_name(name).ok_or_else(unknown)
     };
     let kinds = call.form.all("type").map(kind);
     let settings = Settings {
@@ -121,34 +121,34 @@ pub async fn create(call: &Call) -> Result<Done> {
         p { "The receiver uses it to verify signatures, as specified by " a href="https://www.standardwebhooks.com" { "Standard Webhooks" } "." }
         p { a.button href="webhooks" { "Done" } }
     };
-    Ok(Done::Asks(Shown::new("New webhook", main)))
+    Ok(FormOutcome::Render(PageContent::new("New webhook", main)))
 }
 
-pub async fn act(call: &Call) -> Result<Done> {
+pub async fn act(call: &Call) -> Result<FormOutcome> {
     let name = call.form.get("name");
     let number: u64 = name.parse().unwrap_or(0);
     let Some(webhook) = call.state.webhooks.get(number) else {
-        return match call.has_acted() {
-            true => Ok(Done::said("webhooks", "The webhook is deleted.")),
-            false => Err(Fault::missing("webhook", name)),
+        return match call.was_applied() {
+            true => Ok(FormOutcome::flash("webhooks", "The webhook is deleted.")),
+            false => Err(PageError::not_found("webhook", name)),
         };
     };
     if call.form.get("do") != "delete" {
-        return Err(Fault::unknown_form());
+        return Err(PageError::unknown_form());
     }
-    if call.is_sure() {
+    if call.is_confirmed() {
         call.service()
             .delete_webhook(&call.caller(), number)
             .await?;
-        return Ok(Done::said("webhooks", "The webhook is deleted."));
+        return Ok(FormOutcome::flash("webhooks", "The webhook is deleted."));
     }
-    let question = Question {
-        what: format!("Delete the webhook to {}", webhook.settings.url),
-        about: html! { p { "No further events are delivered to it." } },
+    let question = Confirmation {
+        title: format!("Delete the webhook to {}", webhook.settings.url),
+        consequences: html! { p { "No further events are delivered to it." } },
         form: ("webhooks", "delete"),
         fields: vec![("name", name)],
         button: "Delete it",
-        back: "webhooks".into(),
+        cancel_url: "webhooks".into(),
     };
     Ok(question.ask(call))
 }

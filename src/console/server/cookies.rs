@@ -12,7 +12,7 @@ use subtle::ConstantTimeEq;
 pub enum Cookie {
     Login,
     /// A flash message for the next page.
-    Said,
+    Flash,
     Theme,
 }
 
@@ -22,8 +22,8 @@ impl Cookie {
         match (self, is_secure) {
             (Self::Login, true) => "__Host-hearth",
             (Self::Login, false) => "hearth",
-            (Self::Said, true) => "__Host-hearth-said",
-            (Self::Said, false) => "hearth-said",
+            (Self::Flash, true) => "__Host-hearth-said",
+            (Self::Flash, false) => "hearth-said",
             (Self::Theme, true) => "__Host-hearth-theme",
             (Self::Theme, false) => "hearth-theme",
         }
@@ -68,6 +68,6 @@ pub fn sign(login: &str, purpose: &str, text: &str) -> String {
 
 /// Verifies `signature` in constant time.
 pub fn is_signed(login: &str, purpose: &str, text: &str, signature: &str) -> bool {
-    let right = sign(login, purpose, text);
-    right.as_bytes().ct_eq(signature.as_bytes()).into()
+    let expected = sign(login, purpose, text);
+    expected.as_bytes().ct_eq(signature.as_bytes()).into()
 }

@@ -13,24 +13,24 @@ use maud::{Markup, html};
 use super::request::Call;
 
 /// The form field that holds the entity tag.
-const VERSION: &str = "version";
+const VERSION_FIELD: &str = "version";
 
 /// The hidden version field. After a conflict it also shows `now`, the stored value in readable
 /// form.
-pub fn mark(call: &Call, item: &Item, now: &str) -> Markup {
+pub fn version_field(call: &Call, item: &Item, current: &str) -> Markup {
     let tag = call.state.tag(&call.service().tag_key(), item);
     let version = tag.map_or_else(String::new, |Tag(tag)| HEXLOWER.encode(&tag));
-    let sent = call.form.find(VERSION);
+    let sent = call.form.find(VERSION_FIELD);
     html! {
-        input type="hidden" name=(VERSION) value=(version);
-        @if sent.is_some_and(|sent| sent != version) { p.hint { "Current value: " (now.replace('\n', "; ")) } }
+        input type="hidden" name=(VERSION_FIELD) value=(version);
+        @if sent.is_some_and(|sent| sent != version) { p.hint { "Current value: " (current.replace('\n', "; ")) } }
     }
 }
 
 /// The caller, with the precondition that the item still has the form's version.
 pub fn unless_changed(call: &Call, item: Item) -> Caller {
     let mut caller = call.caller();
-    let Some(version) = call.form.find(VERSION) else {
+    let Some(version) = call.form.find(VERSION_FIELD) else {
         return caller;
     };
     let tag = HEXLOWER.decode(version.as_bytes()).ok();
@@ -40,8 +40,8 @@ pub fn unless_changed(call: &Call, item: Item) -> Caller {
     caller.condition = Some(Arc::new(Condition::new(Precondition {
         item: Some(item),
         key: call.service().tag_key(),
-        matches: (!is_new).then(|| Tags::These(tag.into_iter().collect())),
-        none_matches: is_new.then_some(Tags::Any),
+        if_match: (!is_new).then(|| Tags::These(tag.into_iter().collect())),
+        if_none_match: is_new.then_some(Tags::Any),
     })));
     caller
 }

@@ -38,8 +38,8 @@ impl Fields {
     }
 
     /// Reads a form body of at most `max_bytes` bytes.
-    pub async fn read(payload: Payload, most: usize, patience: Duration) -> Option<Self> {
-        let body = reading::read_unannounced(payload, most, patience).await;
+    pub async fn read(payload: Payload, max_bytes: usize, timeout: Duration) -> Option<Self> {
+        let body = reading::read_payload(payload, max_bytes, timeout).await;
         body.ok().map(|body| Self::parse(&body))
     }
 }
@@ -50,8 +50,8 @@ pub fn link(page: &str, fields: &[(&str, &str)]) -> String {
         return page.to_owned();
     }
     let mut query = form_urlencoded::Serializer::new(String::new());
-    let given = fields.iter().filter(|(_, value)| !value.is_empty());
-    query.extend_pairs(given);
+    let non_empty = fields.iter().filter(|(_, value)| !value.is_empty());
+    query.extend_pairs(non_empty);
     match query.finish() {
         query if query.is_empty() => page.to_owned(),
         query => format!("{page}?{query}"),

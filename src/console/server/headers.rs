@@ -6,13 +6,13 @@ use actix_web::http::StatusCode;
 use actix_web::http::header::{self, HeaderName};
 
 /// Allows only same-origin resources, and no inline scripts or styles.
-const POLICY: &str = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; \
+const CSP: &str = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; \
     connect-src 'self'; form-action 'self'; frame-ancestors 'none'; base-uri 'none'";
 
 /// A response that other sites cannot read or frame, and that leaks no referrer.
 pub fn response(status: StatusCode) -> HttpResponseBuilder {
     const HEADERS: [(HeaderName, &str); 6] = [
-        (header::CONTENT_SECURITY_POLICY, POLICY),
+        (header::CONTENT_SECURITY_POLICY, CSP),
         (header::X_CONTENT_TYPE_OPTIONS, "nosniff"),
         (header::X_FRAME_OPTIONS, "DENY"),
         // With `no-referrer`, browsers would send `Origin: null` on form submissions.

@@ -10,15 +10,15 @@ use hearth_base::worker::{Next, RunResult, Worker};
 
 use crate::Console;
 
-const EVERY: Duration = Duration::from_secs(15);
+const SAMPLE_INTERVAL: Duration = Duration::from_secs(15);
 /// 15 minutes.
-const SAMPLES: usize = 61;
+const MAX_SAMPLES: usize = 61;
 
 /// The statistics at one point in time.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Sample {
     pub at: Timestamp,
-    pub people: u64,
+    pub online_users: u64,
     pub rooms: u64,
     /// The total number of messages ever archived.
     pub messages: u64,
@@ -29,7 +29,7 @@ pub struct Sample {
 #[derive(Debug, Default)]
 pub struct History {
     samples: Mutex<VecDeque<Sample>>,
-    cut_off: Mutex<Option<Timestamp>>,
+    quorum_lost_at: Mutex<Option<Timestamp>>,
 }
 
 impl History {
@@ -40,17 +40,23 @@ impl History {
     }
 
     /// When this node lost contact with a quorum, if it has none.
-    pub fn cut_off(&self) -> Option<Timestamp> {
-        *self.cut_off.lock().unwrap_or_else(PoisonError::into_inner)
+    pub fn quorum_lost_at(&self) -> Option<Timestamp> {
+        *self
+            .quorum_lost_at
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn set_cut_off(&self, since: Option<Timestamp>) {
-        *self.cut_off.lock().unwrap_or_else(PoisonError::into_inner) = since;
+    fn set_quorum_lost_at(&self, since: Option<Timestamp>) {
+        *self
+            .quorum_lost_at
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner) = since;
     }
 
     fn add(&self, sample: Sample) {
         let mut samples = self.samples.lock().unwrap_or_else(PoisonError::into_inner);
-        if samples.len() >= SAMPLES {
+        if samples.len() >= MAX_SAMPLES {
             samples.pop_front();
         }
         samples.push_back(sample);
@@ -59,11 +65,11 @@ impl History {
 
 impl Console {
     /// The current statistics. This only reads counters, so it is cheap.
-    pub fn now(&self) -> Sample {
+    pub fn current_sample(&self) -> Sample {
         let state = self.service.local();
         Sample {
             at: Timestamp::now(),
-            people: state.sessions.users() as u64,
+            online_users: state.sessions.users() as u64,
             rooms: state.rooms.occupied() as u64,
             messages: state.messages.archived().end,
             index: state.index,
@@ -75,15 +81,15 @@ impl Console {
 pub fn start_sampling(console: &Arc<Console>) {
     let sampled = Arc::clone(console);
     let sample = move || {
-        sampled.history.add(sampled.now());
+        sampled.history.add(sampled.current_sample());
         ready(RunResult::Ok(Next::Idle))
     };
-    let worker = Worker::per_node("console-charts").every(EVERY);
+    let worker = Worker::per_node("console-charts").every(SAMPLE_INTERVAL);
     console.service.workers().spawn(worker, sample);
 }
 
 /// Records when this node loses and regains contact with a quorum.
-pub async fn watch_contact(console: Weak<Console>) {
+pub async fn watch_quorum(console: Weak<Console>) {
     while let Some(lease) = console
         .upgrade()
         .map(|console| console.service.lease().clone())
@@ -92,11 +98,11 @@ pub async fn watch_contact(console: Weak<Console>) {
         let Some(lost) = console.upgrade() else {
             return;
         };
-        lost.history.set_cut_off(Some(Timestamp::now()));
+        lost.history.set_quorum_lost_at(Some(Timestamp::now()));
         drop(lost);
         lease.acquired().await;
         if let Some(console) = console.upgrade() {
-            console.history.set_cut_off(None);
+            console.history.set_quorum_lost_at(None);
         }
     }
 }

@@ -19,19 +19,19 @@ use tokio::time::{Instant, sleep_until, timeout_at};
 
 use super::fields::Fields;
 use super::headers::response;
-use super::request::{Call, Live, Viewer};
+use super::request::{Call, LiveParts, Viewer};
 use crate::Console;
 use crate::pages::{self, Page};
 
 /// The maximum number of concurrent streams. Each costs some memory and CPU time.
-const STREAMS_MAX: usize = 200;
+const MAX_STREAMS: usize = 200;
 /// The minimum interval between updates.
-const PACE: Duration = Duration::from_secs(1);
+const MIN_UPDATE_INTERVAL: Duration = Duration::from_secs(1);
 /// A search may scan millions of accounts, so after each render the stream pauses for this multiple
 /// of the render time.
-const REST: u32 = 20;
+const RENDER_PAUSE_FACTOR: u32 = 20;
 /// The maximum interval between renders: a node can become unreachable without a new log entry.
-const LOOK: Duration = Duration::from_secs(3);
+const POLL_INTERVAL: Duration = Duration::from_secs(3);
 /// The maximum idle time. Pings keep proxies from closing the stream, and `console.js` treats a
 /// stream without them as lost.
 const PING_INTERVAL: Duration = Duration::from_secs(5);
@@ -43,7 +43,7 @@ const NOT_LIVE: &str = "event: static\ndata:\n\n";
 const TOO_MANY_STREAMS: &str = "event: busy\ndata:\n\n";
 
 /// The live update stream of one open page.
-struct Watched {
+struct LiveStream {
     console: Arc<Console>,
     viewer: Viewer,
     page: &'static Page,
@@ -58,7 +58,7 @@ struct Watched {
     is_new: bool,
 }
 
-impl Drop for Watched {
+impl Drop for LiveStream {
     fn drop(&mut self) {
         self.console.streams.fetch_sub(1, Ordering::Relaxed);
     }
@@ -71,7 +71,7 @@ pub fn stream(call: Call) -> HttpResponse {
         return last_event(NOT_LIVE);
     };
     let open = call.console.streams.fetch_add(1, Ordering::Relaxed);
-    let watched = Watched {
+    let live_stream = LiveStream {
         page,
         query: Fields::parse(query.as_bytes()),
         values: HashMap::new(),
@@ -83,13 +83,13 @@ pub fn stream(call: Call) -> HttpResponse {
         console: call.console,
         viewer: call.viewer,
     };
-    if open >= STREAMS_MAX {
+    if open >= MAX_STREAMS {
         return last_event(TOO_MANY_STREAMS);
     }
-    let events = stream::unfold(Some(watched), |watched| async move {
-        let mut watched = watched?;
-        let event = watched.next().await?;
-        Some((Ok::<_, Infallible>(Bytes::from(event)), Some(watched)))
+    let events = stream::unfold(Some(live_stream), |live_stream| async move {
+        let mut live_stream = live_stream?;
+        let event = live_stream.next().await?;
+        Some((Ok::<_, Infallible>(Bytes::from(event)), Some(live_stream)))
     });
     response(StatusCode::OK)
         .content_type("text/event-stream")
@@ -109,7 +109,7 @@ fn last_event(event: &'static str) -> HttpResponse {
         .body(event)
 }
 
-impl Watched {
+impl LiveStream {
     /// The next event; `None` when the updates end.
     async fn next(&mut self) -> Option<String> {
         let mut stopping = self.console.stopping.subscribe();
@@ -144,14 +144,15 @@ impl Watched {
                 form: Fields::default(),
                 live: RefCell::default(),
                 is_update: true,
-                goes_on: Cell::new(false),
+                has_next_page: Cell::new(false),
                 is_uncertain: Cell::new(false),
             };
-            crate::ui::layout::contact(&call);
-            let begun = Instant::now();
+            crate::ui::layout::quorum_notice(&call);
+            let started = Instant::now();
             let is_shown = self.page.show(&call).await.is_ok();
-            self.due = Instant::now() + PACE.max(begun.elapsed() * REST);
-            let event = is_shown.then(|| self.difference(call.live.into_inner()));
+            self.due =
+                Instant::now() + MIN_UPDATE_INTERVAL.max(started.elapsed() * RENDER_PAUSE_FACTOR);
+            let event = is_shown.then(|| self.diff_event(call.live.into_inner()));
             if let Some(event) = event.flatten() {
                 self.sent = Instant::now();
                 return Some(event);
@@ -162,12 +163,12 @@ impl Watched {
     /// Waits until the page may have changed.
     async fn changed(&self) {
         sleep_until(self.due).await;
-        let applied = self.console.service.applied(self.index + 1);
-        let _ = timeout_at(self.due + LOOK, applied).await;
+        let applied = self.console.service.wait_applied(self.index + 1);
+        let _ = timeout_at(self.due + POLL_INTERVAL, applied).await;
     }
 
     /// An event with the values that have changed, if any.
-    fn difference(&mut self, live: Live) -> Option<String> {
+    fn diff_event(&mut self, live: LiveParts) -> Option<String> {
         let mut set = serde_json::Map::new();
         for (id, value) in live.values {
             if self.values.get(&id) != Some(&value) {

@@ -16,24 +16,24 @@ use tokio::time::timeout;
 use super::cookies::is_signed;
 use super::fields::Fields;
 use super::origin;
-use super::request::{Call, FORM};
-use crate::ui::errors::{Fault, Result};
+use super::request::{CSRF_PURPOSE, Call};
+use crate::ui::errors::{PageError, Result};
 
 /// The maximum file size, in bytes.
-const FILE_MAX: u64 = 64 << 30;
+const MAX_FILE_SIZE: u64 = 64 << 30;
 /// The maximum size of a part's headers and of a non-file value, in bytes.
-const TEXT_MAX: usize = 256 << 10;
+const MAX_TEXT_SIZE: usize = 256 << 10;
 /// How long the browser may go without sending data.
-const PATIENCE: Duration = Duration::from_secs(60);
+const READ_TIMEOUT: Duration = Duration::from_secs(60);
 /// The disk size divided by this must stay free.
-const LEFT_FREE: u64 = 10;
+const DISK_RESERVE_DIVISOR: u64 = 10;
 /// The cap on that reserve, in bytes.
-const LEFT_FREE_MAX: u64 = 10 << 30;
+const MAX_DISK_RESERVE: u64 = 10 << 30;
 /// How many bytes are written between checks of the free disk space.
-const LOOK: u64 = 64 << 20;
+const DISK_CHECK_BYTES: u64 = 64 << 20;
 
 /// The uploaded file's name, and the temporary file.
-pub type Received = (String, std::fs::File);
+pub type UploadedFile = (String, std::fs::File);
 
 /// Whether the request is a form with a file.
 pub fn has_file(request: &HttpRequest) -> bool {
@@ -49,50 +49,52 @@ pub async fn receive(
     call: &mut Call,
     request: &HttpRequest,
     mut payload: Payload,
-    large: &str,
-) -> Result<Received> {
-    let is_own_form = origin::is_own_form(call.service(), request);
+    file_field: &str,
+) -> Result<UploadedFile> {
+    let is_own_form = origin::is_same_origin(call.service(), request);
     let is_own = |fields: &Fields| {
-        is_own_form && is_signed(&call.viewer.token, FORM, "", fields.get("token"))
+        is_own_form && is_signed(&call.viewer.token, CSRF_PURPOSE, "", fields.get("token"))
     };
-    let broken = || Fault::wrong("The upload was incomplete. Try again.");
-    let mut parts = Parts::new(&boundary(request).ok_or_else(broken)?);
+    let broken = || PageError::invalid("The upload was incomplete. Try again.");
+    let mut parts = MultipartParser::new(&boundary(request).ok_or_else(broken)?);
     let (mut fields, mut file) = (Fields::default(), None::<(String, File, u64)>);
-    let (mut name, mut value, mut is_large) = (String::new(), Vec::new(), false);
-    while let Ok(Some(piece)) = timeout(PATIENCE, payload.next()).await {
-        parts.add(&piece.map_err(|_| broken())?);
+    let (mut name, mut value, mut is_file) = (String::new(), Vec::new(), false);
+    while let Ok(Some(chunk)) = timeout(READ_TIMEOUT, payload.next()).await {
+        parts.add(&chunk.map_err(|_| broken())?);
         while let Some(found) = parts.take().ok_or_else(broken)? {
             match found {
-                Found::Begin(head) => {
-                    is_large = head.name == large;
-                    if is_large {
+                MultipartEvent::Begin(head) => {
+                    is_file = head.name == file_field;
+                    if is_file {
                         if !is_own(&fields) {
                             let text = "This form comes from another site or from an earlier login. Reload the page and try again.";
-                            return Err(Fault::new(StatusCode::FORBIDDEN, text));
+                            return Err(PageError::new(StatusCode::FORBIDDEN, text));
                         }
-                        let created = scratch::create().map_err(|error| full(&error))?;
+                        let created = scratch::create().map_err(|error| storage_error(&error))?;
                         file = Some((head.file, File::from_std(created), 0));
                     }
                     name = head.name;
                 }
-                Found::Bytes(bytes) if is_large => {
+                MultipartEvent::Bytes(bytes) if is_file => {
                     if let Some((_, file, size)) = &mut file {
                         let before = *size;
                         *size += bytes.len() as u64;
-                        if before / LOOK != *size / LOOK || before == 0 {
+                        if before / DISK_CHECK_BYTES != *size / DISK_CHECK_BYTES || before == 0 {
                             check_space(*size)?;
                         }
-                        file.write_all(&bytes).await.map_err(|error| full(&error))?;
+                        file.write_all(&bytes)
+                            .await
+                            .map_err(|error| storage_error(&error))?;
                     }
                 }
-                Found::Bytes(bytes) => {
+                MultipartEvent::Bytes(bytes) => {
                     value.extend(bytes);
-                    if value.len() > TEXT_MAX {
+                    if value.len() > MAX_TEXT_SIZE {
                         return Err(broken());
                     }
                 }
-                Found::End if is_large => {}
-                Found::End => {
+                MultipartEvent::End if is_file => {}
+                MultipartEvent::End => {
                     let value = std::mem::take(&mut value);
                     fields.add(
                         std::mem::take(&mut name),
@@ -101,7 +103,7 @@ pub async fn receive(
                 }
             }
         }
-        if parts.is_over {
+        if parts.is_finished {
             call.form = fields;
             return finish(file).await;
         }
@@ -109,25 +111,26 @@ pub async fn receive(
     Err(broken())
 }
 
-async fn finish(file: Option<(String, File, u64)>) -> Result<Received> {
-    let (name, mut file, _) = file.ok_or_else(|| Fault::wrong("No file was uploaded."))?;
-    file.flush().await.map_err(|error| full(&error))?;
+async fn finish(file: Option<(String, File, u64)>) -> Result<UploadedFile> {
+    let (name, mut file, _) = file.ok_or_else(|| PageError::invalid("No file was uploaded."))?;
+    file.flush().await.map_err(|error| storage_error(&error))?;
     Ok((name, file.into_std().await))
 }
 
-fn full(error: &std::io::Error) -> Fault {
-    Fault::wrong(format!("Cannot store the file on this node: {error}."))
+fn storage_error(error: &std::io::Error) -> PageError {
+    PageError::invalid(format!("Cannot store the file on this node: {error}."))
 }
 
 /// Rejects an upload that is too large or would fill the disk, which would stop the node.
 fn check_space(size: u64) -> Result<()> {
     let space = disk(Path::new(&scratch::folder()));
-    let is_tight = space.is_some_and(|[free, size]| free < (size / LEFT_FREE).min(LEFT_FREE_MAX));
-    if size <= FILE_MAX && !is_tight {
+    let is_tight = space
+        .is_some_and(|[free, size]| free < (size / DISK_RESERVE_DIVISOR).min(MAX_DISK_RESERVE));
+    if size <= MAX_FILE_SIZE && !is_tight {
         return Ok(());
     }
     let text = "This node does not have enough disk space for the file. Use hearth import on another machine.";
-    Err(Fault::wrong(text))
+    Err(PageError::invalid(text))
 }
 
 fn boundary(request: &HttpRequest) -> Option<String> {
@@ -143,35 +146,35 @@ fn boundary(request: &HttpRequest) -> Option<String> {
 
 /// The headers of a part.
 #[derive(Debug, PartialEq, Eq)]
-struct Head {
+struct PartHeaders {
     name: String,
     /// The file name; empty if the part is not a file.
     file: String,
 }
 
 #[derive(Debug, PartialEq, Eq)]
-enum Found {
-    Begin(Head),
+enum MultipartEvent {
+    Begin(PartHeaders),
     Bytes(Vec<u8>),
     End,
 }
 
 /// An incremental multipart parser.
-struct Parts {
+struct MultipartParser {
     /// The delimiter before each part and after the last one.
-    border: Vec<u8>,
+    delimiter: Vec<u8>,
     buffer: Vec<u8>,
     is_inside: bool,
-    is_over: bool,
+    is_finished: bool,
 }
 
-impl Parts {
+impl MultipartParser {
     fn new(boundary: &str) -> Self {
         Self {
-            border: format!("\r\n--{boundary}").into_bytes(),
+            delimiter: format!("\r\n--{boundary}").into_bytes(),
             buffer: b"\r\n".to_vec(), // the first delimiter has no leading CRLF
             is_inside: false,
-            is_over: false,
+            is_finished: false,
         }
     }
 
@@ -180,48 +183,48 @@ impl Parts {
     }
 
     /// The next event, if enough input is buffered. The outer `None` means malformed input.
-    fn take(&mut self) -> Option<Option<Found>> {
-        if self.is_over {
+    fn take(&mut self) -> Option<Option<MultipartEvent>> {
+        if self.is_finished {
             return Some(None);
         }
-        let border = self.border.len();
+        let delimiter = self.delimiter.len();
         if !self.is_inside {
             return self.begin();
         }
-        if self.buffer.starts_with(&self.border) {
+        if self.buffer.starts_with(&self.delimiter) {
             self.is_inside = false;
-            return Some(Some(Found::End));
+            return Some(Some(MultipartEvent::End));
         }
         let found = self
             .buffer
-            .windows(border)
-            .position(|bytes| bytes == self.border);
-        let end = found.unwrap_or_else(|| self.buffer.len().saturating_sub(border - 1));
+            .windows(delimiter)
+            .position(|bytes| bytes == self.delimiter);
+        let end = found.unwrap_or_else(|| self.buffer.len().saturating_sub(delimiter - 1));
         if end == 0 {
             return Some(None);
         }
         let rest = self.buffer.split_off(end);
         let bytes = std::mem::replace(&mut self.buffer, rest);
-        Some(Some(Found::Bytes(bytes)))
+        Some(Some(MultipartEvent::Bytes(bytes)))
     }
 
     /// Reads a delimiter and the headers of the part that follows.
-    fn begin(&mut self) -> Option<Option<Found>> {
+    fn begin(&mut self) -> Option<Option<MultipartEvent>> {
         const END: &[u8] = b"\r\n\r\n";
-        let border = self.border.len();
-        if self.buffer.len() < border + 2 {
+        let delimiter = self.delimiter.len();
+        if self.buffer.len() < delimiter + 2 {
             return Some(None);
         }
-        let behind = self.buffer.strip_prefix(&*self.border)?;
+        let behind = self.buffer.strip_prefix(&*self.delimiter)?;
         if behind.starts_with(b"--") {
-            self.is_over = true;
+            self.is_finished = true;
             return Some(None);
         }
         let Some(end) = behind.windows(END.len()).position(|bytes| bytes == END) else {
-            return (behind.len() <= TEXT_MAX).then_some(None);
+            return (behind.len() <= MAX_TEXT_SIZE).then_some(None);
         };
         let head = String::from_utf8_lossy(&behind[..end]).into_owned();
-        self.buffer.drain(..border + end + END.len());
+        self.buffer.drain(..delimiter + end + END.len());
         self.is_inside = true;
         let value = |name: &str| {
             let (_, rest) = head.split_once(&format!("; {name}=\""))?;
@@ -230,7 +233,7 @@ impl Parts {
         };
         let name = value("name")?;
         let file = value("filename").unwrap_or_default();
-        Some(Some(Found::Begin(Head { name, file })))
+        Some(Some(MultipartEvent::Begin(PartHeaders { name, file })))
     }
 }
 
@@ -241,25 +244,25 @@ mod tests {
     use super::*;
 
     /// The names and bodies of the parts, or `None` if the form is malformed or incomplete.
-    fn read<'b>(pieces: impl Iterator<Item = &'b [u8]>) -> Option<Vec<(String, Vec<u8>)>> {
-        let mut parts = Parts::new("b0");
+    fn read<'b>(chunks: impl Iterator<Item = &'b [u8]>) -> Option<Vec<(String, Vec<u8>)>> {
+        let mut parts = MultipartParser::new("b0");
         let mut all = Vec::new();
-        for piece in pieces {
-            parts.add(piece);
+        for chunk in chunks {
+            parts.add(chunk);
             while let Some(found) = parts.take()? {
                 match (found, all.last_mut()) {
-                    (Found::Begin(head), _) => all.push((head.name, Vec::new())),
-                    (Found::Bytes(more), Some((_, bytes))) => bytes.extend(more),
+                    (MultipartEvent::Begin(head), _) => all.push((head.name, Vec::new())),
+                    (MultipartEvent::Bytes(more), Some((_, bytes))) => bytes.extend(more),
                     _ => {}
                 }
             }
         }
-        parts.is_over.then_some(all)
+        parts.is_finished.then_some(all)
     }
 
     proptest! {
         #[test]
-        fn a_form_is_read_however_it_comes(
+        fn parsing_is_independent_of_chunk_boundaries(
             value in "[-\r\nb0a]{0,20}",
             size in 1..30_usize,
         ) {

@@ -31,23 +31,23 @@ pub fn client(service: &Service, request: &HttpRequest) -> Client {
 ///
 /// Otherwise another site could point its own name here and count as the same origin (DNS
 /// rebinding).
-pub fn is_own_name(service: &Service, request: &HttpRequest) -> bool {
+pub fn is_allowed_host(service: &Service, request: &HttpRequest) -> bool {
     let host = text(request, &header::HOST).unwrap_or_default();
     let name = host_name(host).to_ascii_lowercase();
     let bare = name.trim_start_matches('[').trim_end_matches(']');
     bare.parse::<IpAddr>().is_ok()
         || name == "localhost"
-        || name == service.parts.host.to_ascii_lowercase()
+        || name == service.deps.host.to_ascii_lowercase()
         || name == service.domain().as_str()
         || is_configured(service, host)
 }
 
 fn is_configured(service: &Service, host: &str) -> bool {
     let hosts = &service.config().console.hosts;
-    let is_it = |known: &String| {
+    let is_match = |known: &String| {
         known.eq_ignore_ascii_case(host) || known.eq_ignore_ascii_case(host_name(host))
     };
-    hosts.iter().any(is_it)
+    hosts.iter().any(is_match)
 }
 
 /// The host without its port.
@@ -59,7 +59,7 @@ fn host_name(host: &str) -> &str {
 }
 
 /// Whether a form was submitted from this origin, according to `Sec-Fetch-Site` or `Origin`.
-pub fn is_own_form(service: &Service, request: &HttpRequest) -> bool {
+pub fn is_same_origin(service: &Service, request: &HttpRequest) -> bool {
     if let Some(site) = text(request, &FETCH_SITE) {
         return site == "same-origin";
     }
@@ -75,7 +75,7 @@ fn is_own_host(service: &Service, request: &HttpRequest, host: &str) -> bool {
 }
 
 /// Whether this is a cross-site navigation, for which the browser withholds the login cookie.
-pub fn is_from_elsewhere(service: &Service, request: &HttpRequest) -> bool {
+pub fn is_cross_site(service: &Service, request: &HttpRequest) -> bool {
     if let Some(site) = text(request, &FETCH_SITE) {
         return site == "cross-site";
     }
@@ -94,7 +94,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_port_is_no_part_of_a_name() {
+    fn host_name_strips_the_port() {
         let names = ["a.org", "a.org:80", "[::1]:9090", "[::1]", "10.0.0.1:1"].map(host_name);
         assert_eq!(names, ["a.org", "a.org", "[::1]", "[::1]", "10.0.0.1"]);
     }

@@ -10,31 +10,31 @@ use maud::{Markup, html};
 use super::fields::link;
 use super::request::Call;
 use crate::pages;
-use crate::ui::errors::{Fault, Result};
+use crate::ui::errors::{PageError, Result};
 
 /// The permission that a page or a form requires.
 #[derive(Clone, Copy, Debug)]
-pub enum Need {
+pub enum RequiredPermission {
     Nothing,
     Scope(Scope),
     /// Only full administrators have access.
-    Everything,
+    Administrator,
 }
 
-pub const fn read(area: Area) -> Need {
+pub const fn read(area: Area) -> RequiredPermission {
     let writes = false;
-    Need::Scope(Scope { area, writes })
+    RequiredPermission::Scope(Scope { area, writes })
 }
 
-pub const fn write(area: Area) -> Need {
+pub const fn write(area: Area) -> RequiredPermission {
     let writes = true;
-    Need::Scope(Scope { area, writes })
+    RequiredPermission::Scope(Scope { area, writes })
 }
 
 /// The permission that a form action requires. The default is the write scope of the page's area.
-fn need(page: &str, action: &str) -> Need {
+fn need(page: &str, action: &str) -> RequiredPermission {
     match (page, action) {
-        ("user", "appoint" | "dismiss") => Need::Everything,
+        ("user", "appoint" | "dismiss") => RequiredPermission::Administrator,
         ("user", "entrust" | "release") => write(Area::Keys),
         ("user", "erase") => write(Area::Privacy),
         ("export", _) => read(Area::Privacy),
@@ -47,9 +47,9 @@ fn need(page: &str, action: &str) -> Need {
         ("audit", "verify") => read(Area::Audit),
         ("cluster", "compare") => read(Area::Cluster),
         _ => match pages::find(page).map(|page| page.needs) {
-            Some(Need::Scope(scope)) => write(scope.area),
+            Some(RequiredPermission::Scope(scope)) => write(scope.area),
             Some(need) => need,
-            None => Need::Nothing, // such as the logout
+            None => RequiredPermission::Nothing, // such as the logout
         },
     }
 }
@@ -63,25 +63,25 @@ impl Call {
     /// # Errors
     /// 403 if the viewer may not see the selected tab.
     pub fn tabs(&self, page: &str, name: &str, tabs: &[Tab]) -> Result<Markup> {
-        let now = self.query.get("tab");
-        if let Some((.., area)) = tabs.iter().find(|(key, ..)| *key == now) {
+        let current = self.query.get("tab");
+        if let Some((.., area)) = tabs.iter().find(|(key, ..)| *key == current) {
             self.check(read(*area))?;
         }
         Ok(html! {
             ul.tabs {
                 @for (key, title, _) in tabs.iter().filter(|(.., area)| self.may_read(*area)) {
-                    li { a href=(link(page, &[("name", name), ("tab", key)])) aria-current=[(*key == now).then_some("page")] { (title) } }
+                    li { a href=(link(page, &[("name", name), ("tab", key)])) aria-current=[(*key == current).then_some("page")] { (title) } }
                 }
             }
         })
     }
 
-    fn has(&self, need: Need) -> bool {
-        let who = &self.viewer.who;
+    fn has(&self, need: RequiredPermission) -> bool {
+        let who = &self.viewer.operator;
         match need {
-            Need::Nothing => true,
-            Need::Scope(scope) => who.has(scope),
-            Need::Everything => who.rights.is_none(),
+            RequiredPermission::Nothing => true,
+            RequiredPermission::Scope(scope) => who.has_scope(scope),
+            RequiredPermission::Administrator => who.permissions.is_none(),
         }
     }
 
@@ -104,21 +104,21 @@ impl Call {
     /// # Errors
     /// 503 while the login is read-only, and 403 if the viewer cannot submit this form.
     pub fn check_form(&self, page: &str, action: &str) -> Result<()> {
-        match self.viewer.reads_only {
-            Some(why) => Err(Fault::new(StatusCode::SERVICE_UNAVAILABLE, why)),
+        match self.viewer.read_only_reason {
+            Some(reason) => Err(PageError::new(StatusCode::SERVICE_UNAVAILABLE, reason)),
             None => self.check(need(page, action)),
         }
     }
 
     /// # Errors
     /// 403 if the viewer lacks the permission.
-    pub fn check(&self, need: Need) -> Result<()> {
+    pub fn check(&self, need: RequiredPermission) -> Result<()> {
         let text = match need {
             _ if self.has(need) => return Ok(()),
-            Need::Scope(scope) => format!("You need the scope {scope} for that."),
+            RequiredPermission::Scope(scope) => format!("You need the scope {scope} for that."),
             _ => "Only administrators can do that.".into(),
         };
-        Err(Fault::new(StatusCode::FORBIDDEN, text))
+        Err(PageError::new(StatusCode::FORBIDDEN, text))
     }
 
     /// A link to another page, or its text alone if the viewer cannot see that page.

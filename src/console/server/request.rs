@@ -7,7 +7,7 @@ use std::sync::Arc;
 use data_encoding::HEXLOWER;
 use hearth_base::clock::Timestamp;
 use hearth_base::ids;
-use hearth_service::{Caller, Key, Operator, Service};
+use hearth_service::{Caller, IdempotencyKey, Operator, Service};
 use hearth_state::State;
 use maud::{Markup, html};
 use sha2::{Digest, Sha256};
@@ -20,27 +20,27 @@ use super::state::Console;
 /// The name of the console in the audit log.
 pub const VIA: &str = "admin console";
 /// The purpose string for signing the CSRF token.
-pub const FORM: &str = "form";
+pub const CSRF_PURPOSE: &str = "form";
 
 /// The logged-in user.
 #[derive(Clone, Debug)]
 pub struct Viewer {
-    pub who: Operator,
+    pub operator: Operator,
     /// The token of the login.
     pub token: String,
-    pub ends: Timestamp,
+    pub expires: Timestamp,
     pub address: IpAddr,
     /// Whether the login's last-use time is due for an update.
-    pub is_due: bool,
+    pub needs_touch: bool,
     /// `light`, `dark`, or empty for the system's choice.
     pub theme: String,
     /// Why the login is read-only, if it is.
-    pub reads_only: Option<&'static str>,
+    pub read_only_reason: Option<&'static str>,
 }
 
 /// The parts of a page that receive live updates.
 #[derive(Clone, Debug, Default)]
-pub struct Live {
+pub struct LiveParts {
     /// Element ids and their HTML.
     pub values: Vec<(String, String)>,
     pub rows: Vec<String>,
@@ -53,11 +53,11 @@ pub struct Call {
     pub query: Fields,
     /// The submitted form. After a failure, the page is filled with these values again.
     pub form: Fields,
-    pub live: RefCell<Live>,
+    pub live: RefCell<LiveParts>,
     /// Whether the page is being rendered for a live update.
     pub is_update: bool,
     /// Whether the page has a list with a next page.
-    pub goes_on: Cell<bool>,
+    pub has_next_page: Cell<bool>,
     /// Whether the form's outcome is unknown, so that a resubmission must reuse its idempotency
     /// key.
     pub is_uncertain: Cell<bool>,
@@ -75,22 +75,22 @@ impl Call {
             let hash: [u8; 32] = Sha256::digest(text).into();
             *hash.first_chunk::<16>().unwrap_or(&[0; 16])
         };
-        let of_form = self.form.find("id").map(|id| Key {
+        let idempotency_key = self.form.find("id").map(|id| IdempotencyKey {
             id: Uuid::new_v5(
                 &Uuid::NAMESPACE_OID,
-                format!("{} {id}", self.viewer.who.name).as_bytes(),
+                format!("{} {id}", self.viewer.operator.name).as_bytes(),
             ),
             fingerprint: digest(&format!("{:?}", self.form)),
         });
         Caller {
-            key: of_form,
-            ..Caller::operator(&self.viewer.who, self.viewer.address, VIA)
+            idempotency_key,
+            ..Caller::operator(&self.viewer.operator, self.viewer.address, VIA)
         }
     }
 
     /// Whether this form was already submitted and applied.
-    pub fn has_acted(&self) -> bool {
-        let key = self.caller().key;
+    pub fn was_applied(&self) -> bool {
+        let key = self.caller().idempotency_key;
         let outcome = key.and_then(|key| {
             let id = hearth_state::RequestId(key.id);
             self.state.requests.recall(id, Some(key.fingerprint))
@@ -99,7 +99,7 @@ impl Call {
     }
 
     /// The hidden fields of every form: the CSRF token, the idempotency id and the action.
-    pub fn hidden(&self, action: &str) -> Markup {
+    pub fn hidden_fields(&self, action: &str) -> Markup {
         let id = match self.is_uncertain.get() {
             true => self.form.get("id").to_owned(),
             false => {
@@ -107,7 +107,7 @@ impl Call {
             }
         };
         html! {
-            input type="hidden" name="token" value=(sign(&self.viewer.token, FORM, ""));
+            input type="hidden" name="token" value=(sign(&self.viewer.token, CSRF_PURPOSE, ""));
             input type="hidden" name="id" value=(id);
             input type="hidden" name="do" value=(action);
         }
@@ -115,21 +115,27 @@ impl Call {
 
     /// A submit button, disabled while the login is read-only.
     pub fn button(&self, class: &str, label: &str) -> Markup {
-        let why = self.viewer.reads_only;
-        html! { button class=(class) disabled[why.is_some()] title=[why] { (label) } }
+        let reason = self.viewer.read_only_reason;
+        html! { button class=(class) disabled[reason.is_some()] title=[reason] { (label) } }
     }
 
     /// Renders a form, or nothing if the viewer may not submit it.
     pub fn form(&self, class: &str, to: &str, action: &str, content: impl maud::Render) -> Markup {
         html! {
             @if self.may_send(to, action) {
-                form class=[Some(class).filter(|class| !class.is_empty())] method="post" action=(to) { (self.hidden(action)) (content) }
+                form class=[Some(class).filter(|class| !class.is_empty())] method="post" action=(to) { (self.hidden_fields(action)) (content) }
             }
         }
     }
 
     /// A form that consists of one button.
-    pub fn act(&self, to: &str, action: &str, fields: &[(&str, &str)], label: &str) -> Markup {
+    pub fn action_button(
+        &self,
+        to: &str,
+        action: &str,
+        fields: &[(&str, &str)],
+        label: &str,
+    ) -> Markup {
         let content = html! {
             @for (name, value) in fields { input type="hidden" name=(name) value=(value); }
             (self.button("", label))
@@ -138,29 +144,29 @@ impl Call {
     }
 
     /// A field's value: the submitted one after a failed submission, otherwise the stored one.
-    pub fn filled<'s>(&'s self, name: &str, stored: &'s str) -> &'s str {
+    pub fn field_value<'s>(&'s self, name: &str, stored: &'s str) -> &'s str {
         self.form.find(name).unwrap_or(stored)
     }
 
     /// A `<span>` that receives live updates.
     pub fn value(&self, id: &str, value: impl maud::Render) -> Markup {
-        let content = self.keep(id, value);
+        let content = self.track(id, value);
         html! { span id=(id) { (content) } }
     }
 
     /// A table cell that receives live updates.
     pub fn cell(&self, id: &str, class: &str, value: impl maud::Render) -> Markup {
-        let content = self.keep(id, value);
+        let content = self.track(id, value);
         html! { td id=(id) class=[Some(class).filter(|class| !class.is_empty())] { (content) } }
     }
 
     /// A `<div>` that receives live updates.
     pub fn block(&self, id: &str, value: impl maud::Render) -> Markup {
-        let content = self.keep(id, value);
+        let content = self.track(id, value);
         html! { div id=(id) { (content) } }
     }
 
-    fn keep(&self, id: &str, value: impl maud::Render) -> Markup {
+    fn track(&self, id: &str, value: impl maud::Render) -> Markup {
         let content = value.render();
         let kept = (id.to_owned(), content.0.clone());
         self.live.borrow_mut().values.push(kept);

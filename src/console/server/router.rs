@@ -22,9 +22,9 @@ use crate::ui::layout;
 const BASE: &str = "/console/";
 
 /// The route that a path maps to. Only assets and the login page are public.
-enum Target {
+enum Route {
     /// Redirects to the console's home page.
-    Start,
+    Root,
     Asset(&'static Asset),
     Login,
     Logout,
@@ -32,15 +32,15 @@ enum Target {
     Live,
     Avatar,
     Backup,
-    Person,
+    UserExport,
     Page(&'static Page),
-    Nothing,
+    NotFound,
 }
 
-impl Target {
+impl Route {
     fn of(path: &str) -> Self {
         let Some(name) = path.strip_prefix(BASE) else {
-            return Self::Start;
+            return Self::Root;
         };
         match name {
             "login" => Self::Login,
@@ -49,11 +49,11 @@ impl Target {
             "live" => Self::Live,
             "avatar" => Self::Avatar,
             "backup" => Self::Backup,
-            "export" => Self::Person,
+            "export" => Self::UserExport,
             _ => match (Asset::find(name), pages::find(name)) {
                 (Some(asset), _) => Self::Asset(asset),
                 (_, Some(page)) => Self::Page(page),
-                _ => Self::Nothing,
+                _ => Self::NotFound,
             },
         }
     }
@@ -66,14 +66,14 @@ pub struct Client {
     pub is_secure: bool,
 }
 
-pub struct Door(pub Arc<Console>);
+pub struct ConsoleRouter(pub Arc<Console>);
 
-impl HttpService for Door {
+impl HttpService for ConsoleRouter {
     fn serves(&self, path: &str) -> bool {
         matches!(path, "/" | "/console") || path.starts_with(BASE)
     }
 
-    fn answer(&self, request: HttpRequest, payload: Payload) -> LocalBoxFuture<'_, HttpResponse> {
+    fn handle(&self, request: HttpRequest, payload: Payload) -> LocalBoxFuture<'_, HttpResponse> {
         Box::pin(self.0.answer(request, payload))
     }
 }
@@ -81,8 +81,8 @@ impl HttpService for Door {
 impl Console {
     async fn answer(self: &Arc<Self>, request: HttpRequest, payload: Payload) -> HttpResponse {
         let client = origin::client(&self.service, &request);
-        if !origin::is_own_name(&self.service, &request) {
-            return problem(
+        if !origin::is_allowed_host(&self.service, &request) {
+            return error_page(
                 StatusCode::MISDIRECTED_REQUEST,
                 "This host name is not allowed. Add it to [console] hosts in the configuration.",
             );
@@ -91,7 +91,7 @@ impl Console {
             .service
             .allows_address(&self.service.local(), client.address)
         {
-            return problem(
+            return error_page(
                 StatusCode::FORBIDDEN,
                 "Access from your IP address is not allowed.",
             );
@@ -102,55 +102,58 @@ impl Console {
                 .insert_header((header::ALLOW, "GET, HEAD, POST"))
                 .finish();
         }
-        match Target::of(request.path()) {
-            Target::Start => redirect("console/").finish(),
-            Target::Asset(asset) => asset.response(),
-            Target::Login if is_form => login::enter(self, &request, payload, &client).await,
-            Target::Login => login::show(&request, &client),
-            Target::Nothing => problem(StatusCode::NOT_FOUND, "There is no such page."),
-            target => self.inside(target, request, payload, client).await,
+        match Route::of(request.path()) {
+            Route::Root => redirect("console/").finish(),
+            Route::Asset(asset) => asset.response(),
+            Route::Login if is_form => login::submit(self, &request, payload, &client).await,
+            Route::Login => login::show(&request, &client),
+            Route::NotFound => error_page(StatusCode::NOT_FOUND, "There is no such page."),
+            target => {
+                self.dispatch_authenticated(target, request, payload, client)
+                    .await
+            }
         }
     }
 
     /// Handles the routes that require a login.
-    async fn inside(
+    async fn dispatch_authenticated(
         self: &Arc<Self>,
-        target: Target,
+        target: Route,
         request: HttpRequest,
         payload: Payload,
         client: Client,
     ) -> HttpResponse {
         let Some(call) = request::Call::of(self, &request, &client).await else {
             if request.path().strip_prefix(BASE) == Some("import")
-                && let Some(status) = self.moving.status_page(&request, &client)
+                && let Some(status) = self.import.status_page(&request, &client)
             {
                 return status;
             }
             return match target {
-                Target::Live => live::logged_out(),
-                _ => login::needed(&self.service, &request, &client),
+                Route::Live => live::logged_out(),
+                _ => login::redirect_to_login(&self.service, &request, &client),
             };
         };
         let is_form = *request.method() == Method::POST;
         match target {
-            Target::Live if !is_form => live::stream(call),
-            Target::Avatar if !is_form => avatar::response(&call).await,
-            Target::Page(page) if !is_form => dispatch::show(call, page, &request, &client).await,
-            Target::Page(page) if multipart::has_file(&request) => {
-                dispatch::take(call, page, &request, payload, &client).await
+            Route::Live if !is_form => live::stream(call),
+            Route::Avatar if !is_form => avatar::response(&call).await,
+            Route::Page(page) if !is_form => dispatch::show(call, page, &request, &client).await,
+            Route::Page(page) if multipart::has_file(&request) => {
+                dispatch::handle_upload(call, page, &request, payload, &client).await
             }
-            Target::Page(_) | Target::Backup | Target::Person | Target::Logout | Target::Theme
+            Route::Page(_) | Route::Backup | Route::UserExport | Route::Logout | Route::Theme
                 if is_form =>
             {
-                let call = match dispatch::received(call, &request, payload).await {
+                let call = match dispatch::read_form(call, &request, payload).await {
                     Ok(call) => call,
                     Err(refused) => return refused,
                 };
                 match target {
-                    Target::Page(page) => dispatch::act(call, page, &client).await,
-                    Target::Backup => backup::download(&call).await,
-                    Target::Person => backup::person(&call).await,
-                    Target::Logout => login::leave(&call, &client).await,
+                    Route::Page(page) => dispatch::act(call, page, &client).await,
+                    Route::Backup => backup::download(&call).await,
+                    Route::UserExport => backup::export_user(&call).await,
+                    Route::Logout => login::log_out(&call, &client).await,
                     _ => theme(&call, &client),
                 }
             }
@@ -173,7 +176,7 @@ fn theme(call: &request::Call, client: &Client) -> HttpResponse {
 }
 
 /// A minimal error page that needs no login.
-pub fn problem(status: StatusCode, text: &str) -> HttpResponse {
+pub fn error_page(status: StatusCode, text: &str) -> HttpResponse {
     let body = html! {
         body.alone { main { (layout::brand()) h1 { (text) } p { a href="./" { "Go to the overview" } } } }
     };

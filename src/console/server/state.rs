@@ -22,42 +22,43 @@ use uuid::Uuid;
 
 use super::history::History;
 use super::request::Viewer;
-use super::router::Door;
-use crate::pages::csv_import::Lists;
-use crate::pages::health::{name, tell_apart};
-use crate::pages::import::Moving;
+use super::router::ConsoleRouter;
+use crate::pages::csv_import::CsvImports;
+use crate::pages::health::{disambiguate_names, name};
+use crate::pages::import::ImportState;
 
 /// The connection limit of the console's dedicated port.
-const CONNECTIONS: usize = 1000;
+const MAX_CONNECTIONS: usize = 1000;
 /// The lifetime of a local login: a read-only login that only this node knows.
-const ALONE_MAX: Duration = Duration::from_secs(15 * 60);
+const LOCAL_LOGIN_LIFETIME: Duration = Duration::from_secs(15 * 60);
 /// The maximum number of local logins.
-const ALONE_COUNT: usize = 100;
+const MAX_LOCAL_LOGINS: usize = 100;
 /// A cached overview older than this is refreshed in the background.
-const OVERVIEW_AGE: Duration = Duration::from_secs(1);
+const OVERVIEW_REFRESH_AGE: Duration = Duration::from_secs(1);
 /// A cached overview older than this is not used.
-const OVERVIEW_MAX: Duration = Duration::from_secs(5);
+const OVERVIEW_MAX_AGE: Duration = Duration::from_secs(5);
 
 /// Reasons why a login is read-only.
-const CUT_OFF: &str = "Nothing can be changed: this node cannot reach a quorum.";
-const KNOWN_HERE: &str = "This login is read-only because it began while the node had no quorum.";
+const NO_QUORUM_REASON: &str = "Nothing can be changed: this node cannot reach a quorum.";
+const LOCAL_LOGIN_REASON: &str =
+    "This login is read-only because it began while the node had no quorum.";
 
 /// The last cluster overview, and when it was fetched.
-type Known = Option<(Instant, Arc<Overview>)>;
+type CachedOverview = Option<(Instant, Arc<Overview>)>;
 
 /// The console of this node.
 pub struct Console {
     pub service: Arc<Service>,
     pub history: History,
-    pub moving: Moving,
-    pub lists: Lists,
+    pub import: ImportState,
+    pub csv_imports: CsvImports,
     /// The number of open live update streams.
     pub streams: AtomicUsize,
     pub stopping: watch::Sender<bool>,
-    overview: Mutex<Known>,
-    is_asking: AtomicBool,
+    overview: Mutex<CachedOverview>,
+    is_refreshing: AtomicBool,
     /// Logins that began while this node had no quorum.
-    alone: Mutex<HashMap<TokenHash, (Instant, Localpart)>>,
+    local_logins: Mutex<HashMap<TokenHash, (Instant, Localpart)>>,
 }
 
 impl Console {
@@ -66,16 +67,16 @@ impl Console {
         let console = Arc::new(Self {
             service: Arc::clone(service),
             history: History::default(),
-            moving: Moving::new(),
-            lists: Lists::new(),
+            import: ImportState::new(),
+            csv_imports: CsvImports::new(),
             streams: AtomicUsize::new(0),
             stopping: watch::channel(false).0,
             overview: Mutex::default(),
-            is_asking: AtomicBool::new(false),
-            alone: Mutex::default(),
+            is_refreshing: AtomicBool::new(false),
+            local_logins: Mutex::default(),
         });
         super::history::start_sampling(&console);
-        tokio::spawn(super::history::watch_contact(Arc::downgrade(&console)));
+        tokio::spawn(super::history::watch_quorum(Arc::downgrade(&console)));
         console
     }
 
@@ -90,14 +91,14 @@ impl Console {
         };
         let settings = Settings {
             workers: 1,
-            connections: Connections::new(CONNECTIONS),
+            connections: Connections::new(MAX_CONNECTIONS),
             idle: config.limits.idle(),
-            request_time: config.limits.request_timeout(),
+            request_timeout: config.limits.request_timeout(),
         };
-        let door = Arc::new(Door(Arc::clone(self)));
+        let router = Arc::new(ConsoleRouter(Arc::clone(self)));
         let listener = system::listen(address)?;
         let address = listener.local_addr()?;
-        let server = hearth_http::Server::start("console", listener, vec![door], settings)?;
+        let server = hearth_http::Server::start("console", listener, vec![router], settings)?;
         tracing::info!("serving the console at http://{address}/console/");
         Ok(Some(server))
     }
@@ -110,40 +111,45 @@ impl Console {
     /// The cluster overview, at most a few seconds old. A caller waits for the other nodes only if
     /// there is no recent one in the cache.
     pub async fn overview(self: &Arc<Self>) -> Arc<Overview> {
-        let known = self.known().clone();
-        let Some((since, overview)) = known.filter(|(since, _)| since.elapsed() < OVERVIEW_MAX)
+        let cached_overview = self.cached_overview().clone();
+        let Some((since, overview)) =
+            cached_overview.filter(|(since, _)| since.elapsed() < OVERVIEW_MAX_AGE)
         else {
-            return self.ask().await;
+            return self.fetch_overview().await;
         };
-        if since.elapsed() > OVERVIEW_AGE && !self.is_asking.swap(true, Ordering::Relaxed) {
+        if since.elapsed() > OVERVIEW_REFRESH_AGE
+            && !self.is_refreshing.swap(true, Ordering::Relaxed)
+        {
             let console = Arc::clone(self);
-            tokio::spawn(async move { console.ask().await });
+            tokio::spawn(async move { console.fetch_overview().await });
         }
         overview
     }
 
-    async fn ask(&self) -> Arc<Overview> {
+    async fn fetch_overview(&self) -> Arc<Overview> {
         let mut overview = self.service.cluster_overview(false).await;
-        tell_apart(&mut overview);
+        disambiguate_names(&mut overview);
         let overview = Arc::new(overview);
-        *self.known() = Some((Instant::now(), Arc::clone(&overview)));
-        self.is_asking.store(false, Ordering::Relaxed);
+        *self.cached_overview() = Some((Instant::now(), Arc::clone(&overview)));
+        self.is_refreshing.store(false, Ordering::Relaxed);
         overview
     }
 
-    fn known(&self) -> MutexGuard<'_, Known> {
+    fn cached_overview(&self) -> MutexGuard<'_, CachedOverview> {
         self.overview.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Invalidates the cached overview after a cluster change.
     pub fn refresh(&self) {
-        *self.known() = None;
+        *self.cached_overview() = None;
     }
 
     /// A node's display name.
     pub fn node_name(&self, state: &State, node: Uuid) -> String {
-        let known = self.known();
-        let members = known.iter().flat_map(|(_, overview)| &overview.members);
+        let cached_overview = self.cached_overview();
+        let members = cached_overview
+            .iter()
+            .flat_map(|(_, overview)| &overview.members);
         let named = members
             .filter(|member| member.uuid == node)
             .map(name)
@@ -153,22 +159,28 @@ impl Console {
     }
 
     /// Starts a read-only login that only this node knows.
-    pub fn begin_alone(&self, name: Localpart) -> Result<String, ServiceError> {
+    pub fn begin_local_login(&self, name: Localpart) -> Result<String, ServiceError> {
         let token = console_logins::new_token()?;
-        let mut alone = self.alone.lock().unwrap_or_else(PoisonError::into_inner);
-        alone.retain(|_, (since, _)| since.elapsed() < ALONE_MAX);
-        if alone.len() >= ALONE_COUNT {
+        let mut local_logins = self
+            .local_logins
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner);
+        local_logins.retain(|_, (since, _)| since.elapsed() < LOCAL_LOGIN_LIFETIME);
+        if local_logins.len() >= MAX_LOCAL_LOGINS {
             return Err(ServiceError::Overloaded);
         }
-        alone.insert(hash(&token), (Instant::now(), name));
+        local_logins.insert(hash(&token), (Instant::now(), name));
         Ok(token)
     }
 
     /// The user and expiry time of a local login.
-    pub fn alone_with(&self, token: &str) -> Option<(Localpart, Timestamp)> {
-        let alone = self.alone.lock().unwrap_or_else(PoisonError::into_inner);
-        let (since, name) = alone.get(&hash(token))?;
-        let left = ALONE_MAX.checked_sub(since.elapsed())?;
+    pub fn local_login(&self, token: &str) -> Option<(Localpart, Timestamp)> {
+        let local_logins = self
+            .local_logins
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner);
+        let (since, name) = local_logins.get(&hash(token))?;
+        let left = LOCAL_LOGIN_LIFETIME.checked_sub(since.elapsed())?;
         let left = i64::try_from(left.as_millis()).ok()?;
         Some((name.clone(), Timestamp(Timestamp::now().0 + left)))
     }
@@ -178,29 +190,36 @@ impl Console {
         let is_cut_off = !self.service.lease().is_valid();
         if let Some(login) = self.service.logged_in(state, &token, address) {
             return Some(Viewer {
-                who: login.operator,
+                operator: login.operator,
                 token,
-                ends: login.ends,
+                expires: login.expires_at,
                 address,
-                is_due: login.is_due,
+                needs_touch: login.needs_touch,
                 theme: String::new(),
-                reads_only: is_cut_off.then_some(CUT_OFF),
+                read_only_reason: is_cut_off.then_some(NO_QUORUM_REASON),
             });
         }
-        let (name, ends) = self.alone_with(&token)?;
+        let (name, ends) = self.local_login(&token)?;
         Some(Viewer {
-            who: self.service.operator(state, &name, address)?,
+            operator: self.service.operator(state, &name, address)?,
             token,
-            ends,
+            expires: ends,
             address,
-            is_due: false,
+            needs_touch: false,
             theme: String::new(),
-            reads_only: Some(if is_cut_off { CUT_OFF } else { KNOWN_HERE }),
+            read_only_reason: Some(if is_cut_off {
+                NO_QUORUM_REASON
+            } else {
+                LOCAL_LOGIN_REASON
+            }),
         })
     }
 
-    pub fn end_alone(&self, token: &str) {
-        let mut alone = self.alone.lock().unwrap_or_else(PoisonError::into_inner);
-        alone.remove(&hash(token));
+    pub fn end_local_login(&self, token: &str) {
+        let mut local_logins = self
+            .local_logins
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner);
+        local_logins.remove(&hash(token));
     }
 }

@@ -10,26 +10,26 @@ const HEIGHT: u64 = 24;
 
 /// Renders `values`, which are ordered oldest first.
 pub fn chart(values: &[u64]) -> Markup {
-    let (least, most) = (values.iter().min(), values.iter().max());
-    let (Some(least), Some(most)) = (least, most) else {
+    let (min, max) = (values.iter().min(), values.iter().max());
+    let (Some(min), Some(max)) = (min, max) else {
         return Markup::default();
     };
-    let (steps, range) = ((values.len() as u64 - 1).max(1), (most - least).max(1));
+    let (steps, range) = ((values.len() as u64 - 1).max(1), (max - min).max(1));
     let mut points = String::new();
     for (at, value) in (0..).zip(values) {
-        let height = match most == least {
+        let height = match max == min {
             true => HEIGHT / 2,
-            false => (value - least) * HEIGHT / range,
+            false => (value - min) * HEIGHT / range,
         };
         let _ = write!(points, "{},{} ", at * WIDTH / steps, HEIGHT + 2 - height); // writing to a String cannot fail
     }
-    let said = match values.last().cmp(&values.first()) {
+    let label = match values.last().cmp(&values.first()) {
         Ordering::Less => "Lower than 15 minutes ago",
         Ordering::Equal => "The same as 15 minutes ago",
         Ordering::Greater => "Higher than 15 minutes ago",
     };
     html! {
-        svg viewBox="0 0 120 28" preserveAspectRatio="none" role="img" aria-label=(said) {
+        svg viewBox="0 0 120 28" preserveAspectRatio="none" role="img" aria-label=(label) {
             polyline fill="none" stroke="currentColor" stroke-width="1.5" vector-effect="non-scaling-stroke" points=(points.trim_end()) {}
         }
     }

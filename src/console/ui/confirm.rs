@@ -2,46 +2,46 @@
 
 use maud::{Markup, html};
 
-use crate::pages::{Done, Shown};
+use crate::pages::{FormOutcome, PageContent};
 use crate::server::request::Call;
 
 /// The field that marks a form as confirmed.
-const SURE: &str = "sure";
+const CONFIRMED_FIELD: &str = "sure";
 
-pub struct Question<'q> {
+pub struct Confirmation<'q> {
     /// The action to confirm: `Remove the file tea.jpg`.
-    pub what: String,
+    pub title: String,
     /// Its consequences.
-    pub about: Markup,
+    pub consequences: Markup,
     /// The page and the action of the form.
     pub form: (&'q str, &'q str),
     pub fields: Vec<(&'q str, &'q str)>,
     pub button: &'q str,
     /// The target of the Cancel link.
-    pub back: String,
+    pub cancel_url: String,
 }
 
-impl Question<'_> {
-    pub fn ask(self, call: &Call) -> Done {
+impl Confirmation<'_> {
+    pub fn ask(self, call: &Call) -> FormOutcome {
         let (page, action) = self.form;
         let main = html! {
-            h1 { (self.what) "?" }
-            (self.about)
+            h1 { (self.title) "?" }
+            (self.consequences)
             form.tools method="post" action=(page) {
-                (call.hidden(action))
-                input type="hidden" name=(SURE) value="yes";
+                (call.hidden_fields(action))
+                input type="hidden" name=(CONFIRMED_FIELD) value="yes";
                 @for (name, value) in self.fields { input type="hidden" name=(name) value=(value); }
                 (call.button("danger", self.button))
-                a.button href=(self.back) { "Cancel" }
+                a.button href=(self.cancel_url) { "Cancel" }
             }
         };
-        Done::Asks(Shown::new(self.what, main))
+        FormOutcome::Render(PageContent::new(self.title, main))
     }
 }
 
 impl Call {
     /// Whether the submitted form is confirmed.
-    pub fn is_sure(&self) -> bool {
-        self.form.has(SURE)
+    pub fn is_confirmed(&self) -> bool {
+        self.form.has(CONFIRMED_FIELD)
     }
 }

@@ -7,16 +7,16 @@ use hearth_service::{Invalid, ServiceError};
 use hearth_state::Refusal;
 
 #[derive(Clone, Debug)]
-pub struct Fault {
+pub struct PageError {
     pub status: StatusCode,
     pub text: String,
     /// Whether the change may have been applied despite the error.
     pub is_uncertain: bool,
 }
 
-pub type Result<T> = std::result::Result<T, Fault>;
+pub type Result<T> = std::result::Result<T, PageError>;
 
-impl Fault {
+impl PageError {
     pub fn new(status: StatusCode, text: impl Into<String>) -> Self {
         Self {
             status,
@@ -26,30 +26,30 @@ impl Fault {
     }
 
     /// The form's input is invalid.
-    pub fn wrong(text: impl Into<String>) -> Self {
+    pub fn invalid(text: impl Into<String>) -> Self {
         Self::new(StatusCode::UNPROCESSABLE_ENTITY, text)
     }
 
     /// No page has a form with this action.
     pub fn unknown_form() -> Self {
-        Self::wrong("Unknown form action.")
+        Self::invalid("Unknown form action.")
     }
 
     /// The named object does not exist.
-    pub fn missing(what: &str, name: &str) -> Self {
+    pub fn not_found(kind: &str, name: &str) -> Self {
         Self::new(
             StatusCode::NOT_FOUND,
-            format!("There is no {what} “{name}”. It may have been deleted or renamed."),
+            format!("There is no {kind} “{name}”. It may have been deleted or renamed."),
         )
     }
 }
 
-impl From<ServiceError> for Fault {
+impl From<ServiceError> for PageError {
     fn from(error: ServiceError) -> Self {
         match error {
             ServiceError::Refused(refusal) => refusal.into(),
             ServiceError::Invalid(invalid) => invalid.into(),
-            ServiceError::Unavailable(Unavailable::NoMajority) => Self::new(
+            ServiceError::Unavailable(Unavailable::NoQuorum) => Self::new(
                 StatusCode::SERVICE_UNAVAILABLE,
                 "Nothing was changed: this node cannot reach a quorum. Try again, or use another node.",
             ),
@@ -60,12 +60,16 @@ impl From<ServiceError> for Fault {
                     "The cluster did not respond in time. You can safely resubmit the form: it is applied only once.",
                 )
             },
-            ServiceError::NotNow(why) => Self::new(
+            ServiceError::Temporary(why) => Self::new(
                 StatusCode::SERVICE_UNAVAILABLE,
                 format!("Temporarily unavailable: {why}. Try again."),
             ),
-            ServiceError::OverBudget(over) => Self::wrong(format!("Nothing was changed: {over}.")),
-            ServiceError::TooLarge => Self::wrong("Nothing was changed: the request is too large."),
+            ServiceError::OverBudget(over) => {
+                Self::invalid(format!("Nothing was changed: {over}."))
+            }
+            ServiceError::TooLarge => {
+                Self::invalid("Nothing was changed: the request is too large.")
+            }
             ServiceError::Overloaded => Self::new(
                 StatusCode::SERVICE_UNAVAILABLE,
                 "Nothing was changed: this node is too busy. Try again in a moment.",
@@ -76,15 +80,15 @@ impl From<ServiceError> for Fault {
 }
 
 /// Logs the error and shows the user only a reference number that matches the log line.
-fn internal(why: &str) -> Fault {
+fn internal(why: &str) -> PageError {
     let number = ids::random_bytes::<4>().map_or(0, u32::from_be_bytes);
     let number = format!("{number:08x}");
     tracing::error!(number, why, "a console request failed");
     let text = format!("Internal error. For details, search this node's log for {number}.");
-    Fault::new(StatusCode::INTERNAL_SERVER_ERROR, text)
+    PageError::new(StatusCode::INTERNAL_SERVER_ERROR, text)
 }
 
-impl From<Refusal> for Fault {
+impl From<Refusal> for PageError {
     fn from(refusal: Refusal) -> Self {
         let text = match refusal {
             Refusal::PreconditionFailed => "Someone else has changed this in the meantime. Your input is kept below; save again to overwrite their version.".to_owned(),
@@ -94,8 +98,8 @@ impl From<Refusal> for Fault {
     }
 }
 
-impl From<Invalid> for Fault {
+impl From<Invalid> for PageError {
     fn from(invalid: Invalid) -> Self {
-        Self::wrong(format!("Nothing was changed: {invalid}."))
+        Self::invalid(format!("Nothing was changed: {invalid}."))
     }
 }

@@ -4,7 +4,7 @@ use maud::{DOCTYPE, Markup, PreEscaped, html};
 
 use super::format::{number, time};
 use crate::assets::{ICON, SCRIPT, STYLE};
-use crate::pages::{Shown, TABS, Undo};
+use crate::pages::{PageContent, TABS, Undo};
 use crate::server::fields::link;
 use crate::server::request::{Call, Viewer};
 
@@ -42,18 +42,24 @@ pub fn brand() -> Markup {
 
 /// Renders a page in the layout. `path` is its URL, and `tab` the navigation entry that it belongs
 /// to.
-pub fn page(call: &Call, tab: &str, path: &str, shown: Shown, message: Option<Message>) -> String {
+pub fn page(
+    call: &Call,
+    tab: &str,
+    path: &str,
+    shown: PageContent,
+    message: Option<Message>,
+) -> String {
     let viewer = &call.viewer;
     let body = html! {
-        body data-live=(path) data-index=(call.state.index) data-ends=(viewer.ends.0) {
+        body data-live=(path) data-index=(call.state.index) data-ends=(viewer.expires.0) {
             a.skip href="#main" { "Skip to content" }
             (bar(call, tab))
             main id="main" tabindex="-1" {
-                (contact(call))
-                div role="status" id="said" { @if let Some(message) = message { (said(call, message)) } }
+                (quorum_notice(call))
+                div role="status" id="said" { @if let Some(message) = message { (flash_message(call, message)) } }
                 (shown.main)
             }
-            (foot(call))
+            (page_footer(call))
         }
     };
     document(&shown.title, &viewer.theme, body)
@@ -79,29 +85,29 @@ fn bar(call: &Call, tab: &str) -> Markup {
 }
 
 /// A notice if this node has lost its quorum or the login is read-only.
-pub fn contact(call: &Call) -> Markup {
-    let cut_off = call.console.history.cut_off();
+pub fn quorum_notice(call: &Call) -> Markup {
+    let quorum_lost_at = call.console.history.quorum_lost_at();
     let notice = html! {
-        @if let Some(since) = cut_off {
+        @if let Some(since) = quorum_lost_at {
             p.notice.bad { span {
                 b { "This node has had no contact with a quorum since " (time(since)) " UTC." }
                 " It shows its state as of log entry " (number(call.state.index)) ". Nothing can be changed here."
             } }
-        } @else if let Some(why) = call.viewer.reads_only {
-            p.notice { span { (why) " " a href="login" { "Log in again" } } }
+        } @else if let Some(reason) = call.viewer.read_only_reason {
+            p.notice { span { (reason) " " a href="login" { "Log in again" } } }
         }
     };
     call.block("contact", notice)
 }
 
-fn said(call: &Call, message: Message) -> Markup {
+fn flash_message(call: &Call, message: Message) -> Markup {
     match message {
         Message::Done { text, undo } => html! {
             div.notice.done {
                 span { (text) }
                 @if let Some(undo) = undo {
                     @let fields: Vec<(&str, &str)> = undo.fields.iter().map(|(name, value)| (name.as_str(), value.as_str())).collect();
-                    (call.act(&undo.page, &undo.action, &fields, &undo.label))
+                    (call.action_button(&undo.page, &undo.action, &fields, &undo.label))
                 }
             }
         },
@@ -109,12 +115,16 @@ fn said(call: &Call, message: Message) -> Markup {
     }
 }
 
-fn foot(call: &Call) -> Markup {
-    let Viewer { who, theme, .. } = &call.viewer;
+fn page_footer(call: &Call) -> Markup {
+    let Viewer {
+        operator: who,
+        theme,
+        ..
+    } = &call.viewer;
     let own_page = link("user", &[("name", &who.name)]);
     html! {
         footer {
-            span { "Logged in as " (call.anchor(&own_page, who.name.as_str())) " at " b { (call.service().parts.host) } }
+            span { "Logged in as " (call.anchor(&own_page, who.name.as_str())) " at " b { (call.service().deps.host) } }
             span.quiet { "Times are in UTC" }
             span.choices {
                 a href="about" { "About" }
@@ -122,7 +132,7 @@ fn foot(call: &Call) -> Markup {
                 button type="button" id="help" hidden { "Shortcuts" }
             }
             form.choices method="post" action="theme" {
-                (call.hidden("theme"))
+                (call.hidden_fields("theme"))
                 fieldset {
                     legend.unseen { "Theme" }
                     @for (value, label) in [("", "System"), ("light", "Light"), ("dark", "Dark")] {
@@ -130,7 +140,7 @@ fn foot(call: &Call) -> Markup {
                     }
                 }
             }
-            form method="post" action="logout" { (call.hidden("logout")) button { "Log out" } }
+            form method="post" action="logout" { (call.hidden_fields("logout")) button { "Log out" } }
         }
     }
 }

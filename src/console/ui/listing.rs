@@ -13,14 +13,14 @@ use crate::server::fields::link;
 use crate::server::request::Call;
 
 /// Rows per page.
-const ROWS: usize = 50;
+const PAGE_SIZE: usize = 50;
 /// A scan yields to other tasks after this many records.
-const RECORDS: usize = 1024;
+const RECORDS_PER_YIELD: usize = 1024;
 /// Strings are sorted by at most this many characters, which keeps the cursor in the next-page link
 /// short.
-const SORTED_CHARS: usize = 100;
+const MAX_SORT_KEY_CHARS: usize = 100;
 /// The query parameters that a list's links preserve.
-const KEPT: [&str; 5] = ["service", "name", "tab", "node", FIND];
+const PRESERVED_PARAMS: [&str; 5] = ["service", "name", "tab", "node", FIND];
 /// The query parameter of the search field.
 const FIND: &str = "find";
 const SORT: &str = "sort";
@@ -80,31 +80,32 @@ impl<T: Row> Listing<T> {
         let mut found: Vec<(SortKey, T)> = Vec::new();
         // Sorted rows would move around constantly, so a sorted list gets no live updates.
         if !(call.is_update && sort.is_some()) {
-            look(rows(start, words), |row| {
+            scan(rows(start, words), |row| {
                 if !filter.matches(|path| value(call, &row, path)) {
                     return false;
                 }
                 let Some(order) = &order else {
                     found.push((SortKey::default(), row));
-                    return found.len() == 2 * ROWS;
+                    return found.len() == 2 * PAGE_SIZE;
                 };
                 let key = sort_key(call, &row, order);
                 if key.as_bytes() > lower_bound.as_slice() {
                     let position = found.partition_point(|(other, _)| *other < key);
                     found.insert(position, (key, row));
-                    found.truncate(2 * ROWS);
+                    found.truncate(2 * PAGE_SIZE);
                 }
                 false
             })
             .await;
         }
-        let spare = found.len().saturating_sub(ROWS);
+        let spare = found.len().saturating_sub(PAGE_SIZE);
         // Live updates include the next page's rows, because insertions push displayed rows there.
         if !call.is_update {
-            found.truncate(ROWS);
+            found.truncate(PAGE_SIZE);
         }
         let last = found.last().filter(|_| spare > 0 && !call.is_update);
-        call.goes_on.set(call.goes_on.get() || last.is_some());
+        call.has_next_page
+            .set(call.has_next_page.get() || last.is_some());
         let next = last.map(|(sort_key, row)| match &order {
             Some(order) => Cursor::after_whole_sort_key(sort_key, order),
             None => Cursor::after_key(&row.key(), CursorVersion::V1),
@@ -120,7 +121,7 @@ impl<T: Row> Listing<T> {
     }
 
     /// The "new rows" button. It stays hidden until the script detects some.
-    pub fn news(&self) -> Markup {
+    pub fn new_rows_button(&self) -> Markup {
         html! { button type="button" id="news" hidden data-spare=(self.spare) {} }
     }
 
@@ -129,7 +130,7 @@ impl<T: Row> Listing<T> {
     pub fn column(&self, call: &Call, class: &str, field: &str, title: &str) -> Markup {
         let first = Sort::parse(field);
         let sort = self.sort.as_ref().filter(|sort| sort.field == first.field);
-        let now = sort.map(|sort| match sort.is_descending {
+        let aria_sort = sort.map(|sort| match sort.is_descending {
             true => "descending",
             false => "ascending",
         });
@@ -140,14 +141,14 @@ impl<T: Row> Listing<T> {
             Some(_) => format!("-{field}"),
         };
         html! {
-            th class=[Some(class).filter(|class| !class.is_empty())] aria-sort=[now] {
+            th class=[Some(class).filter(|class| !class.is_empty())] aria-sort=[aria_sort] {
                 a href=(self.link(call, &[(SORT, &next)])) { (title) }
             }
         }
     }
 
     /// Links to the first and the next page.
-    pub fn more(&self, call: &Call) -> Markup {
+    pub fn pagination(&self, call: &Call) -> Markup {
         let sort = (SORT, call.query.get(SORT));
         html! {
             nav.more aria-label="More" {
@@ -157,9 +158,9 @@ impl<T: Row> Listing<T> {
         }
     }
 
-    fn link(&self, call: &Call, more: &[(&str, &str)]) -> String {
-        let kept = KEPT.map(|name| (name, call.query.get(name)));
-        link(self.page, &[&kept, more].concat())
+    fn link(&self, call: &Call, pagination: &[(&str, &str)]) -> String {
+        let kept = PRESERVED_PARAMS.map(|name| (name, call.query.get(name)));
+        link(self.page, &[&kept, pagination].concat())
     }
 }
 
@@ -174,7 +175,7 @@ fn value(call: &Call, row: &impl Row, path: &FieldPath) -> FieldValue<'static> {
 
 fn sort_key(call: &Call, row: &impl Row, order: &RowOrder) -> SortKey {
     let value = match value(call, row, &order.field) {
-        FieldValue::Text(text) => FieldValue::Text(text.chars().take(SORTED_CHARS).collect()),
+        FieldValue::Text(text) => FieldValue::Text(text.chars().take(MAX_SORT_KEY_CHARS).collect()),
         value => value,
     };
     let mut key = SortKey::default();
@@ -184,12 +185,12 @@ fn sort_key(call: &Call, row: &impl Row, order: &RowOrder) -> SortKey {
 
 /// Passes matching records to `take` until it returns true. Yields periodically, as there may be
 /// millions.
-pub async fn look<T>(records: impl Iterator<Item = Option<T>>, mut take: impl FnMut(T) -> bool) {
+pub async fn scan<T>(records: impl Iterator<Item = Option<T>>, mut take: impl FnMut(T) -> bool) {
     for (count, record) in iter::zip(1.., records) {
         if record.is_some_and(&mut take) {
             return;
         }
-        if count % RECORDS == 0 {
+        if count % RECORDS_PER_YIELD == 0 {
             yield_now().await;
         }
     }
@@ -197,7 +198,7 @@ pub async fn look<T>(records: impl Iterator<Item = Option<T>>, mut take: impl Fn
 
 /// The search field, which accepts words or a filter expression.
 pub fn search(call: &Call, page: &str, label: &str) -> Markup {
-    let others = KEPT.into_iter().filter(|name| *name != FIND);
+    let others = PRESERVED_PARAMS.into_iter().filter(|name| *name != FIND);
     let others = others
         .chain([SORT])
         .map(|name| (name, call.query.get(name)));

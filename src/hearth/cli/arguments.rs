@@ -8,23 +8,23 @@ use std::sync::LazyLock;
 use clap::builder::PossibleValuesParser;
 use clap::{Arg, ArgAction, Command, value_parser};
 use hearth_rest::entities;
-use hearth_rest::routes::{Endpoint, Parameter, Takes};
+use hearth_rest::routes::{Endpoint, Parameter, RequestKind};
 use serde_json::Value;
 
-use super::verb::{Care, Form, Verb};
+use super::verb::{BodySource, ConfirmPolicy, Verb};
 
 /// Ids of the arguments that do not come from the API.
 pub const FILE: &str = "-file";
 pub const YES: &str = "-yes";
 pub const CONFIRM: &str = "-confirm";
-pub const TRY: &str = "-try";
+pub const DRY_RUN: &str = "-try";
 
 /// The type of value that a field's option takes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Kind {
+pub enum FieldKind {
     Text,
     Number,
-    Switch,
+    Boolean,
     /// A file that contains a password.
     Password,
     /// A repeatable string.
@@ -42,7 +42,7 @@ pub const SUBSCRIPTIONS: [&str; 4] = ["none", "to", "from", "both"];
 #[derive(Clone, Debug)]
 pub struct Field {
     pub key: String,
-    pub kind: Kind,
+    pub kind: FieldKind,
     /// The option's name, which is singular for lists.
     name: String,
     about: String,
@@ -57,7 +57,7 @@ impl Verb {
     /// The entity fields that the user can set.
     pub fn fields(&self) -> Vec<Field> {
         let entity = match self.target.route().map(|(_, endpoint)| endpoint.takes) {
-            Some(Takes::Entity(name) | Takes::Bulk(name)) => SCHEMAS.get(name),
+            Some(RequestKind::Entity(name) | RequestKind::Bulk(name)) => SCHEMAS.get(name),
             _ => None,
         };
         let fields = entity.and_then(|schema| schema["properties"].as_object());
@@ -89,16 +89,16 @@ impl Verb {
         let name = name.split(' ').next_back().unwrap_or(name);
         let mut command = Command::new(name).about(self.about);
         let has_file = match takes {
-            Some(Takes::Vcard) => true,
-            Some(Takes::Entity(_) | Takes::Bulk(_)) => self.only.is_empty(),
+            Some(RequestKind::Vcard) => true,
+            Some(RequestKind::Entity(_) | RequestKind::Bulk(_)) => self.only.is_empty(),
             _ => false,
         };
         let positional = self.positional();
         for (at, id) in positional.iter().enumerate() {
             let field = fields.iter().find(|field| field.key == *id);
             let repeats = at + 1 == positional.len() && self.many
-                || field.is_some_and(|field| field.kind == Kind::List);
-            let arg = named(id, field, &positional).num_args(if repeats {
+                || field.is_some_and(|field| field.kind == FieldKind::List);
+            let arg = positional_arg(id, field, &positional).num_args(if repeats {
                 1..=usize::MAX
             } else {
                 1..=1
@@ -118,7 +118,7 @@ impl Verb {
         if self
             .target
             .route()
-            .is_some_and(|(_, endpoint)| endpoint.can_be_tried)
+            .is_some_and(|(_, endpoint)| endpoint.supports_dry_run)
         {
             command = command.arg(dry_run());
         }
@@ -127,9 +127,9 @@ impl Verb {
         }
         command = command.args((self.more)());
         match self.care {
-            Care::None => command,
-            Care::Ask | Care::AskPerson => command.arg(yes()),
-            Care::Confirm => command.arg(confirm()),
+            ConfirmPolicy::None => command,
+            ConfirmPolicy::Ask | ConfirmPolicy::AskOnTerminal => command.arg(yes()),
+            ConfirmPolicy::Confirm => command.arg(confirm()),
         }
     }
 }
@@ -139,18 +139,18 @@ fn field(key: &str, schema: &Value) -> Option<Field> {
     let kind = match (schema["type"].as_str()?, schema["format"].as_str()) {
         // Timestamps are set by the server.
         _ if key.ends_with("Date") => return None,
-        ("integer", _) if key == "subscriptionType" => Kind::Subscription,
-        ("integer", _) => Kind::Number,
-        ("boolean", _) => Kind::Switch,
-        ("string", Some("password")) => Kind::Password,
-        ("string", _) => Kind::Text,
-        ("array", _) if schema["items"]["type"] == "string" => Kind::List,
-        ("array", _) if key == "properties" => Kind::Properties,
+        ("integer", _) if key == "subscriptionType" => FieldKind::Subscription,
+        ("integer", _) => FieldKind::Number,
+        ("boolean", _) => FieldKind::Boolean,
+        ("string", Some("password")) => FieldKind::Password,
+        ("string", _) => FieldKind::Text,
+        ("array", _) if schema["items"]["type"] == "string" => FieldKind::List,
+        ("array", _) if key == "properties" => FieldKind::Properties,
         _ => return None,
     };
     let name = match kind {
-        Kind::List => text(&schema["items"]["xml"]["name"]),
-        Kind::Properties => "property".to_owned(),
+        FieldKind::List => text(&schema["items"]["xml"]["name"]),
+        FieldKind::Properties => "property".to_owned(),
         _ => key.to_owned(),
     };
     let about = text(&schema["description"]);
@@ -162,7 +162,7 @@ fn field(key: &str, schema: &Value) -> Option<Field> {
     })
 }
 
-fn named(id: &'static str, field: Option<&Field>, all: &[&str]) -> Arg {
+fn positional_arg(id: &'static str, field: Option<&Field>, all: &[&str]) -> Arg {
     // In a rename, the path has the old name and the body the new one.
     let is_new = field.is_some() && all.contains(&format!("{{{id}}}").as_str());
     let name = if is_new {
@@ -197,32 +197,32 @@ fn placeholder(id: &'static str) -> String {
     name.to_uppercase()
 }
 
-fn option(field: &Field, form: Form) -> Arg {
+fn option(field: &Field, form: BodySource) -> Arg {
     let long = kebab(&field.name);
     let about = sentence(&field.about);
     let arg = Arg::new(field.key.clone()).long(long);
     match field.kind {
-        Kind::Text => arg.value_name("TEXT").help(about),
-        Kind::Number => arg
+        FieldKind::Text => arg.value_name("TEXT").help(about),
+        FieldKind::Number => arg
             .value_name("N")
             .value_parser(value_parser!(i64))
             .help(about),
-        Kind::Switch => arg
+        FieldKind::Boolean => arg
             .value_name("true|false")
             .num_args(0..=1)
             .require_equals(true)
             .default_missing_value("true")
             .value_parser(value_parser!(bool))
             .help(about),
-        Kind::Password => arg
+        FieldKind::Password => arg
             .long("password-file")
             .value_name("FILE")
             .value_parser(value_parser!(PathBuf))
             .help("File with the password; - for standard input"),
-        Kind::List => {
+        FieldKind::List => {
             let more = match form {
-                Form::New | Form::Filled(_) => "can be repeated",
-                Form::Changed(_) => {
+                BodySource::New | BodySource::Filled(_) => "can be repeated",
+                BodySource::Changed(_) => {
                     "can be repeated; replaces the whole list, and an empty value clears it"
                 }
             };
@@ -230,16 +230,16 @@ fn option(field: &Field, form: Form) -> Arg {
                 .action(ArgAction::Append)
                 .help(format!("{about} ({more})"))
         }
-        Kind::Properties => {
+        FieldKind::Properties => {
             let more = match form {
-                Form::New | Form::Filled(_) => "can be repeated",
-                Form::Changed(_) => "can be repeated; a key alone removes it",
+                BodySource::New | BodySource::Filled(_) => "can be repeated",
+                BodySource::Changed(_) => "can be repeated; a key alone removes it",
             };
             arg.value_name("KEY=VALUE")
                 .action(ArgAction::Append)
                 .help(format!("{about} ({more})"))
         }
-        Kind::Subscription => arg
+        FieldKind::Subscription => arg
             .long("subscription")
             .value_parser(PossibleValuesParser::new(SUBSCRIPTIONS))
             .help("Presence subscription state"),
@@ -249,8 +249,8 @@ fn option(field: &Field, form: Form) -> Arg {
 /// The query parameters that get an option. The remaining pagination parameters are for API
 /// clients.
 pub fn parameters(endpoint: &Endpoint) -> impl Iterator<Item = &'static Parameter> {
-    let is_for_people = |page: &&Parameter| ["limit", "sort", "filter"].contains(&page.name);
-    let pages = endpoint.pages().filter(is_for_people);
+    let has_option = |page: &&Parameter| ["limit", "sort", "filter"].contains(&page.name);
+    let pages = endpoint.page_parameters().filter(has_option);
     endpoint.query.iter().chain(pages)
 }
 
@@ -292,18 +292,18 @@ fn parameter(parameter: &Parameter) -> Arg {
     }
 }
 
-fn file(is_needed: bool) -> Arg {
+fn file(is_required: bool) -> Arg {
     Arg::new(FILE)
         .long("file")
         .short('f')
         .value_name("FILE")
         .value_parser(value_parser!(PathBuf))
-        .required(is_needed)
+        .required(is_required)
         .help("Send this XML or JSON file as the request body; - for standard input")
 }
 
 pub fn dry_run() -> Arg {
-    Arg::new(TRY)
+    Arg::new(DRY_RUN)
         .long("dry-run")
         .action(ArgAction::SetTrue)
         .help("Validate the request without changing anything")
@@ -328,12 +328,12 @@ fn confirm() -> Arg {
 /// `--natural-name` for `naturalName`, `--can-anyone-discover-jid` for `canAnyoneDiscoverJID`.
 fn kebab(name: &str) -> String {
     let mut out = String::new();
-    let mut after_small = false;
+    let mut after_lowercase = false;
     for c in name.chars() {
-        if c.is_uppercase() && after_small {
+        if c.is_uppercase() && after_lowercase {
             out.push('-');
         }
-        after_small = !c.is_uppercase();
+        after_lowercase = !c.is_uppercase();
         out.extend(c.to_lowercase());
     }
     out

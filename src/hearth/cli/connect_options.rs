@@ -18,14 +18,14 @@ use super::{Failure, Status, refusal};
 use crate::node::SOCKET;
 
 /// Generous, because a node may query all others and each may compute a checksum of its state.
-const PATIENCE: Duration = Duration::from_secs(60);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(60);
 pub const DEFAULT_URL: &str = "http://127.0.0.1:9090";
 /// The default data directories of a local node.
 const DATA_DIRS: [&str; 2] = ["./data", "/var/lib/hearth"];
 
 // Not a doc comment: clap would use it as the help text of every command that flattens this.
 #[derive(Args, Clone, Debug, Default)]
-pub struct Place {
+pub struct ConnectOptions {
     /// URLs of one or more nodes, tried in order. Set the API secret in HEARTH_API_SECRET [env:
     /// HEARTH_URL].
     #[arg(
@@ -51,49 +51,49 @@ pub struct Place {
     data_dir: Option<PathBuf>,
 }
 
-impl Place {
+impl ConnectOptions {
     /// # Errors
     /// A URL, context or file is invalid.
     pub fn client(&self) -> Result<Client, Failure> {
         if let Some(dir) = &self.data_dir {
-            return local(&dir.join(SOCKET));
+            return connect_to_socket(&dir.join(SOCKET));
         }
         if !self.url.is_empty() {
-            return at(&self.url);
+            return connect_to_urls(&self.url);
         }
         if let Some(name) = &self.context {
             return connect(&Contexts::of_user()?.read(name)?);
         }
-        if let Some(urls) = set("HEARTH_URL") {
-            return at(&urls.split(',').map(str::to_owned).collect::<Vec<_>>());
+        if let Some(urls) = env_value("HEARTH_URL") {
+            return connect_to_urls(&urls.split(',').map(str::to_owned).collect::<Vec<_>>());
         }
         let contexts = Contexts::of_user();
         let in_use = contexts.as_ref().ok().and_then(Contexts::in_use);
-        if let Some(name) = set("HEARTH_CONTEXT").or(in_use) {
+        if let Some(name) = env_value("HEARTH_CONTEXT").or(in_use) {
             return connect(&contexts?.read(&name)?);
         }
         match socket()? {
-            Some(path) => local(&path),
-            None => at(&[DEFAULT_URL.to_owned()]),
+            Some(path) => connect_to_socket(&path),
+            None => connect_to_urls(&[DEFAULT_URL.to_owned()]),
         }
     }
 }
 
-fn set(variable: &str) -> Option<String> {
+fn env_value(variable: &str) -> Option<String> {
     env::var(variable).ok().filter(|value| !value.is_empty())
 }
 
-fn at(urls: &[String]) -> Result<Client, Failure> {
+fn connect_to_urls(urls: &[String]) -> Result<Client, Failure> {
     connect(&Context {
         addresses: urls.to_vec(),
-        secret: set("HEARTH_API_SECRET"),
+        secret: env_value("HEARTH_API_SECRET"),
         ..Context::default()
     })
 }
 
-fn local(socket: &Path) -> Result<Client, Failure> {
+fn connect_to_socket(socket: &Path) -> Result<Client, Failure> {
     let address = Address::Socket(socket.to_owned());
-    Client::new(vec![address], PATIENCE, None, None)
+    Client::new(vec![address], REQUEST_TIMEOUT, None, None)
 }
 
 /// A client for the nodes of a context.
@@ -107,8 +107,8 @@ pub fn connect(context: &Context) -> Result<Client, Failure> {
     });
     let authorization = basic.or_else(|| context.secret.clone()).map(Secret::new);
     Client::new(
-        context.parsed()?,
-        PATIENCE,
+        context.parse_addresses()?,
+        REQUEST_TIMEOUT,
         context.ca.as_deref(),
         authorization,
     )
@@ -116,13 +116,13 @@ pub fn connect(context: &Context) -> Result<Client, Failure> {
 
 /// The candidate socket paths of a local node.
 fn sockets() -> impl Iterator<Item = PathBuf> {
-    let given = env::var_os("HEARTH_DATA_DIR").map(PathBuf::from);
-    let dirs = given.into_iter().chain(DATA_DIRS.map(PathBuf::from));
+    let from_env = env::var_os("HEARTH_DATA_DIR").map(PathBuf::from);
+    let dirs = from_env.into_iter().chain(DATA_DIRS.map(PathBuf::from));
     dirs.map(|dir| dir.join(SOCKET))
 }
 
 /// The socket of a local node, ignoring permission errors. This is enough for health checks.
-pub fn socket_here() -> Option<PathBuf> {
+pub fn find_local_socket() -> Option<PathBuf> {
     sockets().find(|path| path.symlink_metadata().is_ok())
 }
 
@@ -133,7 +133,7 @@ fn socket() -> Result<Option<PathBuf>, Failure> {
             Ok(_) => return Ok(Some(path)),
             Err(error)
                 if error.kind() == io::ErrorKind::PermissionDenied
-                    && set("HEARTH_API_SECRET").is_none() =>
+                    && env_value("HEARTH_API_SECRET").is_none() =>
             {
                 let text = format!(
                     "only root and the owner of the node can use {}; others need a context or HEARTH_API_SECRET",

@@ -12,9 +12,9 @@ use serde::{Deserialize, Serialize};
 use super::client::Address;
 use super::{Failure, Status, refusal};
 
-const ENDING: &str = ".toml";
+const EXTENSION: &str = ".toml";
 /// The file that holds the name of the current context.
-const IN_USE: &str = "context";
+const CURRENT_CONTEXT_FILE: &str = "context";
 
 #[derive(Clone, Debug, Default, Deserialize, Serialize)]
 #[serde(deny_unknown_fields)]
@@ -37,7 +37,7 @@ pub struct Context {
 impl Context {
     /// # Errors
     /// An address is invalid.
-    pub fn parsed(&self) -> Result<Vec<Address>, Failure> {
+    pub fn parse_addresses(&self) -> Result<Vec<Address>, Failure> {
         self.addresses
             .iter()
             .map(|url| Address::parse(url))
@@ -65,19 +65,19 @@ impl Contexts {
     }
 
     fn file(&self, name: &str) -> Result<PathBuf, Failure> {
-        let is_good = !name.is_empty()
+        let is_valid = !name.is_empty()
             && name.len() <= 64
             && !name.starts_with('.')
             && name
                 .chars()
                 .all(|c| c.is_ascii_alphanumeric() || "-_.".contains(c));
-        if !is_good {
+        if !is_valid {
             return Err(format!(
                 "{name:?}: a context name can contain only letters, digits, -, _ and ."
             )
             .into());
         }
-        Ok(self.dir.join("contexts").join(format!("{name}{ENDING}")))
+        Ok(self.dir.join("contexts").join(format!("{name}{EXTENSION}")))
     }
 
     /// # Errors
@@ -107,16 +107,16 @@ impl Contexts {
     fn save(&self, file: &PathBuf, text: &str) -> Result<(), Failure> {
         let dir = self.dir.join("contexts");
         DirBuilder::new().recursive(true).mode(0o700).create(&dir)?;
-        let unfinished = dir.join(format!(".{}", std::process::id()));
+        let temp_file = dir.join(format!(".{}", std::process::id()));
         let mut out = OpenOptions::new()
             .write(true)
             .create(true)
             .truncate(true)
             .mode(0o600)
-            .open(&unfinished)?;
+            .open(&temp_file)?;
         out.write_all(text.as_bytes())?;
         out.sync_all()?;
-        Ok(fs::rename(&unfinished, file)?)
+        Ok(fs::rename(&temp_file, file)?)
     }
 
     /// # Errors
@@ -125,7 +125,7 @@ impl Contexts {
         self.read(name)?;
         fs::remove_file(self.file(name)?)?;
         if self.in_use().as_deref() == Some(name) {
-            fs::remove_file(self.dir.join(IN_USE))?;
+            fs::remove_file(self.dir.join(CURRENT_CONTEXT_FILE))?;
         }
         Ok(())
     }
@@ -142,7 +142,7 @@ impl Contexts {
         let files = entries.filter_map(|entry| entry.ok()?.file_name().into_string().ok());
         let names = files.filter(|file| !file.starts_with('.'));
         let mut names: Vec<String> = names
-            .filter_map(|file| file.strip_suffix(ENDING).map(str::to_owned))
+            .filter_map(|file| file.strip_suffix(EXTENSION).map(str::to_owned))
             .collect();
         names.sort();
         Ok(names)
@@ -150,7 +150,7 @@ impl Contexts {
 
     /// The current context, which is used unless another is named.
     pub fn in_use(&self) -> Option<String> {
-        let name = fs::read_to_string(self.dir.join(IN_USE)).ok()?;
+        let name = fs::read_to_string(self.dir.join(CURRENT_CONTEXT_FILE)).ok()?;
         Some(name.trim().to_owned()).filter(|name| !name.is_empty())
     }
 
@@ -158,7 +158,7 @@ impl Contexts {
     /// The context does not exist, or an I/O error occurred.
     pub fn select(&self, name: &str) -> Result<(), Failure> {
         self.read(name)?;
-        self.save(&self.dir.join(IN_USE), &format!("{name}\n"))
+        self.save(&self.dir.join(CURRENT_CONTEXT_FILE), &format!("{name}\n"))
     }
 }
 
@@ -170,7 +170,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_context_is_kept_for_its_owner_alone() {
+    fn a_context_file_is_readable_only_by_its_owner() {
         let home = tempfile::tempdir().unwrap();
         let contexts = Contexts {
             dir: home.path().join("hearth"),
@@ -204,7 +204,7 @@ mod tests {
         };
         contexts.write("x", &Context::default()).unwrap();
         fs::write(contexts.file("x").unwrap(), "secret = \"s3cret").unwrap();
-        let said = contexts.read("x").unwrap_err().to_string();
-        assert!(!said.contains("s3cret"), "{said}");
+        let message = contexts.read("x").unwrap_err().to_string();
+        assert!(!message.contains("s3cret"), "{message}");
     }
 }

@@ -20,7 +20,7 @@ pub enum Status {
     /// The object already exists, or was changed concurrently.
     Conflict = 6,
     /// The command ran, and found the cluster unhealthy.
-    Unwell = 7,
+    Unhealthy = 7,
 }
 
 impl Status {

@@ -129,7 +129,7 @@ struct Settings {
 impl Settings {
     /// Loads the configuration. In increasing precedence: defaults, the file, these options,
     /// `overrides`.
-    fn load_with(self, more: impl FnOnce(&mut Config)) -> Result<Config, ConfigError> {
+    fn load_with(self, overrides: impl FnOnce(&mut Config)) -> Result<Config, ConfigError> {
         let mut config = self
             .config
             .as_deref()
@@ -146,7 +146,7 @@ impl Settings {
         if !self.trusted_proxies.is_empty() {
             config.proxies.trusted = self.trusted_proxies;
         }
-        more(&mut config);
+        overrides(&mut config);
         config.validate()?;
         Ok(config)
     }
@@ -160,10 +160,10 @@ fn command() -> clap::Command {
 
 /// Runs the command line of this process.
 pub fn run() -> ExitCode {
-    process::panics::print_in_one_line();
+    process::panics::install_hook();
     match dispatch(&command().get_matches()) {
         Ok(()) => ExitCode::SUCCESS,
-        Err(error) if is_unread(&error) => ExitCode::SUCCESS,
+        Err(error) if is_broken_pipe(&error) => ExitCode::SUCCESS,
         Err(error) => {
             let text = error.to_string();
             if !text.is_empty() {
@@ -175,10 +175,10 @@ pub fn run() -> ExitCode {
 }
 
 fn dispatch(matches: &ArgMatches) -> Result<(), Failure> {
-    if let Some((name, below)) = matches.subcommand()
+    if let Some((name, sub_matches)) = matches.subcommand()
         && let Some(resource) = RESOURCES.iter().find(|resource| resource.name == name)
     {
-        return resource.run(below);
+        return resource.run(sub_matches);
     }
     match Cli::from_arg_matches(matches)?.command {
         Command::Serve(serve) => serve.run(),
@@ -201,16 +201,16 @@ fn dispatch(matches: &ArgMatches) -> Result<(), Failure> {
 }
 
 /// Whether the failure is a broken pipe, because a reader such as `head` closed the output.
-fn is_unread(failure: &Failure) -> bool {
+fn is_broken_pipe(failure: &Failure) -> bool {
     let error = failure.downcast_ref::<std::io::Error>();
     error.is_some_and(|error| error.kind() == std::io::ErrorKind::BrokenPipe)
 }
 
 /// Prints to standard output, ignoring a broken pipe.
-fn say(text: &str) -> Result<(), Failure> {
+fn print_stdout(text: &str) -> Result<(), Failure> {
     let mut out = std::io::stdout().lock();
     match out.write_all(text.as_bytes()).and_then(|()| out.flush()) {
         Err(error) if error.kind() == std::io::ErrorKind::BrokenPipe => Ok(()),
-        said => Ok(said?),
+        result => Ok(result?),
     }
 }

@@ -7,13 +7,13 @@ use serde::de::IgnoredAny;
 use ureq::http::header;
 
 use super::Failure;
-use super::client::{Client, Question};
+use super::client::{ApiRequest, Client};
 
 /// The document that the list would be without pagination.
 pub struct Pages<'c> {
     client: &'c Client,
     /// The request without `limit` and `after`.
-    request: Question,
+    request: ApiRequest,
     /// How many more items are wanted.
     remaining: usize,
     /// The cursor of the next page, if there is one to fetch.
@@ -28,8 +28,8 @@ impl<'c> Pages<'c> {
     /// Fetches the first page of a list of at most `limit` items.
     ///
     /// # Errors
-    /// As [`Client::ask`].
-    pub fn open(client: &'c Client, request: Question, limit: usize) -> Result<Self, Failure> {
+    /// As [`Client::execute`].
+    pub fn open(client: &'c Client, request: ApiRequest, limit: usize) -> Result<Self, Failure> {
         let mut pages = Self {
             client,
             request,
@@ -56,7 +56,7 @@ impl<'c> Pages<'c> {
         if let Some(after) = &after {
             request = request.with(&format!("after={after}"));
         }
-        let answer = self.client.ask(&request)?;
+        let answer = self.client.execute(&request)?;
         let link = answer.header(header::LINK);
         let body = answer.text()?;
         let (head, items, tail) = split(&body).ok_or("the node's response is not a list")?;

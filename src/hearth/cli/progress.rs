@@ -4,7 +4,7 @@ use std::io::{self, IsTerminal, Read, Write};
 use std::time::{Duration, Instant};
 
 /// How often the line is redrawn.
-const ROUND: Duration = Duration::from_millis(250);
+const REDRAW_INTERVAL: Duration = Duration::from_millis(250);
 const MIB: u64 = 1024 * 1024;
 
 /// A status line that is redrawn in place and cleared on drop.
@@ -15,9 +15,9 @@ pub struct Ticker {
 
 impl Ticker {
     pub fn new() -> Self {
-        let is_seen = io::stderr().is_terminal();
+        let is_terminal = io::stderr().is_terminal();
         Self {
-            next: is_seen.then(|| Instant::now() + ROUND),
+            next: is_terminal.then(|| Instant::now() + REDRAW_INTERVAL),
         }
     }
 
@@ -25,7 +25,7 @@ impl Ticker {
         if self.next.is_some_and(|next| next <= Instant::now()) {
             eprint!("\r{}\x1b[K", line());
             io::stderr().flush()?;
-            self.next = Some(Instant::now() + ROUND);
+            self.next = Some(Instant::now() + REDRAW_INTERVAL);
         }
         Ok(())
     }
@@ -43,7 +43,7 @@ impl Drop for Ticker {
 pub struct Progress<R> {
     input: R,
     /// The activity, such as `restoring`.
-    what: &'static str,
+    label: &'static str,
     /// The total size in bytes, if known.
     total: Option<u64>,
     done: u64,
@@ -51,10 +51,10 @@ pub struct Progress<R> {
 }
 
 impl<R: Read> Progress<R> {
-    pub fn new(input: R, what: &'static str, total: Option<u64>) -> Self {
+    pub fn new(input: R, label: &'static str, total: Option<u64>) -> Self {
         Self {
             input,
-            what,
+            label,
             total,
             done: 0,
             ticker: Ticker::new(),
@@ -62,8 +62,8 @@ impl<R: Read> Progress<R> {
     }
 }
 
-fn line(what: &str, done: u64, total: Option<u64>) -> String {
-    let text = format!("{what}: {} MiB", done / MIB);
+fn line(label: &str, done: u64, total: Option<u64>) -> String {
+    let text = format!("{label}: {} MiB", done / MIB);
     match total.filter(|total| *total > 0) {
         Some(total) => format!("{text}, {} %", done.saturating_mul(100) / total),
         None => text,
@@ -74,8 +74,8 @@ impl<R: Read> Read for Progress<R> {
     fn read(&mut self, buf: &mut [u8]) -> io::Result<usize> {
         let n = self.input.read(buf)?;
         self.done += n as u64;
-        let (what, done, total) = (self.what, self.done, self.total);
-        self.ticker.show(|| line(what, done, total))?;
+        let (label, done, total) = (self.label, self.done, self.total);
+        self.ticker.show(|| line(label, done, total))?;
         Ok(n)
     }
 }
@@ -85,7 +85,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_line_tells_what_is_known() {
+    fn the_line_shows_a_percentage_if_the_total_is_known() {
         assert_eq!(line("restoring", 5 * MIB, None), "restoring: 5 MiB");
         let total = Some(20 * MIB);
         assert_eq!(line("restoring", 5 * MIB, total), "restoring: 5 MiB, 25 %");

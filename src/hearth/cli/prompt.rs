@@ -11,12 +11,12 @@ use rustix::termios::{LocalModes, OptionalActions, Termios, tcgetattr, tcsetattr
 use super::Failure;
 
 /// The maximum size of an input file, in bytes.
-const FILE_MAX: u64 = 256 << 20;
+const MAX_FILE_SIZE: u64 = 256 << 20;
 /// The maximum length of an input line, in bytes.
-const LINE_MAX: u64 = 64 << 10;
+const MAX_LINE_LENGTH: u64 = 64 << 10;
 
 /// Whether the command runs on an interactive terminal.
-pub fn is_possible() -> bool {
+pub fn is_interactive() -> bool {
     io::stdin().is_terminal() && io::stderr().is_terminal()
 }
 
@@ -32,13 +32,13 @@ pub fn ask(question: &str) -> Result<String, Failure> {
 /// # Errors
 /// The command does not run on a terminal.
 pub fn password(question: &str) -> Result<String, Failure> {
-    if !is_possible() {
+    if !is_interactive() {
         return Err(
             "cannot prompt for a password without a terminal: use --password-file, with - for standard input"
                 .into(),
         );
     }
-    let _silent = Silent::begin()?;
+    let _silent = NoEchoGuard::begin()?;
     let typed = ask(question);
     eprintln!();
     typed
@@ -58,7 +58,7 @@ pub fn new_password() -> Result<String, Failure> {
 
 /// The first line of a file, without the byte-order mark that some editors write; `-` is standard
 /// input.
-pub fn password_in(file: &Path) -> Result<String, Failure> {
+pub fn password_from_file(file: &Path) -> Result<String, Failure> {
     let read = match file == Path::new("-") {
         true => line(io::stdin().lock()),
         false => open(file).and_then(|file| line(io::BufReader::new(file))),
@@ -76,12 +76,12 @@ pub fn read(file: &Path) -> Result<Vec<u8>, Failure> {
     let read = match file == Path::new("-") {
         true => io::stdin()
             .lock()
-            .take(FILE_MAX + 1)
+            .take(MAX_FILE_SIZE + 1)
             .read_to_end(&mut bytes),
-        false => open(file)?.take(FILE_MAX + 1).read_to_end(&mut bytes),
+        false => open(file)?.take(MAX_FILE_SIZE + 1).read_to_end(&mut bytes),
     }?;
-    if read as u64 > FILE_MAX {
-        return Err(format!("{} is larger than {FILE_MAX} bytes", file.display()).into());
+    if read as u64 > MAX_FILE_SIZE {
+        return Err(format!("{} is larger than {MAX_FILE_SIZE} bytes", file.display()).into());
     }
     Ok(bytes)
 }
@@ -92,14 +92,14 @@ fn open(file: &Path) -> Result<File, Failure> {
 
 fn line(from: impl BufRead) -> Result<String, Failure> {
     let mut line = String::new();
-    from.take(LINE_MAX).read_line(&mut line)?;
+    from.take(MAX_LINE_LENGTH).read_line(&mut line)?;
     Ok(line.trim_end_matches(['\r', '\n']).to_owned())
 }
 
 /// Disables terminal echo until dropped.
-struct Silent(Termios);
+struct NoEchoGuard(Termios);
 
-impl Silent {
+impl NoEchoGuard {
     fn begin() -> io::Result<Self> {
         let before = tcgetattr(io::stdin())?;
         let mut silent = before.clone();
@@ -109,7 +109,7 @@ impl Silent {
     }
 }
 
-impl Drop for Silent {
+impl Drop for NoEchoGuard {
     fn drop(&mut self) {
         let _ = tcsetattr(io::stdin(), OptionalActions::Now, &self.0); // fails only if the terminal is gone
     }
@@ -125,10 +125,10 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         let file = dir.path().join("password");
         std::fs::write(&file, " with spaces \r\nmore\n").unwrap();
-        assert_eq!(password_in(&file).unwrap(), " with spaces ");
+        assert_eq!(password_from_file(&file).unwrap(), " with spaces ");
         std::fs::write(&file, "\u{FEFF}é\r\n").unwrap();
-        assert_eq!(password_in(&file).unwrap(), "é");
+        assert_eq!(password_from_file(&file).unwrap(), "é");
         std::fs::write(&file, "\n").unwrap();
-        assert!(password_in(&file).is_err());
+        assert!(password_from_file(&file).is_err());
     }
 }

@@ -4,33 +4,33 @@ use std::path::PathBuf;
 
 use clap::ArgMatches;
 use clap::parser::ValueSource;
-use hearth_rest::routes::{Endpoint, Gives, Parameter, Takes};
+use hearth_rest::routes::{Endpoint, Parameter, RequestKind, ResponseKind};
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use serde_json::{Map, Value};
 use ureq::http::{Method, header};
 
-use super::arguments::{FILE, Field, Kind, SUBSCRIPTIONS, parameters, query_id};
-use super::client::{Answer, Body, Question};
+use super::arguments::{FILE, Field, FieldKind, SUBSCRIPTIONS, parameters, query_id};
+use super::client::{ApiRequest, ApiResponse, Body};
 use super::pagination::Pages;
 use super::prompt;
-use super::shell::Shell;
-use super::verb::{Current, Form, Target, Verb};
+use super::shell::CommandContext;
+use super::verb::{BodySource, CurrentEntity, Target, Verb};
 use super::{Failure, Status, refusal};
 
 /// The characters to percent-encode in a path segment or query value.
-const PLAIN: &AsciiSet = &NON_ALPHANUMERIC
+const ENCODE_SET: &AsciiSet = &NON_ALPHANUMERIC
     .remove(b'-')
     .remove(b'.')
     .remove(b'_')
     .remove(b'~')
     .remove(b'@');
 
-pub fn run(shell: &Shell, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
+pub fn run(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
     let last = verb.positional().pop().unwrap_or_default();
     if !verb.many {
         let name = text(matches, last);
         shell.confirm(verb, matches, name.as_slice())?;
-        return one(shell, verb, matches, &|id| text(matches, id));
+        return run_once(shell, verb, matches, &|id| text(matches, id));
     }
     let names: Vec<String> = texts(matches, last);
     shell.confirm(verb, matches, &names)?;
@@ -39,75 +39,93 @@ pub fn run(shell: &Shell, verb: &Verb, matches: &ArgMatches) -> Result<(), Failu
             true => Some(name.clone()),
             false => text(matches, id),
         };
-        one(shell, verb, matches, &named)?;
+        run_once(shell, verb, matches, &named)?;
         shell.done(verb, name);
         Ok(())
     })
 }
 
-type Names<'n> = &'n dyn Fn(&str) -> Option<String>;
+type ArgLookup<'n> = &'n dyn Fn(&str) -> Option<String>;
 
 /// Sends the verb's request and returns the response.
-pub fn answer(shell: &Shell, verb: &Verb, matches: &ArgMatches) -> Result<Answer, Failure> {
-    ask(shell, verb, matches, &|id| text(matches, id))
+pub fn fetch(
+    shell: &CommandContext,
+    verb: &Verb,
+    matches: &ArgMatches,
+) -> Result<ApiResponse, Failure> {
+    send(shell, verb, matches, &|id| text(matches, id))
 }
 
-fn ask(shell: &Shell, verb: &Verb, matches: &ArgMatches, names: Names) -> Result<Answer, Failure> {
+fn send(
+    shell: &CommandContext,
+    verb: &Verb,
+    matches: &ArgMatches,
+    names: ArgLookup,
+) -> Result<ApiResponse, Failure> {
     let (_, endpoint) = route(verb.target)?;
-    let mut asked = question(verb.target, &path(verb.target, names)?)?;
-    asked.path += &given_query(endpoint, matches);
-    if !matches!(endpoint.takes, Takes::Nothing) {
+    let mut request = build_request(verb.target, &path(verb.target, names)?)?;
+    request.path += &given_query(endpoint, matches);
+    if !matches!(endpoint.takes, RequestKind::Nothing) {
         let (body, tag) = body(shell, verb, matches)?;
-        (asked.body, asked.if_match) = (Some(body), tag);
+        (request.body, request.if_match) = (Some(body), tag);
     }
-    shell.client.ask(&asked)
+    shell.client.execute(&request)
 }
 
-fn one(shell: &Shell, verb: &Verb, matches: &ArgMatches, names: Names) -> Result<(), Failure> {
+fn run_once(
+    shell: &CommandContext,
+    verb: &Verb,
+    matches: &ArgMatches,
+    names: ArgLookup,
+) -> Result<(), Failure> {
     let (_, endpoint) = route(verb.target)?;
     let is_paginated = endpoint
-        .pages()
+        .page_parameters()
         .any(|page| is_given(matches, &query_id(page.name)));
     if is_paginated && !verb.columns.is_empty() {
         return list_pages(shell, verb, matches, names);
     }
-    let answer = ask(shell, verb, matches, names)?;
+    let answer = send(shell, verb, matches, names)?;
     match endpoint.gives {
-        Gives::Nothing if verb.many => Ok(()),
-        Gives::Nothing => {
+        ResponseKind::Nothing if verb.many => Ok(()),
+        ResponseKind::Nothing => {
             let first = verb.positional().first().and_then(|id| names(id));
             shell.done(verb, &first.unwrap_or_default());
             Ok(())
         }
-        Gives::Vcard if answer.status() == 204 => {
+        ResponseKind::Vcard if answer.status() == 204 => {
             Err(refusal(Status::NotFound, "there is no vCard"))
         }
-        Gives::Vcard => shell.output.copy(answer.reader()),
-        Gives::Entity(_) | Gives::Json(_) | Gives::Changes | Gives::Download
+        ResponseKind::Vcard => shell.output.copy(answer.reader()),
+        ResponseKind::Entity(_)
+        | ResponseKind::Json(_)
+        | ResponseKind::Changes
+        | ResponseKind::Download
             if verb.columns.is_empty() =>
         {
             shell.output.record(answer.reader())
         }
-        Gives::Entity(_) | Gives::Json(_) | Gives::Changes | Gives::Download => {
-            shell.output.list(answer.reader(), verb.columns)
-        }
+        ResponseKind::Entity(_)
+        | ResponseKind::Json(_)
+        | ResponseKind::Changes
+        | ResponseKind::Download => shell.output.list(answer.reader(), verb.columns),
     }
 }
 
 /// Prints a paginated list to its end, or up to `--limit`.
 fn list_pages(
-    shell: &Shell,
+    shell: &CommandContext,
     verb: &Verb,
     matches: &ArgMatches,
-    names: Names,
+    names: ArgLookup,
 ) -> Result<(), Failure> {
     let (_, endpoint) = route(verb.target)?;
     let others = parameters(endpoint).filter(|parameter| parameter.name != "limit");
-    let mut asked = question(verb.target, &path(verb.target, names)?)?;
-    asked.path += &query_of(others, matches);
+    let mut request = build_request(verb.target, &path(verb.target, names)?)?;
+    request.path += &query_of(others, matches);
     let limit = matches.get_one::<i64>(&query_id("limit"));
     let limit = limit.map_or(usize::MAX, |limit| usize::try_from(*limit).unwrap_or(0));
-    let mut pages = Pages::open(&shell.client, asked, limit)?;
+    let mut pages = Pages::open(&shell.client, request, limit)?;
     let printed = shell.output.list(&mut pages, verb.columns);
     pages.finish().and(printed)
 }
@@ -120,9 +138,9 @@ fn route(target: Target) -> Result<(&'static str, &'static Endpoint), Failure> {
 }
 
 /// Builds a request to the endpoint.
-pub fn question(target: Target, path: &str) -> Result<Question, Failure> {
+pub fn build_request(target: Target, path: &str) -> Result<ApiRequest, Failure> {
     let method = Method::from_bytes(target.method.as_bytes())?;
-    Ok(Question::new(method, path))
+    Ok(ApiRequest::new(method, path))
 }
 
 /// The endpoint's path with its parameters filled in from `names`.
@@ -144,7 +162,7 @@ pub fn encoded(text: &str) -> String {
     match text {
         "." => "%2E".to_owned(),
         ".." => "%2E%2E".to_owned(),
-        text => utf8_percent_encode(text, PLAIN).to_string(),
+        text => utf8_percent_encode(text, ENCODE_SET).to_string(),
     }
 }
 
@@ -196,27 +214,27 @@ pub fn texts(matches: &ArgMatches, id: &str) -> Vec<String> {
 
 /// The request body, and the entity tag for `If-Match`.
 fn body(
-    shell: &Shell,
+    shell: &CommandContext,
     verb: &Verb,
     matches: &ArgMatches,
 ) -> Result<(Body, Option<String>), Failure> {
     if let Ok(Some(file)) = matches.try_get_one::<PathBuf>(FILE) {
         return Ok((Body::of(prompt::read(file)?), None));
     }
-    let Current { value, tag } = match verb.form {
-        Form::New => Current::default(),
-        Form::Filled(text) => Current {
+    let CurrentEntity { value, tag } = match verb.form {
+        BodySource::New => CurrentEntity::default(),
+        BodySource::Filled(text) => CurrentEntity {
             value: serde_json::from_str(text)?,
             tag: None,
         },
-        Form::Changed(current) => current(shell, verb, matches)?,
+        BodySource::Changed(current) => current(shell, verb, matches)?,
     };
     let mut entity = match value {
         Value::Object(fields) => fields,
         _ => Map::new(),
     };
     for field in verb.fields() {
-        if let Some(value) = given(verb, &field, matches, entity.get(&field.key))? {
+        if let Some(value) = field_value(verb, &field, matches, entity.get(&field.key))? {
             entity.insert(field.key, value);
         }
     }
@@ -225,17 +243,17 @@ fn body(
 }
 
 /// The value that the user set for a field, if any.
-fn given(
+fn field_value(
     verb: &Verb,
     field: &Field,
     matches: &ArgMatches,
-    present: Option<&Value>,
+    existing: Option<&Value>,
 ) -> Result<Option<Value>, Failure> {
     let id = field.key.as_str();
-    if field.kind == Kind::Password {
+    if field.kind == FieldKind::Password {
         let file = matches.get_one::<PathBuf>(id);
         let password = match (file, verb.prompts) {
-            (Some(file), _) => Some(prompt::password_in(file)?),
+            (Some(file), _) => Some(prompt::password_from_file(file)?),
             (None, true) => Some(prompt::new_password()?),
             (None, false) => None,
         };
@@ -245,27 +263,27 @@ fn given(
         return Ok(None);
     }
     Ok(match field.kind {
-        Kind::Text | Kind::Password => text(matches, id).map(Value::from),
-        Kind::Number => matches.get_one::<i64>(id).copied().map(Value::from),
-        Kind::Switch => matches.get_one::<bool>(id).copied().map(Value::from),
-        Kind::Subscription => {
+        FieldKind::Text | FieldKind::Password => text(matches, id).map(Value::from),
+        FieldKind::Number => matches.get_one::<i64>(id).copied().map(Value::from),
+        FieldKind::Boolean => matches.get_one::<bool>(id).copied().map(Value::from),
+        FieldKind::Subscription => {
             let word = text(matches, id);
             let number = SUBSCRIPTIONS
                 .iter()
                 .position(|known| word.as_deref() == Some(known));
             number.map(Value::from)
         }
-        Kind::List => {
+        FieldKind::List => {
             let items = texts(matches, id).into_iter();
             Some(items.filter(|item| !item.is_empty()).collect())
         }
-        Kind::Properties => Some(properties(present, &texts(matches, id))),
+        FieldKind::Properties => Some(properties(existing, &texts(matches, id))),
     })
 }
 
 /// Applies `KEY=VALUE` changes to the current properties. A bare key removes its property.
-fn properties(present: Option<&Value>, changes: &[String]) -> Value {
-    let mut all: Vec<Value> = present
+fn properties(existing: Option<&Value>, changes: &[String]) -> Value {
+    let mut all: Vec<Value> = existing
         .and_then(Value::as_array)
         .cloned()
         .unwrap_or_default();
@@ -284,20 +302,24 @@ fn properties(present: Option<&Value>, changes: &[String]) -> Value {
 ///
 /// # Errors
 /// The object does not exist, or no node is available.
-pub fn current(shell: &Shell, verb: &Verb, matches: &ArgMatches) -> Result<Current, Failure> {
+pub fn current(
+    shell: &CommandContext,
+    verb: &Verb,
+    matches: &ArgMatches,
+) -> Result<CurrentEntity, Failure> {
     let target = Target {
         method: "GET",
         ..verb.target
     };
-    let mut asked = question(target, &path(target, |id| text(matches, id))?)?;
-    asked.path += &query(target, matches)?;
-    let answer = shell.client.ask(&asked)?;
+    let mut request = build_request(target, &path(target, |id| text(matches, id))?)?;
+    request.path += &query(target, matches)?;
+    let answer = shell.client.execute(&request)?;
     let tag = answer.header(header::ETAG);
     let mut value: Value = answer.json()?;
     if let Some(fields) = value.as_object_mut() {
         fields.remove("modificationDate"); // the server sets it
     }
-    Ok(Current { value, tag })
+    Ok(CurrentEntity { value, tag })
 }
 
 #[cfg(test)]
@@ -309,7 +331,7 @@ mod tests {
     use crate::cli::verb::{delete, get};
 
     #[test]
-    fn a_name_is_one_segment_of_the_path_whatever_it_holds() {
+    fn any_name_is_encoded_as_one_path_segment() {
         let named = |name: &str| {
             let target = delete("/users/{username}");
             path(target, |_| Some(name.to_owned())).ok()
@@ -324,9 +346,9 @@ mod tests {
 
     #[test]
     fn properties_are_changed_one_by_one() {
-        let present = json!([{"key": "a", "value": "1"}, {"key": "b", "value": "2"}]);
+        let existing = json!([{"key": "a", "value": "1"}, {"key": "b", "value": "2"}]);
         let changes = ["a=x=y".to_owned(), "b".to_owned(), "c=".to_owned()];
-        let changed = properties(Some(&present), &changes);
+        let changed = properties(Some(&existing), &changes);
         assert_eq!(
             changed,
             json!([{"key": "a", "value": "x=y"}, {"key": "c", "value": ""}])

@@ -9,20 +9,20 @@ use super::arguments::{CONFIRM, YES};
 use super::client::Client;
 use super::output::Output;
 use super::prompt;
-use super::verb::{Care, Verb};
+use super::verb::{ConfirmPolicy, Verb};
 use super::{Failure, Status, refusal};
 
-pub struct Shell {
+pub struct CommandContext {
     pub client: Client,
     pub output: Output,
 }
 
-impl Shell {
+impl CommandContext {
     /// Reports success on a terminal. Scripts use the exit status.
     pub fn done(&self, verb: &Verb, name: &str) {
         if std::io::stderr().is_terminal() && !self.output.is_quiet() {
             let what = format!("{} {name}", verb.name);
-            let done = match self.client.is_trying() {
+            let done = match self.client.is_dry_run() {
                 true => "would be done",
                 false => "done",
             };
@@ -40,27 +40,30 @@ impl Shell {
         matches: &ArgMatches,
         names: &[String],
     ) -> Result<(), Failure> {
-        if self.client.is_trying() {
+        if self.client.is_dry_run() {
             return Ok(());
         }
-        let need = match verb.care {
-            Care::None => return Ok(()),
-            Care::Ask | Care::AskPerson if matches.get_flag(YES) => return Ok(()),
-            Care::AskPerson if !prompt::is_possible() => return Ok(()),
-            Care::AskPerson => String::new(),
-            Care::Ask => "--yes".to_owned(),
-            Care::Confirm => {
-                let given = matches.get_many::<String>(CONFIRM);
-                let given: Vec<&String> = given.into_iter().flatten().collect();
-                if names.iter().all(|name| given.contains(&name)) {
+        let required_options = match verb.care {
+            ConfirmPolicy::None => return Ok(()),
+            ConfirmPolicy::Ask | ConfirmPolicy::AskOnTerminal if matches.get_flag(YES) => {
+                return Ok(());
+            }
+            ConfirmPolicy::AskOnTerminal if !prompt::is_interactive() => return Ok(()),
+            ConfirmPolicy::AskOnTerminal => String::new(),
+            ConfirmPolicy::Ask => "--yes".to_owned(),
+            ConfirmPolicy::Confirm => {
+                let confirmed = matches.get_many::<String>(CONFIRM);
+                let confirmed: Vec<&String> = confirmed.into_iter().flatten().collect();
+                if names.iter().all(|name| confirmed.contains(&name)) {
                     return Ok(());
                 }
                 let confirm = |name: &String| format!("--confirm={name}");
                 names.iter().map(confirm).collect::<Vec<_>>().join(" ")
             }
         };
-        if !prompt::is_possible() {
-            let text = format!("this cannot be undone; to do it in a script, add {need}");
+        if !prompt::is_interactive() {
+            let text =
+                format!("this cannot be undone; to do it in a script, add {required_options}");
             return Err(refusal(Status::Usage, text));
         }
         let about = verb.about;

@@ -10,11 +10,11 @@ use hearth_rest::routes::{Endpoint, Route};
 use serde_json::Value;
 
 use super::Failure;
-use super::arguments::TRY;
-use super::connect_options::Place;
+use super::arguments::DRY_RUN;
+use super::connect_options::ConnectOptions;
 use super::output::Output;
 use super::request;
-use super::shell::Shell;
+use super::shell::CommandContext;
 
 /// An endpoint as the route table names it, such as `GET /users/{username}`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -47,10 +47,10 @@ pub type Column = (&'static str, &'static str);
 
 /// The confirmation that a command requires before an irreversible change.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Care {
+pub enum ConfirmPolicy {
     None,
     /// Prompts on a terminal; scripts need no confirmation.
-    AskPerson,
+    AskOnTerminal,
     /// Prompts on a terminal; scripts must pass `--yes`.
     Ask,
     /// Prompts on a terminal; scripts must pass `--confirm` with the name.
@@ -59,24 +59,24 @@ pub enum Care {
 
 /// Where the body of a request comes from.
 #[derive(Clone, Copy, Debug)]
-pub enum Form {
+pub enum BodySource {
     /// Only the fields that the user sets.
     New,
     /// The user's fields on top of this JSON, where the API's defaults are unsuitable.
     Filled(&'static str),
     /// The current object with the user's changes, since the API replaces the whole object.
-    Changed(fn(&Shell, &Verb, &ArgMatches) -> Result<Current, Failure>),
+    Changed(fn(&CommandContext, &Verb, &ArgMatches) -> Result<CurrentEntity, Failure>),
 }
 
 /// An object's state before a change.
 #[derive(Debug, Default)]
-pub struct Current {
+pub struct CurrentEntity {
     pub value: Value,
     /// Its entity tag, if the node sends one.
     pub tag: Option<String>,
 }
 
-type Run = fn(&Shell, &Verb, &ArgMatches) -> Result<(), Failure>;
+type Run = fn(&CommandContext, &Verb, &ArgMatches) -> Result<(), Failure>;
 
 #[derive(Clone, Copy, Debug)]
 pub struct Verb {
@@ -97,8 +97,8 @@ pub struct Verb {
     pub many: bool,
     /// The table columns; empty unless the response is a list.
     pub columns: &'static [Column],
-    pub care: Care,
-    pub form: Form,
+    pub care: ConfirmPolicy,
+    pub form: BodySource,
     /// Additional arguments that do not come from the endpoint.
     pub more: fn() -> Vec<Arg>,
     pub run: Run,
@@ -125,8 +125,8 @@ impl Verb {
             prompts: false,
             many: false,
             columns: &[],
-            care: Care::None,
-            form: Form::New,
+            care: ConfirmPolicy::None,
+            form: BodySource::New,
             more: Vec::new,
             run: request::run,
         }
@@ -137,8 +137,8 @@ impl Verb {
         named: &'static [&'static str],
         only: &'static [&'static str],
         columns: &'static [Column],
-        care: Care,
-        form: Form,
+        care: ConfirmPolicy,
+        form: BodySource,
         more: fn() -> Vec<Arg>,
         run: Run,
     }
@@ -202,25 +202,27 @@ impl Resource {
                 }
             };
         }
-        Output::augment_args(Place::augment_args(command))
+        Output::augment_args(ConnectOptions::augment_args(command))
     }
 
     pub fn run(&self, matches: &ArgMatches) -> Result<(), Failure> {
-        let (mut name, mut below) = (String::new(), matches);
-        while let Some((word, more)) = below.subcommand() {
+        let (mut name, mut sub_matches) = (String::new(), matches);
+        while let Some((word, more)) = sub_matches.subcommand() {
             name = format!("{name} {word}");
-            below = more;
+            sub_matches = more;
         }
         let verb = self
             .verbs
             .iter()
             .find(|verb| verb.name == name.trim_start());
         let verb = verb.ok_or("there is no such command")?;
-        let is_try = matches!(below.try_get_one::<bool>(TRY), Ok(Some(true)));
-        let shell = Shell {
-            client: Place::from_arg_matches(below)?.client()?.trying(is_try),
-            output: Output::from_arg_matches(below)?,
+        let is_dry_run = matches!(sub_matches.try_get_one::<bool>(DRY_RUN), Ok(Some(true)));
+        let shell = CommandContext {
+            client: ConnectOptions::from_arg_matches(sub_matches)?
+                .client()?
+                .with_dry_run(is_dry_run),
+            output: Output::from_arg_matches(sub_matches)?,
         };
-        (verb.run)(&shell, verb, below)
+        (verb.run)(&shell, verb, sub_matches)
     }
 }

@@ -10,14 +10,14 @@ use std::path::Path;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
-pub use bootstrap::Given;
+pub use bootstrap::StartOptions;
 use bootstrap::domain;
 use hearth_actors::{Actors, FatalError, Views};
 use hearth_base::config::Config;
 use hearth_base::secrets::Secret;
 use hearth_base::system;
 use hearth_cluster::{Cluster, Gauges, LocalNode, OpenraftGroup, Proposer, Reads};
-use hearth_console::{Console, Door};
+use hearth_console::{Console, ConsoleRouter};
 use hearth_http::HttpService;
 use hearth_raft::OpenError;
 use hearth_rest::routes::Base;
@@ -30,7 +30,7 @@ use tokio::task::JoinHandle;
 use tokio::time::sleep;
 
 /// How often a waiting node logs what it is waiting for.
-const TELLING: Duration = Duration::from_secs(10);
+const WAIT_LOG_INTERVAL: Duration = Duration::from_secs(10);
 
 /// The name of the CLI's Unix socket in the data directory.
 pub const SOCKET: &str = "hearth.sock";
@@ -61,12 +61,12 @@ pub enum StartError {
     #[error("cannot restore access to the API: {0}")]
     Access(ServiceError),
     #[error("cannot initialize the data directory: {0}")]
-    First(String),
+    Bootstrap(String),
 }
 
 impl From<ServiceError> for StartError {
-    fn from(fault: ServiceError) -> Self {
-        Self::First(fault.to_string())
+    fn from(error: ServiceError) -> Self {
+        Self::Bootstrap(error.to_string())
     }
 }
 
@@ -91,7 +91,7 @@ impl Drop for AbortOnDrop {
 }
 
 /// A node whose store is open, but which does not serve requests yet.
-struct Opened {
+struct OpenedNode {
     raft: hearth_raft::Node,
     cluster: Cluster,
     actors: Weak<Actors>,
@@ -102,30 +102,30 @@ struct Opened {
 /// The ports for clients, bound before anything else starts.
 struct Ports {
     rest: TcpListener,
-    waiting: StartupServer,
+    startup_server: StartupServer,
     xmpp: Listeners,
 }
 
 impl Node {
     /// `options` holds the secrets for the first start. Must be called on a multi-threaded Tokio
     /// runtime.
-    pub async fn start(config: Config, given: Given) -> Result<Self, StartError> {
+    pub async fn start(config: Config, options: StartOptions) -> Result<Self, StartError> {
         // Check now rather than when XMPP starts: before that, a new node may wait long for others.
         hearth_xmpp::check_certificate(&config)?;
         let rest = system::listen(config.rest.listen).map_err(StartError::Port)?;
         let ports = Ports {
-            waiting: StartupServer::start(rest.try_clone()?)?,
+            startup_server: StartupServer::start(rest.try_clone()?)?,
             rest,
             xmpp: Listeners::bind(&config)?,
         };
         let actors = Arc::new(Actors::start()?);
         tracing::info!(data_dir = %config.data_dir.display(), "opening the data directory");
         let opened = match config.cluster.listen {
-            Some(listen) => join::open(&config, &given, listen, actors).await?,
-            None => alone(&config, actors).await?,
+            Some(listen) => join::open(&config, &options, listen, actors).await?,
+            None => open_standalone(&config, actors).await?,
         };
         let raft = opened.raft.clone();
-        match Self::serve(config, given, ports, opened).await {
+        match Self::serve(config, options, ports, opened).await {
             Ok(node) => Ok(node),
             Err(error) => {
                 let _ = raft.close().await; // the first error is the one to report
@@ -136,21 +136,21 @@ impl Node {
 
     async fn serve(
         config: Config,
-        given: Given,
+        options: StartOptions,
         ports: Ports,
-        opened: Opened,
+        opened: OpenedNode,
     ) -> Result<Self, StartError> {
-        let Opened {
+        let OpenedNode {
             raft,
             cluster,
             actors,
             views,
             listener: members_listener,
         } = opened;
-        let founds = raft.identity().node_id == hearth_raft::FOUNDER;
+        let is_founder = raft.identity().node_id == hearth_raft::BOOTSTRAP_NODE_ID;
         let members = cluster.group().clone();
-        if !founds {
-            filled(&raft, &cluster, &views, config.cluster.advertised()).await?;
+        if !is_founder {
+            wait_for_bootstrap(&raft, &cluster, &views, config.cluster.advertised()).await?;
         }
         let domain = domain::resolve(config.domain.as_ref(), &views.load())?;
         let parts = Dependencies {
@@ -158,7 +158,7 @@ impl Node {
             reads: Reads::new(members, views),
             cluster: cluster.clone(),
             gauges: Gauges::start(raft.clone()),
-            ledgers: raft.ledgers(),
+            tables: raft.tables(),
             archive_index: raft.archive_index().clone(),
             backups: raft.backups(),
             hasher: Hasher::new(tokio::runtime::Handle::current(), &config.hashing),
@@ -167,21 +167,21 @@ impl Node {
             node: raft.identity().uuid,
             config: Arc::new(config),
         };
-        let access = given.restore_access.then(|| {
-            given
+        let access = options.restore_access.then(|| {
+            options
                 .api_secret
                 .as_ref()
                 .map(|secret| Secret::new(secret.expose()))
         });
-        if founds && !domain::is_initialized(&parts.reads.local()) {
+        if is_founder && !domain::is_initialized(&parts.reads.local()) {
             cluster.group().lease().acquired().await;
-            bootstrap::fill(&parts, given).await?;
+            bootstrap::initialize(&parts, options).await?;
         }
         if parts.config.cluster.listen.is_none() {
             cluster
-                .announce_alone()
+                .announce_standalone()
                 .await
-                .map_err(|error| StartError::First(format!("{error:?}")))?;
+                .map_err(|error| StartError::Bootstrap(format!("{error:?}")))?;
         }
         let hearth = Arc::new(Service::new(parts)?);
         hearth_service::properties::warn_about_invalid_values(&hearth.local());
@@ -191,26 +191,27 @@ impl Node {
         }
         let updates = match actors.upgrade() {
             Some(actors) => actors.subscribe().await.1,
-            None => return Err(StartError::First("the state is gone".into())),
+            None => return Err(StartError::Bootstrap("the state is gone".into())),
         };
-        watch(&hearth, raft.clone(), actors);
+        register_watchdog_checks(&hearth, raft.clone(), actors);
         start_workers(&hearth);
         let xmpp = if hearth.config().xmpp.enabled {
             Some(Xmpp::start(&hearth, ports.xmpp, updates)?)
         } else {
             None
         };
-        ports.waiting.stop().await;
+        ports.startup_server.stop().await;
         let console = hearth.config().console.enabled;
         let console = console.then(|| Console::start(&hearth));
         let console_server = console.as_ref().map(Console::listen).transpose()?.flatten();
-        let door = console.clone().filter(|_| console_server.is_none());
-        let door = door.map(|console| Arc::new(Door(console)) as Arc<dyn HttpService>);
-        let over_http = xmpp.as_ref().map(Xmpp::over_http);
-        let others = over_http.into_iter().chain(door).collect();
+        let console_router = console.clone().filter(|_| console_server.is_none());
+        let console_router =
+            console_router.map(|console| Arc::new(ConsoleRouter(console)) as Arc<dyn HttpService>);
+        let over_http = xmpp.as_ref().map(Xmpp::websocket_service);
+        let others = over_http.into_iter().chain(console_router).collect();
         let socket = socket(&hearth.config().data_dir);
         let server = Server::start(&hearth, ports.rest, socket, others)?;
-        hearth.started();
+        hearth.mark_started();
         let (rest, base) = (server.address(), Base::Openfire.path());
         tracing::info!(domain = %hearth.domain(), "serving http://{rest}{base}");
         Ok(Self {
@@ -242,8 +243,8 @@ impl Node {
     /// Waits until the node has to stop, and returns the reason.
     pub async fn stopped(&self) -> String {
         tokio::select! {
-            why = self.raft.stopped() => why,
-            why = self.hearth.parts.cluster.stopped() => why,
+            reason = self.raft.stopped() => reason,
+            reason = self.hearth.deps.cluster.stopped() => reason,
         }
     }
 
@@ -253,7 +254,7 @@ impl Node {
     /// # Errors
     /// An I/O error occurred.
     pub async fn stop(self) -> std::io::Result<()> {
-        self.hearth.parts.cluster.set_draining(true).await;
+        self.hearth.deps.cluster.set_draining(true).await;
         if let Some(xmpp) = self.xmpp {
             xmpp.stop().await;
         }
@@ -266,7 +267,7 @@ impl Node {
         }
         self.server.stop().await;
         let _ = std::fs::remove_file(self.hearth.config().data_dir.join(SOCKET)); // otherwise the next start removes it
-        self.hearth.parts.cluster.leave().await;
+        self.hearth.deps.cluster.leave().await;
         let closed = self.raft.close().await;
         drop(self.listener);
         closed
@@ -276,7 +277,7 @@ impl Node {
 /// Starts the background tasks of the service. They end when the Raft node is closed.
 fn start_workers(service: &Arc<Service>) {
     service.start_health_checks();
-    service.parts.cluster.start_state_comparison();
+    service.deps.cluster.start_state_comparison();
     service.start_key_usage();
     archive::start_retention(service);
     hearth_service::jobs::start_runner(service);
@@ -300,8 +301,12 @@ fn socket(data_dir: &Path) -> Option<UnixListener> {
 }
 
 /// Opens a standalone node.
-async fn alone(config: &Config, actors: Arc<Actors>) -> Result<Opened, StartError> {
-    let (views, marks, watched) = (actors.views(), actors.marks(), Arc::downgrade(&actors));
+async fn open_standalone(config: &Config, actors: Arc<Actors>) -> Result<OpenedNode, StartError> {
+    let (views, marks, watched) = (
+        actors.views(),
+        actors.pinned_snapshots(),
+        Arc::downgrade(&actors),
+    );
     let raft = hearth_raft::open(
         &config.data_dir,
         &config.store,
@@ -315,12 +320,12 @@ async fn alone(config: &Config, actors: Arc<Actors>) -> Result<Opened, StartErro
     }
     let own = LocalNode::new(&raft, host_name(), None, &config.cluster, &config.data_dir);
     let cluster = Cluster::new(
-        OpenraftGroup::alone(raft.clone()),
+        OpenraftGroup::standalone(raft.clone()),
         views.clone(),
         marks,
         own,
     );
-    Ok(Opened {
+    Ok(OpenedNode {
         raft,
         cluster,
         actors: watched,
@@ -330,7 +335,7 @@ async fn alone(config: &Config, actors: Arc<Actors>) -> Result<Opened, StartErro
 }
 
 /// Waits until this node has replicated the bootstrap entries of the cluster's first node.
-async fn filled(
+async fn wait_for_bootstrap(
     raft: &hearth_raft::Node,
     cluster: &Cluster,
     views: &Views,
@@ -339,10 +344,10 @@ async fn filled(
     let (mut applied, advertised) = (0, advertised.unwrap_or_default());
     while !domain::is_initialized(&views.load()) {
         tokio::select! {
-            why = raft.stopped() => return Err(StartError::First(why)),
-            why = cluster.stopped() => return Err(StartError::Join(why)),
+            reason = raft.stopped() => return Err(StartError::Bootstrap(reason)),
+            reason = cluster.stopped() => return Err(StartError::Join(reason)),
             () = raft.progress().wait(applied + 1) => applied = raft.progress().applied(),
-            () = sleep(TELLING) => tracing::info!(applied, advertised, "waiting for the log; the leader has to reach this node where it is advertised"),
+            () = sleep(WAIT_LOG_INTERVAL) => tracing::info!(applied, advertised, "waiting for the log; the leader has to reach this node where it is advertised"),
         }
     }
     Ok(())
@@ -350,7 +355,7 @@ async fn filled(
 
 /// Registers watchdog checks for Raft and the actors. Both run on this runtime, so they cover it
 /// too.
-fn watch(hearth: &Service, node: hearth_raft::Node, actors: Weak<Actors>) {
+fn register_watchdog_checks(hearth: &Service, node: hearth_raft::Node, actors: Weak<Actors>) {
     let runtime = tokio::runtime::Handle::current();
     hearth.health.watchdog.watch("the log", &runtime, move || {
         let raft = node.raft().clone();

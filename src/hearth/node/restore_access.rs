@@ -9,7 +9,7 @@ use hearth_service::properties::{API_ALLOWED_IPS, API_AUTH, API_ENABLED, API_SEC
 use hearth_service::{Caller, Service, ServiceError};
 use tokio::time::sleep;
 
-use super::{StartError, TELLING};
+use super::{StartError, WAIT_LOG_INTERVAL};
 
 /// The actor and the channel recorded in the audit log. No account can have this name.
 const OPERATOR: &str = "the operator";
@@ -27,14 +27,14 @@ pub async fn restore(
 ) -> Result<(), StartError> {
     loop {
         tokio::select! {
-            why = raft.stopped() => return Err(StartError::First(why)),
-            why = hearth.parts.cluster.stopped() => return Err(StartError::Join(why)),
-            opened = open(hearth, secret) => match opened {
+            reason = raft.stopped() => return Err(StartError::Bootstrap(reason)),
+            reason = hearth.deps.cluster.stopped() => return Err(StartError::Join(reason)),
+            opened = reset_access_properties(hearth, secret) => match opened {
                 Ok(()) => break,
-                Err(ServiceError::Unavailable(why)) => tracing::info!(%why, "access to the API is not restored yet"),
-                Err(fault) => return Err(StartError::Access(fault)),
+                Err(ServiceError::Unavailable(reason)) => tracing::info!(%reason, "access to the API is not restored yet"),
+                Err(error) => return Err(StartError::Access(error)),
             },
-            () = sleep(TELLING) => tracing::info!("waiting for a quorum to restore access to the API"),
+            () = sleep(WAIT_LOG_INTERVAL) => tracing::info!("waiting for a quorum to restore access to the API"),
         }
     }
     tracing::warn!(
@@ -46,9 +46,12 @@ pub async fn restore(
 
 /// The address restriction is lifted last, so that an old secret which others may know is replaced
 /// first.
-async fn open(hearth: &Service, secret: Option<&Secret>) -> Result<(), ServiceError> {
+async fn reset_access_properties(
+    hearth: &Service,
+    secret: Option<&Secret>,
+) -> Result<(), ServiceError> {
     let caller = Caller::new(OPERATOR, Ipv4Addr::LOCALHOST.into(), VIA);
-    hearth.parts.cluster.group().lease().acquired().await;
+    hearth.deps.cluster.group().lease().acquired().await;
     if let Some(secret) = secret {
         hearth
             .set_property(&caller, API_SECRET.key, secret.expose().to_owned())

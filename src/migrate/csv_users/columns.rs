@@ -24,7 +24,7 @@ pub enum Column {
     Enabled,
     /// A boolean that is true for an inactive user.
     Disabled,
-    /// The address that the username was derived from. Written by [`super::Staff::write`].
+    /// The address that the username was derived from. Written by [`super::CsvUserList::write`].
     DerivedFrom,
 }
 
@@ -49,7 +49,7 @@ impl Column {
 const PRINCIPAL_NAME: &str = "userprincipalname";
 
 /// Known headers, most specific first, in lower case and without separators.
-const NAMES: &[(Column, &[&str])] = &[
+const KNOWN_HEADERS: &[(Column, &[&str])] = &[
     (
         Column::Username,
         &[
@@ -254,15 +254,15 @@ impl Columns {
     /// `None` if this row is not a header: it needs a username or an email column.
     pub fn of(names: &StringRecord) -> Option<Self> {
         let folded: Vec<String> = names.iter().map(fold_header).collect();
-        let place = |name: &&str| folded.iter().position(|own| own == name);
+        let index = |name: &&str| folded.iter().position(|own| own == name);
         let known =
-            |(column, names): &(Column, &[&str])| Some((*column, names.iter().find_map(place)?));
-        let mut known: Vec<_> = NAMES.iter().filter_map(known).collect();
+            |(column, names): &(Column, &[&str])| Some((*column, names.iter().find_map(index)?));
+        let mut known: Vec<_> = KNOWN_HEADERS.iter().filter_map(known).collect();
         if known.iter().any(|(column, _)| *column == Column::Groups) {
             known.retain(|(column, _)| *column != Column::Department);
         }
-        let named = |place: usize| names.get(place).unwrap_or_default().trim().to_owned();
-        let ignored = (0..names.len()).filter(|at| known.iter().all(|(_, place)| place != at));
+        let named = |index: usize| names.get(index).unwrap_or_default().trim().to_owned();
+        let ignored = (0..names.len()).filter(|at| known.iter().all(|(_, index)| index != at));
         let columns = Self {
             ignored: ignored.map(named).filter(|name| !name.is_empty()).collect(),
             known: known
@@ -271,8 +271,8 @@ impl Columns {
                 .collect(),
             count: names.len(),
         };
-        let tells_who = columns.has(Column::Username) || columns.has(Column::Email);
-        tells_who.then_some(columns)
+        let identifies_users = columns.has(Column::Username) || columns.has(Column::Email);
+        identifies_users.then_some(columns)
     }
 
     /// The number of recognized columns.
@@ -286,8 +286,8 @@ impl Columns {
 
     /// The raw cell of a row in this column.
     pub fn get<'r>(&self, line: &'r StringRecord, column: Column) -> Option<&'r str> {
-        let (_, place, _) = self.known.iter().find(|(known, ..)| *known == column)?;
-        line.get(*place)
+        let (_, index, _) = self.known.iter().find(|(known, ..)| *known == column)?;
+        line.get(*index)
     }
 
     /// Whether the header of the username column is `name`, given in folded form.
@@ -326,7 +326,7 @@ impl Columns {
 /// Whether a cell holds a known column header.
 pub fn is_header(cell: &str) -> bool {
     let cell = fold_header(cell);
-    NAMES
+    KNOWN_HEADERS
         .iter()
         .any(|(_, names)| names.contains(&cell.as_str()))
 }

@@ -18,8 +18,8 @@ use columns::{Column, Columns};
 use csv::{ReaderBuilder, StringRecord, Terminator};
 use encoding_rs::Encoding;
 use hearth_base::secrets::Secret;
-use hearth_service::csv_import::Person;
-pub use passwords::MadeUp;
+use hearth_service::csv_import::CsvUser;
+pub use passwords::GeneratedPasswords;
 pub use preview::SampleRow;
 use row::{Findings, clean};
 pub use text::{SNIFF_BYTES, detect_utf16, encoding_for_label, to_utf8};
@@ -27,13 +27,13 @@ pub use text::{SNIFF_BYTES, detect_utf16, encoding_for_label, to_utf8};
 /// The cell separators that are detected.
 const SEPARATORS: [u8; 4] = [b',', b';', b'\t', b'|'];
 /// How many lines are searched for the header. Some files begin with a title.
-const HEAD: usize = 20;
+const HEADER_SEARCH_LINES: usize = 20;
 /// The maximum number of users in one file.
-const PEOPLE_MAX: usize = 1_000_000;
+const MAX_USERS: usize = 1_000_000;
 
 /// Why a file cannot be read as a user list. Each message says how to fix it.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum Unreadable {
+pub enum CsvError {
     #[error(
         "no column has user names or mail addresses: the first line has to name the columns, such as username, name, email, groups"
     )]
@@ -62,7 +62,7 @@ pub enum Unreadable {
         "line {0} has more cells than there are columns: a cell with a separator in it must be in quotes"
     )]
     TooLong(u64),
-    #[error("the list has more than {PEOPLE_MAX} users")]
+    #[error("the list has more than {MAX_USERS} users")]
     TooMany,
     #[error("{0}")]
     Broken(String),
@@ -70,8 +70,8 @@ pub enum Unreadable {
 
 /// A parsed user list, with the format that was detected.
 #[derive(Clone, Debug)]
-pub struct Staff {
-    pub people: Vec<Person>,
+pub struct CsvUserList {
+    pub users: Vec<CsvUser>,
     pub encoding: &'static str,
     pub separator: char,
     /// The headers of the columns that are used.
@@ -83,28 +83,28 @@ pub struct Staff {
     header_line: u64,
 }
 
-impl Staff {
+impl CsvUserList {
     /// # Errors
     /// The file cannot be decoded, has no header, or has an ambiguous row.
-    pub fn read(bytes: &[u8], encoding: Option<&'static Encoding>) -> Result<Self, Unreadable> {
+    pub fn read(bytes: &[u8], encoding: Option<&'static Encoding>) -> Result<Self, CsvError> {
         let decoded = text::decode(bytes, encoding)?;
         let text = decoded.text.replace("\r\n", "\n").replace('\r', "\n");
-        let (separator, header, columns) = layout(&text).ok_or(Unreadable::NoColumns)?;
+        let (separator, header, columns) = detect_layout(&text).ok_or(CsvError::NoColumns)?;
         if let Some(line) = quotes::find_unclosed(&text, separator) {
-            return Err(Unreadable::OpenQuote(line));
+            return Err(CsvError::OpenQuote(line));
         }
-        let (mut people, mut header_line) = (Vec::new(), None);
-        let (mut numbers, mut findings) = (Numbers::new(&text), Findings::default());
+        let (mut users, mut header_line) = (Vec::new(), None);
+        let (mut numbers, mut findings) = (LineCounter::new(&text), Findings::default());
         for record in records(&text, separator) {
-            let record = record.map_err(|error| Unreadable::Broken(error.to_string()))?;
-            let line = numbers.of(&record);
+            let record = record.map_err(|error| CsvError::Broken(error.to_string()))?;
+            let line = numbers.line_of(&record);
             // Reports repeat the header on each page.
             if record == header {
                 header_line.get_or_insert(line);
                 continue;
             }
             if is_other_header(&record, &columns) {
-                return Err(Unreadable::SecondHeader(line));
+                return Err(CsvError::SecondHeader(line));
             }
             let is_blank = |cell: &str| clean(cell).is_empty();
             // Lines above the header are a title.
@@ -112,15 +112,15 @@ impl Staff {
                 continue;
             }
             if quotes::spans_rows(&record, separator.into(), columns.count) {
-                return Err(Unreadable::OpenQuote(line));
+                return Err(CsvError::OpenQuote(line));
             }
             if !record.iter().skip(columns.count).all(is_blank) {
-                return Err(Unreadable::TooLong(line));
+                return Err(CsvError::TooLong(line));
             }
-            if people.len() == PEOPLE_MAX {
-                return Err(Unreadable::TooMany);
+            if users.len() == MAX_USERS {
+                return Err(CsvError::TooMany);
             }
-            people.push(row::person(&columns, &record, line, &mut findings)?);
+            users.push(row::parse_user(&columns, &record, line, &mut findings)?);
         }
         let encoding = decoded.encoding.name();
         let guessed = decoded.is_guess.then(|| {
@@ -134,7 +134,7 @@ impl Staff {
             .chain(derived)
             .chain(findings.warnings());
         Ok(Self {
-            people,
+            users,
             encoding,
             separator: separator.into(),
             columns: columns.names().map(str::to_owned).collect(),
@@ -147,10 +147,10 @@ impl Staff {
 
     /// Writes the users in canonical form for a request body, keeping their line numbers. The byte
     /// order mark overrides an `encoding` parameter that described the original file.
-    pub fn write(people: &[Person]) -> Vec<u8> {
+    pub fn write(users: &[CsvUser]) -> Vec<u8> {
         let header = "\u{feff}username,name,email,password,status,username derived from,groups\n";
         let (mut out, mut line) = (header.to_owned(), 2);
-        for person in people {
+        for person in users {
             while line < person.line {
                 out.push('\n');
                 line += 1;
@@ -191,19 +191,19 @@ fn is_other_header(record: &StringRecord, columns: &Columns) -> bool {
 
 /// Tracks line numbers. The CSV parser skips empty lines, and counts them as the start of the next
 /// record.
-struct Numbers<'t> {
+struct LineCounter<'t> {
     text: &'t str,
     at: usize,
     line: u64,
 }
 
-impl<'t> Numbers<'t> {
+impl<'t> LineCounter<'t> {
     fn new(text: &'t str) -> Self {
         let (at, line) = (0, 1);
         Self { text, at, line }
     }
 
-    fn of(&mut self, record: &StringRecord) -> u64 {
+    fn line_of(&mut self, record: &StringRecord) -> u64 {
         let begin = record.position().map_or(0, csv::Position::byte);
         let begin = usize::try_from(begin).unwrap_or(self.at);
         let rest = self.text.get(begin..).unwrap_or_default();
@@ -227,13 +227,15 @@ fn records(text: &str, separator: u8) -> impl Iterator<Item = csv::Result<String
 
 /// Finds the separator and the header: the line with the most known columns. A tie goes to a column
 /// called `username`, then to the earlier line.
-fn layout(text: &str) -> Option<(u8, StringRecord, Columns)> {
+fn detect_layout(text: &str) -> Option<(u8, StringRecord, Columns)> {
     let best_line = |separator: u8| {
-        let lines = records(text, separator).take(HEAD).filter_map(|line| {
-            let line = line.ok()?;
-            let columns = Columns::of(&line)?;
-            Some((separator, line, columns))
-        });
+        let lines = records(text, separator)
+            .take(HEADER_SEARCH_LINES)
+            .filter_map(|line| {
+                let line = line.ok()?;
+                let columns = Columns::of(&line)?;
+                Some((separator, line, columns))
+            });
         lines.min_by_key(|(.., columns)| {
             Reverse((columns.len(), columns.username_header_is("username")))
         })

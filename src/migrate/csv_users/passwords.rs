@@ -5,7 +5,7 @@ use std::collections::{HashMap, HashSet};
 use hearth_base::ids::{NoRandomness, random_secret};
 use hearth_base::jid::Localpart;
 use hearth_base::secrets::Secret;
-use hearth_service::csv_import::Person;
+use hearth_service::csv_import::CsvUser;
 
 use super::quoted;
 
@@ -16,43 +16,43 @@ const MONTHS: [&str; 12] = [
 
 /// Generated passwords by username.
 #[derive(Default)]
-pub struct MadeUp(HashMap<String, String>);
+pub struct GeneratedPasswords(HashMap<String, String>);
 
-impl MadeUp {
+impl GeneratedPasswords {
     /// Generates a password for each user who has none. It is only applied to new users.
     ///
     /// # Errors
     /// The operating system's random number generator fails.
-    pub fn fill(people: &mut [Person]) -> Result<Self, NoRandomness> {
+    pub fn fill(users: &mut [CsvUser]) -> Result<Self, NoRandomness> {
         // A user may have several rows, and they must agree on the password.
-        let with_password = people.iter().filter(|person| person.password.is_some());
+        let with_password = users.iter().filter(|person| person.password.is_some());
         let with_password: HashSet<String> = with_password.filter_map(username).collect();
-        let mut made: HashMap<String, String> = HashMap::new();
-        for person in people {
+        let mut generated: HashMap<String, String> = HashMap::new();
+        for person in users {
             let Some(name) = username(person).filter(|name| !with_password.contains(name)) else {
                 continue;
             };
-            let password = made.get(&name).cloned().map_or_else(generate, Ok)?;
+            let password = generated.get(&name).cloned().map_or_else(generate, Ok)?;
             person.password = Some(Secret::new(&*password));
-            made.insert(name, password);
+            generated.insert(name, password);
         }
-        Ok(Self(made))
+        Ok(Self(generated))
     }
 
     /// A CSV file with the passwords of these new users, or an empty string if there are none.
-    pub fn file(&self, new: &[String]) -> String {
+    pub fn to_csv(&self, new: &[String]) -> String {
         let row = |name: &String| Some(format!("{},{}\r\n", cell(name), cell(self.0.get(name)?)));
         let rows: String = new.iter().filter_map(row).collect();
         if rows.is_empty() {
             return rows;
         }
         // Excel only reads UTF-8 after a byte order mark.
-        let mark = if rows.is_ascii() { "" } else { "\u{feff}" };
-        format!("{mark}username,password\r\n{rows}")
+        let bom = if rows.is_ascii() { "" } else { "\u{feff}" };
+        format!("{bom}username,password\r\n{rows}")
     }
 }
 
-fn username(person: &Person) -> Option<String> {
+fn username(person: &CsvUser) -> Option<String> {
     let name = person.username.split('@').next()?;
     Some(Localpart::parse(name).ok()?.to_string())
 }

@@ -1,10 +1,10 @@
 //! Describes how a file was read, so that a wrong guess shows before anything is changed.
 
-use hearth_service::csv_import::Person;
+use hearth_service::csv_import::CsvUser;
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use super::Staff;
+use super::CsvUserList;
 
 /// How many rows a preview shows.
 const SAMPLE_ROWS: usize = 3;
@@ -21,7 +21,7 @@ pub struct SampleRow {
 }
 
 impl SampleRow {
-    fn new(person: &Person) -> Self {
+    fn new(person: &CsvUser) -> Self {
         Self {
             line: person.line,
             username: person.username.clone(),
@@ -37,10 +37,10 @@ impl SampleRow {
     }
 }
 
-impl Staff {
+impl CsvUserList {
     /// A few rows. Those with non-ASCII text are preferred, because only they reveal a wrong encoding.
     pub fn sample(&self) -> Vec<SampleRow> {
-        let rows = || self.people.iter().map(SampleRow::new);
+        let rows = || self.users.iter().map(SampleRow::new);
         let rows = rows()
             .filter(|row| !row.is_ascii())
             .chain(rows().filter(SampleRow::is_ascii));

@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 
 use csv::StringRecord;
 use hearth_base::secrets::Secret;
-use hearth_service::csv_import::Person;
+use hearth_service::csv_import::CsvUser;
 
-use super::Unreadable;
+use super::CsvError;
 use super::columns::{Column, Columns, fold};
 
 /// What a spreadsheet saves in place of a formula that failed.
@@ -119,20 +119,20 @@ impl Findings {
 
 /// # Errors
 /// A cell holds something that its column cannot.
-pub fn person(
+pub fn parse_user(
     columns: &Columns,
     row: &StringRecord,
     line: u64,
     findings: &mut Findings,
-) -> Result<Person, Unreadable> {
+) -> Result<CsvUser, CsvError> {
     let mut is_inactive = false;
     for (column, header, cell) in columns.cells(row) {
         let cell = clean(cell);
         if column != Column::Groups && cell.contains('\n') {
-            return Err(Unreadable::OpenQuote(line));
+            return Err(CsvError::OpenQuote(line));
         }
         is_inactive |= marks_inactive(column, cell, findings)
-            .ok_or_else(|| Unreadable::NotBoolean(line, header.to_owned()))?;
+            .ok_or_else(|| CsvError::NotBoolean(line, header.to_owned()))?;
     }
     if columns
         .cells(row)
@@ -175,7 +175,7 @@ pub fn person(
         password = None;
     }
     let department = || cell(Column::Department).map(|name| vec![name]);
-    Ok(Person {
+    Ok(CsvUser {
         line,
         username: username.to_owned(),
         derived_from,

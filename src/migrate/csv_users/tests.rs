@@ -5,9 +5,9 @@ use encoding_rs::WINDOWS_1252;
 use super::*;
 
 /// The username, name, email, password and groups of each row.
-fn said(bytes: &[u8]) -> Vec<String> {
-    let staff = Staff::read(bytes, None).unwrap();
-    let line = |person: &Person| {
+fn parsed(bytes: &[u8]) -> Vec<String> {
+    let list = CsvUserList::read(bytes, None).unwrap();
+    let line = |person: &CsvUser| {
         let text = |text: &Option<String>| text.clone().unwrap_or_default();
         let password = person
             .password
@@ -18,13 +18,13 @@ fn said(bytes: &[u8]) -> Vec<String> {
         let (name, email) = (text(&person.name), text(&person.email));
         format!("{}/{name}/{email}/{password}/{groups}", person.username)
     };
-    staff.people.iter().map(line).collect()
+    list.users.iter().map(line).collect()
 }
 
 const PLAIN: &str = "username,name,email,password,groups\nmira,Mira Hölt,m@x.org,,Night;Day\njo,\"Weiß, Jo\",,\" p \",\n";
 
 #[test]
-fn a_list_says_the_same_however_it_was_saved() {
+fn a_list_parses_the_same_in_every_encoding_and_layout() {
     let expected = ["mira/Mira Hölt/m@x.org//Night+Day", "jo/Weiß, Jo// p /"];
     let utf16 = |text: &str, bytes: fn(u16) -> [u8; 2]| {
         text.encode_utf16().flat_map(bytes).collect::<Vec<u8>>()
@@ -45,7 +45,7 @@ fn a_list_says_the_same_however_it_was_saved() {
         excel.into(),
     ] {
         assert_eq!(
-            said(&bytes),
+            parsed(&bytes),
             expected,
             "{}",
             String::from_utf8_lossy(&bytes)
@@ -54,27 +54,24 @@ fn a_list_says_the_same_however_it_was_saved() {
 }
 
 #[test]
-fn names_come_from_what_columns_there_are() {
+fn names_are_derived_from_the_available_columns() {
     assert_eq!(
-        said(b"Name;Vorname;Mail\nHolt;Mira;Mira.H@x.org\n"),
+        parsed(b"Name;Vorname;Mail\nHolt;Mira;Mira.H@x.org\n"),
         ["Mira.H/Mira Holt/Mira.H@x.org//"]
     );
-    assert_eq!(said(b"LOGIN\tSurname\nmira\tHolt\n"), ["mira/Holt///"]);
-    assert_eq!(said(b"username\nmira\njo"), ["mira////", "jo////"]);
+    assert_eq!(parsed(b"LOGIN\tSurname\nmira\tHolt\n"), ["mira/Holt///"]);
+    assert_eq!(parsed(b"username\nmira\njo"), ["mira////", "jo////"]);
 }
 
 #[test]
-fn what_would_be_misread_is_an_error() {
-    let fails = |bytes: &[u8]| Staff::read(bytes, None).unwrap_err();
-    assert_eq!(fails(b"mira,Mira Holt\n"), Unreadable::NoColumns);
-    assert_eq!(fails(b""), Unreadable::NoColumns);
-    assert_eq!(
-        fails(b"user,name\nmira,Holt, Mira\n"),
-        Unreadable::TooLong(2)
-    );
+fn ambiguous_input_is_an_error() {
+    let fails = |bytes: &[u8]| CsvUserList::read(bytes, None).unwrap_err();
+    assert_eq!(fails(b"mira,Mira Holt\n"), CsvError::NoColumns);
+    assert_eq!(fails(b""), CsvError::NoColumns);
+    assert_eq!(fails(b"user,name\nmira,Holt, Mira\n"), CsvError::TooLong(2));
     assert_eq!(
         fails(b"user,name\nmira,\"Holt\nann,Lee\n"),
-        Unreadable::OpenQuote(2)
+        CsvError::OpenQuote(2)
     );
     assert_eq!(
         fails(
@@ -86,21 +83,21 @@ fn what_would_be_misread_is_an_error() {
                 .collect::<Vec<_>>()
                 .as_slice()
         ),
-        Unreadable::UnknownEncoding(3)
+        CsvError::UnknownEncoding(3)
     );
 }
 
 #[test]
-fn what_was_written_is_read_again() {
-    let staff = Staff::read(PLAIN.as_bytes(), None).unwrap();
-    let written = Staff::write(&staff.people);
-    assert_eq!(said(&written), said(PLAIN.as_bytes()));
+fn the_canonical_form_round_trips() {
+    let list = CsvUserList::read(PLAIN.as_bytes(), None).unwrap();
+    let written = CsvUserList::write(&list.users);
+    assert_eq!(parsed(&written), parsed(PLAIN.as_bytes()));
     let lines = |bytes: &[u8]| {
-        let people = Staff::read(bytes, None).unwrap().people;
-        people.iter().map(|person| person.line).collect::<Vec<_>>()
+        let users = CsvUserList::read(bytes, None).unwrap().users;
+        users.iter().map(|person| person.line).collect::<Vec<_>>()
     };
     let sparse = b"Staff\r\n\r\nuser;name\r\nann;Ann\r\n\r\n;\r\nbob;\r\n";
     assert_eq!(lines(sparse), [4, 7]);
-    let people = Staff::read(sparse, None).unwrap().people;
-    assert_eq!(lines(&Staff::write(&people)), [4, 7]);
+    let users = CsvUserList::read(sparse, None).unwrap().users;
+    assert_eq!(lines(&CsvUserList::write(&users)), [4, 7]);
 }

@@ -4,7 +4,7 @@ use std::borrow::Cow;
 
 use encoding_rs::{Encoding, UTF_8, UTF_16BE, UTF_16LE, WINDOWS_1252};
 
-use super::Unreadable;
+use super::CsvError;
 
 /// How many bytes are examined to detect UTF-16 without a byte order mark.
 pub const SNIFF_BYTES: usize = 4096;
@@ -39,7 +39,7 @@ pub fn encoding_for_label(label: &str) -> Result<&'static Encoding, String> {
 pub fn to_utf8<'b>(
     bytes: &'b [u8],
     declared: Option<&'static Encoding>,
-) -> Result<Cow<'b, str>, Unreadable> {
+) -> Result<Cow<'b, str>, CsvError> {
     let certain = declared.or_else(|| sniff_utf16(bytes)).unwrap_or(UTF_8);
     Ok(decode(bytes, Some(certain))?.text)
 }
@@ -51,15 +51,15 @@ pub fn to_utf8<'b>(
 pub fn decode<'b>(
     bytes: &'b [u8],
     declared: Option<&'static Encoding>,
-) -> Result<Decoded<'b>, Unreadable> {
+) -> Result<Decoded<'b>, CsvError> {
     if WORKBOOK_MAGIC.iter().any(|magic| bytes.starts_with(magic)) {
-        return Err(Unreadable::Workbook);
+        return Err(CsvError::Workbook);
     }
     let is_utf8 = || !bytes.is_ascii() && std::str::from_utf8(bytes).is_ok();
     let (encoding, mark) = match (Encoding::for_bom(bytes), declared) {
         (Some(marked), _) => marked,
         (None, Some(declared)) if declared.is_single_byte() && is_utf8() => {
-            return Err(Unreadable::DeclaredLegacy(declared.name()));
+            return Err(CsvError::DeclaredLegacy(declared.name()));
         }
         (None, Some(declared)) => (declared, 0),
         (None, None) => (detect(bytes)?, 0),
@@ -71,7 +71,7 @@ pub fn decode<'b>(
             .split(char::REPLACEMENT_CHARACTER)
             .next()
             .unwrap_or_default();
-        return Err(Unreadable::InvalidText(
+        return Err(CsvError::InvalidText(
             line_at(valid.as_bytes(), valid.len()),
             encoding.name(),
         ));
@@ -103,7 +103,7 @@ fn sniff_utf16(bytes: &[u8]) -> Option<&'static Encoding> {
     candidates.find_map(|(first, encoding)| has_zeros(first).then_some(encoding))
 }
 
-fn detect(bytes: &[u8]) -> Result<&'static Encoding, Unreadable> {
+fn detect(bytes: &[u8]) -> Result<&'static Encoding, CsvError> {
     if let Some(encoding) = sniff_utf16(bytes) {
         return Ok(encoding);
     }
@@ -115,7 +115,7 @@ fn detect(bytes: &[u8]) -> Result<&'static Encoding, Unreadable> {
     // 0xA0 is the no-break space.
     let is_non_latin = runs.any(|run| run.iter().all(|byte| !byte.is_ascii() && *byte != 0xA0));
     match has_utf8 || is_non_latin || bytes.iter().any(|byte| UNASSIGNED.contains(byte)) {
-        true => Err(Unreadable::UnknownEncoding(line_at(
+        true => Err(CsvError::UnknownEncoding(line_at(
             bytes,
             error.valid_up_to(),
         ))),

@@ -3,7 +3,7 @@
 //! Strings are ASCII: other characters and line breaks are escaped as `\u` with a UTF-16 code unit.
 //! All other backslashes are literal.
 
-use crate::problem::{Problem, Result};
+use crate::problem::{DumpError, Result};
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum Value {
@@ -23,7 +23,7 @@ impl Value {
 }
 
 /// The prefixes of table definitions, and whether the table's rows are in another file.
-const CREATED: [(&str, bool); 3] = [
+const CREATE_PREFIXES: [(&str, bool); 3] = [
     ("CREATE TABLE ", false),
     ("CREATE MEMORY TABLE ", false),
     ("CREATE CACHED TABLE ", true),
@@ -65,11 +65,11 @@ impl Line {
             return Ok(Some(Self::Insert(name(table), split(values)?)));
         }
         if let Some(rest) = text.strip_prefix("DELETE FROM ") {
-            let (table, tests) = rest.split_once(" WHERE ").ok_or_else(damaged)?;
-            return Ok(Some(Self::Delete(name(table), conditions(tests)?)));
+            let (table, predicates) = rest.split_once(" WHERE ").ok_or_else(damaged)?;
+            return Ok(Some(Self::Delete(name(table), conditions(predicates)?)));
         }
         // The log has the statement as the client wrote it, in any letter case.
-        let created = CREATED.iter().find_map(|(start, is_cached)| {
+        let created = CREATE_PREFIXES.iter().find_map(|(start, is_cached)| {
             let (found, rest) = text.split_at_checked(start.len())?;
             found
                 .eq_ignore_ascii_case(start)
@@ -86,8 +86,8 @@ impl Line {
     }
 }
 
-fn damaged() -> Problem {
-    Problem::new(
+fn damaged() -> DumpError {
+    DumpError::new(
         "the embedded database is damaged or cut off: copy its whole folder after Openfire has stopped",
     )
 }
@@ -118,11 +118,13 @@ fn columns(body: &str) -> Vec<(String, bool)> {
     let column = |part: &str| {
         let mut words = part.split_whitespace();
         let first = words.next()?;
-        let rules = ["CONSTRAINT", "PRIMARY", "FOREIGN", "UNIQUE", "CHECK"];
-        let is_rule = rules.iter().any(|rule| first.eq_ignore_ascii_case(rule));
+        let constraints = ["CONSTRAINT", "PRIMARY", "FOREIGN", "UNIQUE", "CHECK"];
+        let is_constraint = constraints
+            .iter()
+            .any(|rule| first.eq_ignore_ascii_case(rule));
         let kind = words.next().unwrap_or_default().to_uppercase();
         let is_lob = kind.contains("LOB");
-        (!is_rule).then(|| (first.trim_matches('"').to_lowercase(), is_lob))
+        (!is_constraint).then(|| (first.trim_matches('"').to_lowercase(), is_lob))
     };
     parts.into_iter().filter_map(column).collect()
 }
@@ -143,7 +145,7 @@ fn value(text: &str) -> Result<(Value, &str)> {
         let end = quoted[from..].find('\'').ok_or_else(damaged)? + from;
         if !quoted[end + 1..].starts_with('\'') {
             let (inner, rest) = (&quoted[..end], &quoted[end + 1..]);
-            return Ok((Value::Text(letters(&inner.replace("''", "'"))), rest));
+            return Ok((Value::Text(unescape(&inner.replace("''", "'"))), rest));
         }
         from = end + 2;
     }
@@ -163,7 +165,7 @@ fn split(mut text: &str) -> Result<Vec<Value>> {
 }
 
 fn conditions(mut text: &str) -> Result<Vec<(String, Value)>> {
-    let mut tests = Vec::new();
+    let mut predicates = Vec::new();
     loop {
         let end = text.find(['=', ' ']).ok_or_else(damaged)?;
         let column = text[..end].trim_matches('"').to_lowercase();
@@ -174,16 +176,16 @@ fn conditions(mut text: &str) -> Result<Vec<(String, Value)>> {
                 (Value::Null, rest)
             }
         };
-        tests.push((column, found));
+        predicates.push((column, found));
         match rest.strip_prefix(" AND ") {
             Some(more) => text = more,
-            None => return Ok(tests),
+            None => return Ok(predicates),
         }
     }
 }
 
 /// Decodes `\u` escapes.
-fn letters(text: &str) -> String {
+fn unescape(text: &str) -> String {
     if !text.contains("\\u") {
         return text.to_owned();
     }

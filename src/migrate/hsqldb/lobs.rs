@@ -8,15 +8,15 @@ use std::os::unix::fs::FileExt;
 use std::path::PathBuf;
 
 use super::line::Value;
-use crate::problem::{Problem, Result};
+use crate::problem::{DumpError, Result};
 
 /// The maximum size of a LOB, in bytes.
-const TEXT_MAX: u64 = 256 << 20;
+const LOB_BYTES_MAX: u64 = 256 << 20;
 
 pub struct Lobs {
     path: PathBuf,
     /// The block size in bytes.
-    block: u64,
+    block_size: u64,
     /// The extents of each LOB: offset within the LOB, address in the file, and block count.
     blocks: HashMap<String, Vec<(u64, u64, u64)>>,
     /// The length of each LOB in UTF-16 code units.
@@ -27,18 +27,18 @@ impl Lobs {
     pub fn new(path: PathBuf) -> Self {
         Self {
             path,
-            block: 32 << 10,
+            block_size: 32 << 10,
             blocks: HashMap::new(),
             lengths: HashMap::new(),
         }
     }
 
     pub fn scale(&mut self, kibibytes: u64) {
-        self.block = kibibytes.clamp(1, 1024) << 10;
+        self.block_size = kibibytes.clamp(1, 1024) << 10;
     }
 
     /// Records a row of one of the two system tables that locate LOBs.
-    pub fn note(&mut self, table: &str, values: &[Value]) {
+    pub fn record(&mut self, table: &str, values: &[Value]) {
         let number = |at: usize| match values.get(at) {
             Some(Value::Number(number)) => number.parse::<u64>().ok(),
             _ => None,
@@ -58,7 +58,7 @@ impl Lobs {
 
     pub fn text(&self, lob: &str) -> Result<String> {
         let missing = || {
-            Problem::new(format!(
+            DumpError::new(format!(
                 "the large object {lob} of the embedded database is missing"
             ))
         };
@@ -66,21 +66,21 @@ impl Lobs {
         let mut blocks = self.blocks.get(lob).cloned().unwrap_or_default();
         blocks.sort_unstable();
         let bytes = length.saturating_mul(2);
-        if bytes > TEXT_MAX {
-            return Err(Problem::new(
+        if bytes > LOB_BYTES_MAX {
+            return Err(DumpError::new(
                 "the embedded database has a text of more than 256 MiB",
             ));
         }
         let mut text = Vec::new();
-        let file = File::open(&self.path).map_err(|error| self.explained(&error))?;
+        let file = File::open(&self.path).map_err(|error| self.read_error(&error))?;
         for (_, address, count) in blocks {
             let left = bytes.saturating_sub(text.len() as u64);
-            let size = count.saturating_mul(self.block).min(left);
+            let size = count.saturating_mul(self.block_size).min(left);
             let from = text.len();
             text.resize(from + usize::try_from(size).unwrap_or_default(), 0);
-            let place = address.saturating_mul(self.block);
-            let read = file.read_exact_at(&mut text[from..], place);
-            read.map_err(|error| self.explained(&error))?;
+            let position = address.saturating_mul(self.block_size);
+            let read = file.read_exact_at(&mut text[from..], position);
+            read.map_err(|error| self.read_error(&error))?;
         }
         if (text.len() as u64) < bytes {
             return Err(missing());
@@ -91,8 +91,8 @@ impl Lobs {
         Ok(String::from_utf16_lossy(&units.collect::<Vec<_>>()))
     }
 
-    fn explained(&self, error: &io::Error) -> Problem {
-        Problem::new(format!(
+    fn read_error(&self, error: &io::Error) -> DumpError {
+        DumpError::new(format!(
             "{}: {error}; avatars and bookmarks are in this file, so copy the whole folder",
             self.path.display()
         ))

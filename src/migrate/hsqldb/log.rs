@@ -7,7 +7,7 @@ use std::io::BufRead;
 
 use super::line::{Line, Value};
 use super::lobs::Lobs;
-use super::{Tables, each_line, note};
+use super::{Tables, each_line, record_metadata};
 use crate::problem::Result;
 
 /// The values of the columns that identify a row.
@@ -17,12 +17,12 @@ type Key = Vec<Value>;
 struct Changes {
     /// The columns that identify rows of this table in `DELETE` statements. They are always the
     /// same.
-    by: Vec<String>,
+    key_columns: Vec<String>,
     /// The rows that the log inserted. Those that it deleted again are empty.
     rows: Vec<Vec<Value>>,
-    places: HashMap<Key, Vec<usize>>,
+    positions: HashMap<Key, Vec<usize>>,
     /// The rows deleted from the script, with a count for each key.
-    gone: HashMap<Key, usize>,
+    deleted: HashMap<Key, usize>,
 }
 
 #[derive(Default)]
@@ -31,13 +31,14 @@ pub struct Log {
 }
 
 /// The values of these columns.
-fn key(by: &[String], table: &str, values: &[Value], tables: &Tables) -> Key {
+fn key(key_columns: &[String], table: &str, values: &[Value], tables: &Tables) -> Key {
     let columns = tables.get(table).map(|table| &table.columns);
     let value = |name: &String| {
         let at = columns?.iter().position(|column| column == name)?;
         values.get(at).cloned()
     };
-    by.iter()
+    key_columns
+        .iter()
         .map(|name| value(name).unwrap_or(Value::Null))
         .collect()
 }
@@ -49,15 +50,15 @@ impl Log {
         tables: &mut Tables,
         lobs: &mut Lobs,
     ) -> Result<()> {
-        let mut waiting = Vec::new();
+        let mut uncommitted = Vec::new();
         let mut is_refused = false;
         let read = each_line(&mut input, |line| {
             if line != Line::Commit {
-                waiting.push(line);
+                uncommitted.push(line);
                 return Ok(());
             }
-            for line in waiting.drain(..) {
-                note(&line, tables, lobs).inspect_err(|_| is_refused = true)?;
+            for line in uncommitted.drain(..) {
+                record_metadata(&line, tables, lobs).inspect_err(|_| is_refused = true)?;
                 self.apply(line, tables);
             }
             Ok(())
@@ -74,16 +75,16 @@ impl Log {
         match line {
             Line::Insert(table, values) => {
                 let changes = self.tables.entry(table.clone()).or_default();
-                if !changes.by.is_empty() {
-                    let key = key(&changes.by, &table, &values, tables);
-                    let places = changes.places.entry(key).or_default();
-                    places.push(changes.rows.len());
+                if !changes.key_columns.is_empty() {
+                    let key = key(&changes.key_columns, &table, &values, tables);
+                    let positions = changes.positions.entry(key).or_default();
+                    positions.push(changes.rows.len());
                 }
                 changes.rows.push(values);
             }
-            Line::Delete(table, tests) => {
+            Line::Delete(table, predicates) => {
                 let changes = self.tables.entry(table.clone()).or_default();
-                changes.delete(&table, tests, tables);
+                changes.delete(&table, predicates, tables);
             }
             _ => {}
         }
@@ -94,12 +95,12 @@ impl Log {
         let Some(changes) = self
             .tables
             .get_mut(table)
-            .filter(|one| !one.gone.is_empty())
+            .filter(|one| !one.deleted.is_empty())
         else {
             return false;
         };
-        let key = key(&changes.by, table, values, tables);
-        match changes.gone.get_mut(&key) {
+        let key = key(&changes.key_columns, table, values, tables);
+        match changes.deleted.get_mut(&key) {
             Some(count) if *count > 0 => {
                 *count -= 1;
                 true
@@ -118,25 +119,25 @@ impl Log {
 }
 
 impl Changes {
-    fn delete(&mut self, table: &str, tests: Vec<(String, Value)>, tables: &Tables) {
-        let (by, wanted): (Vec<String>, Key) = tests.into_iter().unzip();
-        if self.by != by {
-            self.by = by;
-            self.places.clear();
+    fn delete(&mut self, table: &str, predicates: Vec<(String, Value)>, tables: &Tables) {
+        let (key_columns, wanted): (Vec<String>, Key) = predicates.into_iter().unzip();
+        if self.key_columns != key_columns {
+            self.key_columns = key_columns;
+            self.positions.clear();
             for (at, row) in self
                 .rows
                 .iter()
                 .enumerate()
                 .filter(|(_, row)| !row.is_empty())
             {
-                let key = key(&self.by, table, row, tables);
-                self.places.entry(key).or_default().push(at);
+                let key = key(&self.key_columns, table, row, tables);
+                self.positions.entry(key).or_default().push(at);
             }
         }
-        let newest = self.places.get_mut(&wanted).and_then(Vec::pop);
+        let newest = self.positions.get_mut(&wanted).and_then(Vec::pop);
         match newest.and_then(|at| self.rows.get_mut(at)) {
             Some(row) => row.clear(),
-            None => *self.gone.entry(wanted).or_default() += 1,
+            None => *self.deleted.entry(wanted).or_default() += 1,
         }
     }
 }

@@ -20,7 +20,7 @@ use lobs::Lobs;
 use log::Log;
 
 use super::input::Input;
-use super::problem::{Problem, Result};
+use super::problem::{DumpError, Result};
 use super::row::{Columns, Row};
 use super::sql::Sink;
 
@@ -35,9 +35,9 @@ type Tables = HashMap<String, Table>;
 
 /// The `.script` file in a folder, if the folder contains Openfire's database.
 pub fn script(folder: &Path) -> Option<PathBuf> {
-    let places = [folder.to_owned(), folder.join("embedded-db")];
-    places
-        .map(|place| place.join("openfire.script"))
+    let folders = [folder.to_owned(), folder.join("embedded-db")];
+    folders
+        .map(|folder| folder.join("openfire.script"))
         .into_iter()
         .find(|file| file.is_file())
 }
@@ -62,7 +62,7 @@ fn files(script: &Path) -> (PathBuf, Option<PathBuf>) {
 
 fn open(file: &Path) -> Result<BufReader<Input>> {
     let named =
-        |error: &dyn std::fmt::Display| Problem::new(format!("{}: {error}", file.display()));
+        |error: &dyn std::fmt::Display| DumpError::new(format!("{}: {error}", file.display()));
     let input = File::open(file).map_err(|error| named(&error))?;
     Ok(BufReader::new(Input::new(input)?))
 }
@@ -80,9 +80,11 @@ pub fn read<S: Sink>(
     // The first pass collects the table definitions and the locations of LOBs.
     let mut tables = Tables::new();
     let mut lobs = Lobs::new(script.with_extension("lobs"));
-    let is_empty = each_line(open(&rows)?, |line| note(&line, &mut tables, &mut lobs))?;
+    let is_empty = each_line(open(&rows)?, |line| {
+        record_metadata(&line, &mut tables, &mut lobs)
+    })?;
     if is_empty {
-        return Err(Problem::new(format!("{} is empty", script.display())));
+        return Err(DumpError::new(format!("{} is empty", script.display())));
     }
     let mut log = Log::default();
     if let Some(changes) = changes {
@@ -95,13 +97,13 @@ pub fn read<S: Sink>(
             && sink.wants(&table)
             && !log.deletes(&table, &values, &tables)
         {
-            give(&table, values, &tables, &lobs, sink)?;
+            emit_row(&table, values, &tables, &lobs, sink)?;
         }
         Ok(())
     })?;
     for (table, values) in log.inserted() {
         if sink.wants(&table) {
-            give(&table, values, &tables, &lobs, sink)?;
+            emit_row(&table, values, &tables, &lobs, sink)?;
         }
     }
     Ok(())
@@ -114,7 +116,8 @@ fn each_line(mut input: impl BufRead, mut each: impl FnMut(Line) -> Result<()>) 
         let is_empty = text.is_empty();
         text.clear();
         let read = input.read_line(&mut text);
-        if read.map_err(|error| Problem::new(format!("the database cannot be read: {error}")))? == 0
+        if read.map_err(|error| DumpError::new(format!("the database cannot be read: {error}")))?
+            == 0
         {
             return Ok(is_empty);
         }
@@ -125,7 +128,7 @@ fn each_line(mut input: impl BufRead, mut each: impl FnMut(Line) -> Result<()>) 
 }
 
 /// Records table definitions and LOB metadata, which are needed to interpret other lines.
-fn note(line: &Line, tables: &mut Tables, lobs: &mut Lobs) -> Result<()> {
+fn record_metadata(line: &Line, tables: &mut Tables, lobs: &mut Lobs) -> Result<()> {
     match line {
         Line::Create(name, columns) => {
             let names = columns.iter().map(|(name, _)| name.clone());
@@ -136,20 +139,20 @@ fn note(line: &Line, tables: &mut Tables, lobs: &mut Lobs) -> Result<()> {
             tables.insert(name.clone(), table);
         }
         Line::Cached(name) if name.starts_with("of") => {
-            return Err(Problem::new(format!(
+            return Err(DumpError::new(format!(
                 "the table {name} is in openfire.data, which cannot be read: create a dump with the database's own tools"
             )));
         }
         Line::Scale(kibibytes) => lobs.scale(*kibibytes),
         Line::Insert(name, values) if name == "lobs" || name == "lob_ids" => {
-            lobs.note(name, values);
+            lobs.record(name, values);
         }
         _ => {}
     }
     Ok(())
 }
 
-fn give<S: Sink>(
+fn emit_row<S: Sink>(
     table: &str,
     values: Vec<Value>,
     tables: &Tables,
@@ -160,7 +163,7 @@ fn give<S: Sink>(
         return Ok(());
     };
     if columns.len() != values.len() {
-        return Err(Problem::new(format!(
+        return Err(DumpError::new(format!(
             "a row of {table} does not match the table's columns: start Openfire once more, stop it, and copy the folder again"
         )));
     }

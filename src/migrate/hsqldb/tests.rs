@@ -8,7 +8,7 @@ use super::*;
 use crate::sql::tests::Rows;
 
 /// A string literal as HSQLDB writes it.
-fn written(text: &str) -> String {
+fn literal(text: &str) -> String {
     let mut out = String::from("'");
     let mut units = text.encode_utf16().peekable();
     while let Some(unit) = units.next() {
@@ -24,8 +24,8 @@ fn written(text: &str) -> String {
 
 proptest! {
     #[test]
-    fn texts_come_back_as_they_were(texts in proptest::collection::vec("([a'\\\\u0,()ß🎉\n ]|.){0,12}", 1..4)) {
-        let values: Vec<String> = texts.iter().map(|text| written(text)).collect();
+    fn strings_survive_a_round_trip(texts in proptest::collection::vec("([a'\\\\u0,()ß🎉\n ]|.){0,12}", 1..4)) {
+        let values: Vec<String> = texts.iter().map(|text| literal(text)).collect();
         let line = format!("INSERT INTO OFUSER VALUES({},NULL)", values.join(","));
         let mut expected: Vec<Value> = texts.into_iter().map(Value::Text).collect();
         expected.push(Value::Null);
@@ -60,7 +60,7 @@ fn names(script: &str, log: Option<&str>) -> Result<Vec<String>> {
 }
 
 #[test]
-fn what_has_changed_since_counts_if_it_was_committed() {
+fn only_committed_changes_in_the_log_are_applied() {
     assert_eq!(
         names(SCRIPT, None).ok(),
         Some(vec!["ann".into(), "bob".into()])
@@ -80,7 +80,7 @@ INSERT INTO OFUSER VALUES('do";
 
 #[test]
 #[allow(clippy::unwrap_used)]
-fn a_server_that_was_killed_while_it_wrote_everything_anew_has_two_of_all() {
+fn the_properties_select_the_files_after_an_interrupted_checkpoint() {
     let folder = tempfile::tempdir().unwrap();
     let file = |name: &str| folder.path().join(format!("openfire.{name}"));
     fs::write(file("script"), SCRIPT).unwrap();
@@ -109,7 +109,7 @@ fn a_log_that_is_damaged_before_its_last_line_is_refused() {
 }
 
 #[test]
-fn a_script_that_is_cut_or_empty_is_refused() {
+fn a_truncated_or_empty_script_is_refused() {
     let cut = &SCRIPT[..SCRIPT.len() - 4];
     for script in [cut, ""] {
         assert!(names(script, None).is_err(), "{script}");

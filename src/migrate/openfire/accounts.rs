@@ -10,10 +10,10 @@ use hearth_service::import::line::{Account, AccountExtras, Line, Seen};
 use hearth_service::users::{KEY_MAX, NAME_MAX};
 use hearth_xml::Element;
 
-use super::{Openfire, prepared, settings};
-use crate::passwords::{Opener, Person, credential};
+use super::{Openfire, normalize_username, settings};
+use crate::passwords::{SecretDecryptor, SourceAccount, credential};
 use crate::privacy::{PrivacyLists, StoredList};
-use crate::row::{Row, fitting};
+use crate::row::{Row, sanitized};
 
 /// The SCRAM mechanisms that Hearth supports.
 const MECHANISMS: [&str; 2] = ["SCRAM-SHA-1", "SCRAM-SHA-256"];
@@ -22,62 +22,69 @@ const MECHANISMS: [&str; 2] = ["SCRAM-SHA-1", "SCRAM-SHA-256"];
 const SCHEMA_ADMIN: (&str, &str) = ("admin", "admin");
 
 /// Openfire replaces the plain text with SCRAM credentials at the first login, so both are checked.
-fn has_default_password(name: &Localpart, password: Option<&str>, keys: &[Credential]) -> bool {
+fn has_default_password(
+    name: &Localpart,
+    password: Option<&str>,
+    credentials: &[Credential],
+) -> bool {
     let (admin, default) = SCHEMA_ADMIN;
     name.as_str() == admin
-        && (password == Some(default) || keys.iter().any(|key| key.verify(default)))
+        && (password == Some(default) || credentials.iter().any(|key| key.verify(default)))
 }
 
 /// The SCRAM credential in a row, if any.
 fn keys(row: &Row) -> Option<Credential> {
-    let rounds = row
+    let iterations = row
         .number("iterations")
-        .filter(|rounds| *rounds > 0)
+        .filter(|iterations| *iterations > 0)
         .unwrap_or(4096);
     credential(
         row.text("salt")?,
-        rounds,
+        iterations,
         row.text("storedkey")?,
         row.text("serverkey")?,
     )
 }
 
 impl Openfire {
-    pub(super) fn settle_accounts(&mut self) {
+    pub(super) fn convert_accounts(&mut self) {
         let mut rows = BTreeMap::<Localpart, Row>::new();
         for row in self.take_if_used("ofuser", "user") {
-            let given = row.name("username").to_owned();
-            let Some(name) = prepared(&given) else {
-                self.report.lose(given, "not a valid username");
+            let raw_username = row.name("username").to_owned();
+            let Some(name) = normalize_username(&raw_username) else {
+                self.report
+                    .record_loss(raw_username, "not a valid username");
                 continue;
             };
             // Openfire itself looks up accounts only by the normalized name.
-            let other = match *name == *given {
+            let other = match *name == *raw_username {
                 true => rows.insert(name, row),
                 false if rows.contains_key(&name) => Some(row),
                 false => rows.insert(name, row),
             };
             if let Some(other) = other {
-                let why = "differs from another account only in letter case";
-                self.report.lose(other.name("username"), why);
+                let reason = "differs from another account only in letter case";
+                self.report.record_loss(other.name("username"), reason);
             }
         }
-        let mut stronger = HashMap::<Localpart, Vec<Credential>>::new();
+        let mut scram_credentials = HashMap::<Localpart, Vec<Credential>>::new();
         for row in self.take("ofuserscram") {
             let mechanism = row.name("mechanism");
             let is_known = MECHANISMS
                 .iter()
                 .any(|known| mechanism.eq_ignore_ascii_case(known));
-            if let (true, Some(name), Some(keys)) =
-                (is_known, prepared(row.name("username")), keys(&row))
-            {
-                stronger.entry(name).or_default().push(keys);
+            if let (true, Some(name), Some(keys)) = (
+                is_known,
+                normalize_username(row.name("username")),
+                keys(&row),
+            ) {
+                scram_credentials.entry(name).or_default().push(keys);
             }
         }
         let mut properties = HashMap::<Localpart, Vec<(String, String)>>::new();
         for mut row in self.take("ofuserprop") {
-            if let Some(name) = prepared(row.name("username")) {
-                let key = fitting(row.name("name"), KEY_MAX);
+            if let Some(name) = normalize_username(row.name("username")) {
+                let key = sanitized(row.name("name"), KEY_MAX);
                 let value = row.take("propvalue").unwrap_or_default();
                 if !key.is_empty() {
                     properties.entry(name).or_default().push((key, value));
@@ -87,7 +94,7 @@ impl Openfire {
         let locks = self.locks();
         let has_passwords = self.uses_database("auth");
         let key = self.password_key();
-        let mut opener = Opener::new(key.as_deref(), self.options.security.as_ref());
+        let mut decryptor = SecretDecryptor::new(key.as_deref(), self.options.security.as_ref());
         let known: Vec<_> = rows
             .values()
             .filter_map(|row| {
@@ -98,9 +105,9 @@ impl Openfire {
             })
             .take(20)
             .collect();
-        opener.learn(known.iter().map(|(text, keys)| (*text, keys)));
+        decryptor.detect_key(known.iter().map(|(text, keys)| (*text, keys)));
         for (name, row) in rows {
-            let mut credentials = stronger.remove(&name).unwrap_or_default();
+            let mut credentials = scram_credentials.remove(&name).unwrap_or_default();
             credentials.extend(keys(&row).filter(|_| credentials.is_empty()));
             credentials.sort_by_key(Credential::hash);
             credentials.dedup_by_key(|one| one.hash());
@@ -108,18 +115,18 @@ impl Openfire {
             let filled = |column| filled(column).filter(|_| has_passwords);
             credentials.retain(|_| has_passwords);
             let encrypted = filled("encryptedpassword");
-            let opened = encrypted
-                .and_then(|text| opener.open(text))
+            let decrypted = encrypted
+                .and_then(|text| decryptor.decrypt_text(text))
                 .filter(|text| !text.is_empty());
-            let password = filled("plainpassword").map(str::to_owned).or(opened);
+            let password = filled("plainpassword").map(str::to_owned).or(decrypted);
             if has_default_password(&name, password.as_deref(), &credentials) {
-                let why = "still has Openfire's default password, so this account is not imported: admin keeps its Hearth password";
-                self.report.decide(name.to_string(), why);
+                let reason = "still has Openfire's default password, so this account is not imported: admin keeps its Hearth password";
+                self.report.require_decision(name.to_string(), reason);
                 self.names.insert(name);
                 continue;
             }
             if password.is_none() && credentials.is_empty() && encrypted.is_some() {
-                let why = match key {
+                let reason = match key {
                     Some(_) => {
                         "has an encrypted password that cannot be read: pass Openfire's conf/security.xml with --security-xml, or set a new one afterwards"
                     }
@@ -127,9 +134,9 @@ impl Openfire {
                         "has an encrypted password, and the dump lacks its key, the property passwordKey: set a new one afterwards"
                     }
                 };
-                self.report.decide(name.to_string(), why);
+                self.report.require_decision(name.to_string(), reason);
             }
-            let text = |column| row.text(column).map(|text| fitting(text, NAME_MAX));
+            let text = |column| row.text(column).map(|text| sanitized(text, NAME_MAX));
             let account = Account {
                 username: name.to_string(),
                 credentials,
@@ -140,40 +147,43 @@ impl Openfire {
                 properties: properties.remove(&name).unwrap_or_default(),
                 locked: locks.contains_key(&name),
             };
-            if let Err(why) = check::account(account.clone(), Timestamp(0)) {
-                self.report.lose(name.to_string(), why.to_string());
+            if let Err(reason) = check::account(account.clone(), Timestamp(0)) {
+                self.report
+                    .record_loss(name.to_string(), reason.to_string());
                 continue;
             }
             self.count_password(&account, password.is_some());
             self.names.insert(name);
             let password = password.map(Secret::new);
-            self.people.push(Person { account, password });
+            self.source_accounts
+                .push(SourceAccount { account, password });
         }
         for (name, end) in &locks {
             if let Some(end) = end.filter(|_| self.is_known(name)) {
-                let why = format!(
+                let reason = format!(
                     "is locked until {}; in Hearth a lockout does not expire",
                     end.to_stamp()
                 );
-                self.report.lose(name.to_string(), why);
+                self.report.record_loss(name.to_string(), reason);
             }
         }
-        self.settle_extras(properties, locks.into_keys().collect());
-        self.report.count("accounts", self.people.len() as u64);
-        self.settle_seen();
-        self.settle_privacy_lists();
+        self.convert_extras(properties, locks.into_keys().collect());
+        self.report
+            .count("accounts", self.source_accounts.len() as u64);
+        self.convert_last_seen();
+        self.convert_privacy_lists();
     }
 
     /// Locks and properties of accounts that the dump does not contain, such as LDAP users.
-    fn settle_extras(
+    fn convert_extras(
         &mut self,
         mut properties: HashMap<Localpart, Vec<(String, String)>>,
         mut locked: BTreeSet<Localpart>,
     ) {
         let imported = self
-            .people
+            .source_accounts
             .iter()
-            .map(|person| person.account.username.as_str());
+            .map(|source| source.account.username.as_str());
         let imported: HashSet<&str> = imported.collect();
         locked.retain(|name| !imported.contains(name.as_str()));
         let names: BTreeSet<Localpart> = properties.keys().chain(&locked).cloned().collect();
@@ -185,34 +195,34 @@ impl Openfire {
             };
             if !self.is_known(&name) {
                 if !extras.properties.is_empty() {
-                    let why = "properties of an account that is not in this dump";
-                    self.report.lose(extras.username, why);
+                    let reason = "properties of an account that is not in this dump";
+                    self.report.record_loss(extras.username, reason);
                 }
                 continue;
             }
             // The import may be running as this account.
             if extras.locked && name.as_str() == SCHEMA_ADMIN.0 {
                 extras.locked = false;
-                let why =
+                let reason =
                     "is locked in Openfire, but stays unlocked in Hearth: lock it after the import";
-                self.report.decide(name.to_string(), why);
+                self.report.require_decision(name.to_string(), reason);
             }
             self.report
                 .count("locks and properties of external accounts", 1);
-            self.first.push(Line::AccountExtras(extras));
+            self.before_accounts.push(Line::AccountExtras(extras));
         }
     }
 
     /// Converts last-seen times. The last presence status, which Openfire also keeps, is not
     /// imported.
-    fn settle_seen(&mut self) {
+    fn convert_last_seen(&mut self) {
         for row in self.take("ofpresence") {
             let Some(at) = row.time("offlinedate") else {
                 continue;
             };
             if let Some(name) = self.owner(row.name("username"), "a last-seen time") {
                 let username = name.to_string();
-                self.then.push(Line::Seen(Seen { username, at }));
+                self.after_accounts.push(Line::Seen(Seen { username, at }));
             }
         }
     }
@@ -221,13 +231,13 @@ impl Openfire {
     fn password_key(&self) -> Option<String> {
         let mut rows = self.rows("ofproperty").iter();
         let row = rows.find(|row| row.name("name") == "passwordKey")?;
-        let opener = Opener::of_properties(self.options.security.as_ref());
-        settings::value(row.clone(), &opener)
+        let decryptor = SecretDecryptor::for_properties(self.options.security.as_ref());
+        settings::value(row.clone(), &decryptor)
     }
 
     fn count_password(&mut self, account: &Account, is_readable: bool) {
         let passwords = &mut self.report.passwords;
-        let has_best = account
+        let has_sha256 = account
             .credentials
             .iter()
             .any(|one| one.hash() == ScramHash::Sha256);
@@ -235,8 +245,8 @@ impl Openfire {
             (true, _) => passwords.readable += 1,
             (false, true) => passwords.none.push(account.username.clone()),
             (false, false) => {
-                passwords.keys += 1;
-                passwords.weak += u64::from(!has_best);
+                passwords.hashed_only += 1;
+                passwords.weak += u64::from(!has_sha256);
             }
         }
     }
@@ -250,9 +260,9 @@ impl Openfire {
         let mut locked = BTreeMap::new();
         for row in locks {
             if row.time("starttime").is_some_and(|start| start > now) {
-                let why = "has a scheduled lockout, which Hearth does not support";
-                self.report.lose(row.name("username"), why);
-            } else if let Some(name) = prepared(row.name("username")) {
+                let reason = "has a scheduled lockout, which Hearth does not support";
+                self.report.record_loss(row.name("username"), reason);
+            } else if let Some(name) = normalize_username(row.name("username")) {
                 locked.insert(name, row.time("endtime"));
             }
         }
@@ -260,7 +270,7 @@ impl Openfire {
     }
 
     /// Openfire keeps the blocklist (XEP-0191) in the default list, as Hearth does.
-    fn settle_privacy_lists(&mut self) {
+    fn convert_privacy_lists(&mut self) {
         let mut lists = PrivacyLists::default();
         let mut rows = Vec::from_iter(self.take("ofprivacylist"));
         rows.sort_by_key(|row| !row.is_set("isdefault"));
@@ -270,8 +280,8 @@ impl Openfire {
             };
             let name = row.name("name");
             let Ok(element) = Element::stored(row.name("list").trim()) else {
-                let why = "a privacy list is not imported: it is not well-formed XML";
-                self.report.lose(format!("{owner} ({name})"), why);
+                let reason = "a privacy list is not imported: it is not well-formed XML";
+                self.report.record_loss(format!("{owner} ({name})"), reason);
                 continue;
             };
             let stored = StoredList {
@@ -282,6 +292,6 @@ impl Openfire {
             lists.add(&owner, &stored, &mut self.report);
         }
         lists.count(&mut self.report);
-        self.then.extend(lists.into_lines());
+        self.after_accounts.extend(lists.into_lines());
     }
 }

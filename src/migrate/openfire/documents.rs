@@ -9,7 +9,7 @@ use hearth_service::import::line::{Document, Line, RoomName, RoomVcard};
 use hearth_state::services::label;
 use hearth_xml::{Element, ns};
 
-use super::{Openfire, prepared};
+use super::{Openfire, normalize_username};
 use crate::row::Row;
 
 #[derive(Default)]
@@ -18,11 +18,11 @@ pub struct Documents {
     vcards: BTreeMap<String, u64>,
     elements: BTreeMap<String, u64>,
     /// The owners of documents that cannot be imported intact, each with the reason.
-    bad: Vec<(String, String)>,
+    problems: Vec<(String, String)>,
 }
 
 impl Documents {
-    pub fn note(&mut self, table: &str, row: &Row) {
+    pub fn record(&mut self, table: &str, row: &Row) {
         let is_vcard = table == "ofvcard";
         let column = if is_vcard { "vcard" } else { "privatedata" };
         let document = Document {
@@ -33,10 +33,10 @@ impl Documents {
         let checked = match is_vcard {
             true => {
                 if document.xml.len() > check::VCARD_MAX {
-                    let why = "a vCard that is too large, so its photo is removed";
-                    self.bad.push((owner.clone(), why.into()));
+                    let reason = "a vCard that is too large, so its photo is removed";
+                    self.problems.push((owner.clone(), reason.into()));
                 }
-                check::vcard_element(&mended(document).xml).map(drop)
+                check::vcard_element(&repair_vcard(document).xml).map(drop)
             }
             false => check::private(document).map(drop),
         };
@@ -47,7 +47,7 @@ impl Documents {
         };
         match checked {
             Ok(()) => *counts.entry(owner).or_default() += 1,
-            Err(why) => self.bad.push((owner, why.to_string())),
+            Err(reason) => self.problems.push((owner, reason.to_string())),
         }
     }
 }
@@ -58,20 +58,20 @@ fn is_room(owner: &str) -> bool {
 }
 
 /// Removes the photo from an oversized vCard, and adds the namespace that some old clients omit.
-fn mended(document: Document) -> Document {
+fn repair_vcard(document: Document) -> Document {
     let text = document.xml.trim();
     let is_large = text.len() > check::VCARD_MAX;
     if !is_large && text.contains(ns::VCARD) {
         return document;
     }
-    let inside = match text.contains(ns::VCARD) {
+    let wrapped = match text.contains(ns::VCARD) {
         true => format!("<x>{text}</x>"),
         false => format!("<x xmlns='{}'>{text}</x>", ns::VCARD),
     };
-    let Ok(outside) = Element::stored(&inside) else {
+    let Ok(wrapper) = Element::stored(&wrapped) else {
         return document;
     };
-    let Some(mut vcard) = outside.children().next().cloned() else {
+    let Some(mut vcard) = wrapper.children().next().cloned() else {
         return document;
     };
     if is_large {
@@ -84,10 +84,13 @@ fn mended(document: Document) -> Document {
 }
 
 impl Openfire {
-    pub(super) fn settle_documents(&mut self) {
+    pub(super) fn convert_documents(&mut self) {
         let documents = &mut self.documents;
-        for (owner, why) in documents.bad.extract_if(.., |(owner, _)| !is_room(owner)) {
-            self.report.lose(owner, why);
+        for (owner, reason) in documents
+            .problems
+            .extract_if(.., |(owner, _)| !is_room(owner))
+        {
+            self.report.record_loss(owner, reason);
         }
         let vcards = std::mem::take(&mut documents.vcards).into_iter();
         let (of_rooms, mut vcards): (BTreeMap<_, _>, _) =
@@ -97,7 +100,7 @@ impl Openfire {
         if self.has_directory_vcards && !vcards.is_empty() {
             let what = format!("{} vCards", std::mem::take(&mut vcards).len());
             self.report
-                .lose(what, "ignored, because vCards come from the directory");
+                .record_loss(what, "ignored, because vCards come from the directory");
         }
         let mut known = |counts: BTreeMap<String, u64>, what| -> u64 {
             let counts = counts.into_iter();
@@ -110,10 +113,12 @@ impl Openfire {
     }
 
     /// Reports room vCards. It must run after the rooms are converted.
-    pub(super) fn settle_room_vcards(&mut self) {
-        let Documents { vcards, bad, .. } = std::mem::take(&mut self.documents);
-        for (room, why) in bad {
-            self.report.lose(room, why);
+    pub(super) fn report_room_vcards(&mut self) {
+        let Documents {
+            vcards, problems, ..
+        } = std::mem::take(&mut self.documents);
+        for (room, reason) in problems {
+            self.report.record_loss(room, reason);
         }
         let is_here =
             |room: &String| BareJid::parse(room).is_ok_and(|room| self.messages.has_room(&room));
@@ -121,7 +126,7 @@ impl Openfire {
         self.report.count("vCards of rooms", here.len() as u64);
         if !gone.is_empty() {
             let what = format!("vCards of {} rooms", gone.len());
-            self.report.lose(what, "these rooms are gone");
+            self.report.record_loss(what, "these rooms are gone");
         }
     }
 
@@ -134,7 +139,7 @@ impl Openfire {
             service: label(jid.domain(), server).to_owned(),
             room: jid.node()?.to_owned(),
         };
-        let xml = mended(document).xml;
+        let xml = repair_vcard(document).xml;
         let vcard = RoomVcard { room, xml };
         check::room_vcard(&vcard, server).ok()?;
         self.messages
@@ -153,12 +158,12 @@ impl Openfire {
         if is_vcard && is_room(&document.username) {
             return self.room_vcard(document);
         }
-        prepared(&document.username).filter(|name| self.is_known(name))?;
+        normalize_username(&document.username).filter(|name| self.is_known(name))?;
         if is_vcard && self.has_directory_vcards {
             return None;
         }
         if is_vcard {
-            let document = mended(document);
+            let document = repair_vcard(document);
             check::vcard(document.clone()).ok()?;
             return Some(Line::Vcard(document));
         }

@@ -12,11 +12,11 @@ use hearth_state::groups::Sharing;
 use super::Openfire;
 
 /// The prefix of the shared roster properties.
-const SHARED: &str = "sharedRoster.";
+const SHARED_ROSTER_PREFIX: &str = "sharedRoster.";
 /// The property that says in whose rosters a group appears.
-const SHOWN: &str = "sharedRoster.showInRoster";
-const LISTED: &str = "sharedRoster.groupList";
-const DISPLAYED: &str = "sharedRoster.displayName";
+const SHOW_IN_ROSTER: &str = "sharedRoster.showInRoster";
+const GROUP_LIST: &str = "sharedRoster.groupList";
+const DISPLAY_NAME: &str = "sharedRoster.displayName";
 
 /// Property values by group name and property name.
 type Properties = HashMap<(String, String), String>;
@@ -27,10 +27,10 @@ fn sharing_of(name: &str, properties: &Properties, exists: impl Fn(&str) -> bool
         let value = properties.get(&(name.to_owned(), key.to_owned()));
         value.map(String::as_str).unwrap_or_default()
     };
-    let shown = property(SHOWN);
-    let listed = property(LISTED).split(',').map(str::trim);
+    let shown = property(SHOW_IN_ROSTER);
+    let listed = property(GROUP_LIST).split(',').map(str::trim);
     let listed = listed.filter(|other| !other.is_empty() && exists(other));
-    let displayed = Some(property(DISPLAYED)).filter(|title| !title.is_empty());
+    let displayed = Some(property(DISPLAY_NAME)).filter(|title| !title.is_empty());
     GroupSharing {
         name: name.to_owned(),
         shared: matches!(shown, "onlyGroup" | "everybody"),
@@ -48,11 +48,11 @@ impl Openfire {
         !self.providers("group").is_empty()
     }
 
-    pub(super) fn settle_groups(&mut self, domain: &Domain) {
-        let mut people = HashMap::<String, [Vec<String>; 2]>::new();
+    pub(super) fn convert_groups(&mut self, domain: &Domain) {
+        let mut memberships = HashMap::<String, [Vec<String>; 2]>::new();
         for mut row in self.take_if_used("ofgroupuser", "group") {
             let (is_admin, group) = (row.is_set("administrator"), row.take("groupname"));
-            let lists = people.entry(group.unwrap_or_default()).or_default();
+            let lists = memberships.entry(group.unwrap_or_default()).or_default();
             lists[usize::from(is_admin)].extend(row.take("username"));
         }
         let mut properties = Properties::new();
@@ -61,9 +61,10 @@ impl Openfire {
                 row.take("groupname").unwrap_or_default(),
                 row.take("name").unwrap_or_default(),
             );
-            if !key.1.starts_with(SHARED) {
-                let why = "a property of a group; Hearth's groups have no properties";
-                self.report.lose(format!("{} of {}", key.1, key.0), why);
+            if !key.1.starts_with(SHARED_ROSTER_PREFIX) {
+                let reason = "a property of a group; Hearth's groups have no properties";
+                self.report
+                    .record_loss(format!("{} of {}", key.1, key.0), reason);
                 continue;
             }
             properties.insert(key, row.take("propvalue").unwrap_or_default());
@@ -80,22 +81,22 @@ impl Openfire {
             let GroupSharing {
                 shared, sharing, ..
             } = sharing_of(&name, &properties, exists);
-            let [mut members, mut admins] = people.remove(&name).unwrap_or_default();
+            let [mut members, mut admins] = memberships.remove(&name).unwrap_or_default();
             // Openfire may list a user as both member and administrator. The administrator role
             // wins.
             let reference = |user: &String| user_reference(user, domain).ok();
-            let also: HashSet<_> = admins.iter().filter_map(reference).collect();
-            members.retain(|user| !reference(user).is_some_and(|user| also.contains(&user)));
+            let admin_jids: HashSet<_> = admins.iter().filter_map(reference).collect();
+            members.retain(|user| !reference(user).is_some_and(|user| admin_jids.contains(&user)));
             for list in [&mut members, &mut admins] {
                 list.retain(|user| {
-                    let is_good = user_reference(user, domain).is_ok();
-                    if !is_good {
-                        self.report.lose(
+                    let is_valid = user_reference(user, domain).is_ok();
+                    if !is_valid {
+                        self.report.record_loss(
                             format!("{user} in {name}"),
                             "not a valid JID, so the member is skipped",
                         );
                     }
-                    is_good
+                    is_valid
                 });
             }
             let group = Group {
@@ -109,9 +110,9 @@ impl Openfire {
             match check::group(group.clone(), domain) {
                 Ok(_) => {
                     self.report.count("groups", 1);
-                    self.then.push(Line::Group(group));
+                    self.after_accounts.push(Line::Group(group));
                 }
-                Err(why) => self.report.lose(group.name, why.to_string()),
+                Err(reason) => self.report.record_loss(group.name, reason.to_string()),
             }
         }
         let external = properties.keys().map(|(name, _)| name);
@@ -122,12 +123,12 @@ impl Openfire {
             let sharing = sharing_of(name, &properties, exists);
             if sharing.shared {
                 self.report.count("shared external groups", 1);
-                self.then.push(Line::GroupSharing(sharing));
+                self.after_accounts.push(Line::GroupSharing(sharing));
             }
         }
-        for name in people.into_keys() {
-            let why = "has members, but the group no longer exists";
-            self.report.lose(name, why);
+        for name in memberships.into_keys() {
+            let reason = "has members, but the group no longer exists";
+            self.report.record_loss(name, reason);
         }
     }
 }

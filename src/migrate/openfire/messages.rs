@@ -6,18 +6,18 @@
 use std::collections::{BTreeMap, HashMap, HashSet};
 
 use hearth_base::jid::{BareJid, Domain, Jid};
-use hearth_base::xml::{Place, escaped};
+use hearth_base::xml::{EscapeContext, escaped};
 use hearth_service::import::check;
 use hearth_service::import::line::Message;
-use hearth_state::messages::WAITING_MAX;
+use hearth_state::messages::MAX_OFFLINE_MESSAGES;
 use hearth_xml::Element;
 
-use super::{Openfire, prepared};
-use crate::merge::{Kept, Tally};
+use super::{Openfire, normalize_username};
+use crate::merge::{MessageDigest, SpooledMessage};
 use crate::parts::{Part, Parts};
-use crate::row::{Row, fitting};
+use crate::row::{Row, sanitized};
 
-const DAY: i64 = 24 * 3600 * 1000;
+const DAY_MS: i64 = 24 * 3600 * 1000;
 
 #[derive(Default)]
 pub struct Messages {
@@ -28,11 +28,11 @@ pub struct Messages {
     /// The domains of the chat services.
     pub services: HashSet<String>,
     /// The time of the first message in Openfire's own room log.
-    first_said: Option<i64>,
+    room_log_start: Option<i64>,
     /// The number of logged messages by room id.
-    said: BTreeMap<String, u64>,
+    room_log_counts: BTreeMap<String, u64>,
     /// The number of offline messages by user.
-    waiting: BTreeMap<String, usize>,
+    offline_counts: BTreeMap<String, usize>,
     /// The number of messages with malformed XML or without a sender or recipient.
     broken: u64,
     /// The number of messages without a timestamp.
@@ -60,7 +60,7 @@ impl Messages {
         self.addresses.contains(address.as_str())
     }
 
-    pub fn note(&mut self, table: &str, row: &Row, parts: &Parts, tally: &mut Tally) {
+    pub fn record(&mut self, table: &str, row: &Row, parts: &Parts, tally: &mut MessageDigest) {
         let part = match table {
             "ofoffline" => Part::Messages,
             _ => Part::History,
@@ -73,11 +73,11 @@ impl Messages {
             "ofmucconversationlog" => ("logtime", "body"),
             _ => ("sentdate", "body"),
         };
-        let is_said = table == "ofmucconversationlog";
-        if is_said && row.name("body").is_empty() {
+        let is_room_log = table == "ofmucconversationlog";
+        if is_room_log && row.name("body").is_empty() {
             return;
         }
-        if is_said && row.name("nickname").is_empty() {
+        if is_room_log && row.name("nickname").is_empty() {
             self.by_rooms += 1;
             return;
         }
@@ -86,9 +86,12 @@ impl Messages {
             return;
         };
         let at = sent.0;
-        if is_said {
-            self.first_said = Some(self.first_said.map_or(at, |first| first.min(at)));
-            *self.said.entry(row.name("roomid").to_owned()).or_default() += 1;
+        if is_room_log {
+            self.room_log_start = Some(self.room_log_start.map_or(at, |first| first.min(at)));
+            *self
+                .room_log_counts
+                .entry(row.name("roomid").to_owned())
+                .or_default() += 1;
         }
         let to = match table {
             "ofoffline" => "username",
@@ -99,7 +102,12 @@ impl Messages {
         tally.add(Some(sent), [table, &at_text, row.name(to), row.name(text)]);
         match table {
             "ofoffline" if !check::is_message(row.name("stanza")) => self.broken += 1,
-            "ofoffline" => *self.waiting.entry(row.name(to).to_owned()).or_default() += 1,
+            "ofoffline" => {
+                *self
+                    .offline_counts
+                    .entry(row.name(to).to_owned())
+                    .or_default() += 1
+            }
             "ofmessagearchive" => {
                 let (from, to) = (row.name("fromjid"), row.name(to));
                 if from.is_empty() || to.is_empty() {
@@ -108,9 +116,9 @@ impl Messages {
                 }
                 // Only the plugin stores the private messages of a room.
                 let is_private = !row.name("ispmforjid").is_empty();
-                let is_near = is_private || domain_of(from) == domain_of(to);
-                let to = if is_near { "" } else { to };
-                let key = (to.to_owned(), at / DAY);
+                let is_direct = is_private || domain_of(from) == domain_of(to);
+                let to = if is_direct { "" } else { to };
+                let key = (to.to_owned(), at / DAY_MS);
                 *self.archived.entry(key).or_default() += 1;
             }
             _ => {}
@@ -118,24 +126,24 @@ impl Messages {
     }
 
     /// Whether Openfire's own room log covers this time.
-    fn is_said_then(&self, at: i64) -> bool {
-        self.first_said.is_some_and(|first| at >= first)
+    fn is_covered_by_room_log(&self, at: i64) -> bool {
+        self.room_log_start.is_some_and(|first| at >= first)
     }
 }
 
 /// Builds a stanza for a message of which only the body was stored.
-fn made(kind: &str, body: &str) -> String {
+fn stanza_from_body(kind: &str, body: &str) -> String {
     format!(
         "<message type='{kind}'><body>{}</body></message>",
-        escaped(body, Place::Text)
+        escaped(body, EscapeContext::Text)
     )
 }
 
-fn is_address(text: &str) -> bool {
+fn is_valid_jid(text: &str) -> bool {
     BareJid::parse(text).is_ok()
 }
 
-fn joined(bare: &str, resource: Option<&str>) -> String {
+fn full_jid(bare: &str, resource: Option<&str>) -> String {
     match resource.filter(|resource| !resource.is_empty()) {
         Some(resource) => format!("{bare}/{resource}"),
         None => bare.to_owned(),
@@ -143,88 +151,94 @@ fn joined(bare: &str, resource: Option<&str>) -> String {
 }
 
 impl Openfire {
-    pub(super) fn settle_messages(&mut self) {
+    pub(super) fn report_messages(&mut self) {
         let messages = &self.messages;
-        let first_day = messages.first_said.map(|first| first / DAY);
+        let first_day = messages.room_log_start.map(|first| first / DAY_MS);
         let (here, gone): (Vec<_>, Vec<_>) = messages
-            .said
+            .room_log_counts
             .iter()
             .partition(|(room, _)| messages.rooms.contains_key(*room));
         let sum = |rooms: Vec<(&String, &u64)>| rooms.into_iter().map(|(_, count)| count).sum();
-        let (mut past, mut unfound): (u64, u64) = (sum(here), sum(gone));
+        let (mut convert_message_row, mut orphaned): (u64, u64) = (sum(here), sum(gone));
         for ((to, day), count) in &messages.archived {
             let is_room = messages.services.contains(domain_of(to));
             if is_room && first_day.is_some_and(|first| *day >= first) {
                 continue; // duplicates of Openfire's own room log
             }
             match !is_room || messages.addresses.contains(to) {
-                true => past += count,
-                false => unfound += count,
+                true => convert_message_row += count,
+                false => orphaned += count,
             }
         }
-        for (count, why) in [
-            (unfound, "were sent in rooms that no longer exist"),
+        for (count, reason) in [
+            (orphaned, "were sent in rooms that no longer exist"),
             (messages.by_rooms, "were sent by rooms, not by users"),
             (messages.broken, "are damaged"),
             (messages.undated, "have no timestamp"),
         ] {
             if count > 0 {
-                self.report.lose(format!("{count} messages"), why);
+                self.report.record_loss(format!("{count} messages"), reason);
             }
         }
-        let mut waiting = 0;
-        for (user, count) in &std::mem::take(&mut self.messages.waiting) {
+        let mut offline_message = 0;
+        for (user, count) in &std::mem::take(&mut self.messages.offline_counts) {
             if self.owner(user, "offline messages").is_none() {
                 continue;
             }
-            waiting += *count as u64;
-            if *count > WAITING_MAX {
-                let why = format!(
-                    "has more than {WAITING_MAX} offline messages; the newest are kept for delivery, and all are archived"
+            offline_message += *count as u64;
+            if *count > MAX_OFFLINE_MESSAGES {
+                let reason = format!(
+                    "has more than {MAX_OFFLINE_MESSAGES} offline messages; the newest are kept for delivery, and all are archived"
                 );
-                self.report.lose(user, why);
+                self.report.record_loss(user, reason);
             }
         }
-        self.report.count("messages that wait", waiting);
-        self.report.count("messages of the past", past);
+        self.report.count("messages that wait", offline_message);
+        self.report
+            .count("messages of the past", convert_message_row);
     }
 
     /// Converts a row to messages, each with its sort key.
-    pub(super) fn past(&self, table: &str, row: Row) -> Vec<((i64, i64), Kept)> {
+    pub(super) fn convert_message_row(
+        &self,
+        table: &str,
+        row: Row,
+    ) -> Vec<((i64, i64), SpooledMessage)> {
         let Some(domain) = &self.domain else {
             return Vec::new();
         };
         let number = row.number("messageid").unwrap_or_default();
-        let body = fitting(row.name("body"), usize::MAX);
+        let body = sanitized(row.name("body"), usize::MAX);
         let messages = match table {
-            "ofoffline" => self.waiting(row, domain).into_iter().collect(),
-            "ofmucconversationlog" => self.said(row).into_iter().collect(),
-            _ => self.archived(&row),
+            "ofoffline" => self.offline_message(row, domain).into_iter().collect(),
+            "ofmucconversationlog" => self.room_log_message(row).into_iter().collect(),
+            _ => self.plugin_messages(&row),
         };
-        let is_good = |kept: &Kept| check::message(kept.message.clone(), domain).is_ok();
-        let mended = |mut kept: Kept| {
-            if is_good(&kept) {
-                return Some(kept);
+        let is_valid =
+            |spooled: &SpooledMessage| check::message(spooled.message.clone(), domain).is_ok();
+        let repair = |mut spooled: SpooledMessage| {
+            if is_valid(&spooled) {
+                return Some(spooled);
             }
             // The stanza is invalid, so it is rebuilt from the body column.
-            let kind = match kept.message.said_by {
+            let kind = match spooled.message.said_by {
                 Some(_) => "groupchat",
                 None => "chat",
             };
-            kept.message.stanza = made(kind, &body);
-            Some(kept).filter(|kept| !body.is_empty() && is_good(kept))
+            spooled.message.stanza = stanza_from_body(kind, &body);
+            Some(spooled).filter(|spooled| !body.is_empty() && is_valid(spooled))
         };
-        let messages = messages.into_iter().filter_map(mended);
+        let messages = messages.into_iter().filter_map(repair);
         messages
-            .map(|kept| ((kept.message.at.0, number), kept))
+            .map(|spooled| ((spooled.message.at.0, number), spooled))
             .collect()
     }
 
-    fn waiting(&self, mut row: Row, domain: &Domain) -> Option<Kept> {
-        prepared(row.name("username")).filter(|name| self.is_known(name))?;
+    fn offline_message(&self, mut row: Row, domain: &Domain) -> Option<SpooledMessage> {
+        normalize_username(row.name("username")).filter(|name| self.is_known(name))?;
         let (at, stanza) = (row.time("creationdate")?, row.take("stanza")?);
         let message = Element::stored(stanza.trim()).ok()?;
-        let from = message.attr("from").filter(|from| is_address(from));
+        let from = message.attr("from").filter(|from| is_valid_jid(from));
         let from = from.map_or_else(|| domain.to_string(), str::to_owned);
         let body = message.children().find(|child| child.name() == "body");
         let body = body
@@ -238,10 +252,10 @@ impl Openfire {
             waits: true,
             said_by: None,
         };
-        Some(Kept::new(message, &[&body], false))
+        Some(SpooledMessage::new(message, &[&body], false))
     }
 
-    fn said(&self, mut row: Row) -> Option<Kept> {
+    fn room_log_message(&self, mut row: Row) -> Option<SpooledMessage> {
         let body = row.text("body").filter(|body| !body.is_empty())?.to_owned();
         let (at, room) = (
             row.time("logtime")?,
@@ -249,7 +263,7 @@ impl Openfire {
         );
         let nick = row.text("nickname").filter(|nick| !nick.is_empty())?;
         let from = format!("{room}/{nick}");
-        let sender = Some(row.name("sender")).filter(|sender| is_address(sender));
+        let sender = Some(row.name("sender")).filter(|sender| is_valid_jid(sender));
         let message = Message {
             at,
             to: room.to_string(),
@@ -257,19 +271,19 @@ impl Openfire {
             from,
             stanza: row
                 .take("stanza")
-                .unwrap_or_else(|| made("groupchat", &body)),
+                .unwrap_or_else(|| stanza_from_body("groupchat", &body)),
             waits: false,
         };
-        Some(Kept::new(message, &[&body], false))
+        Some(SpooledMessage::new(message, &[&body], false))
     }
 
-    fn archived(&self, row: &Row) -> Vec<Kept> {
+    fn plugin_messages(&self, row: &Row) -> Vec<SpooledMessage> {
         let Some(at) = row.time("sentdate") else {
             return Vec::new();
         };
         let (from, to) = (row.name("fromjid"), row.name("tojid"));
         let (sender, resource) = (
-            joined(from, row.text("fromjidresource")),
+            full_jid(from, row.text("fromjidresource")),
             row.text("tojidresource"),
         );
         let body = row.name("body");
@@ -279,7 +293,7 @@ impl Openfire {
             return Vec::new();
         }
         let kind = if is_room { "groupchat" } else { "chat" };
-        let text = stanza.map_or_else(|| made(kind, body), str::to_owned);
+        let text = stanza.map_or_else(|| stanza_from_body(kind, body), str::to_owned);
         let message = |from: &str, to: &str, said_by| {
             let message = Message {
                 at,
@@ -289,28 +303,28 @@ impl Openfire {
                 waits: false,
                 said_by,
             };
-            Kept::new(message, &[body], false)
+            SpooledMessage::new(message, &[body], false)
         };
         if !is_room {
-            return vec![message(&sender, &joined(to, resource), None)];
+            return vec![message(&sender, &full_jid(to, resource), None)];
         }
-        let spoken = stanza.and_then(|text| Element::stored(text.trim()).ok());
+        let parsed = stanza.and_then(|text| Element::stored(text.trim()).ok());
         if let Some(other) = row.text("ispmforjid").filter(|jid| !jid.is_empty()) {
-            return whispered(spoken.as_ref(), &sender, other, joined(to, resource))
+            return private_message_copies(parsed.as_ref(), &sender, other, full_jid(to, resource))
                 .into_iter()
                 .map(|(from, to)| message(&from, &to, None))
                 .collect();
         }
         let is_here = self.messages.addresses.contains(to);
-        if !is_here || self.messages.is_said_then(at.0) {
+        if !is_here || self.messages.is_covered_by_room_log(at.0) {
             return Vec::new();
         }
-        vec![message(&joined(to, resource), to, Some(sender))]
+        vec![message(&full_jid(to, resource), to, Some(sender))]
     }
 }
 
 /// The sender and recipient JIDs of each user's copy of a private message in a room.
-fn whispered(
+fn private_message_copies(
     stanza: Option<&Element>,
     sender: &str,
     recipient: &str,

@@ -26,21 +26,21 @@ use std::path::Path;
 use hearth_base::jid::{Domain, Localpart};
 use hearth_service::import::line::Line;
 use nodes::Published;
-pub use settings::ACCESS;
+pub use settings::API_ACCESS_PROPERTIES;
 
-use super::account_data::{self, Belongings, Documents};
-use super::encoding_check::Letters;
-use super::kind::Kind;
-use super::merge::{self, Tally};
-use super::passwords::{self, Person};
-use super::problem::{Problem, Result};
+use super::account_data::{self, AccountData, Documents};
+use super::encoding_check::MojibakeDetector;
+use super::kind::DumpFormat;
+use super::merge::{self, MessageDigest};
+use super::passwords::{self, SourceAccount};
+use super::problem::{DumpError, Result};
 use super::report::{Passwords, Report};
 use super::row::Row;
-use super::sql::{self, Sink, Told};
-use super::{Options, Part, Wrap, hsqldb, input::Input};
+use super::sql::{self, DumpInfo, Sink};
+use super::{Options, Part, ReaderWrapper, hsqldb, input::Input};
 
 /// The tables that are kept in memory.
-const SMALL: [&str; 20] = [
+const SMALL_TABLES: [&str; 20] = [
     "ofversion",
     "ofproperty",
     "ofuser",
@@ -63,7 +63,7 @@ const SMALL: [&str; 20] = [
     "ofmucserviceprop",
 ];
 /// Internal tables that are skipped without a mention in the report.
-const SILENT: [&str; 5] = [
+const IGNORED_TABLES: [&str; 5] = [
     "ofid",
     "ofrrds",
     "ofconversation",
@@ -71,9 +71,9 @@ const SILENT: [&str; 5] = [
     "ofpubsubdefaultconf",
 ];
 /// The table name prefixes of Openfire and its plugins.
-const STARTS: [&str; 2] = ["of", "fp"];
+const TABLE_PREFIXES: [&str; 2] = ["of", "fp"];
 /// Tables that every Openfire database has. A partial dump may lack them.
-const NEEDED: [(Part, &str); 6] = [
+const REQUIRED_TABLES: [(Part, &str); 6] = [
     (Part::Users, "ofuser"),
     (Part::Users, "ofvcard"),
     (Part::Contacts, "ofroster"),
@@ -82,104 +82,116 @@ const NEEDED: [(Part, &str); 6] = [
     (Part::Messages, "ofoffline"),
 ];
 /// The oldest schema version with SCRAM credentials.
-const OLDEST: i64 = 22;
+const MIN_SCHEMA_VERSION: i64 = 22;
 /// The number of accounts whose credentials are derived in one batch.
-const TOGETHER: usize = 512;
+const CREDENTIAL_BATCH_SIZE: usize = 512;
 
 #[derive(Default)]
 pub struct Openfire {
     options: Options,
     report: Report,
-    tally: Tally,
+    tally: MessageDigest,
     tables: HashMap<String, Vec<Row>>,
     contacts: rosters::Contacts,
     documents: documents::Documents,
     nodes: nodes::Nodes,
     messages: messages::Messages,
-    letters: Letters,
+    mojibake: MojibakeDetector,
     /// Row counts of unsupported tables.
-    others: BTreeMap<String, u64>,
+    unsupported_tables: BTreeMap<String, u64>,
     /// Whether the tables have the names used by Wildfire, Openfire's predecessor.
-    is_ancient: bool,
+    is_wildfire: bool,
     domain: Option<Domain>,
     /// The normalized usernames of all imported accounts.
     names: HashSet<Localpart>,
     /// Whether accounts are stored outside the database, such as in LDAP. The cluster may have them
     /// already.
-    has_others: bool,
+    has_external_users: bool,
     /// Whether the vCards of users came from LDAP, and not from `ofVCard`.
     has_directory_vcards: bool,
     /// The lines in dependency order: before the accounts, the accounts, after them, and after the
     /// messages.
-    first: Vec<Line>,
-    people: Vec<Person>,
-    then: Vec<Line>,
-    last: Vec<Line>,
+    before_accounts: Vec<Line>,
+    source_accounts: Vec<SourceAccount>,
+    after_accounts: Vec<Line>,
+    final_lines: Vec<Line>,
 }
 
 impl Sink for Openfire {
     fn wants(&self, table: &str) -> bool {
-        let is_known = STARTS.iter().any(|start| table.starts_with(start));
-        (is_known && !SILENT.contains(&table)) || table == "jiveuser"
+        let is_known = TABLE_PREFIXES.iter().any(|start| table.starts_with(start));
+        (is_known && !IGNORED_TABLES.contains(&table)) || table == "jiveuser"
     }
 
     fn row(&mut self, table: &str, row: Row) -> Result<()> {
-        self.letters.note(&row);
+        self.mojibake.sample(&row);
         match table {
-            "jiveuser" => self.is_ancient = true,
-            "ofroster" => self.contacts.note(row),
-            "ofrostergroups" => self.contacts.note_group(&row),
+            "jiveuser" => self.is_wildfire = true,
+            "ofroster" => self.contacts.record(row),
+            "ofrostergroups" => self.contacts.record_group(&row),
             "ofsecurityauditlog" => self.report.count("entries of the audit log", 1),
-            "ofvcard" | "ofprivate" => self.documents.note(table, &row),
-            table if nodes::TABLES.contains(&table) => self.nodes.note(table, &row),
+            "ofvcard" | "ofprivate" => self.documents.record(table, &row),
+            table if nodes::TABLES.contains(&table) => self.nodes.add_row(table, &row),
             "ofoffline" | "ofmucconversationlog" | "ofmessagearchive" => {
                 self.messages
-                    .note(table, &row, &self.options.parts, &mut self.tally);
+                    .record(table, &row, &self.options.parts, &mut self.tally);
             }
-            table if SMALL.contains(&table) => match self.tables.get_mut(table) {
+            table if SMALL_TABLES.contains(&table) => match self.tables.get_mut(table) {
                 Some(rows) => rows.push(row),
                 None => drop(self.tables.insert(table.to_owned(), vec![row])),
             },
-            table => *self.others.entry(table.to_owned()).or_default() += 1,
+            table => *self.unsupported_tables.entry(table.to_owned()).or_default() += 1,
         }
         Ok(())
     }
 }
 
-fn read(path: &Path, kind: &Kind, wrap: Wrap, sink: &mut impl Sink) -> Result<Told> {
-    let named = |error: Problem| match error {
-        Problem::Taker(error) => Problem::Taker(error),
-        Problem::File(error) if error.kind() == ErrorKind::UnexpectedEof => Problem::new(format!(
-            "{}: {}",
-            path.display(),
-            Problem::cut("inside the compressed file")
-        )),
-        why => Problem::new(format!("{}: {why}", path.display())),
+fn read(
+    path: &Path,
+    kind: &DumpFormat,
+    wrap: ReaderWrapper,
+    sink: &mut impl Sink,
+) -> Result<DumpInfo> {
+    let with_path = |error: DumpError| match error {
+        DumpError::Sink(error) => DumpError::Sink(error),
+        DumpError::File(error) if error.kind() == ErrorKind::UnexpectedEof => {
+            DumpError::new(format!(
+                "{}: {}",
+                path.display(),
+                DumpError::truncated("inside the compressed file")
+            ))
+        }
+        reason => DumpError::new(format!("{}: {reason}", path.display())),
     };
     match kind {
-        Kind::Embedded(script) => {
-            hsqldb::read(script, wrap, sink).map_err(named)?;
-            Ok(Told::default())
+        DumpFormat::Embedded(script) => {
+            hsqldb::read(script, wrap, sink).map_err(with_path)?;
+            Ok(DumpInfo::default())
         }
-        Kind::Sql { is_mysql } => {
+        DumpFormat::Sql { is_mysql } => {
             let file = File::open(path)?;
             let input = Input::new(wrap(file))?;
-            sql::read(input, *is_mysql, sink).map_err(named)
+            sql::read(input, *is_mysql, sink).map_err(with_path)
         }
-        Kind::Accounts => Ok(Told::default()),
+        DumpFormat::Accounts => Ok(DumpInfo::default()),
     }
 }
 
 impl Openfire {
-    pub fn read(path: &Path, kind: &Kind, options: Options, wrap: Wrap) -> Result<Self> {
+    pub fn read(
+        path: &Path,
+        kind: &DumpFormat,
+        options: Options,
+        wrap: ReaderWrapper,
+    ) -> Result<Self> {
         let mut openfire = Self {
             options,
             ..Self::default()
         };
-        let told = read(path, kind, wrap, &mut openfire)?;
-        openfire.check_version(path, &told)?;
-        openfire.check_whole(&told);
-        openfire.settle()?;
+        let info = read(path, kind, wrap, &mut openfire)?;
+        openfire.check_version(path, &info)?;
+        openfire.check_completeness(&info);
+        openfire.convert()?;
         Ok(openfire)
     }
 
@@ -187,7 +199,7 @@ impl Openfire {
         self.report.clone()
     }
 
-    pub fn tally(&self) -> Tally {
+    pub fn tally(&self) -> MessageDigest {
         self.tally.clone()
     }
 
@@ -206,33 +218,33 @@ impl Openfire {
 
     /// The normalized username of an owner. If there is no such account, the data is reported as
     /// lost.
-    fn owner(&mut self, given: &str, what: &str) -> Option<Localpart> {
-        let name = prepared(given).filter(|name| self.is_known(name));
+    fn owner(&mut self, raw_username: &str, what: &str) -> Option<Localpart> {
+        let name = normalize_username(raw_username).filter(|name| self.is_known(name));
         if name.is_none() {
-            let why = format!("has {what}, but no account");
-            self.report.lose(given, why);
+            let reason = format!("has {what}, but no account");
+            self.report.record_loss(raw_username, reason);
         }
         name
     }
 
     /// Whether this user's data can be imported.
     fn is_known(&self, name: &Localpart) -> bool {
-        self.has_others || self.names.contains(name)
+        self.has_external_users || self.names.contains(name)
     }
 
-    fn check_version(&mut self, path: &Path, told: &Told) -> Result<()> {
+    fn check_version(&mut self, path: &Path, info: &DumpInfo) -> Result<()> {
         let mut versions = self.rows("ofversion").iter();
         let own = versions.find(|row| row.name("name") == "openfire");
         let schema = own.and_then(|row| row.number("version"));
-        if self.is_ancient || schema.is_some_and(|schema| schema < OLDEST) {
-            return Err(Problem::new(format!(
+        if self.is_wildfire || schema.is_some_and(|schema| schema < MIN_SCHEMA_VERSION) {
+            return Err(DumpError::new(format!(
                 "{} is from an Openfire version before 4.0: start Openfire 4 or 5 on this database once, stop it, and make the dump again",
                 path.display()
             )));
         }
         if schema.is_none() && self.rows("ofuser").is_empty() && self.rows("ofproperty").is_empty()
         {
-            let why = match told.tables.contains("ofuser") {
+            let reason = match info.tables.contains("ofuser") {
                 true => {
                     "has Openfire's tables, but no rows: create it again without --schema-only or --no-data"
                 }
@@ -240,7 +252,7 @@ impl Openfire {
                     "has no Openfire tables, whose names begin with \"of\": is it the dump of another database?"
                 }
             };
-            return Err(Problem::new(format!("{} {why}", path.display())));
+            return Err(DumpError::new(format!("{} {reason}", path.display())));
         }
         let release = match schema {
             Some(26) => "Openfire 4.2 ",
@@ -256,29 +268,30 @@ impl Openfire {
     }
 
     /// Reports data that the database has but the dump lacks or has garbled.
-    fn check_whole(&mut self, told: &Told) {
-        for (part, table) in NEEDED {
-            self.heed(part);
-            if !told.tables.is_empty() && !told.tables.contains(table) {
-                let why = "is not in this dump: dump the whole database";
-                self.report.decide(format!("the table {table}"), why);
+    fn check_completeness(&mut self, info: &DumpInfo) {
+        for (part, table) in REQUIRED_TABLES {
+            self.begin_part(part);
+            if !info.tables.is_empty() && !info.tables.contains(table) {
+                let reason = "is not in this dump: dump the whole database";
+                self.report
+                    .require_decision(format!("the table {table}"), reason);
             }
         }
-        self.report.heed(true);
-        if let Some(charset) = &told.narrow {
-            let why = format!(
+        self.report.set_recording(true);
+        if let Some(charset) = &info.lossy_charset {
+            let reason = format!(
                 "characters that {charset} lacks, such as emojis, are question marks in this dump: create it again with --default-character-set=utf8mb4"
             );
-            self.report.decide("texts", why);
+            self.report.require_decision("texts", reason);
         }
-        if self.letters.are_changed() {
-            let why = "are garbled by a wrong encoding, such as ├╝ or Ã¼ for ü: create the dump again, not with > but with --file (pg_dump) or --result-file (mysqldump). If that does not help, add --default-character-set=latin1 to mysqldump";
-            self.report.decide("texts", why);
+        if self.mojibake.is_garbled() {
+            let reason = "are garbled by a wrong encoding, such as ├╝ or Ã¼ for ü: create the dump again, not with > but with --file (pg_dump) or --result-file (mysqldump). If that does not help, add --default-character-set=latin1 to mysqldump";
+            self.report.require_decision("texts", reason);
         }
-        for (table, rows) in std::mem::take(&mut self.others) {
+        for (table, rows) in std::mem::take(&mut self.unsupported_tables) {
             let what = format!("{table} ({rows} rows)");
-            let why = "an unsupported table, such as one of a plugin";
-            self.report.lose(what, why);
+            let reason = "an unsupported table, such as one of a plugin";
+            self.report.record_loss(what, reason);
         }
     }
 
@@ -288,7 +301,7 @@ impl Openfire {
         if let Some(domain) = self.property("xmpp.domain") {
             let domain = Domain::parse(domain.trim());
             return domain
-                .map_err(|_| Problem::new("the property xmpp.domain is not a valid domain"));
+                .map_err(|_| DumpError::new("the property xmpp.domain is not a valid domain"));
         }
         let mut domains = BTreeMap::<&str, usize>::new();
         let owners = self.rows("ofmucaffiliation").iter();
@@ -296,111 +309,119 @@ impl Openfire {
         for (_, domain) in users {
             *domains.entry(domain).or_default() += 1;
         }
-        let most = domains.into_iter().max_by_key(|(_, count)| *count);
-        let domain = most.and_then(|(domain, _)| Domain::parse(domain).ok());
+        let most_common = domains.into_iter().max_by_key(|(_, count)| *count);
+        let domain = most_common.and_then(|(domain, _)| Domain::parse(domain).ok());
         domain.ok_or_else(|| {
-            Problem::new("the dump lacks the property xmpp.domain of the table ofProperty")
+            DumpError::new("the dump lacks the property xmpp.domain of the table ofProperty")
         })
     }
 
     /// Returns whether this part is selected. What follows is reported only if it is.
-    fn heed(&mut self, part: Part) -> bool {
+    fn begin_part(&mut self, part: Part) -> bool {
         let is_wanted = self.options.parts.has(part);
-        self.report.heed(is_wanted);
+        self.report.set_recording(is_wanted);
         is_wanted
     }
 
     /// Converts the rows to import lines, and reports what cannot be imported.
-    fn settle(&mut self) -> Result<()> {
+    fn convert(&mut self) -> Result<()> {
         let domain = self.find_domain()?;
         self.report.domain = domain.to_string();
         self.domain = Some(domain.clone());
-        self.has_others = !self.providers("user").is_empty();
+        self.has_external_users = !self.providers("user").is_empty();
         self.has_directory_vcards = self.uses_directory("vcard");
-        self.heed(Part::Users);
-        self.settle_accounts();
-        self.settle_documents();
-        self.settle_nodes(&domain);
-        self.heed(Part::Contacts);
-        self.settle_contacts(&domain);
-        self.heed(Part::Groups);
-        self.settle_groups(&domain);
-        self.heed(Part::Rooms);
-        self.settle_rooms(&domain);
-        self.settle_room_vcards();
-        self.report.heed(true);
-        self.settle_messages();
-        self.settle_settings(&domain);
+        self.begin_part(Part::Users);
+        self.convert_accounts();
+        self.convert_documents();
+        self.convert_nodes(&domain);
+        self.begin_part(Part::Contacts);
+        self.convert_rosters(&domain);
+        self.begin_part(Part::Groups);
+        self.convert_groups(&domain);
+        self.begin_part(Part::Rooms);
+        self.convert_rooms(&domain);
+        self.report_room_vcards();
+        self.report.set_recording(true);
+        self.report_messages();
+        self.convert_settings(&domain);
         let parts = &self.options.parts;
-        for lines in [&mut self.first, &mut self.then, &mut self.last] {
+        for lines in [
+            &mut self.before_accounts,
+            &mut self.after_accounts,
+            &mut self.final_lines,
+        ] {
             lines.retain(|line| parts.has_line(line));
         }
         if !parts.has(Part::Users) {
-            self.people.clear();
+            self.source_accounts.clear();
             self.report.passwords = Passwords::default();
         }
         Ok(())
     }
 
-    pub fn give(
+    pub fn emit(
         mut self,
         path: &Path,
-        kind: &Kind,
-        wrap: Wrap,
-        take: &mut dyn FnMut(Line) -> Result<()>,
+        kind: &DumpFormat,
+        wrap: ReaderWrapper,
+        sink: &mut dyn FnMut(Line) -> Result<()>,
     ) -> Result<()> {
-        self.first.drain(..).try_for_each(&mut *take)?;
+        self.before_accounts.drain(..).try_for_each(&mut *sink)?;
         let iterations = self.property("sasl.scram-sha-1.iteration-count");
         let iterations = iterations.and_then(|count| count.parse().ok()).unwrap_or(0);
-        let people = std::mem::take(&mut self.people);
+        let source_accounts = std::mem::take(&mut self.source_accounts);
         // The import may be running as `admin`, whose password this changes, so that account comes
         // last.
-        let is_admin = |person: &Person| person.account.username == "admin";
-        let (admin, mut people): (Vec<_>, Vec<_>) = people.into_iter().partition(is_admin);
-        while !people.is_empty() {
-            let rest = people.split_off(people.len().min(TOGETHER));
-            let accounts = passwords::strengthen(std::mem::replace(&mut people, rest), iterations);
+        let is_admin = |source: &SourceAccount| source.account.username == "admin";
+        let (admin, mut source_accounts): (Vec<_>, Vec<_>) =
+            source_accounts.into_iter().partition(is_admin);
+        while !source_accounts.is_empty() {
+            let rest = source_accounts.split_off(source_accounts.len().min(CREDENTIAL_BATCH_SIZE));
+            let accounts = passwords::upgrade_credentials(
+                std::mem::replace(&mut source_accounts, rest),
+                iterations,
+            );
             let mut accounts = accounts.into_iter().map(Line::User);
-            accounts.try_for_each(&mut *take)?;
+            accounts.try_for_each(&mut *sink)?;
         }
-        let belongings = Belongings::new(self.nodes.take());
-        let mut second = Second {
+        let account_data = AccountData::new(self.nodes.take());
+        let mut second = SecondPass {
             openfire: &self,
-            belongings,
-            of_rooms: Documents::new(),
-            kept: merge::Messages::new(),
+            account_data,
+            room_vcards: Documents::new(),
+            spooled: merge::MessageSpool::new(),
         };
         read(path, kind, wrap, &mut second)?;
-        let Second {
-            belongings,
-            of_rooms,
-            kept,
+        let SecondPass {
+            account_data,
+            room_vcards,
+            spooled,
             ..
         } = second;
         let parts = &self.options.parts;
-        belongings.give(&mut |line| match parts.has_line(&line) {
-            true => take(line),
+        account_data.emit(&mut |line| match parts.has_line(&line) {
+            true => sink(line),
             false => Ok(()),
         })?;
-        self.then.drain(..).try_for_each(&mut *take)?;
-        account_data::give(of_rooms, take)?;
-        merge::give(kept, take)?;
-        self.last.drain(..).try_for_each(&mut *take)?;
-        let admin = passwords::strengthen(admin, iterations);
-        admin.into_iter().map(Line::User).try_for_each(take)
+        self.after_accounts.drain(..).try_for_each(&mut *sink)?;
+        account_data::emit(room_vcards, sink)?;
+        merge::emit(spooled, sink)?;
+        self.final_lines.drain(..).try_for_each(&mut *sink)?;
+        let admin = passwords::upgrade_credentials(admin, iterations);
+        admin.into_iter().map(Line::User).try_for_each(sink)
     }
 }
 
 /// The second pass, which spools the rows of the large tables into import order.
-struct Second<'o> {
+struct SecondPass<'o> {
     openfire: &'o Openfire,
-    belongings: Belongings,
+    account_data: AccountData,
     /// Lines that must follow their rooms.
-    of_rooms: Documents,
-    kept: merge::Messages,
+    room_vcards: Documents,
+    spooled: merge::MessageSpool,
 }
 
-impl Sink for Second<'_> {
+impl Sink for SecondPass<'_> {
     fn wants(&self, table: &str) -> bool {
         let parts = &self.openfire.options.parts;
         match table {
@@ -417,18 +438,18 @@ impl Sink for Second<'_> {
         let openfire = self.openfire;
         match table {
             "ofvcard" | "ofprivate" => match openfire.document(table, row) {
-                Some(vcard @ Line::RoomVcard(_)) => Ok(self.of_rooms.push((), &vcard)?),
-                Some(document) => self.belongings.document(&document),
+                Some(vcard @ Line::RoomVcard(_)) => Ok(self.room_vcards.push((), &vcard)?),
+                Some(document) => self.account_data.document(&document),
                 None => Ok(()),
             },
             "ofpubsubitem" => match openfire.published(row) {
-                Some(Published::Item(node, item)) => self.belongings.item(node, &item),
-                Some(Published::Element(element)) => self.belongings.document(&element),
+                Some(Published::Item(node, item)) => self.account_data.item(node, &item),
+                Some(Published::Element(element)) => self.account_data.document(&element),
                 None => Ok(()),
             },
             table => {
-                for (key, kept) in openfire.past(table, row) {
-                    self.kept.push(key, &kept)?;
+                for (key, spooled) in openfire.convert_message_row(table, row) {
+                    self.spooled.push(key, &spooled)?;
                 }
                 Ok(())
             }
@@ -437,6 +458,6 @@ impl Sink for Second<'_> {
 }
 
 /// The normalized form of a username, or `None` if it is invalid.
-fn prepared(name: &str) -> Option<Localpart> {
+fn normalize_username(name: &str) -> Option<Localpart> {
     Localpart::parse(name).ok()
 }

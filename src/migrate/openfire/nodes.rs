@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use hearth_base::jid::{BareJid, Domain};
 use hearth_service::import::check;
 use hearth_service::import::line::{Document, Item, Line, Node};
-use hearth_service::pubsub::names::{AFFILIATIONS, SUBSCRIPTIONS, named};
+use hearth_service::pubsub::names::{AFFILIATIONS, SUBSCRIPTIONS, from_name};
 use hearth_state::pubsub::{AccessModel, Affiliation, PublishModel, SendLast, Setting, UNLIMITED};
 use hearth_xml::ns;
 
@@ -32,15 +32,15 @@ const CURRENT: &str = "current";
 type Key = (String, String);
 
 #[derive(Default)]
-pub struct Nodes(BTreeMap<Key, Found>);
+pub struct Nodes(BTreeMap<Key, SourceNode>);
 
 #[derive(Default)]
-struct Found {
+struct SourceNode {
     node: Node,
     /// The owner's roster groups that can read the node.
     groups: Vec<Box<str>>,
     /// Whether `ofPubsubNode` has a row for it as a leaf node.
-    is_there: bool,
+    exists: bool,
     /// Whether it is a collection node.
     is_collection: bool,
     /// Whether only the owner can read it.
@@ -49,12 +49,12 @@ struct Found {
     elements: u64,
     items: u64,
     /// Why the remaining items cannot be imported.
-    bad: Vec<String>,
+    item_errors: Vec<String>,
     /// Its index among the imported nodes.
-    number: Option<u64>,
+    index: Option<u64>,
 }
 
-impl Found {
+impl SourceNode {
     /// Whether the node is only used for private storage, even if it is empty.
     fn is_storage(&self) -> bool {
         self.is_private && self.items == 0
@@ -62,13 +62,13 @@ impl Found {
 
     /// Whether items that look like private storage elements really are. Those that others can read
     /// are not, except for the bookmark list.
-    fn has_elements(&self, node: &str) -> bool {
+    fn holds_private_storage(&self, node: &str) -> bool {
         self.is_private || is_bookmark_list(node)
     }
 }
 
 /// A private storage element has no full JID as its publisher.
-fn looks_stored(row: &Row) -> bool {
+fn looks_like_private_storage(row: &Row) -> bool {
     row.name("id") == CURRENT && !row.name("jid").contains('/')
         || is_bookmark_list(row.name("nodeid"))
 }
@@ -79,7 +79,7 @@ fn is_bookmark_list(node: &str) -> bool {
 }
 
 impl Nodes {
-    pub fn note(&mut self, table: &str, row: &Row) {
+    pub fn add_row(&mut self, table: &str, row: &Row) {
         let key = (row.name("serviceid"), row.name("nodeid"));
         // The root node of an account or of the service. Contacts are subscribed to it.
         if key.1.is_empty() || key.0 == key.1 {
@@ -91,25 +91,25 @@ impl Nodes {
         let jid = jid.map(str::to_owned);
         match table {
             "ofpubsubnode" if row.is_set("leaf") => {
-                found.is_there = true;
+                found.exists = true;
                 found.is_private = row.name("accessmodel") == "whitelist" && key.0.contains('@');
                 found.node.created = row.time("creationdate");
                 found.node.settings = settings(row, key.0 == SERVICE);
             }
             "ofpubsubnode" => found.is_collection = true,
             "ofpubsubaffiliation" => {
-                let affiliation = named(&AFFILIATIONS, row.name("affiliation")).flatten();
+                let affiliation = from_name(&AFFILIATIONS, row.name("affiliation")).flatten();
                 found.node.affiliations.extend(jid.zip(affiliation));
             }
             "ofpubsubsubscription" => {
-                let subscription = named(&SUBSCRIPTIONS, row.name("state")).flatten();
+                let subscription = from_name(&SUBSCRIPTIONS, row.name("state")).flatten();
                 found.node.subscriptions.extend(jid.zip(subscription));
             }
             "ofpubsubnodegroups" => found.groups.push(row.name("rostergroup").into()),
             "ofpubsubitem" if !check::is_node_name(row.name("id")) => {
-                found.bad.push("an item without a name".into());
+                found.item_errors.push("an item without a name".into());
             }
-            "ofpubsubitem" => match looks_stored(row) {
+            "ofpubsubitem" => match looks_like_private_storage(row) {
                 true => {
                     let document = Document {
                         username: CURRENT.into(), // the username is irrelevant for this check
@@ -117,12 +117,12 @@ impl Nodes {
                     };
                     match check::private(document) {
                         Ok(_) => found.elements += 1,
-                        Err(why) => found.bad.push(why.to_string()),
+                        Err(reason) => found.item_errors.push(reason.to_string()),
                     }
                 }
                 false => match check::payload(row.name("payload")) {
                     Ok(_) => found.items += 1,
-                    Err(why) => found.bad.push(why.to_string()),
+                    Err(reason) => found.item_errors.push(reason.to_string()),
                 },
             },
             _ => {}
@@ -131,14 +131,14 @@ impl Nodes {
 
     /// Takes the nodes to import, in index order.
     pub fn take(&mut self) -> Vec<Node> {
-        let all = self.0.values_mut().filter(|found| found.number.is_some());
+        let all = self.0.values_mut().filter(|found| found.index.is_some());
         all.map(|found| std::mem::take(&mut found.node)).collect()
     }
 }
 
 /// Openfire creates PEP nodes with one item and presence access, whatever the client requests.
 /// Those values are therefore not imported, and the node gets the defaults for its name.
-fn settings(row: &Row, is_of_service: bool) -> Vec<Setting> {
+fn settings(row: &Row, is_service_node: bool) -> Vec<Setting> {
     let text =
         |column: &str| Some(Box::<str>::from(row.name(column))).filter(|text| !text.is_empty());
     let switch = |column, setting: fn(bool) -> Setting| setting(row.is_set(column));
@@ -156,21 +156,23 @@ fn settings(row: &Row, is_of_service: bool) -> Vec<Setting> {
         "subscribers" => Some(Setting::Publish(PublishModel::Subscribers)),
         _ => None,
     });
-    let most = row.number("maxitems").unwrap_or_default();
-    if is_of_service || most > 1 {
-        let most = u32::try_from(most).ok().filter(|most| *most > 0);
-        settings.push(Setting::MaxItems(most.unwrap_or(UNLIMITED)));
+    let max_items = row.number("maxitems").unwrap_or_default();
+    if is_service_node || max_items > 1 {
+        let max_items = u32::try_from(max_items)
+            .ok()
+            .filter(|max_items| *max_items > 0);
+        settings.push(Setting::MaxItems(max_items.unwrap_or(UNLIMITED)));
     }
     let access = match row.name("accessmodel") {
         "open" => Some(AccessModel::Open),
         "authorize" => Some(AccessModel::Authorize),
         "whitelist" => Some(AccessModel::Whitelist),
         "roster" => Some(AccessModel::Roster),
-        _ if is_of_service => Some(AccessModel::Presence),
+        _ if is_service_node => Some(AccessModel::Presence),
         _ => None,
     };
     settings.extend(access.map(Setting::Access));
-    if is_of_service {
+    if is_service_node {
         let sends = row.is_set("senditemsubscribe");
         settings.extend([
             switch("persistitems", Setting::Persists),
@@ -186,24 +188,24 @@ fn settings(row: &Row, is_of_service: bool) -> Vec<Setting> {
 }
 
 impl Openfire {
-    pub(super) fn settle_nodes(&mut self, domain: &Domain) {
+    pub(super) fn convert_nodes(&mut self, domain: &Domain) {
         let mut nodes = std::mem::take(&mut self.nodes);
         let (mut number, mut elements, mut items, mut count) = (0, 0, 0, 0);
         for ((host, name), found) in &mut nodes.0 {
-            let is_wanted = self.heed(match host == SERVICE {
+            let is_wanted = self.begin_part(match host == SERVICE {
                 true => Part::Rooms,
                 false => Part::Users,
             });
-            let shown = format!("{name} of {host}");
-            for why in found.bad.drain(..) {
-                self.report.lose(&shown, why);
+            let label = format!("{name} of {host}");
+            for reason in found.item_errors.drain(..) {
+                self.report.record_loss(&label, reason);
             }
-            if !found.is_there {
-                let why = match found.is_collection {
+            if !found.exists {
+                let reason = match found.is_collection {
                     true => "a collection of nodes; only its leaf nodes are imported",
                     false => "data of a node that no longer exists",
                 };
-                self.report.lose(shown, why);
+                self.report.record_loss(label, reason);
                 continue;
             }
             found.node.name.clone_from(name);
@@ -212,19 +214,19 @@ impl Openfire {
                 let owner = owner.and_then(|owner| owner.local_user(domain));
                 let Some(owner) = owner.filter(|owner| self.is_known(owner)) else {
                     self.report
-                        .lose(shown, "published by a user without an account");
-                    found.is_there = false;
+                        .record_loss(label, "published by a user without an account");
+                    found.exists = false;
                     continue;
                 };
                 found.node.username = Some(owner.to_string());
             } else {
-                self.find_owner(&shown, &mut found.node, domain);
+                self.ensure_node_owner(&label, &mut found.node, domain);
             }
-            if !found.has_elements(name) {
+            if !found.holds_private_storage(name) {
                 found.items += std::mem::take(&mut found.elements);
             }
             if found.is_private && found.items + found.elements == 0 {
-                self.report.lose(&shown, "an empty element of private storage: Openfire writes these every two minutes, so make the dump after it has stopped");
+                self.report.record_loss(&label, "an empty element of private storage: Openfire writes these every two minutes, so make the dump after it has stopped");
             }
             elements += if is_wanted { found.elements } else { 0 };
             if found.is_storage() || (found.items == 0 && found.elements > 0) {
@@ -238,10 +240,10 @@ impl Openfire {
                 items += found.items;
                 count += 1;
             }
-            found.number = Some(number);
+            found.index = Some(number);
             number += 1;
         }
-        self.report.heed(true);
+        self.report.set_recording(true);
         self.nodes = nodes;
         self.report.count("elements of private storage", elements);
         self.report.count("nodes of publish-subscribe", count);
@@ -250,7 +252,7 @@ impl Openfire {
 
     /// A service node is deleted with its last owner, so `admin` becomes the owner of a node that
     /// has none.
-    fn find_owner(&mut self, shown: &str, node: &mut Node, domain: &Domain) {
+    fn ensure_node_owner(&mut self, label: &str, node: &mut Node, domain: &Domain) {
         let has_one = node.affiliations.iter().any(|(jid, what)| {
             let user = BareJid::parse(jid).ok();
             let user = user.and_then(|jid| jid.local_user(domain));
@@ -259,7 +261,7 @@ impl Openfire {
         if !has_one {
             let admin = format!("admin@{domain}");
             self.report
-                .lose(shown, format!("had no owner, and now has {admin}"));
+                .record_loss(label, format!("had no owner, and now has {admin}"));
             node.affiliations.retain(|(jid, _)| *jid != admin);
             node.affiliations.push((admin, Affiliation::Owner));
         }
@@ -271,11 +273,11 @@ impl Openfire {
             row.name("serviceid").to_owned(),
             row.name("nodeid").to_owned(),
         );
-        let found = self.nodes.0.get(&key).filter(|found| found.is_there)?;
+        let found = self.nodes.0.get(&key).filter(|found| found.exists)?;
         if !check::is_node_name(row.name("id")) {
             return None;
         }
-        let is_element = looks_stored(&row) && found.has_elements(&key.1);
+        let is_element = looks_like_private_storage(&row) && found.holds_private_storage(&key.1);
         let payload = row.take("payload").unwrap_or_default();
         check::payload(&payload).ok()?;
         if is_element {
@@ -293,7 +295,7 @@ impl Openfire {
             at: row.time("creationdate"),
             publisher: row.take("jid").filter(|jid| BareJid::parse(jid).is_ok()),
         };
-        Some(Published::Item(found.number?, item))
+        Some(Published::Item(found.index?, item))
     }
 }
 

@@ -9,8 +9,8 @@ use crate::Part;
 use crate::row::Row;
 
 /// Prefixes of the provider classes that only delegate, and of their properties.
-const ASKING: [&str; 2] = ["Hybrid", "Mapped"];
-const ASKED: [&str; 3] = ["hybrid", "authorizationbased", "propertybased"];
+const DELEGATING_CLASS_PREFIXES: [&str; 2] = ["Hybrid", "Mapped"];
+const DELEGATING_PROPERTY_PREFIXES: [&str; 3] = ["hybrid", "authorizationbased", "propertybased"];
 /// The prefix of the LDAP providers. Hearth supports LDAP too.
 const DIRECTORY: &str = "Ldap";
 /// The prefix of the providers that read Openfire's own tables.
@@ -36,17 +36,22 @@ impl Openfire {
         let own = self.property(&format!("provider.{kind}.className"));
         let own = own.map(class).filter(|own| !own.is_empty());
         let own = own.unwrap_or_else(|| DATABASE.to_owned());
-        let is_asked = |name: &str| {
+        let names_delegate = |name: &str| {
             let name = name.to_lowercase();
-            let mut starts = ASKED.iter().map(|start| format!("{start}{kind}"));
+            let mut starts = DELEGATING_PROPERTY_PREFIXES
+                .iter()
+                .map(|start| format!("{start}{kind}"));
             starts.any(|start| name.starts_with(&start))
                 && name.ends_with("provider.classname")
                 && name.contains("userproperty") == (kind == "userproperty")
         };
-        let mut classes = match ASKING.iter().any(|start| own.starts_with(start)) {
+        let mut classes = match DELEGATING_CLASS_PREFIXES
+            .iter()
+            .any(|start| own.starts_with(start))
+        {
             true => {
                 let rows = self.rows("ofproperty").iter();
-                let rows = rows.filter(|row| is_asked(row.name("name")));
+                let rows = rows.filter(|row| names_delegate(row.name("name")));
                 rows.map(|row| class(row.name("propvalue"))).collect()
             }
             false => vec![own],
@@ -92,16 +97,16 @@ impl Openfire {
         if rows.is_empty() || self.uses_database(kind) {
             return rows;
         }
-        let why = format!(
+        let reason = format!(
             "ignored, because Openfire's provider.{kind}.className did not read this table"
         );
         self.report
-            .lose(format!("{table} ({} rows)", rows.len()), why);
+            .record_loss(format!("{table} ({} rows)", rows.len()), reason);
         Vec::new()
     }
 
     /// The configured providers that Hearth does not support, as a list for the report.
-    fn strangers(&self, kind: &str) -> Option<String> {
+    fn unsupported_providers(&self, kind: &str) -> Option<String> {
         let mut classes = self.providers(kind);
         classes.retain(|class| !class.starts_with(DIRECTORY));
         (!classes.is_empty()).then(|| classes.join(", "))
@@ -113,56 +118,58 @@ impl Openfire {
     }
 
     /// Reports providers whose data is neither in the dump nor in LDAP.
-    pub(super) fn warn_of_providers(&mut self, domain: &Domain) {
-        self.heed(Part::Users);
-        if let Some(classes) = self.strangers("user") {
+    pub(super) fn report_unsupported_providers(&mut self, domain: &Domain) {
+        self.begin_part(Part::Users);
+        if let Some(classes) = self.unsupported_providers("user") {
             let who = if self.names.is_empty() {
                 "those"
             } else {
                 "some"
             };
-            let why = format!(
+            let reason = format!(
                 "{who} of {domain} are not in this database but elsewhere ({classes}), which Hearth cannot query: create them in Hearth with passwords, then import their data"
             );
-            self.report.decide("accounts", why);
+            self.report.require_decision("accounts", reason);
         } else if self.names.is_empty() && !self.is_in_directory() {
-            let why = "there is none in this dump: check that it is of the right database";
-            self.report.decide("accounts", why);
+            let reason = "there is none in this dump: check that it is of the right database";
+            self.report.require_decision("accounts", reason);
         }
-        if let Some(classes) = self.strangers("auth") {
-            let why = format!(
+        if let Some(classes) = self.unsupported_providers("auth") {
+            let reason = format!(
                 "also checked elsewhere ({classes}): users whose password is only stored there need a new one"
             );
-            self.report.decide("passwords", why);
+            self.report.require_decision("passwords", reason);
         }
         if self.uses_directory("auth") && !self.uses_directory("user") {
-            let why = "Openfire used LDAP only to check the passwords of its own accounts, but Hearth gives every LDAP user an account: restrict them with ldap.searchFilter";
-            self.report.decide("provider.auth.className", why);
+            let reason = "Openfire used LDAP only to check the passwords of its own accounts, but Hearth gives every LDAP user an account: restrict them with ldap.searchFilter";
+            self.report
+                .require_decision("provider.auth.className", reason);
         } else if self.uses_directory("user") && !self.uses_directory("auth") {
-            let why = "Openfire did not check passwords against LDAP, but Hearth does: LDAP users need their directory password";
-            self.report.decide("provider.auth.className", why);
+            let reason = "Openfire did not check passwords against LDAP, but Hearth does: LDAP users need their directory password";
+            self.report
+                .require_decision("provider.auth.className", reason);
         }
         for (kind, part) in OTHER_KINDS {
-            self.heed(part);
-            if let Some(classes) = self.strangers(kind) {
-                let why = format!(
+            self.begin_part(part);
+            if let Some(classes) = self.unsupported_providers(kind) {
+                let reason = format!(
                     "Hearth cannot use {classes}: data that it kept outside this database is not imported"
                 );
                 self.report
-                    .decide(format!("provider.{kind}.className"), why);
+                    .require_decision(format!("provider.{kind}.className"), reason);
             }
         }
-        self.heed(Part::Groups);
-        if let Some(classes) = self.strangers("group") {
-            let why = format!("also elsewhere ({classes}): create those in Hearth");
-            self.report.decide("groups", why);
+        self.begin_part(Part::Groups);
+        if let Some(classes) = self.unsupported_providers("group") {
+            let reason = format!("also elsewhere ({classes}): create those in Hearth");
+            self.report.require_decision("groups", reason);
         }
-        self.heed(Part::Settings);
-        let admins = self.strangers("admin");
+        self.begin_part(Part::Settings);
+        let admins = self.unsupported_providers("admin");
         if let Some(classes) = admins.filter(|_| self.admin_group().is_none()) {
-            let why = format!("elsewhere ({classes}): grant them the role in Hearth");
-            self.report.decide("administrators", why);
+            let reason = format!("elsewhere ({classes}): grant them the role in Hearth");
+            self.report.require_decision("administrators", reason);
         }
-        self.report.heed(true);
+        self.report.set_recording(true);
     }
 }

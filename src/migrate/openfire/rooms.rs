@@ -13,16 +13,16 @@ use hearth_state::rooms::{AllowPm, Password, Role, Settings};
 use hearth_xml::{Element, ns};
 
 use super::Openfire;
-use crate::row::{Row, fitting};
+use crate::row::{Row, sanitized};
 
 /// The columns of the room registration form, which are not imported.
-const WRITTEN: [&str; 5] = ["firstname", "lastname", "url", "email", "faqentry"];
+const REGISTRATION_COLUMNS: [&str; 5] = ["firstname", "lastname", "url", "email", "faqentry"];
 
 impl Openfire {
-    pub(super) fn settle_rooms(&mut self, domain: &Domain) {
-        let services = self.settle_services(domain);
+    pub(super) fn convert_rooms(&mut self, domain: &Domain) {
+        let services = self.convert_services(domain);
         let mut affiliations = self.affiliations();
-        let groups: HashSet<String> = self.then.iter().filter_map(Line::group).collect();
+        let groups: HashSet<String> = self.after_accounts.iter().filter_map(Line::group).collect();
         let mut known = HashSet::new();
         for row in self.take("ofmucroom") {
             let id = row.name("roomid").to_owned();
@@ -30,73 +30,74 @@ impl Openfire {
                 service: services.name(row.name("serviceid")).to_owned(),
                 room: row.name("name").to_owned(),
             };
-            let mut people = affiliations.remove(&id).unwrap_or_default();
-            let shown = format!("{}@{}", name.room, name.service);
-            let why = match check::address(&name, domain) {
+            let mut affiliated = affiliations.remove(&id).unwrap_or_default();
+            let label = format!("{}@{}", name.room, name.service);
+            let reason = match check::address(&name, domain) {
                 Ok(address) if known.insert(address.jid()) => None,
                 Ok(_) => Some("differs from another room only in letter case".to_owned()),
-                Err(why) => Some(why.to_string()),
+                Err(reason) => Some(reason.to_string()),
             };
-            if let Some(why) = why {
-                self.report.lose(shown, why);
+            if let Some(reason) = reason {
+                self.report.record_loss(label, reason);
                 continue;
             }
-            self.drop_bad_affiliations(&shown, &groups, &mut people);
-            self.find_room_owner(&shown, &mut people, domain);
+            self.drop_bad_affiliations(&label, &groups, &mut affiliated);
+            self.ensure_room_owner(&label, &mut affiliated, domain);
             let mut room = Room {
                 settings: settings(&row),
                 subject: subject(row.name("subject")),
                 created: row.time("creationdate"),
                 modified: row.time("modificationdate"),
-                affiliations: people,
+                affiliations: affiliated,
                 name,
             };
-            if shorten(&mut room) {
-                let why = format!(
+            if truncate_texts(&mut room) {
+                let reason = format!(
                     "had a text of more than {ROOM_TEXT_MAX} characters, which is truncated"
                 );
-                self.report.lose(&shown, why);
+                self.report.record_loss(&label, reason);
             }
             match check::room(room.clone(), domain) {
                 Ok(definition) => {
                     self.report.count("rooms", 1);
                     self.messages.add_room(id, definition.address.jid());
-                    self.then.push(Line::Room(Box::new(room)));
+                    self.after_accounts.push(Line::Room(Box::new(room)));
                 }
-                Err(why) => self.report.lose(shown, why.to_string()),
+                Err(reason) => self.report.record_loss(label, reason.to_string()),
             }
         }
         if !affiliations.is_empty() {
             let what = format!("roles in {} rooms", affiliations.len());
-            self.report.lose(what, "these rooms are gone");
+            self.report.record_loss(what, "these rooms are gone");
         }
         for row in self.take("ofmucroomretiree") {
             let name = RoomName {
                 service: services.name(row.name("serviceid")).to_owned(),
                 room: row.name("name").to_owned(),
             };
-            let shown = format!("{}@{}", name.room, name.service);
+            let label = format!("{}@{}", name.room, name.service);
             if !row.name("alternatejid").is_empty() {
-                let why = "a retired room: Hearth does not redirect visitors to its alternate room";
-                self.report.lose(&shown, why);
+                let reason =
+                    "a retired room: Hearth does not redirect visitors to its alternate room";
+                self.report.record_loss(&label, reason);
             }
             match check::address(&name, domain) {
-                Ok(_) => self.then.push(Line::Retired(name)),
-                Err(why) => self.report.lose(shown, why.to_string()),
+                Ok(_) => self.after_accounts.push(Line::Retired(name)),
+                Err(reason) => self.report.record_loss(label, reason.to_string()),
             }
         }
     }
 
-    fn find_room_owner(&mut self, room: &str, people: &mut Vec<Affiliated>, domain: &Domain) {
-        let mut ranks = people.iter().map(|one| one.affiliation);
+    fn ensure_room_owner(&mut self, room: &str, affiliated: &mut Vec<Affiliated>, domain: &Domain) {
+        let mut ranks = affiliated.iter().map(|one| one.affiliation);
         if ranks.any(|rank| rank == Affiliation::Owner) {
             return;
         }
         let jid = format!("admin@{domain}");
         self.report
-            .lose(room, format!("had no owner, and now has {jid}"));
-        people.retain(|one| one.jid != jid);
-        people.push(Affiliated {
+            .record_loss(room, format!("had no owner, and now has {jid}"));
+        affiliated.retain(|one| one.jid != jid);
+        affiliated.push(Affiliated {
             jid,
             affiliation: Affiliation::Owner,
             nickname: None,
@@ -109,12 +110,12 @@ impl Openfire {
         &mut self,
         room: &str,
         groups: &HashSet<String>,
-        people: &mut Vec<Affiliated>,
+        affiliated: &mut Vec<Affiliated>,
     ) {
         let mut known = HashSet::new();
         let has_external = self.has_external_groups();
-        people.retain(|one| {
-            let why = match Jid::parse(&one.jid) {
+        affiliated.retain(|one| {
+            let reason = match Jid::parse(&one.jid) {
                 Err(_) => "no address, so the affiliation is left out",
                 Ok(jid) => match groupjid::decode(&jid) {
                     Some(group) if !has_external && !groups.contains(&group) => {
@@ -123,7 +124,8 @@ impl Openfire {
                     _ => return known.insert(jid.into_bare()),
                 },
             };
-            self.report.lose(format!("{} in {room}", one.jid), why);
+            self.report
+                .record_loss(format!("{} in {room}", one.jid), reason);
             false
         });
     }
@@ -148,9 +150,12 @@ impl Openfire {
             });
         }
         for mut row in self.take("ofmucmember") {
-            if WRITTEN.iter().any(|column| !row.name(column).is_empty()) {
-                let why = "the room registration form of a member is not imported";
-                self.report.lose(row.name("jid"), why);
+            if REGISTRATION_COLUMNS
+                .iter()
+                .any(|column| !row.name(column).is_empty())
+            {
+                let reason = "the room registration form of a member is not imported";
+                self.report.record_loss(row.name("jid"), reason);
             }
             let (jid, nickname) = (row.take("jid").unwrap_or_default(), row.take("nickname"));
             let affiliation = Affiliation::Member;
@@ -174,18 +179,18 @@ impl Openfire {
 }
 
 /// Truncates strings that are too long, and returns whether there were any.
-fn shorten(room: &mut Room) -> bool {
+fn truncate_texts(room: &mut Room) -> bool {
     let is_long = |text: &str| text.chars().nth(ROOM_TEXT_MAX).is_some();
     let settings = &mut room.settings;
     let mut was_long = false;
     for text in [&mut settings.natural_name, &mut settings.description] {
         if let Some(text) = text.as_mut().filter(|text| is_long(text)) {
-            *text = fitting(text, ROOM_TEXT_MAX).into();
+            *text = sanitized(text, ROOM_TEXT_MAX).into();
             was_long = true;
         }
     }
     if let Some(subject) = room.subject.as_mut().filter(|one| is_long(&one.text)) {
-        subject.text = fitting(&subject.text, ROOM_TEXT_MAX);
+        subject.text = sanitized(&subject.text, ROOM_TEXT_MAX);
         was_long = true;
     }
     was_long
@@ -207,7 +212,7 @@ fn settings(row: &Row) -> Settings {
         password: password.map(Password::new),
         max_users: row
             .number("maxusers")
-            .and_then(|most| u32::try_from(most).ok())
+            .and_then(|max| u32::try_from(max).ok())
             .unwrap_or(0),
         persistent: true,
         public: row.is_set("publicroom"),

@@ -9,7 +9,7 @@ use hearth_service::rosters::NICKNAME_MAX;
 use hearth_state::rosters::Subscription;
 
 use super::Openfire;
-use crate::row::{Row, fitting};
+use crate::row::{Row, sanitized};
 
 /// The rows of `ofRoster` and `ofRosterGroups`, in compact form because there may be millions.
 #[derive(Default)]
@@ -26,7 +26,7 @@ enum Entry {
 }
 
 impl Contacts {
-    pub fn note(&mut self, mut row: Row) {
+    pub fn record(&mut self, mut row: Row) {
         let number = |column| row.number(column).unwrap_or(-1);
         let (id, sub) = (number("rosterid"), number("sub"));
         let (asks, is_asked) = (number("ask") == 0, number("recv") == 1);
@@ -40,7 +40,7 @@ impl Contacts {
         let owner = row.take("username").unwrap_or_default();
         let jid = row.take("jid").unwrap_or_default();
         let list = self.lists.entry(owner).or_default();
-        if is_asked && !subscription.is_seen() {
+        if is_asked && !subscription.has_from() {
             let stanza = row.take("stanza").unwrap_or_default();
             list.push((id, Entry::Request(jid.clone(), stanza)));
             if !asks && subscription == Subscription::None {
@@ -49,7 +49,7 @@ impl Contacts {
         }
         let contact = Contact {
             jid,
-            nickname: row.text("nick").map(|nick| fitting(nick, NICKNAME_MAX)),
+            nickname: row.text("nick").map(|nick| sanitized(nick, NICKNAME_MAX)),
             groups: Vec::new(),
             subscription,
             asked: asks,
@@ -58,10 +58,10 @@ impl Contacts {
         list.push((id, Entry::Contact(contact)));
     }
 
-    pub fn note_group(&mut self, row: &Row) {
+    pub fn record_group(&mut self, row: &Row) {
         let (id, rank) = (row.number("rosterid"), row.number("rank"));
         let group = row.text("groupname");
-        if let (Some(id), Some(group)) = (id, group.map(|name| fitting(name, NICKNAME_MAX))) {
+        if let (Some(id), Some(group)) = (id, group.map(|name| sanitized(name, NICKNAME_MAX))) {
             let groups = self.groups.entry(id).or_default();
             groups.push((rank.unwrap_or_default(), group));
         }
@@ -69,7 +69,7 @@ impl Contacts {
 }
 
 impl Openfire {
-    pub(super) fn settle_contacts(&mut self, domain: &Domain) {
+    pub(super) fn convert_rosters(&mut self, domain: &Domain) {
         let Contacts { lists, mut groups } = std::mem::take(&mut self.contacts);
         let mut rosters = BTreeMap::<Localpart, Roster>::new();
         for (owner, entries) in lists {
@@ -94,17 +94,17 @@ impl Openfire {
         }
         for (name, mut roster) in rosters {
             self.drop_bad_contacts(&name, &mut roster, domain);
-            if let Err(why) = check::roster(roster.clone()) {
-                self.report.lose(
+            if let Err(reason) = check::roster(roster.clone()) {
+                self.report.record_loss(
                     name.to_string(),
-                    format!("the roster cannot be imported: {why}"),
+                    format!("the roster cannot be imported: {reason}"),
                 );
                 continue;
             }
             self.report.count("contacts", roster.contacts.len() as u64);
             self.report
                 .count("requests of contacts", roster.requests.len() as u64);
-            self.then.push(Line::Roster(roster));
+            self.after_accounts.push(Line::Roster(roster));
         }
     }
 
@@ -116,29 +116,29 @@ impl Openfire {
             Ok(jid) => {
                 if !known.insert(jid.clone()) {
                     let contact = format!("{} of {owner}", contact.jid);
-                    report.lose(contact, "a contact that is in the list twice; the first entry is kept");
+                    report.record_loss(contact, "a contact that is in the list twice; the first entry is kept");
                     return false;
                 }
                 let other = jid.domain();
-                let is_near = other == domain.as_str() || other.ends_with(&format!(".{domain}"));
-                if !is_near {
-                    report.lose(jid.to_string(), "a contact on another server, which is unreachable: Hearth does not support federation");
+                let is_local = other == domain.as_str() || other.ends_with(&format!(".{domain}"));
+                if !is_local {
+                    report.record_loss(jid.to_string(), "a contact on another server, which is unreachable: Hearth does not support federation");
                 }
                 true
             }
             Err(_) => {
                 let contact = format!("{} of {owner}", contact.jid);
-                report.lose(contact, "not a valid JID, so the contact is skipped");
+                report.record_loss(contact, "not a valid JID, so the contact is skipped");
                 false
             }
         });
         roster.requests.retain(|(from, _)| {
-            let is_good = BareJid::parse(from).is_ok();
-            if !is_good {
+            let is_valid = BareJid::parse(from).is_ok();
+            if !is_valid {
                 let request = format!("{from} to {owner}");
-                report.lose(request, "not a valid JID, so the request is skipped");
+                report.record_loss(request, "not a valid JID, so the request is skipped");
             }
-            is_good
+            is_valid
         });
     }
 }

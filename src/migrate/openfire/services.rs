@@ -10,9 +10,9 @@ use super::Openfire;
 use crate::Part;
 
 /// The only service of Openfire versions that did not support several.
-const FIRST: &str = "conference";
+const DEFAULT_SERVICE: &str = "conference";
 /// Per-service settings that apply to all services in Hearth, under the prefix `xmpp.muc.`.
-const SHARED: [&str; 5] = [
+const GLOBAL_SETTINGS: [&str; 5] = [
     "create.anyone",
     "create.jid",
     "create.all-registered",
@@ -25,12 +25,12 @@ pub struct Services(HashMap<String, String>);
 
 impl Services {
     pub fn name(&self, id: &str) -> &str {
-        self.0.get(id).map_or(FIRST, String::as_str)
+        self.0.get(id).map_or(DEFAULT_SERVICE, String::as_str)
     }
 }
 
 impl Openfire {
-    pub(super) fn settle_services(&mut self, domain: &Domain) -> Services {
+    pub(super) fn convert_services(&mut self, domain: &Domain) -> Services {
         let rows = self.take("ofmucservice");
         let first = rows.first().map(|row| row.name("serviceid").to_owned());
         let mut services = HashMap::new();
@@ -45,23 +45,23 @@ impl Openfire {
             match check::service(service.clone(), domain) {
                 Ok((address, _)) => {
                     self.messages.services.insert(address.to_string());
-                    self.first.push(Line::Service(service));
+                    self.before_accounts.push(Line::Service(service));
                 }
-                Err(why) => self.report.lose(service.name, why.to_string()),
+                Err(reason) => self.report.record_loss(service.name, reason.to_string()),
             }
         }
         let services = Services(services);
-        self.heed(Part::Settings);
-        self.settle_service_settings(&services, first.as_deref());
-        self.heed(Part::Rooms);
+        self.begin_part(Part::Settings);
+        self.convert_service_settings(&services, first.as_deref());
+        self.begin_part(Part::Rooms);
         services
     }
 
-    fn settle_service_settings(&mut self, services: &Services, first: Option<&str>) {
+    fn convert_service_settings(&mut self, services: &Services, first: Option<&str>) {
         for mut row in self.take("ofmucserviceprop") {
             let (name, id) = (row.name("name").to_owned(), row.name("serviceid"));
-            if SHARED.contains(&name.as_str()) && first == Some(id) {
-                self.last.push(Line::Property(Property {
+            if GLOBAL_SETTINGS.contains(&name.as_str()) && first == Some(id) {
+                self.final_lines.push(Line::Property(Property {
                     key: format!("xmpp.muc.{name}"),
                     value: row.take("propvalue").unwrap_or_default(),
                     replaces: false,
@@ -70,13 +70,13 @@ impl Openfire {
                 continue;
             }
             let what = format!("{name} of {}", services.name(id));
-            if SHARED.contains(&name.as_str()) {
-                let why = "all chat services in Hearth follow the rules of Openfire's first service for who creates and administers rooms";
-                self.report.decide(what, why);
+            if GLOBAL_SETTINGS.contains(&name.as_str()) {
+                let reason = "all chat services in Hearth follow the rules of Openfire's first service for who creates and administers rooms";
+                self.report.require_decision(what, reason);
                 continue;
             }
-            let why = "a setting of one chat service is not imported: in Hearth all services share their settings";
-            self.report.lose(what, why);
+            let reason = "a setting of one chat service is not imported: in Hearth all services share their settings";
+            self.report.record_loss(what, reason);
         }
     }
 }

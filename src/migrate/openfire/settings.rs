@@ -4,16 +4,16 @@ use hearth_base::jid::{BareJid, Domain};
 use hearth_base::userref::user_reference;
 use hearth_service::import::line::{Directory, Line, Property};
 use hearth_service::properties::{LDAP_ADMIN_PASSWORD, LDAP_GROUP_NAME, LDAP_VCARD};
-use hearth_state::properties::{ADMIN_GROUP, ADMINS, KEY_MAX, VALUE_MAX};
+use hearth_state::properties::{ADMIN_GROUP, ADMINS, MAX_KEY_CHARS, MAX_VALUE_CHARS};
 
 use super::Openfire;
 use crate::Part;
-use crate::passwords::Opener;
+use crate::passwords::SecretDecryptor;
 use crate::report::Remedy;
 use crate::row::Row;
 
 /// Prefixes of properties that only concern Openfire's internals.
-const OWN: [&str; 26] = [
+const INTERNAL_PREFIXES: [&str; 26] = [
     "passwordKey",
     "adminConsole",
     "admin",
@@ -42,7 +42,7 @@ const OWN: [&str; 26] = [
     "sasl.scram-sha-1.server-secret",
 ];
 /// The properties that control access to the REST API.
-pub const ACCESS: [&str; 4] = [
+pub const API_ACCESS_PROPERTIES: [&str; 4] = [
     "plugin.restapi.secret",
     "plugin.restapi.httpAuth",
     "plugin.restapi.allowedIPs",
@@ -51,7 +51,7 @@ pub const ACCESS: [&str; 4] = [
 /// The prefix of the LDAP properties.
 const DIRECTORY: &str = "ldap.";
 /// Client features that Hearth lacks: the property prefix, the feature, and the consequence.
-const CLIENTS: [(&str, &str, &str); 5] = [
+const MISSING_CLIENT_FEATURES: [(&str, &str, &str); 5] = [
     (
         "xmpp.httpbind.",
         "BOSH",
@@ -73,21 +73,21 @@ const CLIENTS: [(&str, &str, &str); 5] = [
 /// The legacy list of administrators, with local usernames instead of JIDs.
 const OLD_ADMINS: &str = "admin.authorizedUsernames";
 
-fn is_own(name: &str) -> bool {
-    OWN.iter().any(|own| {
+fn is_internal(name: &str) -> bool {
+    INTERNAL_PREFIXES.iter().any(|own| {
         let rest = name.strip_prefix(own);
         rest.is_some_and(|rest| rest.is_empty() || rest.starts_with('.') || rest.starts_with('\''))
     })
 }
 
 impl Openfire {
-    pub(super) fn settle_settings(&mut self, domain: &Domain) {
-        self.warn(domain);
-        self.heed(Part::Settings);
+    pub(super) fn convert_settings(&mut self, domain: &Domain) {
+        self.report_missing_features(domain);
+        self.begin_part(Part::Settings);
         self.find_admins(domain);
         self.report_unsupported();
-        self.settle_registration_defaults();
-        let opener = Opener::of_properties(self.options.security.as_ref());
+        self.apply_registration_defaults();
+        let opener = SecretDecryptor::for_properties(self.options.security.as_ref());
         let (mut has_secret, mut count) = (false, 0);
         let mut directory = Directory::default();
         let is_in_directory = self.is_in_directory();
@@ -95,9 +95,9 @@ impl Openfire {
         // Copied rather than taken, because later steps of the import read some of them.
         for mut row in self.rows("ofproperty").to_vec() {
             let key = row.take("name").unwrap_or_default();
-            let is_access = ACCESS.contains(&key.as_str());
-            has_secret |= key == ACCESS[0];
-            if (is_access && !self.options.api_access) || (is_own(&key) && !is_access) {
+            let is_access = API_ACCESS_PROPERTIES.contains(&key.as_str());
+            has_secret |= key == API_ACCESS_PROPERTIES[0];
+            if (is_access && !self.options.api_access) || (is_internal(&key) && !is_access) {
                 continue;
             }
             if key.starts_with(DIRECTORY) && !self.used_directory_setting(&key) {
@@ -105,11 +105,12 @@ impl Openfire {
             }
             let Some(value) = value(row, &opener) else {
                 self.report
-                    .lose(key, "is an encrypted property that cannot be read");
+                    .record_loss(key, "is an encrypted property that cannot be read");
                 continue;
             };
-            if key.chars().count() > KEY_MAX || value.chars().count() > VALUE_MAX {
-                self.report.lose(key, "is a property that is too long");
+            if key.chars().count() > MAX_KEY_CHARS || value.chars().count() > MAX_VALUE_CHARS {
+                self.report
+                    .record_loss(key, "is a property that is too long");
                 continue;
             }
             self.report_invalid(&key, &value);
@@ -122,18 +123,18 @@ impl Openfire {
             };
             match property.key.starts_with(DIRECTORY) {
                 true => directory.settings.push(property),
-                false => self.last.push(Line::Property(property)),
+                false => self.final_lines.push(Line::Property(property)),
             }
         }
         self.report.count("properties", count);
-        self.heed(Part::Users);
+        self.begin_part(Part::Users);
         if is_in_directory {
-            self.settle_directory(directory, admin_group);
+            self.convert_directory(directory, admin_group);
         }
-        self.report.heed(true);
+        self.report.set_recording(true);
         if has_secret && !self.options.api_access {
-            let why = "API clients need the new secret; with --api-access, or its checkbox in the console, they can keep the old one";
-            self.report.lose("the REST API", why);
+            let reason = "API clients need the new secret; with --api-access, or its checkbox in the console, they can keep the old one";
+            self.report.record_loss("the REST API", reason);
         }
     }
 
@@ -148,7 +149,7 @@ impl Openfire {
     }
 
     /// Puts the LDAP settings first: directory users must exist before their data is imported.
-    fn settle_directory(&mut self, mut directory: Directory, admin_group: Option<String>) {
+    fn convert_directory(&mut self, mut directory: Directory, admin_group: Option<String>) {
         self.report_directory_tls();
         if !self.uses_directory("group") {
             // An empty value turns off the synchronization of groups.
@@ -160,19 +161,22 @@ impl Openfire {
         }
         let mut set = directory.settings.iter();
         if !set.any(|property| property.key == LDAP_ADMIN_PASSWORD.key) {
-            let why = "is not in the dump, or cannot be read: name Openfire's file conf/security.xml with --security-xml, or set this property in Hearth before the import (--check does not see it there)";
+            let reason = "is not in the dump, or cannot be read: name Openfire's file conf/security.xml with --security-xml, or set this property in Hearth before the import (--check does not see it there)";
             let remedy = Remedy {
                 key: LDAP_ADMIN_PASSWORD.key,
                 accepts: |password| !password.is_empty(),
             };
-            self.report
-                .decide_unless(remedy, "ldap.adminPassword of the LDAP directory", why);
+            self.report.require_decision_unless(
+                remedy,
+                "ldap.adminPassword of the LDAP directory",
+                reason,
+            );
         }
-        self.first.insert(0, Line::Directory(directory));
+        self.before_accounts.insert(0, Line::Directory(directory));
         // Only the directory knows the members of that group.
         if let Some(value) = admin_group {
             let (key, replaces) = (ADMIN_GROUP.to_owned(), false);
-            self.last.push(Line::Property(Property {
+            self.final_lines.push(Line::Property(Property {
                 key,
                 value,
                 replaces,
@@ -186,39 +190,39 @@ impl Openfire {
         let listed = lists.flat_map(|list| list.split(','));
         let mut admins: Vec<String> = listed.map(str::trim).map(str::to_owned).collect();
         if let Some(name) = self.admin_group() {
-            let group = self.then.iter().find_map(|line| match line {
+            let group = self.after_accounts.iter().find_map(|line| match line {
                 Line::Group(group) if group.name == name => Some(group),
                 _ => None,
             });
-            let people = group
+            let members = group
                 .into_iter()
                 .flat_map(|group| group.admins.iter().chain(&group.members));
-            admins.extend(people.cloned());
+            admins.extend(members.cloned());
         }
         let jids = admins
             .iter()
             .filter_map(|admin| user_reference(admin, domain).ok());
         // A future account must not inherit the permissions of a deleted user of the same name.
-        let is_here = |jid: &BareJid| {
+        let has_account = |jid: &BareJid| {
             let name = jid.local_user(domain);
             name.is_some_and(|name| self.is_known(&name))
         };
-        let (here, others): (Vec<_>, Vec<_>) = jids.partition(is_here);
+        let (here, others): (Vec<_>, Vec<_>) = jids.partition(has_account);
         for other in others {
-            let why = "was an administrator, and has no account here";
-            self.report.lose(other.to_string(), why);
+            let reason = "was an administrator, and has no account here";
+            self.report.record_loss(other.to_string(), reason);
         }
         let mut jids: Vec<String> = here.iter().map(ToString::to_string).collect();
         jids.sort();
         jids.dedup();
         if !jids.is_empty() {
             if !jids.contains(&format!("admin@{domain}")) {
-                let why = "is no administrator of Openfire, and so not of this cluster";
-                self.report.lose("admin", why);
+                let reason = "is no administrator of Openfire, and so not of this cluster";
+                self.report.record_loss("admin", reason);
             }
             self.report.count("administrators", jids.len() as u64);
             let (key, value) = (ADMINS.to_owned(), jids.join(","));
-            self.last.push(Line::Property(Property {
+            self.final_lines.push(Line::Property(Property {
                 key,
                 value,
                 replaces: false,
@@ -227,39 +231,40 @@ impl Openfire {
     }
 
     /// Reports features that Openfire used and Hearth lacks, as far as the dump shows them.
-    fn warn(&mut self, domain: &Domain) {
-        self.warn_of_providers(domain);
+    fn report_missing_features(&mut self, domain: &Domain) {
+        self.report_unsupported_providers(domain);
         for row in self.take("ofextcomponentconf") {
             let name = format!("{}.{domain}", row.name("subdomain"));
-            self.report.lose(name, "a component; Hearth has none");
+            self.report
+                .record_loss(name, "a component; Hearth has none");
         }
         for row in self.take("ofremoteserverconf") {
-            let why = "a remote server; Hearth does not federate";
-            self.report.lose(row.name("xmppdomain"), why);
+            let reason = "a remote server; Hearth does not federate";
+            self.report.record_loss(row.name("xmppdomain"), reason);
         }
         for row in self.take("ofbookmark") {
-            let why = "a server-provided bookmark of an Openfire plugin; in Hearth users only have their own";
-            self.report.lose(row.name("bookmarkname"), why);
+            let reason = "a server-provided bookmark of an Openfire plugin; in Hearth users only have their own";
+            self.report.record_loss(row.name("bookmarkname"), reason);
         }
         if let Some(entries) = self.report.counts.remove("entries of the audit log") {
-            let why = "stay in the dump, which should be kept: entries cannot be imported into Hearth's audit log";
+            let reason = "stay in the dump, which should be kept: entries cannot be imported into Hearth's audit log";
             self.report
-                .lose(format!("{entries} entries of the audit log"), why);
+                .record_loss(format!("{entries} entries of the audit log"), reason);
         }
-        for (start, what, why) in CLIENTS {
+        for (start, what, reason) in MISSING_CLIENT_FEATURES {
             let mut rows = self.rows("ofproperty").iter();
             if rows.any(|row| row.name("name").starts_with(start)) {
-                self.report.lose(what, why);
+                self.report.record_loss(what, reason);
             }
         }
     }
 }
 
 /// The value in clear text.
-pub(super) fn value(mut row: Row, opener: &Opener) -> Option<String> {
+pub(super) fn value(mut row: Row, opener: &SecretDecryptor) -> Option<String> {
     let value = row.take("propvalue").unwrap_or_default();
     match row.is_set("encrypted") {
-        true => opener.open(&value),
+        true => opener.decrypt_text(&value),
         false => Some(value),
     }
 }

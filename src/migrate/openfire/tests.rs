@@ -67,11 +67,11 @@ fn read_with(more: &[(&str, &str)]) -> (String, Vec<Line>) {
         lines.push(line);
         Ok(())
     };
-    dump.give(&|file| Box::new(file), &mut take).unwrap();
+    dump.emit(&|file| Box::new(file), &mut take).unwrap();
     (report, lines)
 }
 
-fn named(report: &str, texts: &[&str]) {
+fn assert_reports(report: &str, texts: &[&str]) {
     for text in texts {
         assert!(report.contains(text), "{text}: {report}");
     }
@@ -90,7 +90,7 @@ fn a_message_keeps_its_text_if_its_stanza_is_damaged() {
     let expected = [(1, damaged.as_str()), (2, &empty), (4, waiting)];
     let messages: Vec<_> = messages.filter(|(at, _)| *at < 6).collect();
     assert_eq!(messages, expected);
-    named(
+    assert_reports(
         &report,
         &[
             "1 messages that wait\n",
@@ -103,7 +103,7 @@ fn a_message_keeps_its_text_if_its_stanza_is_damaged() {
 }
 
 #[test]
-fn only_those_administer_who_did_and_are_still_there() {
+fn only_openfire_administrators_with_an_account_become_administrators() {
     let (report, lines) = read();
     let admins = lines.iter().find_map(|line| match line {
         Line::Property(Property { key, value, .. }) if key == "admin.authorizedJIDs" => Some(value),
@@ -134,7 +134,7 @@ fn accounts_in_ldap_come_with_the_settings_of_their_directory() {
 }
 
 #[test]
-fn accounts_of_the_database_and_of_a_directory_come_together() {
+fn a_hybrid_provider_imports_database_and_ldap_accounts() {
     let hybrid = |second: &str| {
         let properties = format!(
             "provider.user.className\torg.example.HybridUserProvider\n\
@@ -148,14 +148,14 @@ fn accounts_of_the_database_and_of_a_directory_come_together() {
     assert!(matches!(lines.first(), Some(Line::Directory(_))));
     assert!(report.contains("2 accounts") && !report.contains("elsewhere"));
     let (report, _) = hybrid("JDBCUserProvider");
-    named(
+    assert_reports(
         &report,
         &["accounts: some of example.org", "(JDBCUserProvider)"],
     );
 }
 
 #[test]
-fn one_bad_value_keeps_nothing_else_away() {
+fn one_invalid_value_does_not_block_other_data() {
     let long = format!("1\t2\tdev\t{}", "y".repeat(5000));
     let (report, lines) = read_with(&[
         ("ofmucroom", &long),
@@ -180,7 +180,7 @@ fn one_bad_value_keeps_nothing_else_away() {
             "serviceid, nodeid, id, payload\npubsub\tnews\t\t<a/>\npubsub\tnews\t1\t<a/>",
         ),
     ]);
-    named(
+    assert_reports(
         &report,
         &[
             "Lobby@conference: differs from another room",
@@ -207,14 +207,14 @@ fn one_bad_value_keeps_nothing_else_away() {
 }
 
 #[test]
-fn a_room_comes_before_its_picture() {
+fn a_room_is_imported_before_its_vcard() {
     let photo = "<PHOTO><BINVAL>R0lGODlh</BINVAL></PHOTO>";
     let vcards = format!(
         "username, vcard\nlobby@conference.example.org\t<vCard xmlns='vcard-temp'>{photo}</vCard>\n\
          gone@conference.example.org\t<vCard xmlns='vcard-temp'/>"
     );
     let (report, lines) = read_with(&[("ofvcard", &vcards)]);
-    named(
+    assert_reports(
         &report,
         &[
             "1 vCards of rooms\n",
@@ -231,7 +231,7 @@ fn a_room_comes_before_its_picture() {
 }
 
 #[test]
-fn whatever_stays_behind_is_named() {
+fn everything_that_is_not_imported_is_reported() {
     let (report, lines) = read_with(&[
         (
             "ofmucserviceprop",
@@ -255,7 +255,7 @@ fn whatever_stays_behind_is_named() {
         ),
         ("ofpubsubnode", "serviceid, nodeid, leaf\npubsub\tall\t0"),
     ]);
-    named(
+    assert_reports(
         &report,
         &[
             "history.type of conference: a setting",
@@ -277,7 +277,7 @@ fn whatever_stays_behind_is_named() {
 }
 
 #[test]
-fn what_contacts_can_read_is_no_private_storage_whoever_published_it() {
+fn an_item_that_contacts_can_read_is_not_private_storage() {
     let nodes = "serviceid, nodeid, leaf, accessmodel\n\
         ann@example.org\turn:keys\t1\tpresence\n\
         ann@example.org\turn:notes\t1\twhitelist";

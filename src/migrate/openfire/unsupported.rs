@@ -187,28 +187,28 @@ impl Openfire {
     }
 
     pub(super) fn report_unsupported(&mut self) {
-        for (key, when, why) in UNSUPPORTED {
+        for (key, when, reason) in UNSUPPORTED {
             let was_used = !key.starts_with("ldap.") || self.used_directory_setting(key);
             if was_used && self.has_setting(key, *when) {
-                self.report.decide(*key, *why);
+                self.report.require_decision(*key, *reason);
             }
         }
     }
 
     /// Two properties default to on in Openfire and to off in Hearth, and a dump has no defaults.
     /// Users can go on changing their passwords, but an import never opens registration.
-    pub(super) fn settle_registration_defaults(&mut self) {
+    pub(super) fn apply_registration_defaults(&mut self) {
         if self.property(PASSWORD_CHANGE.key).is_none() && self.uses_database("auth") {
             self.report.count("properties", 1);
-            self.last.push(Line::Property(Property {
+            self.final_lines.push(Line::Property(Property {
                 key: PASSWORD_CHANGE.key.to_owned(),
                 value: true.to_string(),
                 replaces: false,
             }));
         }
         if self.property(REGISTRATION.key).is_none() && self.uses_database("user") {
-            let why = "on by default in Openfire, but off in Hearth: set it to true if clients should still register accounts";
-            self.report.lose(REGISTRATION.key, why);
+            let reason = "on by default in Openfire, but off in Hearth: set it to true if clients should still register accounts";
+            self.report.record_loss(REGISTRATION.key, reason);
         }
     }
 
@@ -216,8 +216,8 @@ impl Openfire {
     pub(super) fn report_invalid(&mut self, key: &str, value: &str) {
         let declared = ALL.iter().find(|property| property.key() == key);
         if let Some(Err(expected)) = declared.map(|property| property.validate(value)) {
-            let why = format!("Hearth refuses the value in the dump: it must be {expected}");
-            self.report.decide(key, why);
+            let reason = format!("Hearth refuses the value in the dump: it must be {expected}");
+            self.report.require_decision(key, reason);
         }
     }
 
@@ -228,15 +228,16 @@ impl Openfire {
         let hosts = self.property("ldap.host").unwrap_or_default();
         let mut hosts = hosts.split([',', ' ']).filter(|host| !host.is_empty());
         if !is_plain {
-            let why = "Hearth verifies the LDAP server's certificate: if a private CA issued it, ca in the [directory] section of hearth.toml must name that CA";
-            self.report.lose("TLS to the directory", why);
+            let reason = "Hearth verifies the LDAP server's certificate: if a private CA issued it, ca in the [directory] section of hearth.toml must name that CA";
+            self.report.record_loss("TLS to the directory", reason);
         } else if !hosts.all(is_loopback) {
-            let why = "Hearth refuses LDAP without TLS: set ldap.startTlsEnabled to true in Hearth before the import (--check does not see it there)";
+            let reason = "Hearth refuses LDAP without TLS: set ldap.startTlsEnabled to true in Hearth before the import (--check does not see it there)";
             let remedy = Remedy {
                 key: "ldap.startTlsEnabled",
                 accepts: |value| value.eq_ignore_ascii_case("true"),
             };
-            self.report.decide_unless(remedy, "ldap.sslEnabled", why);
+            self.report
+                .require_decision_unless(remedy, "ldap.sslEnabled", reason);
         }
     }
 }

@@ -6,7 +6,7 @@ use std::collections::HashSet;
 use encoding_rs::{BIG5, Encoding, GB18030, GBK, SHIFT_JIS, UTF_8, WINDOWS_1252};
 
 use super::Dialect;
-use crate::problem::{Problem, Result};
+use crate::problem::{DumpError, Result};
 
 /// This many non-ASCII bytes of a legacy encoding are not valid UTF-8 by accident.
 const UTF8_EVIDENCE: usize = 32;
@@ -41,7 +41,7 @@ impl Charset {
         let name = declared.to_lowercase().replace(['-', '_'], "");
         self.encoding = lookup(&name).ok_or_else(|| {
             let advice = self.advice();
-            Problem::new(format!(
+            DumpError::new(format!(
                 "the dump's encoding {declared} is not supported: {advice}"
             ))
         })?;
@@ -93,7 +93,7 @@ impl Charset {
         let text = encoding.decode_without_bom_handling_and_without_replacement(&bytes);
         text.map(std::borrow::Cow::into_owned).ok_or_else(|| {
             let (name, advice) = (encoding.name(), self.advice());
-            Problem::new(format!(
+            DumpError::new(format!(
                 "the dump contains text that is not valid {name}: {advice}"
             ))
         })
@@ -108,7 +108,7 @@ impl Charset {
             return Ok(());
         }
         let (name, advice) = (self.encoding.name(), self.advice());
-        Err(Problem::new(format!(
+        Err(DumpError::new(format!(
             "the dump declares the encoding {name}, but its text is Unicode: {advice}"
         )))
     }

@@ -4,8 +4,8 @@ use std::io::Read;
 use std::rc::Rc;
 
 use super::scanner::Token;
-use super::{Dump, Sink, check};
-use crate::problem::{Problem, Result};
+use super::{Dump, Sink, check_value_count};
+use crate::problem::{DumpError, Result};
 use crate::row::Row;
 
 /// The end-of-data marker.
@@ -17,15 +17,15 @@ impl<R: Read, S: Sink> Dump<'_, R, S> {
         let name = self.name()?;
         let table = self.table(&name)?;
         let mut columns = self.columns.get(&table).cloned();
-        let mut is_here = false;
+        let mut is_from_stdin = false;
         loop {
             match self.token()? {
-                Token::Sign(b'(') if !is_here => columns = Some(self.list()?),
+                Token::Sign(b'(') if !is_from_stdin => columns = Some(self.column_list()?),
                 Token::Sign(b';') => break,
-                token => is_here |= token.is("stdin"),
+                token => is_from_stdin |= token.is("stdin"),
             }
         }
-        if !is_here {
+        if !is_from_stdin {
             return Ok(());
         }
         let mut line = Vec::new();
@@ -33,7 +33,7 @@ impl<R: Read, S: Sink> Dump<'_, R, S> {
         let columns = columns.filter(|_| self.sink.wants(&table));
         loop {
             if self.scanner.line(&mut line)?.is_none() {
-                return Err(Problem::cut(&format!("within the table {table}")));
+                return Err(DumpError::truncated(&format!("within the table {table}")));
             }
             if line == END {
                 return Ok(());
@@ -45,9 +45,9 @@ impl<R: Read, S: Sink> Dump<'_, R, S> {
             let values = values.map(|value| self.value(value));
             let values = values.collect::<Result<Vec<_>>>()?;
             if values.len() < columns.len() && self.scanner.peek()?.is_none() {
-                return Err(Problem::cut(&format!("within the table {table}")));
+                return Err(DumpError::truncated(&format!("within the table {table}")));
             }
-            check(&table, columns, values.len())?;
+            check_value_count(&table, columns, values.len())?;
             let columns = Rc::clone(columns);
             self.sink.row(&table, Row { columns, values })?;
         }

@@ -19,7 +19,7 @@ use std::rc::Rc;
 pub use dialect::Dialect;
 use scanner::{Scanner, Token};
 
-use super::problem::{Problem, Result};
+use super::problem::{DumpError, Result};
 use super::row::{Columns, Row};
 
 /// Receives the rows, with their table name in lower case.
@@ -34,18 +34,18 @@ pub trait Sink {
 
 /// What a dump declares about itself.
 #[derive(Debug, Default)]
-pub struct Told {
+pub struct DumpInfo {
     /// The tables that it defines. Some dumps define none.
     pub tables: HashSet<String>,
     /// The dump's character set, if it cannot represent all characters of the tables. Those were
     /// replaced with question marks.
-    pub narrow: Option<String>,
+    pub lossy_charset: Option<String>,
 }
 
 /// The table that identifies an Openfire database.
-const KNOWN: &str = "ofuser";
+const MARKER_TABLE: &str = "ofuser";
 /// Keywords that start a constraint or an index, rather than a column, in `CREATE TABLE`.
-const NO_COLUMNS: [&str; 9] = [
+const NON_COLUMN_KEYWORDS: [&str; 9] = [
     "constraint",
     "primary",
     "key",
@@ -67,7 +67,7 @@ struct Dump<'s, R, S> {
     /// The database that the statements are about, if the dump names any.
     database: String,
     /// The database and schema that contain Openfire's tables.
-    place: Option<String>,
+    location: Option<String>,
     /// The character sets of the tables.
     charsets: HashSet<String>,
 }
@@ -76,23 +76,23 @@ struct Dump<'s, R, S> {
 ///
 /// # Errors
 /// The dump is truncated or damaged, or has the tables of several servers.
-pub fn read<S: Sink>(input: impl Read, is_mysql: bool, sink: &mut S) -> Result<Told> {
+pub fn read<S: Sink>(input: impl Read, is_mysql: bool, sink: &mut S) -> Result<DumpInfo> {
     let mut dump = Dump {
         scanner: Scanner::new(input, is_mysql)?,
         sink,
         columns: HashMap::new(),
         database: String::new(),
-        place: None,
+        location: None,
         charsets: HashSet::new(),
     };
     while dump.statement()? {}
-    let comments = dump.scanner.comments;
+    let comments = dump.scanner.markers;
     if comments.begun > comments.complete {
-        return Err(Problem::cut("before its last line"));
+        return Err(DumpError::truncated("before its last line"));
     }
     dump.scanner.charset.verify()?;
-    Ok(Told {
-        narrow: match is_mysql {
+    Ok(DumpInfo {
+        lossy_charset: match is_mysql {
             true => dump.scanner.charset.narrow(&dump.charsets),
             false => None,
         },
@@ -103,17 +103,17 @@ pub fn read<S: Sink>(input: impl Read, is_mysql: bool, sink: &mut S) -> Result<T
 impl<R: Read, S: Sink> Dump<'_, R, S> {
     /// Reads a statement. False at the end of the dump.
     fn statement(&mut self) -> Result<bool> {
-        self.scanner.keeps = true;
+        self.scanner.keep_strings = true;
         let Some(first) = self.scanner.token()? else {
             return Ok(false);
         };
         match &first {
             Token::Sign(b';') => {}
-            Token::Sign(b'\\') => self.command()?,
+            Token::Sign(b'\\') => self.psql_command()?,
             word if self.is_client_command(word) => {
                 self.scanner.line(&mut Vec::new())?;
             }
-            word if word.is("delimiter") => self.procedures()?,
+            word if word.is("delimiter") => self.skip_procedures()?,
             word if word.is("create") => self.create()?,
             word if word.is("insert") || word.is("replace") => self.insert()?,
             word if word.is("copy") => self.copy()?,
@@ -135,24 +135,24 @@ impl<R: Read, S: Sink> Dump<'_, R, S> {
 
     fn token(&mut self) -> Result<Token> {
         let token = self.scanner.token()?;
-        token.ok_or_else(|| Problem::cut("within a statement"))
+        token.ok_or_else(|| DumpError::truncated("within a statement"))
     }
 
     /// Skips the rest of a statement. The last statement needs its semicolon too: only comments may
     /// be missing after it.
     fn skip(&mut self) -> Result<()> {
-        self.scanner.keeps = false;
+        self.scanner.keep_strings = false;
         while self.token()? != Token::Sign(b';') {}
         Ok(())
     }
 
     /// Skips an unrecognized statement, which must not contain rows.
     fn skip_unknown(&mut self) -> Result<()> {
-        self.scanner.keeps = false;
+        self.scanner.keep_strings = false;
         loop {
             match self.token()? {
                 Token::Sign(b';') => return Ok(()),
-                Token::Sign(b'\\') => return self.command(),
+                Token::Sign(b'\\') => return self.psql_command(),
                 word if word.is("values") || word.is("stdin") => return Err(stray_rows()),
                 _ => {}
             }
@@ -160,7 +160,7 @@ impl<R: Read, S: Sink> Dump<'_, R, S> {
     }
 
     /// Reads a `psql` meta-command, which ends with its line.
-    fn command(&mut self) -> Result<()> {
+    fn psql_command(&mut self) -> Result<()> {
         let mut line = Vec::new();
         self.scanner.line(&mut line)?;
         // The end marker of `COPY` data, or a null within it.
@@ -176,7 +176,7 @@ impl<R: Read, S: Sink> Dump<'_, R, S> {
     }
 
     /// Skips MySQL stored procedures, whose bodies contain semicolons.
-    fn procedures(&mut self) -> Result<()> {
+    fn skip_procedures(&mut self) -> Result<()> {
         let mut line = Vec::new();
         let mut is_over = false;
         while !is_over && self.scanner.line(&mut line)?.is_some() {
@@ -233,7 +233,7 @@ impl<R: Read, S: Sink> Dump<'_, R, S> {
     /// Strips the schema from a table name. Fails if the dump contains a second Openfire database.
     fn table(&mut self, name: &str) -> Result<String> {
         let (schema, table) = name.rsplit_once('.').unwrap_or(("", name));
-        if table != KNOWN {
+        if table != MARKER_TABLE {
             return Ok(table.to_owned());
         }
         let here = match (self.database.as_str(), schema) {
@@ -241,12 +241,12 @@ impl<R: Read, S: Sink> Dump<'_, R, S> {
             ("", schema) => schema.to_owned(),
             (database, schema) => format!("{database}.{schema}"),
         };
-        let place = self.place.get_or_insert_with(|| here.clone());
-        if *place == here {
+        let location = self.location.get_or_insert_with(|| here.clone());
+        if *location == here {
             return Ok(table.to_owned());
         }
-        Err(Problem::new(format!(
-            "the dump has several databases with tables of Openfire, such as {place} and {here}: make a dump of one of them"
+        Err(DumpError::new(format!(
+            "the dump has several databases with tables of Openfire, such as {location} and {here}: make a dump of one of them"
         )))
     }
 
@@ -299,7 +299,7 @@ impl<R: Read, S: Sink> Dump<'_, R, S> {
                 }
                 Token::Word(word) if is_first => {
                     let word = word.to_lowercase();
-                    if !NO_COLUMNS.contains(&word.as_str()) {
+                    if !NON_COLUMN_KEYWORDS.contains(&word.as_str()) {
                         columns.push(word);
                     }
                     is_first = false;
@@ -312,7 +312,7 @@ impl<R: Read, S: Sink> Dump<'_, R, S> {
     }
 
     /// Reads a column list, after its opening parenthesis.
-    fn list(&mut self) -> Result<Columns> {
+    fn column_list(&mut self) -> Result<Columns> {
         let mut columns = Vec::new();
         loop {
             match self.token()? {
@@ -332,7 +332,7 @@ impl<R: Read, S: Sink> Dump<'_, R, S> {
         let mut columns = self.columns.get(&table).cloned();
         loop {
             match self.token()? {
-                Token::Sign(b'(') => columns = Some(self.list()?),
+                Token::Sign(b'(') => columns = Some(self.column_list()?),
                 Token::Sign(b';') => return Ok(()),
                 token if token.is("values") || token.is("value") => break,
                 token if token.is("select") => return self.skip(),
@@ -347,7 +347,7 @@ impl<R: Read, S: Sink> Dump<'_, R, S> {
                 true => "without --no-create-info, or with --complete-insert",
                 false => "without --data-only, or with --column-inserts",
             };
-            Problem::new(format!(
+            DumpError::new(format!(
                 "the dump does not say which columns {table} has: make it again {option}"
             ))
         })?;
@@ -361,7 +361,7 @@ impl<R: Read, S: Sink> Dump<'_, R, S> {
                         true => self.expressions(0)?,
                         false => self.values()?,
                     };
-                    check(&table, &columns, values.len())?;
+                    check_value_count(&table, &columns, values.len())?;
                     let columns = Rc::clone(&columns);
                     self.sink.row(&table, Row { columns, values })?;
                 }
@@ -369,8 +369,8 @@ impl<R: Read, S: Sink> Dump<'_, R, S> {
                 Token::Sign(b',') => {}
                 word if AFTER_ROWS.iter().any(|known| word.is(known)) => return self.skip(),
                 _ => {
-                    let why = format!("unexpected text between the rows of {table}");
-                    return Err(Problem::damaged(&why));
+                    let reason = format!("unexpected text between the rows of {table}");
+                    return Err(DumpError::damaged(&reason));
                 }
             }
         }
@@ -398,7 +398,7 @@ impl<R: Read, S: Sink> Dump<'_, R, S> {
                     value = Some(if is_hex { self.hex(&text)? } else { text });
                 }
                 Token::Sign(b'|') => {
-                    return Err(Problem::new(
+                    return Err(DumpError::new(
                         "the dump joins values with ||, which is only supported in scripts of Oracle: create it with pg_dump or mysqldump",
                     ));
                 }
@@ -427,16 +427,16 @@ impl<R: Read, S: Sink> Dump<'_, R, S> {
 
 /// # Errors
 /// The number of values differs from the number of columns.
-fn check(table: &str, columns: &Columns, values: usize) -> Result<()> {
+fn check_value_count(table: &str, columns: &Columns, values: usize) -> Result<()> {
     if columns.len() == values {
         return Ok(());
     }
     let columns = columns.len();
-    Err(Problem::damaged(&format!(
+    Err(DumpError::damaged(&format!(
         "a row of {table} has {values} values for {columns} columns"
     )))
 }
 
-fn stray_rows() -> Problem {
-    Problem::damaged("there are rows that belong to no table")
+fn stray_rows() -> DumpError {
+    DumpError::damaged("there are rows that belong to no table")
 }

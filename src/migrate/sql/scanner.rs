@@ -7,9 +7,9 @@ use std::io::{self, Read};
 
 use super::Dialect;
 use super::charset::Charset;
-use crate::problem::{Problem, Result};
+use crate::problem::{DumpError, Result};
 
-const BUFFER: usize = 256 << 10;
+const BUFFER_BYTES: usize = 256 << 10;
 /// The maximum length of a string in a dump, in bytes.
 pub const TEXT_MAX: usize = 256 << 20;
 
@@ -52,14 +52,14 @@ pub struct Scanner<R> {
     /// A token that follows an implied semicolon.
     pending: Option<Token>,
     /// Whether the contents of strings are kept rather than discarded.
-    pub keeps: bool,
+    pub keep_strings: bool,
     /// The start and end markers seen in comments.
-    pub comments: Comments,
+    pub markers: DumpMarkers,
 }
 
 /// How many comments marked the start of a dump, and how many its completion.
 #[derive(Clone, Copy, Debug, Default)]
-pub struct Comments {
+pub struct DumpMarkers {
     pub begun: u32,
     pub complete: u32,
 }
@@ -75,8 +75,8 @@ impl<R: Read> Scanner<R> {
             charset: Charset::new(Dialect::MySql),
             is_batch_end: false,
             pending: None,
-            keeps: true,
-            comments: Comments::default(),
+            keep_strings: true,
+            markers: DumpMarkers::default(),
         };
         if !is_mysql {
             scanner.fill()?;
@@ -88,7 +88,7 @@ impl<R: Read> Scanner<R> {
     }
 
     fn fill(&mut self) -> io::Result<bool> {
-        self.buffer.resize(BUFFER, 0);
+        self.buffer.resize(BUFFER_BYTES, 0);
         self.at = 0;
         let read = loop {
             match self.input.read(&mut self.buffer) {
@@ -123,7 +123,7 @@ impl<R: Read> Scanner<R> {
             if let Some(out) = &mut out {
                 out.extend_from_slice(&rest[..taken]);
                 if out.len() > TEXT_MAX {
-                    return Err(Problem::new("the dump has a text of more than 256 MiB"));
+                    return Err(DumpError::new("the dump has a text of more than 256 MiB"));
                 }
             }
             self.at += taken;
@@ -160,7 +160,7 @@ impl<R: Read> Scanner<R> {
             if let Some(out) = &mut out {
                 out.push(byte);
                 if out.len() > TEXT_MAX {
-                    return Err(Problem::new("the dump has a text of more than 256 MiB"));
+                    return Err(DumpError::new("the dump has a text of more than 256 MiB"));
                 }
             }
         }
@@ -201,7 +201,7 @@ impl<R: Read> Scanner<R> {
                     starts_line = true;
                 }
                 (b'#', _) if self.has_escapes => self.comment()?,
-                (b'/', Some(b'*')) => self.long_comment()?,
+                (b'/', Some(b'*')) => self.block_comment()?,
                 (b'\'', _) => return self.text(self.has_escapes).map(Some),
                 (b'`' | b'"', _) => return self.quoted(byte).map(Some),
                 _ if self.dialect.is_script() => {
@@ -211,8 +211,8 @@ impl<R: Read> Scanner<R> {
                     self.next()?;
                     return self.text(true).map(Some);
                 }
-                (b'$', _) if !self.has_escapes => self.dollars()?,
-                (byte, _) if is_of_word(byte) => return self.word(byte).map(Some),
+                (b'$', _) if !self.has_escapes => self.skip_dollar_quoted()?,
+                (byte, _) if is_word_byte(byte) => return self.word(byte).map(Some),
                 (byte, _) => return Ok(Some(Token::Sign(byte))),
             }
         }
@@ -223,7 +223,7 @@ impl<R: Read> Scanner<R> {
         let is_sql_server = self.dialect == Dialect::SqlServer;
         let token = match first {
             b'[' if is_sql_server => return self.quoted(b']'),
-            _ if first != b'+' && is_of_word(first) => self.word(first)?,
+            _ if first != b'+' && is_word_byte(first) => self.word(first)?,
             _ => Token::Sign(first),
         };
         if self.peek()? == Some(b'\'') {
@@ -257,7 +257,7 @@ impl<R: Read> Scanner<R> {
 
     /// Reads Oracle's `q'[…]'`, after its opening quote.
     fn delimited_text(&mut self) -> Result<Token> {
-        let cut = || Problem::cut("within a text");
+        let cut = || DumpError::truncated("within a text");
         let end = match self.next()?.ok_or_else(cut)? {
             b'[' => b']',
             b'{' => b'}',
@@ -267,7 +267,7 @@ impl<R: Read> Scanner<R> {
         };
         let mut text = Vec::new();
         loop {
-            if !self.until(&[end], self.keeps.then_some(&mut text))? {
+            if !self.until(&[end], self.keep_strings.then_some(&mut text))? {
                 return Err(cut());
             }
             self.next()?;
@@ -275,24 +275,24 @@ impl<R: Read> Scanner<R> {
                 self.next()?;
                 return self.charset.decode(text).map(Token::Text);
             }
-            text.extend(self.keeps.then_some(end));
+            text.extend(self.keep_strings.then_some(end));
         }
     }
 
     fn comment(&mut self) -> Result<()> {
         let mut text = Vec::new();
         self.line(&mut text)?;
-        self.note(&String::from_utf8_lossy(&text));
+        self.count_marker(&String::from_utf8_lossy(&text));
         Ok(())
     }
 
     /// Reads a block comment. MySQL tools put version-specific statements in these; only `SET
     /// NAMES` matters.
-    fn long_comment(&mut self) -> Result<()> {
+    fn block_comment(&mut self) -> Result<()> {
         let mut text = Vec::new();
         loop {
             if !self.until(b"*", Some(&mut text))? {
-                return Err(Problem::cut("within a comment"));
+                return Err(DumpError::truncated("within a comment"));
             }
             self.next()?;
             text.push(b'*');
@@ -313,8 +313,8 @@ impl<R: Read> Scanner<R> {
         Ok(())
     }
 
-    fn note(&mut self, comment: &str) {
-        const BEGUN: [&str; 4] = [
+    fn count_marker(&mut self, comment: &str) {
+        const START_MARKERS: [&str; 4] = [
             "PostgreSQL database dump",
             "PostgreSQL database cluster dump",
             "MySQL dump",
@@ -323,9 +323,9 @@ impl<R: Read> Scanner<R> {
         // Other tools mention the server in the same words, but write no completion marker.
         let title = comment.trim_start_matches(['-', ' ']);
         if comment.contains("dump complete") || comment.contains("Dump completed") {
-            self.comments.complete += 1;
-        } else if BEGUN.iter().any(|words| title.starts_with(words)) {
-            self.comments.begun += 1;
+            self.markers.complete += 1;
+        } else if START_MARKERS.iter().any(|words| title.starts_with(words)) {
+            self.markers.begun += 1;
         }
     }
 
@@ -334,14 +334,14 @@ impl<R: Read> Scanner<R> {
         let ends: &[u8] = if has_escapes { b"'\\" } else { b"'" };
         let mut text = Vec::new();
         loop {
-            let out = self.keeps.then_some(&mut text);
+            let out = self.keep_strings.then_some(&mut text);
             if !self.until_character(ends, out)? {
-                return Err(Problem::cut("within a text"));
+                return Err(DumpError::truncated("within a text"));
             }
             let byte = match self.next()? {
                 Some(b'\\') => {
                     let escaped = self.next()?;
-                    escape(escaped.ok_or_else(|| Problem::cut("within a text"))?)
+                    unescape(escaped.ok_or_else(|| DumpError::truncated("within a text"))?)
                 }
                 _ if self.peek()? == Some(b'\'') => {
                     self.next()?;
@@ -349,7 +349,7 @@ impl<R: Read> Scanner<R> {
                 }
                 _ => return self.charset.decode(text).map(Token::Text),
             };
-            if self.keeps {
+            if self.keep_strings {
                 text.push(byte);
             }
         }
@@ -359,7 +359,7 @@ impl<R: Read> Scanner<R> {
         let mut name = Vec::new();
         loop {
             if !self.until(&[quote], Some(&mut name))? {
-                return Err(Problem::cut("within a name"));
+                return Err(DumpError::truncated("within a name"));
             }
             self.next()?;
             if self.peek()? != Some(quote) {
@@ -371,9 +371,9 @@ impl<R: Read> Scanner<R> {
     }
 
     /// Skips a dollar-quoted function body of PostgreSQL, which ends with the same tag.
-    fn dollars(&mut self) -> Result<()> {
+    fn skip_dollar_quoted(&mut self) -> Result<()> {
         let mut tag = vec![b'$'];
-        while let Some(byte) = self.peek()?.filter(|byte| is_of_word(*byte)) {
+        while let Some(byte) = self.peek()?.filter(|byte| is_word_byte(*byte)) {
             tag.push(byte);
             self.next()?;
         }
@@ -385,7 +385,7 @@ impl<R: Read> Scanner<R> {
         let mut last = Vec::new();
         loop {
             let byte = self.next()?;
-            last.push(byte.ok_or_else(|| Problem::cut("within a function"))?);
+            last.push(byte.ok_or_else(|| DumpError::truncated("within a function"))?);
             if last.ends_with(&tag) {
                 return Ok(());
             }
@@ -398,7 +398,7 @@ impl<R: Read> Scanner<R> {
     fn word(&mut self, first: u8) -> Result<Token> {
         let mut word = vec![first];
         let is_script = self.dialect.is_script();
-        let continues = |byte: &u8| is_of_word(*byte) && !(is_script && *byte == b'+');
+        let continues = |byte: &u8| is_word_byte(*byte) && !(is_script && *byte == b'+');
         while let Some(byte) = self.peek()?.filter(continues) {
             word.push(byte);
             self.next()?;
@@ -413,12 +413,12 @@ fn lossy(bytes: Vec<u8>) -> String {
         .unwrap_or_else(|error| String::from_utf8_lossy(error.as_bytes()).into_owned())
 }
 
-fn is_of_word(byte: u8) -> bool {
+fn is_word_byte(byte: u8) -> bool {
     byte.is_ascii_alphanumeric() || matches!(byte, b'_' | b'.' | b'+' | b'-' | b'@' | 0x80..)
 }
 
 /// The byte that a backslash escape stands for.
-fn escape(letter: u8) -> u8 {
+fn unescape(letter: u8) -> u8 {
     match letter {
         b'0' => 0,
         b'n' => b'\n',

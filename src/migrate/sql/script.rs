@@ -5,7 +5,7 @@ use std::io::Read;
 
 use super::scanner::{TEXT_MAX, Token};
 use super::{Dialect, Dump, Sink};
-use crate::problem::{Problem, Result};
+use crate::problem::{DumpError, Result};
 use crate::row::Columns;
 
 /// How deeply function calls can be nested in a value.
@@ -51,7 +51,7 @@ impl<R: Read, S: Sink> Dump<'_, R, S> {
         };
         match defined.iter().find(is_missing) {
             None => Ok(()),
-            Some(column) => Err(Problem::new(format!(
+            Some(column) => Err(DumpError::new(format!(
                 "the script has no values for the column {table}.{column}: export it with a tool that writes CLOB and LONG columns"
             ))),
         }
@@ -60,7 +60,7 @@ impl<R: Read, S: Sink> Dump<'_, R, S> {
     /// Evaluates a comma-separated list whose opening parenthesis has been read.
     pub(super) fn expressions(&mut self, depth: usize) -> Result<Vec<Option<String>>> {
         if depth > MAX_DEPTH {
-            return Err(Problem::damaged("a value is nested too deeply"));
+            return Err(DumpError::damaged("a value is nested too deeply"));
         }
         let (mut values, mut value) = (Vec::new(), None::<String>);
         loop {
@@ -85,14 +85,14 @@ impl<R: Read, S: Sink> Dump<'_, R, S> {
                 Token::Word(name) if self.scanner.take_parenthesis()? => self.call(&name, depth)?,
                 Token::Word(number) => Some(number),
                 Token::Sign(_) | Token::Name(_) => {
-                    return Err(Problem::damaged(
+                    return Err(DumpError::damaged(
                         "a row contains something that is not a value",
                     ));
                 }
             };
             match (&mut value, term) {
                 (Some(text), Some(term)) if text.len() + term.len() > TEXT_MAX => {
-                    return Err(Problem::new("the dump has a text of more than 256 MiB"));
+                    return Err(DumpError::new("the dump has a text of more than 256 MiB"));
                 }
                 (Some(text), Some(term)) => text.push_str(&term),
                 (None, term) => value = term,
@@ -105,7 +105,7 @@ impl<R: Read, S: Sink> Dump<'_, R, S> {
     fn call(&mut self, name: &str, depth: usize) -> Result<Option<String>> {
         let argument = self.expressions(depth + 1)?.into_iter().next().flatten();
         let unsupported = || {
-            Problem::new(format!(
+            DumpError::new(format!(
                 "the script computes a value with {name}(), which cannot be evaluated: export plain values in Unicode"
             ))
         };
@@ -129,7 +129,7 @@ impl<R: Read, S: Sink> Dump<'_, R, S> {
             match self.token()? {
                 Token::Sign(b'(') => depth += 1,
                 Token::Sign(b')') => depth -= 1,
-                Token::Sign(b';') => return Err(Problem::damaged("a CAST is not closed")),
+                Token::Sign(b';') => return Err(DumpError::damaged("a CAST is not closed")),
                 _ => {}
             }
         }

@@ -88,7 +88,7 @@ fn values() -> impl Strategy<Value = Values> {
 
 proptest! {
     #[test]
-    fn a_table_is_read_alike_however_it_was_written(values in values()) {
+    fn all_dump_formats_yield_the_same_rows(values in values()) {
         let expected = values.iter().map(|(first, second)| {
             ("ofuser".to_owned(), vec![Some(first.clone()), second.clone()])
         });
@@ -104,7 +104,7 @@ proptest! {
     }
 
     #[test]
-    fn a_dump_that_is_cut_is_refused(values in values(), part in 0.3..0.99_f64) {
+    fn a_truncated_dump_is_rejected(values in values(), part in 0.3..0.99_f64) {
         for (dump, is_mysql) in [
             (as_copy(&values), false),
             (as_inserts(&values), false),
@@ -119,7 +119,7 @@ proptest! {
 
     /// For example, a message of the dump tool when stderr was redirected to the same file.
     #[test]
-    fn a_foreign_line_loses_no_row_unseen(
+    fn a_stray_line_never_drops_a_row_silently(
         names in proptest::collection::vec("[a-z]{1,5}", 1..5),
         foreign in prop::sample::select(vec!["pg_dump: dumping contents of table \"public.ofuser\"", "Connection closed", "\u{1b}[0m"]),
         place: prop::sample::Index,
@@ -146,7 +146,7 @@ proptest! {
 }
 
 #[test]
-fn a_tool_that_does_not_say_when_it_is_done_needs_no_last_line() {
+fn a_tool_without_a_completion_marker_needs_none() {
     let dump = "-- Adminer 4.8.1 MySQL 10.11.6-MariaDB dump\nCREATE TABLE t (a int);\n";
     assert!(rows(dump.as_bytes(), true).is_ok());
 }
@@ -168,7 +168,7 @@ fn messages_of_the_tool_between_statements_do_no_harm() {
 }
 
 #[test]
-fn rows_behind_a_statement_that_cannot_be_read_are_not_left_out() {
+fn rows_after_an_unreadable_statement_are_an_error() {
     let values = vec![("mira".to_owned(), None), ("tom".to_owned(), None)];
     for (dump, is_mysql) in [
         (as_copy(&values).replace("COPY ", "COPY\u{a0}"), false),
@@ -195,7 +195,7 @@ fn dumps_of_two_servers_are_refused() {
 }
 
 #[test]
-fn texts_come_in_the_encoding_of_the_dump() {
+fn strings_are_decoded_with_the_declared_encoding() {
     let begin = b"SET client_encoding = 'LATIN1';\nCREATE TABLE ofuser (a text);\n";
     for name in [&b"M\xfcller"[..], "Müller".as_bytes()] {
         let dump = [begin, &b"INSERT INTO ofuser VALUES ('"[..], name, b"');\n"].concat();
@@ -206,13 +206,13 @@ fn texts_come_in_the_encoding_of_the_dump() {
 }
 
 #[test]
-fn a_dump_of_mysql_with_question_marks_for_letters_is_known() {
+fn a_mysql_dump_with_a_lossy_charset_is_detected() {
     let narrow = |names: &str, table: &str, text: &[u8]| {
         let begin = format!(
             "/*!40101 SET NAMES {names} */;\nCREATE TABLE `ofUser` (`a` text) ENGINE=InnoDB DEFAULT CHARSET={table};\nINSERT INTO `ofUser` VALUES ('"
         );
         let dump = [begin.as_bytes(), text, b"');\n"].concat();
-        read(&dump[..], true, &mut Rows::default()).map(|told| told.narrow)
+        read(&dump[..], true, &mut Rows::default()).map(|info| info.lossy_charset)
     };
     let name = "Müller".as_bytes();
     for (names, table, expected) in [
@@ -231,7 +231,7 @@ fn a_dump_of_mysql_with_question_marks_for_letters_is_known() {
 }
 
 #[test]
-fn a_table_is_known_wherever_it_is_and_however_it_is_quoted() {
+fn a_table_is_recognized_with_any_schema_and_quoting() {
     for name in [
         "ofuser",
         "public.ofuser",
@@ -248,7 +248,7 @@ fn a_table_is_known_wherever_it_is_and_however_it_is_quoted() {
 }
 
 #[test]
-fn numbers_and_bytes_are_written_in_many_ways() {
+fn all_notations_of_numbers_and_bytes_are_parsed() {
     let dump = "CREATE TABLE t (a int, b int, c int, d text, e text, f text, g text);
         INSERT INTO t VALUES (-5, NULL::text, b'1', 0x4d69, x'4D69', 'a'::character varying, now());";
     let read = rows(dump.as_bytes(), false).map(|rows| rows.0);

@@ -6,7 +6,7 @@ use std::path::Path;
 use hearth_base::clock::Timestamp;
 use hearth_base::jid::{Domain, Jid, Localpart};
 use hearth_base::secrets::{Credential, ScramHash, Secret};
-use hearth_service::export::{JSON, PERSON};
+use hearth_service::export::{JSON_NS, PERSON_NS};
 use hearth_service::import::check;
 use hearth_service::import::line::{Account, Contact, Line, Roster, Seen};
 use hearth_service::pubsub::vcard4;
@@ -14,30 +14,30 @@ use hearth_service::rosters::NICKNAME_MAX;
 use hearth_state::rosters::Subscription;
 use hearth_xml::{Element, ns};
 
-use super::extensions::Own;
+use super::extensions::ServerExtensions;
 use super::nodes::{self, Nodes};
-use super::second_pass::{Second, To};
-use super::{Take, archived, offline, read, time};
-use crate::account_data::{self, Belongings, Documents};
-use crate::merge::{self, Tally};
-use crate::passwords::{self, Person, credential};
+use super::second_pass::{SecondPass, SecondPassOutput};
+use super::{ExportVisitor, archived, offline, parse_time, read};
+use crate::account_data::{self, AccountData, Documents};
+use crate::merge::{self, MessageDigest};
+use crate::passwords::{self, SourceAccount, credential};
 use crate::privacy::PrivacyLists;
-use crate::problem::{Problem, Result};
+use crate::problem::{DumpError, Result};
 use crate::report::{Passwords, Report};
-use crate::row::fitting;
-use crate::{Options, Part, Wrap};
+use crate::row::sanitized;
+use crate::{Options, Part, ReaderWrapper};
 
 const SCRAM: &str = "urn:xmpp:pie:0#scram";
 /// How many accounts have their SCRAM credentials derived in one batch.
-const TOGETHER: usize = 512;
+const HASH_BATCH_SIZE: usize = 512;
 
 #[derive(Default)]
 pub struct Accounts {
     options: Options,
     report: Report,
-    tally: Tally,
+    tally: MessageDigest,
     domain: Option<Domain>,
-    people: BTreeMap<Localpart, Person>,
+    users: BTreeMap<Localpart, SourceAccount>,
     /// Rosters by owner.
     rosters: BTreeMap<Localpart, Roster>,
     privacy_lists: PrivacyLists,
@@ -45,18 +45,18 @@ pub struct Accounts {
     nodes: Nodes,
     /// The users who have a vCard, and whether it exists only as vCard4.
     vcards: BTreeMap<Localpart, bool>,
-    own: Own,
+    extensions: ServerExtensions,
     /// The number of accounts whose password equals their username, as Openfire's export plugin
     /// writes them.
     suspicious: usize,
     /// Whether ungrouped contacts have an empty group, which identifies Openfire's export plugin.
-    is_of_plugin: bool,
+    is_from_openfire_plugin: bool,
     /// See [`offline::export_time`].
     exported: Timestamp,
 }
 
 impl Accounts {
-    pub fn read(path: &Path, options: Options, wrap: Wrap) -> Result<Self> {
+    pub fn read(path: &Path, options: Options, wrap: ReaderWrapper) -> Result<Self> {
         let mut accounts = Self {
             options,
             exported: offline::export_time(path)?,
@@ -65,15 +65,15 @@ impl Accounts {
         read(path, wrap, &mut accounts)?;
         let domain = accounts.domain.clone();
         let domain =
-            domain.ok_or_else(|| Problem::new(format!("{} has no accounts", path.display())))?;
-        if accounts.suspicious > 0 && accounts.is_of_plugin {
-            return Err(Problem::new(format!(
+            domain.ok_or_else(|| DumpError::new(format!("{} has no accounts", path.display())))?;
+        if accounts.suspicious > 0 && accounts.is_from_openfire_plugin {
+            return Err(DumpError::new(format!(
                 "{}: {} accounts have their own name as password. The plugin userImportExport of Openfire writes that where it cannot read the password: make a dump of the database instead",
                 path.display(),
                 accounts.suspicious
             )));
         }
-        accounts.settle(&domain);
+        accounts.finish(&domain);
         Ok(accounts)
     }
 
@@ -81,37 +81,38 @@ impl Accounts {
         self.report.clone()
     }
 
-    pub fn tally(&self) -> Tally {
+    pub fn tally(&self) -> MessageDigest {
         self.tally.clone()
     }
 
-    fn settle(&mut self, domain: &Domain) {
+    fn finish(&mut self, domain: &Domain) {
         self.report.server = "Accounts in XEP-0227".into();
         self.report.domain = domain.to_string();
-        self.report.heed(self.options.parts.has(Part::Contacts));
+        self.report
+            .set_recording(self.options.parts.has(Part::Contacts));
         self.check_rosters();
         let has_users = self.options.parts.has(Part::Users);
-        self.report.heed(has_users);
-        if self.people.is_empty() {
+        self.report.set_recording(has_users);
+        if self.users.is_empty() {
             self.report
-                .decide("accounts", "there is none in these files");
+                .require_decision("accounts", "there is none in these files");
         }
-        for (name, person) in &self.people {
-            let credentials = &person.account.credentials;
-            let has_best = credentials
+        for (name, user_mut) in &self.users {
+            let credentials = &user_mut.account.credentials;
+            let has_sha256 = credentials
                 .iter()
                 .any(|one| one.hash() == ScramHash::Sha256);
             let passwords = &mut self.report.passwords;
-            match (&person.password, credentials.is_empty()) {
+            match (&user_mut.password, credentials.is_empty()) {
                 (Some(_), _) => passwords.readable += 1,
                 (None, true) => passwords.none.push(name.to_string()),
                 (None, false) => {
-                    passwords.keys += 1;
-                    passwords.weak += u64::from(!has_best);
+                    passwords.hashed_only += 1;
+                    passwords.weak += u64::from(!has_sha256);
                 }
             }
         }
-        self.report.count("accounts", self.people.len() as u64);
+        self.report.count("accounts", self.users.len() as u64);
         self.report.count("vCards", self.vcards.len() as u64);
         self.privacy_lists.count(&mut self.report);
         self.report
@@ -131,20 +132,20 @@ impl Accounts {
                     report.count("requests of contacts", list.requests.len() as u64);
                     !(list.contacts.is_empty() && list.requests.is_empty())
                 }
-                Err(why) => {
-                    report.lose(
+                Err(reason) => {
+                    report.record_loss(
                         name.to_string(),
-                        format!("the roster cannot be imported: {why}"),
+                        format!("the roster cannot be imported: {reason}"),
                     );
                     false
                 }
             });
     }
 
-    pub fn give(
+    pub fn emit(
         self,
         path: &Path,
-        wrap: Wrap,
+        wrap: ReaderWrapper,
         take: &mut dyn FnMut(Line) -> Result<()>,
     ) -> Result<()> {
         let parts = self.options.parts.clone();
@@ -152,57 +153,71 @@ impl Accounts {
             true => take(line),
             false => Ok(()),
         };
-        self.own.services.into_iter().try_for_each(&mut take)?;
-        let is_admin = |person: &Person| person.account.username == "admin";
-        let (admin, people): (Vec<_>, Vec<_>) = self.people.into_values().partition(is_admin);
-        let mut people = people.into_iter().peekable();
-        while people.peek().is_some() {
-            let some = people.by_ref().take(TOGETHER).collect();
-            for account in passwords::strengthen(some, 0) {
+        self.extensions
+            .services
+            .into_iter()
+            .try_for_each(&mut take)?;
+        let is_admin = |user_mut: &SourceAccount| user_mut.account.username == "admin";
+        let (admin, users): (Vec<_>, Vec<_>) = self.users.into_values().partition(is_admin);
+        let mut users = users.into_iter().peekable();
+        while users.peek().is_some() {
+            let some = users.by_ref().take(HASH_BATCH_SIZE).collect();
+            for account in passwords::upgrade_credentials(some, 0) {
                 take(Line::User(account))?;
             }
         }
         self.privacy_lists.into_lines().try_for_each(&mut take)?;
         self.seen.into_iter().try_for_each(&mut take)?;
-        let (places, nodes) = self.nodes.into_places();
-        let mut belongings = Belongings::new(nodes);
-        let (mut of_rooms, mut kept) = (Documents::new(), merge::Messages::new());
+        let (node_indexes, nodes) = self.nodes.into_indexed();
+        let mut belongings = AccountData::new(nodes);
+        let (mut of_rooms, mut kept) = (Documents::new(), merge::MessageSpool::new());
         if let Some(domain) = &self.domain {
-            let to = To {
+            let to = SecondPassOutput {
                 belongings: &mut belongings,
                 of_rooms: &mut of_rooms,
                 kept: &mut kept,
             };
-            let mut second =
-                Second::new(domain, &parts, (&places, &self.vcards), self.exported, to);
+            let mut second = SecondPass::new(
+                domain,
+                &parts,
+                (&node_indexes, &self.vcards),
+                self.exported,
+                to,
+            );
             read(path, wrap, &mut second)?;
         }
-        belongings.give(&mut take)?;
+        belongings.emit(&mut take)?;
         for roster in self.rosters.into_values() {
             take(Line::Roster(roster))?;
         }
-        self.own.places.into_iter().try_for_each(&mut take)?;
-        account_data::give(of_rooms, &mut take)?;
-        merge::give(kept, &mut take)?;
-        self.own.properties.into_iter().try_for_each(&mut take)?;
-        passwords::strengthen(admin, 0)
+        self.extensions
+            .groups_and_rooms
+            .into_iter()
+            .try_for_each(&mut take)?;
+        account_data::emit(of_rooms, &mut take)?;
+        merge::emit(kept, &mut take)?;
+        self.extensions
+            .properties
+            .into_iter()
+            .try_for_each(&mut take)?;
+        passwords::upgrade_credentials(admin, 0)
             .into_iter()
             .map(Line::User)
             .try_for_each(take)
     }
 
-    fn person(&mut self, owner: &str) -> Option<&mut Person> {
-        self.people.get_mut(&Localpart::parse(owner).ok()?)
+    fn user_mut(&mut self, owner: &str) -> Option<&mut SourceAccount> {
+        self.users.get_mut(&Localpart::parse(owner).ok()?)
     }
 
-    fn keys(&mut self, owner: &str, element: &Element) {
+    fn add_credential(&mut self, owner: &str, element: &Element) {
         let text = |name| {
             element
                 .child(name, SCRAM)
                 .map(|child| child.text().into_owned())
         };
         let rounds = text("iter-count").and_then(|text| text.trim().parse().ok());
-        let keys = || {
+        let add_credential = || {
             credential(
                 &text("salt")?,
                 rounds?,
@@ -210,25 +225,25 @@ impl Accounts {
                 &text("server-key")?,
             )
         };
-        if let (Some(keys), Some(person)) = (keys(), self.person(owner)) {
-            let credentials = &mut person.account.credentials;
-            credentials.retain(|other| other.hash() != keys.hash());
-            credentials.push(keys);
+        if let (Some(add_credential), Some(user_mut)) = (add_credential(), self.user_mut(owner)) {
+            let credentials = &mut user_mut.account.credentials;
+            credentials.retain(|other| other.hash() != add_credential.hash());
+            credentials.push(add_credential);
             credentials.sort_by_key(Credential::hash);
         }
     }
 
     /// Reads the account details that Hearth's own export adds.
-    fn about(&mut self, owner: &str, element: &Element) {
-        let Some(Person { account, .. }) = self.person(owner) else {
+    fn add_account_details(&mut self, owner: &str, element: &Element) {
+        let Some(SourceAccount { account, .. }) = self.user_mut(owner) else {
             return;
         };
         let text = |name| {
             element
-                .child(name, PERSON)
+                .child(name, PERSON_NS)
                 .map(|text| text.text().into_owned())
         };
-        let stamp = |name| element.attr(name).and_then(time);
+        let stamp = |name| element.attr(name).and_then(parse_time);
         account.name = text("name");
         account.email = text("email");
         account.created = stamp("created");
@@ -264,9 +279,9 @@ impl Accounts {
         }
         for item in element.children().filter(|child| child.name() == "item") {
             let groups = item.children().filter(|child| child.name() == "group");
-            let groups = groups.map(|group| fitting(&group.text(), NICKNAME_MAX));
+            let groups = groups.map(|group| sanitized(&group.text(), NICKNAME_MAX));
             let groups: Vec<String> = groups.collect();
-            self.is_of_plugin |= groups.iter().any(String::is_empty);
+            self.is_from_openfire_plugin |= groups.iter().any(String::is_empty);
             let subscription = match item.attr("subscription") {
                 Some("to") => Subscription::To,
                 Some("from") => Subscription::From,
@@ -276,14 +291,14 @@ impl Accounts {
             };
             let jid = item.attr("jid").unwrap_or_default().to_owned();
             if Jid::parse(&jid).is_err() {
-                let why = "no address, so the contact is left out";
-                self.report.lose(format!("{jid} of {owner}"), why);
+                let reason = "no address, so the contact is left out";
+                self.report.record_loss(format!("{jid} of {owner}"), reason);
                 continue;
             }
             roster.contacts.retain(|contact| contact.jid != jid);
             roster.contacts.push(Contact {
                 jid,
-                nickname: item.attr("name").map(|name| fitting(name, NICKNAME_MAX)),
+                nickname: item.attr("name").map(|name| sanitized(name, NICKNAME_MAX)),
                 groups: groups
                     .into_iter()
                     .filter(|group| !group.is_empty())
@@ -303,8 +318,8 @@ impl Accounts {
         kind: &'static str,
     ) {
         if at.is_none() {
-            let why = "messages that are damaged, or have no time";
-            self.report.lose(owner, why);
+            let reason = "messages that are damaged, or have no time";
+            self.report.record_loss(owner, reason);
             return;
         }
         self.tally.add(at, [owner, &element.to_string()]);
@@ -330,15 +345,15 @@ fn ejabberd_credential(text: &str) -> Option<Credential> {
     credential(salt, iterations.trim().parse().ok()?, stored, server)
 }
 
-impl Take for Accounts {
+impl ExportVisitor for Accounts {
     fn host(&mut self, name: &str) -> Result<()> {
         let domain = Domain::parse(name)
-            .map_err(|_| Problem::new(format!("{name} is not a valid domain")))?;
+            .map_err(|_| DumpError::new(format!("{name} is not a valid domain")))?;
         let first = self.domain.get_or_insert_with(|| domain.clone());
         if *first == domain {
             return Ok(());
         }
-        Err(Problem::new(format!(
+        Err(DumpError::new(format!(
             "the accounts are of several domains, such as {first} and {domain}: a cluster serves one, so import each into its own"
         )))
     }
@@ -357,8 +372,8 @@ impl Take for Accounts {
         };
         let (name, _) = match check::account(account.clone(), Timestamp(0)) {
             Ok(checked) => checked,
-            Err(why) => {
-                self.report.lose(name, why.to_string());
+            Err(reason) => {
+                self.report.record_loss(name, reason.to_string());
                 return Ok(());
             }
         };
@@ -368,23 +383,25 @@ impl Take for Accounts {
         let scram = password.and_then(|password| password.strip_prefix("scram:"));
         let password = password.filter(|_| scram.is_none());
         self.suspicious += usize::from(password == Some(&*account.username));
-        let person = self.people.entry(name).or_insert(Person {
+        let user_mut = self.users.entry(name).or_insert(SourceAccount {
             account,
             password: None,
         });
-        person.password = password.map(Secret::new).or_else(|| person.password.take());
-        if let Some(keys) = scram.and_then(ejabberd_credential) {
-            person.account.credentials = vec![keys];
+        user_mut.password = password
+            .map(Secret::new)
+            .or_else(|| user_mut.password.take());
+        if let Some(add_credential) = scram.and_then(ejabberd_credential) {
+            user_mut.account.credentials = vec![add_credential];
         }
         Ok(())
     }
 
-    fn part(&mut self, owner: &str, place: &Element, part: Element) -> Result<()> {
+    fn part(&mut self, owner: &str, parent: &Element, part: Element) -> Result<()> {
         // The other elements check for themselves whether their part is selected.
-        let is_of_user = matches!(place.name(), "user" | "items" | "pubsub");
+        let is_of_user = matches!(parent.name(), "user" | "items" | "pubsub");
         let is_wanted = !is_of_user || self.options.parts.has(Part::Users);
-        self.report.heed(is_wanted);
-        match (place.name(), part.name(), part.namespace()) {
+        self.report.set_recording(is_wanted);
+        match (parent.name(), part.name(), part.namespace()) {
             ("archive", ..) if self.options.parts.has(Part::History) => {
                 let at = archived(&part).map(|(_, at)| at);
                 self.message(owner, &part, at, "messages of the past, some of them twice");
@@ -392,34 +409,34 @@ impl Take for Accounts {
             ("offline-messages", ..) if self.options.parts.has(Part::Messages) => {
                 let (sent, is_message) = (offline::sent(&part), part.is("message", ns::CLIENT));
                 if is_message && sent.is_none() {
-                    let why = "the time of offline messages without <delay>: they are imported with the modification time of the export";
-                    self.report.lose(owner, why);
+                    let reason = "the time of offline messages without <delay>: they are imported with the modification time of the export";
+                    self.report.record_loss(owner, reason);
                 }
                 let at = is_message.then_some(sent.unwrap_or(self.exported));
                 self.message(owner, &part, at, "messages that wait");
             }
             // The nodes of a user without an account are not imported.
-            ("items", ..) | (_, "pubsub", _) if self.person(owner).is_none() => {}
+            ("items", ..) | (_, "pubsub", _) if self.user_mut(owner).is_none() => {}
             ("items", "item", ns::PUBSUB) => {
-                let node = place.attr("node").unwrap_or_default();
-                if let Err(why) = check::payload(&nodes::item(&part).payload) {
+                let node = parent.attr("node").unwrap_or_default();
+                if let Err(reason) = check::payload(&nodes::item(&part).payload) {
                     self.report
-                        .lose(format!("{node} of {owner}"), why.to_string());
+                        .record_loss(format!("{node} of {owner}"), reason.to_string());
                 }
-                self.nodes.find(owner, node);
+                self.nodes.get_or_create(owner, node);
                 if let (vcard4::NODE, Ok(name)) = (node, Localpart::parse(owner)) {
                     self.vcards.entry(name).or_insert(true);
                 }
             }
-            ("server", "json", JSON) => {
+            ("server", "json", JSON_NS) => {
                 if let Some(domain) = &self.domain {
                     let into = (&mut self.report, &mut self.tally);
-                    self.own.note(&part, domain, &self.options, into);
+                    self.extensions.add(&part, domain, &self.options, into);
                 }
             }
             ("user", name, namespace) => match (name, namespace) {
-                ("scram-credentials", SCRAM) => self.keys(owner, &part),
-                ("person", PERSON) => self.about(owner, &part),
+                ("scram-credentials", SCRAM) => self.add_credential(owner, &part),
+                ("person", PERSON_NS) => self.add_account_details(owner, &part),
                 ("query", ns::ROSTER) | ("presence", _) => self.roster(owner, &part),
                 ("query", ns::PRIVACY) => self.privacy(owner, &part),
                 ("vCard", ns::VCARD) => {

@@ -6,16 +6,16 @@ use hearth_service::import::line::Line;
 use hearth_xml::Element;
 
 use crate::Options;
-use crate::merge::Tally;
-use crate::openfire::ACCESS;
+use crate::merge::MessageDigest;
+use crate::openfire::API_ACCESS_PROPERTIES;
 use crate::report::Report;
 
 /// The records that are small enough to keep in memory.
 #[derive(Default)]
-pub struct Own {
+pub struct ServerExtensions {
     pub services: Vec<Line>,
     /// Groups and rooms, which must be imported after the accounts.
-    pub places: Vec<Line>,
+    pub groups_and_rooms: Vec<Line>,
     pub properties: Vec<Line>,
 }
 
@@ -24,17 +24,17 @@ pub fn line(element: &Element) -> Option<Line> {
     serde_json::from_str(&element.text()).ok()
 }
 
-impl Own {
-    pub fn note(
+impl ServerExtensions {
+    pub fn add(
         &mut self,
         element: &Element,
         domain: &Domain,
         options: &Options,
-        (report, tally): (&mut Report, &mut Tally),
+        (report, tally): (&mut Report, &mut MessageDigest),
     ) {
         let Some(mut line) = line(element) else {
-            let why = "records of a newer release, which this one cannot read";
-            report.lose("some", why);
+            let reason = "records of a newer release, which this one cannot read";
+            report.record_loss("some", reason);
             return;
         };
         if !options.parts.has_line(&line) {
@@ -48,24 +48,24 @@ impl Own {
             Line::Message(message) => check::message(message.clone(), domain).map(drop),
             _ => Ok(()),
         };
-        if let Err(why) = checked {
-            report.lose(line.kind(), why.to_string());
+        if let Err(reason) = checked {
+            report.record_loss(line.kind(), reason.to_string());
             return;
         }
         match &mut line {
             Line::Service(_) => self.services.push(line),
             Line::Group(_) => {
                 report.count("groups", 1);
-                self.places.push(line);
+                self.groups_and_rooms.push(line);
             }
             Line::Room(_) => {
                 report.count("rooms", 1);
-                self.places.push(line);
+                self.groups_and_rooms.push(line);
             }
             Line::RoomVcard(_) => report.count("vCards of rooms", 1),
-            Line::Retired(_) => self.places.push(line),
+            Line::Retired(_) => self.groups_and_rooms.push(line),
             Line::Property(property) => {
-                let is_access = ACCESS.contains(&property.key.as_str());
+                let is_access = API_ACCESS_PROPERTIES.contains(&property.key.as_str());
                 if is_access && !options.api_access {
                     return;
                 }

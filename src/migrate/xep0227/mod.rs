@@ -18,18 +18,18 @@ use std::path::{Component, Path, PathBuf};
 pub use accounts::Accounts;
 use chrono::DateTime;
 use hearth_base::clock::Timestamp;
-use hearth_service::export::SERVER;
-use hearth_xml::{Element, Piece, Pieces, ns};
+use hearth_service::export::SERVER_NS;
+use hearth_xml::{Element, XmlChunk, XmlChunkReader, ns};
 
-use super::Wrap;
+use super::ReaderWrapper;
 use super::input::Input;
-use super::problem::{Problem, Result};
+use super::problem::{DumpError, Result};
 
 const PIE: &str = "urn:xmpp:pie:0";
 const INCLUDE: &str = "http://www.w3.org/2001/XInclude";
 
 /// The maximum number of files in one export.
-const FILES_MAX: usize = 1_000_000;
+const MAX_FILES: usize = 1_000_000;
 
 /// The XML files in an export directory.
 pub fn files(folder: &Path) -> Result<Vec<PathBuf>> {
@@ -39,8 +39,8 @@ pub fn files(folder: &Path) -> Result<Vec<PathBuf>> {
         if path.extension().is_some_and(|extension| extension == "xml") {
             files.push(path);
         }
-        if files.len() > FILES_MAX {
-            return Err(Problem::new(format!(
+        if files.len() > MAX_FILES {
+            return Err(DumpError::new(format!(
                 "{} has too many files",
                 folder.display()
             )));
@@ -57,53 +57,53 @@ fn is_large(element: &Element, _: usize) -> bool {
             element.namespace().starts_with(PIE)
         }
         "pubsub" | "items" => element.namespace() == ns::PUBSUB,
-        "server" => element.namespace() == SERVER,
+        "server" => element.namespace() == SERVER_NS,
         _ => false,
     }
 }
 
 /// Receives the hosts, users and data elements of an export.
-trait Take {
+trait ExportVisitor {
     fn host(&mut self, name: &str) -> Result<()>;
     fn user(&mut self, user: &Element) -> Result<()>;
     /// `parent` is the start tag of the enclosing element.
-    fn part(&mut self, owner: &str, place: &Element, part: Element) -> Result<()>;
+    fn part(&mut self, owner: &str, parent: &Element, part: Element) -> Result<()>;
 }
 
-fn read(path: &Path, wrap: Wrap, take: &mut impl Take) -> Result<()> {
-    let mut waiting = match path.is_dir() {
+fn read(path: &Path, wrap: ReaderWrapper, visitor: &mut impl ExportVisitor) -> Result<()> {
+    let mut pending = match path.is_dir() {
         true => files(path)?,
         false => vec![path.to_owned()],
     };
-    waiting.reverse();
+    pending.reverse();
     let mut known = HashSet::new();
-    while let Some(file) = waiting.pop() {
+    while let Some(file) = pending.pop() {
         if !known.insert(file.clone()) {
             continue;
         }
         let named =
-            |error: &dyn std::fmt::Display| Problem::new(format!("{}: {error}", file.display()));
+            |error: &dyn std::fmt::Display| DumpError::new(format!("{}: {error}", file.display()));
         let opened = File::open(&file).map_err(|error| named(&error))?;
         let input = Input::new(wrap(opened)).map_err(|error| named(&error))?;
-        let included = read_file(input, take).map_err(|error| match error {
-            Problem::File(error) if error.kind() == std::io::ErrorKind::UnexpectedEof => {
-                named(&Problem::cut("before its last line"))
+        let included = read_file(input, visitor).map_err(|error| match error {
+            DumpError::File(error) if error.kind() == std::io::ErrorKind::UnexpectedEof => {
+                named(&DumpError::truncated("before its last line"))
             }
-            Problem::File(error) => named(&format!("is not a valid XEP-0227 file: {error}")),
+            DumpError::File(error) => named(&format!("is not a valid XEP-0227 file: {error}")),
             other => other,
         })?;
         for name in included {
-            let is_near = Path::new(&name)
+            let is_below = Path::new(&name)
                 .components()
                 .all(|part| matches!(part, Component::Normal(_)));
-            if !is_near {
+            if !is_below {
                 return Err(named(&format!(
                     "includes {name}, which is in another folder"
                 )));
             }
-            waiting.push(file.with_file_name(name));
+            pending.push(file.with_file_name(name));
         }
-        if known.len() + waiting.len() > FILES_MAX {
+        if known.len() + pending.len() > MAX_FILES {
             return Err(named(&"includes too many files"));
         }
     }
@@ -111,27 +111,28 @@ fn read(path: &Path, wrap: Wrap, take: &mut impl Take) -> Result<()> {
 }
 
 /// Reads a file, and returns the names of the files that it includes.
-fn read_file(input: impl Read, take: &mut impl Take) -> Result<Vec<String>> {
-    let mut pieces = Pieces::new(input, is_large);
-    let (mut places, mut owner, mut included) = (Vec::<Element>::new(), String::new(), Vec::new());
+fn read_file(input: impl Read, visitor: &mut impl ExportVisitor) -> Result<Vec<String>> {
+    let mut pieces = XmlChunkReader::new(input, is_large);
+    let (mut ancestors, mut owner, mut included) =
+        (Vec::<Element>::new(), String::new(), Vec::new());
     while let Some(piece) = pieces.read()? {
         match piece {
-            Piece::Begin(element) => {
+            XmlChunk::Begin(element) => {
                 if element.name() == "host" {
-                    take.host(element.attr("jid").unwrap_or_default())?;
+                    visitor.host(element.attr("jid").unwrap_or_default())?;
                 } else if element.name() == "user" {
                     owner = element.attr("name").unwrap_or_default().to_owned();
-                    take.user(&element)?;
+                    visitor.user(&element)?;
                 }
-                places.push(element);
+                ancestors.push(element);
             }
-            Piece::End => drop(places.pop()),
-            Piece::Element(element) if element.is("include", INCLUDE) => {
+            XmlChunk::End => drop(ancestors.pop()),
+            XmlChunk::Element(element) if element.is("include", INCLUDE) => {
                 included.extend(element.attr("href").map(str::to_owned));
             }
-            Piece::Element(element) => {
-                if let Some(place) = places.last() {
-                    take.part(&owner, place, element)?;
+            XmlChunk::Element(element) => {
+                if let Some(parent) = ancestors.last() {
+                    visitor.part(&owner, parent, element)?;
                 }
             }
         }
@@ -143,15 +144,15 @@ fn read_file(input: impl Read, take: &mut impl Take) -> Result<Vec<String>> {
 fn archived(element: &Element) -> Option<(&Element, Timestamp)> {
     let forwarded = element.child("forwarded", ns::FORWARD)?;
     let message = forwarded.child("message", ns::CLIENT)?;
-    Some((message, stamp(forwarded)?))
+    Some((message, delay_stamp(forwarded)?))
 }
 
 /// The time in the `<delay>` child of a message or of its `<forwarded>` wrapper.
-fn stamp(around: &Element) -> Option<Timestamp> {
-    time(around.child("delay", ns::DELAY)?.attr("stamp")?)
+fn delay_stamp(element: &Element) -> Option<Timestamp> {
+    parse_time(element.child("delay", ns::DELAY)?.attr("stamp")?)
 }
 
-fn time(stamp: &str) -> Option<Timestamp> {
+fn parse_time(stamp: &str) -> Option<Timestamp> {
     let at = DateTime::parse_from_rfc3339(stamp).ok()?;
     Some(Timestamp(at.timestamp_millis()))
 }

@@ -4,26 +4,26 @@
 use std::collections::BTreeMap;
 
 use hearth_base::jid::{BareJid, Localpart};
-use hearth_service::export::SERVER;
+use hearth_service::export::SERVER_NS;
 use hearth_service::import::check;
 use hearth_service::import::line::{Item, Node};
-use hearth_service::pubsub::config_form::readable;
-use hearth_service::pubsub::names::{AFFILIATIONS, SUBSCRIPTIONS, named};
+use hearth_service::pubsub::config_form::parse_lenient;
+use hearth_service::pubsub::names::{AFFILIATIONS, SUBSCRIPTIONS, from_name};
 use hearth_xml::forms::Submitted;
 use hearth_xml::{Element, ns};
 
-use super::time;
+use super::parse_time;
 
 /// All nodes without their items, by owner and name.
 #[derive(Default)]
 pub struct Nodes(BTreeMap<(Localpart, String), Node>);
 
 /// The index of each node, by owner and name.
-pub type Places = BTreeMap<(Localpart, String), u64>;
+pub type NodeIndexes = BTreeMap<(Localpart, String), u64>;
 
 impl Nodes {
     /// A user's node, which is created on first mention.
-    pub fn find(&mut self, owner: &str, name: &str) -> Option<&mut Node> {
+    pub fn get_or_create(&mut self, owner: &str, name: &str) -> Option<&mut Node> {
         let owner = Localpart::parse(owner).ok()?;
         // The legacy bookmark list is not a node in Hearth.
         if !check::is_node_name(name) || name == ns::BOOKMARK_LIST {
@@ -41,24 +41,24 @@ impl Nodes {
     pub fn configure(&mut self, owner: &str, all: &Element) {
         for part in all.children() {
             let name = part.attr("node").unwrap_or_default();
-            let Some(node) = self.find(owner, name) else {
+            let Some(node) = self.get_or_create(owner, name) else {
                 continue;
             };
-            let people = part.children().filter_map(|one| {
+            let entries = part.children().filter_map(|one| {
                 let jid = one.attr("jid").filter(|jid| BareJid::parse(jid).is_ok())?;
                 Some((jid.to_owned(), one.attr(one.name())?))
             });
             match (part.name(), Submitted::within(part)) {
-                ("configure", Some(form)) => node.settings = readable(form),
+                ("configure", Some(form)) => node.settings = parse_lenient(form),
                 ("affiliations", _) => {
-                    let known = people.filter_map(|(jid, what)| {
-                        Some((jid, named(&AFFILIATIONS, what).flatten()?))
+                    let known = entries.filter_map(|(jid, what)| {
+                        Some((jid, from_name(&AFFILIATIONS, what).flatten()?))
                     });
                     node.affiliations = known.collect();
                 }
                 ("subscriptions", _) => {
-                    let known = people.filter_map(|(jid, how)| {
-                        Some((jid, named(&SUBSCRIPTIONS, how).flatten()?))
+                    let known = entries.filter_map(|(jid, how)| {
+                        Some((jid, from_name(&SUBSCRIPTIONS, how).flatten()?))
                     });
                     node.subscriptions = known.collect();
                 }
@@ -72,7 +72,7 @@ impl Nodes {
     }
 
     /// The nodes in index order, with the map of their indexes.
-    pub fn into_places(self) -> (Places, Vec<Node>) {
+    pub fn into_indexed(self) -> (NodeIndexes, Vec<Node>) {
         let (keys, nodes): (Vec<_>, Vec<_>) = self.0.into_iter().unzip();
         (keys.into_iter().zip(0..).collect(), nodes)
     }
@@ -85,7 +85,7 @@ pub fn item(element: &Element) -> Item {
     Item {
         id: element.attr("id").unwrap_or_default().to_owned(),
         payload: payload.unwrap_or_default(),
-        at: element.attr_in(SERVER, "at").and_then(time),
+        at: element.attr_in(SERVER_NS, "at").and_then(parse_time),
         publisher: publisher
             .filter(|jid| BareJid::parse(jid).is_ok())
             .map(str::to_owned),

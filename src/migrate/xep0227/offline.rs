@@ -9,11 +9,11 @@ use chrono::NaiveDateTime;
 use hearth_base::clock::Timestamp;
 use hearth_xml::Element;
 
-use super::stamp;
+use super::delay_stamp;
 
 /// When the message was sent, according to XEP-0203 or its predecessor XEP-0091.
 pub fn sent(message: &Element) -> Option<Timestamp> {
-    stamp(message).or_else(|| {
+    delay_stamp(message).or_else(|| {
         let legacy = message.child("x", "jabber:x:delay")?.attr("stamp")?;
         let at = NaiveDateTime::parse_from_str(legacy, "%Y%m%dT%H:%M:%S").ok()?;
         Some(Timestamp(at.and_utc().timestamp_millis()))

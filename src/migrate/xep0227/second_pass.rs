@@ -4,56 +4,56 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use hearth_base::clock::Timestamp;
 use hearth_base::jid::{Domain, Localpart};
-use hearth_service::export::JSON;
+use hearth_service::export::JSON_NS;
 use hearth_service::import::check;
 use hearth_service::import::line::{Document, Line, Message};
 use hearth_service::pubsub::vcard4;
 use hearth_xml::{Element, ns};
 
-use super::nodes::{self, Places};
-use super::{Take, archived, extensions, offline};
-use crate::account_data::{Belongings, Documents};
-use crate::merge::{self, Kept};
+use super::nodes::{self, NodeIndexes};
+use super::{ExportVisitor, archived, extensions, offline};
+use crate::account_data::{AccountData, Documents};
+use crate::merge::{self, SpooledMessage};
 use crate::problem::Result;
 use crate::{Part, Parts};
 
-pub struct Second<'t> {
+pub struct SecondPass<'t> {
     domain: &'t Domain,
     parts: &'t Parts,
-    places: &'t Places,
+    node_indexes: &'t NodeIndexes,
     /// The users who have a vCard, and whether it exists only as vCard4.
     vcards: &'t BTreeMap<Localpart, bool>,
     /// Elements already seen, because some exports repeat them.
-    known: BTreeSet<String>,
+    seen: BTreeSet<String>,
     /// The time for offline messages that have none.
     exported: Timestamp,
     /// The number of undated messages so far, which keeps them in order.
     undated: i64,
-    to: To<'t>,
+    to: SecondPassOutput<'t>,
 }
 
 /// Where data is buffered until its turn in the import.
-pub struct To<'t> {
-    pub belongings: &'t mut Belongings,
+pub struct SecondPassOutput<'t> {
+    pub belongings: &'t mut AccountData,
     /// Data that must be imported after its room.
     pub of_rooms: &'t mut Documents,
-    pub kept: &'t mut merge::Messages,
+    pub kept: &'t mut merge::MessageSpool,
 }
 
-impl<'t> Second<'t> {
+impl<'t> SecondPass<'t> {
     pub fn new(
         domain: &'t Domain,
         parts: &'t Parts,
-        (places, vcards): (&'t Places, &'t BTreeMap<Localpart, bool>),
+        (node_indexes, vcards): (&'t NodeIndexes, &'t BTreeMap<Localpart, bool>),
         exported: Timestamp,
-        to: To<'t>,
+        to: SecondPassOutput<'t>,
     ) -> Self {
         Self {
             domain,
             parts,
-            places,
+            node_indexes,
             vcards,
-            known: BTreeSet::new(),
+            seen: BTreeSet::new(),
             exported,
             undated: 0,
             to,
@@ -90,7 +90,7 @@ impl<'t> Second<'t> {
         let body = stanza.child("body", ns::CLIENT).map(|body| body.text());
         let id = stanza.attr("id").unwrap_or_default();
         let at = message.at.0;
-        let kept = Kept::new(message, &[&body.unwrap_or_default(), id], is_copied);
+        let kept = SpooledMessage::new(message, &[&body.unwrap_or_default(), id], is_copied);
         Ok(self.to.kept.push((at, self.undated), &kept)?)
     }
 
@@ -101,7 +101,7 @@ impl<'t> Second<'t> {
         line: fn(Document) -> Line,
     ) -> Result<()> {
         let key = format!("{} {}", element.namespace(), element.name());
-        if !self.known.insert(key) {
+        if !self.seen.insert(key) {
             return Ok(());
         }
         self.to.belongings.document(&line(Document {
@@ -123,17 +123,17 @@ impl<'t> Second<'t> {
             let vcard = element.children().next().and_then(vcard4::to_legacy);
             vcard.map_or(Ok(()), |vcard| self.document(owner, &vcard, Line::Vcard))?;
         }
-        let place = self.places.get(&(name, node.to_owned()));
-        let is_good = check::is_node_name(&item.id) && check::payload(&item.payload).is_ok();
-        match place.filter(|_| is_good) {
-            Some(place) => self.to.belongings.item(*place, &item),
+        let index = self.node_indexes.get(&(name, node.to_owned()));
+        let is_valid = check::is_node_name(&item.id) && check::payload(&item.payload).is_ok();
+        match index.filter(|_| is_valid) {
+            Some(index) => self.to.belongings.item(*index, &item),
             None => Ok(()),
         }
     }
 
     /// Handles a room message or a node of the PubSub service. The first pass has kept everything
     /// else.
-    fn own(&mut self, element: &Element) -> Result<()> {
+    fn extension(&mut self, element: &Element) -> Result<()> {
         match extensions::line(element) {
             Some(Line::Message(message)) if self.parts.has(Part::History) => {
                 let inside = format!("<x xmlns='{}'>{}</x>", ns::CLIENT, message.stanza);
@@ -150,18 +150,18 @@ impl<'t> Second<'t> {
     }
 }
 
-impl Take for Second<'_> {
+impl ExportVisitor for SecondPass<'_> {
     fn host(&mut self, _: &str) -> Result<()> {
         Ok(())
     }
 
     fn user(&mut self, _: &Element) -> Result<()> {
-        self.known.clear();
+        self.seen.clear();
         Ok(())
     }
 
-    fn part(&mut self, owner: &str, place: &Element, part: Element) -> Result<()> {
-        match (place.name(), part.name(), part.namespace()) {
+    fn part(&mut self, owner: &str, parent: &Element, part: Element) -> Result<()> {
+        match (parent.name(), part.name(), part.namespace()) {
             ("offline-messages", "message", _) if self.parts.has(Part::Messages) => {
                 self.offline(owner, &part)
             }
@@ -172,9 +172,9 @@ impl Take for Second<'_> {
                 None => Ok(()),
             },
             ("items", "item", ns::PUBSUB) => {
-                self.item(owner, place.attr("node").unwrap_or_default(), &part)
+                self.item(owner, parent.attr("node").unwrap_or_default(), &part)
             }
-            ("server", "json", JSON) => self.own(&part),
+            ("server", "json", JSON_NS) => self.extension(&part),
             ("user", "vCard", ns::VCARD) => self.document(owner, &part, Line::Vcard),
             ("user", "query", ns::PRIVATE) => part
                 .children()

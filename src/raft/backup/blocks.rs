@@ -20,8 +20,8 @@ impl<W: Write> BlockWriter<W> {
 
     fn block(&mut self, bytes: &[u8]) -> io::Result<()> {
         let length = u32::try_from(bytes.len()).map_err(io::Error::other)?;
-        let heads = [length.to_be_bytes(), (!length).to_be_bytes()].concat();
-        self.0.write_all(&[&heads, bytes].concat())
+        let header = [length.to_be_bytes(), (!length).to_be_bytes()].concat();
+        self.0.write_all(&[&header, bytes].concat())
     }
 
     /// Writes the last block.
@@ -49,26 +49,26 @@ impl<W: Write> Write for BlockWriter<W> {
 
 /// The progress of a [`BlockReader`], shared with the code that reports its errors.
 #[derive(Clone, Debug, Default)]
-pub struct Course {
+pub struct ReadStatus {
     /// How many bytes were read.
     pub bytes: Rc<Cell<u64>>,
     /// Whether the stream ended before the last block.
-    pub is_cut: Rc<Cell<bool>>,
+    pub is_truncated: Rc<Cell<bool>>,
 }
 
 /// Reads the bytes of all blocks.
 pub struct BlockReader<R> {
     input: R,
-    course: Course,
+    status: ReadStatus,
     /// Bytes remaining in the current block. `None` after the last block.
     left: Option<u32>,
 }
 
 impl<R: Read> BlockReader<R> {
-    pub const fn new(input: R, course: Course) -> Self {
+    pub const fn new(input: R, status: ReadStatus) -> Self {
         Self {
             input,
-            course,
+            status,
             left: Some(0),
         }
     }
@@ -79,9 +79,9 @@ impl<R: Read> BlockReader<R> {
             read => read,
         };
         match &read {
-            Ok(n) => self.course.bytes.set(self.course.bytes.get() + *n as u64),
+            Ok(n) => self.status.bytes.set(self.status.bytes.get() + *n as u64),
             Err(error) if error.kind() == io::ErrorKind::UnexpectedEof => {
-                self.course.is_cut.set(true);
+                self.status.is_truncated.set(true);
             }
             Err(_) => {}
         }
@@ -89,14 +89,14 @@ impl<R: Read> BlockReader<R> {
     }
 
     fn next_block(&mut self) -> io::Result<()> {
-        let (mut heads, mut read) = ([0; 8], 0);
-        while read < heads.len() {
-            read += self.read_some(&mut heads[read..])?;
+        let (mut header, mut read) = ([0; 8], 0);
+        while read < header.len() {
+            read += self.read_some(&mut header[read..])?;
         }
-        let [a, b, c, d, rest @ ..] = heads;
+        let [a, b, c, d, rest @ ..] = header;
         let length = u32::from_be_bytes([a, b, c, d]);
-        let is_good = u32::from_be_bytes(rest) == !length;
-        if !is_good || (length == 0 && self.input.read(&mut [0])? != 0) {
+        let is_valid = u32::from_be_bytes(rest) == !length;
+        if !is_valid || (length == 0 && self.input.read(&mut [0])? != 0) {
             return Err(io::ErrorKind::InvalidData.into());
         }
         self.left = Some(length).filter(|length| *length > 0);
@@ -115,8 +115,8 @@ impl<R: Read> Read for BlockReader<R> {
         let Some(left) = self.left else {
             return Ok(0);
         };
-        let most = buf.len().min(left as usize);
-        let n = self.read_some(&mut buf[..most])?;
+        let max = buf.len().min(left as usize);
+        let n = self.read_some(&mut buf[..max])?;
         self.left = Some(left - u32::try_from(n).unwrap_or(left));
         Ok(n)
     }

@@ -18,28 +18,28 @@ use bytes::Bytes;
 use hearth_base::clock::Timestamp;
 use hearth_base::formats::NEWEST;
 use hearth_state::files::FileHash;
-use hearth_store::engine::Space;
+use hearth_store::engine::Keyspace;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use super::BackupError;
 use super::blocks::BlockWriter;
 use crate::snapshot::format::SnapshotWriter;
-use crate::snapshot::ledger_space;
+use crate::snapshot::table_space;
 use crate::types::SnapshotMeta;
 
 const MAGIC: &[u8; 8] = b"HRTHBKUP";
-const CONTAINER: u16 = 1;
+const CONTAINER_VERSION: u16 = 1;
 /// Maximum size of the header, in bytes. A larger length means corruption.
-const HEAD_MAX: usize = 1024 * 1024;
+const HEADER_MAX: usize = 1024 * 1024;
 /// Tag bit of table records. No collection number has it.
-const LEDGER: u8 = 0x80;
+const TABLE: u8 = 0x80;
 /// Tag of file chunks. No table has this number.
-const FILE: u8 = 0xff;
+const FILE_TAG: u8 = 0xff;
 
 /// A backup's metadata.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Head {
+pub struct BackupHeader {
     /// The release that wrote it.
     pub release: String,
     /// The newest format of its records.
@@ -62,15 +62,15 @@ pub enum Record {
         collection: u8,
         bytes: Vec<u8>,
     },
-    Ledger {
-        space: Space,
+    Table {
+        space: Keyspace,
         key: u64,
         value: Bytes,
     },
     /// A chunk of a file. A file's chunks are consecutive.
     File {
         hash: FileHash,
-        piece: Bytes,
+        chunk: Bytes,
     },
 }
 
@@ -78,23 +78,23 @@ impl Record {
     /// # Errors
     /// The bytes are not a valid record.
     pub(super) fn read(number: u8, bytes: Vec<u8>) -> io::Result<Self> {
-        if number < LEDGER {
+        if number < TABLE {
             return Ok(Self::State {
                 collection: number,
                 bytes,
             });
         }
         let mut value = Bytes::from(bytes);
-        if number == FILE {
+        if number == FILE_TAG {
             let hash = value.first_chunk().copied();
             let hash = FileHash(hash.ok_or(io::ErrorKind::InvalidData)?);
-            let piece = value.split_off(hash.0.len());
-            return Ok(Self::File { hash, piece });
+            let chunk = value.split_off(hash.0.len());
+            return Ok(Self::File { hash, chunk });
         }
         let key = value.first_chunk::<8>().copied();
         let key = key.ok_or(io::ErrorKind::InvalidData)?;
-        Ok(Self::Ledger {
-            space: ledger_space(number - LEDGER)?,
+        Ok(Self::Table {
+            space: table_space(number - TABLE)?,
             key: u64::from_be_bytes(key),
             value: value.split_off(key.len()),
         })
@@ -107,10 +107,10 @@ pub struct BackupWriter<W: Write>(SnapshotWriter<BlockWriter<W>>);
 impl<W: Write> BackupWriter<W> {
     /// # Errors
     /// The stream failed.
-    pub fn begin(mut out: W, head: &Head) -> io::Result<Self> {
-        let json = serde_json::to_vec(head)?;
+    pub fn begin(mut out: W, header: &BackupHeader) -> io::Result<Self> {
+        let json = serde_json::to_vec(header)?;
         let length = u32::try_from(json.len()).map_err(io::Error::other)?;
-        let mut bytes = [&MAGIC[..], &CONTAINER.to_be_bytes()].concat();
+        let mut bytes = [&MAGIC[..], &CONTAINER_VERSION.to_be_bytes()].concat();
         bytes.extend(length.to_be_bytes());
         bytes.extend((!length).to_be_bytes());
         bytes.extend(json);
@@ -131,15 +131,15 @@ impl<W: Write> BackupWriter<W> {
 
     /// # Errors
     /// As [`BackupWriter::state`].
-    pub fn ledger(&mut self, space: Space, key: u64, value: &[u8]) -> io::Result<()> {
+    pub fn table(&mut self, space: Keyspace, key: u64, value: &[u8]) -> io::Result<()> {
         let record = [&key.to_be_bytes(), value].concat();
-        self.0.push(LEDGER | space as u8, &record)
+        self.0.push(TABLE | space as u8, &record)
     }
 
     /// # Errors
     /// As [`BackupWriter::state`].
-    pub fn file(&mut self, hash: &FileHash, piece: &[u8]) -> io::Result<()> {
-        self.0.push(FILE, &[&hash.0, piece].concat())
+    pub fn file(&mut self, hash: &FileHash, chunk: &[u8]) -> io::Result<()> {
+        self.0.push(FILE_TAG, &[&hash.0, chunk].concat())
     }
 
     /// # Errors
@@ -153,21 +153,21 @@ impl<W: Write> BackupWriter<W> {
 ///
 /// # Errors
 /// See [`BackupError`].
-pub fn read_head(input: &mut impl Read) -> Result<(Head, u64), BackupError> {
+pub fn read_header(input: &mut impl Read) -> Result<(BackupHeader, u64), BackupError> {
     let mut bytes = vec![0; MAGIC.len()];
     read_exactly(input, &mut bytes)?;
     if bytes != MAGIC {
-        return Err(BackupError::NoBackup);
+        return Err(BackupError::NotABackup);
     }
-    let (mut container, mut length, mut turned) = ([0; 2], [0; 4], [0; 4]);
-    for part in [&mut container[..], &mut length, &mut turned] {
+    let (mut container, mut length, mut complement) = ([0; 2], [0; 4], [0; 4]);
+    for part in [&mut container[..], &mut length, &mut complement] {
         read_exactly(input, part)?;
         bytes.extend_from_slice(part);
     }
-    let is_known = container == CONTAINER.to_be_bytes();
-    let (from, is_good) = (bytes.len(), turned == length.map(|byte| !byte));
+    let is_known = container == CONTAINER_VERSION.to_be_bytes();
+    let (from, is_valid) = (bytes.len(), complement == length.map(|byte| !byte));
     let to = from + u32::from_be_bytes(length) as usize;
-    if !is_good || to > HEAD_MAX {
+    if !is_valid || to > HEADER_MAX {
         return Err(BackupError::Damaged(from as u64));
     }
     bytes.resize(to + 4, 0);
@@ -185,15 +185,15 @@ pub fn read_head(input: &mut impl Read) -> Result<(Head, u64), BackupError> {
     let json = &bytes[from..to];
     let writer: Writer = serde_json::from_slice(json).map_err(|_| damaged())?;
     if !is_known || writer.format > NEWEST.into() {
-        return Err(BackupError::Newer(writer.release));
+        return Err(BackupError::NewerFormat(writer.release));
     }
-    let head = serde_json::from_slice(json).map_err(|_| damaged())?;
-    Ok((head, bytes.len() as u64))
+    let header = serde_json::from_slice(json).map_err(|_| damaged())?;
+    Ok((header, bytes.len() as u64))
 }
 
 fn read_exactly(input: &mut impl Read, bytes: &mut [u8]) -> Result<(), BackupError> {
     input.read_exact(bytes).map_err(|error| match error.kind() {
-        io::ErrorKind::UnexpectedEof => BackupError::Cut,
+        io::ErrorKind::UnexpectedEof => BackupError::Truncated,
         _ => error.into(),
     })
 }

@@ -18,7 +18,7 @@ mod stream;
 
 use std::io;
 
-pub use format::{Head, Record};
+pub use format::{BackupHeader, Record};
 pub use reader::BackupReader;
 pub use restore::{RestoreError, restore};
 pub use source::Backups;
@@ -27,20 +27,20 @@ pub use source::Backups;
 #[derive(Debug, thiserror::Error)]
 pub enum BackupError {
     #[error("this is not a backup, or its header is damaged")]
-    NoBackup,
+    NotABackup,
     #[error("the backup is truncated")]
-    Cut,
+    Truncated,
     /// The corruption is before this byte offset.
     #[error("the backup is damaged somewhere before byte {0}")]
     Damaged(u64),
     /// A part is readable but inconsistent with the rest.
     #[error("the backup is damaged: {0}")]
-    Contradiction(String),
+    Inconsistent(String),
     #[error(
         "the backup comes from release {0}, whose format this release ({this}) does not know; use that release or a newer one",
         this = env!("CARGO_PKG_VERSION")
     )]
-    Newer(String),
+    NewerFormat(String),
     #[error(transparent)]
     Unreadable(#[from] io::Error),
 }

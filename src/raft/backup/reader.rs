@@ -3,18 +3,18 @@
 use std::io::{self, BufReader, Read};
 
 use super::BackupError;
-use super::blocks::{BlockReader, Course};
-use super::format::{Head, Record, read_head};
+use super::blocks::{BlockReader, ReadStatus};
+use super::format::{BackupHeader, Record, read_header};
 use crate::snapshot::format::SnapshotReader;
 
 /// In bytes.
-const BUFFER: usize = 256 * 1024;
+const BUFFER_SIZE: usize = 256 * 1024;
 
 /// An iterator over a backup's records.
 pub struct BackupReader<R: Read> {
-    head: Head,
+    header: BackupHeader,
     records: SnapshotReader<BlockReader<BufReader<R>>>,
-    course: Course,
+    status: ReadStatus,
 }
 
 impl<R: Read> BackupReader<R> {
@@ -23,20 +23,20 @@ impl<R: Read> BackupReader<R> {
     /// # Errors
     /// See [`BackupError`].
     pub fn open(input: R) -> Result<Self, BackupError> {
-        let mut input = BufReader::with_capacity(BUFFER, input);
-        let (head, length) = read_head(&mut input)?;
-        let course = Course::default();
-        course.bytes.set(length);
-        let records = SnapshotReader::open(BlockReader::new(input, course.clone()));
+        let mut input = BufReader::with_capacity(BUFFER_SIZE, input);
+        let (header, length) = read_header(&mut input)?;
+        let status = ReadStatus::default();
+        status.bytes.set(length);
+        let records = SnapshotReader::open(BlockReader::new(input, status.clone()));
         Ok(Self {
-            head,
-            records: records.map_err(|error| explained(error, &course))?,
-            course,
+            header,
+            records: records.map_err(|error| classify(error, &status))?,
+            status,
         })
     }
 
-    pub fn head(&self) -> &Head {
-        &self.head
+    pub fn header(&self) -> &BackupHeader {
+        &self.header
     }
 }
 
@@ -46,15 +46,15 @@ impl<R: Read> Iterator for BackupReader<R> {
     fn next(&mut self) -> Option<Self::Item> {
         let record = self.records.next()?;
         let record = record.and_then(|(number, bytes)| Record::read(number, bytes));
-        Some(record.map_err(|error| explained(error, &self.course)))
+        Some(record.map_err(|error| classify(error, &self.status)))
     }
 }
 
 /// Classifies an I/O error as truncation, corruption or other.
-fn explained(error: io::Error, course: &Course) -> BackupError {
+fn classify(error: io::Error, status: &ReadStatus) -> BackupError {
     match error.kind() {
-        _ if course.is_cut.get() => BackupError::Cut,
-        io::ErrorKind::InvalidData => BackupError::Damaged(course.bytes.get()),
+        _ if status.is_truncated.get() => BackupError::Truncated,
+        io::ErrorKind::InvalidData => BackupError::Damaged(status.bytes.get()),
         _ => error.into(),
     }
 }

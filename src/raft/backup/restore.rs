@@ -12,26 +12,26 @@ use std::os::unix::fs::{MetadataExt, lchown};
 use std::path::{Path, PathBuf};
 
 use hearth_base::config::Store;
-use hearth_store::engine::{Engine, Op, Space};
-use hearth_store::files::{FileStore, Restoring};
+use hearth_store::engine::{Engine, Keyspace, Op};
+use hearth_store::files::{FileRestorer, FileStore};
 use hearth_store::writer::{Job, Writer};
 use openraft::impls::BasicNode;
 use tokio::runtime::{Builder, Runtime};
 use uuid::Uuid;
 
 use super::{BackupError, Record};
-use crate::FOUNDER;
+use crate::BOOTSTRAP_NODE_ID;
 use crate::data_dir::{DataDir, OpenError};
 use crate::identity::{self, Identity};
 use crate::log_store::META_IDENTITY;
 use crate::types::{LeaderId, LogId, Membership, SnapshotMeta, StoredMembership};
 
 /// Holds the restored data until it is complete.
-const UNFINISHED: &str = "restoring";
+const STAGING_DIR: &str = "restoring";
 /// Present on a new file system, which still counts as empty.
 const LOST_AND_FOUND: &str = "lost+found";
 /// How many bytes of table records are written at a time.
-const BATCH: usize = 1024 * 1024;
+const BATCH_BYTES: usize = 1024 * 1024;
 
 #[derive(Debug, thiserror::Error)]
 pub enum RestoreError {
@@ -63,11 +63,11 @@ pub fn restore(
     };
     let is_new = !dir.try_exists().map_err(disk)?;
     fs::create_dir_all(dir).map_err(disk)?;
-    let _lock = claim(dir)?;
-    let unfinished = dir.join(UNFINISHED);
-    let restored = fill(&unfinished, index, records).and_then(|cluster| {
-        give_to_owner(dir, &unfinished).map_err(disk)?;
-        publish(dir, &unfinished).map_err(disk)?;
+    let _lock = lock_empty_dir(dir)?;
+    let staging = dir.join(STAGING_DIR);
+    let restored = fill(&staging, index, records).and_then(|cluster| {
+        chown_to_dir_owner(dir, &staging).map_err(disk)?;
+        publish(dir, &staging).map_err(disk)?;
         Ok(cluster)
     });
     if restored.is_err() {
@@ -80,7 +80,7 @@ pub fn restore(
 }
 
 /// Locks the directory and checks that it is empty. Leftovers of a killed restore are deleted.
-fn claim(dir: &Path) -> Result<File, RestoreError> {
+fn lock_empty_dir(dir: &Path) -> Result<File, RestoreError> {
     let disk = |error| RestoreError::Disk {
         dir: dir.to_owned(),
         error,
@@ -91,8 +91,11 @@ fn claim(dir: &Path) -> Result<File, RestoreError> {
         Err(TryLockError::WouldBlock) => return Err(RestoreError::InUse(dir.to_owned())),
         Err(TryLockError::Error(error)) => return Err(disk(error)),
     }
-    let is_complete = dir.join(identity::FILE).try_exists().map_err(disk)?;
-    if !is_complete && dir.join(UNFINISHED).try_exists().map_err(disk)? {
+    let is_complete = dir
+        .join(identity::IDENTITY_FILE)
+        .try_exists()
+        .map_err(disk)?;
+    if !is_complete && dir.join(STAGING_DIR).try_exists().map_err(disk)? {
         clear(dir).map_err(disk)?;
     }
     match contents(dir).map_err(disk)?.is_empty() {
@@ -112,7 +115,7 @@ fn contents(dir: &Path) -> io::Result<Vec<PathBuf>> {
 /// delete.
 fn clear(dir: &Path) -> io::Result<()> {
     let mut paths = contents(dir)?;
-    paths.sort_by_key(|path| path.ends_with(UNFINISHED));
+    paths.sort_by_key(|path| path.ends_with(STAGING_DIR));
     paths.iter().try_for_each(|path| match path.is_dir() {
         true => fs::remove_dir_all(path),
         false => fs::remove_file(path),
@@ -131,7 +134,7 @@ fn fill(
     let runtime = Builder::new_current_thread().build().map_err(disk)?;
     let cache_bytes = Store::default().cache_bytes;
     let data = DataDir::open(dir, &Engine::Sled { cache_bytes }, || {
-        Identity::found_cluster(FOUNDER)
+        Identity::bootstrap(BOOTSTRAP_NODE_ID)
     })?;
     let written = write(dir, &data, index, records, &runtime);
     let stopped = runtime.block_on(data.writer.stop());
@@ -166,16 +169,16 @@ fn write(
         let next = records.next_if(|next| matches!(next, Ok(Record::State { .. })));
         match next?.ok()? {
             Record::State { collection, bytes } => Some((collection, bytes)),
-            Record::Ledger { .. } | Record::File { .. } => None,
+            Record::Table { .. } | Record::File { .. } => None,
         }
     });
     let snapshot = data.snapshots.write(&meta, state)?;
-    write_ledgers(&data.writer, &mut records, runtime)?;
+    write_tables(&data.writer, &mut records, runtime)?;
     write_files(FileStore::open(dir)?, records)?;
     data.snapshots.publish(snapshot)?;
     let mut ops = data.log.force_membership(&voters, me, last)?;
     ops.push(Op::Put {
-        space: Space::Meta,
+        space: Keyspace::Meta,
         key: META_IDENTITY,
         value: data.identity.fingerprint(),
     });
@@ -183,7 +186,7 @@ fn write(
 }
 
 /// The last batch becomes durable with the next durable write.
-fn write_ledgers(
+fn write_tables(
     writer: &Writer,
     records: &mut Peekable<impl Iterator<Item = Result<Record, BackupError>>>,
     runtime: &Runtime,
@@ -198,13 +201,13 @@ fn write_ledgers(
     };
     let (mut ops, mut size) = (Vec::new(), 0);
     while let Some(record) = records.next_if(|next| !matches!(next, Ok(Record::File { .. }))) {
-        let Record::Ledger { space, key, value } = record? else {
-            let what = "state records follow the table records".to_owned();
-            return Err(BackupError::Contradiction(what));
+        let Record::Table { space, key, value } = record? else {
+            let reason = "state records follow the table records".to_owned();
+            return Err(BackupError::Inconsistent(reason));
         };
         size += value.len();
         ops.push(Op::Put { space, key, value });
-        if size > BATCH {
+        if size > BATCH_BYTES {
             size = 0;
             submit(std::mem::take(&mut ops))?;
         }
@@ -216,46 +219,46 @@ fn write_files(
     store: FileStore,
     records: impl Iterator<Item = Result<Record, BackupError>>,
 ) -> Result<(), BackupError> {
-    let mut files = Restoring::new(store);
+    let mut files = FileRestorer::new(store);
     for record in records {
-        let Record::File { hash, piece } = record? else {
-            let what = "other records follow the files".to_owned();
-            return Err(BackupError::Contradiction(what));
+        let Record::File { hash, chunk } = record? else {
+            let reason = "other records follow the files".to_owned();
+            return Err(BackupError::Inconsistent(reason));
         };
-        files.add(hash, &piece)?;
+        files.add(hash, &chunk)?;
     }
     Ok(files.finish()?)
 }
 
 /// The node may run as a different user from the one who restores.
-fn give_to_owner(dir: &Path, unfinished: &Path) -> io::Result<()> {
-    let (wanted, own) = (fs::metadata(dir)?, fs::metadata(unfinished)?);
+fn chown_to_dir_owner(dir: &Path, staging: &Path) -> io::Result<()> {
+    let (wanted, own) = (fs::metadata(dir)?, fs::metadata(staging)?);
     if (wanted.uid(), wanted.gid()) == (own.uid(), own.gid()) || own.uid() != 0 {
         return Ok(());
     }
-    give(unfinished, wanted.uid(), wanted.gid())
+    chown_recursive(staging, wanted.uid(), wanted.gid())
 }
 
-fn give(path: &Path, user: u32, group: u32) -> io::Result<()> {
+fn chown_recursive(path: &Path, user: u32, group: u32) -> io::Result<()> {
     lchown(path, Some(user), Some(group))?;
     if path.is_dir() {
         for below in contents(path)? {
-            give(&below, user, group)?;
+            chown_recursive(&below, user, group)?;
         }
     }
     Ok(())
 }
 
 /// Moves everything out of the staging directory, the identity file last.
-fn publish(dir: &Path, unfinished: &Path) -> io::Result<()> {
-    let mut paths = contents(unfinished)?;
-    paths.sort_by_key(|path| path.ends_with(identity::FILE));
+fn publish(dir: &Path, staging: &Path) -> io::Result<()> {
+    let mut paths = contents(staging)?;
+    paths.sort_by_key(|path| path.ends_with(identity::IDENTITY_FILE));
     for path in paths {
         if let Some(name) = path.file_name() {
             fs::rename(&path, dir.join(name))?;
         }
     }
     File::open(dir)?.sync_all()?;
-    fs::remove_dir(unfinished)?;
+    fs::remove_dir(staging)?;
     File::open(dir)?.sync_all()
 }

@@ -9,22 +9,22 @@ use std::time::{Duration, Instant};
 use bytes::Bytes;
 use futures_util::Stream;
 use hearth_actors::{FrozenState, Replica};
-use hearth_state::Ledger;
+use hearth_state::Table;
 use hearth_state::files::FileHash;
-use hearth_store::engine::{LedgerReader, Order, Space};
+use hearth_store::engine::{Keyspace, Order, TableReader};
 use hearth_store::files::FileStore;
-use hearth_store::tables::{Kept, Ledgers};
+use hearth_store::tables::{RetentionGuard, Tables};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use uuid::Uuid;
 
-use super::format::{BackupWriter, Head};
-use super::stream::{PartSender, streamed};
+use super::format::{BackupHeader, BackupWriter};
+use super::stream::{ChunkSender, stream_from_thread};
 use crate::RaftNode;
-use crate::progress::Progress;
+use crate::progress::ApplyProgress;
 
-const TOGETHER: usize = 2;
+const CONCURRENT_MAX: usize = 2;
 /// How many table records are read at a time.
-const STEP: usize = 128;
+const READ_BATCH: usize = 128;
 /// How long a backup waits for a corrupt copy to be replaced from a peer.
 const REPAIR_TIMEOUT: Duration = Duration::from_secs(10);
 const REPAIR_POLL_INTERVAL: Duration = Duration::from_millis(50);
@@ -34,18 +34,18 @@ const REPAIR_POLL_INTERVAL: Duration = Duration::from_millis(50);
 pub struct Backups {
     /// The cluster of this node.
     pub cluster: Uuid,
-    ledgers: Ledgers,
+    tables: Tables,
     files: FileStore,
-    progress: Progress,
-    free: Arc<Semaphore>,
+    progress: ApplyProgress,
+    permits: Arc<Semaphore>,
 }
 
 /// A backup that is about to be written. No table records are deleted while it lives.
 pub struct Backup {
-    ledgers: Ledgers,
+    tables: Tables,
     files: FileStore,
-    progress: Progress,
-    _kept: Kept,
+    progress: ApplyProgress,
+    _retention: RetentionGuard,
     _permit: OwnedSemaphorePermit,
 }
 
@@ -54,10 +54,10 @@ impl<R: Replica> RaftNode<R> {
     pub fn backups(&self) -> Backups {
         Backups {
             cluster: self.identity().cluster_id,
-            ledgers: self.inner.ledgers.clone(),
+            tables: self.inner.tables.clone(),
             files: self.inner.files.clone(),
             progress: self.inner.progress.clone(),
-            free: Arc::new(Semaphore::new(TOGETHER)),
+            permits: Arc::new(Semaphore::new(CONCURRENT_MAX)),
         }
     }
 }
@@ -65,23 +65,23 @@ impl<R: Replica> RaftNode<R> {
 impl Backups {
     /// Pauses the deletion of table records until the guard is dropped. Call it before reading the
     /// state.
-    pub fn keep(&self) -> Kept {
-        self.ledgers.keep()
+    pub fn pause_deletions(&self) -> RetentionGuard {
+        self.tables.pause_deletions()
     }
 
     /// Whether deletions are paused because an older state is being read.
-    pub fn are_read(&self) -> bool {
-        self.ledgers.are_kept()
+    pub fn are_deletions_paused(&self) -> bool {
+        self.tables.are_deletions_paused()
     }
 
     /// Call it before reading the state. `None` if the node is at its limit of concurrent backups.
     pub fn begin(&self) -> Option<Backup> {
-        let permit = Arc::clone(&self.free).try_acquire_owned().ok()?;
+        let permit = Arc::clone(&self.permits).try_acquire_owned().ok()?;
         Some(Backup {
-            ledgers: self.ledgers.clone(),
+            tables: self.tables.clone(),
             files: self.files.clone(),
             progress: self.progress.clone(),
-            _kept: self.ledgers.keep(),
+            _retention: self.tables.pause_deletions(),
             _permit: permit,
         })
     }
@@ -95,15 +95,15 @@ impl Backup {
     /// The thread cannot be started.
     pub fn stream<S: FrozenState>(
         self,
-        head: Head,
+        header: BackupHeader,
         state: S,
     ) -> io::Result<impl Stream<Item = io::Result<Bytes>> + Send + use<S>> {
         self.download("backup", move |backup, out| {
-            backup.write(&head, &state, out)
+            backup.write(&header, &state, out)
         })
     }
 
-    /// Streams the output of `write`, which may read the tables. See [`streamed`].
+    /// Streams the output of `write`, which may read the tables. See [`stream_from_thread`].
     ///
     /// # Errors
     /// The thread cannot be started.
@@ -113,27 +113,37 @@ impl Backup {
         write: W,
     ) -> io::Result<impl Stream<Item = io::Result<Bytes>> + Send + use<W>>
     where
-        W: FnOnce(&Self, PartSender) -> io::Result<()> + Send + 'static,
+        W: FnOnce(&Self, ChunkSender) -> io::Result<()> + Send + 'static,
     {
         let progress = self.progress.clone();
-        streamed(name, progress, move |out| write(&self, out))
+        stream_from_thread(name, progress, move |out| write(&self, out))
     }
 
-    fn write(&self, head: &Head, state: &impl FrozenState, out: impl Write) -> io::Result<()> {
-        let mut writer = BackupWriter::begin(out, head)?;
+    fn write(
+        &self,
+        header: &BackupHeader,
+        state: &impl FrozenState,
+        out: impl Write,
+    ) -> io::Result<()> {
+        let mut writer = BackupWriter::begin(out, header)?;
         for (collection, record) in state.records() {
             writer.state(collection, &record)?;
         }
         let (erased, used) = (state.erased(), state.payloads());
-        let keys = |ledger| state.ledger_keys(ledger);
-        self.write_ledger(&mut writer, Space::Audit, keys(Ledger::Audit), |_| true)?;
+        let keys = |table| state.table_keys(table);
+        self.write_table(&mut writer, Keyspace::Audit, keys(Table::Audit), |_| true)?;
         let is_kept = |key| !erased.contains(key);
-        self.write_ledger(&mut writer, Space::Archive, keys(Ledger::Archive), is_kept)?;
-        let is_used = |key| used.binary_search(&key).is_ok();
-        self.write_ledger(
+        self.write_table(
             &mut writer,
-            Space::Payloads,
-            keys(Ledger::Payloads),
+            Keyspace::Archive,
+            keys(Table::Archive),
+            is_kept,
+        )?;
+        let is_used = |key| used.binary_search(&key).is_ok();
+        self.write_table(
+            &mut writer,
+            Keyspace::Payloads,
+            keys(Table::Payloads),
             is_used,
         )?;
         self.write_files(&mut writer, state.files())?;
@@ -150,7 +160,7 @@ impl Backup {
         let (mut skipped, mut repairable) = (Vec::new(), Vec::new());
         for hash in hashes {
             let was_stored = self.files.has(&hash);
-            if !self.files.copy(&hash, |piece| writer.file(&hash, piece))? {
+            if !self.files.copy(&hash, |chunk| writer.file(&hash, chunk))? {
                 skipped.push(hash);
                 repairable.extend(was_stored.then_some(hash));
             }
@@ -162,7 +172,7 @@ impl Backup {
         }
         let mut missing = 0_u64;
         for hash in skipped {
-            missing += u64::from(!self.files.copy(&hash, |piece| writer.file(&hash, piece))?);
+            missing += u64::from(!self.files.copy(&hash, |chunk| writer.file(&hash, chunk))?);
         }
         if missing > 0 {
             tracing::warn!(missing, "a backup lacks uploaded files");
@@ -171,22 +181,22 @@ impl Backup {
     }
 
     /// Writes the records of a table that the state refers to.
-    fn write_ledger(
+    fn write_table(
         &self,
         writer: &mut BackupWriter<impl Write>,
-        space: Space,
+        space: Keyspace,
         mut keys: Range<u64>,
         is_wanted: impl Fn(u64) -> bool,
     ) -> io::Result<()> {
         loop {
-            let ledgers = &self.ledgers;
-            let found = ledgers.range(space, keys.clone(), Order::Ascending, STEP)?;
+            let tables = &self.tables;
+            let found = tables.range(space, keys.clone(), Order::Ascending, READ_BATCH)?;
             let Some((last, _)) = found.last() else {
                 return Ok(());
             };
             keys.start = last + 1;
             for (key, value) in found.iter().filter(|(key, _)| is_wanted(*key)) {
-                writer.ledger(space, *key, value)?;
+                writer.table(space, *key, value)?;
             }
         }
     }

@@ -17,72 +17,72 @@ use tokio::sync::mpsc;
 use tokio::sync::mpsc::error::TrySendError;
 use tokio_stream::wrappers::ReceiverStream;
 
-use crate::progress::Progress;
+use crate::progress::ApplyProgress;
 
 /// How many chunks may wait to be sent.
-const QUEUE: usize = 1;
+const QUEUE_CAPACITY: usize = 1;
 /// How long a client may take to accept one chunk. Table deletions are paused meanwhile.
-const PATIENCE: Duration = Duration::from_secs(300);
+const SEND_TIMEOUT: Duration = Duration::from_secs(300);
 /// How often sending to a slow client is retried.
-const ROUND: Duration = Duration::from_millis(5);
+const SEND_RETRY_INTERVAL: Duration = Duration::from_millis(5);
 /// The pause after each chunk, as a multiple of the time it took. The receiving client has about as
 /// much work with it, often on the same machine.
 const PAUSE_FACTOR: u32 = 1;
 /// The pause factor while the cluster is taking writes.
 const BUSY_PAUSE_FACTOR: u32 = 25;
 /// Added to the thread's nice(2) value.
-const NICER: i32 = 19;
+const NICE_INCREMENT: i32 = 19;
 
 /// Runs `write` as fast as the stream is read. Each of its writes becomes a chunk. The last item is
 /// an error if the output is incomplete.
 ///
 /// # Errors
 /// The thread cannot be started.
-pub fn streamed<W>(
+pub fn stream_from_thread<W>(
     name: &'static str,
-    progress: Progress,
+    progress: ApplyProgress,
     write: W,
 ) -> io::Result<impl Stream<Item = io::Result<Bytes>> + Send + use<W>>
 where
-    W: FnOnce(PartSender) -> io::Result<()> + Send + 'static,
+    W: FnOnce(ChunkSender) -> io::Result<()> + Send + 'static,
 {
-    let (parts, sent) = mpsc::channel(QUEUE);
-    let is_whole = Arc::new(AtomicBool::new(false));
-    let done = Arc::clone(&is_whole);
+    let (chunks, sent) = mpsc::channel(QUEUE_CAPACITY);
+    let is_complete = Arc::new(AtomicBool::new(false));
+    let done = Arc::clone(&is_complete);
     let run = move || {
         let own = getpriority_process(None).unwrap_or(0);
-        let _ = setpriority_process(None, own + NICER); // best effort
-        match write(PartSender::new(parts.clone(), progress)) {
+        let _ = setpriority_process(None, own + NICE_INCREMENT); // best effort
+        match write(ChunkSender::new(chunks.clone(), progress)) {
             Ok(()) => done.store(true, Ordering::Release),
             Err(error) if error.kind() == io::ErrorKind::BrokenPipe => {
                 tracing::info!(name, "the client disconnected before its download finished");
             }
             Err(error) => tracing::error!(name, %error, "a download was aborted"),
         }
-        drop(parts); // last, because this ends the stream
+        drop(chunks); // last, because this ends the stream
     };
     thread::Builder::new().name(name.into()).spawn(run)?;
     let end = async move {
-        let is_whole = is_whole.load(Ordering::Acquire);
-        (!is_whole).then(|| Err(io::Error::other("the download was aborted")))
+        let is_complete = is_complete.load(Ordering::Acquire);
+        (!is_complete).then(|| Err(io::Error::other("the download was aborted")))
     };
     let end = stream::once(end).filter_map(future::ready);
     Ok(ReceiverStream::new(sent).map(Ok).chain(end))
 }
 
 /// Sends chunks to the client, pausing before each.
-pub struct PartSender {
-    parts: mpsc::Sender<Bytes>,
+pub struct ChunkSender {
+    chunks: mpsc::Sender<Bytes>,
     throttle: Throttle,
-    progress: Progress,
+    progress: ApplyProgress,
     /// The applied index when the last chunk was sent.
     applied: u64,
 }
 
-impl PartSender {
-    fn new(parts: mpsc::Sender<Bytes>, progress: Progress) -> Self {
+impl ChunkSender {
+    fn new(chunks: mpsc::Sender<Bytes>, progress: ApplyProgress) -> Self {
         Self {
-            parts,
+            chunks,
             throttle: Throttle::new(PAUSE_FACTOR),
             applied: progress.applied(),
             progress,
@@ -102,27 +102,27 @@ impl PartSender {
     }
 
     /// Polls instead of using the runtime, which may shut down before this thread ends.
-    fn send(&self, mut part: Bytes) -> io::Result<()> {
-        let since = Instant::now();
+    fn send(&self, mut chunk: Bytes) -> io::Result<()> {
+        let started = Instant::now();
         loop {
-            part = match self.parts.try_send(part) {
+            chunk = match self.chunks.try_send(chunk) {
                 Ok(()) => return Ok(()),
                 Err(TrySendError::Closed(_)) => return Err(io::ErrorKind::BrokenPipe.into()),
-                Err(TrySendError::Full(part)) => part,
+                Err(TrySendError::Full(chunk)) => chunk,
             };
-            if since.elapsed() > PATIENCE {
+            if started.elapsed() > SEND_TIMEOUT {
                 return Err(io::Error::other("the client has stopped reading"));
             }
-            thread::sleep(ROUND);
+            thread::sleep(SEND_RETRY_INTERVAL);
         }
     }
 }
 
-impl Write for PartSender {
+impl Write for ChunkSender {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         self.pause();
         self.send(Bytes::copy_from_slice(bytes))?;
-        self.throttle.go_on();
+        self.throttle.reset();
         Ok(bytes.len())
     }
 

@@ -14,8 +14,8 @@ use std::ops::Range;
 use std::sync::{Arc, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
 
 use bytes::Bytes;
-use hearth_store::deletion::Deletion;
-use hearth_store::engine::{LedgerReader, Op, Space};
+use hearth_store::deletion::RangeDeleter;
+use hearth_store::engine::{Keyspace, Op, TableReader};
 use hearth_store::writer::{Callback, Job, Writer};
 use openraft::storage::{IOFlushed, LogState, RaftLogStorage};
 
@@ -35,7 +35,7 @@ pub struct LogStore {
 
 struct Shared {
     log: RwLock<Log>,
-    engine: Arc<dyn LedgerReader>,
+    engine: Arc<dyn TableReader>,
     writer: Writer,
     purger: Purger,
 }
@@ -58,16 +58,16 @@ impl LogStore {
     /// The writer has failed.
     pub async fn open(
         recovered: RecoveredLog,
-        engine: Arc<dyn LedgerReader>,
+        engine: Arc<dyn TableReader>,
         writer: Writer,
     ) -> io::Result<Self> {
         writer.check()?;
-        let deletion = Deletion {
+        let deleter = RangeDeleter {
             reader: Arc::clone(&engine),
             writer: writer.clone(),
-            space: Space::Log,
+            space: Keyspace::Log,
         };
-        let purger = Purger::start(deletion, recovered.not_deleted);
+        let purger = Purger::start(deleter, recovered.not_deleted);
         let shared = Shared {
             log: RwLock::new(recovered.log),
             engine,
@@ -81,7 +81,7 @@ impl LogStore {
 
     /// The newest committed entry, which this leader's log must contain. `None` for a deposed
     /// leader, which may lack entries that were committed since.
-    pub fn required_of(&self, leader: &Vote) -> Option<LogId> {
+    pub fn committed_required_of(&self, leader: &Vote) -> Option<LogId> {
         let log = self.log();
         let committed = log.committed.max(log.purged)?;
         let is_current = log
@@ -107,7 +107,7 @@ impl LogStore {
 
 fn put_meta(key: u64, value: Bytes) -> Op {
     Op::Put {
-        space: Space::Meta,
+        space: Keyspace::Meta,
         key,
         value,
     }
@@ -196,9 +196,9 @@ impl RaftLogStorage<TypeConfig> for LogStore {
     async fn save_committed(&mut self, committed: Option<LogId>) -> io::Result<()> {
         self.log_mut().committed = committed;
         let op = match committed {
-            Some(id) => put_meta(META_COMMITTED, codec::encode_position(id)?),
+            Some(id) => put_meta(META_COMMITTED, codec::encode_log_id(id)?),
             None => Op::Delete {
-                space: Space::Meta,
+                space: Keyspace::Meta,
                 key: META_COMMITTED,
             },
         };
@@ -227,7 +227,7 @@ impl RaftLogStorage<TypeConfig> for LogStore {
             for entry in entries {
                 let value = codec::encode_entry(&entry)?;
                 ops.push(Op::Put {
-                    space: Space::Log,
+                    space: Keyspace::Log,
                     key: entry.log_id.index,
                     value,
                 });
@@ -261,7 +261,7 @@ impl RaftLogStorage<TypeConfig> for LogStore {
         self.shared
             .writer
             .write(vec![Op::DeleteRange {
-                space: Space::Log,
+                space: Keyspace::Log,
                 keys: removed,
             }])
             .await
@@ -274,7 +274,7 @@ impl RaftLogStorage<TypeConfig> for LogStore {
             let mut log = self.log_mut();
             (log.purge(log_id), log.purged.unwrap_or(log_id))
         };
-        let ops = vec![put_meta(META_PURGED, codec::encode_position(purged)?)];
+        let ops = vec![put_meta(META_PURGED, codec::encode_log_id(purged)?)];
         self.shared
             .writer
             .submit(Job {

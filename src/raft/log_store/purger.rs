@@ -4,7 +4,7 @@
 
 use std::ops::Range;
 
-use hearth_store::deletion::Deletion;
+use hearth_store::deletion::RangeDeleter;
 use tokio::sync::watch;
 
 /// The background task's handle. The task ends with the writer, or when this is dropped.
@@ -24,12 +24,12 @@ struct Purged {
 
 impl Purger {
     /// Starts the task, which deletes `keys` first. Must be called on a tokio runtime.
-    pub fn start(deletion: Deletion, keys: Range<u64>) -> Self {
+    pub fn start(deleter: RangeDeleter, keys: Range<u64>) -> Self {
         let (purged, receiver) = watch::channel(Purged {
             end: keys.end,
             gap: 0..0,
         });
-        tokio::spawn(delete_purged(deletion, keys.start, receiver));
+        tokio::spawn(delete_purged(deleter, keys.start, receiver));
         Self { purged }
     }
 
@@ -47,14 +47,14 @@ impl Purger {
     }
 }
 
-async fn delete_purged(deletion: Deletion, mut from: u64, mut purged: watch::Receiver<Purged>) {
+async fn delete_purged(deleter: RangeDeleter, mut from: u64, mut purged: watch::Receiver<Purged>) {
     loop {
         let Purged { end, gap } = purged.borrow_and_update().clone();
         while from < end {
             if gap.contains(&from) {
                 from = gap.end;
             }
-            match deletion.step(from..end).await {
+            match deleter.step(from..end).await {
                 Ok(next) => from = next,
                 Err(_) => return, // the next start deletes the rest
             }
@@ -72,7 +72,7 @@ mod tests {
     use std::time::Duration;
 
     use bytes::Bytes;
-    use hearth_store::engine::{LedgerReader, LogEngine, MemoryDisk, Op, Order, Space};
+    use hearth_store::engine::{Keyspace, LogEngine, MemoryDisk, Op, Order, TableReader};
     use hearth_store::writer::Writer;
     use tokio::time::timeout;
 
@@ -81,12 +81,12 @@ mod tests {
     const TIMEOUT: Duration = Duration::from_secs(20);
 
     /// A writer whose log has `entries` entries, and a reader.
-    async fn filled(entries: u64) -> (Writer, Arc<dyn LedgerReader>) {
+    async fn filled(entries: u64) -> (Writer, Arc<dyn TableReader>) {
         let engine = MemoryDisk::new().open().unwrap();
         let reader = engine.reader();
         let writer = Writer::start(engine).unwrap();
         let put = |key| Op::Put {
-            space: Space::Log,
+            space: Keyspace::Log,
             key,
             value: Bytes::from_static(b"entry"),
         };
@@ -95,19 +95,19 @@ mod tests {
     }
 
     /// Deletes these log entries.
-    fn start(writer: &Writer, reader: &Arc<dyn LedgerReader>, keys: Range<u64>) -> Purger {
-        let deletion = Deletion {
+    fn start(writer: &Writer, reader: &Arc<dyn TableReader>, keys: Range<u64>) -> Purger {
+        let deleter = RangeDeleter {
             reader: Arc::clone(reader),
             writer: writer.clone(),
-            space: Space::Log,
+            space: Keyspace::Log,
         };
-        Purger::start(deletion, keys)
+        Purger::start(deleter, keys)
     }
 
-    async fn wait_for_first(reader: &dyn LedgerReader, first: u64) {
+    async fn wait_for_first(reader: &dyn TableReader, first: u64) {
         let reached = async {
             while reader
-                .range(Space::Log, 0..u64::MAX, Order::Ascending, 1)
+                .range(Keyspace::Log, 0..u64::MAX, Order::Ascending, 1)
                 .unwrap()
                 .first()
                 .map(|(key, _)| *key)
@@ -135,7 +135,7 @@ mod tests {
         let (writer, reader) = filled(10).await;
         let far = u64::MAX / 2;
         let put = |key| Op::Put {
-            space: Space::Log,
+            space: Keyspace::Log,
             key,
             value: Bytes::from_static(b"entry"),
         };
@@ -152,7 +152,7 @@ mod tests {
         wait_for_first(&*reader, 256).await;
         timeout(TIMEOUT, writer.barrier()).await.unwrap().unwrap();
         let first = reader
-            .range(Space::Log, 0..u64::MAX, Order::Ascending, 1)
+            .range(Keyspace::Log, 0..u64::MAX, Order::Ascending, 1)
             .unwrap()[0]
             .0;
         assert!(first < 50_000, "{first} entries were deleted before");

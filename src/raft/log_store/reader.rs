@@ -6,7 +6,7 @@ use std::ops::{Bound, Range, RangeBounds};
 use std::sync::Arc;
 
 use futures_util::{Stream, TryStreamExt, stream};
-use hearth_store::engine::{LedgerReader, Order, Space, damaged};
+use hearth_store::engine::{Keyspace, Order, TableReader, damaged};
 use openraft::storage::RaftLogReader;
 
 use super::LogStore;
@@ -15,13 +15,13 @@ use crate::codec;
 use crate::types::{Entry, TypeConfig, Vote};
 
 /// How many entries are read from the engine at a time.
-const STEP: usize = 256;
+const READ_BATCH: usize = 256;
 
 /// The size of one chunk of a long read, in bytes.
-const PORTION: usize = 4 * 1024 * 1024;
+const CHUNK_BYTES: usize = 4 * 1024 * 1024;
 
 /// A read whose cached part has been fetched.
-struct Lookup {
+struct CacheLookup {
     /// The indexes to read from the engine.
     older: Range<u64>,
     /// The entries after those, from the cache.
@@ -29,18 +29,18 @@ struct Lookup {
 }
 
 impl LogStore {
-    fn look_up(&self, range: &Range<u64>, max_bytes: usize) -> Lookup {
+    fn look_up(&self, range: &Range<u64>, max_bytes: usize) -> CacheLookup {
         let log = self.log();
         let from = range.start.max(log.first);
         let to = range.end.min(log.next);
         if from >= to {
-            return Lookup {
+            return CacheLookup {
                 older: 0..0,
                 newer: Vec::new(),
             };
         }
         let split = log.cache.start().clamp(from, to);
-        Lookup {
+        CacheLookup {
             older: from..split,
             newer: if split < to {
                 log.cache.get(split..to, max_bytes)
@@ -53,7 +53,7 @@ impl LogStore {
     /// The entries in `range`, up to `max_bytes` but at least one if there are any.
     async fn read(&self, range: Range<u64>, max_bytes: usize) -> io::Result<Vec<Entry>> {
         loop {
-            let Lookup { older, newer } = self.look_up(&range, max_bytes);
+            let CacheLookup { older, newer } = self.look_up(&range, max_bytes);
             if older.is_empty() {
                 return Ok(newer);
             }
@@ -100,12 +100,12 @@ enum Read {
     Hole(u64),
 }
 
-fn read_engine(engine: &dyn LedgerReader, range: Range<u64>, max_bytes: usize) -> io::Result<Read> {
+fn read_engine(engine: &dyn TableReader, range: Range<u64>, max_bytes: usize) -> io::Result<Read> {
     let mut entries = Vec::new();
     let mut left = max_bytes;
     let mut at = range.start;
     while at < range.end {
-        let records = engine.range(Space::Log, at..range.end, Order::Ascending, STEP)?;
+        let records = engine.range(Keyspace::Log, at..range.end, Order::Ascending, READ_BATCH)?;
         if records.is_empty() {
             return Ok(Read::Hole(at));
         }
@@ -153,7 +153,7 @@ impl RaftLogReader<TypeConfig> for LogStore {
     }
 
     async fn limited_get_log_entries(&mut self, start: u64, end: u64) -> io::Result<Vec<Entry>> {
-        self.read(start..end, PORTION).await
+        self.read(start..end, CHUNK_BYTES).await
     }
 
     /// Reads in chunks, so a long log is never in memory as a whole.
@@ -164,10 +164,10 @@ impl RaftLogReader<TypeConfig> for LogStore {
     where
         RB: RangeBounds<u64> + Clone + Debug + Send,
     {
-        let portions = stream::try_unfold(
+        let chunks = stream::try_unfold(
             (self.clone(), indexes(&range)),
             |(store, range)| async move {
-                let entries = store.read(range.clone(), PORTION).await?;
+                let entries = store.read(range.clone(), CHUNK_BYTES).await?;
                 let Some(last) = entries.last() else {
                     return Ok::<_, io::Error>(None);
                 };
@@ -178,6 +178,6 @@ impl RaftLogReader<TypeConfig> for LogStore {
                 )))
             },
         );
-        Box::pin(portions.try_flatten())
+        Box::pin(chunks.try_flatten())
     }
 }

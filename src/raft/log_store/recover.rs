@@ -5,7 +5,7 @@ use std::io;
 use std::ops::Range;
 
 use bytes::Bytes;
-use hearth_store::engine::{LedgerReader, Op, Order, Space, damaged};
+use hearth_store::engine::{Keyspace, Op, Order, TableReader, damaged};
 use openraft::EntryPayload;
 use openraft::impls::BasicNode;
 
@@ -15,7 +15,7 @@ use crate::codec;
 use crate::retention::LogPart;
 use crate::types::{Entry, LeaderId, LogId, Membership, NodeId, Vote};
 
-/// Keys of the small records in [`Space::Meta`].
+/// Keys of the small records in [`Keyspace::Meta`].
 pub(super) const META_VOTE: u64 = 1;
 pub(super) const META_COMMITTED: u64 = 2;
 pub(super) const META_PURGED: u64 = 3;
@@ -30,7 +30,7 @@ pub const META_SKIPPED: u64 = 6;
 const PART_BYTES: u64 = 1024 * 1024;
 
 /// How many entries are read at a time.
-const STEP: usize = 512;
+const READ_BATCH: usize = 512;
 
 /// The log as it was found on disk.
 pub struct RecoveredLog {
@@ -52,11 +52,11 @@ impl RecoveredLog {
     ///
     /// # Errors
     /// The disk failed, or the log is corrupt.
-    pub fn read(engine: &dyn LedgerReader, limits: CacheLimits) -> io::Result<Self> {
-        let get = |key| engine.get(Space::Meta, key);
+    pub fn read(engine: &dyn TableReader, limits: CacheLimits) -> io::Result<Self> {
+        let get = |key| engine.get(Keyspace::Meta, key);
         let position = |key| -> io::Result<Option<LogId>> {
             get(key)?
-                .map(|bytes| codec::decode_position(&bytes))
+                .map(|bytes| codec::decode_log_id(&bytes))
                 .transpose()
         };
         let purged = position(META_PURGED)?;
@@ -73,7 +73,7 @@ impl RecoveredLog {
             cache: EntryCache::new(first, limits),
         };
         let parts = log.load(engine)?;
-        let oldest = engine.range(Space::Log, 0..first, Order::Ascending, 1)?;
+        let oldest = engine.range(Keyspace::Log, 0..first, Order::Ascending, 1)?;
         let skipped = get(META_SKIPPED)?
             .map(|bytes| <[u8; 8]>::try_from(&bytes[..]).map_err(damaged))
             .transpose()?;
@@ -136,13 +136,13 @@ impl RecoveredLog {
         let mut ops = vec![
             put_meta(META_VOTE, codec::encode_vote(&Vote::new(term, leader))?),
             Op::Put {
-                space: Space::Log,
+                space: Keyspace::Log,
                 key: log_id.index,
                 value: codec::encode_entry(&entry)?,
             },
         ];
         if self.log.last.is_none_or(|own| own.index < last.index) {
-            ops.push(put_meta(META_PURGED, codec::encode_position(last)?));
+            ops.push(put_meta(META_PURGED, codec::encode_log_id(last)?));
         }
         Ok(ops)
     }
@@ -151,11 +151,16 @@ impl RecoveredLog {
 impl Log {
     /// Reads all entries; the engine verifies their checksums. Only the newest are decoded, for the
     /// cache: decoding a gibibyte of entries would dominate the startup time.
-    fn load(&mut self, engine: &dyn LedgerReader) -> io::Result<Vec<LogPart>> {
+    fn load(&mut self, engine: &dyn TableReader) -> io::Result<Vec<LogPart>> {
         let (mut newest, mut newest_bytes) = (VecDeque::new(), 0);
         let (mut parts, mut part_bytes) = (Vec::new(), 0);
         loop {
-            let records = engine.range(Space::Log, self.next..u64::MAX, Order::Ascending, STEP)?;
+            let records = engine.range(
+                Keyspace::Log,
+                self.next..u64::MAX,
+                Order::Ascending,
+                READ_BATCH,
+            )?;
             if records.is_empty() {
                 break;
             }

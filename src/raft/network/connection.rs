@@ -20,7 +20,7 @@ use tokio::time::timeout;
 use tonic::transport::Channel;
 use tonic::{Code, Response, Status};
 
-use super::{Purpose, Target, convert, snapshot};
+use super::{ChannelPurpose, Target, convert, snapshot};
 use crate::snapshot::SnapshotFile;
 use crate::types::{TypeConfig, Vote};
 
@@ -39,7 +39,7 @@ pub struct RaftConnection {
 
 impl RaftConnection {
     /// Every request fails: a standalone node has no peers.
-    pub(super) fn to_nobody() -> Self {
+    pub(super) fn standalone() -> Self {
         Self { target: None }
     }
 
@@ -66,34 +66,34 @@ impl RaftConnection {
         F: Future<Output = Result<Response<A>, Status>>,
     {
         let target = self.target()?;
-        let answer = target.within(option.hard_ttl(), send(target.client()));
-        read(answer.await?.into_inner()).map_err(|status| failed(&status))
+        let response = target.with_timeout(option.hard_ttl(), send(target.client()));
+        read(response.await?.into_inner()).map_err(|status| to_rpc_error(&status))
     }
 }
 
 impl Target {
     /// Awaits `call` with a timeout. If the node is unreachable, its reported address is dropped,
     /// since that may be wrong.
-    async fn within<T>(
+    async fn with_timeout<T>(
         &self,
         limit: Duration,
         call: impl Future<Output = Result<T, Status>>,
     ) -> Result<T, Error> {
-        let answer = match timeout(limit, call).await {
-            Ok(answer) => answer.map_err(|status| failed(&status)),
+        let response = match timeout(limit, call).await {
+            Ok(response) => response.map_err(|status| to_rpc_error(&status)),
             Err(_) => Err(RPCError::Unreachable(Unreachable::from_string(
                 "the request timed out",
             ))),
         };
-        if let Err(RPCError::Unreachable(_)) = &answer {
+        if let Err(RPCError::Unreachable(_)) = &response {
             self.channels.peer_addresses.forget_report(self.node);
         }
-        answer
+        response
     }
 }
 
 /// openraft backs off before retrying an unreachable node, and retries other failures promptly.
-fn failed(status: &Status) -> Error {
+fn to_rpc_error(status: &Status) -> Error {
     match status.code() {
         Code::Unavailable | Code::Unknown | Code::Cancelled => {
             RPCError::Unreachable(Unreachable::from_string(status))
@@ -110,14 +110,14 @@ impl RaftNetworkV2<TypeConfig> for RaftConnection {
         rpc: AppendEntriesRequest<TypeConfig>,
         option: RPCOption,
     ) -> Result<AppendEntriesResponse<TypeConfig>, Error> {
-        let mut answers = self
+        let mut responses = self
             .stream_append(Box::pin(stream::iter([rpc])), option)
             .await?;
-        let answer = answers
+        let response = responses
             .next()
             .await
             .unwrap_or_else(|| Err(RPCError::Network(NetworkError::from_string("no response"))))?;
-        Ok(answer.into())
+        Ok(response.into())
     }
 
     /// Pipelines requests. Responses arrive in request order.
@@ -139,19 +139,19 @@ impl RaftNetworkV2<TypeConfig> for RaftConnection {
             let target = self.target()?;
             let (outgoing, encode_error) = encode(stream::iter([first]).chain(requests));
             let limit = match target.purpose {
-                Purpose::Heartbeat => option.soft_ttl(),
-                Purpose::Log | Purpose::Snapshot => OPEN_STREAM_TIMEOUT,
+                ChannelPurpose::Heartbeat => option.soft_ttl(),
+                ChannelPurpose::Log | ChannelPurpose::Snapshot => OPEN_STREAM_TIMEOUT,
             };
-            let answers = target
-                .within(limit, target.client().append(outgoing))
+            let responses = target
+                .with_timeout(limit, target.client().append(outgoing))
                 .await?
                 .into_inner();
-            let answers = answers.map(|answer| {
-                answer
-                    .and_then(convert::from_appended)
-                    .map_err(|status| failed(&status))
+            let responses = responses.map(|response| {
+                response
+                    .and_then(convert::from_append_response)
+                    .map_err(|status| to_rpc_error(&status))
             });
-            Ok(answers.chain(error_at_end(encode_error)).boxed())
+            Ok(responses.chain(error_at_end(encode_error)).boxed())
         })
     }
 
@@ -182,9 +182,9 @@ impl RaftNetworkV2<TypeConfig> for RaftConnection {
         req: TransferLeaderRequest<TypeConfig>,
         option: RPCOption,
     ) -> Result<TransferLeaderResponse<TypeConfig>, Error> {
-        let request = convert::transfer(&req);
+        let request = convert::transfer_request(&req);
         let transfer = |mut client: Client| async move { client.transfer_leader(request).await };
-        let read = |answer| convert::from_transferred(&req, answer);
+        let read = |response| convert::from_transfer_response(&req, response);
         self.call(&option, transfer, read).await
     }
 
@@ -196,16 +196,16 @@ impl RaftNetworkV2<TypeConfig> for RaftConnection {
         option: RPCOption,
     ) -> Result<SnapshotResponse<TypeConfig>, StreamingError<TypeConfig>> {
         let target = self.target()?;
-        let (mut client, ledgers) = (target.client(), Arc::clone(&target.channels.ledgers));
+        let (mut client, tables) = (target.client(), Arc::clone(&target.channels.tables));
         let retracted = target.channels.retracted.borrow().clone();
         let sending = timeout(
             option.hard_ttl(),
-            snapshot::send(&mut client, ledgers, retracted, vote, snapshot),
+            snapshot::send(&mut client, tables, retracted, vote, snapshot),
         );
         tokio::select! {
             closed = cancel => Err(StreamingError::Closed(closed)),
             sent = sending => match sent {
-                Ok(answer) => answer.map_err(|status| failed(&status).into()),
+                Ok(response) => response.map_err(|status| to_rpc_error(&status).into()),
                 Err(_) => Err(Unreachable::from_string("the snapshot transfer timed out").into()),
             },
         }
@@ -224,7 +224,7 @@ fn encode(
 ) {
     let (sender, receiver) = oneshot::channel();
     let outgoing = requests.scan(Some(sender), |sender, request| {
-        let request = convert::append(&request);
+        let request = convert::append_request(&request);
         future::ready(
             request
                 .map_err(|error| sender.take().map(|sender| sender.send(error)))

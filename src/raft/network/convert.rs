@@ -53,7 +53,9 @@ pub fn from_log_id(id: wire::LogId) -> LogId {
     }
 }
 
-pub fn append(request: &AppendEntriesRequest<TypeConfig>) -> io::Result<wire::AppendRequest> {
+pub fn append_request(
+    request: &AppendEntriesRequest<TypeConfig>,
+) -> io::Result<wire::AppendRequest> {
     let entries = request
         .entries
         .iter()
@@ -72,7 +74,7 @@ pub fn append(request: &AppendEntriesRequest<TypeConfig>) -> io::Result<wire::Ap
 }
 
 /// The entries directly follow `previous`, so their indexes are not sent.
-pub fn from_append(
+pub fn from_append_request(
     request: wire::AppendRequest,
 ) -> Result<AppendEntriesRequest<TypeConfig>, Status> {
     let prev_log_id = request.previous.map(from_log_id);
@@ -88,9 +90,9 @@ pub fn from_append(
     })
 }
 
-pub fn appended(result: StreamAppendResult<TypeConfig>) -> wire::AppendResponse {
+pub fn append_response(result: StreamAppendResult<TypeConfig>) -> wire::AppendResponse {
     use wire::append_response::Result as Answer;
-    let answer = match result {
+    let outcome = match result {
         Ok(last) => Answer::Matched(wire::Matched {
             last: last.map(log_id),
         }),
@@ -98,11 +100,11 @@ pub fn appended(result: StreamAppendResult<TypeConfig>) -> wire::AppendResponse 
         Err(StreamAppendError::HigherVote(other)) => Answer::Higher(vote(&other)),
     };
     wire::AppendResponse {
-        result: Some(answer),
+        result: Some(outcome),
     }
 }
 
-pub fn from_appended(
+pub fn from_append_response(
     response: wire::AppendResponse,
 ) -> Result<StreamAppendResult<TypeConfig>, Status> {
     use wire::append_response::Result as Answer;
@@ -148,7 +150,7 @@ pub fn from_vote_response(
     ))
 }
 
-pub fn transfer(request: &TransferLeaderRequest<TypeConfig>) -> wire::TransferRequest {
+pub fn transfer_request(request: &TransferLeaderRequest<TypeConfig>) -> wire::TransferRequest {
     let last = request.last_log_id().copied().map(log_id);
     wire::TransferRequest {
         from: Some(vote(request.from_leader())),
@@ -157,7 +159,7 @@ pub fn transfer(request: &TransferLeaderRequest<TypeConfig>) -> wire::TransferRe
     }
 }
 
-pub fn from_transfer(
+pub fn from_transfer_request(
     request: wire::TransferRequest,
 ) -> Result<TransferLeaderRequest<TypeConfig>, Status> {
     Ok(TransferLeaderRequest::new(
@@ -167,7 +169,7 @@ pub fn from_transfer(
     ))
 }
 
-pub fn transferred(response: TransferLeaderResponse<TypeConfig>) -> wire::TransferResponse {
+pub fn transfer_response(response: TransferLeaderResponse<TypeConfig>) -> wire::TransferResponse {
     use wire::transfer_response::Refused;
     let refused = response.err().map(|error| match error {
         TransferLeaderError::VoteChanged { actual, .. } => Refused::VoteChanged(vote(&actual)),
@@ -180,7 +182,7 @@ pub fn transferred(response: TransferLeaderResponse<TypeConfig>) -> wire::Transf
     wire::TransferResponse { refused }
 }
 
-pub fn from_transferred(
+pub fn from_transfer_response(
     request: &TransferLeaderRequest<TypeConfig>,
     response: wire::TransferResponse,
 ) -> Result<TransferLeaderResponse<TypeConfig>, Status> {

@@ -11,9 +11,9 @@ use std::collections::HashMap;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use hearth_state::messages::Erased;
-use hearth_store::engine::LedgerReader;
+use hearth_store::engine::TableReader;
 use hearth_transport::raft::raft_client::RaftClient;
-use hearth_transport::{Dialer, Name, NodeName};
+use hearth_transport::{Dialer, NodeName, PeerName};
 use openraft::impls::BasicNode;
 use openraft::network::RaftNetworkFactory;
 use tokio::sync::watch;
@@ -21,17 +21,17 @@ use tonic::transport::Channel;
 use uuid::Uuid;
 
 use self::connection::RaftConnection;
-use super::address::Address;
+use super::address::MemberAddress;
 use super::peer_addresses::PeerAddresses;
 use super::types::{NodeId, TypeConfig};
 
 /// Maximum message size in bytes. A batch of entries is at most 4 MiB, but a single entry may be
 /// larger.
-pub const MAX_MESSAGE: usize = 64 * 1024 * 1024;
+pub const MAX_MESSAGE_BYTES: usize = 64 * 1024 * 1024;
 
 /// What a connection is used for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-enum Purpose {
+enum ChannelPurpose {
     /// Entries and votes.
     Log,
     Heartbeat,
@@ -47,11 +47,11 @@ pub struct Network {
 struct Channels {
     dialer: Dialer,
     cluster: Uuid,
-    ledgers: Arc<dyn LedgerReader>,
+    tables: Arc<dyn TableReader>,
     retracted: watch::Receiver<Erased>,
     peer_addresses: PeerAddresses,
     /// The open channels, each with its address.
-    open: Mutex<HashMap<(NodeId, Purpose), (String, Channel)>>,
+    open: Mutex<HashMap<(NodeId, ChannelPurpose), (String, Channel)>>,
 }
 
 impl Network {
@@ -63,7 +63,7 @@ impl Network {
     pub fn new(
         cluster: Uuid,
         dialer: Dialer,
-        ledgers: Arc<dyn LedgerReader>,
+        tables: Arc<dyn TableReader>,
         retracted: watch::Receiver<Erased>,
         peer_addresses: PeerAddresses,
     ) -> Self {
@@ -71,7 +71,7 @@ impl Network {
             channels: Some(Arc::new(Channels {
                 dialer,
                 cluster,
-                ledgers,
+                tables,
                 retracted,
                 peer_addresses,
                 open: Mutex::default(),
@@ -79,14 +79,20 @@ impl Network {
         }
     }
 
-    fn connect(&self, node: NodeId, address: &BasicNode, purpose: Purpose) -> RaftConnection {
-        let Some((channels, address)) = self.channels.as_ref().zip(Address::of(address)) else {
-            return RaftConnection::to_nobody();
+    fn connect(
+        &self,
+        node: NodeId,
+        address: &BasicNode,
+        purpose: ChannelPurpose,
+    ) -> RaftConnection {
+        let Some((channels, address)) = self.channels.as_ref().zip(MemberAddress::of(address))
+        else {
+            return RaftConnection::standalone();
         };
         RaftConnection::to(Target {
             channels: Arc::clone(channels),
             node,
-            first_address: address.at,
+            first_address: address.host_port,
             purpose,
         })
     }
@@ -99,39 +105,39 @@ struct Target {
     /// The address when openraft opened the connection. openraft keeps the connection when the node
     /// moves.
     first_address: String,
-    purpose: Purpose,
+    purpose: ChannelPurpose,
 }
 
 impl Target {
     fn client(&self) -> RaftClient<Channel> {
-        let at = self
+        let host_port = self
             .channels
             .peer_addresses
             .get(self.node)
             .unwrap_or_else(|| self.first_address.clone());
-        let channel = self.channels.channel(self.node, at, self.purpose);
+        let channel = self.channels.channel(self.node, host_port, self.purpose);
         RaftClient::new(channel)
-            .max_decoding_message_size(MAX_MESSAGE)
-            .max_encoding_message_size(MAX_MESSAGE)
+            .max_decoding_message_size(MAX_MESSAGE_BYTES)
+            .max_encoding_message_size(MAX_MESSAGE_BYTES)
     }
 }
 
 impl Channels {
-    fn channel(&self, node: NodeId, at: String, purpose: Purpose) -> Channel {
+    fn channel(&self, node: NodeId, host_port: String, purpose: ChannelPurpose) -> Channel {
         let mut open = self.open.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some((known, channel)) = open.get(&(node, purpose))
-            && *known == at
+            && *known == host_port
         {
             return channel.clone();
         }
         let channel = self.dialer.channel(
-            &at,
-            Name::Node(NodeName {
+            &host_port,
+            PeerName::Node(NodeName {
                 cluster: self.cluster,
                 node,
             }),
         );
-        open.insert((node, purpose), (at, channel.clone()));
+        open.insert((node, purpose), (host_port, channel.clone()));
         channel
     }
 }
@@ -140,14 +146,14 @@ impl RaftNetworkFactory<TypeConfig> for Network {
     type Network = RaftConnection;
 
     async fn new_client(&mut self, target: NodeId, node: &BasicNode) -> RaftConnection {
-        self.connect(target, node, Purpose::Log)
+        self.connect(target, node, ChannelPurpose::Log)
     }
 
     async fn new_heartbeat_client(&mut self, target: NodeId, node: &BasicNode) -> RaftConnection {
-        self.connect(target, node, Purpose::Heartbeat)
+        self.connect(target, node, ChannelPurpose::Heartbeat)
     }
 
     async fn new_snapshot_client(&mut self, target: NodeId, node: &BasicNode) -> RaftConnection {
-        self.connect(target, node, Purpose::Snapshot)
+        self.connect(target, node, ChannelPurpose::Snapshot)
     }
 }

@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use hearth_state::messages::Erased;
-use hearth_store::engine::{LedgerReader, Order, Space};
+use hearth_store::engine::{Keyspace, Order, TableReader};
 use hearth_store::throttle::Throttle;
 use hearth_transport::raft::raft_client::RaftClient;
 use hearth_transport::raft::snapshot_part::Part;
@@ -28,13 +28,13 @@ use crate::snapshot::SnapshotFile;
 use crate::types::{SnapshotMeta, TypeConfig, Vote};
 
 /// The size of one part of the file, in bytes.
-const FILE_PART: usize = 512 * 1024;
+const FILE_PART_BYTES: usize = 512 * 1024;
 /// The size of one part of table records, in bytes, unless a single record is larger.
-const RECORDS_PART: usize = 64 * 1024;
+const RECORDS_PART_BYTES: usize = 64 * 1024;
 /// How many table records are read at a time.
-const STEP: usize = 128;
+const READ_BATCH: usize = 128;
 /// How many parts may wait to be sent.
-const QUEUE: usize = 1;
+const QUEUE_CAPACITY: usize = 1;
 /// The pause after each part, as a multiple of the time it took.
 const PAUSE_FACTOR: u32 = 4;
 
@@ -59,13 +59,13 @@ type OpenraftSnapshot = openraft::alias::SnapshotOf<TypeConfig, SnapshotFile>;
 /// Sends a snapshot and waits until the other node has installed it.
 pub async fn send(
     client: &mut RaftClient<Channel>,
-    ledgers: Arc<dyn LedgerReader>,
+    tables: Arc<dyn TableReader>,
     retracted: Erased,
     vote: Vote,
     snapshot: OpenraftSnapshot,
 ) -> Result<SnapshotResponse<TypeConfig>, Status> {
     let ends = client.ledger_ends(LedgerEndsRequest {}).await?.into_inner();
-    let (parts, outgoing) = mpsc::channel(QUEUE);
+    let (parts, outgoing) = mpsc::channel(QUEUE_CAPACITY);
     let send_parts = move || {
         let mut sender = PartSender {
             parts,
@@ -73,15 +73,15 @@ pub async fn send(
         };
         sender.send(head(vote, &snapshot.meta, snapshot.snapshot.size())?)?;
         send_file(&snapshot.snapshot, &mut sender)?;
-        send_ledger(&*ledgers, Space::Audit, ends.audit, &mut sender)?;
-        send_tombstones(&*ledgers, &retracted, ends.archive, &mut sender)?;
-        send_ledger(&*ledgers, Space::Archive, ends.archive, &mut sender)?;
-        send_ledger(&*ledgers, Space::Payloads, ends.payloads, &mut sender)?;
-        send_ledger(&*ledgers, Space::Changes, ends.changes, &mut sender)?;
+        send_table(&*tables, Keyspace::Audit, ends.audit, &mut sender)?;
+        send_tombstones(&*tables, &retracted, ends.archive, &mut sender)?;
+        send_table(&*tables, Keyspace::Archive, ends.archive, &mut sender)?;
+        send_table(&*tables, Keyspace::Payloads, ends.payloads, &mut sender)?;
+        send_table(&*tables, Keyspace::Changes, ends.changes, &mut sender)?;
         sender.send(Part::End(true))
     };
     let sending = tokio::task::spawn_blocking(send_parts);
-    let answer = client.install_snapshot(ReceiverStream::new(outgoing)).await;
+    let response = client.install_snapshot(ReceiverStream::new(outgoing)).await;
     match sending.await {
         Ok(Ok(())) | Err(_) => {}
         Ok(Err(error)) if error.kind() == io::ErrorKind::BrokenPipe => {}
@@ -92,7 +92,7 @@ pub async fn send(
         }
     }
     Ok(SnapshotResponse::new(convert::from_vote(
-        answer?.into_inner().vote,
+        response?.into_inner().vote,
     )?))
 }
 
@@ -107,8 +107,10 @@ fn head(vote: Vote, meta: &SnapshotMeta, length: u64) -> io::Result<Part> {
 fn send_file(file: &SnapshotFile, sender: &mut PartSender) -> io::Result<()> {
     let mut bytes = file.bytes();
     loop {
-        let mut part = Vec::with_capacity(FILE_PART);
-        (&mut bytes).take(FILE_PART as u64).read_to_end(&mut part)?;
+        let mut part = Vec::with_capacity(FILE_PART_BYTES);
+        (&mut bytes)
+            .take(FILE_PART_BYTES as u64)
+            .read_to_end(&mut part)?;
         if part.is_empty() {
             return Ok(());
         }
@@ -117,14 +119,14 @@ fn send_file(file: &SnapshotFile, sender: &mut PartSender) -> io::Result<()> {
 }
 
 /// Sends a table's records, starting at the key `from`.
-fn send_ledger(
-    ledgers: &dyn LedgerReader,
-    space: Space,
+fn send_table(
+    tables: &dyn TableReader,
+    space: Keyspace,
     mut from: u64,
     sender: &mut PartSender,
 ) -> io::Result<()> {
     loop {
-        let found = ledgers.range(space, from..u64::MAX, Order::Ascending, STEP)?;
+        let found = tables.range(space, from..u64::MAX, Order::Ascending, READ_BATCH)?;
         let Some((last, _)) = found.last() else {
             return Ok(());
         };
@@ -135,21 +137,23 @@ fn send_ledger(
 
 /// Sends the records of retracted messages before the key `end`.
 fn send_tombstones(
-    ledgers: &dyn LedgerReader,
+    tables: &dyn TableReader,
     retracted: &Erased,
     end: u64,
     sender: &mut PartSender,
 ) -> io::Result<()> {
     let read = |key| -> io::Result<Option<(u64, Bytes)>> {
-        Ok(ledgers.get(Space::Archive, key)?.map(|value| (key, value)))
+        Ok(tables
+            .get(Keyspace::Archive, key)?
+            .map(|value| (key, value)))
     };
-    let keys = retracted.from(0).take_while(|key| *key < end);
+    let keys = retracted.iter_from(0).take_while(|key| *key < end);
     let found = keys.filter_map(|key| read(key).transpose());
-    send_records(Space::Archive, found, sender)
+    send_records(Keyspace::Archive, found, sender)
 }
 
 fn send_records(
-    space: Space,
+    space: Keyspace,
     found: impl Iterator<Item = io::Result<(u64, Bytes)>>,
     sender: &mut PartSender,
 ) -> io::Result<()> {
@@ -158,7 +162,7 @@ fn send_records(
     while let Some((key, value)) = found.next().transpose()? {
         size += value.len();
         records.push(LedgerRecord { key, value });
-        if size > RECORDS_PART || found.peek().is_none() {
+        if size > RECORDS_PART_BYTES || found.peek().is_none() {
             sender.send(Part::Records(LedgerRecords {
                 space: space as u32,
                 records: std::mem::take(&mut records),

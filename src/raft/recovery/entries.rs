@@ -3,7 +3,7 @@
 use std::io;
 use std::ops::Range;
 
-use hearth_store::engine::{Order, Space};
+use hearth_store::engine::{Keyspace, Order};
 
 use super::StoppedNode;
 use crate::codec;
@@ -13,7 +13,7 @@ use crate::entry_info::EntryInfo;
 use crate::types::Entry;
 
 /// How many entries are in memory at a time. An entry can be many megabytes.
-const STEP: usize = 16;
+const READ_BATCH: usize = 16;
 
 impl StoppedNode {
     /// The indexes of the entries in the log. Older ones are only in the snapshot.
@@ -55,7 +55,12 @@ impl StoppedNode {
         let (reader, mut next) = (&self.data.reader, self.log_indexes().start);
         next = next.max(indexes.start);
         while next < indexes.end {
-            let records = reader.range(Space::Log, next..indexes.end, Order::Ascending, STEP)?;
+            let records = reader.range(
+                Keyspace::Log,
+                next..indexes.end,
+                Order::Ascending,
+                READ_BATCH,
+            )?;
             next = records.last().map_or(indexes.end, |(index, _)| index + 1);
             for (index, bytes) in records {
                 visit(codec::decode_entry(index, &bytes)?)?;

@@ -15,7 +15,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use hearth_base::config::Store;
-use hearth_store::engine::{Engine, Op, Order, Space};
+use hearth_store::engine::{Engine, Keyspace, Op, Order};
 use openraft::EntryPayload;
 use openraft::impls::BasicNode;
 use uuid::Uuid;
@@ -28,7 +28,7 @@ use super::log_store::{META_IDENTITY, META_RECOVERED};
 use super::types::{LogId, Membership, NodeId};
 
 /// How many entries are read at a time.
-const STEP: usize = 512;
+const READ_BATCH: usize = 512;
 
 /// The data directory of a node that is not running.
 pub struct StoppedNode {
@@ -53,12 +53,12 @@ impl StoppedNode {
 
     /// [`StoppedNode::open`] with another log engine.
     pub(super) fn open_with(dir: &Path, engine: &Engine) -> Result<Self, OpenError> {
-        let identity_gone = || OpenError::IdentityGone(dir.to_owned());
+        let identity_missing = || OpenError::IdentityMissing(dir.to_owned());
         let (mut is_half_recovered, mut unfinished_skip) = (false, None);
         let data = DataDir::open_as(dir, engine, |saved, log| {
             let (saved, in_log) = saved
                 .zip(log.identity.as_deref())
-                .ok_or_else(identity_gone)?;
+                .ok_or_else(identity_missing)?;
             is_half_recovered = log.old_identity.as_ref() == Some(&saved.fingerprint());
             unfinished_skip = log
                 .skipped
@@ -68,12 +68,12 @@ impl StoppedNode {
             } else {
                 Some(saved).filter(|saved| saved.fingerprint() == in_log)
             };
-            identity.ok_or_else(identity_gone)
+            identity.ok_or_else(identity_missing)
         })?;
         let members = newest_membership(&data).map_err(|error| OpenError::disk(dir, error))?;
         let is_only_voter = members.voter_ids().eq([data.identity.node_id]);
         if is_half_recovered && unfinished_skip.is_none() && !is_only_voter {
-            return Err(identity_gone());
+            return Err(identity_missing());
         }
         Ok(Self {
             dir: dir.to_owned(),
@@ -87,7 +87,7 @@ impl StoppedNode {
     /// The error for starting one repair while another is half done.
     fn unfinished(&self) -> OpenError {
         match self.unfinished_skip {
-            Some(index) => OpenError::NotRecovered(format!(
+            Some(index) => OpenError::NothingToRecover(format!(
                 "skipping entry {index} was interrupted: run `hearth recover --skip-entry {index} --yes` again"
             )),
             None => OpenError::HalfRecovered(self.dir.clone()),
@@ -151,13 +151,13 @@ impl StoppedNode {
         }
         let me = identity.node_id;
         if self.voters() == [me] {
-            return Err(OpenError::NotRecovered(format!(
+            return Err(OpenError::NothingToRecover(format!(
                 "node {me} is the only voter and needs no recovery: start it"
             )));
         }
-        let last = self
-            .last()
-            .ok_or_else(|| OpenError::NotRecovered(format!("node {me} has no data to recover")))?;
+        let last = self.last().ok_or_else(|| {
+            OpenError::NothingToRecover(format!("node {me} has no data to recover"))
+        })?;
         let written = async {
             let renamed = identity.in_new_cluster()?;
             let address = self.members.get_node(&me).cloned();
@@ -176,7 +176,7 @@ impl StoppedNode {
 
 fn put_identity(key: u64, identity: &Identity) -> Op {
     Op::Put {
-        space: Space::Meta,
+        space: Keyspace::Meta,
         key,
         value: identity.fingerprint(),
     }
@@ -192,9 +192,12 @@ fn snapshot_end(data: &DataDir) -> Option<LogId> {
 fn newest_membership(data: &DataDir) -> io::Result<Membership> {
     let mut indexes = snapshot_end(data).map_or(0, |id| id.index + 1)..u64::MAX;
     loop {
-        let entries = data
-            .reader
-            .range(Space::Log, indexes.clone(), Order::Descending, STEP)?;
+        let entries = data.reader.range(
+            Keyspace::Log,
+            indexes.clone(),
+            Order::Descending,
+            READ_BATCH,
+        )?;
         let Some((first, _)) = entries.last() else {
             return Ok(data
                 .snapshots

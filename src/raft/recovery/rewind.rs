@@ -7,24 +7,24 @@
 use std::io;
 use std::ops::Range;
 
-use hearth_state::{Ledger, LogEntry, State};
-use hearth_store::engine::{Op, Order, Space, damaged};
+use hearth_state::{LogEntry, State, Table};
+use hearth_store::engine::{Keyspace, Op, Order, damaged};
 use openraft::EntryPayload;
 
-use super::{STEP, StoppedNode, snapshot_end};
+use super::{READ_BATCH, StoppedNode, snapshot_end};
 use crate::types::LogId;
 
-const LEDGERS: [(Ledger, Space); 4] = [
-    (Ledger::Audit, Space::Audit),
-    (Ledger::Archive, Space::Archive),
-    (Ledger::Payloads, Space::Payloads),
-    (Ledger::Changes, Space::Changes),
+const TABLES: [(Table, Keyspace); 4] = [
+    (Table::Audit, Keyspace::Audit),
+    (Table::Archive, Keyspace::Archive),
+    (Table::Payloads, Keyspace::Payloads),
+    (Table::Changes, Keyspace::Changes),
 ];
 
 impl StoppedNode {
     /// The deletions that remove every record written from the entry at `index` on. `None` if the
     /// node lacks records that the state needs when the `skipped` entries are left out.
-    pub(super) fn rewind_ledgers(
+    pub(super) fn rewind_tables(
         &self,
         index: u64,
         skipped: &[LogId],
@@ -34,8 +34,8 @@ impl StoppedNode {
         let first = snapshot_end(&self.data).map_or(0, |id| id.index + 1);
         self.replay(&mut state, first..index, skipped)?;
         let mut deletions = Vec::new();
-        for (ledger, space) in LEDGERS {
-            let end = state.ledger_keys(ledger).end;
+        for (table, space) in TABLES {
+            let end = state.table_keys(table).end;
             let reader = &self.data.reader;
             if let Some((last, _)) = reader
                 .range(space, end..u64::MAX, Order::Descending, 1)?
@@ -83,18 +83,18 @@ impl StoppedNode {
     /// Whether the disk has every record that `state` refers to and that replaying the log from the
     /// snapshot does not write again.
     fn has_records(&self, state: &State, snapshot: &State) -> io::Result<bool> {
-        for (ledger, space) in LEDGERS {
-            let needed = state.ledger_keys(ledger);
-            let keys = needed.start..needed.end.min(snapshot.ledger_keys(ledger).end);
-            let is_complete = match ledger {
+        for (table, space) in TABLES {
+            let needed = state.table_keys(table);
+            let keys = needed.start..needed.end.min(snapshot.table_keys(table).end);
+            let is_complete = match table {
                 // Only payloads that the snapshot does not refer to are ever deleted.
-                Ledger::Payloads => true,
-                Ledger::Archive => self.has_messages(state, keys)?,
+                Table::Payloads => true,
+                Table::Archive => self.has_messages(state, keys)?,
                 // The new cluster id invalidates all feed cursors, as after a restore, where the
                 // older records are missing too.
-                Ledger::Changes => true,
+                Table::Changes => true,
                 // Audit entries expire oldest first.
-                Ledger::Audit => {
+                Table::Audit => {
                     keys.is_empty() || self.data.reader.get(space, keys.start)?.is_some()
                 }
             };
@@ -109,7 +109,12 @@ impl StoppedNode {
         let (reader, erased) = (&self.data.reader, &state.messages.erased);
         let mut next = erased.next_kept(keys.start);
         while next < keys.end {
-            let found = reader.range(Space::Archive, next..keys.end, Order::Ascending, STEP)?;
+            let found = reader.range(
+                Keyspace::Archive,
+                next..keys.end,
+                Order::Ascending,
+                READ_BATCH,
+            )?;
             if found.is_empty() {
                 return Ok(false);
             }

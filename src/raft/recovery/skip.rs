@@ -8,14 +8,14 @@ use std::io;
 
 use bytes::Bytes;
 use hearth_state::{LogEntry, RequestId};
-use hearth_store::engine::{Op, Space};
+use hearth_store::engine::{Keyspace, Op};
 use openraft::EntryPayload;
 use uuid::Uuid;
 
 use super::{StoppedNode, put_identity, snapshot_end};
 use crate::codec;
 use crate::crash_loop::Crash;
-use crate::data_dir::{INDEX, OpenError};
+use crate::data_dir::{INDEX_DIR, OpenError};
 use crate::entry_info::EntryInfo;
 use crate::identity::Identity;
 use crate::log_store::{META_IDENTITY, META_RECOVERED, META_SKIPPED};
@@ -30,7 +30,7 @@ pub struct SkipPlan {
     /// Whether an earlier run of the command has already changed the log.
     pub is_done: bool,
     blanked: Vec<LogId>,
-    ledger_deletions: Vec<Op>,
+    table_deletions: Vec<Op>,
 }
 
 /// The identity of a node after it has skipped the entry at `index`.
@@ -54,16 +54,16 @@ impl StoppedNode {
     /// The entry cannot be skipped here, or the disk failed.
     pub fn plan_skip(&self, index: u64) -> Result<SkipPlan, OpenError> {
         let disk = |error| OpenError::disk(&self.dir, error);
-        let refuse = |why: &str| {
-            let text = format!("cannot skip entry {index}: {why}");
-            Err(OpenError::NotRecovered(text))
+        let refuse = |reason: &str| {
+            let text = format!("cannot skip entry {index}: {reason}");
+            Err(OpenError::NothingToRecover(text))
         };
         let mut plan = SkipPlan {
             index,
             entries: Vec::new(),
             is_done: self.data.log.skipped == Some(index),
             blanked: Vec::new(),
-            ledger_deletions: Vec::new(),
+            table_deletions: Vec::new(),
         };
         if plan.is_done {
             return Ok(plan);
@@ -96,12 +96,12 @@ impl StoppedNode {
         self.find_with_retries(&mut plan).map_err(disk)?;
         // The commit index reaches the disk before the table writes of the entries up to it.
         if self.committed() >= Some(index) {
-            let Some(deletions) = self.rewind_ledgers(index, &plan.blanked).map_err(disk)? else {
+            let Some(deletions) = self.rewind_tables(index, &plan.blanked).map_err(disk)? else {
                 return refuse(&format!(
                     "this node has applied it and deleted records that are needed without it; {remedy}"
                 ));
             };
-            plan.ledger_deletions = deletions;
+            plan.table_deletions = deletions;
         }
         Ok(plan)
     }
@@ -143,15 +143,15 @@ impl StoppedNode {
         if plan.is_done {
             return Ok(self.identity().clone());
         }
-        let mut ops = plan.ledger_deletions;
+        let mut ops = plan.table_deletions;
         if !ops.is_empty() {
             // Later messages get other numbers. The node rebuilds the index from the archive.
-            std::fs::remove_dir_all(self.dir.join(INDEX))?;
+            std::fs::remove_dir_all(self.dir.join(INDEX_DIR))?;
         }
         for log_id in plan.blanked {
             let payload = EntryPayload::Blank;
             ops.push(Op::Put {
-                space: Space::Log,
+                space: Keyspace::Log,
                 key: log_id.index,
                 value: codec::encode_entry(&Entry { log_id, payload })?,
             });
@@ -160,7 +160,7 @@ impl StoppedNode {
         ops.push(put_identity(META_IDENTITY, &identity));
         ops.push(put_identity(META_RECOVERED, self.identity()));
         ops.push(Op::Put {
-            space: Space::Meta,
+            space: Keyspace::Meta,
             key: META_SKIPPED,
             value: Bytes::copy_from_slice(&plan.index.to_be_bytes()),
         });

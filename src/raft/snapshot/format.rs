@@ -24,18 +24,18 @@ use crate::types::SnapshotMeta;
 
 const MAGIC: &[u8; 8] = b"HRTHSNAP";
 const FORMAT: u16 = 1;
-const CHUNK: u8 = 1;
-const TRAILER: u8 = 0;
+const CHUNK_TAG: u8 = 1;
+const TRAILER_TAG: u8 = 0;
 
 /// A chunk is written once it has this many bytes.
 const CHUNK_BYTES: usize = 256 * 1024;
 
 /// A longer record is split between chunks. Releases before format 3 can neither write nor read one.
-const LARGEST_UNSPLIT: usize = if cfg!(test) { 4 << 20 } else { 256 << 20 };
+const UNSPLIT_RECORD_MAX: usize = if cfg!(test) { 4 << 20 } else { 256 << 20 };
 
 /// Maximum sizes of the header and of a chunk, in bytes. A larger length means corruption.
-const LARGEST_HEAD: usize = 1024 * 1024;
-const LARGEST_CHUNK: usize = LARGEST_UNSPLIT + CHUNK_BYTES + 16;
+const HEADER_MAX: usize = 1024 * 1024;
+const CHUNK_MAX: usize = UNSPLIT_RECORD_MAX + CHUNK_BYTES + 16;
 
 /// How much a snapshot file holds.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -63,12 +63,12 @@ impl<W: Write> SnapshotWriter<W> {
             inner: BufWriter::new(out),
             hasher: Sha256::new(),
         };
-        let head = codec::encode_meta(meta)?;
+        let header = codec::encode_meta(meta)?;
         out.write_all(MAGIC)?;
         out.write_all(&FORMAT.to_be_bytes())?;
-        out.write_all(&length(head.len())?.to_be_bytes())?;
-        out.write_all(&head)?;
-        out.write_all(&crc32fast::hash(&head).to_be_bytes())?;
+        out.write_all(&length(header.len())?.to_be_bytes())?;
+        out.write_all(&header)?;
+        out.write_all(&crc32fast::hash(&header).to_be_bytes())?;
         Ok(Self {
             out,
             chunk: Vec::new(),
@@ -86,7 +86,7 @@ impl<W: Write> SnapshotWriter<W> {
             .extend_from_slice(&length(record.len())?.to_be_bytes());
         self.counts.records += 1;
         self.counts.bytes += record.len() as u64;
-        if record.len() > LARGEST_UNSPLIT {
+        if record.len() > UNSPLIT_RECORD_MAX {
             return record
                 .chunks(CHUNK_BYTES)
                 .try_for_each(|part| self.append(part));
@@ -103,12 +103,13 @@ impl<W: Write> SnapshotWriter<W> {
     }
 
     fn flush_chunk(&mut self) -> io::Result<()> {
-        let packed = lz4_flex::block::compress(&self.chunk);
-        self.out.write_all(&[CHUNK])?;
+        let compressed = lz4_flex::block::compress(&self.chunk);
+        self.out.write_all(&[CHUNK_TAG])?;
         self.out
             .write_all(&length(self.chunk.len())?.to_be_bytes())?;
-        self.out.write_all(&length(packed.len())?.to_be_bytes())?;
-        self.out.write_all(&packed)?;
+        self.out
+            .write_all(&length(compressed.len())?.to_be_bytes())?;
+        self.out.write_all(&compressed)?;
         self.counts.chunks += 1;
         self.chunk.clear();
         Ok(())
@@ -122,7 +123,7 @@ impl<W: Write> SnapshotWriter<W> {
         if !self.chunk.is_empty() {
             self.flush_chunk()?;
         }
-        self.out.write_all(&[TRAILER])?;
+        self.out.write_all(&[TRAILER_TAG])?;
         for number in [self.counts.chunks, self.counts.records, self.counts.bytes] {
             self.out.write_all(&number.to_be_bytes())?;
         }
@@ -162,13 +163,13 @@ impl<R: Read> SnapshotReader<R> {
                 "snapshot format {format} is not known to this release"
             )));
         }
-        let head = input.block(LARGEST_HEAD)?;
-        if u32::from_be_bytes(input.array()?) != crc32fast::hash(&head) {
+        let header = input.block(HEADER_MAX)?;
+        if u32::from_be_bytes(input.array()?) != crc32fast::hash(&header) {
             return Err(damaged(
                 "the header of a snapshot does not match its checksum",
             ));
         }
-        let meta = codec::decode_meta(&head)?;
+        let meta = codec::decode_meta(&header)?;
         Ok(Self {
             input,
             meta,
@@ -186,8 +187,8 @@ impl<R: Read> SnapshotReader<R> {
     fn next_record(&mut self) -> io::Result<Option<(u8, Vec<u8>)>> {
         while self.chunk.position() == self.chunk.get_ref().len() as u64 {
             match self.input.array::<1>()? {
-                [CHUNK] => self.next_chunk()?,
-                [TRAILER] => return self.trailer().map(|()| None),
+                [CHUNK_TAG] => self.next_chunk()?,
+                [TRAILER_TAG] => return self.trailer().map(|()| None),
                 [other] => {
                     return Err(damaged(format_args!(
                         "part {other} of a snapshot is not known"
@@ -203,7 +204,7 @@ impl<R: Read> SnapshotReader<R> {
             if (&mut self.chunk).take(missing).read_to_end(&mut record)? as u64 == missing {
                 break;
             }
-            if self.input.array()? != [CHUNK] {
+            if self.input.array()? != [CHUNK_TAG] {
                 return Err(damaged("a snapshot ends within a record"));
             }
             self.next_chunk()?;
@@ -215,11 +216,11 @@ impl<R: Read> SnapshotReader<R> {
 
     fn next_chunk(&mut self) -> io::Result<()> {
         let raw = u32::from_be_bytes(self.input.array()?) as usize;
-        if raw > LARGEST_CHUNK {
+        if raw > CHUNK_MAX {
             return Err(damaged(format_args!("a chunk of {raw} bytes")));
         }
-        let packed = self.input.block(LARGEST_CHUNK)?;
-        let chunk = lz4_flex::block::decompress(&packed, raw).map_err(damaged)?;
+        let compressed = self.input.block(CHUNK_MAX)?;
+        let chunk = lz4_flex::block::decompress(&compressed, raw).map_err(damaged)?;
         if chunk.len() != raw {
             return Err(damaged("a chunk does not have its declared length"));
         }
@@ -283,7 +284,7 @@ fn length(n: usize) -> io::Result<u32> {
 
 fn array<const N: usize>(input: &mut impl Read) -> io::Result<[u8; N]> {
     let mut bytes = [0; N];
-    input.read_exact(&mut bytes).map_err(cut_short)?;
+    input.read_exact(&mut bytes).map_err(eof_as_truncated)?;
     Ok(bytes)
 }
 
@@ -301,7 +302,7 @@ fn block(input: &mut impl Read, max: usize) -> io::Result<Vec<u8>> {
     }
 }
 
-fn cut_short(error: io::Error) -> io::Error {
+fn eof_as_truncated(error: io::Error) -> io::Error {
     if error.kind() == io::ErrorKind::UnexpectedEof {
         damaged("the snapshot is truncated")
     } else {
@@ -361,7 +362,7 @@ mod tests {
     }
 
     #[test]
-    fn records_come_back_in_order_from_many_chunks() {
+    fn records_round_trip_in_order_across_chunks() {
         let file = sample(1000, 1000);
         let records: Vec<_> = SnapshotReader::open(&file[..])
             .unwrap()
@@ -381,7 +382,7 @@ mod tests {
 
     #[test]
     fn a_record_that_is_too_long_for_a_chunk_is_split() {
-        let size = 2 * LARGEST_UNSPLIT + 7;
+        let size = 2 * UNSPLIT_RECORD_MAX + 7;
         let file = sample(3, size);
         let records = SnapshotReader::open(&file[..]).unwrap();
         let records: Vec<_> = records.map(Result::unwrap).collect();
@@ -394,7 +395,7 @@ mod tests {
     }
 
     #[test]
-    fn every_flipped_byte_is_noticed() {
+    fn every_flipped_byte_is_detected() {
         let file = sample(20, 5);
         for at in 0..file.len() {
             let mut damaged_file = file.clone();

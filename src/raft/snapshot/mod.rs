@@ -22,11 +22,11 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use hearth_store::engine::damaged;
 
 use self::format::{SnapshotReader, SnapshotWriter};
-pub use self::receiver::{ReceivedLedgers, SnapshotReceiver, ledger_space};
+pub use self::receiver::{ReceivedTables, SnapshotReceiver, table_space};
 use super::types::{LogId, SnapshotMeta};
 
 const EXTENSION: &str = "snapshot";
-const TEMPORARY: &str = "tmp";
+const TEMP_EXTENSION: &str = "tmp";
 
 /// How much of a file is read at a time, in bytes.
 const READ_BUFFER: usize = 256 * 1024;
@@ -37,7 +37,7 @@ pub struct SnapshotFile {
     file: Arc<File>,
     path: PathBuf,
     size: u64,
-    ledgers: Option<ReceivedLedgers>,
+    tables: Option<ReceivedTables>,
 }
 
 impl SnapshotFile {
@@ -48,7 +48,7 @@ impl SnapshotFile {
             file: Arc::new(file),
             path,
             size,
-            ledgers: None,
+            tables: None,
         })
     }
 
@@ -58,8 +58,8 @@ impl SnapshotFile {
     }
 
     /// The table records that another node sent with it.
-    pub fn ledgers(&self) -> Option<&ReceivedLedgers> {
-        self.ledgers.as_ref()
+    pub fn tables(&self) -> Option<&ReceivedTables> {
+        self.tables.as_ref()
     }
 
     /// Its bytes, from the beginning.
@@ -78,7 +78,7 @@ impl SnapshotFile {
 
     /// Reads the whole file and checks that it is intact and matches `meta`.
     fn verify(&self, meta: &SnapshotMeta) -> io::Result<()> {
-        let (found, _) = format::verify(self.bytes()).map_err(|e| in_file(&self.path, &e))?;
+        let (found, _) = format::verify(self.bytes()).map_err(|e| with_path(&self.path, &e))?;
         if found == *meta {
             Ok(())
         } else {
@@ -137,7 +137,7 @@ impl SnapshotStore {
     /// The disk failed, or the newest snapshot is corrupt.
     pub fn open(dir: &Path) -> io::Result<Self> {
         fs::create_dir_all(dir)?;
-        for path in files(dir, TEMPORARY)? {
+        for path in files(dir, TEMP_EXTENSION)? {
             fs::remove_file(path)?;
         }
         let store = Self {
@@ -146,7 +146,7 @@ impl SnapshotStore {
         };
         if let Some(path) = files(dir, EXTENSION)?.pop() {
             let file = SnapshotFile::open(path)?;
-            let (meta, _) = format::verify(file.bytes()).map_err(|e| in_file(&file.path, &e))?;
+            let (meta, _) = format::verify(file.bytes()).map_err(|e| with_path(&file.path, &e))?;
             store.delete_older_than(&file.path)?;
             store.state().newest = Some(StoredSnapshot { meta, file });
         }
@@ -192,7 +192,7 @@ impl SnapshotStore {
         from.verify(meta)?;
         let meta = meta.clone();
         let is_here = from.path.parent() == Some(&self.dir);
-        if is_here && has_extension(&from.path, TEMPORARY) {
+        if is_here && has_extension(&from.path, TEMP_EXTENSION) {
             let path = from.path.clone();
             return Ok(UnpublishedSnapshot { meta, path });
         }
@@ -238,7 +238,7 @@ impl SnapshotStore {
             state.last_number += 1;
             state.last_number
         };
-        let path = self.dir.join(format!("{number}.{TEMPORARY}"));
+        let path = self.dir.join(format!("{number}.{TEMP_EXTENSION}"));
         let file = OpenOptions::new()
             .write(true)
             .create(true)
@@ -292,7 +292,7 @@ fn delete(path: PathBuf) -> io::Result<()> {
     }
 }
 
-fn in_file(path: &Path, error: &io::Error) -> io::Error {
+fn with_path(path: &Path, error: &io::Error) -> io::Error {
     io::Error::new(error.kind(), format!("{}: {error}", path.display()))
 }
 

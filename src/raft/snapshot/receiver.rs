@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use hearth_store::engine::{Space, damaged};
+use hearth_store::engine::{Keyspace, damaged};
 
 use super::format::{SnapshotReader, SnapshotWriter};
 use super::{SnapshotFile, SnapshotStore};
@@ -21,9 +21,9 @@ pub struct SnapshotReceiver {
     file: File,
     bytes_left: u64,
     /// The table records, in the snapshot file format.
-    ledgers: SnapshotWriter<File>,
-    ledgers_file: File,
-    last_record: Option<(Space, u64)>,
+    tables: SnapshotWriter<File>,
+    tables_file: File,
+    last_record: Option<(Keyspace, u64)>,
     unsynced: usize,
     paths: TemporaryFiles,
 }
@@ -42,7 +42,7 @@ impl Drop for TemporaryFiles {
 
 /// The table records that came with a snapshot.
 #[derive(Clone, Debug)]
-pub struct ReceivedLedgers {
+pub struct ReceivedTables {
     file: Arc<SnapshotFile>,
     _paths: Arc<TemporaryFiles>,
 }
@@ -54,15 +54,15 @@ impl SnapshotReceiver {
     /// The disk failed.
     pub fn begin(store: &SnapshotStore, length: u64) -> io::Result<Self> {
         let (path, file) = store.create_temporary()?;
-        let (ledgers_path, ledgers) = store.create_temporary()?;
+        let (tables_path, tables) = store.create_temporary()?;
         Ok(Self {
             file,
             bytes_left: length,
-            ledgers_file: ledgers.try_clone()?,
-            ledgers: SnapshotWriter::begin(ledgers, &SnapshotMeta::default())?,
+            tables_file: tables.try_clone()?,
+            tables: SnapshotWriter::begin(tables, &SnapshotMeta::default())?,
             last_record: None,
             unsynced: 0,
-            paths: TemporaryFiles([path, ledgers_path]),
+            paths: TemporaryFiles([path, tables_path]),
         })
     }
 
@@ -84,13 +84,13 @@ impl SnapshotReceiver {
     /// # Errors
     /// The disk failed, or the record belongs to no table or is out of order.
     pub fn add_record(&mut self, space: u8, key: u64, value: &[u8]) -> io::Result<()> {
-        let space = ledger_space(space)?;
+        let space = table_space(space)?;
         let last = self.last_record.replace((space, key));
         if last.is_some_and(|last| last >= (space, key)) {
             return Err(damaged("the table records of a snapshot are not in order"));
         }
         let record = [&key.to_be_bytes(), value].concat();
-        self.ledgers.push(space as u8, &record)?;
+        self.tables.push(space as u8, &record)?;
         self.sync_after(record.len())
     }
 
@@ -99,7 +99,7 @@ impl SnapshotReceiver {
         if self.unsynced > MAX_UNSYNCED {
             self.unsynced = 0;
             self.file.sync_data()?;
-            self.ledgers_file.sync_data()?;
+            self.tables_file.sync_data()?;
         }
         Ok(())
     }
@@ -117,29 +117,29 @@ impl SnapshotReceiver {
             )));
         }
         self.file.sync_all()?;
-        self.ledgers.finish()?.0.sync_all()?;
-        let [path, ledgers_path] = self.paths.0.clone();
+        self.tables.finish()?.0.sync_all()?;
+        let [path, tables_path] = self.paths.0.clone();
         let file = SnapshotFile::open(path)?;
         file.verify(meta)?;
-        let ledgers = ReceivedLedgers {
-            file: Arc::new(SnapshotFile::open(ledgers_path)?),
+        let tables = ReceivedTables {
+            file: Arc::new(SnapshotFile::open(tables_path)?),
             _paths: Arc::new(self.paths),
         };
         Ok(SnapshotFile {
-            ledgers: Some(ledgers),
+            tables: Some(tables),
             ..file
         })
     }
 }
 
-impl ReceivedLedgers {
+impl ReceivedTables {
     /// The records, ordered by keyspace and key.
     ///
     /// # Errors
     /// The disk failed, or the file is corrupt.
     pub fn records(
         &self,
-    ) -> io::Result<impl Iterator<Item = io::Result<(Space, u64, Bytes)>> + Send + use<>> {
+    ) -> io::Result<impl Iterator<Item = io::Result<(Keyspace, u64, Bytes)>> + Send + use<>> {
         let records: SnapshotReader<_> = self.file.records()?;
         Ok(records.map(|record| {
             let (space, record) = record?;
@@ -147,7 +147,7 @@ impl ReceivedLedgers {
                 .split_first_chunk::<8>()
                 .ok_or_else(|| damaged("a table record without a key"))?;
             Ok((
-                ledger_space(space)?,
+                table_space(space)?,
                 u64::from_be_bytes(*key),
                 Bytes::copy_from_slice(value),
             ))
@@ -160,12 +160,12 @@ impl ReceivedLedgers {
 ///
 /// # Errors
 /// The number does not identify a table.
-pub fn ledger_space(number: u8) -> io::Result<Space> {
+pub fn table_space(number: u8) -> io::Result<Keyspace> {
     [
-        Space::Audit,
-        Space::Archive,
-        Space::Payloads,
-        Space::Changes,
+        Keyspace::Audit,
+        Keyspace::Archive,
+        Keyspace::Payloads,
+        Keyspace::Changes,
     ]
     .into_iter()
     .find(|space| *space as u8 == number)
@@ -179,7 +179,7 @@ mod tests {
     use crate::snapshot::format;
 
     #[test]
-    fn a_received_snapshot_has_its_ledgers_and_leaves_no_temporary_files() {
+    fn a_received_snapshot_has_its_tables_and_leaves_no_temporary_files() {
         let dir = tempfile::tempdir().unwrap();
         let store = SnapshotStore::open(dir.path()).unwrap();
         let mut writer = SnapshotWriter::begin(Vec::new(), &SnapshotMeta::default()).unwrap();
@@ -189,17 +189,19 @@ mod tests {
         for part in bytes.chunks(7) {
             receiver.add_file_part(part).unwrap();
         }
-        receiver.add_record(Space::Audit as u8, 9, b"nine").unwrap();
+        receiver
+            .add_record(Keyspace::Audit as u8, 9, b"nine")
+            .unwrap();
         let file = receiver.finish(&SnapshotMeta::default()).unwrap();
         assert_eq!(format::verify(file.bytes()).unwrap().1.records, 1);
         let records: Vec<_> = file
-            .ledgers()
+            .tables()
             .unwrap()
             .records()
             .unwrap()
             .map(Result::unwrap)
             .collect();
-        assert_eq!(records, [(Space::Audit, 9, Bytes::from_static(b"nine"))]);
+        assert_eq!(records, [(Keyspace::Audit, 9, Bytes::from_static(b"nine"))]);
         let kept = store
             .publish(store.import(&SnapshotMeta::default(), &file).unwrap())
             .unwrap();
@@ -209,28 +211,34 @@ mod tests {
     }
 
     #[test]
-    fn ledger_records_out_of_order_are_refused() {
+    fn table_records_out_of_order_are_refused() {
         let dir = tempfile::tempdir().unwrap();
         let mut receiver =
             SnapshotReceiver::begin(&SnapshotStore::open(dir.path()).unwrap(), 0).unwrap();
-        receiver.add_record(Space::Audit as u8, 9, b"nine").unwrap();
         receiver
-            .add_record(Space::Archive as u8, 2, b"two")
+            .add_record(Keyspace::Audit as u8, 9, b"nine")
+            .unwrap();
+        receiver
+            .add_record(Keyspace::Archive as u8, 2, b"two")
             .unwrap();
         assert!(
             receiver
-                .add_record(Space::Archive as u8, 2, b"again")
+                .add_record(Keyspace::Archive as u8, 2, b"again")
                 .is_err()
         );
-        assert!(receiver.add_record(Space::Audit as u8, 10, b"ten").is_err());
+        assert!(
+            receiver
+                .add_record(Keyspace::Audit as u8, 10, b"ten")
+                .is_err()
+        );
     }
 
     #[test]
-    fn records_of_other_spaces_are_refused() {
+    fn records_of_other_keyspaces_are_refused() {
         let dir = tempfile::tempdir().unwrap();
         let mut receiver =
             SnapshotReceiver::begin(&SnapshotStore::open(dir.path()).unwrap(), 0).unwrap();
-        for space in [Space::Log as u8, Space::Meta as u8, 9] {
+        for space in [Keyspace::Log as u8, Keyspace::Meta as u8, 9] {
             let error = receiver.add_record(space, 1, b"vote").unwrap_err();
             assert!(
                 error.to_string().contains("a record belongs to no table"),

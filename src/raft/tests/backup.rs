@@ -8,15 +8,15 @@ use futures_util::TryStreamExt;
 use hearth_actors::{FrozenState, Replica};
 use hearth_base::clock::Timestamp;
 use hearth_base::formats::NEWEST;
-use hearth_store::{Order, Space};
+use hearth_store::{Keyspace, Order};
 use uuid::Uuid;
 
 use super::Values;
-use super::node::{SLED, Started, no_snapshots, start};
-use crate::backup::{BackupError, BackupReader, Head, Record, RestoreError, restore};
+use super::node::{SLED, TestNode, no_snapshots, start};
+use crate::backup::{BackupError, BackupHeader, BackupReader, Record, RestoreError, restore};
 
-fn head(format: u8, index: u64) -> Head {
-    Head {
+fn header(format: u8, index: u64) -> BackupHeader {
+    BackupHeader {
         release: "9.8.7".into(),
         format,
         cluster: Uuid::nil(),
@@ -28,17 +28,17 @@ fn head(format: u8, index: u64) -> Head {
 }
 
 /// Returns a backup and the state it was taken from. The node writes more while it is taken.
-async fn back_up(started: &Started, format: u8) -> (Vec<u8>, Values) {
+async fn back_up(started: &TestNode, format: u8) -> (Vec<u8>, Values) {
     let backup = started.node.backups().begin().unwrap();
     let state = started.replica.freeze();
-    let parts = backup.stream(head(format, state.index), state.clone());
+    let parts = backup.stream(header(format, state.index), state.clone());
     let parts = parts.unwrap();
     started.write(7, b"later").await.unwrap();
     let parts: Vec<_> = parts.try_collect().await.unwrap();
     (parts.concat(), state)
 }
 
-async fn small(dir: &Path, format: u8) -> Vec<u8> {
+async fn small_backup(dir: &Path, format: u8) -> Vec<u8> {
     let started = start(dir, SLED, &no_snapshots()).await;
     for round in 0..3 {
         started.write(round, b"value").await.unwrap();
@@ -53,7 +53,7 @@ fn read(bytes: &[u8]) -> Result<Vec<Record>, BackupError> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_restored_node_has_the_state_of_one_moment_and_goes_on() {
+async fn a_restored_node_has_a_point_in_time_state_and_accepts_writes() {
     let dir = tempfile::tempdir().unwrap();
     let started = start(&dir.path().join("old"), SLED, &no_snapshots()).await;
     for round in 0..250 {
@@ -75,13 +75,13 @@ async fn a_restored_node_has_the_state_of_one_moment_and_goes_on() {
     assert!(identity.cluster_id == cluster && cluster != old.cluster_id);
     assert_ne!(identity.uuid, old.uuid);
     assert_eq!(restored.replica.published().map, state.map);
-    let ledgers = restored.node.ledgers();
-    for space in [Space::Audit, Space::Archive] {
-        let newest = ledgers.range(space, 0..u64::MAX, Order::Descending, 1000);
+    let tables = restored.node.tables();
+    for space in [Keyspace::Audit, Keyspace::Archive] {
+        let newest = tables.range(space, 0..u64::MAX, Order::Descending, 1000);
         let newest = newest.unwrap();
         assert_eq!((newest[0].0, newest.len()), (index, 250), "{space:?}");
     }
-    let payloads = ledgers.range(Space::Payloads, 0..u64::MAX, Order::Ascending, 1000);
+    let payloads = tables.range(Keyspace::Payloads, 0..u64::MAX, Order::Ascending, 1000);
     let payloads: Vec<u64> = payloads.unwrap().iter().map(|(key, _)| *key).collect();
     assert_eq!(payloads, state.payloads(), "only what is in use");
     assert!(restored.write(1, b"new").await.unwrap() > index);
@@ -92,19 +92,22 @@ async fn a_restored_node_has_the_state_of_one_moment_and_goes_on() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn damage_and_cuts_are_told_apart() {
+async fn corruption_is_distinguished_from_truncation() {
     let dir = tempfile::tempdir().unwrap();
-    let bytes = small(dir.path(), NEWEST).await;
+    let bytes = small_backup(dir.path(), NEWEST).await;
     assert!(read(&bytes).unwrap().len() > 6);
     for end in 0..bytes.len() {
         let read = read(&bytes[..end]);
-        assert!(matches!(read, Err(BackupError::Cut)), "{end}: {read:?}");
+        assert!(
+            matches!(read, Err(BackupError::Truncated)),
+            "{end}: {read:?}"
+        );
     }
     for at in 0..bytes.len() {
         let mut damaged = bytes.clone();
         damaged[at] ^= 0x10;
         let read = read(&damaged);
-        let is_named = matches!(read, Err(BackupError::Damaged(_) | BackupError::NoBackup));
+        let is_named = matches!(read, Err(BackupError::Damaged(_) | BackupError::NotABackup));
         assert!(is_named, "{at}: {read:?}");
     }
     let longer = [&bytes[..], b"x"].concat();
@@ -114,13 +117,13 @@ async fn damage_and_cuts_are_told_apart() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_backup_of_a_newer_release_names_it() {
     let dir = tempfile::tempdir().unwrap();
-    let error = read(&small(dir.path(), NEWEST + 1).await).unwrap_err();
-    assert!(matches!(error, BackupError::Newer(_)), "{error}");
+    let error = read(&small_backup(dir.path(), NEWEST + 1).await).unwrap_err();
+    assert!(matches!(error, BackupError::NewerFormat(_)), "{error}");
     assert!(error.to_string().contains("release 9.8.7"), "{error}");
 }
 
 #[test]
-fn a_directory_is_filled_whole_or_not_at_all() {
+fn a_restore_is_all_or_nothing() {
     let dir = tempfile::tempdir().unwrap();
     let new = dir.path().join("new");
     let record = |collection| {
@@ -129,18 +132,18 @@ fn a_directory_is_filled_whole_or_not_at_all() {
             bytes: vec![1],
         })
     };
-    let cut = || [record(1), Err(BackupError::Cut)].into_iter();
-    let failed = restore(&new, 5, cut());
+    let truncated = || [record(1), Err(BackupError::Truncated)].into_iter();
+    let failed = restore(&new, 5, truncated());
     assert!(matches!(
         failed,
-        Err(RestoreError::Backup(BackupError::Cut))
+        Err(RestoreError::Backup(BackupError::Truncated))
     ));
     assert!(!new.exists());
 
     // Leftovers of a killed restore and `lost+found` do not count as content.
     fs::create_dir_all(new.join("restoring/log")).unwrap();
     fs::create_dir_all(new.join("lost+found")).unwrap();
-    restore(&new, 5, cut()).unwrap_err();
+    restore(&new, 5, truncated()).unwrap_err();
     let names = || fs::read_dir(&new).unwrap().map(|file| file.unwrap());
     assert_eq!(names().count(), 1);
     restore(&new, 5, [record(1)].into_iter()).unwrap();

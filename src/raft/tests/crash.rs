@@ -3,10 +3,10 @@
 
 use std::sync::{Arc, Mutex};
 
-use hearth_state::{Ledger, LedgerPut};
-use hearth_store::engine::{LedgerReader, LogEngine, MemoryDisk, Order, Space};
-use hearth_store::tables::Ledgers;
-use hearth_store::testing::Dice;
+use hearth_state::{Table, TablePut};
+use hearth_store::engine::{Keyspace, LogEngine, MemoryDisk, Order, TableReader};
+use hearth_store::tables::Tables;
+use hearth_store::testing::SeededRng;
 use hearth_store::writer::Job;
 use openraft::storage::{IOFlushed, RaftLogReader, RaftLogStorage};
 use openraft::type_config::TypeConfigExt;
@@ -41,11 +41,11 @@ impl Model {
 }
 
 /// Reads everything from a store.
-pub async fn read_all(log: &LogStore, reader: &dyn LedgerReader) -> Model {
+pub async fn read_all(log: &LogStore, reader: &dyn TableReader) -> Model {
     let mut log = log.clone();
     let state = log.get_log_state().await.unwrap();
     let audit = reader
-        .range(Space::Audit, 0..u64::MAX, Order::Ascending, usize::MAX)
+        .range(Keyspace::Audit, 0..u64::MAX, Order::Ascending, usize::MAX)
         .unwrap();
     Model {
         vote: log.read_vote().await.unwrap(),
@@ -63,7 +63,7 @@ pub async fn read_all(log: &LogStore, reader: &dyn LedgerReader) -> Model {
 /// A store under random operations, with the model after each step.
 pub struct Run {
     stack: Stack,
-    ledgers: Ledgers,
+    tables: Tables,
     model: Model,
     pub states: Vec<Model>,
     /// The last step that the store reported as durable.
@@ -83,10 +83,10 @@ impl Run {
         .await
         .unwrap();
         let model = read_all(&stack.log, &*stack.reader).await;
-        let ledgers = Ledgers::new(Arc::clone(&stack.reader));
+        let tables = Tables::new(Arc::clone(&stack.reader));
         Self {
             stack,
-            ledgers,
+            tables,
             states: vec![model.clone()],
             model,
             durable: Arc::default(),
@@ -94,25 +94,25 @@ impl Run {
     }
 
     /// Performs one random step. `false` once the store has failed.
-    pub async fn step(&mut self, dice: &mut Dice) -> bool {
+    pub async fn step(&mut self, rng: &mut SeededRng) -> bool {
         let number = self.states.len();
-        let ok = match dice.roll(10) {
+        let ok = match rng.below(10) {
             0 => self.vote().await,
             1 => self.commit().await,
-            2 => self.purge(dice).await,
-            3 => self.truncate(dice).await,
-            4 | 5 => self.ledger(dice).await,
-            _ => self.append(dice, number).await,
+            2 => self.purge(rng).await,
+            3 => self.truncate(rng).await,
+            4 | 5 => self.table(rng).await,
+            _ => self.append(rng, number).await,
         };
         if let Some(durable) = ok
             && durable
         {
-            self.note(number);
+            self.mark_durable(number);
         }
         ok.is_some()
     }
 
-    fn note(&self, number: usize) {
+    fn mark_durable(&self, number: usize) {
         let mut durable = self.durable.lock().unwrap();
         *durable = (*durable).max(number);
     }
@@ -125,7 +125,7 @@ impl Run {
         let number = self.states.len() - 1;
         let ok = self.stack.writer.barrier().await.is_ok();
         if ok {
-            self.note(number);
+            self.mark_durable(number);
         }
         ok
     }
@@ -149,7 +149,7 @@ impl Run {
 
     /// Reads the running store.
     pub async fn read(&self) -> Model {
-        read_all(&self.stack.log, &self.ledgers).await
+        read_all(&self.stack.log, &self.tables).await
     }
 
     pub async fn stop(self) {
@@ -178,8 +178,8 @@ impl Run {
             .map(|()| false)
     }
 
-    async fn purge(&mut self, dice: &mut Dice) -> Option<bool> {
-        let index = self.model.first() + dice.roll(5);
+    async fn purge(&mut self, rng: &mut SeededRng) -> Option<bool> {
+        let index = self.model.first() + rng.below(5);
         let upto = self
             .model
             .entries
@@ -193,12 +193,12 @@ impl Run {
         self.stack.log.purge(upto).await.ok().map(|()| false)
     }
 
-    async fn truncate(&mut self, dice: &mut Dice) -> Option<bool> {
+    async fn truncate(&mut self, rng: &mut SeededRng) -> Option<bool> {
         let kept = self
             .model
             .entries
             .len()
-            .saturating_sub(1 + usize::try_from(dice.roll(4)).unwrap());
+            .saturating_sub(1 + usize::try_from(rng.below(4)).unwrap());
         // Truncating nothing does not touch the disk, so it makes nothing durable.
         let touches = kept < self.model.entries.len();
         let last = kept
@@ -216,31 +216,31 @@ impl Run {
             .map(|()| touches)
     }
 
-    async fn ledger(&mut self, dice: &mut Dice) -> Option<bool> {
-        let key = dice.roll(20);
-        let value = vec![u8::try_from(dice.roll(256)).unwrap(); 3];
-        let put = LedgerPut {
-            ledger: Ledger::Audit,
+    async fn table(&mut self, rng: &mut SeededRng) -> Option<bool> {
+        let key = rng.below(20);
+        let value = vec![u8::try_from(rng.below(256)).unwrap(); 3];
+        let put = TablePut {
+            table: Table::Audit,
             key,
             value: value.clone(),
-            marks: Vec::new(),
+            index_keys: Vec::new(),
         };
         self.change(|m| {
             m.audit.retain(|(k, _)| *k != key);
             m.audit.push((key, value));
             m.audit.sort();
         });
-        self.ledgers
-            .queue(&self.stack.writer, self.ledgers.stage(vec![put]))
+        self.tables
+            .queue(&self.stack.writer, self.tables.stage(vec![put]))
             .await
             .ok()
             .map(|()| false)
     }
 
-    async fn append(&mut self, dice: &mut Dice, number: usize) -> Option<bool> {
+    async fn append(&mut self, rng: &mut SeededRng, number: usize) -> Option<bool> {
         let (term, first) = (self.model.term(), self.model.next());
-        let count = 1 + dice.roll(4);
-        let size = if dice.roll(20) == 0 { 150_000 } else { 10 };
+        let count = 1 + rng.below(4);
+        let size = if rng.below(20) == 0 { 150_000 } else { 10 };
         let entries: Vec<_> = (first..first + count)
             .map(|index| entry(term, index, vec![u8::try_from(index % 251).unwrap(); size]))
             .collect();
@@ -254,7 +254,7 @@ impl Run {
             .append(entries, IOFlushed::signal(sender))
             .await
             .ok()?;
-        if dice.roll(2) == 0 {
+        if rng.below(2) == 0 {
             // Waits for this append. Others complete later.
             return receiver.await.unwrap().ok().map(|()| true);
         }
@@ -284,7 +284,7 @@ async fn a_crash_loses_nothing_that_was_durable() {
             } else {
                 disk.fail_write(nth / 2)
             }
-            let mut dice = Dice(seed * 1000 + nth);
+            let mut rng = SeededRng(seed * 1000 + nth);
             for _ in 0..60 {
                 let now = run.read().await;
                 assert_eq!(
@@ -292,12 +292,12 @@ async fn a_crash_loses_nothing_that_was_durable() {
                     *run.states.last().unwrap(),
                     "seed {seed} nth {nth}: a running store shows every change at once"
                 );
-                if !run.step(&mut dice).await && disk.syncs().max(disk.writes()) > nth / 2 {
+                if !run.step(&mut rng).await && disk.syncs().max(disk.writes()) > nth / 2 {
                     break;
                 }
             }
             failures += usize::from(!run.barrier().await);
-            disk.crash(usize::try_from(dice.roll(4)).unwrap());
+            disk.crash(usize::try_from(rng.below(4)).unwrap());
             let (states, durable) = (run.states.clone(), run.durable());
             run.stop().await;
 
@@ -337,14 +337,14 @@ async fn a_log_with_a_hole_or_a_damaged_entry_is_refused() {
             .map(|e| e.to_string())
     };
     let hole = error_after(Op::Delete {
-        space: Space::Log,
+        space: Keyspace::Log,
         key: 4,
     })
     .await
     .unwrap();
     assert!(hole.contains("entries 4 to 4 are missing"), "{hole}");
     let bad = error_after(Op::Put {
-        space: Space::Log,
+        space: Keyspace::Log,
         key: 4,
         value: "rubbish".into(),
     })
@@ -353,7 +353,7 @@ async fn a_log_with_a_hole_or_a_damaged_entry_is_refused() {
     assert!(bad.contains("damaged"), "{bad}");
     assert_eq!(
         error_after(Op::Delete {
-            space: Space::Audit,
+            space: Keyspace::Audit,
             key: 4
         })
         .await,

@@ -5,8 +5,8 @@ use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-use hearth_store::engine::{Batch, LogEngine, MemoryDisk, Op, SledEngine, Space};
-use hearth_store::testing::Dice;
+use hearth_store::engine::{Batch, Keyspace, LogEngine, MemoryDisk, Op, SledEngine};
+use hearth_store::testing::SeededRng;
 
 use super::sled::{CACHE, copy, everything, put, write};
 
@@ -18,7 +18,7 @@ struct Store<'a> {
     dir: &'a Path,
     engine: SledEngine,
     model: Box<dyn LogEngine>,
-    dice: Dice,
+    rng: SeededRng,
     next: u64,
 }
 
@@ -28,11 +28,11 @@ impl<'a> Store<'a> {
             dir,
             engine: SledEngine::open(dir, CACHE).unwrap(),
             model: Box::new(MemoryDisk::new().open().unwrap()),
-            dice: Dice(1),
+            rng: SeededRng(1),
             next: 0,
         };
         for key in 0..ARCHIVED {
-            store.write(vec![put(Space::Archive, key, key.to_string())]);
+            store.write(vec![put(Keyspace::Archive, key, key.to_string())]);
         }
         store
     }
@@ -49,20 +49,20 @@ impl<'a> Store<'a> {
             assert!(next < 20_000, "the condition was never met");
             self.next += 1;
             self.write(vec![
-                put(Space::Log, next, vec![1; 60_000]),
-                put(Space::Audit, next, next.to_string()),
-                put(Space::Changes, next, next.to_string()),
+                put(Keyspace::Log, next, vec![1; 60_000]),
+                put(Keyspace::Audit, next, next.to_string()),
+                put(Keyspace::Changes, next, next.to_string()),
             ]);
-            let [replaced, key] = [(); 2].map(|()| 1 + self.dice.roll(ARCHIVED));
-            let space = Space::Archive;
+            let [replaced, key] = [(); 2].map(|()| 1 + self.rng.below(ARCHIVED));
+            let space = Keyspace::Archive;
             self.write(vec![
                 put(space, replaced, next.to_string()),
                 Op::Delete { space, key },
                 Op::DeleteRange {
-                    space: Space::Log,
+                    space: Keyspace::Log,
                     keys: 0..next / 30 * 30,
                 },
-                put(Space::Meta, 1, next.to_string()),
+                put(Keyspace::Meta, 1, next.to_string()),
             ]);
         }
     }
@@ -89,7 +89,7 @@ fn file(dir: &Path) -> fs::Metadata {
 }
 
 #[test]
-fn a_new_file_has_all_that_was_written_while_it_was_made() {
+fn the_new_file_includes_writes_made_during_the_copy() {
     let dir = tempfile::tempdir().unwrap();
     let mut store = Store::new(dir.path());
     for _ in 0..2 {
@@ -97,7 +97,7 @@ fn a_new_file_has_all_that_was_written_while_it_was_made() {
         std::thread::scope(|scope| {
             let writer = scope.spawn(|| store.write_until_replaced());
             while !writer.is_finished() {
-                assert_eq!(reader.get(Space::Archive, 0).unwrap().unwrap(), "0");
+                assert_eq!(reader.get(Keyspace::Archive, 0).unwrap().unwrap(), "0");
                 std::thread::sleep(Duration::from_micros(200));
             }
         });
@@ -114,10 +114,10 @@ fn a_new_file_is_complete_before_the_next_batch() {
     let mut store = Store::new(dir.path());
     let copied = dir.path().join("copy/db");
     store.write_until(|| fs::metadata(&copied).is_ok_and(|file| file.len() > 100_000));
-    store.write(vec![put(Space::Meta, 2, "last")]);
-    let since = Instant::now();
+    store.write(vec![put(Keyspace::Meta, 2, "last")]);
+    let started = Instant::now();
     while copied.exists() {
-        assert!(since.elapsed() < Duration::from_secs(60));
+        assert!(started.elapsed() < Duration::from_secs(60));
         std::thread::sleep(Duration::from_millis(1));
         store.engine.defragment().unwrap();
     }
@@ -126,7 +126,7 @@ fn a_new_file_is_complete_before_the_next_batch() {
 }
 
 #[test]
-fn a_copy_that_fails_does_no_harm_and_is_tried_again() {
+fn a_failed_copy_is_harmless_and_is_retried() {
     let dir = tempfile::tempdir().unwrap();
     let mut store = Store::new(dir.path());
     let obstacle = dir.path().join("copy");
@@ -139,7 +139,7 @@ fn a_copy_that_fails_does_no_harm_and_is_tried_again() {
 }
 
 #[test]
-fn a_store_that_is_closed_during_a_copy_leaves_none() {
+fn closing_during_a_copy_deletes_the_copy() {
     let dir = tempfile::tempdir().unwrap();
     let mut store = Store::new(dir.path());
     store.write_until(|| dir.path().join("copy").exists());
@@ -148,12 +148,12 @@ fn a_store_that_is_closed_during_a_copy_leaves_none() {
 }
 
 #[test]
-fn a_start_completes_or_undoes_a_replacement() {
+fn startup_completes_or_rolls_back_a_replacement() {
     let root = tempfile::tempdir().unwrap();
     let [old, new] = ["old", "new"].map(|name| {
         let dir = root.path().join(name);
         let open = || SledEngine::open(&dir, CACHE).unwrap();
-        write(&mut open(), vec![put(Space::Log, 1, name)]);
+        write(&mut open(), vec![put(Keyspace::Log, 1, name)]);
         // sled writes its page table snapshot at startup.
         drop(open());
         dir
@@ -164,18 +164,18 @@ fn a_start_completes_or_undoes_a_replacement() {
         ("db.new", false, "new"),
         ("db", false, "new"),
     ];
-    for (step, (place, has_list, expected)) in steps.into_iter().enumerate() {
+    for (step, (destination, has_page_table, expected)) in steps.into_iter().enumerate() {
         let left = root.path().join(step.to_string());
         copy(&old, &left);
         fs::create_dir(left.join("copy")).unwrap();
-        fs::copy(new.join("db"), left.join(place)).unwrap();
+        fs::copy(new.join("db"), left.join(destination)).unwrap();
         for file in fs::read_dir(&left).unwrap().flatten() {
-            if !has_list && file.file_name().to_string_lossy().starts_with("snap.") {
+            if !has_page_table && file.file_name().to_string_lossy().starts_with("snap.") {
                 fs::remove_file(file.path()).unwrap();
             }
         }
         let engine = SledEngine::open(&left, CACHE).unwrap();
-        let found = engine.reader().get(Space::Log, 1).unwrap().unwrap();
+        let found = engine.reader().get(Keyspace::Log, 1).unwrap().unwrap();
         assert_eq!(found, expected, "step {step}");
         assert!(!left.join("copy").exists() && !left.join("db.new").exists());
     }

@@ -7,17 +7,17 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 use hearth_actors::FrozenState;
-use hearth_store::engine::{Op, Space};
+use hearth_store::engine::{Keyspace, Op};
 
 use super::node::{SLED, no_snapshots, start};
 use super::{Values, entry};
-use crate::codec::{encode_entry, encode_position};
+use crate::codec::{encode_entry, encode_log_id};
 use crate::data_dir::DataDir;
 use crate::snapshot::SnapshotStore;
 use crate::types::SnapshotMeta;
 
 /// The size of a chat message with its envelope.
-const ENTRY: usize = 300;
+const ENTRY_BYTES: usize = 300;
 
 /// Appends `mebibytes` of committed entries. Half of them are in a snapshot.
 async fn fill(dir: &Path, mebibytes: usize) {
@@ -30,21 +30,26 @@ async fn fill(dir: &Path, mebibytes: usize) {
     let data = DataDir::open(dir, &SLED, || unreachable!()).unwrap();
     let last = data.log.last().unwrap();
     let (term, first) = (last.leader_id.term, last.index + 1);
-    let count = u64::try_from((mebibytes << 20) / ENTRY).unwrap();
-    let log_entry =
-        |index: u64| entry(term, index, vec![u8::try_from(index % 250).unwrap(); ENTRY]);
+    let count = u64::try_from((mebibytes << 20) / ENTRY_BYTES).unwrap();
+    let log_entry = |index: u64| {
+        entry(
+            term,
+            index,
+            vec![u8::try_from(index % 250).unwrap(); ENTRY_BYTES],
+        )
+    };
     for start in (first..first + count).step_by(800) {
         let put = |index| Op::Put {
-            space: Space::Log,
+            space: Keyspace::Log,
             key: index,
             value: encode_entry(&log_entry(index)).unwrap(),
         };
         let ops = (start..(start + 800).min(first + count)).map(put).collect();
         data.writer.write(ops).await.unwrap();
     }
-    let committed = encode_position(log_entry(first + count - 1).log_id).unwrap();
+    let committed = encode_log_id(log_entry(first + count - 1).log_id).unwrap();
     let commit = Op::Put {
-        space: Space::Meta,
+        space: Keyspace::Meta,
         key: 2,
         value: committed,
     };

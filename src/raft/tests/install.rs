@@ -4,7 +4,7 @@
 use std::ops::RangeInclusive;
 use std::path::Path;
 
-use hearth_store::engine::{Batch, LedgerReader, LogEngine, MemoryDisk, Op, Order, Space};
+use hearth_store::engine::{Batch, Keyspace, LogEngine, MemoryDisk, Op, Order, TableReader};
 use openraft::storage::RaftStateMachine;
 
 use super::{Stack, log_id, stack};
@@ -35,19 +35,19 @@ fn received(dir: &Path) -> SnapshotFile {
         SnapshotReceiver::begin(&SnapshotStore::open(dir).unwrap(), bytes.len() as u64).unwrap();
     receiver.add_file_part(&bytes).unwrap();
     receiver
-        .add_record(Space::Audit as u8, 1000, b"audit")
+        .add_record(Keyspace::Audit as u8, 1000, b"audit")
         .unwrap();
     NEW.for_each(|key| {
         receiver
-            .add_record(Space::Archive as u8, key, &[1; 3000])
+            .add_record(Keyspace::Archive as u8, key, &[1; 3000])
             .unwrap()
     });
     receiver.finish(&meta()).unwrap()
 }
 
-fn messages(reader: &dyn LedgerReader) -> Vec<u64> {
+fn messages(reader: &dyn TableReader) -> Vec<u64> {
     let found = reader
-        .range(Space::Archive, 0..u64::MAX, Order::Ascending, usize::MAX)
+        .range(Keyspace::Archive, 0..u64::MAX, Order::Ascending, usize::MAX)
         .unwrap();
     found.into_iter().map(|(key, _)| key).collect()
 }
@@ -59,7 +59,7 @@ async fn a_crash_while_a_snapshot_is_installed_loses_no_message_of_the_state() {
         let disk = MemoryDisk::new();
         let mut engine = disk.open().unwrap();
         let put = |key| Op::Put {
-            space: Space::Archive,
+            space: Keyspace::Archive,
             key,
             value: vec![1; 3000].into(),
         };
@@ -84,7 +84,7 @@ async fn a_crash_while_a_snapshot_is_installed_loses_no_message_of_the_state() {
             .is_ok()
         {
             assert!(messages(&*reader).into_iter().eq(1..=*NEW.end()));
-            assert_eq!(reader.get(Space::Audit, 1000).unwrap().unwrap(), "audit");
+            assert_eq!(reader.get(Keyspace::Audit, 1000).unwrap().unwrap(), "audit");
             assert!(nth > 3, "{nth} writes are too few for a test");
             return;
         }

@@ -22,18 +22,18 @@ use std::sync::{Arc, Mutex};
 use bytes::Bytes;
 use hearth_actors::{Applied, BatchObserver, FatalError, FrozenState, Replica};
 use hearth_state::messages::Erased;
-use hearth_state::{Ledger, LedgerPut, Mark, Reply};
-use hearth_store::engine::{LedgerReader, LogEngine};
-use hearth_store::expired_ranges::GivenUp;
+use hearth_state::{IndexKey, Reply, Table, TablePut};
+use hearth_store::engine::{LogEngine, TableReader};
+use hearth_store::expired_ranges::ExpiredRanges;
 use hearth_store::index::ArchiveIndex;
-use hearth_store::tables::Ledgers;
+use hearth_store::tables::Tables;
 use hearth_store::writer::Writer;
 use openraft::EntryPayload;
 use tokio::sync::watch;
 
 use super::compaction::{CompactionPolicy, LogGrowth};
 use super::log_store::{CacheLimits, LogStore, RecoveredLog};
-use super::progress::Progress;
+use super::progress::ApplyProgress;
 use super::snapshot::SnapshotStore;
 use super::state_machine::{Dependencies, StateMachine};
 use super::types::{Entry, LeaderId, LogId, Payload, Vote};
@@ -73,21 +73,21 @@ impl TestReplica {
         values.index = index;
         values.applied += 1;
         values.map.insert(*key, (index, value.to_vec()));
-        let put = |ledger, marks| LedgerPut {
-            ledger,
+        let put = |table, marks| TablePut {
+            table,
             key: index,
             value: payload.to_vec(),
-            marks,
+            index_keys: marks,
         };
-        let ledger = vec![
-            put(Ledger::Audit, Vec::new()),
-            put(Ledger::Archive, vec![Mark([*key; 16])]),
-            put(Ledger::Payloads, Vec::new()),
+        let table = vec![
+            put(Table::Audit, Vec::new()),
+            put(Table::Archive, vec![IndexKey([*key; 16])]),
+            put(Table::Payloads, Vec::new()),
         ];
         Ok(Applied {
             outcome: Ok(Reply::Count(index)),
             events: Vec::new(),
-            ledger,
+            table,
         })
     }
 }
@@ -104,7 +104,7 @@ impl FrozenState for Values {
         Box::new(applied.chain(values))
     }
 
-    fn ledger_keys(&self, _: Ledger) -> Range<u64> {
+    fn table_keys(&self, _: Table) -> Range<u64> {
         1..self.index + 1
     }
 
@@ -128,7 +128,7 @@ impl Replica for TestReplica {
         entries: Vec<(u64, Bytes)>,
         upto: u64,
         mut observer: O,
-    ) -> Result<O::Rest, FatalError> {
+    ) -> Result<O::Output, FatalError> {
         let applied = entries
             .iter()
             .map(|(index, payload)| self.apply(*index, payload));
@@ -138,7 +138,7 @@ impl Replica for TestReplica {
         Ok(observer.published())
     }
 
-    fn ledger_keys(&self, _: Ledger) -> Range<u64> {
+    fn table_keys(&self, _: Table) -> Range<u64> {
         1..self.published.lock().unwrap().index + 1
     }
 
@@ -176,7 +176,7 @@ impl Replica for TestReplica {
 /// Everything below openraft.
 pub struct Stack {
     writer: Writer,
-    reader: Arc<dyn LedgerReader>,
+    reader: Arc<dyn TableReader>,
     log: LogStore,
     machine: StateMachine<TestReplica>,
 }
@@ -186,20 +186,20 @@ async fn stack(engine: impl LogEngine, snapshots: &Path, limits: CacheLimits) ->
     let recovered = RecoveredLog::read(&*reader, limits)?;
     let writer = Writer::start(engine)?;
     let log = LogStore::open(recovered, Arc::clone(&reader), writer.clone()).await?;
-    let ledgers = Ledgers::new(Arc::clone(&reader));
+    let tables = Tables::new(Arc::clone(&reader));
     let machine = StateMachine::new(Dependencies {
         replica: Arc::new(TestReplica::default()),
         writer: writer.clone(),
-        index: ArchiveIndex::new(snapshots, ledgers.clone()),
-        ledgers,
+        index: ArchiveIndex::new(snapshots, tables.clone()),
+        tables,
         snapshots: Arc::new(SnapshotStore::open(snapshots)?),
         growth: Arc::new(LogGrowth::new(
             CompactionPolicy::new(&node::no_snapshots()),
             u64::MAX,
             &[],
         )),
-        progress: Progress::default(),
-        given_up: GivenUp::default(),
+        progress: ApplyProgress::default(),
+        expired: ExpiredRanges::default(),
         payloads: watch::Sender::default(),
     });
     Ok(Stack {

@@ -8,22 +8,22 @@ use std::time::Duration;
 use bytes::Bytes;
 use hearth_base::config::Store;
 use hearth_base::secrets::Secret;
-use hearth_state::Mark;
+use hearth_state::IndexKey;
 use hearth_store::engine::Op;
-use hearth_store::{FindByMark, Order, Space};
+use hearth_store::{FindByIndexKey, Keyspace, Order};
 use hearth_transport::raft::raft_client::RaftClient;
 use hearth_transport::raft::snapshot_part::Part;
 use hearth_transport::raft::{
     Ballot, LedgerRecord, LedgerRecords, LogId, SnapshotHead, SnapshotPart, VoteRequest,
 };
-use hearth_transport::{Credentials, Dialer, Incoming, Name, NodeName};
+use hearth_transport::{Credentials, Dialer, Incoming, NodeName, PeerName};
 use tokio::net::TcpListener;
 use tokio::task::JoinHandle;
 use tonic::Code;
 use tonic::transport::{Channel, Server};
 use uuid::Uuid;
 
-use super::node::{SLED, Started, no_snapshots};
+use super::node::{SLED, TestNode, no_snapshots};
 use super::{TestReplica, log_id};
 use crate::codec::encode_meta;
 use crate::data_dir::DataDir;
@@ -31,12 +31,12 @@ use crate::log_store::META_IDENTITY;
 use crate::snapshot::format::SnapshotWriter;
 use crate::start::open_with;
 use crate::types::SnapshotMeta;
-use crate::{Address, Identity, RaftNode, RaftService, StartMode};
+use crate::{Identity, MemberAddress, RaftNode, RaftService, StartMode};
 
 /// A node with its gRPC server.
 struct Member {
-    started: Started,
-    address: Address,
+    started: TestNode,
+    address: MemberAddress,
     server: JoinHandle<()>,
 }
 
@@ -77,13 +77,13 @@ async fn member(dir: &Path, config: &Store, joined: Option<Identity>) -> Member 
             node: identity.node_id,
         })
         .unwrap();
-    let address = Address {
+    let address = MemberAddress {
         uuid: identity.uuid,
-        at: advertise,
+        host_port: advertise,
     };
     assert!(node.set(opened.clone()).is_ok());
     Member {
-        started: Started {
+        started: TestNode {
             node: opened,
             replica,
         },
@@ -92,21 +92,21 @@ async fn member(dir: &Path, config: &Store, joined: Option<Identity>) -> Member 
     }
 }
 
-async fn founder(dir: &Path, config: &Store) -> Member {
-    let founder = member(dir, config, None).await;
-    founder
+async fn bootstrap_node(dir: &Path, config: &Store) -> Member {
+    let bootstrap_node = member(dir, config, None).await;
+    bootstrap_node
         .started
         .node
         .raft()
         .wait_for_recovery(Some(Duration::from_secs(20)))
         .await
         .unwrap();
-    founder
+    bootstrap_node
 }
 
-fn identity(founder: &Member, node_id: u64) -> Identity {
+fn identity(bootstrap_node: &Member, node_id: u64) -> Identity {
     Identity::joined(
-        founder.started.node.identity().cluster_id,
+        bootstrap_node.started.node.identity().cluster_id,
         node_id,
         Uuid::from_u128(u128::from(node_id)),
     )
@@ -115,7 +115,7 @@ fn identity(founder: &Member, node_id: u64) -> Identity {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn entries_are_replicated_and_any_node_can_lead() {
     let dirs = [(); 3].map(|()| tempfile::tempdir().unwrap());
-    let first = founder(dirs[0].path(), &no_snapshots()).await;
+    let first = bootstrap_node(dirs[0].path(), &no_snapshots()).await;
     let mut others = Vec::new();
     for (id, dir) in [7, 9].into_iter().zip(&dirs[1..]) {
         let other = member(dir.path(), &no_snapshots(), Some(identity(&first, id))).await;
@@ -184,8 +184,8 @@ fn purging() -> Store {
 }
 
 /// A bootstrap node with two hundred entries, of which the first hundred are purged.
-async fn purged_founder(dir: &Path) -> Member {
-    let first = founder(dir, &purging()).await;
+async fn purged_bootstrap_node(dir: &Path) -> Member {
+    let first = bootstrap_node(dir, &purging()).await;
     for round in 0..200_u8 {
         first.started.write(round % 5, &[round]).await.unwrap();
     }
@@ -204,22 +204,22 @@ async fn purged_founder(dir: &Path) -> Member {
 }
 
 fn audit_of(member: &Member) -> Vec<(u64, Bytes)> {
-    all_in(member, Space::Audit)
+    all_in(member, Keyspace::Audit)
 }
 
-fn all_in(member: &Member, space: Space) -> Vec<(u64, Bytes)> {
+fn all_in(member: &Member, space: Keyspace) -> Vec<(u64, Bytes)> {
     member
         .started
         .node
-        .ledgers()
+        .tables()
         .range(space, 0..u64::MAX, Order::Ascending, 1000)
         .unwrap()
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_late_node_gets_a_snapshot_and_all_ledger_records() {
+async fn a_late_node_gets_a_snapshot_and_all_table_records() {
     let (one, two) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
-    let first = purged_founder(one.path()).await;
+    let first = purged_bootstrap_node(one.path()).await;
     let late = member(two.path(), &purging(), Some(identity(&first, 300))).await;
     first
         .started
@@ -236,11 +236,11 @@ async fn a_late_node_gets_a_snapshot_and_all_ledger_records() {
     );
     assert_eq!(audit_of(&late).len(), 201);
     assert_eq!(audit_of(&late), audit_of(&first));
-    let archive = all_in(&late, Space::Archive);
-    assert_eq!(archive, all_in(&first, Space::Archive));
+    let archive = all_in(&late, Keyspace::Archive);
+    assert_eq!(archive, all_in(&first, Keyspace::Archive));
     assert_eq!(archive.len(), 201);
     let index = late.started.node.archive_index();
-    let found = index.find(Mark([3; 16]), 1..1000, Order::Ascending, 1000);
+    let found = index.find(IndexKey([3; 16]), 1..1000, Order::Ascending, 1000);
     assert_eq!(
         found.unwrap().len(),
         40,
@@ -257,13 +257,13 @@ async fn a_late_node_gets_a_snapshot_and_all_ledger_records() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn audit_entries_beyond_the_state_are_sent_again() {
     let (one, two) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
-    let first = purged_founder(one.path()).await;
+    let first = purged_bootstrap_node(one.path()).await;
     let identity = identity(&first, 300);
     let data = DataDir::open(two.path(), &SLED, || Ok(identity.clone())).unwrap();
     let put = |space, key, value| Op::Put { space, key, value };
     let beyond = vec![
-        put(Space::Meta, META_IDENTITY, identity.fingerprint()),
-        put(Space::Audit, 150, "of a history that is gone".into()),
+        put(Keyspace::Meta, META_IDENTITY, identity.fingerprint()),
+        put(Keyspace::Audit, 150, "of a history that is gone".into()),
     ];
     data.writer.write(beyond).await.unwrap();
     data.writer.stop().await.unwrap();
@@ -284,9 +284,9 @@ async fn audit_entries_beyond_the_state_are_sent_again() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_unreachable_node_is_not_called_all_the_time() {
+async fn connection_attempts_to_an_unreachable_node_back_off() {
     let dir = tempfile::tempdir().unwrap();
-    let first = founder(dir.path(), &no_snapshots()).await;
+    let first = bootstrap_node(dir.path(), &no_snapshots()).await;
     let (listener, attempts) = (
         TcpListener::bind("127.0.0.1:0").await.unwrap(),
         Arc::new(AtomicUsize::new(0)),
@@ -298,9 +298,9 @@ async fn an_unreachable_node_is_not_called_all_the_time() {
             counter.fetch_add(1, Ordering::Relaxed);
         }
     });
-    let address = Address {
+    let address = MemberAddress {
         uuid: Uuid::from_u128(8),
-        at,
+        host_port: at,
     };
     first
         .started
@@ -322,22 +322,22 @@ async fn an_unreachable_node_is_not_called_all_the_time() {
 }
 
 /// A client with the certificate of node 9 of this node's cluster.
-fn client_of_node_9(founder: &Member) -> RaftClient<Channel> {
+fn client_of_node_9(bootstrap_node: &Member) -> RaftClient<Channel> {
     let credentials = Credentials::derive(&Secret::new("the secret of a test".to_owned())).unwrap();
-    let cluster = founder.started.node.identity().cluster_id;
+    let cluster = bootstrap_node.started.node.identity().cluster_id;
     credentials
         .become_node(NodeName { cluster, node: 9 })
         .unwrap();
     RaftClient::new(Dialer::new(&credentials, None).unwrap().channel(
-        &founder.address.at,
-        Name::Node(NodeName { cluster, node: 1 }),
+        &bootstrap_node.address.host_port,
+        PeerName::Node(NodeName { cluster, node: 1 }),
     ))
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_refused_candidate_with_a_shorter_log_is_an_election_hint() {
     let dir = tempfile::tempdir().unwrap();
-    let first = founder(dir.path(), &no_snapshots()).await;
+    let first = bootstrap_node(dir.path(), &no_snapshots()).await;
     let last = first.started.write(1, b"value").await.unwrap();
     let mut client = client_of_node_9(&first);
     let mut request_vote = async |term, index| {
@@ -406,7 +406,7 @@ fn parts(file: Vec<u8>) -> [SnapshotPart; 4] {
         value: "came".into(),
     }];
     let records = LedgerRecords {
-        space: Space::Audit as u32,
+        space: Keyspace::Audit as u32,
         records,
     };
     [
@@ -421,13 +421,13 @@ fn parts(file: Vec<u8>) -> [SnapshotPart; 4] {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_damaged_or_wrong_snapshot_changes_nothing() {
     let dir = tempfile::tempdir().unwrap();
-    let first = founder(dir.path(), &no_snapshots()).await;
+    let first = bootstrap_node(dir.path(), &no_snapshots()).await;
     let index = first.started.write(1, b"value").await.unwrap();
-    let mut bent = file(1000);
-    let last = bent.len() - 1;
-    bent[last] ^= 1;
-    for (file, why) in [
-        (bent, "does not match its digest"),
+    let mut corrupt = file(1000);
+    let last = corrupt.len() - 1;
+    corrupt[last] ^= 1;
+    for (file, expected) in [
+        (corrupt, "does not match its digest"),
         (file(999), "not the one that was announced"),
     ] {
         let refused = client_of_node_9(&first)
@@ -435,14 +435,14 @@ async fn a_damaged_or_wrong_snapshot_changes_nothing() {
             .await
             .unwrap_err();
         assert_eq!(refused.code(), Code::Aborted, "{refused}");
-        assert!(refused.message().contains(why), "{refused}");
+        assert!(refused.message().contains(expected), "{refused}");
     }
     assert_eq!(
         first
             .started
             .node
-            .ledgers()
-            .get(Space::Audit, 1000)
+            .tables()
+            .get(Keyspace::Audit, 1000)
             .unwrap(),
         None
     );

@@ -8,8 +8,8 @@ use std::time::Duration;
 
 use hearth_base::config::Store;
 use hearth_store::engine::{Engine, MemoryDisk};
-use hearth_store::testing::Dice;
-use hearth_store::{Order, Space};
+use hearth_store::testing::SeededRng;
+use hearth_store::{Keyspace, Order};
 use openraft::async_runtime::WatchReceiver;
 
 use super::{INVALID, TestReplica};
@@ -38,12 +38,12 @@ pub fn frequent_snapshots() -> Store {
     }
 }
 
-pub struct Started {
+pub struct TestNode {
     pub node: RaftNode<TestReplica>,
     pub replica: Arc<TestReplica>,
 }
 
-pub async fn start(dir: &Path, engine: Engine, config: &Store) -> Started {
+pub async fn start(dir: &Path, engine: Engine, config: &Store) -> TestNode {
     let replica = Arc::new(TestReplica::default());
     let node = open_with(
         dir,
@@ -54,10 +54,10 @@ pub async fn start(dir: &Path, engine: Engine, config: &Store) -> Started {
     )
     .await
     .unwrap();
-    Started { node, replica }
+    TestNode { node, replica }
 }
 
-impl Started {
+impl TestNode {
     /// Proposes a write and returns the index it was applied at.
     pub async fn write(&self, key: u8, value: &[u8]) -> Result<u64, String> {
         let payload = [&[key], value].concat();
@@ -70,11 +70,11 @@ impl Started {
         Ok(written.log_id.index)
     }
 
-    async fn fill(&self, dice: &mut Dice, count: u64) {
+    async fn fill(&self, rng: &mut SeededRng, count: u64) {
         for _ in 0..count {
             let (key, value) = (
-                u8::try_from(dice.roll(100)).unwrap(),
-                dice.roll(u64::MAX).to_be_bytes(),
+                u8::try_from(rng.below(100)).unwrap(),
+                rng.below(u64::MAX).to_be_bytes(),
             );
             self.write(key, &value).await.unwrap();
         }
@@ -103,11 +103,11 @@ impl Started {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_answered_write_is_in_the_state_and_in_the_ledger() {
+async fn an_acknowledged_write_is_in_the_state_and_in_the_table() {
     let dir = tempfile::tempdir().unwrap();
     let started = start(dir.path(), SLED, &no_snapshots()).await;
     assert!(started.node.is_only_voter());
-    let ledgers = started.node.ledgers();
+    let tables = started.node.tables();
     for round in 0..50u8 {
         let index = started.write(round % 5, &[round]).await.unwrap();
         assert_eq!(
@@ -115,37 +115,37 @@ async fn an_answered_write_is_in_the_state_and_in_the_ledger() {
             (index, vec![round])
         );
         assert_eq!(
-            ledgers.get(Space::Audit, index).unwrap().unwrap()[..],
+            tables.get(Keyspace::Audit, index).unwrap().unwrap()[..],
             [round % 5, round]
         );
-        let newest = ledgers
-            .range(Space::Audit, 0..u64::MAX, Order::Descending, 1)
+        let newest = tables
+            .range(Keyspace::Audit, 0..u64::MAX, Order::Descending, 1)
             .unwrap();
         assert_eq!(newest[0].0, index);
     }
     started.node.close().await.unwrap();
-    assert!(ledgers.get(Space::Audit, 3).is_err(), "closed");
+    assert!(tables.get(Keyspace::Audit, 3).is_err(), "closed");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_restart_restores_everything() {
     let dir = tempfile::tempdir().unwrap();
-    let mut dice = Dice(5);
+    let mut rng = SeededRng(5);
     let started = start(dir.path(), SLED, &no_snapshots()).await;
     let identity = started.node.identity().clone();
-    started.fill(&mut dice, 100).await;
+    started.fill(&mut rng, 100).await;
     let before = started.replica.published();
     started.node.close().await.unwrap();
     let again = start(dir.path(), SLED, &no_snapshots()).await;
     assert_eq!(*again.node.identity(), identity);
     assert_eq!(again.replica.published(), before);
     assert_eq!(before.applied, 100);
-    again.fill(&mut dice, 10).await;
+    again.fill(&mut rng, 10).await;
     assert_eq!(
         again
             .node
-            .ledgers()
-            .range(Space::Audit, 0..u64::MAX, Order::Ascending, 1000)
+            .tables()
+            .range(Keyspace::Audit, 0..u64::MAX, Order::Ascending, 1000)
             .unwrap()
             .len(),
         110
@@ -177,18 +177,18 @@ async fn a_snapshot_and_the_log_after_it_restore_the_same_state_as_the_whole_log
     let (full, short) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
     let mut states = Vec::new();
     for (dir, config) in [(&full, no_snapshots()), (&short, frequent_snapshots())] {
-        let mut dice = Dice(9);
+        let mut rng = SeededRng(9);
         let started = start(dir.path(), SLED, &config).await;
-        started.fill(&mut dice, 150).await;
+        started.fill(&mut rng, 150).await;
         if config == frequent_snapshots() {
             let at = started.wait_for_snapshot_after(0).await;
-            started.fill(&mut dice, 90).await;
+            started.fill(&mut rng, 90).await;
             started.wait_for_snapshot_after(at).await;
         } else {
-            started.fill(&mut dice, 90).await;
+            started.fill(&mut rng, 90).await;
             assert_eq!(started.snapshot_at().await, None);
         }
-        started.fill(&mut dice, 7).await;
+        started.fill(&mut rng, 7).await;
         let before = started.replica.published();
         started.node.close().await.unwrap();
 
@@ -209,8 +209,8 @@ async fn a_snapshot_and_the_log_after_it_restore_the_same_state_as_the_whole_log
         assert_eq!(
             again
                 .node
-                .ledgers()
-                .range(Space::Audit, 0..u64::MAX, Order::Ascending, 1000)
+                .tables()
+                .range(Keyspace::Audit, 0..u64::MAX, Order::Ascending, 1000)
                 .unwrap()
                 .len(),
             247
@@ -253,7 +253,7 @@ async fn many_proposals_share_syncs_and_publishes() {
 
 /// The disk fails first, and then the power.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_answered_write_survives_a_crash() {
+async fn an_acknowledged_write_survives_a_crash() {
     for nth in 0..12 {
         let dir = tempfile::tempdir().unwrap();
         let disk = MemoryDisk::new();
@@ -264,18 +264,18 @@ async fn an_answered_write_survives_a_crash() {
         )
         .await;
         disk.fail_sync(nth * 5);
-        let mut answered = Vec::new();
+        let mut acknowledged = Vec::new();
         let mut failed = false;
         for i in 0..100u8 {
             match started.write(i, b"x").await {
-                Ok(index) if !failed => answered.push((i, index)),
+                Ok(index) if !failed => acknowledged.push((i, index)),
                 Ok(_) => panic!("acknowledged after the disk failed"),
                 Err(_) => failed = true,
             }
         }
         assert!(failed);
-        let why = started.node.stopped().await;
-        assert!(why.contains("injected"), "{why}");
+        let reason = started.node.stopped().await;
+        assert!(reason.contains("injected"), "{reason}");
         disk.crash(usize::try_from(nth % 3).unwrap());
         let _ = started.node.close().await;
 
@@ -286,13 +286,13 @@ async fn an_answered_write_survives_a_crash() {
         )
         .await;
         let state = again.replica.published();
-        for (key, index) in &answered {
+        for (key, index) in &acknowledged {
             assert_eq!(state.map[key], (*index, b"x".to_vec()), "nth {nth}");
             assert!(
                 again
                     .node
-                    .ledgers()
-                    .get(Space::Audit, *index)
+                    .tables()
+                    .get(Keyspace::Audit, *index)
                     .unwrap()
                     .is_some()
             );
@@ -312,8 +312,8 @@ async fn an_entry_that_cannot_be_applied_stops_the_node() {
     .await;
     started.write(1, b"fine").await.unwrap();
     assert!(started.write(INVALID, b"").await.is_err());
-    let why = started.node.stopped().await;
-    assert!(why.contains("entry"), "{why}");
+    let reason = started.node.stopped().await;
+    assert!(reason.contains("entry"), "{reason}");
     assert!(started.write(2, b"after").await.is_err());
     assert!(!started.replica.published().map.contains_key(&2));
     let _ = started.node.close().await;

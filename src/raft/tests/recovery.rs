@@ -7,12 +7,12 @@ use std::sync::Arc;
 
 use hearth_actors::FrozenState;
 use hearth_base::config::Store;
-use hearth_store::Space;
+use hearth_store::Keyspace;
 use hearth_store::engine::Op;
 use hearth_store::engine::{Engine, MemoryDisk};
 use openraft::impls::BasicNode;
 
-use super::node::{SLED, Started, frequent_snapshots, no_snapshots, start};
+use super::node::{SLED, TestNode, frequent_snapshots, no_snapshots, start};
 use super::{TestReplica, Values, log_id};
 use crate::data_dir::DataDir;
 use crate::log_store::META_IDENTITY;
@@ -22,7 +22,7 @@ use crate::types::{Membership, SnapshotMeta, StoredMembership};
 use crate::{Identity, StartMode, StoppedNode};
 
 /// The directory of a node whose last log entry adds two more voters.
-async fn one_of_three(dir: &Path, engine: &Engine, config: &Store) -> Started {
+async fn one_of_three(dir: &Path, engine: &Engine, config: &Store) -> TestNode {
     let started = start(dir, engine.clone(), config).await;
     for i in 0..100 {
         started.write(i, b"value").await.unwrap();
@@ -42,7 +42,7 @@ async fn one_of_three(dir: &Path, engine: &Engine, config: &Store) -> Started {
     started
 }
 
-async fn refusal(dir: &Path, engine: &Engine) -> String {
+async fn start_error(dir: &Path, engine: &Engine) -> String {
     match open_with(
         dir,
         engine.clone(),
@@ -110,11 +110,11 @@ async fn recovery_uses_a_snapshot_that_is_newer_than_the_log() {
             started.write(1, b"in the log").await.unwrap();
             started.node.close().await.unwrap();
         } else {
-            let identity = Identity::found_cluster(1).unwrap();
+            let identity = Identity::bootstrap(1).unwrap();
             let data = DataDir::open(dir.path(), &SLED, || Ok(identity.clone())).unwrap();
             data.writer
                 .write(vec![Op::Put {
-                    space: Space::Meta,
+                    space: Keyspace::Meta,
                     key: META_IDENTITY,
                     value: identity.fingerprint(),
                 }])
@@ -175,13 +175,13 @@ async fn a_node_that_needs_no_recovery_is_not_changed() {
         .await
         .unwrap();
     let before = fs::read(dir.path().join("node.json")).unwrap();
-    let why = StoppedNode::open_with(dir.path(), &SLED)
+    let error = StoppedNode::open_with(dir.path(), &SLED)
         .unwrap()
         .recover()
         .await
         .unwrap_err()
         .to_string();
-    assert!(why.contains("node 1 is the only voter"), "{why}");
+    assert!(error.contains("node 1 is the only voter"), "{error}");
     assert_eq!(fs::read(dir.path().join("node.json")).unwrap(), before);
     let held = start(dir.path(), SLED, &no_snapshots()).await;
     assert!(
@@ -208,8 +208,8 @@ async fn an_interrupted_recovery_must_be_completed_before_the_node_starts() {
         .unwrap();
     fs::copy(&aside, &file).unwrap();
 
-    let why = refusal(dir.path(), &SLED).await;
-    assert!(why.contains("cut short: run `hearth recover`"), "{why}");
+    let error = start_error(dir.path(), &SLED).await;
+    assert!(error.contains("cut short: run `hearth recover`"), "{error}");
     let stopped = StoppedNode::open_with(dir.path(), &SLED).unwrap();
     assert_eq!(stopped.voters(), [1]);
     assert_eq!(stopped.recover().await.unwrap(), cluster);

@@ -27,7 +27,7 @@ async fn filled(dir: &Path, engine: Engine) {
     started.node.close().await.unwrap();
 }
 
-async fn refusal(dir: &Path, engine: Engine) -> String {
+async fn start_error(dir: &Path, engine: Engine) -> String {
     match open_with(
         dir,
         engine,
@@ -49,10 +49,10 @@ async fn the_log_and_the_identity_must_belong_together() {
     let (log, aside) = (dir.path().join("log"), dir.path().join("aside"));
 
     fs::rename(&log, &aside).unwrap();
-    let why = refusal(dir.path(), SLED).await;
+    let error = start_error(dir.path(), SLED).await;
     assert!(
-        why.contains("says this is node 1, but its log is gone"),
-        "{why}"
+        error.contains("says this is node 1, but its log is gone"),
+        "{error}"
     );
     assert!(!log.exists(), "no new log is created");
     fs::rename(&aside, &log).unwrap();
@@ -60,16 +60,16 @@ async fn the_log_and_the_identity_must_belong_together() {
     let identity = dir.path().join("node.json");
     let kept = fs::read(&identity).unwrap();
     fs::remove_file(&identity).unwrap();
-    let why = refusal(dir.path(), SLED).await;
+    let error = start_error(dir.path(), SLED).await;
     assert!(
-        why.contains("holds a log, but its node.json is missing"),
-        "{why}"
+        error.contains("holds a log, but its node.json is missing"),
+        "{error}"
     );
 
-    let other = crate::Identity::found_cluster(1).unwrap();
+    let other = crate::Identity::bootstrap(1).unwrap();
     other.write(dir.path()).unwrap();
-    let why = refusal(dir.path(), SLED).await;
-    assert!(why.contains("belongs to another one"), "{why}");
+    let error = start_error(dir.path(), SLED).await;
+    assert!(error.contains("belongs to another one"), "{error}");
 
     fs::write(&identity, &kept).unwrap();
     start(dir.path(), SLED, &no_snapshots())
@@ -84,8 +84,8 @@ async fn the_log_and_the_identity_must_belong_together() {
 async fn an_empty_log_with_an_identity_is_refused() {
     let dir = tempfile::tempdir().unwrap();
     filled(dir.path(), Engine::Memory(MemoryDisk::new())).await;
-    let why = refusal(dir.path(), Engine::Memory(MemoryDisk::new())).await;
-    assert!(why.contains("its log is gone"), "{why}");
+    let error = start_error(dir.path(), Engine::Memory(MemoryDisk::new())).await;
+    assert!(error.contains("its log is gone"), "{error}");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -94,8 +94,8 @@ async fn a_directory_in_use_is_refused() {
     let started = start(dir.path(), SLED, &no_snapshots()).await;
     // The directory itself is locked, whatever the engine.
     for engine in [SLED, Engine::Memory(MemoryDisk::new())] {
-        let why = refusal(dir.path(), engine).await;
-        assert!(why.ends_with("is in use by another process"), "{why}");
+        let error = start_error(dir.path(), engine).await;
+        assert!(error.ends_with("is in use by another process"), "{error}");
     }
     started.node.close().await.unwrap();
     start(dir.path(), SLED, &no_snapshots())
@@ -120,10 +120,10 @@ async fn a_damaged_snapshot_is_refused() {
     let middle = bytes.len() / 2;
     bytes[middle] ^= 1;
     fs::write(&file, &bytes).unwrap();
-    let why = refusal(dir.path(), SLED).await;
+    let error = start_error(dir.path(), SLED).await;
     assert!(
-        why.contains("is damaged") && why.contains("restore it from a backup"),
-        "{why}"
+        error.contains("is damaged") && error.contains("restore it from a backup"),
+        "{error}"
     );
     bytes[middle] ^= 1;
     fs::write(&file, &bytes).unwrap();
@@ -140,8 +140,8 @@ async fn a_crash_during_the_first_start_leaves_the_directory_new() {
     let dir = tempfile::tempdir().unwrap();
     let disk = MemoryDisk::new();
     disk.fail_sync(0);
-    let why = refusal(dir.path(), Engine::Memory(disk.clone())).await;
-    assert!(why.contains("injected"), "{why}");
+    let error = start_error(dir.path(), Engine::Memory(disk.clone())).await;
+    assert!(error.contains("injected"), "{error}");
     for torn in [0, 1] {
         disk.crash(torn);
         assert!(!dir.path().join("node.json").exists());

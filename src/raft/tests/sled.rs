@@ -7,8 +7,8 @@ use std::path::Path;
 use std::sync::{Arc, Mutex};
 
 use bytes::Bytes;
-use hearth_store::engine::{Batch, LedgerReader, LogEngine, Op, Order, SledEngine, Space};
-use hearth_store::testing::Dice;
+use hearth_store::engine::{Batch, Keyspace, LogEngine, Op, Order, SledEngine, TableReader};
+use hearth_store::testing::SeededRng;
 
 use super::crash::{Run, read_all};
 use super::stack;
@@ -34,7 +34,7 @@ pub(super) fn copy(from: &Path, to: &Path) {
     }
 }
 
-pub(super) fn put(space: Space, key: u64, value: impl Into<Bytes>) -> Op {
+pub(super) fn put(space: Keyspace, key: u64, value: impl Into<Bytes>) -> Op {
     Op::Put {
         space,
         key,
@@ -67,10 +67,10 @@ async fn copied_files_of_a_running_store_hold_everything_durable() {
             &dir.path().join("s"),
         )
         .await;
-        let mut dice = Dice(seed);
+        let mut rng = SeededRng(seed);
         for round in 0..4 {
             for _ in 0..30 {
-                run.step(&mut dice).await;
+                run.step(&mut rng).await;
             }
             if round % 2 == 0 {
                 assert!(run.barrier().await);
@@ -102,7 +102,7 @@ async fn copied_files_of_a_running_store_hold_everything_durable() {
 }
 
 #[test]
-fn values_of_any_size_are_read_as_they_were_written() {
+fn values_of_any_size_round_trip() {
     let dir = tempfile::tempdir().unwrap();
     let mut engine = SledEngine::open(dir.path(), CACHE).unwrap();
     let reader = engine.reader();
@@ -113,13 +113,16 @@ fn values_of_any_size_are_read_as_they_were_written() {
         write(
             &mut engine,
             vec![
-                put(Space::Archive, 5, big[..size].to_vec()),
-                put(Space::Archive, 6, "next"),
+                put(Keyspace::Archive, 5, big[..size].to_vec()),
+                put(Keyspace::Archive, 6, "next"),
             ],
         );
-        assert_eq!(reader.get(Space::Archive, 5).unwrap().unwrap(), big[..size]);
+        assert_eq!(
+            reader.get(Keyspace::Archive, 5).unwrap().unwrap(),
+            big[..size]
+        );
         let keys = |order| {
-            let found = reader.range(Space::Archive, 0..10, order, 10).unwrap();
+            let found = reader.range(Keyspace::Archive, 0..10, order, 10).unwrap();
             found.into_iter().map(|(key, _)| key).collect::<Vec<_>>()
         };
         assert_eq!(keys(Order::Ascending), [5, 6]);
@@ -136,7 +139,7 @@ fn a_purge_never_hides_the_remaining_entries() {
         write(
             &mut engine,
             (first..first + 16)
-                .map(|key| put(Space::Log, key, vec![1; 100]))
+                .map(|key| put(Keyspace::Log, key, vec![1; 100]))
                 .collect(),
         );
         let last = first + 15;
@@ -146,14 +149,14 @@ fn a_purge_never_hides_the_remaining_entries() {
                     write(
                         &mut engine,
                         vec![Op::Delete {
-                            space: Space::Log,
+                            space: Keyspace::Log,
                             key,
                         }],
                     )
                 })
             });
             while !purge.is_finished() {
-                assert!(reader.get(Space::Log, last).unwrap().is_some(), "{last}");
+                assert!(reader.get(Keyspace::Log, last).unwrap().is_some(), "{last}");
             }
         });
     }
@@ -166,16 +169,19 @@ fn overwriting_a_value_never_hides_its_neighbours() {
     let dir = tempfile::tempdir().unwrap();
     let mut engine = SledEngine::open(dir.path(), CACHE).unwrap();
     let reader = engine.reader();
-    let all = (0..KEYS).map(|key| put(Space::Archive, key, vec![1; 100]));
+    let all = (0..KEYS).map(|key| put(Keyspace::Archive, key, vec![1; 100]));
     write(&mut engine, all.collect());
     std::thread::scope(|scope| {
         let overwrite = scope.spawn(|| {
             for key in 0..KEYS {
-                write(&mut engine, vec![put(Space::Archive, key, vec![2; 1500])]);
+                write(
+                    &mut engine,
+                    vec![put(Keyspace::Archive, key, vec![2; 1500])],
+                );
             }
         });
         while !overwrite.is_finished() {
-            let found = reader.range(Space::Archive, 0..KEYS, Order::Ascending, usize::MAX);
+            let found = reader.range(Keyspace::Archive, 0..KEYS, Order::Ascending, usize::MAX);
             assert!(found.unwrap().into_iter().map(|(key, _)| key).eq(0..KEYS));
         }
     });
@@ -188,12 +194,16 @@ fn a_reader_never_sees_a_part_of_a_value() {
     let reader = engine.reader();
     for key in 0..40 {
         std::thread::scope(|scope| {
-            let append =
-                scope.spawn(|| write(&mut engine, vec![put(Space::Audit, key, vec![1; 400_000])]));
+            let append = scope.spawn(|| {
+                write(
+                    &mut engine,
+                    vec![put(Keyspace::Audit, key, vec![1; 400_000])],
+                )
+            });
             while !append.is_finished() {
-                let one = reader.get(Space::Audit, key).unwrap();
+                let one = reader.get(Keyspace::Audit, key).unwrap();
                 let newest = reader
-                    .range(Space::Audit, key..u64::MAX, Order::Descending, 1)
+                    .range(Keyspace::Audit, key..u64::MAX, Order::Descending, 1)
                     .unwrap();
                 assert!(
                     one.is_none_or(|value| value.len() == 400_000)
@@ -209,21 +219,21 @@ fn a_reader_never_sees_a_part_of_a_value() {
 fn sled_never_writes_a_blob_file() {
     let dir = tempfile::tempdir().unwrap();
     let mut engine = SledEngine::open(dir.path(), CACHE).unwrap();
-    let mut dice = Dice(3);
+    let mut rng = SeededRng(3);
     for _ in 0..300 {
         let ops = (0..20).map(|_| {
-            let key = dice.roll(400);
-            match dice.roll(4) {
+            let key = rng.below(400);
+            match rng.below(4) {
                 0 => Op::DeleteRange {
-                    space: Space::Archive,
-                    keys: key..key + dice.roll(40),
+                    space: Keyspace::Archive,
+                    keys: key..key + rng.below(40),
                 },
                 1 => put(
-                    Space::Archive,
+                    Keyspace::Archive,
                     key,
-                    vec![1; usize::try_from(dice.roll(40_000)).unwrap()],
+                    vec![1; usize::try_from(rng.below(40_000)).unwrap()],
                 ),
-                _ => put(Space::Archive, key, vec![1; 4096]),
+                _ => put(Keyspace::Archive, key, vec![1; 4096]),
             }
         });
         write(&mut engine, ops.collect());
@@ -237,38 +247,41 @@ fn a_batch_sees_its_own_earlier_changes() {
     let dir = tempfile::tempdir().unwrap();
     let mut engine = SledEngine::open(dir.path(), CACHE).unwrap();
     let all = || Op::DeleteRange {
-        space: Space::Log,
+        space: Keyspace::Log,
         keys: 0..u64::MAX,
     };
     write(
         &mut engine,
-        vec![put(Space::Log, 1, "stored"), put(Space::Audit, 1, "other")],
+        vec![
+            put(Keyspace::Log, 1, "stored"),
+            put(Keyspace::Audit, 1, "other"),
+        ],
     );
     write(
         &mut engine,
         vec![
-            put(Space::Log, 2, vec![1; 100_000]),
+            put(Keyspace::Log, 2, vec![1; 100_000]),
             all(),
-            put(Space::Log, 3, "new"),
+            put(Keyspace::Log, 3, "new"),
         ],
     );
     let found = engine
         .reader()
-        .range(Space::Log, 0..u64::MAX, Order::Ascending, 10)
+        .range(Keyspace::Log, 0..u64::MAX, Order::Ascending, 10)
         .unwrap();
     assert_eq!(found, [(3, Bytes::from("new"))]);
     write(
         &mut engine,
         vec![
-            put(Space::Log, 3, "newer"),
+            put(Keyspace::Log, 3, "newer"),
             Op::Delete {
-                space: Space::Log,
+                space: Keyspace::Log,
                 key: 3,
             },
         ],
     );
-    assert_eq!(engine.reader().get(Space::Log, 3).unwrap(), None);
-    assert!(engine.reader().get(Space::Audit, 1).unwrap().is_some());
+    assert_eq!(engine.reader().get(Keyspace::Log, 3).unwrap(), None);
+    assert!(engine.reader().get(Keyspace::Audit, 1).unwrap().is_some());
 }
 
 #[test]
@@ -279,7 +292,7 @@ fn a_damaged_record_is_an_error_and_not_a_value() {
     let keys = 0..10;
     let puts = keys
         .clone()
-        .map(|key| put(Space::Audit, key, value(key)))
+        .map(|key| put(Keyspace::Audit, key, value(key)))
         .collect();
     write(&mut engine, puts);
     drop(engine);
@@ -296,7 +309,9 @@ fn a_damaged_record_is_an_error_and_not_a_value() {
             Err(error) => assert_eq!(error.kind(), io::ErrorKind::InvalidData, "{error}"),
             Ok(engine) => {
                 let reader = engine.reader();
-                let read = keys.clone().map(|key| (key, reader.get(Space::Audit, key)));
+                let read = keys
+                    .clone()
+                    .map(|key| (key, reader.get(Keyspace::Audit, key)));
                 let (good, bad): (Vec<_>, Vec<_>) = read.partition(|(_, read)| read.is_ok());
                 assert!(
                     good.iter()
@@ -321,7 +336,7 @@ fn only_one_engine_uses_the_files_until_it_is_closed() {
     );
     let reader = engine.reader();
     engine.close();
-    assert!(reader.get(Space::Log, 1).is_err());
+    assert!(reader.get(Keyspace::Log, 1).is_err());
     assert!(engine.write(Batch::default()).is_err());
     assert!(
         SledEngine::open(dir.path(), CACHE).is_ok(),
@@ -329,53 +344,53 @@ fn only_one_engine_uses_the_files_until_it_is_closed() {
     );
 }
 
-pub(super) fn everything(reader: &dyn LedgerReader) -> Vec<(Space, u64, Bytes)> {
+pub(super) fn everything(reader: &dyn TableReader) -> Vec<(Keyspace, u64, Bytes)> {
     let of = |space| {
         reader
             .range(space, 0..u64::MAX, Order::Ascending, usize::MAX)
             .unwrap()
             .into_iter()
     };
-    Space::ALL
+    Keyspace::ALL
         .into_iter()
         .flat_map(|space| of(space).map(move |(key, value)| (space, key, value)))
         .collect()
 }
 
 /// Appends to the log and the audit table, sometimes with a purge, a truncation or a message.
-fn batch(dice: &mut Dice, ends: &mut [u64; 2]) -> Vec<Op> {
+fn batch(rng: &mut SeededRng, ends: &mut [u64; 2]) -> Vec<Op> {
     let mut ops = Vec::new();
-    for (space, end) in [Space::Log, Space::Audit].into_iter().zip(&mut *ends) {
-        for _ in 0..dice.roll(60) {
+    for (space, end) in [Keyspace::Log, Keyspace::Audit].into_iter().zip(&mut *ends) {
+        for _ in 0..rng.below(60) {
             ops.push(put(
                 space,
                 *end,
-                vec![1; usize::try_from(dice.roll(300)).unwrap()],
+                vec![1; usize::try_from(rng.below(300)).unwrap()],
             ));
             *end += 1;
         }
     }
-    match dice.roll(8) {
+    match rng.below(8) {
         0 => ops.push(Op::DeleteRange {
-            space: Space::Log,
-            keys: 0..dice.roll(ends[0] + 1),
+            space: Keyspace::Log,
+            keys: 0..rng.below(ends[0] + 1),
         }),
-        1 => ops.push(put(Space::Archive, dice.roll(9), vec![2; 9000])),
+        1 => ops.push(put(Keyspace::Archive, rng.below(9), vec![2; 9000])),
         2 => {
-            ends[0] -= dice.roll(10).min(ends[0]);
+            ends[0] -= rng.below(10).min(ends[0]);
             ops.push(Op::DeleteRange {
-                space: Space::Log,
+                space: Keyspace::Log,
                 keys: ends[0]..u64::MAX,
             });
         }
         _ => {}
     }
-    ops.push(put(Space::Meta, 2, ends[0].to_string()));
+    ops.push(put(Keyspace::Meta, 2, ends[0].to_string()));
     ops
 }
 
 /// sled's file at two consecutive syncs, to simulate a power failure between them.
-struct Interval {
+struct SyncInterval {
     before: Vec<u8>,
     after: Vec<u8>,
     /// The sectors that were written in between.
@@ -384,7 +399,7 @@ struct Interval {
 
 const SECTOR: usize = 512;
 
-impl Interval {
+impl SyncInterval {
     fn new(before: Vec<u8>, after: Vec<u8>) -> Self {
         let old = |n: usize| before.chunks(SECTOR).nth(n).unwrap_or(&[]);
         let written = after
@@ -402,21 +417,21 @@ impl Interval {
 
     /// The file after a power failure: either a prefix or a random subset of the written sectors
     /// reached the disk.
-    fn after_power_cut(&self, dice: &mut Dice) -> Vec<u8> {
+    fn after_power_cut(&self, rng: &mut SeededRng) -> Vec<u8> {
         let (mut left, first) = (
             self.before.clone(),
-            dice.roll(self.written.len() as u64 + 1),
+            rng.below(self.written.len() as u64 + 1),
         );
         left.resize(self.after.len().max(self.before.len()), 0);
-        let in_order = dice.roll(2) == 0;
+        let in_order = rng.below(2) == 0;
         for (n, sector) in (0..).zip(&self.written) {
             if if in_order {
                 n < first
             } else {
-                dice.roll(8) > 0
+                rng.below(8) > 0
             } {
-                let place = sector * SECTOR..(sector * SECTOR + SECTOR).min(self.after.len());
-                left[place.clone()].copy_from_slice(&self.after[place]);
+                let range = sector * SECTOR..(sector * SECTOR + SECTOR).min(self.after.len());
+                left[range.clone()].copy_from_slice(&self.after[range]);
             }
         }
         left
@@ -425,11 +440,11 @@ impl Interval {
 
 /// Writes batches and simulates power failures between syncs. Only whole batches may survive,
 /// including all that were durable.
-fn cut_power(seed: u64, rounds: u64, mut batch: impl FnMut(&mut Dice) -> Vec<Op>) {
+fn cut_power(seed: u64, rounds: u64, mut batch: impl FnMut(&mut SeededRng) -> Vec<Op>) {
     let dir = tempfile::tempdir().unwrap();
     let (store, left) = (dir.path().join("store"), dir.path().join("left"));
     let mut engine = SledEngine::open(&store, CACHE).unwrap();
-    let mut dice = Dice(seed);
+    let mut rng = SeededRng(seed);
     let file = |name: &str| fs::read(store.join(name)).unwrap();
     let synced_files = Arc::new(Mutex::new(vec![file("db")]));
     let (files, db) = (Arc::clone(&synced_files), store.join("db"));
@@ -437,17 +452,17 @@ fn cut_power(seed: u64, rounds: u64, mut batch: impl FnMut(&mut Dice) -> Vec<Op>
     for _ in 0..rounds {
         let synced = file("synced");
         let mut states = vec![everything(&*engine.reader())];
-        for _ in 0..=dice.roll(3) {
-            write(&mut engine, batch(&mut dice));
+        for _ in 0..=rng.below(3) {
+            write(&mut engine, batch(&mut rng));
             states.push(everything(&*engine.reader()));
         }
         engine.sync().unwrap();
         let mut files = std::mem::take(&mut *synced_files.lock().unwrap());
         for _ in 0..3 {
-            let at = usize::try_from(dice.roll(files.len() as u64 - 1)).unwrap();
-            let interval = Interval::new(files[at].clone(), files[at + 1].clone());
+            let at = usize::try_from(rng.below(files.len() as u64 - 1)).unwrap();
+            let interval = SyncInterval::new(files[at].clone(), files[at + 1].clone());
             copy(&store, &left);
-            fs::write(left.join("db"), interval.after_power_cut(&mut dice)).unwrap();
+            fs::write(left.join("db"), interval.after_power_cut(&mut rng)).unwrap();
             fs::write(left.join("synced"), &synced).unwrap();
             let found = everything(&*SledEngine::open(&left, CACHE).unwrap().reader());
             assert!(
@@ -466,7 +481,7 @@ fn cut_power(seed: u64, rounds: u64, mut batch: impl FnMut(&mut Dice) -> Vec<Op>
 fn a_power_cut_leaves_only_whole_batches() {
     for seed in 0..3 {
         let mut ends = [0, 0];
-        cut_power(seed, 40, |dice| batch(dice, &mut ends));
+        cut_power(seed, 40, |rng| batch(rng, &mut ends));
     }
 }
 
@@ -474,17 +489,17 @@ fn a_power_cut_leaves_only_whole_batches() {
 #[test]
 fn a_power_cut_leaves_only_whole_batches_of_any_size() {
     let mut ends = [0, 0];
-    cut_power(7, 8, |dice| {
-        let mut ops = batch(dice, &mut ends);
-        let size = usize::try_from(dice.roll(2_000_000)).unwrap();
-        match dice.roll(3) {
-            0 => ops.push(put(Space::Archive, dice.roll(9), vec![3; size])),
+    cut_power(7, 8, |rng| {
+        let mut ops = batch(rng, &mut ends);
+        let size = usize::try_from(rng.below(2_000_000)).unwrap();
+        match rng.below(3) {
+            0 => ops.push(put(Keyspace::Archive, rng.below(9), vec![3; size])),
             1 => ops.push(Op::DeleteRange {
-                space: Space::Archive,
+                space: Keyspace::Archive,
                 keys: 0..9,
             }),
             _ => {
-                ops = vec![put(Space::Log, ends[0], vec![4; size])];
+                ops = vec![put(Keyspace::Log, ends[0], vec![4; size])];
                 ends[0] += 1;
             }
         }
@@ -497,15 +512,15 @@ fn a_power_cut_leaves_only_whole_batches_of_any_size() {
 fn sled_never_writes_two_segments_between_syncs() {
     let dir = tempfile::tempdir().unwrap();
     let mut engine = SledEngine::open(dir.path(), CACHE).unwrap();
-    let most = Arc::new(Mutex::new(0));
-    let (noted, mut last) = (Arc::clone(&most), 0);
+    let max = Arc::new(Mutex::new(0));
+    let (recorded, mut last) = (Arc::clone(&max), 0);
     engine.on_sync(move |length| {
-        let mut most = noted.lock().unwrap();
-        *most = (length - last).max(*most);
+        let mut max = recorded.lock().unwrap();
+        *max = (length - last).max(*max);
         last = length;
     });
     // Single entries, small groups, and one near the limit for proposals.
-    for (count, together, size) in [
+    for (count, batch_size, size) in [
         (1000, 1, 300),
         (100, 10, 300),
         (200, 4, 3000),
@@ -514,31 +529,31 @@ fn sled_never_writes_two_segments_between_syncs() {
         for _ in 0..count {
             let next = engine
                 .reader()
-                .range(Space::Log, 0..u64::MAX, Order::Descending, 1);
+                .range(Keyspace::Log, 0..u64::MAX, Order::Descending, 1);
             let next = next.unwrap().first().map_or(1, |(key, _)| key + 1);
-            let entries = next..next + together;
+            let entries = next..next + batch_size;
             write(
                 &mut engine,
                 entries
-                    .map(|key| put(Space::Log, key, vec![1; size]))
+                    .map(|key| put(Keyspace::Log, key, vec![1; size]))
                     .collect(),
             );
         }
     }
     engine.sync().unwrap();
-    let most = *most.lock().unwrap();
-    assert!((200_000..1 << 20).contains(&most), "{most} bytes");
+    let max = *max.lock().unwrap();
+    assert!((200_000..1 << 20).contains(&max), "{max} bytes");
 }
 
 /// A kill or a full disk during startup leaves such a file behind.
 #[test]
-fn an_unfinished_list_of_pages_is_no_damage() {
+fn an_unfinished_page_table_snapshot_is_not_corruption() {
     let dir = tempfile::tempdir().unwrap();
     let open = || SledEngine::open(dir.path(), CACHE).unwrap();
-    write(&mut open(), vec![put(Space::Log, 1, "written")]);
+    write(&mut open(), vec![put(Keyspace::Log, 1, "written")]);
     for left in [&b""[..], b"the beginning of a list"] {
         fs::write(dir.path().join("snap.00000000000FFFFF.generating"), left).unwrap();
-        assert!(open().reader().get(Space::Log, 1).unwrap().is_some());
+        assert!(open().reader().get(Keyspace::Log, 1).unwrap().is_some());
     }
 }
 
@@ -551,7 +566,7 @@ fn an_unsynced_batch_counts_as_durable_after_a_restart() {
     copy(dir.path(), older.path());
     write(
         &mut open(&dir).unwrap(),
-        vec![put(Space::Log, 1, "written")],
+        vec![put(Keyspace::Log, 1, "written")],
     );
     drop(open(&dir).unwrap());
     fs::copy(dir.path().join("synced"), older.path().join("synced")).unwrap();
@@ -565,12 +580,12 @@ fn an_unsynced_batch_counts_as_durable_after_a_restart() {
 }
 
 #[test]
-fn the_small_records_are_bounded() {
+fn the_metadata_keyspace_is_bounded() {
     let dir = tempfile::tempdir().unwrap();
     let mut engine = SledEngine::open(dir.path(), CACHE).unwrap();
     let error = engine
         .write(Batch {
-            ops: vec![put(Space::Meta, 1, vec![1; 4096])],
+            ops: vec![put(Keyspace::Meta, 1, vec![1; 4096])],
         })
         .unwrap_err();
     assert_eq!(error.kind(), io::ErrorKind::InvalidInput);

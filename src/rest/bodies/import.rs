@@ -2,7 +2,7 @@
 
 use std::borrow::Cow;
 
-use hearth_migrate::csv_users::{SampleRow, Staff};
+use hearth_migrate::csv_users::{CsvUserList, SampleRow};
 use hearth_service::csv_import::Taken;
 use hearth_service::import::line::Line;
 use schemars::generate::SchemaSettings;
@@ -35,8 +35,8 @@ pub struct CsvParsing {
     pub sample: Vec<SampleRow>,
 }
 
-impl From<&Staff> for CsvParsing {
-    fn from(staff: &Staff) -> Self {
+impl From<&CsvUserList> for CsvParsing {
+    fn from(staff: &CsvUserList) -> Self {
         Self {
             columns: staff.columns.clone(),
             ignored: staff.ignored.clone(),

@@ -1,6 +1,6 @@
 //! JSON bodies of `/hearth/v1/rights`.
 
-use hearth_state::permissions::Rights;
+use hearth_state::permissions::Permissions;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -55,8 +55,8 @@ pub struct Grant {
     pub addresses: Vec<String>,
 }
 
-impl From<&Rights> for Grant {
-    fn from(rights: &Rights) -> Self {
+impl From<&Permissions> for Grant {
+    fn from(rights: &Permissions) -> Self {
         let addresses = rights.addresses.split(", ").filter(|one| !one.is_empty());
         Self {
             scopes: rights.scopes.iter().map(ToString::to_string).collect(),

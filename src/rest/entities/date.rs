@@ -60,14 +60,14 @@ impl Date {
             Json::Number(text) => text.parse().map(|ms| Some(Self(ms))).map_err(|_| DATE),
             Json::String(text) => match text.trim() {
                 "" => Ok(None),
-                text => any(text).map(Some).ok_or(DATE),
+                text => parse_any_format(text).map(Some).ok_or(DATE),
             },
             Json::Bool(true) | Json::List(_) | Json::Object(_) => Err(DATE),
         }
     }
 }
 
-fn any(text: &str) -> Option<Date> {
+fn parse_any_format(text: &str) -> Option<Date> {
     let millis = || text.parse().ok().map(Date);
     let rfc1123 = || {
         let date = DateTime::parse_from_rfc2822(text).ok()?;

@@ -79,7 +79,7 @@ macro_rules! entity {
             use $crate::entities::entity::Entity;
             use $crate::entities::field::{Field, Selection};
             use $crate::entities::json::{JsonWriter, Node};
-            use $crate::entities::field_spec::Place;
+            use $crate::entities::field_spec::FieldSpec;
             use $crate::entities::read::FieldError;
             use $crate::entities::schema;
             use $crate::entities::shape::Shape;
@@ -89,15 +89,15 @@ macro_rules! entity {
             #[allow(non_upper_case_globals)]
             mod places {
                 #[allow(unused_imports)]
-                use $crate::entities::field_spec::{Place, attribute, bare, element, wrapped};
-                $(pub const $field: Place = $place;)*
+                use $crate::entities::field_spec::{FieldSpec, attribute, bare, element, wrapped};
+                $(pub const $field: FieldSpec = $place;)*
             }
 
             impl $(<$life>)? Entity for $name $(<$life>)? {
                 const XML_ROOT: &'static str = $root;
                 const OTHER_ROOTS: &'static [&'static str] = &[$($other),*];
                 const NAME: &'static str = stringify!($name);
-                const PLACES: &'static [Place] = &[$(places::$field),*];
+                const PLACES: &'static [FieldSpec] = &[$(places::$field),*];
 
                 fn write_xml_fields(&self, name: &str, fields: Selection, out: &mut XmlWriter) {
                     out.open(name);
@@ -170,7 +170,7 @@ macro_rules! list {
 
         impl $crate::entities::List for $name {
             type Item<'a> = $item;
-            const ITEMS: $crate::entities::field_spec::Place = {
+            const ITEMS: $crate::entities::field_spec::FieldSpec = {
                 #[allow(unused_imports)]
                 use $crate::entities::field_spec::bare;
                 $place

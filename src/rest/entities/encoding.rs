@@ -13,13 +13,13 @@ use super::read::{BadBody, FieldError};
 
 /// The text of a JSON body.
 pub fn json(bytes: &[u8]) -> Result<Cow<'_, str>, BadBody> {
-    let (encoding, bytes) = unicode(bytes);
+    let (encoding, bytes) = detect_unicode(bytes);
     decode(bytes, encoding.unwrap_or(UTF_8))
 }
 
 /// Decodes an XML document. Its declaration applies unless the first bytes show the encoding.
 pub fn xml(bytes: &[u8]) -> Result<Cow<'_, str>, BadBody> {
-    let (encoding, bytes) = unicode(bytes);
+    let (encoding, bytes) = detect_unicode(bytes);
     let declared = declared(bytes).filter(|_| encoding.is_none());
     match declared.as_deref() {
         None => decode(bytes, encoding.unwrap_or(UTF_8)),
@@ -47,7 +47,7 @@ pub fn xml(bytes: &[u8]) -> Result<Cow<'_, str>, BadBody> {
 
 /// Detects the format of a body without a Content-Type: XML if it starts with `<`.
 pub fn format_of(bytes: &[u8]) -> Format {
-    let (_, bytes) = unicode(bytes);
+    let (_, bytes) = detect_unicode(bytes);
     let is_blank = |byte: &&u8| **byte == 0 || byte.is_ascii_whitespace();
     match bytes.iter().find(|byte| !is_blank(byte)) {
         Some(b'<') => Format::Xml,
@@ -57,7 +57,7 @@ pub fn format_of(bytes: &[u8]) -> Format {
 
 /// The Unicode encoding that the first bytes show, and the bytes after the byte order mark. Without
 /// one, detection relies on XML and JSON beginning with an ASCII character.
-fn unicode(bytes: &[u8]) -> (Option<&'static Encoding>, &[u8]) {
+fn detect_unicode(bytes: &[u8]) -> (Option<&'static Encoding>, &[u8]) {
     if let Some((encoding, length)) = Encoding::for_bom(bytes) {
         return (Some(encoding), bytes.get(length..).unwrap_or_default());
     }
@@ -131,7 +131,7 @@ mod tests {
     }
 
     #[test]
-    fn unicode_is_known_by_its_first_bytes() {
+    fn unicode_is_detected_from_the_first_bytes() {
         type Read = fn(&[u8]) -> Result<Cow<'_, str>, BadBody>;
         let cases: [(&str, Read, Format); 5] = [
             ("<?xml encoding='utf-16'?><é/>", xml, Format::Xml),

@@ -5,7 +5,7 @@ use serde_json::Value;
 
 use super::encoding;
 use super::field::Selection;
-use super::field_spec::Place;
+use super::field_spec::FieldSpec;
 use super::json::{self, Json, JsonWriter, Node};
 use super::read::{BadBody, FieldError, Limits};
 use super::xml::{self, Element, XmlWriter};
@@ -38,7 +38,7 @@ pub trait Entity: Default {
     /// Its name among OpenAPI's schemas.
     const NAME: &'static str;
     /// The wire mappings of its fields, in XML order.
-    const PLACES: &'static [Place];
+    const PLACES: &'static [FieldSpec];
 
     /// Writes the selected fields as an element called `name`.
     fn write_xml_fields(&self, name: &str, fields: Selection, out: &mut XmlWriter);

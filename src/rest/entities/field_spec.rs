@@ -20,7 +20,7 @@ pub enum Form {
 
 /// Name and form of a field. The name is the JSON key and, unless bare, the name in XML.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Place {
+pub struct FieldSpec {
     /// The name that is written.
     pub name: &'static str,
     /// The form in XML.
@@ -34,8 +34,8 @@ pub struct Place {
 }
 
 /// A field that is an attribute in XML.
-pub const fn attribute(name: &'static str) -> Place {
-    Place {
+pub const fn attribute(name: &'static str) -> FieldSpec {
+    FieldSpec {
         name,
         form: Form::Attribute,
         alias: None,
@@ -45,8 +45,8 @@ pub const fn attribute(name: &'static str) -> Place {
 }
 
 /// A field that is a child element in XML.
-pub const fn element(name: &'static str) -> Place {
-    Place {
+pub const fn element(name: &'static str) -> FieldSpec {
+    FieldSpec {
         name,
         form: Form::Element,
         alias: None,
@@ -56,8 +56,8 @@ pub const fn element(name: &'static str) -> Place {
 }
 
 /// A list with a wrapper element `name` around elements `item`.
-pub const fn wrapped(name: &'static str, item: &'static str) -> Place {
-    Place {
+pub const fn wrapped(name: &'static str, item: &'static str) -> FieldSpec {
+    FieldSpec {
         name,
         form: Form::Wrapped(item),
         alias: None,
@@ -67,8 +67,8 @@ pub const fn wrapped(name: &'static str, item: &'static str) -> Place {
 }
 
 /// A list without wrapper: elements `item` in XML, the key `name` in JSON.
-pub const fn bare(name: &'static str, item: &'static str) -> Place {
-    Place {
+pub const fn bare(name: &'static str, item: &'static str) -> FieldSpec {
+    FieldSpec {
         name,
         form: Form::Bare(item),
         alias: None,
@@ -77,7 +77,7 @@ pub const fn bare(name: &'static str, item: &'static str) -> Place {
     }
 }
 
-impl Place {
+impl FieldSpec {
     /// Also accepts the name `alias` when reading.
     pub const fn or(self, alias: &'static str) -> Self {
         Self {

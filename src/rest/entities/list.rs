@@ -7,7 +7,7 @@ use serde_json::Value;
 
 use super::entity::Entity;
 use super::field::Selection;
-use super::field_spec::{Form, Place};
+use super::field_spec::{FieldSpec, Form};
 use super::json::{Json, JsonWriter, Node};
 use super::read::{self, Expected, FieldError};
 use super::schema;
@@ -30,7 +30,7 @@ pub trait Item: Sized {
     /// Reads the item from its element.
     fn read_xml_item(element: &Element) -> Result<Self, FieldError>;
     /// Reads the item from a JSON value.
-    fn read_json_item(place: &Place, node: &Node) -> Result<Self, FieldError>;
+    fn read_json_item(spec: &FieldSpec, node: &Node) -> Result<Self, FieldError>;
     /// Whether `value`, found where a list is expected, counts as a one-element list.
     fn stands_alone(value: &Json) -> bool;
     /// The type, for OpenAPI.
@@ -63,7 +63,7 @@ macro_rules! text {
                 Ok(element.text.clone().into())
             }
 
-            fn read_json_item(place: &Place, node: &Node) -> Result<Self, FieldError> {
+            fn read_json_item(place: &FieldSpec, node: &Node) -> Result<Self, FieldError> {
                 read_text(place, node).map(Into::into)
             }
 
@@ -82,11 +82,11 @@ text!(String);
 text!(Cow<'_, str>);
 
 /// A null item counts as an empty string, which each endpoint rejects with its own message.
-fn read_text(place: &Place, node: &Node) -> Result<String, FieldError> {
+fn read_text(spec: &FieldSpec, node: &Node) -> Result<String, FieldError> {
     let value = match &node.value {
         // COMPAT(openfire): an item used to be an object with its own name, as in XML.
         Json::Object(members) => match members.as_slice() {
-            [(name, item)] if name == place.item() => &item.value,
+            [(name, item)] if name == spec.item() => &item.value,
             _ => &node.value,
         },
         value => value,
@@ -96,7 +96,7 @@ fn read_text(place: &Place, node: &Node) -> Result<String, FieldError> {
         value => read::text_json(value).ok(),
     };
     text.map(Option::unwrap_or_default)
-        .ok_or_else(|| unexpected(place, Expected("a list of strings"), node.at))
+        .ok_or_else(|| unexpected(spec, Expected("a list of strings"), node.at))
 }
 
 impl<E: Entity> Item for E {
@@ -123,11 +123,11 @@ impl<E: Entity> Item for E {
         E::read_xml(element)
     }
 
-    fn read_json_item(place: &Place, node: &Node) -> Result<Self, FieldError> {
+    fn read_json_item(spec: &FieldSpec, node: &Node) -> Result<Self, FieldError> {
         match node.value {
             Json::Null => Ok(E::default()),
             Json::Object(_) => E::read_json(node),
-            _ => Err(unexpected(place, Expected("a list of objects"), node.at)),
+            _ => Err(unexpected(spec, Expected("a list of objects"), node.at)),
         }
     }
 
@@ -140,21 +140,21 @@ impl<E: Entity> Item for E {
     }
 }
 
-fn write_xml<T: Item>(items: &[T], place: &Place, out: &mut XmlWriter) {
-    let wrapper = matches!(place.form, Form::Wrapped(_));
+fn write_xml<T: Item>(items: &[T], spec: &FieldSpec, out: &mut XmlWriter) {
+    let wrapper = matches!(spec.form, Form::Wrapped(_));
     if wrapper {
-        out.open(place.name);
+        out.open(spec.name);
     }
     items
         .iter()
-        .for_each(|item| item.write_xml_item(place.item(), Selection::ALL, out));
+        .for_each(|item| item.write_xml_item(spec.item(), Selection::ALL, out));
     if wrapper {
-        out.close(place.name);
+        out.close(spec.name);
     }
 }
 
-fn write_json<T: Item>(items: &[T], place: &Place, out: &mut JsonWriter) {
-    out.key(place.name);
+fn write_json<T: Item>(items: &[T], spec: &FieldSpec, out: &mut JsonWriter) {
+    out.key(spec.name);
     out.begin_list();
     items
         .iter()
@@ -164,41 +164,41 @@ fn write_json<T: Item>(items: &[T], place: &Place, out: &mut JsonWriter) {
 
 /// A list that can be absent, which is not the same as empty.
 impl<T: Item> Shape for Option<Vec<T>> {
-    fn write_xml(&self, place: &Place, out: &mut XmlWriter) {
+    fn write_xml(&self, spec: &FieldSpec, out: &mut XmlWriter) {
         if let Some(items) = self {
-            write_xml(items, place, out);
+            write_xml(items, spec, out);
         }
     }
 
-    fn write_json(&self, place: &Place, out: &mut JsonWriter) {
+    fn write_json(&self, spec: &FieldSpec, out: &mut JsonWriter) {
         if let Some(items) = self {
-            write_json(items, place, out);
+            write_json(items, spec, out);
         }
     }
 
-    fn read_xml(place: &Place, parent: &Element) -> Result<Self, FieldError> {
-        let holder = match place.form {
+    fn read_xml(spec: &FieldSpec, parent: &Element) -> Result<Self, FieldError> {
+        let holder = match spec.form {
             Form::Bare(_) => Some(parent),
-            _ => place.in_xml(parent),
+            _ => spec.in_xml(parent),
         };
         let Some(holder) = holder else {
             return Ok(None);
         };
-        let items = holder.children_named(place.item()).map(T::read_xml_item);
+        let items = holder.children_named(spec.item()).map(T::read_xml_item);
         let items: Vec<T> = items.collect::<Result<_, _>>()?;
         // Without a wrapper an empty list cannot be told from none.
-        Ok(Some(items).filter(|items| !place.is_bare() || !items.is_empty()))
+        Ok(Some(items).filter(|items| !spec.is_bare() || !items.is_empty()))
     }
 
-    fn read_json(place: &Place, parent: &Node) -> Result<Self, FieldError> {
-        match place.in_json(parent) {
-            Some(node) => read_list(place, node),
+    fn read_json(spec: &FieldSpec, parent: &Node) -> Result<Self, FieldError> {
+        match spec.in_json(parent) {
+            Some(node) => read_list(spec, node),
             None => Ok(None),
         }
     }
 
-    fn schema(place: &Place, description: &str) -> Value {
-        schema::list(T::item_schema(), place, description)
+    fn schema(spec: &FieldSpec, description: &str) -> Value {
+        schema::list(T::item_schema(), spec, description)
     }
 }
 
@@ -207,61 +207,61 @@ impl<T: Item> Shape for Option<Vec<T>> {
 ///
 /// COMPAT(openfire): before 1.3.0 a list was an object keyed by the item name, and a one-element
 /// list was just that element.
-fn read_list<T: Item>(place: &Place, node: &Node) -> Result<Option<Vec<T>>, FieldError> {
+fn read_list<T: Item>(spec: &FieldSpec, node: &Node) -> Result<Option<Vec<T>>, FieldError> {
     match &node.value {
         Json::Null | Json::Bool(false) => Ok(None),
         Json::String(text) if text.is_empty() => Ok(None),
-        Json::List(items) => read_items(place, items).map(Some),
+        Json::List(items) => read_items(spec, items).map(Some),
         Json::Object(members) if members.is_empty() => Ok(Some(Vec::new())),
-        Json::Object(members) => match members.iter().rfind(|(key, _)| key == place.item()) {
-            Some((_, inner)) => read_older(place, inner).map(Some),
-            None => read_one(place, node).map(Some),
+        Json::Object(members) => match members.iter().rfind(|(key, _)| key == spec.item()) {
+            Some((_, inner)) => read_legacy(spec, inner).map(Some),
+            None => read_one(spec, node).map(Some),
         },
-        _ => read_one(place, node).map(Some),
+        _ => read_one(spec, node).map(Some),
     }
 }
 
-fn read_older<T: Item>(place: &Place, node: &Node) -> Result<Vec<T>, FieldError> {
+fn read_legacy<T: Item>(spec: &FieldSpec, node: &Node) -> Result<Vec<T>, FieldError> {
     match &node.value {
         Json::Null | Json::Bool(false) => Ok(Vec::new()),
-        Json::List(items) => read_items(place, items),
-        _ => read_one(place, node),
+        Json::List(items) => read_items(spec, items),
+        _ => read_one(spec, node),
     }
 }
 
-fn read_one<T: Item>(place: &Place, node: &Node) -> Result<Vec<T>, FieldError> {
+fn read_one<T: Item>(spec: &FieldSpec, node: &Node) -> Result<Vec<T>, FieldError> {
     if T::stands_alone(&node.value) {
-        return Ok(vec![T::read_json_item(place, node)?]);
+        return Ok(vec![T::read_json_item(spec, node)?]);
     }
-    Err(unexpected(place, Expected("a list"), node.at))
+    Err(unexpected(spec, Expected("a list"), node.at))
 }
 
-fn read_items<T: Item>(place: &Place, items: &[Node]) -> Result<Vec<T>, FieldError> {
+fn read_items<T: Item>(spec: &FieldSpec, items: &[Node]) -> Result<Vec<T>, FieldError> {
     items
         .iter()
-        .map(|item| T::read_json_item(place, item))
+        .map(|item| T::read_json_item(spec, item))
         .collect()
 }
 
 /// A list that is always written. When reading, an absent list is empty.
 impl<T: Item> Shape for Vec<T> {
-    fn write_xml(&self, place: &Place, out: &mut XmlWriter) {
-        write_xml(self, place, out);
+    fn write_xml(&self, spec: &FieldSpec, out: &mut XmlWriter) {
+        write_xml(self, spec, out);
     }
 
-    fn write_json(&self, place: &Place, out: &mut JsonWriter) {
-        write_json(self, place, out);
+    fn write_json(&self, spec: &FieldSpec, out: &mut JsonWriter) {
+        write_json(self, spec, out);
     }
 
-    fn read_xml(place: &Place, parent: &Element) -> Result<Self, FieldError> {
-        Option::read_xml(place, parent).map(Option::unwrap_or_default)
+    fn read_xml(spec: &FieldSpec, parent: &Element) -> Result<Self, FieldError> {
+        Option::read_xml(spec, parent).map(Option::unwrap_or_default)
     }
 
-    fn read_json(place: &Place, parent: &Node) -> Result<Self, FieldError> {
-        Option::read_json(place, parent).map(Option::unwrap_or_default)
+    fn read_json(spec: &FieldSpec, parent: &Node) -> Result<Self, FieldError> {
+        Option::read_json(spec, parent).map(Option::unwrap_or_default)
     }
 
-    fn schema(place: &Place, description: &str) -> Value {
-        Option::<Self>::schema(place, description)
+    fn schema(spec: &FieldSpec, description: &str) -> Value {
+        Option::<Self>::schema(spec, description)
     }
 }

@@ -3,7 +3,7 @@
 
 use serde_json::{Value, json};
 
-use super::field_spec::{Form, Place};
+use super::field_spec::{FieldSpec, Form};
 
 /// A reference to the schema of the entity `name`.
 pub fn reference(name: &str) -> Value {
@@ -22,24 +22,24 @@ pub fn object(root: &str, description: &str) -> Value {
 }
 
 /// A single value.
-pub fn scalar(mut kind: Value, place: &Place, description: &str) -> Value {
+pub fn scalar(mut kind: Value, spec: &FieldSpec, description: &str) -> Value {
     kind["description"] = sentence(description).into();
-    if place.form == Form::Attribute {
+    if spec.form == Form::Attribute {
         kind["xml"] = json!({ "attribute": true });
     }
     kind
 }
 
 /// A list. In XML, scalar items take their element name from the list, and entities keep their own.
-pub fn list(mut item: Value, place: &Place, description: &str) -> Value {
+pub fn list(mut item: Value, spec: &FieldSpec, description: &str) -> Value {
     if item.get("$ref").is_none() {
-        item["xml"] = json!({ "name": place.item() });
+        item["xml"] = json!({ "name": spec.item() });
     }
     json!({
         "type": "array",
         "description": sentence(description),
         "items": item,
-        "xml": { "name": place.name, "wrapped": matches!(place.form, Form::Wrapped(_)) },
+        "xml": { "name": spec.name, "wrapped": matches!(spec.form, Form::Wrapped(_)) },
     })
 }
 

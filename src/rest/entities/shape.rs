@@ -5,7 +5,7 @@ use std::borrow::Cow;
 use serde_json::{Value, json};
 
 use super::date::Date;
-use super::field_spec::{Form, Place};
+use super::field_spec::{FieldSpec, Form};
 use super::json::{Json, JsonWriter, Node};
 use super::read::{self, Expected, FieldError, INTEGER};
 use super::schema;
@@ -15,15 +15,15 @@ use super::xml::{Element, XmlWriter};
 /// A field's value: absent or present, single or a list.
 pub trait Shape: Sized {
     /// Writes the field into the open element, if it is present.
-    fn write_xml(&self, place: &Place, out: &mut XmlWriter);
+    fn write_xml(&self, spec: &FieldSpec, out: &mut XmlWriter);
     /// Writes key and value into the open object, if the field is present.
-    fn write_json(&self, place: &Place, out: &mut JsonWriter);
+    fn write_json(&self, spec: &FieldSpec, out: &mut JsonWriter);
     /// Reads the field from the element of its entity.
-    fn read_xml(place: &Place, parent: &Element) -> Result<Self, FieldError>;
+    fn read_xml(spec: &FieldSpec, parent: &Element) -> Result<Self, FieldError>;
     /// Reads the field from the object of its entity.
-    fn read_json(place: &Place, parent: &Node) -> Result<Self, FieldError>;
+    fn read_json(spec: &FieldSpec, parent: &Node) -> Result<Self, FieldError>;
     /// The type, for OpenAPI.
-    fn schema(place: &Place, description: &str) -> Value;
+    fn schema(spec: &FieldSpec, description: &str) -> Value;
 }
 
 /// A value that is one text in XML and one scalar in JSON.
@@ -42,34 +42,34 @@ pub trait Scalar: Sized {
 
 impl<T: Scalar> Shape for Option<T> {
     #[inline(always)]
-    fn write_xml(&self, place: &Place, out: &mut XmlWriter) {
+    fn write_xml(&self, spec: &FieldSpec, out: &mut XmlWriter) {
         let Some(text) = self.as_ref().and_then(Scalar::to_text) else {
             return;
         };
-        match place.form {
-            Form::Attribute => out.attribute(place.name, &text),
-            _ => out.element(place.name, &text),
+        match spec.form {
+            Form::Attribute => out.attribute(spec.name, &text),
+            _ => out.element(spec.name, &text),
         }
     }
 
-    fn write_json(&self, place: &Place, out: &mut JsonWriter) {
+    fn write_json(&self, spec: &FieldSpec, out: &mut JsonWriter) {
         if let Some(value) = self {
-            out.key(place.name);
+            out.key(spec.name);
             value.to_json(out);
         }
     }
 
-    fn read_xml(place: &Place, parent: &Element) -> Result<Self, FieldError> {
-        let (text, at) = match place.form {
+    fn read_xml(spec: &FieldSpec, parent: &Element) -> Result<Self, FieldError> {
+        let (text, at) = match spec.form {
             Form::Attribute => {
                 let found = parent
                     .attributes
                     .iter()
-                    .rfind(|(name, _)| name == place.name);
+                    .rfind(|(name, _)| name == spec.name);
                 (found.map(|(_, value)| value), parent.at)
             }
             _ => {
-                let found = place.in_xml(parent);
+                let found = spec.in_xml(parent);
                 (
                     found.map(|child| &child.text),
                     found.map_or(parent.at, |child| child.at),
@@ -77,28 +77,28 @@ impl<T: Scalar> Shape for Option<T> {
             }
         };
         let Some(text) = text else { return Ok(None) };
-        T::from_text(text).map_err(|expected| unexpected(place, expected, at))
+        T::from_text(text).map_err(|expected| unexpected(spec, expected, at))
     }
 
-    fn read_json(place: &Place, parent: &Node) -> Result<Self, FieldError> {
-        let Some(node) = place.in_json(parent) else {
+    fn read_json(spec: &FieldSpec, parent: &Node) -> Result<Self, FieldError> {
+        let Some(node) = spec.in_json(parent) else {
             return Ok(None);
         };
         let value = match node.value {
-            Json::Bool(value) if place.booleans => T::from_text(&value.to_string()),
+            Json::Bool(value) if spec.booleans => T::from_text(&value.to_string()),
             _ => T::from_json(&node.value),
         };
-        value.map_err(|expected| unexpected(place, expected, node.at))
+        value.map_err(|expected| unexpected(spec, expected, node.at))
     }
 
-    fn schema(place: &Place, description: &str) -> Value {
-        schema::scalar(T::kind(), place, description)
+    fn schema(spec: &FieldSpec, description: &str) -> Value {
+        schema::scalar(T::kind(), spec, description)
     }
 }
 
 /// The message names the field and what it must be, never what was sent.
-pub fn unexpected(place: &Place, expected: Expected, at: usize) -> FieldError {
-    FieldError::new(format!("\"{}\" must be {expected}", place.name), at)
+pub fn unexpected(spec: &FieldSpec, expected: Expected, at: usize) -> FieldError {
+    FieldError::new(format!("\"{}\" must be {expected}", spec.name), at)
 }
 
 /// Text of a string type.
@@ -240,23 +240,23 @@ macro_rules! always {
         impl Shape for $type {
 
             #[inline(always)]
-            fn write_xml(&self, place: &Place, out: &mut XmlWriter) {
+            fn write_xml(&self, place: &FieldSpec, out: &mut XmlWriter) {
                 Some(*self).write_xml(place, out);
             }
 
-            fn write_json(&self, place: &Place, out: &mut JsonWriter) {
+            fn write_json(&self, place: &FieldSpec, out: &mut JsonWriter) {
                 Some(*self).write_json(place, out);
             }
 
-            fn read_xml(place: &Place, parent: &Element) -> Result<Self, FieldError> {
+            fn read_xml(place: &FieldSpec, parent: &Element) -> Result<Self, FieldError> {
                 Option::read_xml(place, parent).map(Option::unwrap_or_default)
             }
 
-            fn read_json(place: &Place, parent: &Node) -> Result<Self, FieldError> {
+            fn read_json(place: &FieldSpec, parent: &Node) -> Result<Self, FieldError> {
                 Option::read_json(place, parent).map(Option::unwrap_or_default)
             }
 
-            fn schema(place: &Place, description: &str) -> Value {
+            fn schema(place: &FieldSpec, description: &str) -> Value {
                 Option::<Self>::schema(place, description)
             }
         }

@@ -4,7 +4,7 @@ use std::marker::PhantomData;
 
 use super::entity::{Entity, Format};
 use super::field::Selection;
-use super::field_spec::Place;
+use super::field_spec::FieldSpec;
 use super::json::JsonWriter;
 use super::list::Item;
 use super::xml::XmlWriter;
@@ -13,7 +13,7 @@ use super::xml::XmlWriter;
 pub trait List: Entity {
     type Item<'a>: Item;
     /// The wire mapping of the list.
-    const ITEMS: Place;
+    const ITEMS: FieldSpec;
 }
 
 /// Produces the same bytes as serializing the whole list at once.

@@ -8,7 +8,7 @@ use hearth_base::secrets::Secret;
 use hearth_service::{Invalid, ServiceError};
 use hearth_state::Refusal;
 use hearth_state::keys::Key;
-use hearth_state::permissions::{Rate, Rights};
+use hearth_state::permissions::{Permissions, Rate};
 use serde::de::DeserializeOwned;
 
 use super::permissions;
@@ -19,46 +19,53 @@ use crate::bodies::keys::{
 use crate::bodies::permissions::Grant;
 use crate::entities::json_text;
 use crate::request::error::{ApiError, Result, map};
-use crate::request::{Answer, Call, DONE};
+use crate::request::{Call, DONE, Response};
 
 /// `GET /hearth/v1/keys`
-pub async fn list(call: Call) -> Result<Answer> {
+pub async fn list(call: Call) -> Result<Response> {
     let state = call.state().await?;
     let keys = state
         .keys
         .iter()
         .map(|(name, key)| entity(name, key))
         .collect();
-    Ok(Answer::json_list(ApiKeys { keys }))
+    Ok(Response::json_list(ApiKeys { keys }))
 }
 
 /// `GET /hearth/v1/keys/{name}`
-pub async fn get(call: Call) -> Result<Answer> {
+pub async fn get(call: Call) -> Result<Response> {
     let state = call.state().await?;
     let name = call.param(0);
-    let key = state.keys.get(name).ok_or_else(|| absent(name))?;
-    Ok(Answer::json(StatusCode::OK, &entity(name, key)))
+    let key = state.keys.get(name).ok_or_else(|| key_not_found(name))?;
+    Ok(Response::json(StatusCode::OK, &entity(name, key)))
 }
 
 /// `GET /hearth/v1/keys/self`
-pub async fn own(call: Call) -> Result<Answer> {
-    let (name, key) = call.caller.api_key.as_ref().ok_or_else(|| absent("self"))?;
-    Ok(Answer::json(StatusCode::OK, &entity(name, key)))
+pub async fn get_self(call: Call) -> Result<Response> {
+    let (name, key) = call
+        .caller
+        .api_key
+        .as_ref()
+        .ok_or_else(|| key_not_found("self"))?;
+    Ok(Response::json(StatusCode::OK, &entity(name, key)))
 }
 
 /// `POST /hearth/v1/keys`
-pub async fn create(call: Call) -> Result<Answer> {
-    let body: ApiKeyRequest = read(&call)?;
+pub async fn create(call: Call) -> Result<Response> {
+    let body: ApiKeyRequest = read_json(&call)?;
     let name = body.name.clone().unwrap_or_default();
-    let rights = allowed(body, &name)?;
-    let created = call.service.create_key(&call.caller, &name, rights);
-    let secret = created.await.map_err(|error| refused(error, &name))?;
-    Ok(Answer::json(StatusCode::CREATED, &shown(&name, &secret)))
+    let permissions = requested_permissions(body, &name)?;
+    let created = call.service.create_key(&call.caller, &name, permissions);
+    let secret = created.await.map_err(|error| api_error(error, &name))?;
+    Ok(Response::json(
+        StatusCode::CREATED,
+        &secret_entity(&name, &secret),
+    ))
 }
 
 /// `PUT /hearth/v1/keys/{name}`
-pub async fn update(call: Call) -> Result<Answer> {
-    let (body, name): (ApiKeyRequest, _) = (read(&call)?, call.param(0));
+pub async fn update(call: Call) -> Result<Response> {
+    let (body, name): (ApiKeyRequest, _) = (read_json(&call)?, call.param(0));
     if body.name.as_deref().is_some_and(|other| other != name) {
         return Err(ApiError::illegal("An API key cannot be renamed", name));
     }
@@ -70,31 +77,37 @@ pub async fn update(call: Call) -> Result<Answer> {
         let exception = "PreconditionRequiredException";
         return Err(ApiError::new(status, exception, message, name));
     }
-    let rights = allowed(body, name)?;
-    let updated = call.service.update_key(&call.caller, name, rights).await;
-    updated.map_err(|error| refused(error, name))?;
+    let permissions = requested_permissions(body, name)?;
+    let updated = call
+        .service
+        .update_key(&call.caller, name, permissions)
+        .await;
+    updated.map_err(|error| api_error(error, name))?;
     Ok(DONE)
 }
 
 /// `DELETE /hearth/v1/keys/{name}`
-pub async fn delete(call: Call) -> Result<Answer> {
+pub async fn delete(call: Call) -> Result<Response> {
     let deleted = call.service.delete_key(&call.caller, call.param(0)).await;
-    deleted.map_err(|error| refused(error, call.param(0)))?;
+    deleted.map_err(|error| api_error(error, call.param(0)))?;
     Ok(DONE)
 }
 
 /// `POST /hearth/v1/keys/{name}/rotate`
-pub async fn rotate(call: Call) -> Result<Answer> {
-    let (SecretRotation { overlap }, name) = (read(&call)?, call.param(0));
+pub async fn rotate(call: Call) -> Result<Response> {
+    let (SecretRotation { overlap }, name) = (read_json(&call)?, call.param(0));
     let overlap = Duration::from_secs(overlap);
     let rotated = call.service.rotate_key(&call.caller, name, overlap).await;
-    let secret = rotated.map_err(|error| refused(error, name))?;
-    Ok(Answer::json(StatusCode::OK, &shown(name, &secret)))
+    let secret = rotated.map_err(|error| api_error(error, name))?;
+    Ok(Response::json(
+        StatusCode::OK,
+        &secret_entity(name, &secret),
+    ))
 }
 
 /// # Errors
 /// 400 if the body is not valid JSON for `T`.
-pub fn read<T: DeserializeOwned>(call: &Call) -> Result<T> {
+pub fn read_json<T: DeserializeOwned>(call: &Call) -> Result<T> {
     let bad = |error: String| {
         let message = format!("Could not parse the request body: {error}");
         ApiError::illegal(message, &call.path)
@@ -103,9 +116,9 @@ pub fn read<T: DeserializeOwned>(call: &Call) -> Result<T> {
     serde_json::from_str(&text).map_err(|error| bad(error.to_string()))
 }
 
-fn allowed(body: ApiKeyRequest, name: &str) -> Result<Rights> {
+fn requested_permissions(body: ApiKeyRequest, name: &str) -> Result<Permissions> {
     let rate = body.rate;
-    Ok(Rights {
+    Ok(Permissions {
         rate: rate.map(|RateLimit { requests, seconds }| Rate { requests, seconds }),
         ..permissions::parse(&body.scopes, &body.expires, &body.addresses, name)?
     })
@@ -118,7 +131,7 @@ fn entity(name: &str, key: &Key) -> ApiKey {
         grant: Grant::from(&key.rights),
         rate: rate.map(|Rate { requests, seconds }| RateLimit { requests, seconds }),
         created: DateTime(key.created),
-        used: key.used.map(DateTime),
+        used: key.last_used.map(DateTime),
         assistant: key.by.as_ref().map(|name| name.as_str().to_owned()),
         paused: key.is_paused,
         old_secret_until: key.overlap(Timestamp::now()).map(DateTime),
@@ -126,20 +139,20 @@ fn entity(name: &str, key: &Key) -> ApiKey {
 }
 
 /// The response of creation and rotation, the only ones that contain the secret.
-fn shown(name: &str, secret: &Secret) -> ApiKeySecret {
+fn secret_entity(name: &str, secret: &Secret) -> ApiKeySecret {
     ApiKeySecret {
         name: name.to_owned(),
         key: secret.expose().to_owned(),
     }
 }
 
-fn absent(name: &str) -> ApiError {
+fn key_not_found(name: &str) -> ApiError {
     ApiError::not_found("KeyNotFoundException", "There is no such API key", name)
 }
 
-fn refused(error: ServiceError, name: &str) -> ApiError {
+fn api_error(error: ServiceError, name: &str) -> ApiError {
     map(error, |error| match error {
-        ServiceError::Refused(Refusal::KeyNotFound(_)) => Some(absent(name)),
+        ServiceError::Refused(Refusal::KeyNotFound(_)) => Some(key_not_found(name)),
         ServiceError::Refused(Refusal::KeyExists(_) | Refusal::TooMany(_)) => {
             let message = "The API key exists already, or there are too many";
             Some(ApiError::conflict(
@@ -148,7 +161,7 @@ fn refused(error: ServiceError, name: &str) -> ApiError {
                 name,
             ))
         }
-        ServiceError::Invalid(Invalid::Key(why)) => Some(ApiError::illegal(*why, name)),
+        ServiceError::Invalid(Invalid::Key(reason)) => Some(ApiError::illegal(*reason, name)),
         _ => None,
     })
 }

@@ -10,18 +10,18 @@ use crate::bodies::audit::AuditVerification;
 use crate::entities::{AuditEntry, AuditLog};
 use crate::request::error::{ApiError, Result};
 use crate::request::path::Query as Parameters;
-use crate::request::{Answer, Call, listing};
+use crate::request::{Call, Response, listing};
 
 /// The number of entries returned when the request has no limit.
 const DEFAULT_LIMIT: i32 = 100;
 
 /// `GET /logs/security`
-pub async fn list(call: Call) -> Result<Answer> {
-    let most = call.service.config().limits.audit_entries;
-    let mut query = query(&call.query, most)?;
+pub async fn list(call: Call) -> Result<Response> {
+    let max_entries = call.service.config().limits.audit_entries;
+    let mut query = query(&call.query, max_entries)?;
     let mut before = None;
     if let Some(page) = &call.page {
-        query.limit = page.max_rows.unwrap_or(most).min(most);
+        query.limit = page.max_rows.unwrap_or(max_entries).min(max_entries);
         before = page.after.as_ref().and_then(|key| key.parse().ok());
     }
     if before.is_some() {
@@ -29,14 +29,14 @@ pub async fn list(call: Call) -> Result<Answer> {
     }
     let (state, limit) = (call.state().await?, query.limit);
     let read = call.service.audit_entries(&state, query, before).await?;
-    let entries = read.map_err(|error| refused(&error, &call.path))?;
+    let entries = read.map_err(|error| api_error(&error, &call.path))?;
     let has_more = entries.len() == limit;
     let entries = entries.into_iter().map(entity);
     Ok(listing::range::<AuditLog>(call.accept, entries, has_more))
 }
 
 /// `GET /hearth/v1/audit/verification`
-pub async fn verification(call: Call) -> Result<Answer> {
+pub async fn verification(call: Call) -> Result<Response> {
     call.state().await?; // read barrier: this node has applied all entries
     let verified = call.service.verify_audit().await?;
     let checked = AuditVerification {
@@ -44,10 +44,10 @@ pub async fn verification(call: Call) -> Result<Answer> {
         error: verified.as_ref().err().map(ToString::to_string),
         entries: verified.ok(),
     };
-    Ok(Answer::json(StatusCode::OK, &checked))
+    Ok(Response::json(StatusCode::OK, &checked))
 }
 
-fn query(parameters: &Parameters, most: usize) -> Result<Query> {
+fn query(parameters: &Parameters, max_entries: usize) -> Result<Query> {
     let time = |name| -> Result<Option<i64>> {
         let seconds: i64 = number(parameters, name, 0)?;
         Ok((seconds != 0).then(|| seconds.saturating_mul(1000)))
@@ -60,7 +60,7 @@ fn query(parameters: &Parameters, most: usize) -> Result<Query> {
         from,
         to,
         offset: usize::try_from(offset).unwrap_or(0),
-        limit: usize::try_from(limit).unwrap_or(0).min(most),
+        limit: usize::try_from(limit).unwrap_or(0).min(max_entries),
     })
 }
 
@@ -74,7 +74,7 @@ fn number<T: FromStr>(parameters: &Parameters, name: &str, default: T) -> Result
     text.parse().map_err(|_| ApiError::illegal(message(), text))
 }
 
-fn refused(error: &AuditError, path: &str) -> ApiError {
+fn api_error(error: &AuditError, path: &str) -> ApiError {
     match error {
         AuditError::TooMany => ApiError::illegal(error.to_string(), path),
         AuditError::Damaged(_) => {

@@ -2,22 +2,22 @@
 //! `/hearth/v1/export`.
 
 use crate::request::error::Result;
-use crate::request::{Answer, Call, DONE};
+use crate::request::{Call, DONE, Response};
 
 /// `GET /hearth/v1/backup`
-pub async fn read(call: Call) -> Result<Answer> {
+pub async fn read(call: Call) -> Result<Response> {
     let backup = call.service.backup(&call.caller, call.local_reads).await?;
-    Ok(Answer::Download(backup))
+    Ok(Response::Download(backup))
 }
 
 /// `GET /hearth/v1/export`
-pub async fn export(call: Call) -> Result<Answer> {
+pub async fn export(call: Call) -> Result<Response> {
     let exported = call.service.export_all(&call.caller).await?;
-    Ok(Answer::Download(exported))
+    Ok(Response::Download(exported))
 }
 
 /// `POST /hearth/v1/backup`
-pub async fn note(call: Call) -> Result<Answer> {
-    call.service.note_backup(&call.caller).await?;
+pub async fn record(call: Call) -> Result<Response> {
+    call.service.record_backup(&call.caller).await?;
     Ok(DONE)
 }

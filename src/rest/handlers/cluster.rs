@@ -13,69 +13,75 @@ use crate::bodies::cluster::{
     LeadershipTransfer, StateChecksum, UpgradeBlocker, Worker,
 };
 use crate::request::error::{ApiError, Result};
-use crate::request::{Answer, Call};
+use crate::request::{Call, Response};
 
 /// `GET /hearth/v1/cluster`
-pub async fn overview(call: Call) -> Result<Answer> {
-    let overview = look(&call).await;
+pub async fn overview(call: Call) -> Result<Response> {
+    let overview = load_overview(&call).await;
     let verdict = call.service.verdict(&overview);
-    Ok(Answer::json(StatusCode::OK, &whole(&overview, &verdict)))
+    Ok(Response::json(
+        StatusCode::OK,
+        &cluster_status(&overview, &verdict),
+    ))
 }
 
 /// `GET /hearth/v1/cluster/nodes`
-pub async fn nodes(call: Call) -> Result<Answer> {
-    let overview = look(&call).await;
-    Ok(Answer::json_list(members(&overview)))
+pub async fn nodes(call: Call) -> Result<Response> {
+    let overview = load_overview(&call).await;
+    Ok(Response::json_list(members(&overview)))
 }
 
 /// `POST /hearth/v1/cluster/transfer`
-pub async fn transfer(call: Call) -> Result<Answer> {
-    let to = named(&call, "to")?;
+pub async fn transfer(call: Call) -> Result<Response> {
+    let to = node_parameter(&call, "to")?;
     let leader = call.service.transfer_leadership(&call.caller, to).await?;
-    Ok(Answer::json(StatusCode::OK, &LeadershipTransfer { leader }))
+    Ok(Response::json(
+        StatusCode::OK,
+        &LeadershipTransfer { leader },
+    ))
 }
 
 /// `POST /hearth/v1/cluster/drain`
-pub async fn drain(call: Call) -> Result<Answer> {
-    let node = named(&call, "node")?;
+pub async fn drain(call: Call) -> Result<Response> {
+    let node = node_parameter(&call, "node")?;
     call.service.drain_node(&call.caller, node, true).await?;
-    Ok(Answer::Empty(StatusCode::OK))
+    Ok(Response::Empty(StatusCode::OK))
 }
 
 /// `DELETE /hearth/v1/cluster/drain`
-pub async fn undrain(call: Call) -> Result<Answer> {
-    let node = named(&call, "node")?;
+pub async fn undrain(call: Call) -> Result<Response> {
+    let node = node_parameter(&call, "node")?;
     let undrained = call.service.drain_node(&call.caller, node, false);
     undrained.await?;
-    Ok(Answer::Empty(StatusCode::OK))
+    Ok(Response::Empty(StatusCode::OK))
 }
 
 /// `DELETE /hearth/v1/cluster/nodes/{id}`
-pub async fn remove(call: Call) -> Result<Answer> {
-    let id = number(&call, call.param(0))?;
+pub async fn remove(call: Call) -> Result<Response> {
+    let id = parse_node_id(&call, call.param(0))?;
     let force = call.query.flag("force");
     call.service.remove_node(&call.caller, id, force).await?;
-    Ok(Answer::Empty(StatusCode::OK))
+    Ok(Response::Empty(StatusCode::OK))
 }
 
-async fn look(call: &Call) -> Overview {
+async fn load_overview(call: &Call) -> Overview {
     call.service
         .cluster_overview(call.query.flag("checksum"))
         .await
 }
 
 /// The node ID in a query parameter.
-fn named(call: &Call, parameter: &str) -> Result<Option<u64>> {
+fn node_parameter(call: &Call, parameter: &str) -> Result<Option<u64>> {
     let text = call.query.get(parameter);
-    text.map(|text| number(call, text)).transpose()
+    text.map(|text| parse_node_id(call, text)).transpose()
 }
 
-fn number(call: &Call, text: &str) -> Result<u64> {
+fn parse_node_id(call: &Call, text: &str) -> Result<u64> {
     text.parse()
         .map_err(|_| ApiError::illegal("A node ID must be a number", &call.path))
 }
 
-fn whole(overview: &Overview, verdict: &Verdict) -> ClusterStatus {
+fn cluster_status(overview: &Overview, verdict: &Verdict) -> ClusterStatus {
     let voters = |voter: bool| {
         overview
             .members
@@ -87,11 +93,11 @@ fn whole(overview: &Overview, verdict: &Verdict) -> ClusterStatus {
     let senior = overview
         .members
         .iter()
-        .find(|member| member.place == Some(1))
+        .find(|member| member.seniority == Some(1))
         .map(|member| member.uuid.to_string());
     ClusterStatus {
         cluster_id: overview.cluster.to_string(),
-        node_id: overview.asked,
+        node_id: overview.queried_node,
         state: overview.role.clone(),
         term: overview.term,
         leader: overview.leader,
@@ -173,13 +179,13 @@ fn entity(leader: Option<u64>, member: &MemberStatus) -> ClusterMember {
         uuid: member.uuid.to_string(),
         address: member.address.clone(),
         host: member.host.clone(),
-        place: member.place,
+        place: member.seniority,
         incarnation: member.incarnation,
         joined_time: member.joined.map(Timestamp::millis),
         voter: member.voter,
         leader: leader == Some(member.id),
-        senior: member.place == Some(1),
-        up: member.place.is_some(),
+        senior: member.seniority == Some(1),
+        up: member.seniority.is_some(),
         reachable: report.is_some(),
         draining: report.map(|report| report.draining),
         last_log: report.map(|report| report.last_log),

@@ -1,24 +1,24 @@
 //! CSV user import: `POST /hearth/v1/users`.
 
 use actix_web::http::StatusCode;
-use hearth_migrate::csv_users::{Staff, encoding_for_label};
-use hearth_service::csv_import::{Absent, Rules};
+use hearth_migrate::csv_users::{CsvUserList, encoding_for_label};
+use hearth_service::csv_import::{AbsentUserPolicy, CsvImportOptions};
 
 use crate::bodies::import::{CsvImportResult, CsvParsing};
 use crate::request::error::{ApiError, Result};
 use crate::request::path::Query;
-use crate::request::{Answer, Call};
+use crate::request::{Call, Response};
 
 /// `POST /hearth/v1/users`
-pub async fn take(call: Call) -> Result<Answer> {
-    let (staff, rules) = (read(&call)?, rules(&call.query)?);
-    let parsing = CsvParsing::from(&staff);
-    let got_on = || call.deadline.put_off();
+pub async fn import(call: Call) -> Result<Response> {
+    let (list, rules) = (read_csv(&call)?, rules(&call.query)?);
+    let parsing = CsvParsing::from(&list);
+    let on_progress = || call.deadline.extend();
     let taken = call
         .service
-        .take_staff(&call.caller, staff.people, rules, got_on);
+        .import_csv_users(&call.caller, list.users, rules, on_progress);
     let taken = taken.await?;
-    Ok(Answer::json(
+    Ok(Response::json(
         StatusCode::OK,
         &CsvImportResult { taken, parsing },
     ))
@@ -28,13 +28,13 @@ pub async fn take(call: Call) -> Result<Answer> {
 ///
 /// # Errors
 /// 400 if it is not a valid user list.
-pub fn read(call: &Call) -> Result<Staff> {
+pub fn read_csv(call: &Call) -> Result<CsvUserList> {
     let encoding = call.query.get("encoding").filter(|label| !label.is_empty());
     let known = |label: &str| {
         encoding_for_label(label).map_err(|message| ApiError::illegal(message, label))
     };
-    let staff = Staff::read(&call.body, encoding.map(known).transpose()?);
-    staff.map_err(|error| {
+    let list = CsvUserList::read(&call.body, encoding.map(known).transpose()?);
+    list.map_err(|error| {
         let message = format!("Could not parse the request body: {error}");
         ApiError::illegal(message, &call.path)
     })
@@ -44,11 +44,11 @@ pub fn read(call: &Call) -> Result<Staff> {
 ///
 /// # Errors
 /// 400 if a query parameter is invalid.
-pub fn rules(query: &Query) -> Result<Rules> {
+pub fn rules(query: &Query) -> Result<CsvImportOptions> {
     let absent = match query.get("absent") {
-        None | Some("stay") => Absent::Stay,
-        Some("lock") => Absent::Lock,
-        Some("delete") => Absent::Delete,
+        None | Some("stay") => AbsentUserPolicy::Stay,
+        Some("lock") => AbsentUserPolicy::Lock,
+        Some("delete") => AbsentUserPolicy::Delete,
         Some(other) => {
             return Err(ApiError::illegal(
                 "absent must be stay, lock or delete",
@@ -61,5 +61,8 @@ pub fn rules(query: &Query) -> Result<Rules> {
         text.parse().map_err(bad)
     };
     let most = query.get("most").map(number).transpose()?;
-    Ok(Rules { absent, most })
+    Ok(CsvImportOptions {
+        absent,
+        max_removals: most,
+    })
 }

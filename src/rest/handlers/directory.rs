@@ -6,40 +6,40 @@ use std::time::Duration;
 use actix_web::http::StatusCode;
 use tokio::time::timeout;
 
-use super::api_keys::read;
+use super::api_keys::read_json;
 use crate::bodies::directory::{DirectoryCheck, DirectoryLogin};
 use crate::request::error::Result;
-use crate::request::{Answer, Call};
+use crate::request::{Call, Response};
 
 /// How often a running sync extends the request's deadline.
-const GETS_ON: Duration = Duration::from_secs(5);
+const DEADLINE_EXTENSION_INTERVAL: Duration = Duration::from_secs(5);
 
 /// `POST /hearth/v1/directory/check`
-pub async fn check(call: Call) -> Result<Answer> {
+pub async fn check(call: Call) -> Result<Response> {
     let login: Option<DirectoryLogin> = match call.body.is_empty() {
         true => None,
-        false => read(&call)?,
+        false => read_json(&call)?,
     };
     let login = login.map(|login| (login.username, login.password));
     let check = call.service.check_directory(&call.caller, login).await?;
-    let answer = DirectoryCheck {
-        good: check.is_good(),
+    let response = DirectoryCheck {
+        good: check.passed(),
         check,
     };
-    Ok(Answer::json(StatusCode::OK, &answer))
+    Ok(Response::json(StatusCode::OK, &response))
 }
 
 /// `POST /hearth/v1/directory/renewal`
-pub async fn renew(call: Call) -> Result<Answer> {
+pub async fn sync(call: Call) -> Result<Response> {
     let is_confirmed = call.query.flag("confirm");
-    let renewal = call
+    let running = call
         .service
-        .renew_directory(Some(&call.caller), is_confirmed);
-    let mut renewal = pin!(renewal);
+        .sync_directory(Some(&call.caller), is_confirmed);
+    let mut running = pin!(running);
     loop {
-        match timeout(GETS_ON, &mut renewal).await {
-            Ok(summary) => return Ok(Answer::json(StatusCode::OK, &summary?)),
-            Err(_) => call.deadline.put_off(),
+        match timeout(DEADLINE_EXTENSION_INTERVAL, &mut running).await {
+            Ok(summary) => return Ok(Response::json(StatusCode::OK, &summary?)),
+            Err(_) => call.deadline.extend(),
         }
     }
 }

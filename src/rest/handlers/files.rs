@@ -4,20 +4,20 @@ use std::borrow::Cow;
 use std::sync::Arc;
 
 use hearth_service::ServiceError;
-use hearth_service::files::listed;
+use hearth_service::files::list_files;
 use hearth_state::Refusal;
 use hearth_state::files::File;
 
 use crate::entities::{Date, UploadedFile, UploadedFiles};
 use crate::request::error::{ApiError, Result, map};
-use crate::request::{Answer, Call, DONE, listing};
+use crate::request::{Call, DONE, Response, listing};
 
 /// `GET /hearth/v1/files`
-pub async fn list(call: Call) -> Result<Answer> {
+pub async fn list(call: Call) -> Result<Response> {
     let state = call.state().await?;
     let (user, search) = (call.query.get("username"), call.query.get("search"));
     let by_size = call.query.flag("largest");
-    let mut files = listed(&state, user, search.unwrap_or_default(), by_size);
+    let mut files = list_files(&state, user, search.unwrap_or_default(), by_size);
     if call.query.flag("unavailable") {
         call.service.retain_unavailable(&state, &mut files).await;
     }
@@ -28,7 +28,7 @@ pub async fn list(call: Call) -> Result<Answer> {
 }
 
 /// `DELETE /hearth/v1/files/{file}`
-pub async fn remove(call: Call) -> Result<Answer> {
+pub async fn remove(call: Call) -> Result<Response> {
     let id = call.param(0);
     let absent = || ApiError::not_found("FileNotFoundException", "There is no such file", id);
     let number = id.parse().map_err(|_| absent())?;
@@ -47,7 +47,7 @@ fn entity(number: u64, file: &Arc<File>) -> UploadedFile<'static> {
         id: number.try_into().unwrap_or(i64::MAX),
         username: text(&file.owner),
         name: text(&file.name),
-        kind: text(&file.kind),
+        kind: text(&file.media_type),
         size: file.size.try_into().unwrap_or(i64::MAX),
         creation_date: Some(Date(file.uploaded.millis())),
     }

@@ -2,30 +2,30 @@
 
 use actix_web::http::StatusCode;
 use hearth_base::userref::PathUser;
-use hearth_service::groups::Description;
+use hearth_service::groups::GroupInput;
 use hearth_service::{Invalid, ServiceError};
 use hearth_state::Refusal;
 use hearth_state::groups::{Group, Role, Sharing};
 
-use super::users::unknown;
+use super::users::unknown_user;
 use crate::entities::{Group as Entity, Groups, UserGroups};
 use crate::request::error::{ApiError, Result, map};
-use crate::request::{Answer, CREATED, Call, DONE, listing};
+use crate::request::{CREATED, Call, DONE, Response, listing};
 
 const CREATE: &str = "Could not create new group";
 const UPDATE: &str = "Could not update new group";
 const ADD: &str = "Could not add user to groups";
 const REMOVE: &str = "Could not remove user from groups";
 /// The `resource` of an error when the group's name is unknown.
-const NAMELESS: &str = "groups";
+const UNNAMED_RESOURCE: &str = "groups";
 
 /// `GET /groups`
-pub async fn list(call: Call) -> Result<Answer> {
+pub async fn list(call: Call) -> Result<Response> {
     let state = call.state().await?;
     Ok(listing::records::<Groups, _>(
         call.accept,
-        move |after, piece| {
-            piece.fill(state.groups.after(after), |name, group| {
+        move |after, chunk| {
+            chunk.fill(state.groups.after(after), |name, group| {
                 Some(summary(name, group))
             })
         },
@@ -33,15 +33,15 @@ pub async fn list(call: Call) -> Result<Answer> {
 }
 
 /// `GET /groups/{groupName}`
-pub async fn get(call: Call) -> Result<Answer> {
+pub async fn get(call: Call) -> Result<Response> {
     let state = call.state().await?;
     let name = call.param(0);
     let group = state.groups.get(name).ok_or_else(|| unknown_group(name))?;
-    Ok(call.entity(&whole(name, group)))
+    Ok(call.entity(&full_entity(name, group)))
 }
 
 /// `POST /groups`
-pub async fn create(call: Call) -> Result<Answer> {
+pub async fn create(call: Call) -> Result<Response> {
     create_one(&call, call.read()?, None).await
 }
 
@@ -49,33 +49,33 @@ pub(crate) async fn create_one(
     call: &Call,
     group: Option<Entity>,
     sharing: Option<Sharing>,
-) -> Result<Answer> {
-    let nameless = || ApiError::illegal(CREATE, NAMELESS);
+) -> Result<Response> {
+    let nameless = || ApiError::illegal(CREATE, UNNAMED_RESOURCE);
     let group = group.ok_or_else(nameless)?;
     let name = group.name.clone().ok_or_else(nameless)?;
-    let given = Description {
+    let definition = GroupInput {
         admins: Some(group.admins.unwrap_or_default()),
         members: Some(group.members.unwrap_or_default()),
         sharing,
         ..described(group.description, group.shared)
     };
-    let own = |error: &ServiceError| match error {
+    let map_error = |error: &ServiceError| match error {
         ServiceError::Refused(Refusal::GroupExists(_)) => Some(ApiError::conflict(
             "GroupAlreadyExistsException",
             "Could not create a group",
             &name,
         )),
-        error => absent(error).or_else(|| shape(error, CREATE, &name)),
+        error => not_found_error(error).or_else(|| validation_error(error, CREATE, &name)),
     };
     call.service
-        .create_group(&call.caller, name.clone(), given)
+        .create_group(&call.caller, name.clone(), definition)
         .await
-        .map_err(|error| map(error, own))?;
+        .map_err(|error| map(error, map_error))?;
     Ok(CREATED)
 }
 
 /// `PUT /groups/{groupName}`
-pub async fn update(call: Call) -> Result<Answer> {
+pub async fn update(call: Call) -> Result<Response> {
     update_one(&call, call.read()?, None).await
 }
 
@@ -83,8 +83,8 @@ pub(crate) async fn update_one(
     call: &Call,
     group: Option<Entity>,
     sharing: Option<Sharing>,
-) -> Result<Answer> {
-    let nameless = || ApiError::illegal(UPDATE, NAMELESS);
+) -> Result<Response> {
+    let nameless = || ApiError::illegal(UPDATE, UNNAMED_RESOURCE);
     let group = group.ok_or_else(nameless)?;
     let name = call.param(0);
     match group.name.as_deref() {
@@ -95,32 +95,34 @@ pub(crate) async fn update_one(
         }
         _ => {}
     }
-    let given = Description {
+    let definition = GroupInput {
         admins: group.admins,
         members: group.members,
         sharing,
         ..described(group.description, group.shared)
     };
-    let own = |error: &ServiceError| absent(error).or_else(|| shape(error, UPDATE, name));
+    let map_error = |error: &ServiceError| {
+        not_found_error(error).or_else(|| validation_error(error, UPDATE, name))
+    };
     call.service
-        .update_group(&call.caller, name.into(), given)
+        .update_group(&call.caller, name.into(), definition)
         .await
-        .map_err(|error| map(error, own))?;
+        .map_err(|error| map(error, map_error))?;
     Ok(DONE)
 }
 
 /// `DELETE /groups/{groupName}`
-pub async fn delete(call: Call) -> Result<Answer> {
+pub async fn delete(call: Call) -> Result<Response> {
     call.service
         .delete_group(&call.caller, call.param(0).into())
         .await
-        .map_err(|error| map(error, absent))?;
+        .map_err(|error| map(error, not_found_error))?;
     Ok(DONE)
 }
 
 /// `GET /users/{username}/groups`
-pub async fn of_user(call: Call) -> Result<Answer> {
-    let given = call.param(0);
+pub async fn of_user(call: Call) -> Result<Response> {
+    let raw_username = call.param(0);
     let name = match &call.user {
         PathUser::Local(name) => name,
         PathUser::Remote => {
@@ -128,14 +130,18 @@ pub async fn of_user(call: Call) -> Result<Answer> {
                 StatusCode::BAD_REQUEST,
                 "GroupNotFoundException",
                 "This service cannot be used for non-local users.",
-                given,
+                raw_username,
             ));
         }
-        PathUser::Invalid => return Err(unknown(given)),
+        PathUser::Invalid => return Err(unknown_user(raw_username)),
     };
     let state = call.state().await?;
     if !state.users.contains(name) {
-        return Err(unknown(if given.contains('@') { name } else { given }));
+        return Err(unknown_user(if raw_username.contains('@') {
+            name
+        } else {
+            raw_username
+        }));
     }
     let jid = call.service.jid(name);
     let groupnames = state.groups.of(&jid).map(ToString::to_string).collect();
@@ -143,7 +149,7 @@ pub async fn of_user(call: Call) -> Result<Answer> {
 }
 
 /// `POST /users/{username}/groups`
-pub async fn join_many(call: Call) -> Result<Answer> {
+pub async fn join_many(call: Call) -> Result<Response> {
     let Some(groups) = call.read::<UserGroups>()? else {
         return Ok(CREATED);
     };
@@ -154,26 +160,26 @@ pub async fn join_many(call: Call) -> Result<Answer> {
 }
 
 /// `POST /users/{username}/groups/{groupName}`
-pub async fn join_one(call: Call) -> Result<Answer> {
+pub async fn join_one(call: Call) -> Result<Response> {
     join(&call, vec![call.param(1).to_owned()]).await
 }
 
-async fn join(call: &Call, groups: Vec<String>) -> Result<Answer> {
+async fn join(call: &Call, groups: Vec<String>) -> Result<Response> {
     let user = call.param(0);
-    let own = |error: &ServiceError| match error {
+    let map_error = |error: &ServiceError| match error {
         ServiceError::Invalid(Invalid::Username(_)) => Some(ApiError::illegal(ADD, user)),
-        ServiceError::Refused(Refusal::GroupFull(group)) => Some(full(group)),
-        error => shape(error, CREATE, NAMELESS),
+        ServiceError::Refused(Refusal::GroupFull(group)) => Some(group_full(group)),
+        error => validation_error(error, CREATE, UNNAMED_RESOURCE),
     };
     call.service
         .join_groups(&call.caller, user, groups)
         .await
-        .map_err(|error| map(error, own))?;
+        .map_err(|error| map(error, map_error))?;
     Ok(CREATED)
 }
 
 /// `DELETE /users/{username}/groups`
-pub async fn leave_many(call: Call) -> Result<Answer> {
+pub async fn leave_many(call: Call) -> Result<Response> {
     let Some(groups) = call.read::<UserGroups>()? else {
         return Ok(DONE);
     };
@@ -184,20 +190,20 @@ pub async fn leave_many(call: Call) -> Result<Answer> {
 }
 
 /// `DELETE /users/{username}/groups/{groupName}`
-pub async fn leave_one(call: Call) -> Result<Answer> {
+pub async fn leave_one(call: Call) -> Result<Response> {
     leave(&call, vec![call.param(1).to_owned()]).await
 }
 
-async fn leave(call: &Call, groups: Vec<String>) -> Result<Answer> {
+async fn leave(call: &Call, groups: Vec<String>) -> Result<Response> {
     let user = call.param(0);
-    let own = |error: &ServiceError| match error {
+    let map_error = |error: &ServiceError| match error {
         ServiceError::Invalid(_) => Some(ApiError::illegal(REMOVE, user)),
-        error => absent(error),
+        error => not_found_error(error),
     };
     call.service
         .leave_groups(&call.caller, user, groups)
         .await
-        .map_err(|error| map(error, own))?;
+        .map_err(|error| map(error, map_error))?;
     Ok(DONE)
 }
 
@@ -206,14 +212,14 @@ pub(crate) fn unknown_group(name: &str) -> ApiError {
     ApiError::not_found("GroupNotFoundException", "Could not find group", name)
 }
 
-fn absent(error: &ServiceError) -> Option<ApiError> {
+fn not_found_error(error: &ServiceError) -> Option<ApiError> {
     match error {
         ServiceError::Refused(Refusal::GroupNotFound(name)) => Some(unknown_group(name)),
         _ => None,
     }
 }
 
-fn full(name: &str) -> ApiError {
+fn group_full(name: &str) -> ApiError {
     ApiError::conflict(
         "NotAllowedException",
         "The group holds as many people as it may",
@@ -222,9 +228,11 @@ fn full(name: &str) -> ApiError {
 }
 
 /// Maps validation errors of a group definition.
-fn shape(error: &ServiceError, message: &'static str, group: &str) -> Option<ApiError> {
+fn validation_error(error: &ServiceError, message: &'static str, group: &str) -> Option<ApiError> {
     match error {
-        ServiceError::Invalid(Invalid::GroupName) => Some(ApiError::illegal(message, NAMELESS)),
+        ServiceError::Invalid(Invalid::GroupName) => {
+            Some(ApiError::illegal(message, UNNAMED_RESOURCE))
+        }
         ServiceError::Invalid(Invalid::TooLong { of, .. }) => Some(ApiError::illegal(message, of)),
         ServiceError::Invalid(Invalid::Member(value)) => Some(ApiError::illegal(
             format!("Cannot parse a member value as a JID: {value}"),
@@ -234,25 +242,25 @@ fn shape(error: &ServiceError, message: &'static str, group: &str) -> Option<Api
             format!("Cannot parse a admin value as a JID: {value}"),
             group,
         )),
-        ServiceError::Refused(Refusal::GroupFull(group)) => Some(full(group)),
+        ServiceError::Refused(Refusal::GroupFull(group)) => Some(group_full(group)),
         _ => None,
     }
 }
 
-fn described(description: Option<String>, shared: Option<bool>) -> Description {
-    Description {
+fn described(description: Option<String>, shared: Option<bool>) -> GroupInput {
+    GroupInput {
         description,
         shared: shared.unwrap_or_default(),
-        ..Description::default()
+        ..GroupInput::default()
     }
 }
 
 /// A group with its members and administrators.
-pub(crate) fn whole(name: &str, group: &Group) -> Entity {
-    let people = |role| Some(group.with(role).map(ToString::to_string).collect());
+pub(crate) fn full_entity(name: &str, group: &Group) -> Entity {
+    let with_role = |role| Some(group.with_role(role).map(ToString::to_string).collect());
     Entity {
-        admins: people(Role::Admin),
-        members: people(Role::Member),
+        admins: with_role(Role::Admin),
+        members: with_role(Role::Member),
         ..summary(name, group)
     }
 }

@@ -5,7 +5,7 @@ use actix_web::http::StatusCode;
 use hearth_service::cluster::health::Readiness;
 
 use crate::request::error::{ApiError, Result};
-use crate::request::{Answer, Call, DONE};
+use crate::request::{Call, DONE, Response};
 
 /// The kinds of listener that Openfire knows.
 const CONNECTION_TYPES: [&str; 6] = [
@@ -18,26 +18,26 @@ const CONNECTION_TYPES: [&str; 6] = [
 ];
 
 /// `GET /system/liveness`
-pub async fn liveness(call: Call) -> Result<Answer> {
-    going_on(&call)?;
-    nothing_waits(&call)?;
+pub async fn liveness(call: Call) -> Result<Response> {
+    check_not_deadlocked(&call)?;
+    check_no_restart_needed(&call)?;
     Ok(DONE)
 }
 
 /// `GET /system/liveness/deadlock`
-pub async fn deadlock(call: Call) -> Result<Answer> {
-    going_on(&call)?;
+pub async fn deadlock(call: Call) -> Result<Response> {
+    check_not_deadlocked(&call)?;
     Ok(DONE)
 }
 
 /// `GET /system/liveness/properties`
-pub async fn restart(call: Call) -> Result<Answer> {
-    nothing_waits(&call)?;
+pub async fn restart(call: Call) -> Result<Response> {
+    check_no_restart_needed(&call)?;
     Ok(DONE)
 }
 
 /// `GET /system/readiness`
-pub async fn readiness(call: Call) -> Result<Answer> {
+pub async fn readiness(call: Call) -> Result<Response> {
     for what in Readiness::ALL {
         ready(&call, what).await?;
     }
@@ -45,17 +45,17 @@ pub async fn readiness(call: Call) -> Result<Answer> {
 }
 
 /// `GET /system/readiness/server`
-pub async fn server(call: Call) -> Result<Answer> {
+pub async fn server(call: Call) -> Result<Response> {
     ready(&call, Readiness::Server).await
 }
 
 /// `GET /system/readiness/cluster`
-pub async fn cluster(call: Call) -> Result<Answer> {
+pub async fn cluster(call: Call) -> Result<Response> {
     ready(&call, Readiness::Cluster).await
 }
 
 /// `GET /system/readiness/plugins`
-pub async fn plugins(call: Call) -> Result<Answer> {
+pub async fn plugins(call: Call) -> Result<Response> {
     ready(&call, Readiness::Plugins).await
 }
 
@@ -64,7 +64,7 @@ pub async fn plugins(call: Call) -> Result<Answer> {
 /// Every listener type passes, encrypted or not: the XMPP client listeners open before this one,
 /// and the others are not enabled. So `encrypted` (and `encypted`, as upstream's documentation
 /// spells it) makes no difference.
-pub async fn connections(call: Call) -> Result<Answer> {
+pub async fn connections(call: Call) -> Result<Response> {
     let kind = call.query.get("connectionType").unwrap_or_default();
     if !kind.is_empty()
         && !CONNECTION_TYPES
@@ -76,7 +76,7 @@ pub async fn connections(call: Call) -> Result<Answer> {
     ready(&call, Readiness::Connections).await
 }
 
-fn going_on(call: &Call) -> Result<()> {
+fn check_not_deadlocked(call: &Call) -> Result<()> {
     match call.service.deadlocked() {
         Some(what) => Err(failed(
             call,
@@ -86,7 +86,7 @@ fn going_on(call: &Call) -> Result<()> {
     }
 }
 
-fn nothing_waits(call: &Call) -> Result<()> {
+fn check_no_restart_needed(call: &Call) -> Result<()> {
     match call.service.awaiting_restart() {
         Some(key) => Err(failed(
             call,
@@ -96,7 +96,7 @@ fn nothing_waits(call: &Call) -> Result<()> {
     }
 }
 
-async fn ready(call: &Call, what: Readiness) -> Result<Answer> {
+async fn ready(call: &Call, what: Readiness) -> Result<Response> {
     if call.service.is_ready(what).await {
         return Ok(DONE);
     }

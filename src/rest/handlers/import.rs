@@ -6,20 +6,20 @@ use hearth_service::import::Import;
 use hearth_service::import::line::Line;
 
 use crate::request::error::{ApiError, Result};
-use crate::request::{Answer, Call};
+use crate::request::{Call, Response};
 
 /// The maximum number of lines in one request.
 const LINES_MAX: usize = 10_000;
 
 /// `POST /hearth/v1/import`
-pub async fn take(call: Call) -> Result<Answer> {
+pub async fn submit(call: Call) -> Result<Response> {
     let mut import = import(&call)?;
     let lines = lines(&call)?;
-    let got_on = || call.deadline.put_off();
-    let taken = call
+    let on_progress = || call.deadline.extend();
+    let imported = call
         .service
-        .import(&call.caller, &mut import, lines, got_on);
-    Ok(Answer::json(StatusCode::OK, &taken.await?))
+        .import(&call.caller, &mut import, lines, on_progress);
+    Ok(Response::json(StatusCode::OK, &imported.await?))
 }
 
 fn import(call: &Call) -> Result<Import> {
@@ -37,7 +37,7 @@ fn import(call: &Call) -> Result<Import> {
     Ok(Import {
         id,
         replaces: call.query.flag("replace"),
-        before,
+        message_offset: before,
     })
 }
 

@@ -1,12 +1,12 @@
 //! Lockouts.
 
-use super::users::{local, not_found, unknown};
+use super::users::{local_user, not_found, unknown_user};
 use crate::request::error::{Result, map};
-use crate::request::{Answer, CREATED, Call, DONE};
+use crate::request::{CREATED, Call, DONE, Response};
 
 /// `POST /lockouts/{username}`
-pub async fn lock(call: Call) -> Result<Answer> {
-    let name = local(&call, unknown)?;
+pub async fn lock(call: Call) -> Result<Response> {
+    let name = local_user(&call, unknown_user)?;
     call.service
         .lock_user(&call.caller, name)
         .await
@@ -15,8 +15,8 @@ pub async fn lock(call: Call) -> Result<Answer> {
 }
 
 /// `DELETE /lockouts/{username}`
-pub async fn unlock(call: Call) -> Result<Answer> {
-    let name = local(&call, unknown)?;
+pub async fn unlock(call: Call) -> Result<Response> {
+    let name = local_user(&call, unknown_user)?;
     call.service
         .unlock_user(&call.caller, name)
         .await

@@ -5,26 +5,26 @@ use hearth_service::{Invalid, ServiceError};
 
 use crate::entities::{Message, UnreadMessages};
 use crate::request::error::{ApiError, Result, map};
-use crate::request::{Answer, CREATED, Call};
+use crate::request::{CREATED, Call, Response};
 
 /// `POST /messages/users`
-pub async fn broadcast(call: Call) -> Result<Answer> {
+pub async fn broadcast(call: Call) -> Result<Response> {
     let Message { body } = call.read()?.unwrap_or_default();
-    let own = |error: &ServiceError| {
+    let map_error = |error: &ServiceError| {
         let missing = matches!(error, ServiceError::Invalid(Invalid::Missing(_)));
         missing.then(|| ApiError::illegal("Message content/body is null or empty", ""))
     };
     call.service
         .broadcast(&call.caller, &body.unwrap_or_default())
         .await
-        .map_err(|error| map(error, own))?;
+        .map_err(|error| map(error, map_error))?;
     Ok(CREATED)
 }
 
 /// `GET /archive/messages/unread/{jid}`
-pub async fn unread(call: Call) -> Result<Answer> {
-    let given = call.param(0);
-    let jid = BareJid::parse(given).map_err(|_| ApiError::illegal("Illegal JID", given))?;
+pub async fn unread(call: Call) -> Result<Response> {
+    let raw_jid = call.param(0);
+    let jid = BareJid::parse(raw_jid).map_err(|_| ApiError::illegal("Illegal JID", raw_jid))?;
     let state = call.state().await?;
     let name = jid.local_user(call.service.domain());
     let unread = name.and_then(|name| {
@@ -34,7 +34,7 @@ pub async fn unread(call: Call) -> Result<Answer> {
             .filter(|_| state.sessions.of(&name).next().is_none())
     });
     Ok(call.entity(&UnreadMessages {
-        jid: Some(given.to_owned()),
+        jid: Some(raw_jid.to_owned()),
         count: i32::try_from(unread.unwrap_or_default()).unwrap_or(i32::MAX),
     }))
 }

@@ -1,21 +1,21 @@
 //! The cluster and its nodes.
 
-use hearth_service::cluster::nodes::Standing;
+use hearth_service::cluster::nodes::ClusterRole;
 use hearth_state::nodes::Member;
 
 use crate::entities::{ClusterNode, ClusterNodes, Clustering, Date};
 use crate::request::error::{ApiError, Result};
-use crate::request::{Answer, Call, listing};
+use crate::request::{Call, Response, listing};
 
 /// `GET /clustering/status`
-pub async fn status(call: Call) -> Result<Answer> {
+pub async fn status(call: Call) -> Result<Response> {
     let state = call.state().await?;
-    let status = match call.service.standing(&state) {
-        Standing::Disabled => "Disabled",
-        Standing::StartingUp => "Starting up",
-        Standing::SeniorAndOnly => "SENIOR AND ONLY MEMBER",
-        Standing::Senior => "Senior member",
-        Standing::Junior => "Junior member",
+    let status = match call.service.cluster_role(&state) {
+        ClusterRole::Disabled => "Disabled",
+        ClusterRole::StartingUp => "Starting up",
+        ClusterRole::SeniorAndOnly => "SENIOR AND ONLY MEMBER",
+        ClusterRole::Senior => "Senior member",
+        ClusterRole::Junior => "Junior member",
     };
     Ok(call.entity(&Clustering {
         status: Some(status.to_owned()),
@@ -23,13 +23,13 @@ pub async fn status(call: Call) -> Result<Answer> {
 }
 
 /// `GET /clustering/nodes`
-pub async fn list(call: Call) -> Result<Answer> {
+pub async fn list(call: Call) -> Result<Response> {
     let state = call.state().await?;
     let members = call.service.members(&state);
     let cluster_nodes = members
         .iter()
         .enumerate()
-        .map(|(place, member)| entity(member, place == 0))
+        .map(|(index, member)| entity(member, index == 0))
         .collect();
     Ok(listing::buffered::<ClusterNodes>(
         call.accept,
@@ -38,7 +38,7 @@ pub async fn list(call: Call) -> Result<Answer> {
 }
 
 /// `GET /clustering/nodes/{nodeId}`
-pub async fn get(call: Call) -> Result<Answer> {
+pub async fn get(call: Call) -> Result<Response> {
     let (state, id) = (call.state().await?, call.param(0));
     let members = call.service.members(&state);
     let found = members
@@ -52,8 +52,8 @@ pub async fn get(call: Call) -> Result<Answer> {
             id,
         )
     };
-    let (place, member) = found.ok_or_else(unknown)?;
-    Ok(call.entity(&entity(member, place == 0)))
+    let (index, member) = found.ok_or_else(unknown)?;
+    Ok(call.entity(&entity(member, index == 0)))
 }
 
 fn entity(member: &Member, senior_member: bool) -> ClusterNode {

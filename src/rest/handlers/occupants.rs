@@ -10,10 +10,10 @@ use hearth_state::rooms::{Address, GroupchatMessage, Occupant, Role, Room};
 use super::rooms::room;
 use crate::entities::{self, Occupants, Participant, Participants, RoomMessage, RoomMessages};
 use crate::request::error::Result;
-use crate::request::{Answer, Call, listing};
+use crate::request::{Call, Response, listing};
 
 /// The occupant JID: the room's address with the nickname as resource.
-fn inside(address: &Address, nick: &Resource) -> String {
+fn occupant_jid(address: &Address, nick: &Resource) -> String {
     Jid::new(address.jid(), Some(nick.clone())).to_string()
 }
 
@@ -28,7 +28,7 @@ fn affiliation(occupant: &Occupant) -> Option<String> {
 
 /// The occupants, in order of entry. Occupants whose node has failed are removed from the room in
 /// batches, but are omitted here immediately.
-fn present<'s>(state: &'s State, room: &'s Room) -> impl Iterator<Item = &'s Arc<Occupant>> {
+fn live_occupants<'s>(state: &'s State, room: &'s Room) -> impl Iterator<Item = &'s Arc<Occupant>> {
     let is_open = |one: &&Arc<Occupant>| {
         let session = state.sessions.get(&one.session);
         session.is_some_and(|session| session.serial == one.serial)
@@ -37,15 +37,15 @@ fn present<'s>(state: &'s State, room: &'s Room) -> impl Iterator<Item = &'s Arc
 }
 
 /// `GET /chatrooms/{roomName}/participants`
-pub async fn participants(call: Call) -> Result<Answer> {
+pub async fn participants(call: Call) -> Result<Response> {
     let state = call.state().await?;
     let (address, room) = room(&call, &state)?;
     // COMPAT(openfire): neither moderators nor visitors.
-    let only = present(&state, room).filter(|occupant| occupant.role == Role::Participant);
+    let only = live_occupants(&state, room).filter(|occupant| occupant.role == Role::Participant);
     let participants = only
         .map(|occupant| Participant {
             affiliation: affiliation(occupant),
-            jid: Some(inside(&address, &occupant.nick)),
+            jid: Some(occupant_jid(&address, &occupant.nick)),
             role: Some(occupant.role.as_str().to_owned()),
         })
         .collect();
@@ -53,13 +53,13 @@ pub async fn participants(call: Call) -> Result<Answer> {
 }
 
 /// `GET /chatrooms/{roomName}/occupants`
-pub async fn occupants(call: Call) -> Result<Answer> {
+pub async fn occupants(call: Call) -> Result<Response> {
     let state = call.state().await?;
     let (address, room) = room(&call, &state)?;
-    let occupants = present(&state, room)
+    let occupants = live_occupants(&state, room)
         .map(|occupant| entities::Occupant {
             affiliation: affiliation(occupant),
-            jid: Some(inside(&address, &occupant.nick)),
+            jid: Some(occupant_jid(&address, &occupant.nick)),
             role: Some(occupant.role.as_str().to_owned()),
             user_address: Some(occupant.session.to_string()),
         })
@@ -68,21 +68,21 @@ pub async fn occupants(call: Call) -> Result<Answer> {
 }
 
 /// `GET /chatrooms/{roomName}/chathistory`
-pub async fn history(call: Call) -> Result<Answer> {
+pub async fn history(call: Call) -> Result<Response> {
     let state = call.state().await?;
     let (address, room) = room(&call, &state)?;
     let messages = room
         .history
         .iter()
-        .map(|said| message(&address, room, said))
+        .map(|entry| message(&address, room, entry))
         .collect();
     Ok(listing::buffered::<RoomMessages>(call.accept, messages))
 }
 
-fn message(address: &Address, room: &Room, said: &GroupchatMessage) -> RoomMessage {
-    let from = inside(address, &said.nick);
+fn message(address: &Address, room: &Room, entry: &GroupchatMessage) -> RoomMessage {
+    let from = occupant_jid(address, &entry.nick);
     let delay_from = if room.settings.can_anyone_discover_jid {
-        said.from.to_string()
+        entry.from.to_string()
     } else {
         from.clone()
     };
@@ -90,8 +90,8 @@ fn message(address: &Address, room: &Room, said: &GroupchatMessage) -> RoomMessa
         to: Some(address.jid().to_string()),
         from: Some(from),
         kind: Some("groupchat".to_owned()),
-        body: Some(said.body.to_string()),
-        delay_stamp: Some(said.at.to_stamp()),
+        body: Some(entry.body.to_string()),
+        delay_stamp: Some(entry.at.to_stamp()),
         delay_from: Some(delay_from),
     }
 }
@@ -108,13 +108,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_real_sender_shows_only_where_everybody_may_see_it() {
+    fn the_real_sender_is_shown_only_in_non_anonymous_rooms() {
         let address = Address {
             service: Domain::parse("conference.example.org").unwrap(),
             room: Localpart::parse("tea").unwrap(),
         };
         let from = Jid::parse("ann@example.org/phone").unwrap();
-        let said = GroupchatMessage {
+        let entry = GroupchatMessage {
             id: 1,
             nick: Resource::parse("Ann").unwrap(),
             from,
@@ -122,7 +122,7 @@ mod tests {
             at: Timestamp(1_935_648_000_000),
         };
         let mut room = Room::new(Timestamp(0), 1);
-        let shown = message(&address, &room, &said);
+        let shown = message(&address, &room, &entry);
         assert_eq!(
             shown.delay_from.as_deref(),
             Some("tea@conference.example.org/Ann")
@@ -140,7 +140,7 @@ mod tests {
             ..Settings::default()
         });
         assert_eq!(
-            message(&address, &room, &said).delay_from.as_deref(),
+            message(&address, &room, &entry).delay_from.as_deref(),
             Some("ann@example.org/phone")
         );
     }

@@ -4,19 +4,19 @@ use chrono::DateTime;
 use hearth_base::clock::Timestamp;
 use hearth_base::scopes::Scope;
 use hearth_service::{Invalid, ServiceError};
-use hearth_state::permissions::Rights;
+use hearth_state::permissions::Permissions;
 use serde_json::Value;
 
 use super::api_keys;
-use super::users::{local, not_found, unknown};
+use super::users::{local_user, not_found, unknown_user};
 use crate::bodies::permissions::{Grant, RightsList, RightsRequest, UserRights};
 use crate::request::error::{ApiError, Result, map};
-use crate::request::{Answer, Call, DONE};
+use crate::request::{Call, DONE, Response};
 
 /// `GET /hearth/v1/rights`
-pub async fn list(call: Call) -> Result<Answer> {
+pub async fn list(call: Call) -> Result<Response> {
     let (state, domain) = (call.state().await?, call.service.domain());
-    let of = |username: String, administrator: bool, rights: &Rights| UserRights {
+    let of = |username: String, administrator: bool, rights: &Permissions| UserRights {
         username,
         administrator,
         grant: Grant::from(rights),
@@ -24,45 +24,49 @@ pub async fn list(call: Call) -> Result<Answer> {
     let administrators = state.properties.distinct_admins(domain).map(|jid| {
         let user = jid.local_user(domain);
         let name = user.map_or_else(|| jid.to_string(), |user| user.to_string());
-        of(name, true, &Rights::default())
+        of(name, true, &Permissions::default())
     });
-    let assistants = state.users.assistants();
-    let assistants = assistants.map(|(name, rights)| of(name.to_string(), false, rights));
-    let rights = administrators.chain(assistants).collect();
-    Ok(Answer::json_list(RightsList { rights }))
+    let delegates = state.users.delegated_admins();
+    let delegates = delegates.map(|(name, rights)| of(name.to_string(), false, rights));
+    let rights = administrators.chain(delegates).collect();
+    Ok(Response::json_list(RightsList { rights }))
 }
 
 /// `PUT /hearth/v1/users/{username}/rights`
-pub async fn give(call: Call) -> Result<Answer> {
-    let (body, given): (RightsRequest, _) = (api_keys::read(&call)?, call.param(0));
-    let (name, caller) = (local(&call, unknown)?, &call.caller);
+pub async fn grant(call: Call) -> Result<Response> {
+    let (body, raw_username): (RightsRequest, _) = (api_keys::read_json(&call)?, call.param(0));
+    let (name, caller) = (local_user(&call, unknown_user)?, &call.caller);
     let done = if !body.administrator {
-        let rights = parse(&body.scopes, &body.expires, &body.addresses, given)?;
-        call.service.entrust(caller, &name, Some(rights)).await
+        let rights = parse(&body.scopes, &body.expires, &body.addresses, raw_username)?;
+        call.service
+            .set_delegated_permissions(caller, &name, Some(rights))
+            .await
     } else if !body.scopes.is_empty() {
         let message = "An administrator can do everything, and needs no scopes";
-        return Err(ApiError::illegal(message, given));
+        return Err(ApiError::illegal(message, raw_username));
     } else if !call.service.read_for(caller).await?.users.contains(&name) {
-        return Err(unknown(given));
+        return Err(unknown_user(raw_username));
     } else {
-        call.service.appoint(caller, &name, true).await
+        call.service.set_admin(caller, &name, true).await
     };
-    done.map_err(|error| refused(error, given))?;
+    done.map_err(|error| api_error(error, raw_username))?;
     Ok(DONE)
 }
 
 /// `DELETE /hearth/v1/users/{username}/rights`
-pub async fn take(call: Call) -> Result<Answer> {
-    let name = local(&call, unknown)?;
-    let done = call.service.dismiss(&call.caller, &name).await;
-    done.map_err(|error| refused(error, call.param(0)))?;
+pub async fn revoke(call: Call) -> Result<Response> {
+    let name = local_user(&call, unknown_user)?;
+    let done = call.service.revoke_permissions(&call.caller, &name).await;
+    done.map_err(|error| api_error(error, call.param(0)))?;
     Ok(DONE)
 }
 
-fn refused(error: ServiceError, given: &str) -> ApiError {
+fn api_error(error: ServiceError, raw_username: &str) -> ApiError {
     map(error, |error| match error {
-        ServiceError::Invalid(Invalid::Key(why)) => Some(ApiError::illegal(*why, given)),
-        error => not_found(error, given),
+        ServiceError::Invalid(Invalid::Key(reason)) => {
+            Some(ApiError::illegal(*reason, raw_username))
+        }
+        error => not_found(error, raw_username),
     })
 }
 
@@ -75,7 +79,7 @@ pub fn parse(
     expires: &Value,
     addresses: &[String],
     name: &str,
-) -> Result<Rights> {
+) -> Result<Permissions> {
     let scope = |text: &String| {
         let bad = |()| ApiError::illegal(format!("Not a scope: {text}"), name);
         text.parse::<Scope>().map_err(bad)
@@ -90,7 +94,7 @@ pub fn parse(
             Some(Timestamp(read.timestamp_millis()))
         }
     };
-    Ok(Rights {
+    Ok(Permissions {
         scopes: scopes.iter().map(scope).collect::<Result<_>>()?,
         expires,
         addresses: addresses.join(", "),

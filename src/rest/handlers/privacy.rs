@@ -2,55 +2,60 @@
 
 use actix_web::http::StatusCode;
 use hearth_service::ServiceError;
-use hearth_service::users::erasure::Belongings;
+use hearth_service::users::erasure::UserDataCounts;
 
-use super::users::{local, not_found, unknown};
+use super::users::{local_user, not_found, unknown_user};
 use crate::bodies::privacy::PersonalDataCounts;
 use crate::request::error::{Result, map};
-use crate::request::{Answer, Call};
+use crate::request::{Call, Response};
 
 /// `GET /hearth/v1/users/{username}/export`
-pub async fn export(call: Call) -> Result<Answer> {
-    let name = local(&call, unknown)?;
+pub async fn export(call: Call) -> Result<Response> {
+    let name = local_user(&call, unknown_user)?;
     let exported = call.service.export_user(&call.caller, name).await;
-    Ok(Answer::Download(
-        exported.map_err(|error| absent(error, &call))?,
+    Ok(Response::Download(
+        exported.map_err(|error| api_error(error, &call))?,
     ))
 }
 
 /// `GET /hearth/v1/users/{username}/erasure`
-pub async fn belongings(call: Call) -> Result<Answer> {
-    let name = local(&call, unknown)?;
-    let got_on = || call.deadline.put_off();
-    let found = call.service.belongings(&name, got_on).await;
-    Ok(answer(&found.map_err(|error| absent(error, &call))?))
+pub async fn preview_erasure(call: Call) -> Result<Response> {
+    let name = local_user(&call, unknown_user)?;
+    let on_progress = || call.deadline.extend();
+    let found = call.service.count_user_data(&name, on_progress).await;
+    Ok(counts_response(
+        &found.map_err(|error| api_error(error, &call))?,
+    ))
 }
 
 /// `POST /hearth/v1/users/{username}/erasure`
-pub async fn erase(call: Call) -> Result<Answer> {
-    let name = local(&call, unknown)?;
-    let (with_written, got_on) = (call.query.flag("messages"), || call.deadline.put_off());
+pub async fn erase(call: Call) -> Result<Response> {
+    let name = local_user(&call, unknown_user)?;
+    let (with_authored_messages, on_progress) =
+        (call.query.flag("messages"), || call.deadline.extend());
     let erased = call
         .service
-        .erase_user(&call.caller, name, with_written, got_on)
+        .erase_user(&call.caller, name, with_authored_messages, on_progress)
         .await;
-    Ok(answer(&erased.map_err(|error| absent(error, &call))?))
+    Ok(counts_response(
+        &erased.map_err(|error| api_error(error, &call))?,
+    ))
 }
 
-fn absent(error: ServiceError, call: &Call) -> crate::request::error::ApiError {
+fn api_error(error: ServiceError, call: &Call) -> crate::request::error::ApiError {
     map(error, |error| not_found(error, call.param(0)))
 }
 
-fn answer(of: &Belongings) -> Answer {
+fn counts_response(data: &UserDataCounts) -> Response {
     let fields = PersonalDataCounts {
-        contacts: of.contacts,
-        groups: of.groups,
-        rooms: of.rooms,
-        private_elements: of.private_elements,
-        blocked: of.blocked,
-        files: of.files,
-        own_messages: of.messages.own,
-        written_messages: of.messages.written,
+        contacts: data.contacts,
+        groups: data.groups,
+        rooms: data.rooms,
+        private_elements: data.private_elements,
+        blocked: data.blocked,
+        files: data.files,
+        own_messages: data.messages.own,
+        written_messages: data.messages.written,
     };
-    Answer::json(StatusCode::OK, &fields)
+    Response::json(StatusCode::OK, &fields)
 }

@@ -7,13 +7,13 @@ use hearth_state::{Refusal, State};
 
 use crate::entities::{Properties, Property};
 use crate::request::error::{ApiError, Result, map};
-use crate::request::{Answer, CREATED, Call, DONE, listing};
+use crate::request::{CREATED, Call, DONE, Response, listing};
 
 const NOT_FOUND: &str = "PropertyNotFoundException";
 
 /// `GET /system/properties`
-pub async fn list(call: Call) -> Result<Answer> {
-    let (state, mask) = (call.state().await?, masks(&call));
+pub async fn list(call: Call) -> Result<Response> {
+    let (state, mask) = (call.state().await?, masks_secrets(&call));
     let keys = properties::keys(&state).into_iter();
     Ok(listing::items::<Properties>(
         call.accept,
@@ -22,13 +22,13 @@ pub async fn list(call: Call) -> Result<Answer> {
 }
 
 /// `GET /system/properties/{propertyKey}`
-pub async fn get(call: Call) -> Result<Answer> {
+pub async fn get(call: Call) -> Result<Response> {
     let (state, key) = (call.state().await?, call.param(0));
     if !properties::exists(&state, key) {
         return Err(unknown(key));
     }
     // COMPAT(openfire): returns the stored text, even if a different value is in effect.
-    let value = properties::shown_as_stored(&state, key, masks(&call));
+    let value = properties::displayed_stored_value(&state, key, masks_secrets(&call));
     Ok(call.entity(&Property {
         key: Some(key.into()),
         value: value.map(Cow::Owned),
@@ -36,13 +36,13 @@ pub async fn get(call: Call) -> Result<Answer> {
 }
 
 /// `POST /system/properties`
-pub async fn create(call: Call) -> Result<Answer> {
+pub async fn create(call: Call) -> Result<Response> {
     let Property { key, value } = call.read()?.unwrap_or_default();
     let key = key.unwrap_or_default();
     let hearth = &call.service;
     match value {
         // COMPAT(openfire): where it is so configured, no value means deletion.
-        None if deletes(&call) && !key.is_empty() => {
+        None if null_deletes(&call) && !key.is_empty() => {
             hearth.delete_property(&call.caller, &key, true).await
         }
         None if key.is_empty() => Err(Invalid::Missing("Property key").into()),
@@ -53,23 +53,26 @@ pub async fn create(call: Call) -> Result<Answer> {
                 .await
         }
     }
-    .map_err(|error| map(error, |error| refused(error, &key)))?;
+    .map_err(|error| map(error, |error| validation_error(error, &key)))?;
     Ok(CREATED)
 }
 
 /// `PUT /system/properties/{propertyKey}`
-pub async fn update(call: Call) -> Result<Answer> {
+pub async fn update(call: Call) -> Result<Response> {
     let key = call.param(0);
-    let Property { key: named, value } = call.read()?.ok_or_else(|| mismatch(key))?;
+    let Property {
+        key: body_key,
+        value,
+    } = call.read()?.ok_or_else(|| mismatch(key))?;
     // A missing property is reported before an invalid body. If the body is valid, the state
     // machine checks for the property, so that the refusal is stored under the idempotency key and
     // a retry gets it again.
     let absent = || ApiError {
-        resource: named.as_deref().map(str::to_owned),
+        resource: body_key.as_deref().map(str::to_owned),
         ..ApiError::not_found(NOT_FOUND, "Could not find property for update", "")
     };
-    let names_match = named.as_deref() == Some(key);
-    let has_value = value.is_some() || deletes(&call);
+    let names_match = body_key.as_deref() == Some(key);
+    let has_value = value.is_some() || null_deletes(&call);
     if !(names_match && has_value) {
         if !properties::exists(&*call.service.read_for(&call.caller).await?, key) {
             return Err(absent());
@@ -78,13 +81,13 @@ pub async fn update(call: Call) -> Result<Answer> {
             return Err(mismatch(key));
         }
     }
-    let own = |error: &ServiceError| match error {
+    let map_error = |error: &ServiceError| match error {
         ServiceError::Refused(Refusal::PropertyNotFound(_)) => Some(absent()),
-        error => refused(error, key),
+        error => validation_error(error, key),
     };
     let hearth = &call.service;
     match value {
-        None if deletes(&call) => {
+        None if null_deletes(&call) => {
             hearth
                 .delete_property(&call.caller, key, properties::is_listed(key))
                 .await
@@ -96,35 +99,35 @@ pub async fn update(call: Call) -> Result<Answer> {
                 .await
         }
     }
-    .map_err(|error| map(error, own))?;
+    .map_err(|error| map(error, map_error))?;
     Ok(DONE)
 }
 
 /// `DELETE /system/properties/{propertyKey}`
-pub async fn delete(call: Call) -> Result<Answer> {
+pub async fn delete(call: Call) -> Result<Response> {
     let key = call.param(0);
-    let own = |error: &ServiceError| match error {
+    let map_error = |error: &ServiceError| match error {
         ServiceError::Refused(Refusal::PropertyNotFound(_)) => Some(unknown(key)),
-        error => refused(error, key),
+        error => validation_error(error, key),
     };
     call.service
         .delete_property(&call.caller, key, false)
         .await
-        .map_err(|error| map(error, own))?;
+        .map_err(|error| map(error, map_error))?;
     Ok(DONE)
 }
 
-fn masks(call: &Call) -> bool {
+fn masks_secrets(call: &Call) -> bool {
     call.service.config().rest.mask_secrets
 }
 
-fn deletes(call: &Call) -> bool {
+fn null_deletes(call: &Call) -> bool {
     call.service.config().rest.null_property_deletes
 }
 
 fn entity(state: &State, key: Cow<'static, str>, mask: bool) -> Property<'static> {
     Property {
-        value: properties::shown(state, &key, mask).map(Cow::Owned),
+        value: properties::displayed_value(state, &key, mask).map(Cow::Owned),
         key: Some(key),
     }
 }
@@ -141,7 +144,7 @@ fn mismatch(key: &str) -> ApiError {
 }
 
 /// Maps validation errors of a key or a value.
-fn refused(error: &ServiceError, key: &str) -> Option<ApiError> {
+fn validation_error(error: &ServiceError, key: &str) -> Option<ApiError> {
     match error {
         ServiceError::Invalid(Invalid::Missing("Property key")) => {
             Some(ApiError::illegal("Property key is missing", ""))

@@ -9,25 +9,25 @@ use hearth_service::ServiceError;
 use hearth_state::pubsub::{Address, Affiliation, Fault, Host, Item, Node, service};
 use hearth_state::{Refusal, State, rooms};
 
-use super::users::{local, not_found, unknown};
+use super::users::{local_user, not_found, unknown_user};
 use crate::entities::{Date, PubSubItem, PubSubItems, PubSubNode, PubSubNodes};
 use crate::request::error::{ApiError, Result, map};
-use crate::request::{Answer, Call, DONE, listing};
+use crate::request::{Call, DONE, Response, listing};
 
 /// `GET /hearth/v1/pubsub/{owner}`
-pub async fn nodes(call: Call) -> Result<Answer> {
+pub async fn nodes(call: Call) -> Result<Response> {
     let (host, state) = (host(&call)?, call.state().await?);
     if let Host::Account(name) = &host
         && !state.users.contains(name)
     {
-        return Err(unknown(call.param(0)));
+        return Err(unknown_user(call.param(0)));
     }
     let account = account(&call, &host);
     Ok(listing::records::<PubSubNodes, Arc<str>>(
         call.accept,
-        move |after, piece| {
+        move |after, chunk| {
             let nodes = state.pubsub.after(&host, after.map_or("", AsRef::as_ref));
-            piece.fill(nodes, |name, node| {
+            chunk.fill(nodes, |name, node| {
                 Some(node_entity(name, node, account.as_ref()))
             })
         },
@@ -35,18 +35,18 @@ pub async fn nodes(call: Call) -> Result<Answer> {
 }
 
 /// `GET /hearth/v1/pubsub/{owner}/{node}`
-pub async fn items(call: Call) -> Result<Answer> {
+pub async fn items(call: Call) -> Result<Response> {
     let (address, state) = (address(&call)?, call.state().await?);
     let node = state.pubsub.get(&address).cloned();
     let node = node.ok_or_else(|| no_node(&call))?;
     let account = account(&call, &address.host);
     Ok(listing::records::<PubSubItems, Arc<str>>(
         call.accept,
-        move |after, piece| {
+        move |after, chunk| {
             let items = node.items();
             let last = items.iter().position(|item| Some(&item.id) == after);
             let left = items.iter().skip(last.map_or(0, |last| last + 1));
-            piece.fill(left.map(|item| (&item.id, item)), |_, item| {
+            chunk.fill(left.map(|item| (&item.id, item)), |_, item| {
                 Some(item_entity(item, account.as_ref()))
             })
         },
@@ -54,12 +54,12 @@ pub async fn items(call: Call) -> Result<Answer> {
 }
 
 /// `GET /hearth/v1/pubsub/{owner}/{node}/{item}`
-pub async fn item(call: Call) -> Result<Answer> {
+pub async fn item(call: Call) -> Result<Response> {
     let (address, state) = (address(&call)?, call.state().await?);
     let node = state.pubsub.get(&address);
     let node = node.ok_or_else(|| no_node(&call))?;
     let item = node.item(call.param(2)).ok_or_else(|| no_item(&call))?;
-    let read = call.service.published(vec![Arc::clone(item)]).await?;
+    let read = call.service.read_payloads(vec![Arc::clone(item)]).await?;
     let (item, payload) = read.first().ok_or_else(|| no_item(&call))?;
     let account = account(&call, &address.host);
     Ok(call.entity(&PubSubItem {
@@ -69,27 +69,27 @@ pub async fn item(call: Call) -> Result<Answer> {
 }
 
 /// `DELETE /hearth/v1/pubsub/{owner}/{node}`
-pub async fn remove_node(call: Call) -> Result<Answer> {
+pub async fn remove_node(call: Call) -> Result<Response> {
     let address = address(&call)?;
     let removed = call.service.remove_pubsub_node(&call.caller, address).await;
-    removed.map_err(|error| refused(error, &call))?;
+    removed.map_err(|error| api_error(error, &call))?;
     Ok(DONE)
 }
 
 /// `DELETE /hearth/v1/pubsub/{owner}/{node}/{item}`
-pub async fn remove_item(call: Call) -> Result<Answer> {
+pub async fn remove_item(call: Call) -> Result<Response> {
     let (address, ids) = (address(&call)?, vec![call.param(2).into()]);
     let removed = call
         .service
         .remove_pubsub_items(&call.caller, address, ids)
         .await;
-    removed.map_err(|error| refused(error, &call))?;
+    removed.map_err(|error| api_error(error, &call))?;
     Ok(DONE)
 }
 
 /// `DELETE /hearth/v1/users/{username}/avatar`
-pub async fn remove_avatar(call: Call) -> Result<Answer> {
-    let name = local(&call, unknown)?;
+pub async fn remove_avatar(call: Call) -> Result<Response> {
+    let name = local_user(&call, unknown_user)?;
     let removed = call.service.remove_avatar(&call.caller, name).await;
     removed.map_err(|error| map(error, |error| not_found(error, call.param(0))))?;
     Ok(DONE)
@@ -97,19 +97,19 @@ pub async fn remove_avatar(call: Call) -> Result<Answer> {
 
 /// The node owner in the path: the PubSub service or a room by its JID, or a user.
 fn host(call: &Call) -> Result<Host> {
-    let (given, domain) = (call.param(0), call.service.domain());
-    let jid = BareJid::parse(given).ok();
+    let (raw_owner, domain) = (call.param(0), call.service.domain());
+    let jid = BareJid::parse(raw_owner).ok();
     if jid.is_some() && jid == service(domain) {
         return Ok(Host::Service);
     }
     if let Some(room) = jid.and_then(|jid| room(&call.service.local(), &jid)) {
         return Ok(Host::Room(room));
     }
-    match path_user(given, domain) {
+    match path_user(raw_owner, domain) {
         PathUser::Local(name) => Ok(Host::Account(name)),
         PathUser::Remote | PathUser::Invalid => {
             let message = "This is neither a user of this server nor its pubsub service";
-            Err(ApiError::illegal(message, given))
+            Err(ApiError::illegal(message, raw_owner))
         }
     }
 }
@@ -145,7 +145,7 @@ fn no_item(call: &Call) -> ApiError {
     ApiError::not_found("ItemNotFoundException", message, call.param(2))
 }
 
-fn refused(error: ServiceError, call: &Call) -> ApiError {
+fn api_error(error: ServiceError, call: &Call) -> ApiError {
     map(error, |error| match error {
         ServiceError::Refused(Refusal::PubSub(Fault::NoNode)) => Some(no_node(call)),
         // A non-persistent node has no items.
@@ -159,14 +159,14 @@ fn refused(error: ServiceError, call: &Call) -> ApiError {
 fn node_entity<'a>(name: &'a str, node: &'a Node, account: Option<&'a BareJid>) -> PubSubNode<'a> {
     let owners = node
         .affiliations()
-        .filter(|(_, what)| *what == Affiliation::Owner);
-    let owners = account.into_iter().chain(owners.map(|(who, _)| who));
+        .filter(|(_, affiliation)| *affiliation == Affiliation::Owner);
+    let owners = account.into_iter().chain(owners.map(|(jid, _)| jid));
     PubSubNode {
         name: Some(Cow::Borrowed(name)),
         items: number(node.items().len()),
         size: number(node.bytes()),
-        subscribers: number(node.subscribers()),
-        owners: owners.map(|who| Cow::Borrowed(who.as_str())).collect(),
+        subscribers: number(node.subscriber_count()),
+        owners: owners.map(|jid| Cow::Borrowed(jid.as_str())).collect(),
         creation_date: Some(Date(node.created.millis())),
     }
 }
@@ -176,7 +176,7 @@ fn item_entity<'a>(item: &'a Item, account: Option<&'a BareJid>) -> PubSubItem<'
     PubSubItem {
         id: Some(Cow::Borrowed(&item.id)),
         size: item.size.into(),
-        publisher: publisher.map(|who| Cow::Borrowed(who.as_str())),
+        publisher: publisher.map(|jid| Cow::Borrowed(jid.as_str())),
         publication_date: Some(Date(item.at.millis())),
         payload: None,
     }

@@ -6,25 +6,25 @@ use hearth_service::quotas::{TOP_MAX, Usage, limit};
 use hearth_state::State;
 use hearth_state::quotas::Quota;
 
-use super::users::{local, unknown};
+use super::users::{local_user, unknown_user};
 use crate::entities::{QuotaUsage, QuotaUsages};
 use crate::request::error::{ApiError, Result};
-use crate::request::{Answer, Call, listing};
+use crate::request::{Call, Response, listing};
 
 const TOP_DEFAULT: usize = 20;
 
 /// `GET /hearth/v1/quotas`
-pub async fn list(call: Call) -> Result<Answer> {
+pub async fn list(call: Call) -> Result<Response> {
     let (state, mut entities) = (call.state().await?, Vec::new());
     for quota in Quota::ALL {
         let largest = call.service.largest_consumers(&state, quota, 1).await?;
         entities.push(entity(&state, quota, largest.first()));
     }
-    Ok(answer(&call, entities))
+    Ok(list_response(&call, entities))
 }
 
 /// `GET /hearth/v1/quotas/{quota}`
-pub async fn largest(call: Call) -> Result<Answer> {
+pub async fn largest(call: Call) -> Result<Response> {
     let quota = Quota::from_name(call.param(0)).ok_or_else(|| {
         let names = Quota::ALL.map(Quota::name).join(", ");
         let message = format!("There is no such quota. The quotas are: {names}");
@@ -33,20 +33,20 @@ pub async fn largest(call: Call) -> Result<Answer> {
     let (top, state) = (top(&call)?, call.state().await?);
     let largest = call.service.largest_consumers(&state, quota, top).await?;
     let entities = largest.iter().map(|one| entity(&state, quota, Some(one)));
-    Ok(answer(&call, entities.collect()))
+    Ok(list_response(&call, entities.collect()))
 }
 
 /// `GET /hearth/v1/users/{username}/quotas`
-pub async fn of_user(call: Call) -> Result<Answer> {
-    let (name, state) = (local(&call, unknown)?, call.state().await?);
+pub async fn of_user(call: Call) -> Result<Response> {
+    let (name, state) = (local_user(&call, unknown_user)?, call.state().await?);
     if !state.users.contains(&name) {
-        return Err(unknown(call.param(0)));
+        return Err(unknown_user(call.param(0)));
     }
     let entities = Quota::ALL.map(|quota| {
         let usage = call.service.quota_usage(&state, &name, quota);
         entity(&state, quota, Some(&usage))
     });
-    Ok(answer(&call, entities.into()))
+    Ok(list_response(&call, entities.into()))
 }
 
 fn top(call: &Call) -> Result<usize> {
@@ -59,7 +59,7 @@ fn top(call: &Call) -> Result<usize> {
     })
 }
 
-fn answer(call: &Call, entities: Vec<QuotaUsage<'static>>) -> Answer {
+fn list_response(call: &Call, entities: Vec<QuotaUsage<'static>>) -> Response {
     listing::items::<QuotaUsages>(call.accept, entities.into_iter())
 }
 

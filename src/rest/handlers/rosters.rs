@@ -2,23 +2,23 @@
 
 use actix_web::http::StatusCode;
 use hearth_base::jid::BareJid;
-use hearth_service::rosters::{Item, Seen, Unnamed, contacts};
+use hearth_service::rosters::{EffectiveContact, Item, OmittedFields, contacts};
 use hearth_service::{Invalid, ServiceError};
 use hearth_state::Refusal;
 use hearth_state::rosters::Subscription;
 
-use super::users::{local, not_found, unknown};
+use super::users::{local_user, not_found, unknown_user};
 use crate::entities::{Roster, RosterItem};
 use crate::request::error::{ApiError, Result, map};
-use crate::request::{Answer, CREATED, Call, DONE, listing};
+use crate::request::{CREATED, Call, DONE, Response, listing};
 
 const CREATE: &str = "Could not create roster item";
 const UPDATE: &str = "Could not update the roster";
 
 /// `GET /users/{username}/roster`
-pub async fn get(call: Call) -> Result<Answer> {
+pub async fn get(call: Call) -> Result<Response> {
     let state = call.state().await?;
-    let name = local(&call, unknown_owner)?;
+    let name = local_user(&call, unknown_owner)?;
     if !state.users.contains(&name) {
         return Err(unknown_owner(call.param(0)));
     }
@@ -29,10 +29,10 @@ pub async fn get(call: Call) -> Result<Answer> {
 }
 
 /// `POST /users/{username}/roster`
-pub async fn create(call: Call) -> Result<Answer> {
-    let name = local(&call, unknown_owner)?;
-    let given = call.read::<RosterItem>()?.unwrap_or_default();
-    let own = |error: &ServiceError| match error {
+pub async fn create(call: Call) -> Result<Response> {
+    let name = local_user(&call, unknown_owner)?;
+    let body = call.read::<RosterItem>()?.unwrap_or_default();
+    let map_error = |error: &ServiceError| match error {
         ServiceError::Refused(Refusal::UserNotFound(_)) => Some(unknown_owner(call.param(0))),
         ServiceError::Invalid(Invalid::Missing(_)) => Some(ApiError::illegal("JID is null", "JID")),
         ServiceError::Invalid(
@@ -43,60 +43,63 @@ pub async fn create(call: Call) -> Result<Answer> {
         ServiceError::Refused(Refusal::ContactExists(_)) => {
             Some(ApiError::conflict("UserAlreadyExistsException", CREATE, ""))
         }
-        ServiceError::Refused(Refusal::SharedGroup(_)) => Some(shared(CREATE, "")),
-        error => full(error),
+        ServiceError::Refused(Refusal::SharedGroup(_)) => Some(shared_group_error(CREATE, "")),
+        error => roster_full(error),
     };
-    let (jid, item) = described(given);
+    let (jid, item) = from_entity(body);
     call.service
         .add_contact(&call.caller, &name, jid, item)
         .await
-        .map_err(|error| map(error, own))?;
+        .map_err(|error| map(error, map_error))?;
     Ok(CREATED)
 }
 
 /// `PUT /users/{username}/roster/{rosterJid}`
-pub async fn update(call: Call) -> Result<Answer> {
-    let name = local(&call, unknown)?;
-    let given = call.read::<RosterItem>()?;
+pub async fn update(call: Call) -> Result<Response> {
+    let name = local_user(&call, unknown_user)?;
+    let body = call.read::<RosterItem>()?;
     let contact = contact(&call, || {
         ApiError::not_found("UserNotFoundException", UPDATE, call.param(1))
     })
     .await?;
-    let own = |error: &ServiceError| match error {
+    let map_error = |error: &ServiceError| match error {
         ServiceError::Refused(Refusal::ContactNotFound(_)) => Some(ApiError::not_found(
             "UserNotFoundException",
             UPDATE,
             call.param(1),
         )),
-        ServiceError::Refused(Refusal::SharedGroup(_)) => Some(shared(UPDATE, call.param(1))),
+        ServiceError::Refused(Refusal::SharedGroup(_)) => {
+            Some(shared_group_error(UPDATE, call.param(1)))
+        }
         ServiceError::Invalid(_) => Some(ApiError::illegal(UPDATE, call.param(1))),
-        error => not_found(error, call.param(0)).or_else(|| full(error)),
+        error => not_found(error, call.param(0)).or_else(|| roster_full(error)),
     };
-    let item = given.map(|given| described(given).1);
+    let item = body.map(|body| from_entity(body).1);
     call.service
-        .update_contact(&call.caller, &name, contact, item, Unnamed::Stays)
+        .update_contact(&call.caller, &name, contact, item, OmittedFields::Keep)
         .await
-        .map_err(|error| map(error, own))?;
+        .map_err(|error| map(error, map_error))?;
     Ok(DONE)
 }
 
 /// `DELETE /users/{username}/roster/{rosterJid}`
-pub async fn delete(call: Call) -> Result<Answer> {
-    let name = local(&call, unknown)?;
+pub async fn delete(call: Call) -> Result<Response> {
+    let name = local_user(&call, unknown_user)?;
     let absent =
         |jid: &str| ApiError::not_found("RosterItemNotFound", "Roster Item could not deleted", jid);
     let contact = contact(&call, || absent(call.param(1))).await?;
-    let own = |error: &ServiceError| match error {
-        ServiceError::Refused(Refusal::SharedGroup(_)) => {
-            Some(shared("Could not delete the roster item", call.param(1)))
-        }
+    let map_error = |error: &ServiceError| match error {
+        ServiceError::Refused(Refusal::SharedGroup(_)) => Some(shared_group_error(
+            "Could not delete the roster item",
+            call.param(1),
+        )),
         ServiceError::Refused(Refusal::ContactNotFound(jid)) => Some(absent(jid)),
         error => not_found(error, call.param(0)),
     };
     call.service
         .remove_contact(&call.caller, &name, contact)
         .await
-        .map_err(|error| map(error, own))?;
+        .map_err(|error| map(error, map_error))?;
     Ok(DONE)
 }
 
@@ -106,19 +109,23 @@ async fn contact(call: &Call, absent: impl FnOnce() -> ApiError) -> Result<BareJ
         return Ok(jid);
     }
     let state = call.state().await?;
-    let name = local(call, unknown)?;
+    let name = local_user(call, unknown_user)?;
     Err(if state.users.contains(&name) {
         absent()
     } else {
-        unknown(call.param(0))
+        unknown_user(call.param(0))
     })
 }
 
-fn unknown_owner(given: &str) -> ApiError {
-    ApiError::not_found("UserNotFoundException", "Could not get user roster", given)
+fn unknown_owner(raw_username: &str) -> ApiError {
+    ApiError::not_found(
+        "UserNotFoundException",
+        "Could not get user roster",
+        raw_username,
+    )
 }
 
-fn shared(message: &'static str, resource: &str) -> ApiError {
+fn shared_group_error(message: &'static str, resource: &str) -> ApiError {
     ApiError::new(
         StatusCode::BAD_REQUEST,
         "SharedGroupException",
@@ -127,7 +134,7 @@ fn shared(message: &'static str, resource: &str) -> ApiError {
     )
 }
 
-fn full(error: &ServiceError) -> Option<ApiError> {
+fn roster_full(error: &ServiceError) -> Option<ApiError> {
     match error {
         ServiceError::Refused(Refusal::RosterFull(owner)) => Some(ApiError::conflict(
             "NotAllowedException",
@@ -138,13 +145,13 @@ fn full(error: &ServiceError) -> Option<ApiError> {
     }
 }
 
-fn described(given: RosterItem) -> (Option<String>, Item) {
+fn from_entity(body: RosterItem) -> (Option<String>, Item) {
     let RosterItem {
         jid,
         nickname,
         subscription_type,
         groups,
-    } = given;
+    } = body;
     (
         jid,
         Item {
@@ -155,7 +162,7 @@ fn described(given: RosterItem) -> (Option<String>, Item) {
     )
 }
 
-fn entity((jid, Seen { contact, .. }): (BareJid, Seen)) -> RosterItem {
+fn entity((jid, EffectiveContact { contact, .. }): (BareJid, EffectiveContact)) -> RosterItem {
     let subscription_type = match contact.subscription {
         Subscription::None => 0,
         Subscription::To => 1,

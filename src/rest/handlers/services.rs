@@ -6,14 +6,14 @@ use hearth_state::services::MucService;
 
 use crate::entities::{ChatService, ChatServices};
 use crate::request::error::{ApiError, Result, map};
-use crate::request::{Answer, CREATED, Call, listing};
+use crate::request::{CREATED, Call, Response, listing};
 
 /// The description shown for a service that has none.
-const DESCRIPTION: &str = "Public Chatrooms";
+const DEFAULT_DESCRIPTION: &str = "Public Chatrooms";
 const CREATE: &str = "Could not create the chat service";
 
 /// `GET /chatservices`
-pub async fn list(call: Call) -> Result<Answer> {
+pub async fn list(call: Call) -> Result<Response> {
     let state = call.state().await?;
     let mut services: Vec<ChatService> = state
         .services
@@ -25,7 +25,7 @@ pub async fn list(call: Call) -> Result<Answer> {
 }
 
 /// `POST /chatservices`
-pub async fn create(call: Call) -> Result<Answer> {
+pub async fn create(call: Call) -> Result<Response> {
     let service = call
         .read::<ChatService>()?
         .ok_or_else(|| ApiError::illegal(CREATE, ""))?;
@@ -34,23 +34,25 @@ pub async fn create(call: Call) -> Result<Answer> {
         description,
         hidden,
     } = service;
-    let given = service_name.clone().unwrap_or_default();
-    let own = |error: &ServiceError| match error {
-        ServiceError::Refused(Refusal::ServiceExists(_)) => {
-            Some(ApiError::conflict("AlreadyExistsException", CREATE, &given))
-        }
+    let raw_name = service_name.clone().unwrap_or_default();
+    let map_error = |error: &ServiceError| match error {
+        ServiceError::Refused(Refusal::ServiceExists(_)) => Some(ApiError::conflict(
+            "AlreadyExistsException",
+            CREATE,
+            &raw_name,
+        )),
         ServiceError::Refused(Refusal::TooMany(_)) => {
-            Some(ApiError::conflict("NotAllowedException", CREATE, &given))
+            Some(ApiError::conflict("NotAllowedException", CREATE, &raw_name))
         }
         ServiceError::Invalid(
             Invalid::Missing(_) | Invalid::ServiceName(_) | Invalid::TooLong { .. },
-        ) => Some(ApiError::illegal(format!("{CREATE}: {error}"), &given)),
+        ) => Some(ApiError::illegal(format!("{CREATE}: {error}"), &raw_name)),
         _ => None,
     };
     call.service
         .create_service(&call.caller, service_name, description, hidden)
         .await
-        .map_err(|error| map(error, own))?;
+        .map_err(|error| map(error, map_error))?;
     Ok(CREATED)
 }
 
@@ -61,7 +63,7 @@ fn entity(service: &MucService) -> ChatService {
             service
                 .description
                 .clone()
-                .unwrap_or_else(|| DESCRIPTION.to_owned()),
+                .unwrap_or_else(|| DEFAULT_DESCRIPTION.to_owned()),
         ),
         hidden: service.hidden,
     }

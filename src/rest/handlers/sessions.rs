@@ -6,18 +6,18 @@ use uuid::Uuid;
 
 use crate::entities::{Date, Session, Sessions, SessionsCount};
 use crate::request::error::{ApiError, Result};
-use crate::request::{Answer, Call, DONE, listing};
+use crate::request::{Call, DONE, Response, listing};
 
 /// `GET /sessions`
-pub async fn list(call: Call) -> Result<Answer> {
-    let (state, here) = (call.state().await?, call.service.parts.node);
+pub async fn list(call: Call) -> Result<Response> {
+    let (state, local_node) = (call.state().await?, call.service.deps.node);
     Ok(listing::records::<Sessions, _>(
         call.accept,
-        move |after, piece| {
+        move |after, chunk| {
             let sessions = state.sessions.after(after);
-            piece.fill(
+            chunk.fill(
                 sessions.map(|session| (&session.jid, session)),
-                |_, session| Some(entity(session, here)),
+                |_, session| Some(entity(session, local_node)),
             )
         },
     ))
@@ -26,14 +26,14 @@ pub async fn list(call: Call) -> Result<Answer> {
 /// `GET /sessions/{username}`
 ///
 /// COMPAT(openfire): only available sessions; clients count them as devices that are online.
-pub async fn of_user(call: Call) -> Result<Answer> {
-    let (state, here) = (call.state().await?, call.service.parts.node);
+pub async fn of_user(call: Call) -> Result<Response> {
+    let (state, local_node) = (call.state().await?, call.service.deps.node);
     let sessions = match call.user.local() {
         Some(name) => state
             .sessions
             .of(name)
             .filter(|session| session.presence.available)
-            .map(|session| entity(session, here))
+            .map(|session| entity(session, local_node))
             .collect(),
         None => Vec::new(),
     };
@@ -41,7 +41,7 @@ pub async fn of_user(call: Call) -> Result<Answer> {
 }
 
 /// `DELETE /sessions/{username}`
-pub async fn kick(call: Call) -> Result<Answer> {
+pub async fn kick(call: Call) -> Result<Response> {
     if let Some(name) = call.user.local() {
         let kicked = call.service.kick_user(&call.caller, name.clone());
         kicked.await?;
@@ -50,25 +50,26 @@ pub async fn kick(call: Call) -> Result<Answer> {
 }
 
 /// `DELETE /hearth/v1/sessions/{jid}`
-pub async fn end(call: Call) -> Result<Answer> {
-    let given = call.param(0);
-    let jid = Jid::parse(given).map_err(|_| ApiError::illegal("This is not a full JID", given))?;
-    call.service.end_session(&call.caller, jid).await?;
+pub async fn close(call: Call) -> Result<Response> {
+    let raw_jid = call.param(0);
+    let jid =
+        Jid::parse(raw_jid).map_err(|_| ApiError::illegal("This is not a full JID", raw_jid))?;
+    call.service.kick_session(&call.caller, jid).await?;
     Ok(DONE)
 }
 
 /// `GET /system/statistics/sessions`
-pub async fn count(call: Call) -> Result<Answer> {
+pub async fn count(call: Call) -> Result<Response> {
     let state = call.state().await?;
     let number = |count: usize| i32::try_from(count).unwrap_or(i32::MAX);
-    let local_sessions = number(state.sessions.len_on(call.service.parts.node));
+    let local_sessions = number(state.sessions.len_on(call.service.deps.node));
     Ok(call.entity(&SessionsCount {
         cluster_sessions: number(state.sessions.len()),
         local_sessions,
     }))
 }
 
-fn entity(session: &Stored, here: Uuid) -> Session {
+fn entity(session: &Stored, local_node: Uuid) -> Session {
     let Stored {
         jid,
         node,
@@ -98,7 +99,14 @@ fn entity(session: &Stored, here: Uuid) -> Session {
             .to_owned(),
         ),
         resource: jid.resource.as_ref().map(ToString::to_string),
-        node: Some(if *node == here { "Local" } else { "Remote" }.to_owned()),
+        node: Some(
+            if *node == local_node {
+                "Local"
+            } else {
+                "Remote"
+            }
+            .to_owned(),
+        ),
         session_status: Some("Authenticated".to_owned()),
         presence_status: Some(status(presence).to_owned()),
         presence_message: presence.status.as_deref().map(str::to_owned),
@@ -134,12 +142,12 @@ mod tests {
     use crate::entities::{Format, encode};
 
     #[test]
-    fn a_session_reads_as_it_should() {
-        let here = Uuid::from_u128(1);
+    fn a_session_is_serialized_in_openfires_format() {
+        let local_node = Uuid::from_u128(1);
         let mut session = Stored {
             jid: Jid::parse("ann@corp.example/phone-7").unwrap(),
             serial: 5,
-            node: here,
+            node: local_node,
             incarnation: 1,
             stream: 1,
             detached: None,
@@ -161,7 +169,7 @@ mod tests {
             deliveries: Deliveries::default(),
         };
         let json = |session: &Stored| {
-            String::from_utf8(encode(&entity(session, here), Format::Json)).unwrap()
+            String::from_utf8(encode(&entity(session, local_node), Format::Json)).unwrap()
         };
         let expected = concat!(
             r#"{"sessionId":"ann@corp.example/phone-7","username":"ann","resource":"phone-7","node":"Local","sessionStatus":"Authenticated","#,

@@ -5,18 +5,18 @@ use std::sync::Arc;
 
 use hearth_state::groups::{Group, Sharing};
 
-use super::groups::{create_one, summary, unknown_group, update_one, whole};
+use super::groups::{create_one, full_entity, summary, unknown_group, update_one};
 use crate::entities::{Group as Entity, SharedGroup, SharedGroups};
 use crate::request::error::Result;
-use crate::request::{Answer, Call, listing};
+use crate::request::{Call, Response, listing};
 
 /// `GET /hearth/v1/groups`
-pub async fn list(call: Call) -> Result<Answer> {
+pub async fn list(call: Call) -> Result<Response> {
     let state = call.state().await?;
     Ok(listing::records::<SharedGroups, _>(
         call.accept,
-        move |after, piece| {
-            piece.fill(state.groups.after(after), |name, group| {
+        move |after, chunk| {
+            chunk.fill(state.groups.after(after), |name, group| {
                 Some(entity(name, group, summary(name, group)))
             })
         },
@@ -24,22 +24,22 @@ pub async fn list(call: Call) -> Result<Answer> {
 }
 
 /// `GET /hearth/v1/groups/{groupName}`
-pub async fn get(call: Call) -> Result<Answer> {
+pub async fn get(call: Call) -> Result<Response> {
     let state = call.state().await?;
     let found = state.groups.find(call.param(0));
     let (name, group) = found.ok_or_else(|| unknown_group(call.param(0)))?;
-    Ok(call.entity(&entity(name, group, whole(name, group))))
+    Ok(call.entity(&entity(name, group, full_entity(name, group))))
 }
 
 /// `POST /hearth/v1/groups`
-pub async fn create(call: Call) -> Result<Answer> {
-    let (group, sharing) = call.read::<SharedGroup>()?.map(parts).unzip();
+pub async fn create(call: Call) -> Result<Response> {
+    let (group, sharing) = call.read::<SharedGroup>()?.map(split_sharing).unzip();
     create_one(&call, group, sharing).await
 }
 
 /// `PUT /hearth/v1/groups/{groupName}`
-pub async fn update(call: Call) -> Result<Answer> {
-    let (group, sharing) = call.read::<SharedGroup>()?.map(parts).unzip();
+pub async fn update(call: Call) -> Result<Response> {
+    let (group, sharing) = call.read::<SharedGroup>()?.map(split_sharing).unzip();
     update_one(&call, group, sharing).await
 }
 
@@ -51,7 +51,7 @@ fn entity(name: &Arc<str>, group: &Group, plain: Entity) -> SharedGroup {
         admins: plain.admins,
         members: plain.members,
         shared: plain.shared,
-        display_name: Some(group.title(name).to_string()),
+        display_name: Some(group.display_name(name).to_string()),
         with_everybody: Some(sharing.with_everybody),
         with_groups: Some(
             sharing
@@ -64,7 +64,7 @@ fn entity(name: &Arc<str>, group: &Group, plain: Entity) -> SharedGroup {
 }
 
 /// Splits a group into the fields of Openfire's API and its sharing settings.
-fn parts(group: SharedGroup) -> (Entity, Sharing) {
+fn split_sharing(group: SharedGroup) -> (Entity, Sharing) {
     let sharing = Sharing {
         display_name: group.display_name.map(Into::into),
         with_everybody: group.with_everybody.unwrap_or_default(),

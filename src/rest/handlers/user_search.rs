@@ -4,29 +4,29 @@
 use std::borrow::Cow;
 
 use hearth_base::jid::Localpart;
-use hearth_service::users::lookup::Words;
+use hearth_service::users::lookup::SearchTerms;
 use hearth_state::State;
 use hearth_state::users::User;
 
-use super::users::{has_property, local, properties, unknown};
+use super::users::{has_property, local_user, properties, unknown_user};
 use crate::entities::{People, Person};
 use crate::request::error::Result;
-use crate::request::{Answer, Call, listing};
+use crate::request::{Call, Response, listing};
 
 /// `GET /hearth/v1/users`
-pub async fn list(call: Call) -> Result<Answer> {
+pub async fn list(call: Call) -> Result<Response> {
     let state = call.state().await?;
-    let (wanted, has_property) = (
-        Words::new(call.query.get("search").unwrap_or_default()),
+    let (search, has_property) = (
+        SearchTerms::new(call.query.get("search").unwrap_or_default()),
         has_property(&call),
     );
     let only_weak = call.query.flag("withoutSha256");
     Ok(listing::records::<People, _>(
         call.accept,
-        move |after, piece| {
-            piece.fill(state.users.after(after), |name, user| {
+        move |after, chunk| {
+            chunk.fill(state.users.after(after), |name, user| {
                 let is_wanted = has_property(user)
-                    && wanted.fits(name, user)
+                    && search.matches_user(name, user)
                     && (!only_weak || user.lacks_sha256());
                 is_wanted.then(|| entity(&state, name, user))
             })
@@ -35,11 +35,11 @@ pub async fn list(call: Call) -> Result<Answer> {
 }
 
 /// `GET /hearth/v1/users/{username}`
-pub async fn get(call: Call) -> Result<Answer> {
+pub async fn get(call: Call) -> Result<Response> {
     let state = call.state().await?;
-    let name = local(&call, unknown)?;
+    let name = local_user(&call, unknown_user)?;
     let user = state.users.get(&name);
-    let user = user.ok_or_else(|| unknown(call.param(0)))?;
+    let user = user.ok_or_else(|| unknown_user(call.param(0)))?;
     Ok(call.entity(&entity(&state, &name, user)))
 }
 

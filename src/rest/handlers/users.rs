@@ -14,7 +14,7 @@ use hearth_state::users::User as Stored;
 
 use crate::entities::{self, NewUsers, Property, Users};
 use crate::request::error::{ApiError, Result, map};
-use crate::request::{Answer, CREATED, Call, DONE, listing};
+use crate::request::{CREATED, Call, DONE, Response, listing};
 
 const NOT_FOUND: &str = "UserNotFoundException";
 const EXISTS: &str = "UserAlreadyExistsException";
@@ -23,29 +23,29 @@ const CREATE: &str = "Could not create new user";
 const UPDATE: &str = "Could not update user";
 
 /// The local user that the path names, or the 404 of the endpoint.
-pub fn local(call: &Call, absent: impl FnOnce(&str) -> ApiError) -> Result<Localpart> {
+pub fn local_user(call: &Call, absent: impl FnOnce(&str) -> ApiError) -> Result<Localpart> {
     let name = call.user.local();
     name.cloned().ok_or_else(|| absent(call.param(0)))
 }
 
 /// The 404 for an unknown user.
-pub fn unknown(given: &str) -> ApiError {
-    ApiError::not_found(NOT_FOUND, GET, given)
+pub fn unknown_user(raw_name: &str) -> ApiError {
+    ApiError::not_found(NOT_FOUND, GET, raw_name)
 }
 
 /// `GET /users`
-pub async fn list(call: Call) -> Result<Answer> {
+pub async fn list(call: Call) -> Result<Response> {
     let state = call.state().await?;
-    let wanted = wanted(&call);
+    let user_filter = user_filter(&call);
     let is_search = call.query.get("search").is_some();
     Ok(listing::records::<Users, _>(
         call.accept,
-        move |after, piece| {
+        move |after, chunk| {
             if !is_search {
                 prefetch(state.users.after(after));
             }
-            piece.fill(state.users.after(after), |name, user| {
-                wanted(name, user).then(|| entity(name, user))
+            chunk.fill(state.users.after(after), |name, user| {
+                user_filter(name, user).then(|| entity(name, user))
             })
         },
     ))
@@ -54,9 +54,9 @@ pub async fn list(call: Call) -> Result<Answer> {
 /// Prefetches about one chunk of accounts into the CPU cache. Their strings are scattered in
 /// memory: this tight loop overlaps the cache misses, whereas the serializer would stall on each.
 fn prefetch<'a>(users: impl Iterator<Item = (&'a Localpart, &'a Arc<Stored>)>) {
-    const PIECE: usize = 256;
+    const CHUNK_LEN: usize = 256;
     let touch = |text: &str| black_box(text.bytes().next());
-    let users: Vec<_> = users.take(PIECE).collect();
+    let users: Vec<_> = users.take(CHUNK_LEN).collect();
     for (name, user) in &users {
         touch(name);
         black_box((user.name.is_some(), user.properties.len()));
@@ -71,7 +71,7 @@ fn prefetch<'a>(users: impl Iterator<Item = (&'a Localpart, &'a Arc<Stored>)>) {
 }
 
 /// The filter that the query describes.
-fn wanted(call: &Call) -> impl Fn(&Localpart, &Stored) -> bool + use<> {
+fn user_filter(call: &Call) -> impl Fn(&Localpart, &Stored) -> bool + use<> {
     let search = call.query.get("search").unwrap_or_default().to_lowercase();
     let (by_property, has_property) = (call.query.get("propertyKey").is_some(), has_property(call));
     move |name, user| match by_property {
@@ -94,16 +94,16 @@ pub fn has_property(call: &Call) -> impl Fn(&Stored) -> bool + use<> {
 }
 
 /// `GET /users/{username}`
-pub async fn get(call: Call) -> Result<Answer> {
+pub async fn get(call: Call) -> Result<Response> {
     let state = call.state().await?;
-    let name = local(&call, unknown)?;
+    let name = local_user(&call, unknown_user)?;
     let user = state.users.get(&name);
-    let user = user.ok_or_else(|| unknown(call.param(0)))?;
+    let user = user.ok_or_else(|| unknown_user(call.param(0)))?;
     Ok(call.entity(&entity(&name, user)))
 }
 
 /// `POST /users`
-pub async fn create(call: Call) -> Result<Answer> {
+pub async fn create(call: Call) -> Result<Response> {
     let accounts: Vec<Account> = match call.read::<NewUsers>()? {
         None => Vec::new(),
         Some(NewUsers::One(user)) => vec![account(user)],
@@ -113,14 +113,14 @@ pub async fn create(call: Call) -> Result<Answer> {
         return Err(ApiError::illegal(CREATE, "users"));
     }
     call.service
-        .create_many_users(&call.caller, accounts, || call.deadline.put_off())
+        .create_users_with_progress(&call.caller, accounts, || call.deadline.extend())
         .await
-        .map_err(|error| map(error, creation))?;
+        .map_err(|error| map(error, creation_error))?;
     Ok(CREATED)
 }
 
 /// `PUT /users/{username}`
-pub async fn update(call: Call) -> Result<Answer> {
+pub async fn update(call: Call) -> Result<Response> {
     let Some(body) = call.read::<NewUsers>()? else {
         return Ok(DONE);
     };
@@ -140,43 +140,43 @@ fn is_path_user(call: &Call, name: &str) -> bool {
     name.as_ref() == call.user.local()
 }
 
-async fn change(call: &Call, account: Account) -> Result<Answer> {
-    let given = call.param(0);
-    let own = |error: &ServiceError| match error {
-        ServiceError::Refused(Refusal::UserNotFound(_)) => Some(unknown(given)),
-        ServiceError::Invalid(Invalid::ShortPassword { .. }) => creation(error),
-        ServiceError::Invalid(_) => Some(ApiError::illegal(UPDATE, given)),
+async fn change(call: &Call, account: Account) -> Result<Response> {
+    let raw_name = call.param(0);
+    let map_error = |error: &ServiceError| match error {
+        ServiceError::Refused(Refusal::UserNotFound(_)) => Some(unknown_user(raw_name)),
+        ServiceError::Invalid(Invalid::ShortPassword { .. }) => creation_error(error),
+        ServiceError::Invalid(_) => Some(ApiError::illegal(UPDATE, raw_name)),
         _ => None,
     };
-    let name = local(call, unknown)?;
+    let name = local_user(call, unknown_user)?;
     call.service
         .update_user(&call.caller, name, account)
         .await
-        .map_err(|error| map(error, own))?;
+        .map_err(|error| map(error, map_error))?;
     Ok(DONE)
 }
 
-async fn rename(call: &Call, account: Account) -> Result<Answer> {
-    let given = call.param(0);
-    let absent = |given: &str| ApiError::not_found(NOT_FOUND, "Could not find user", given);
+async fn rename(call: &Call, account: Account) -> Result<Response> {
+    let raw_name = call.param(0);
+    let absent = |raw_name: &str| ApiError::not_found(NOT_FOUND, "Could not find user", raw_name);
     let new = account.username.clone().unwrap_or_default();
-    let own = |error: &ServiceError| match error {
-        ServiceError::Refused(Refusal::UserNotFound(_)) => Some(absent(given)),
-        ServiceError::Invalid(Invalid::ShortPassword { .. }) => creation(error),
+    let map_error = |error: &ServiceError| match error {
+        ServiceError::Refused(Refusal::UserNotFound(_)) => Some(absent(raw_name)),
+        ServiceError::Invalid(Invalid::ShortPassword { .. }) => creation_error(error),
         ServiceError::Invalid(_) => Some(ApiError::illegal(CREATE, new.clone())),
-        error => creation(error),
+        error => creation_error(error),
     };
-    let from = local(call, absent)?;
+    let from = local_user(call, absent)?;
     call.service
         .rename_user(&call.caller, from, account)
         .await
-        .map_err(|error| map(error, own))?;
+        .map_err(|error| map(error, map_error))?;
     Ok(DONE)
 }
 
 /// `DELETE /users/{username}`
-pub async fn delete(call: Call) -> Result<Answer> {
-    let name = local(&call, unknown)?;
+pub async fn delete(call: Call) -> Result<Response> {
+    let name = local_user(&call, unknown_user)?;
     call.service
         .delete_user(&call.caller, name)
         .await
@@ -185,32 +185,32 @@ pub async fn delete(call: Call) -> Result<Answer> {
 }
 
 /// Maps a missing user to the 404 for the user in the path.
-pub fn not_found(error: &ServiceError, given: &str) -> Option<ApiError> {
-    matches!(error, ServiceError::Refused(Refusal::UserNotFound(_))).then(|| unknown(given))
+pub fn not_found(error: &ServiceError, raw_name: &str) -> Option<ApiError> {
+    matches!(error, ServiceError::Refused(Refusal::UserNotFound(_))).then(|| unknown_user(raw_name))
 }
 
 /// Maps the errors of `POST /users`.
-fn creation(error: &ServiceError) -> Option<ApiError> {
+fn creation_error(error: &ServiceError) -> Option<ApiError> {
     match error {
-        ServiceError::Refused(Refusal::UserExists(given))
-        | ServiceError::Invalid(Invalid::Twice(given)) => {
-            Some(ApiError::conflict(EXISTS, CREATE, given))
+        ServiceError::Refused(Refusal::UserExists(raw_name))
+        | ServiceError::Invalid(Invalid::Duplicate(raw_name)) => {
+            Some(ApiError::conflict(EXISTS, CREATE, raw_name))
         }
         ServiceError::Invalid(Invalid::Missing(_)) => Some(ApiError::illegal(CREATE, "users")),
-        ServiceError::Invalid(Invalid::Password(given)) => Some(ApiError::new(
+        ServiceError::Invalid(Invalid::Password(raw_name)) => Some(ApiError::new(
             StatusCode::BAD_REQUEST,
             "PasswordIsNull",
             "Could not create new user, because password is null",
-            given,
+            raw_name,
         )),
         ServiceError::Invalid(invalid @ Invalid::ShortPassword { of, .. }) => {
             Some(ApiError::illegal(invalid.to_string(), of))
         }
         ServiceError::Invalid(
-            Invalid::Username(given)
-            | Invalid::Property(given)
-            | Invalid::TooLong { of: given, .. },
-        ) => Some(ApiError::illegal(CREATE, given)),
+            Invalid::Username(raw_name)
+            | Invalid::Property(raw_name)
+            | Invalid::TooLong { of: raw_name, .. },
+        ) => Some(ApiError::illegal(CREATE, raw_name)),
         _ => None,
     }
 }

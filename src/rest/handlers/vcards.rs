@@ -4,24 +4,24 @@ use actix_web::http::StatusCode;
 use hearth_base::jid::Localpart;
 use hearth_base::userref::PathUser;
 
-use super::users::{not_found, unknown};
+use super::users::{not_found, unknown_user};
 use crate::entities::{Format, vcard};
 use crate::request::error::{ApiError, Result, map};
-use crate::request::{Answer, Call, DONE};
+use crate::request::{Call, DONE, Response};
 
 /// The response for a user without a vCard, which is not an error.
-const NONE: Answer = Answer::Empty(StatusCode::NO_CONTENT);
+const NO_VCARD: Response = Response::Empty(StatusCode::NO_CONTENT);
 
 /// `GET /users/{username}/vcard`
-pub async fn get(call: Call) -> Result<Answer> {
+pub async fn get(call: Call) -> Result<Response> {
     let Some(name) = owner(&call)? else {
-        return Ok(NONE);
+        return Ok(NO_VCARD);
     };
     let state = call.state().await?;
     let Some(vcard) = call.service.vcard(&state, &name, true).await? else {
-        return Ok(NONE);
+        return Ok(NO_VCARD);
     };
-    Ok(Answer::Body {
+    Ok(Response::Body {
         status: StatusCode::OK,
         content_type: Format::Xml.content_type(),
         bytes: vcard.into(),
@@ -29,23 +29,23 @@ pub async fn get(call: Call) -> Result<Answer> {
 }
 
 /// `PUT /users/{username}/vcard`
-pub async fn put(call: Call) -> Result<Answer> {
-    let given = call.param(0);
+pub async fn put(call: Call) -> Result<Response> {
+    let raw_username = call.param(0);
     let name = owner(&call)?;
     let vcard = vcard::read(&call.body, &call.limits()).map_err(|_| {
         let message = "Could not parse the provided data as a vCard";
-        ApiError::illegal(message, name.as_deref().unwrap_or(given))
+        ApiError::illegal(message, name.as_deref().unwrap_or(raw_username))
     })?;
-    let name = name.ok_or_else(|| unknown(given))?;
+    let name = name.ok_or_else(|| unknown_user(raw_username))?;
     call.service
         .set_vcard(&call.caller, name, vcard)
         .await
-        .map_err(|error| map(error, |error| not_found(error, given)))?;
+        .map_err(|error| map(error, |error| not_found(error, raw_username)))?;
     Ok(DONE)
 }
 
 /// `DELETE /users/{username}/vcard`
-pub async fn delete(call: Call) -> Result<Answer> {
+pub async fn delete(call: Call) -> Result<Response> {
     if let Some(name) = owner(&call)? {
         call.service.delete_vcard(&call.caller, name).await?;
     }

@@ -9,62 +9,64 @@ use crate::bodies::changes::{ChangeBatch, ChangesLostError, StreamData};
 use crate::bodies::import::ImportLine;
 use crate::bodies::jobs::JobLineFields;
 use crate::entities::{self, Entity, ErrorBody};
-use crate::routes::{Gives, Takes};
+use crate::routes::{RequestKind, ResponseKind};
 
 /// Names the schema of each line or event in a stream, for which OpenAPI 3.0 has no keyword.
 const ITEM_SCHEMA: &str = "x-itemSchema";
 
-pub fn request(schemas: &Schemas, takes: Takes, text: Option<&Text>) -> Option<Value> {
+pub fn request(schemas: &Schemas, takes: RequestKind, text: Option<&Text>) -> Option<Value> {
     let string = json!({ "type": "string" });
     Some(match takes {
-        Takes::Nothing => return None,
-        Takes::Entity(name) | Takes::Bulk(name) => entity(name),
-        Takes::Vcard => vcard(),
-        Takes::Json { body, .. } => {
+        RequestKind::Nothing => return None,
+        RequestKind::Entity(name) | RequestKind::Bulk(name) => entity(name),
+        RequestKind::Vcard => vcard(),
+        RequestKind::Json { body, .. } => {
             let mut content = json_only(schemas.request(body));
             if let Some(example) = text.and_then(|text| text.example.as_ref()) {
                 content["application/json"]["example"] = example.clone();
             }
             content
         }
-        Takes::Table => {
+        RequestKind::Table => {
             let example = "username,name,password,groups\nmaren,Maren Vogt,s3cret-9,Night Shift\n";
             json!({ "text/csv": { "schema": string, "example": example } })
         }
-        Takes::Upload => {
+        RequestKind::Upload => {
             let line = r#"{"method":"PUT","path":"users/mira","body":{"name":"Mira Vogt"}}"#;
             let mut lines = stream(schemas.request(JsonType::of::<JobLineFields>()));
             lines["example"] = format!("{line}\n").into();
             json!({ "application/x-ndjson": lines, "text/csv": { "schema": string } })
         }
-        Takes::Lines => {
+        RequestKind::Lines => {
             let lines = stream(schemas.request(JsonType::of::<ImportLine>()));
             json!({ "application/x-ndjson": lines })
         }
     })
 }
 
-pub fn success(schemas: &Schemas, gives: Gives) -> Option<Value> {
+pub fn success(schemas: &Schemas, gives: ResponseKind) -> Option<Value> {
     Some(match gives {
-        Gives::Nothing => return None,
-        Gives::Entity(name) => entity(name),
-        Gives::Vcard => vcard(),
-        Gives::Json(body) => json_only(schemas.response(body)),
-        Gives::Changes => {
+        ResponseKind::Nothing => return None,
+        ResponseKind::Entity(name) => entity(name),
+        ResponseKind::Vcard => vcard(),
+        ResponseKind::Json(body) => json_only(schemas.response(body)),
+        ResponseKind::Changes => {
             let mut content = json_only(schemas.response(JsonType::of::<ChangeBatch>()));
             content["text/event-stream"] = stream(schemas.response(JsonType::of::<StreamData>()));
             content
         }
-        Gives::Download => {
+        ResponseKind::Download => {
             let schema = json!({ "type": "string", "format": "binary" });
             json!({ "application/octet-stream": { "schema": schema } })
         }
     })
 }
 
-pub fn error(schemas: &Schemas, gives: Gives, status: u16) -> Value {
+pub fn error(schemas: &Schemas, gives: ResponseKind, status: u16) -> Value {
     match (gives, status) {
-        (Gives::Changes, 410) => json_only(schemas.response(JsonType::of::<ChangesLostError>())),
+        (ResponseKind::Changes, 410) => {
+            json_only(schemas.response(JsonType::of::<ChangesLostError>()))
+        }
         _ => entity(ErrorBody::NAME),
     }
 }

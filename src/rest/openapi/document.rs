@@ -21,7 +21,7 @@ pub const BASIC: &str = "AdminAccount";
 pub const SECRET: &str = "SecretKey";
 
 /// The inputs of one document: the API, its credential types and its reference texts.
-pub struct Subject {
+pub struct DocumentBuilder {
     pub base: Base,
     /// The credentials that are accepted.
     pub kinds: Kinds,
@@ -30,7 +30,7 @@ pub struct Subject {
     texts: HashMap<&'static str, Text>,
 }
 
-impl Subject {
+impl DocumentBuilder {
     pub fn new(base: Base, kinds: Kinds) -> Self {
         Self {
             base,

@@ -2,7 +2,7 @@
 
 use serde_json::{Map, Value, json};
 
-use crate::routes::{Access, Endpoint, Gives, Route};
+use crate::routes::{Access, Endpoint, ResponseKind, Route};
 use crate::server::item::has_version;
 
 /// The response headers, each with its JSON type and description.
@@ -60,7 +60,10 @@ const RESPONSE_HEADERS: [(&str, &str, &str); 10] = [
 /// Whether the endpoint evaluates `If-Match` and `If-None-Match`.
 pub fn is_conditional(route: &Route, endpoint: &Endpoint) -> bool {
     match endpoint.is_read() {
-        true => !matches!(endpoint.gives, Gives::Nothing | Gives::Download),
+        true => !matches!(
+            endpoint.gives,
+            ResponseKind::Nothing | ResponseKind::Download
+        ),
         false => has_version(route),
     }
 }
@@ -97,7 +100,7 @@ pub fn parameters(route: &Route, endpoint: &Endpoint) -> Vec<Value> {
         };
         all.push(parameter("If-None-Match", about, false));
     }
-    if endpoint.can_be_tried {
+    if endpoint.supports_dry_run {
         let about =
             "Makes retries safe: a write with the same key is applied only once. 1 to 255 bytes";
         all.push(parameter("Idempotency-Key", about, false));
@@ -108,7 +111,7 @@ pub fn parameters(route: &Route, endpoint: &Endpoint) -> Vec<Value> {
         consistency["schema"]["enum"] = json!(["local"]);
         all.push(consistency);
     }
-    if matches!(endpoint.gives, Gives::Changes) {
+    if matches!(endpoint.gives, ResponseKind::Changes) {
         let about = "Resumes an event stream after this position. It takes precedence over `after`";
         all.push(parameter("Last-Event-ID", about, false));
     }
@@ -118,8 +121,8 @@ pub fn parameters(route: &Route, endpoint: &Endpoint) -> Vec<Value> {
 /// The headers that a response with this status can have.
 pub fn of_response(endpoint: &Endpoint, status: u16) -> Map<String, Value> {
     let is_read = reads_state(endpoint) && status < 400;
-    let is_download = matches!(endpoint.gives, Gives::Download);
-    let is_feed = matches!(endpoint.gives, Gives::Changes);
+    let is_download = matches!(endpoint.gives, ResponseKind::Download);
+    let is_feed = matches!(endpoint.gives, ResponseKind::Changes);
     // The feed's own 410 is a regular response of its handler.
     let is_handled = is_read || is_feed && status == 410;
     let applicable = [

@@ -19,58 +19,59 @@ use std::sync::OnceLock;
 
 use actix_web::http::StatusCode;
 use bytes::Bytes;
-use document::Subject;
+use document::DocumentBuilder;
 pub use page::{DOCS, File, file};
 
 use super::request::error::Result;
-use super::request::{Answer, Call};
+use super::request::{Call, Response};
 use super::routes::Base;
-use super::server::auth::{Kinds, kinds};
+use super::server::auth::{Kinds, accepted_kinds};
 
 /// A document as JSON and as YAML.
-struct Written {
+struct RenderedDocument {
     json: Bytes,
     yaml: Bytes,
 }
 
 /// Each document is rendered once for each set of accepted credential types.
-static WRITTEN: [[OnceLock<Written>; 3]; 2] = [const { [const { OnceLock::new() }; 3] }; 2];
+static RENDERED: [[OnceLock<RenderedDocument>; 3]; 2] =
+    [const { [const { OnceLock::new() }; 3] }; 2];
 
 /// `GET /openapi.yaml`
-pub async fn yaml(call: Call) -> Result<Answer> {
-    Ok(answer("application/yaml", &written(&call).yaml))
+pub async fn yaml(call: Call) -> Result<Response> {
+    Ok(response("application/yaml", &rendered(&call).yaml))
 }
 
 /// `GET /openapi.json`
-pub async fn json(call: Call) -> Result<Answer> {
-    Ok(answer("application/json", &written(&call).json))
+pub async fn json(call: Call) -> Result<Response> {
+    Ok(response("application/json", &rendered(&call).json))
 }
 
-fn answer(content_type: &'static str, bytes: &Bytes) -> Answer {
-    Answer::Body {
+fn response(content_type: &'static str, bytes: &Bytes) -> Response {
+    Response::Body {
         status: StatusCode::OK,
         content_type,
         bytes: bytes.clone(),
     }
 }
 
-fn written(call: &Call) -> &'static Written {
-    let [openfire, hearth] = &WRITTEN;
+fn rendered(call: &Call) -> &'static RenderedDocument {
+    let [openfire, hearth] = &RENDERED;
     let (base, [basic, secret, both]) = match call.path.starts_with(Base::Hearth.path()) {
         true => (Base::Hearth, hearth),
         false => (Base::Openfire, openfire),
     };
-    let (written, kinds) = match kinds(&call.service.local()) {
+    let (rendered, kinds) = match accepted_kinds(&call.service.local()) {
         Kinds::Basic => (basic, Kinds::Basic),
         Kinds::Secret => (secret, Kinds::Secret),
         Kinds::Both | Kinds::None => (both, Kinds::Both),
     };
-    written.get_or_init(|| write(base, kinds))
+    rendered.get_or_init(|| render(base, kinds))
 }
 
-fn write(base: Base, kinds: Kinds) -> Written {
-    let document = Subject::new(base, kinds).document();
-    Written {
+fn render(base: Base, kinds: Kinds) -> RenderedDocument {
+    let document = DocumentBuilder::new(base, kinds).document();
+    RenderedDocument {
         json: document.to_string().into(),
         yaml: yaml::write(&document).into(),
     }

@@ -6,15 +6,15 @@ use std::collections::BTreeSet;
 use actix_web::http::Method;
 use serde_json::{Map, Value, json};
 
-use super::document::{BASIC, SECRET, Subject};
+use super::document::{BASIC, DocumentBuilder, SECRET};
 use super::parts::{path_parameter, query_parameter, reason};
 use super::reference::Text;
 use super::{callback, content, headers};
-use crate::routes::{Access, Endpoint, Gives, Route, Takes};
+use crate::routes::{Access, Endpoint, RequestKind, ResponseKind, Route};
 use crate::server::auth::Kinds;
 
-pub fn operation(subject: &Subject, route: &Route, endpoint: &Endpoint) -> Value {
-    let text = subject.text(&format!("## {} {}", endpoint.method, route.path));
+pub fn operation(builder: &DocumentBuilder, route: &Route, endpoint: &Endpoint) -> Value {
+    let text = builder.text(&format!("## {} {}", endpoint.method, route.path));
     let scope = endpoint
         .scope()
         .filter(|_| endpoint.access == Access::Admin);
@@ -34,13 +34,13 @@ pub fn operation(subject: &Subject, route: &Route, endpoint: &Endpoint) -> Value
         "description": about.collect::<Vec<_>>().join("\n\n"),
         "operationId": id(route, endpoint),
         "parameters": parameters,
-        "responses": responses(subject, route, endpoint, text),
-        "security": security(endpoint.access, subject.kinds),
+        "responses": responses(builder, route, endpoint, text),
+        "security": security(endpoint.access, builder.kinds),
     });
-    if let Some(content) = content::request(&subject.schemas, endpoint.takes, text) {
+    if let Some(content) = content::request(&builder.schemas, endpoint.takes, text) {
         let is_optional = matches!(
             endpoint.takes,
-            Takes::Json {
+            RequestKind::Json {
                 is_required: false,
                 ..
             }
@@ -48,7 +48,7 @@ pub fn operation(subject: &Subject, route: &Route, endpoint: &Endpoint) -> Value
         operation["requestBody"] = json!({ "required": !is_optional, "content": content });
     }
     if route.path == "/webhooks" && endpoint.method == Method::POST {
-        operation["callbacks"] = callback::delivery(&subject.schemas);
+        operation["callbacks"] = callback::delivery(&builder.schemas);
     }
     operation
 }
@@ -86,7 +86,7 @@ fn security(access: Access, kinds: Kinds) -> Value {
 }
 
 fn responses(
-    subject: &Subject,
+    builder: &DocumentBuilder,
     route: &Route,
     endpoint: &Endpoint,
     text: Option<&Text>,
@@ -103,30 +103,30 @@ fn responses(
         }
         responses.insert(status.to_string(), response);
     };
-    let success = content::success(&subject.schemas, endpoint.gives);
+    let success = content::success(&builder.schemas, endpoint.gives);
     add(endpoint.success, reason(endpoint.success), success);
-    if matches!(endpoint.gives, Gives::Vcard) {
+    if matches!(endpoint.gives, ResponseKind::Vcard) {
         add(204, "The user has no vCard", None);
     }
     if endpoint.is_read() && headers::is_conditional(route, endpoint) {
         add(304, reason(304), None);
     }
-    let section = subject.text(&format!("# {}", endpoint.section.heading));
-    for status in refusals(route, endpoint) {
+    let section = builder.text(&format!("# {}", endpoint.section.heading));
+    for status in error_statuses(route, endpoint) {
         let errors = |text: &'_ Text| text.errors.get(&status).cloned();
         let errors = text.and_then(errors).or_else(|| section.and_then(errors));
         let description = match errors {
             Some(errors) => format!("{}\n{errors}", reason(status)),
             None => reason(status).to_owned(),
         };
-        let content = content::error(&subject.schemas, endpoint.gives, status);
+        let content = content::error(&builder.schemas, endpoint.gives, status);
         add(status, &description, Some(content));
     }
     responses
 }
 
 /// The error statuses of an endpoint: its own, and those of the checks that run before its handler.
-pub fn refusals(route: &Route, endpoint: &Endpoint) -> BTreeSet<u16> {
+pub fn error_statuses(route: &Route, endpoint: &Endpoint) -> BTreeSet<u16> {
     // Any request can have an invalid target or parameter, hit an internal error, or find the
     // cluster unavailable.
     let mut all = BTreeSet::from([400, 500, 503]);
@@ -137,16 +137,19 @@ pub fn refusals(route: &Route, endpoint: &Endpoint) -> BTreeSet<u16> {
     if endpoint.method != Method::GET {
         all.insert(422); // an Idempotency-Key that was used for a different request
     }
-    if endpoint.can_be_tried {
+    if endpoint.supports_dry_run {
         all.extend([409, 413]); // the state machine refuses the write, or it exceeds a log entry's budget
     }
     if headers::is_conditional(route, endpoint) {
         all.insert(412);
     }
-    if !matches!(endpoint.takes, Takes::Nothing) {
+    if !matches!(endpoint.takes, RequestKind::Nothing) {
         all.extend([408, 413, 415]);
     }
-    if matches!(endpoint.gives, Gives::Entity(_) | Gives::Vcard) {
+    if matches!(
+        endpoint.gives,
+        ResponseKind::Entity(_) | ResponseKind::Vcard
+    ) {
         all.insert(406);
     }
     all

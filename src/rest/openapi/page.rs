@@ -9,7 +9,7 @@ pub const DOCS: &str = "/plugins/restapi/docs";
 
 const INDEX: &str = include_str!("page.html");
 /// The gzip header.
-const HEAD: [u8; 10] = [0x1F, 0x8B, 8, 0, 0, 0, 0, 0, 0, 0xFF];
+const GZIP_HEADER: [u8; 10] = [0x1F, 0x8B, 8, 0, 0, 0, 0, 0, 0, 0xFF];
 
 /// A file of the page.
 #[derive(Debug)]
@@ -22,11 +22,11 @@ pub struct File {
 
 impl File {
     /// The file, decompressed.
-    pub fn unpacked(self) -> Option<Self> {
+    pub fn decompressed(self) -> Option<Self> {
         if !self.gzipped {
             return Some(self);
         }
-        let packed = self.bytes.get(HEAD.len()..)?;
+        let packed = self.bytes.get(GZIP_HEADER.len()..)?;
         let (packed, end) = packed.split_last_chunk::<8>()?;
         let length = u32::from_le_bytes(*end.last_chunk()?);
         let length = usize::try_from(length).ok()?;
@@ -75,7 +75,7 @@ fn gzip(mut archive: &[u8], name_end: &str) -> Option<Bytes> {
         let (bytes, next) = rest.get(extra..)?.split_at_checked(packed)?;
         if name.ends_with(name_end.as_bytes()) {
             let (checksum, length) = (&header[14..18], &header[22..26]);
-            return Some([&HEAD, bytes, checksum, length].concat().into());
+            return Some([&GZIP_HEADER, bytes, checksum, length].concat().into());
         }
         archive = next;
     }

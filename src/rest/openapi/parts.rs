@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 use crate::routes::Parameter;
 
 /// The description and an example of each path parameter.
-const NAMES: [(&str, &str, &str); 18] = [
+const PATH_PARAMETERS: [(&str, &str, &str); 18] = [
     ("username", "A user, by name or by JID", "mira"),
     ("groupName", "A group; letter case matters", "Night Shift"),
     ("groupname", "A group; letter case matters", "Night Shift"),
@@ -50,7 +50,7 @@ pub fn path_parameter(name: &str) -> Value {
         "affiliation" => json!({ "type": "string", "enum": AFFILIATIONS }),
         _ => json!({ "type": "string", "minLength": 1 }),
     };
-    let known = NAMES.iter().find(|(known, _, _)| *known == name);
+    let known = PATH_PARAMETERS.iter().find(|(known, _, _)| *known == name);
     let (_, about, example) = known.unwrap_or(&("", "", ""));
     if !example.is_empty() {
         schema["example"] = json!(example);

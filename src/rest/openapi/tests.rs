@@ -4,12 +4,12 @@ use std::collections::BTreeSet;
 
 use serde_json::Value;
 
-use super::operation::refusals;
+use super::operation::error_statuses;
 use super::*;
 use crate::routes::{Base, Route};
 
 fn document(base: Base, kinds: Kinds) -> Value {
-    serde_json::from_slice(&write(base, kinds).json).unwrap()
+    serde_json::from_slice(&render(base, kinds).json).unwrap()
 }
 
 /// Openfire's API.
@@ -62,7 +62,7 @@ fn every_route_but_its_own_is_described() {
 
 /// Otherwise a text under a stale heading would silently disappear from the document.
 #[test]
-fn the_reference_is_about_what_there_is() {
+fn the_reference_describes_only_existing_routes_and_fields() {
     for base in Base::ALL {
         let value = document(base, Kinds::Both);
         let mut texts = reference::texts(base);
@@ -75,7 +75,7 @@ fn the_reference_is_about_what_there_is() {
         for route in routes(base) {
             for endpoint in route.endpoints {
                 let heading = format!("## {} {}", endpoint.method, route.path);
-                let possible = refusals(route, endpoint);
+                let possible = error_statuses(route, endpoint);
                 for status in text(heading.clone()).errors.keys() {
                     assert!(possible.contains(status), "{heading}: {status}");
                 }
@@ -107,22 +107,22 @@ fn no_heading_of_the_reference_is_repeated() {
 /// Otherwise one schema would replace the other, or get a number that depends on the order of routes.
 #[test]
 fn no_two_schemas_have_the_same_name() {
-    let subject = Subject::new(Base::Hearth, Kinds::Both);
+    let builder = DocumentBuilder::new(Base::Hearth, Kinds::Both);
     for route in routes(Base::Hearth) {
         for endpoint in route.endpoints {
-            operation::operation(&subject, route, endpoint);
+            operation::operation(&builder, route, endpoint);
         }
     }
     let entities = crate::entities::own_schemas().into_iter();
     let mut seen: BTreeSet<String> = entities.map(|(name, _)| name.to_owned()).collect();
-    for (name, _) in subject.schemas.take() {
+    for (name, _) in builder.schemas.take() {
         assert!(!name.ends_with(|c: char| c.is_ascii_digit()), "{name}");
         assert!(seen.insert(name.clone()), "{name}");
     }
 }
 
 #[test]
-fn the_document_is_one_that_generators_read() {
+fn the_document_is_compatible_with_client_generators() {
     let value = value(Kinds::Both);
     assert_eq!(value["openapi"], "3.0.3");
     assert_eq!(value["info"]["title"], "Openfire REST API");
@@ -136,7 +136,7 @@ fn the_document_is_one_that_generators_read() {
 }
 
 #[test]
-fn operations_have_ids_of_their_own_and_refer_to_schemas_that_exist() {
+fn operations_have_unique_ids_and_refer_to_existing_schemas() {
     for value in Base::ALL.map(|base| document(base, Kinds::Both)) {
         let ids: BTreeSet<&str> = operations(&value)
             .iter()
@@ -153,7 +153,7 @@ fn operations_have_ids_of_their_own_and_refer_to_schemas_that_exist() {
 }
 
 #[test]
-fn the_credentials_are_those_that_are_accepted() {
+fn security_schemes_match_the_accepted_credentials() {
     let security = |kinds, path: &str| {
         let value = value(kinds);
         let security = &value["paths"][format!("/restapi/v1{path}")]["get"]["security"];
@@ -216,7 +216,7 @@ fn the_page_has_all_its_files_and_no_others() {
     for name in files {
         let file = file(name).unwrap();
         assert!(file.gzipped && file.bytes.len() > 10_000, "{name}");
-        let plain = file.unpacked().unwrap();
+        let plain = file.decompressed().unwrap();
         assert!(plain.bytes.is_ascii() || std::str::from_utf8(&plain.bytes).is_ok());
     }
     for name in ["nothing", "swagger-ui.js", "../Cargo.toml"] {
@@ -225,7 +225,7 @@ fn the_page_has_all_its_files_and_no_others() {
 }
 
 #[test]
-fn what_gives_nothing_is_described_without_a_body() {
+fn a_204_response_is_described_without_a_body() {
     let value = value(Kinds::Both);
     for (path, method, operation) in operations(&value) {
         let empty = &operation["responses"]["204"];

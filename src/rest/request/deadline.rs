@@ -11,19 +11,19 @@ use tokio::time::{Instant, timeout_at};
 /// progress, so only a stuck request reaches it.
 #[derive(Clone, Debug)]
 pub struct Deadline {
-    patience: Duration,
+    idle_timeout: Duration,
     at: Rc<Cell<Instant>>,
 }
 
 impl Deadline {
-    pub fn new(patience: Duration) -> Self {
-        let at = Rc::new(Cell::new(Instant::now() + patience));
-        Self { patience, at }
+    pub fn new(idle_timeout: Duration) -> Self {
+        let at = Rc::new(Cell::new(Instant::now() + idle_timeout));
+        Self { idle_timeout, at }
     }
 
     /// Restarts the timeout.
-    pub fn put_off(&self) {
-        self.at.set(Instant::now() + self.patience);
+    pub fn extend(&self) {
+        self.at.set(Instant::now() + self.idle_timeout);
     }
 
     /// Runs `work` to completion; `None` if the deadline passes first.
@@ -45,20 +45,20 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn work_that_goes_on_is_not_too_late() {
-        let patience = Duration::from_millis(500);
-        let work = async |deadline: &Deadline, goes_on: bool| {
+    async fn work_that_makes_progress_does_not_time_out() {
+        let idle_timeout = Duration::from_millis(500);
+        let work = async |deadline: &Deadline, makes_progress: bool| {
             for _ in 0..15 {
-                tokio::time::sleep(patience / 10).await;
-                if goes_on {
-                    deadline.put_off();
+                tokio::time::sleep(idle_timeout / 10).await;
+                if makes_progress {
+                    deadline.extend();
                 }
             }
         };
-        for goes_on in [true, false] {
-            let deadline = Deadline::new(patience);
-            let done = deadline.limit(work(&deadline, goes_on)).await;
-            assert_eq!(done.is_some(), goes_on);
+        for makes_progress in [true, false] {
+            let deadline = Deadline::new(idle_timeout);
+            let done = deadline.limit(work(&deadline, makes_progress)).await;
+            assert_eq!(done.is_some(), makes_progress);
         }
     }
 }

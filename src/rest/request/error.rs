@@ -111,8 +111,11 @@ impl ApiError {
 
 /// Maps a service error to an API error. `specific` handles the errors that an endpoint words
 /// differently; the others get the default mapping.
-pub fn map(error: ServiceError, own: impl FnOnce(&ServiceError) -> Option<ApiError>) -> ApiError {
-    own(&error).unwrap_or_else(|| error.into())
+pub fn map(
+    error: ServiceError,
+    specific: impl FnOnce(&ServiceError) -> Option<ApiError>,
+) -> ApiError {
+    specific(&error).unwrap_or_else(|| error.into())
 }
 
 /// The default mapping of service errors.
@@ -161,7 +164,7 @@ impl From<ServiceError> for ApiError {
                 }
                 unavailable("The cluster cannot answer now")
             }
-            ServiceError::NotNow(why) => unavailable(why),
+            ServiceError::Temporary(why) => unavailable(why),
             ServiceError::Overloaded => unavailable("Too many requests are waiting already"),
             ServiceError::Internal(why) => {
                 tracing::error!(why, "responded with 500");

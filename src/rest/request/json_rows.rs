@@ -9,12 +9,12 @@ use schemars::generate::SchemaSettings;
 use serde::Serialize;
 use serde_json::{Map, Value, json};
 
-use super::Answer;
+use super::Response;
 use super::rows::{Rows, Visitor};
 use crate::bodies::JsonList;
 use crate::entities::Layout;
 
-impl Answer {
+impl Response {
     /// 200 with a list that can be paginated.
     pub fn json_list<L: JsonList>(list: L) -> Self {
         Self::List(Box::new(JsonRows {
@@ -79,12 +79,12 @@ impl Rows for JsonRows {
         true
     }
 
-    fn into_answer(self: Box<Self>) -> Answer {
+    fn into_response(self: Box<Self>) -> Response {
         let rows = Value::Array(self.rows.collect());
         let body = match self.key {
             Some(key) => Value::Object(Map::from_iter([(key.to_owned(), rows)])),
             None => rows,
         };
-        Answer::json(StatusCode::OK, &body)
+        Response::json(StatusCode::OK, &body)
     }
 }

@@ -12,24 +12,24 @@ use futures_util::{StreamExt, stream};
 use hearth_base::jid::{Jid, Localpart};
 use hearth_service::pagination::FieldType;
 
-use super::Answer;
+use super::Response;
 use super::rows::{Rows, Visitor};
 use crate::entities::{Format, Item, Layout, List, ListWriter};
 
 /// A chunk is sent once it has this many bytes.
-const PIECE: usize = 32 * 1024;
+const CHUNK_BYTES: usize = 32 * 1024;
 /// A chunk ends after this many records were scanned, whether or not they matched.
-const RECORDS: usize = 1024;
+const MAX_RECORDS_PER_CHUNK: usize = 1024;
 
 /// Receives the next rows of a list.
-pub enum Piece<'p, L> {
+pub enum RowSink<'p, L> {
     /// Encodes them, for the whole list.
     Encode(&'p mut ListWriter<L>),
     /// Passes them on, for a page.
     Visit(&'p mut Visitor<'p>),
 }
 
-impl<L: List> Piece<'_, L> {
+impl<L: List> RowSink<'_, L> {
     /// Adds the `item` of each record, if it has one, until the chunk is full. Returns the key of
     /// the last record, after which the next chunk resumes; `None` at the end of the list.
     pub fn fill<'r, K: Clone + 'r, V>(
@@ -41,11 +41,11 @@ impl<L: List> Piece<'_, L> {
             let has_room = item(key, value).is_none_or(|item| match self {
                 Self::Encode(writer) => {
                     writer.item(&item);
-                    writer.buffered() < PIECE
+                    writer.buffered() < CHUNK_BYTES
                 }
                 Self::Visit(visit) => visit(&item),
             });
-            if !has_room || count + 1 == RECORDS {
+            if !has_room || count + 1 == MAX_RECORDS_PER_CHUNK {
                 return Some(key.clone());
             }
         }
@@ -102,21 +102,21 @@ struct Records<L, K, F> {
     list: PhantomData<fn() -> L>,
 }
 
-impl<L: List, K, F: FnMut(Option<&K>, &mut Piece<L>) -> Option<K>> Records<L, K, F> {
+impl<L: List, K, F: FnMut(Option<&K>, &mut RowSink<L>) -> Option<K>> Records<L, K, F> {
     /// Fills one chunk. Returns false at the end of the list.
-    fn advance(&mut self, mut piece: Piece<L>) -> bool {
+    fn advance(&mut self, mut chunk: RowSink<L>) -> bool {
         if !self.is_finished {
-            self.after = (self.fill)(self.after.as_ref(), &mut piece);
+            self.after = (self.fill)(self.after.as_ref(), &mut chunk);
             self.is_finished = self.after.is_none();
         }
         !self.is_finished
     }
 
     /// The next non-empty chunk, with the writer unless it is the last one.
-    async fn next_piece(&mut self, mut writer: ListWriter<L>) -> (Bytes, Option<ListWriter<L>>) {
+    async fn next_chunk(&mut self, mut writer: ListWriter<L>) -> (Bytes, Option<ListWriter<L>>) {
         loop {
             tokio::task::yield_now().await;
-            if !self.advance(Piece::Encode(&mut writer)) {
+            if !self.advance(RowSink::Encode(&mut writer)) {
                 return (writer.finish().into(), None);
             }
             if writer.buffered() > 0 {
@@ -130,7 +130,7 @@ impl<L, K, F> Rows for Records<L, K, F>
 where
     L: List + 'static,
     K: Resume + 'static,
-    F: FnMut(Option<&K>, &mut Piece<L>) -> Option<K> + 'static,
+    F: FnMut(Option<&K>, &mut RowSink<L>) -> Option<K> + 'static,
 {
     fn layout(&self) -> Layout {
         Layout::of::<L>(self.format)
@@ -146,19 +146,19 @@ where
     }
 
     fn scan(&mut self, visit: &mut Visitor) -> bool {
-        self.advance(Piece::Visit(visit))
+        self.advance(RowSink::Visit(visit))
     }
 
     fn is_partial(&self) -> bool {
         self.source == Source::Range { has_more: true }
     }
 
-    fn into_answer(mut self: Box<Self>) -> Answer {
+    fn into_response(mut self: Box<Self>) -> Response {
         let content_type = self.format.content_type();
         let mut writer = ListWriter::new(self.format);
-        while self.advance(Piece::Encode(&mut writer)) && self.source == Source::Buffered {}
+        while self.advance(RowSink::Encode(&mut writer)) && self.source == Source::Buffered {}
         if self.is_finished {
-            return Answer::Body {
+            return Response::Body {
                 status: StatusCode::OK,
                 content_type,
                 bytes: writer.finish().into(),
@@ -166,22 +166,22 @@ where
         }
         let first = Bytes::from(writer.take());
         let others = stream::unfold((self, Some(writer)), |(mut records, writer)| async move {
-            let (bytes, writer) = records.next_piece(writer?).await;
+            let (bytes, writer) = records.next_chunk(writer?).await;
             Some((bytes, (records, writer)))
         });
-        Answer::Stream {
+        Response::Stream {
             content_type,
-            pieces: stream::iter([first]).chain(others).boxed_local(),
+            chunks: stream::iter([first]).chain(others).boxed_local(),
         }
     }
 }
 
-fn answer<L: List + 'static, K: Resume + 'static>(
+fn list_response<L: List + 'static, K: Resume + 'static>(
     format: Format,
     source: Source,
-    fill: impl FnMut(Option<&K>, &mut Piece<L>) -> Option<K> + 'static,
-) -> Answer {
-    Answer::List(Box::new(Records::<L, K, _> {
+    fill: impl FnMut(Option<&K>, &mut RowSink<L>) -> Option<K> + 'static,
+) -> Response {
+    Response::List(Box::new(Records::<L, K, _> {
         format,
         source,
         after: None,
@@ -195,9 +195,9 @@ fn from_iterator<L: List + 'static>(
     format: Format,
     source: Source,
     mut items: impl Iterator<Item = L::Item<'static>> + 'static,
-) -> Answer {
-    answer(format, source, move |_, piece: &mut Piece<L>| {
-        piece.fill(items.by_ref().map(|item| (&(), item)), |(), item| {
+) -> Response {
+    list_response(format, source, move |_, chunk: &mut RowSink<L>| {
+        chunk.fill(items.by_ref().map(|item| (&(), item)), |(), item| {
             Some(item)
         })
     })
@@ -207,21 +207,21 @@ fn from_iterator<L: List + 'static>(
 /// chunk or page ended.
 pub fn records<L: List + 'static, K: Resume + 'static>(
     format: Format,
-    fill: impl FnMut(Option<&K>, &mut Piece<L>) -> Option<K> + 'static,
-) -> Answer {
-    answer(format, Source::Streamed, fill)
+    fill: impl FnMut(Option<&K>, &mut RowSink<L>) -> Option<K> + 'static,
+) -> Response {
+    list_response(format, Source::Streamed, fill)
 }
 
 /// A list of these items.
 pub fn items<L: List + 'static>(
     format: Format,
     items: impl Iterator<Item = L::Item<'static>> + 'static,
-) -> Answer {
+) -> Response {
     from_iterator::<L>(format, Source::Streamed, items)
 }
 
 /// A list that is in memory, and is always sent with a `Content-Length`.
-pub fn buffered<L: List + 'static>(format: Format, items: Vec<L::Item<'static>>) -> Answer {
+pub fn buffered<L: List + 'static>(format: Format, items: Vec<L::Item<'static>>) -> Response {
     from_iterator::<L>(format, Source::Buffered, items.into_iter())
 }
 
@@ -230,6 +230,6 @@ pub fn range<L: List + 'static>(
     format: Format,
     items: impl Iterator<Item = L::Item<'static>> + 'static,
     has_more: bool,
-) -> Answer {
+) -> Response {
     from_iterator::<L>(format, Source::Range { has_more }, items)
 }

@@ -58,7 +58,7 @@ pub struct Call {
     /// The streamed body, for handlers that read it themselves.
     pub upload: Option<Payload>,
     /// Whether the body is CSV.
-    pub is_table: bool,
+    pub is_csv: bool,
     /// The format of the body; `None` without a Content-Type.
     pub content: Option<Format>,
     /// The format of the response.
@@ -74,13 +74,13 @@ pub struct Call {
     /// Set if the client wants one page of a list.
     pub page: Option<PageRange>,
     /// The log index of the first state that the handler has read.
-    pub shown: Rc<Cell<Option<u64>>>,
+    pub read_index: Rc<Cell<Option<u64>>>,
     /// Set if the client requested server-sent events.
-    pub live: Option<Live>,
+    pub live: Option<EventStreamRequest>,
 }
 
 /// A request for server-sent events.
-pub struct Live {
+pub struct EventStreamRequest {
     /// The last event that the client received (`Last-Event-ID`).
     pub last_event: Option<String>,
 }
@@ -136,13 +136,14 @@ impl Call {
             None if self.local_reads => self.service.local(),
             None => self.service.read_for(&self.caller).await?,
         };
-        self.shown.set(self.shown.get().or(Some(state.index)));
+        self.read_index
+            .set(self.read_index.get().or(Some(state.index)));
         Ok(state)
     }
 
     /// 200 with an entity.
-    pub fn entity(&self, entity: &impl Entity) -> Answer {
-        Answer::Body {
+    pub fn entity(&self, entity: &impl Entity) -> Response {
+        Response::Body {
             status: StatusCode::OK,
             content_type: self.accept.content_type(),
             bytes: entities::encode(entity, self.accept).into(),
@@ -151,7 +152,7 @@ impl Call {
 }
 
 /// A handler's successful response.
-pub enum Answer {
+pub enum Response {
     /// A status without a body.
     Empty(StatusCode),
     Body {
@@ -163,17 +164,17 @@ pub enum Answer {
     Stream {
         content_type: &'static str,
         /// No chunk may be empty.
-        pieces: LocalBoxStream<'static, Bytes>,
+        chunks: LocalBoxStream<'static, Bytes>,
     },
     /// A list that is not encoded yet, so that it can be paginated.
     List(Box<dyn Rows>),
     /// A file download. If it cannot be completed, the connection is aborted.
     Download(Download),
     /// Server-sent events, until the client disconnects.
-    Live(LocalBoxStream<'static, Bytes>),
+    EventStreamRequest(LocalBoxStream<'static, Bytes>),
 }
 
-impl Answer {
+impl Response {
     /// A JSON response for Hearth's own endpoints. The keys are sorted.
     pub fn json(status: StatusCode, body: &impl Serialize) -> Self {
         Self::Body {
@@ -185,6 +186,6 @@ impl Answer {
 }
 
 /// 200 without a body.
-pub const DONE: Answer = Answer::Empty(StatusCode::OK);
+pub const DONE: Response = Response::Empty(StatusCode::OK);
 /// 201 without a body.
-pub const CREATED: Answer = Answer::Empty(StatusCode::CREATED);
+pub const CREATED: Response = Response::Empty(StatusCode::CREATED);

@@ -6,7 +6,7 @@
 use crate::entities::Format;
 
 /// The best quality, in thousandths.
-const BEST: u16 = 1000;
+const MAX_QUALITY: u16 = 1000;
 
 /// What the Accept headers of a request ask for.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -37,7 +37,7 @@ enum Covers {
 
 impl Covers {
     /// How specifically this range matches `format`; `None` if it does not.
-    fn exactness(self, format: Format) -> Option<u8> {
+    fn specificity(self, format: Format) -> Option<u8> {
         match self {
             Self::Exactly(named) => (named == format).then_some(2),
             Self::Application => Some(1),
@@ -75,7 +75,7 @@ impl Accept {
     }
 
     /// Whether the client accepts XML, for resources that have no other format.
-    pub fn takes_xml(&self) -> bool {
+    pub fn accepts_xml(&self) -> bool {
         !self.present || self.rank(Format::Xml, |_| true).is_some()
     }
 
@@ -103,12 +103,12 @@ impl Accept {
             .iter()
             .enumerate()
             .filter(|(_, range)| counts(range.covers));
-        let matching = ranges.filter_map(|(place, range)| {
-            let exactness = range.covers.exactness(format)?;
-            Some((exactness, range.quality, std::cmp::Reverse(place)))
+        let matching = ranges.filter_map(|(position, range)| {
+            let specificity = range.covers.specificity(format)?;
+            Some((specificity, range.quality, std::cmp::Reverse(position)))
         });
-        let (exactness, quality, place) = matching.max()?;
-        (quality > 0).then_some((quality, exactness, place))
+        let (specificity, quality, position) = matching.max()?;
+        (quality > 0).then_some((quality, specificity, position))
     }
 }
 
@@ -137,7 +137,7 @@ fn range(text: &str) -> Option<Range> {
     });
     Some(Range {
         covers,
-        quality: quality.unwrap_or(BEST),
+        quality: quality.unwrap_or(MAX_QUALITY),
     })
 }
 
@@ -145,7 +145,7 @@ fn range(text: &str) -> Option<Range> {
 fn quality(text: &str) -> u16 {
     let value: f32 = text.parse().unwrap_or(1.0);
     #[allow(clippy::cast_possible_truncation, clippy::cast_sign_loss)]
-    let thousandths = (value.clamp(0.0, 1.0) * f32::from(BEST)).round() as u16;
+    let thousandths = (value.clamp(0.0, 1.0) * f32::from(MAX_QUALITY)).round() as u16;
     thousandths
 }
 
@@ -295,7 +295,7 @@ mod tests {
     }
 
     #[test]
-    fn vcards_are_for_those_who_take_xml() {
+    fn vcards_require_a_client_that_accepts_xml() {
         for (header, expected) in [
             ("*/*", true),
             ("text/xml", true),
@@ -303,8 +303,8 @@ mod tests {
             ("application/json", false),
             ("application/xml;q=0", false),
         ] {
-            assert_eq!(Accept::parse([header]).takes_xml(), expected, "{header}");
+            assert_eq!(Accept::parse([header]).accepts_xml(), expected, "{header}");
         }
-        assert!(Accept::parse([]).takes_xml());
+        assert!(Accept::parse([]).accepts_xml());
     }
 }

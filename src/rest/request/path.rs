@@ -37,7 +37,7 @@ fn decode(text: &str) -> String {
 pub struct Query(Vec<(String, String)>);
 
 /// How many query parameters are read; further ones are ignored.
-const PARAMETERS: usize = 256;
+const MAX_PARAMETERS: usize = 256;
 
 impl Query {
     /// Reads a query without its `?`, or a form body, which has the same syntax.
@@ -50,7 +50,7 @@ impl Query {
             (decode(name), decode(value))
         };
         let parts = query.split('&').filter(|part| !part.is_empty());
-        Self(parts.take(PARAMETERS).map(pair).collect())
+        Self(parts.take(MAX_PARAMETERS).map(pair).collect())
     }
 
     /// Adds a value that applies unless the query has the parameter.

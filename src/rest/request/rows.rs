@@ -2,7 +2,7 @@
 
 use hearth_service::pagination::FieldType;
 
-use super::Answer;
+use super::Response;
 use crate::entities::{Layout, Row};
 
 /// Receives rows, and returns whether it wants another one.
@@ -29,7 +29,7 @@ pub trait Rows {
     }
 
     /// Encodes the whole list.
-    fn into_answer(self: Box<Self>) -> Answer;
+    fn into_response(self: Box<Self>) -> Response;
 }
 
 /// The part of a list that one page needs, for a handler that loads its rows from disk.

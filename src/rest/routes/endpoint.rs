@@ -9,9 +9,9 @@ use schemars::JsonSchema;
 use crate::bodies::JsonType;
 use crate::entities::Entity;
 use crate::request::error::Result;
-use crate::request::{Answer, Call};
+use crate::request::{Call, Response};
 
-pub type Handler = fn(Call) -> LocalBoxFuture<'static, Result<Answer>>;
+pub type Handler = fn(Call) -> LocalBoxFuture<'static, Result<Response>>;
 
 /// The handler of an endpoint, from an async function.
 macro_rules! handler {
@@ -34,7 +34,7 @@ pub enum Access {
 
 /// The request body of an endpoint. Entities are named as in the OpenAPI document.
 #[derive(Clone, Copy, Debug)]
-pub enum Takes {
+pub enum RequestKind {
     /// A body is ignored, whatever its type.
     Nothing,
     Entity(&'static str),
@@ -51,14 +51,14 @@ pub enum Takes {
     Lines,
     /// A CSV file.
     Table,
-    /// Like [`Takes::Lines`] or [`Takes::Table`], but streamed to the handler because it can be
+    /// Like [`RequestKind::Lines`] or [`RequestKind::Table`], but streamed to the handler because it can be
     /// very large.
     Upload,
 }
 
 /// The response body of an endpoint. Entities are named as in the OpenAPI document.
 #[derive(Clone, Copy, Debug)]
-pub enum Gives {
+pub enum ResponseKind {
     /// Only a status.
     Nothing,
     /// XML or JSON, by content negotiation.
@@ -92,7 +92,7 @@ impl Parameter {
 
 /// The query parameter of all writes that support a dry run.
 pub const DRY_RUN: &str = "dryRun";
-pub const TRIES: Parameter = boolean(
+pub const DRY_RUN_PARAMETER: Parameter = boolean(
     DRY_RUN,
     "Dry run: return the response that the request would get, without changing anything",
 );
@@ -101,7 +101,7 @@ pub const TRIES: Parameter = boolean(
 pub const PAGE_LIMIT_MAX: usize = 1000;
 
 /// The pagination, sorting and filtering parameters of all lists.
-static PAGES: [Parameter; 5] = [
+static PAGE_PARAMETERS: [Parameter; 5] = [
     integer(
         "limit",
         "The maximum number of items. One page has up to 1,000",
@@ -146,8 +146,8 @@ pub struct Endpoint {
     pub method: Method,
     pub handler: Handler,
     pub access: Access,
-    pub takes: Takes,
-    pub gives: Gives,
+    pub takes: RequestKind,
+    pub gives: ResponseKind,
     pub section: Section,
     pub summary: &'static str,
     pub query: &'static [Parameter],
@@ -157,7 +157,7 @@ pub struct Endpoint {
     /// Whether several items can have the same key.
     pub has_duplicate_keys: bool,
     /// Whether the endpoint supports `dryRun=true`. One with effects outside the Raft log does not.
-    pub can_be_tried: bool,
+    pub supports_dry_run: bool,
     /// The status of a successful response.
     pub success: u16,
     /// Error statuses in addition to those that every endpoint has.
@@ -174,21 +174,21 @@ const fn endpoint(
         method,
         handler,
         access: Access::Admin,
-        takes: Takes::Nothing,
-        gives: Gives::Nothing,
+        takes: RequestKind::Nothing,
+        gives: ResponseKind::Nothing,
         section,
         summary,
         query: &[],
         key: None,
         has_duplicate_keys: false,
-        can_be_tried: true,
+        supports_dry_run: true,
         success: 200,
         refusals: &[],
     }
 }
 
 pub const fn get(section: Section, summary: &'static str, handler: Handler) -> Endpoint {
-    endpoint(Method::GET, section, summary, handler).never_tried()
+    endpoint(Method::GET, section, summary, handler).without_dry_run()
 }
 
 pub const fn post(section: Section, summary: &'static str, handler: Handler) -> Endpoint {
@@ -219,15 +219,20 @@ impl Endpoint {
 
     /// All parameters of the query.
     pub fn parameters(&self) -> impl Iterator<Item = &'static Parameter> {
-        let tries = self.can_be_tried.then_some(&TRIES);
-        self.query.iter().chain(self.pages()).chain(tries)
+        let dry_run = self.supports_dry_run.then_some(&DRY_RUN_PARAMETER);
+        self.query
+            .iter()
+            .chain(self.page_parameters())
+            .chain(dry_run)
     }
 
     /// The pagination parameters of a list, except those that the endpoint defines itself.
-    pub fn pages(&self) -> impl Iterator<Item = &'static Parameter> {
+    pub fn page_parameters(&self) -> impl Iterator<Item = &'static Parameter> {
         let (is_list, query) = (self.key.is_some(), self.query);
         let is_own = move |page: &Parameter| query.iter().any(|own| own.name == page.name);
-        PAGES.iter().filter(move |page| is_list && !is_own(page))
+        PAGE_PARAMETERS
+            .iter()
+            .filter(move |page| is_list && !is_own(page))
     }
 
     /// The scope that an API key needs.
@@ -242,66 +247,66 @@ impl Endpoint {
     }
 
     pub const fn takes<E: Entity>(self) -> Self {
-        with!(self, takes: Takes::Entity(E::NAME))
+        with!(self, takes: RequestKind::Entity(E::NAME))
     }
 
     pub const fn takes_many<E: Entity>(self) -> Self {
-        with!(self, takes: Takes::Bulk(E::NAME))
+        with!(self, takes: RequestKind::Bulk(E::NAME))
     }
 
     pub const fn takes_vcard(self) -> Self {
-        with!(self, takes: Takes::Vcard)
+        with!(self, takes: RequestKind::Vcard)
     }
 
     pub const fn takes_json<T: JsonSchema>(self) -> Self {
-        with!(self, takes: Takes::Json { body: JsonType::of::<T>(), is_required: true })
+        with!(self, takes: RequestKind::Json { body: JsonType::of::<T>(), is_required: true })
     }
 
     pub const fn takes_optional_json<T: JsonSchema>(self) -> Self {
-        with!(self, takes: Takes::Json { body: JsonType::of::<T>(), is_required: false })
+        with!(self, takes: RequestKind::Json { body: JsonType::of::<T>(), is_required: false })
     }
 
     pub const fn takes_lines(self) -> Self {
-        with!(self, takes: Takes::Lines)
+        with!(self, takes: RequestKind::Lines)
     }
 
-    pub const fn takes_table(self) -> Self {
-        with!(self, takes: Takes::Table)
+    pub const fn takes_csv(self) -> Self {
+        with!(self, takes: RequestKind::Table)
     }
 
     pub const fn takes_upload(self) -> Self {
-        with!(self, takes: Takes::Upload)
+        with!(self, takes: RequestKind::Upload)
     }
 
     pub const fn gives<E: Entity>(self) -> Self {
-        with!(self, gives: Gives::Entity(E::NAME))
+        with!(self, gives: ResponseKind::Entity(E::NAME))
     }
 
     pub const fn gives_vcard(self) -> Self {
-        with!(self, gives: Gives::Vcard)
+        with!(self, gives: ResponseKind::Vcard)
     }
 
     pub const fn gives_json<T: JsonSchema>(self) -> Self {
-        with!(self, gives: Gives::Json(JsonType::of::<T>()))
+        with!(self, gives: ResponseKind::Json(JsonType::of::<T>()))
     }
 
     pub const fn gives_changes(self) -> Self {
-        with!(self, gives: Gives::Changes)
+        with!(self, gives: ResponseKind::Changes)
     }
 
     pub const fn gives_download(self) -> Self {
-        with!(self, gives: Gives::Download)
+        with!(self, gives: ResponseKind::Download)
     }
 
     /// Marks the response as a list whose items are identified by this field, or by themselves if
     /// it is empty.
-    pub const fn by(self, key: &'static str) -> Self {
+    pub const fn keyed_by(self, key: &'static str) -> Self {
         with!(self, key: Some(key))
     }
 
-    /// Like [`Endpoint::by`], for a short list in which several items can have the same key.
-    pub const fn by_non_unique(self, key: &'static str) -> Self {
-        let endpoint = self.by(key);
+    /// Like [`Endpoint::keyed_by`], for a short list in which several items can have the same key.
+    pub const fn keyed_by_non_unique(self, key: &'static str) -> Self {
+        let endpoint = self.keyed_by(key);
         with!(endpoint, has_duplicate_keys: true)
     }
 
@@ -310,8 +315,8 @@ impl Endpoint {
     }
 
     /// Marks the endpoint as not supporting a dry run.
-    pub const fn never_tried(self) -> Self {
-        with!(self, can_be_tried: false)
+    pub const fn without_dry_run(self) -> Self {
+        with!(self, supports_dry_run: false)
     }
 
     pub const fn success(self, success: u16) -> Self {

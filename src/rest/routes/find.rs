@@ -33,7 +33,7 @@ pub fn find(base: Base, segments: &[String]) -> Option<(&'static Route, Vec<Stri
             pattern
                 .iter()
                 .zip(segments)
-                .all(|(want, have)| fits(want, have))
+                .all(|(want, have)| matches_segment(want, have))
         })?;
     let params = pattern
         .iter()
@@ -44,7 +44,7 @@ pub fn find(base: Base, segments: &[String]) -> Option<(&'static Route, Vec<Stri
     Some((route, params))
 }
 
-fn fits(want: &str, have: &str) -> bool {
+fn matches_segment(want: &str, have: &str) -> bool {
     match want {
         // A closed set: any other name does not match the route.
         "{affiliation}" => AffiliationList::from_segment(have).is_some(),

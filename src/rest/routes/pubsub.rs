@@ -18,7 +18,7 @@ pub static OWN_ROUTES: &[Route] = &[
             handler!(pubsub::nodes),
         )
         .gives::<entities::PubSubNodes>()
-        .by("name")
+        .keyed_by("name")
         .refusals(&[404])],
     },
     Route {
@@ -26,7 +26,7 @@ pub static OWN_ROUTES: &[Route] = &[
         endpoints: &[
             get(PUBSUB, "List the items of a node", handler!(pubsub::items))
                 .gives::<entities::PubSubItems>()
-                .by("id")
+                .keyed_by("id")
                 .refusals(&[404]),
             delete(
                 PUBSUB,

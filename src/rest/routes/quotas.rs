@@ -18,7 +18,7 @@ pub static OWN_ROUTES: &[Route] = &[
             handler!(quotas::list),
         )
         .gives::<entities::QuotaUsages>()
-        .by("quota")],
+        .keyed_by("quota")],
     },
     Route {
         path: "/quotas/{quota}",
@@ -28,7 +28,7 @@ pub static OWN_ROUTES: &[Route] = &[
             handler!(quotas::largest),
         )
         .gives::<entities::QuotaUsages>()
-        .by("username")
+        .keyed_by("username")
         .query(&[integer(
             "top",
             "How many accounts to list, from 1 to 1,000; the default is 20",
@@ -43,7 +43,7 @@ pub static OWN_ROUTES: &[Route] = &[
             handler!(quotas::of_user),
         )
         .gives::<entities::QuotaUsages>()
-        .by("quota")
+        .keyed_by("quota")
         .refusals(&[404])],
     },
 ];

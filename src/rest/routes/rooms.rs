@@ -31,7 +31,7 @@ pub static ROUTES: &[Route] = &[
         endpoints: &[
             get(SERVICES, "List chat services", handler!(services::list))
                 .gives::<entities::ChatServices>()
-                .by("serviceName"),
+                .keyed_by("serviceName"),
             post(
                 SERVICES,
                 "Create a chat service",
@@ -46,7 +46,7 @@ pub static ROUTES: &[Route] = &[
         endpoints: &[
             get(ROOMS, "List the rooms of a service", handler!(rooms::list))
                 .gives::<entities::ChatRooms>()
-                .by("roomName")
+                .keyed_by("roomName")
                 .query(&[
                     SERVICE,
                     string(
@@ -123,7 +123,7 @@ pub static ROUTES: &[Route] = &[
             handler!(occupants::participants),
         )
         .gives::<entities::Participants>()
-        .by_non_unique("jid")
+        .keyed_by_non_unique("jid")
         .query(&[SERVICE])
         .refusals(&[404])],
     },
@@ -132,7 +132,7 @@ pub static ROUTES: &[Route] = &[
         endpoints: &[
             get(ROOMS, "List the occupants", handler!(occupants::occupants))
                 .gives::<entities::Occupants>()
-                .by_non_unique("jid")
+                .keyed_by_non_unique("jid")
                 .query(&[SERVICE])
                 .refusals(&[404]),
         ],
@@ -145,7 +145,7 @@ pub static ROUTES: &[Route] = &[
             handler!(occupants::history),
         )
         .gives::<entities::RoomMessages>()
-        .by_non_unique("delay_stamp")
+        .keyed_by_non_unique("delay_stamp")
         .query(&[SERVICE])
         .refusals(&[404])],
     },
@@ -182,7 +182,7 @@ pub static ROUTES: &[Route] = &[
                 handler!(affiliations::list),
             )
             .gives::<entities::Members>()
-            .by("")
+            .keyed_by("")
             .query(&[SERVICE])
             .refusals(&[404]),
             put(

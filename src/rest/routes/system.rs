@@ -1,7 +1,7 @@
 //! The routes of properties, probes, sessions, messages, the audit log and the cluster.
 
 use hearth_base::scopes::Area;
-use hearth_service::import::Done;
+use hearth_service::import::ImportResult;
 use hearth_service::ldap::Summary;
 
 use super::endpoint::{
@@ -86,7 +86,7 @@ pub static ROUTES: &[Route] = &[
         endpoints: &[
             get(SYSTEM, "List system properties", handler!(properties::list))
                 .gives::<entities::Properties>()
-                .by("key"),
+                .keyed_by("key"),
             post(
                 SYSTEM,
                 "Create or overwrite a system property",
@@ -197,7 +197,7 @@ pub static ROUTES: &[Route] = &[
         endpoints: &[
             get(SESSIONS, "List client sessions", handler!(sessions::list))
                 .gives::<entities::Sessions>()
-                .by("sessionId"),
+                .keyed_by("sessionId"),
         ],
     },
     Route {
@@ -209,7 +209,7 @@ pub static ROUTES: &[Route] = &[
                 handler!(sessions::of_user),
             )
             .gives::<entities::Sessions>()
-            .by("sessionId"),
+            .keyed_by("sessionId"),
             delete(
                 SESSIONS,
                 "Close all sessions of a user",
@@ -234,7 +234,7 @@ pub static ROUTES: &[Route] = &[
             handler!(audit::list),
         )
         .gives::<entities::AuditLog>()
-        .by("logId")
+        .keyed_by("logId")
         .query(&[
             string("username", "Only actions by this user"),
             integer("offset", "How many entries to skip"),
@@ -257,7 +257,7 @@ pub static ROUTES: &[Route] = &[
             handler!(nodes::list),
         )
         .gives::<entities::ClusterNodes>()
-        .by("nodeID")],
+        .keyed_by("nodeID")],
     },
     Route {
         path: "/clustering/nodes/{nodeId}",
@@ -305,7 +305,7 @@ pub static OWN_ROUTES: &[Route] = &[
         )
         .gives_json::<bodies::cluster::ClusterMembers>()
         .query(&[CHECKSUM])
-        .by("id")],
+        .keyed_by("id")],
     },
     Route {
         path: "/cluster/transfer",
@@ -314,7 +314,7 @@ pub static OWN_ROUTES: &[Route] = &[
             "Transfer the Raft leadership",
             handler!(cluster::transfer),
         )
-        .never_tried()
+        .without_dry_run()
         .success(200)
         .gives_json::<bodies::cluster::LeadershipTransfer>()
         .query(&[integer(
@@ -330,7 +330,7 @@ pub static OWN_ROUTES: &[Route] = &[
                 "Drain a node before stopping it",
                 handler!(cluster::drain),
             )
-            .never_tried()
+            .without_dry_run()
             .success(200)
             .query(&[NODE]),
             delete(
@@ -338,7 +338,7 @@ pub static OWN_ROUTES: &[Route] = &[
                 "Return a drained node to service",
                 handler!(cluster::undrain),
             )
-            .never_tried()
+            .without_dry_run()
             .query(&[NODE]),
         ],
     },
@@ -369,7 +369,7 @@ pub static OWN_ROUTES: &[Route] = &[
         endpoints: &[
             get(WEBHOOKS, "List webhooks", handler!(webhooks::list))
                 .gives_json::<bodies::webhooks::Webhooks>()
-                .by("id"),
+                .keyed_by("id"),
             post(WEBHOOKS, "Create a webhook", handler!(webhooks::create))
                 .takes_json::<bodies::webhooks::WebhookRequest>()
                 .gives_json::<bodies::webhooks::WebhookSecret>()
@@ -425,7 +425,7 @@ pub static OWN_ROUTES: &[Route] = &[
             post(
                 BACKUP,
                 "Record that a backup was stored successfully",
-                handler!(backup::note),
+                handler!(backup::record),
             )
             .success(200),
         ],
@@ -444,11 +444,11 @@ pub static OWN_ROUTES: &[Route] = &[
         endpoints: &[post(
             IMPORT,
             "Import data from another server",
-            handler!(import::take),
+            handler!(import::submit),
         )
         .success(200)
         .takes_lines()
-        .gives_json::<Done>()
+        .gives_json::<ImportResult>()
         .query(&[
             string(
                 "id",
@@ -463,7 +463,7 @@ pub static OWN_ROUTES: &[Route] = &[
         endpoints: &[
             get(JOBS, "List the jobs", handler!(jobs::list))
                 .gives_json::<bodies::jobs::Jobs>()
-                .by("id"),
+                .keyed_by("id"),
             post(
                 JOBS,
                 "Submit a job with many requests",
@@ -507,7 +507,7 @@ pub static OWN_ROUTES: &[Route] = &[
         endpoints: &[
             get(JOBS, "List the lines that failed", handler!(jobs::failures))
                 .gives_json::<bodies::jobs::JobFailures>()
-                .by("line")
+                .keyed_by("line")
                 .refusals(&[404]),
         ],
     },
@@ -522,14 +522,14 @@ pub static OWN_ROUTES: &[Route] = &[
             "force",
             "Remove it even if uploaded files are left on too few nodes",
         )])
-        .never_tried()],
+        .without_dry_run()],
     },
     Route {
         path: "/sessions/{jid}",
         endpoints: &[delete(
             SESSIONS,
             "Close one session by its full JID",
-            handler!(sessions::end),
+            handler!(sessions::close),
         )],
     },
     Route {
@@ -537,7 +537,7 @@ pub static OWN_ROUTES: &[Route] = &[
         endpoints: &[
             get(KEYS, "List the API keys", handler!(api_keys::list))
                 .gives_json::<bodies::keys::ApiKeys>()
-                .by("name"),
+                .keyed_by("name"),
             post(KEYS, "Create an API key", handler!(api_keys::create))
                 .takes_json::<bodies::keys::ApiKeyRequest>()
                 .gives_json::<bodies::keys::ApiKeySecret>()
@@ -549,7 +549,7 @@ pub static OWN_ROUTES: &[Route] = &[
         endpoints: &[get(
             OWN_KEY,
             "Read the API key that authenticates this request",
-            handler!(api_keys::own),
+            handler!(api_keys::get_self),
         )
         .gives_json::<bodies::keys::ApiKey>()
         .refusals(&[404])],
@@ -589,7 +589,7 @@ pub static OWN_ROUTES: &[Route] = &[
             "Test the LDAP directory settings step by step",
             handler!(directory::check),
         )
-        .never_tried()
+        .without_dry_run()
         .success(200)
         .takes_optional_json::<bodies::directory::DirectoryLogin>()
         .gives_json::<bodies::directory::DirectoryCheck>()],
@@ -599,9 +599,9 @@ pub static OWN_ROUTES: &[Route] = &[
         endpoints: &[post(
             DIRECTORY,
             "Sync users and groups from the LDAP directory now",
-            handler!(directory::renew),
+            handler!(directory::sync),
         )
-        .never_tried()
+        .without_dry_run()
         .success(200)
         .gives_json::<Summary>()
         .query(&[boolean(

@@ -25,7 +25,7 @@ pub static ROUTES: &[Route] = &[
         endpoints: &[
             get(USERS, "List users", handler!(users::list))
                 .gives::<entities::Users>()
-                .by("username")
+                .keyed_by("username")
                 .query(&[
                     string("search", "Only users whose name contains this"),
                     string("propertyKey", "Only users with a property of this key"),
@@ -57,7 +57,7 @@ pub static ROUTES: &[Route] = &[
                 handler!(groups::of_user),
             )
             .gives::<entities::UserGroups>()
-            .by("")
+            .keyed_by("")
             .refusals(&[404]),
             post(
                 MEMBERSHIPS,
@@ -101,7 +101,7 @@ pub static ROUTES: &[Route] = &[
                 handler!(rosters::get),
             )
             .gives::<entities::Roster>()
-            .by("jid")
+            .keyed_by("jid")
             .refusals(&[404]),
             post(ROSTERS, "Add a contact", handler!(rosters::create))
                 .takes::<entities::RosterItem>()
@@ -137,7 +137,7 @@ pub static ROUTES: &[Route] = &[
         endpoints: &[
             get(GROUPS, "List groups", handler!(groups::list))
                 .gives::<entities::Groups>()
-                .by("name"),
+                .keyed_by("name"),
             post(GROUPS, "Create a group", handler!(groups::create))
                 .takes::<entities::Group>()
                 .refusals(&[409]),
@@ -170,7 +170,7 @@ pub static OWN_ROUTES: &[Route] = &[
         path: "/files",
         endpoints: &[get(FILES, "List uploaded files", handler!(files::list))
             .gives::<entities::UploadedFiles>()
-            .by("id")
+            .keyed_by("id")
             .query(&[
                 string("username", "Only the files of this user"),
                 string("search", "Only files with this text in their names"),
@@ -193,7 +193,7 @@ pub static OWN_ROUTES: &[Route] = &[
                 handler!(user_search::list),
             )
             .gives::<entities::People>()
-            .by("username")
+            .keyed_by("username")
             .query(&[
                 string(
                     "search",
@@ -209,10 +209,10 @@ pub static OWN_ROUTES: &[Route] = &[
             post(
                 USERS,
                 "Import users from a CSV file",
-                handler!(csv_import::take),
+                handler!(csv_import::import),
             )
             .success(200)
-            .takes_table()
+            .takes_csv()
             .gives_json::<bodies::import::CsvImportResult>()
             .query(&[
                 string(
@@ -240,14 +240,14 @@ pub static OWN_ROUTES: &[Route] = &[
             put(
                 RIGHTS,
                 "Make a user an administrator, or a delegated administrator with scopes",
-                handler!(permissions::give),
+                handler!(permissions::grant),
             )
             .takes_json::<bodies::permissions::RightsRequest>()
             .refusals(&[404, 409]),
             delete(
                 RIGHTS,
                 "Revoke a user's administrative permissions",
-                handler!(permissions::take),
+                handler!(permissions::revoke),
             )
             .refusals(&[404]),
         ],
@@ -260,7 +260,7 @@ pub static OWN_ROUTES: &[Route] = &[
             handler!(permissions::list),
         )
         .gives_json::<bodies::permissions::RightsList>()
-        .by_non_unique("username")],
+        .keyed_by_non_unique("username")],
     },
     Route {
         path: "/groups",
@@ -271,7 +271,7 @@ pub static OWN_ROUTES: &[Route] = &[
                 handler!(shared_groups::list),
             )
             .gives::<entities::SharedGroups>()
-            .by("name"),
+            .keyed_by("name"),
             post(
                 GROUPS,
                 "Create a group with roster sharing settings",
@@ -309,12 +309,12 @@ pub static OWN_ROUTES: &[Route] = &[
                 handler!(devices::list),
             )
             .gives_json::<bodies::devices::Devices>()
-            .by("id")
+            .keyed_by("id")
             .refusals(&[404]),
             delete(
                 DEVICES,
                 "Revoke all devices of a user and close their sessions",
-                handler!(devices::end_all),
+                handler!(devices::revoke_all),
             )
             .refusals(&[404]),
         ],
@@ -324,7 +324,7 @@ pub static OWN_ROUTES: &[Route] = &[
         endpoints: &[delete(
             DEVICES,
             "Revoke a device of a user and close its session",
-            handler!(devices::end_one),
+            handler!(devices::revoke_one),
         )
         .refusals(&[404])],
     },
@@ -353,7 +353,7 @@ pub static OWN_ROUTES: &[Route] = &[
             get(
                 PRIVACY,
                 "Count the personal data that an erasure would remove",
-                handler!(privacy::belongings),
+                handler!(privacy::preview_erasure),
             )
             .gives_json::<bodies::privacy::PersonalDataCounts>()
             .refusals(&[404]),

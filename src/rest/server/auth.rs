@@ -31,7 +31,7 @@ pub fn local_caller(request: &HttpRequest) -> Result<Option<Caller>> {
         return Ok(None);
     };
     let refused = || ApiError::plain(StatusCode::FORBIDDEN, request.path());
-    let name = user.trusted().ok_or_else(refused)?;
+    let name = user.trusted_name().ok_or_else(refused)?;
     let address = IpAddr::V4(Ipv4Addr::LOCALHOST);
     Ok(Some(Caller::new(&name, address, VIA_SOCKET)))
 }
@@ -57,10 +57,10 @@ pub fn allows_address(service: &Service, state: &State, address: IpAddr) -> bool
 }
 
 /// The kinds of credentials that are accepted.
-pub fn kinds(state: &State) -> Kinds {
+pub fn accepted_kinds(state: &State) -> Kinds {
     static LIMIT: LogRateLimit = LogRateLimit::new();
-    let kinds = API_AUTH.get(state);
-    if kinds == Kinds::None
+    let accepted_kinds = API_AUTH.get(state);
+    if accepted_kinds == Kinds::None
         && let Some(left_out) = LIMIT.due()
     {
         let key = API_AUTH.key;
@@ -69,7 +69,7 @@ pub fn kinds(state: &State) -> Kinds {
             "rejecting all API requests: {key} must be basic or secret"
         );
     }
-    kinds
+    accepted_kinds
 }
 
 /// The credentials of a request.
@@ -131,7 +131,7 @@ impl Identity {
         match self {
             Self::SecretHolder => Caller::new(SECRET_HOLDER, address, VIA),
             Self::Operator(operator) => Caller::operator(&operator, address, VIA),
-            Self::Key(key) => Caller::with_key(key, address, VIA),
+            Self::Key(key) => Caller::with_api_key(key, address, VIA),
         }
     }
 }
@@ -147,7 +147,7 @@ pub async fn authenticate(
     address: IpAddr,
 ) -> Result<Identity> {
     let path = request.path();
-    if kinds(state) == Kinds::None {
+    if accepted_kinds(state) == Kinds::None {
         return Err(ApiError::plain(StatusCode::FORBIDDEN, path));
     }
     let Some(credentials) = Credentials::of(request) else {
@@ -156,7 +156,9 @@ pub async fn authenticate(
     if let Some(key) = credentials.key(service, state, address) {
         return Ok(Identity::Key(key));
     }
-    let throttled = service.login_wait(address, credentials.name()).is_some();
+    let throttled = service
+        .login_retry_after(address, credentials.name())
+        .is_some();
     if let Some(found) = verify(service, state, &credentials, address, throttled).await? {
         return Ok(found);
     }
@@ -187,19 +189,20 @@ async fn verify(
     address: IpAddr,
     throttled: bool,
 ) -> Result<Option<Identity>> {
-    let kinds = kinds(state);
-    if matches!(kinds, Kinds::Both | Kinds::Secret)
+    let accepted_kinds = accepted_kinds(state);
+    if matches!(accepted_kinds, Kinds::Both | Kinds::Secret)
         && service.verify_secret(state, &credentials.header)
     {
         return Ok(Some(Identity::SecretHolder));
     }
     let basic = credentials.basic.as_ref();
-    let Some((name, password)) = basic.filter(|_| matches!(kinds, Kinds::Both | Kinds::Basic))
+    let Some((name, password)) =
+        basic.filter(|_| matches!(accepted_kinds, Kinds::Both | Kinds::Basic))
     else {
         return Ok(None);
     };
     let login = (name.as_str(), password.as_str());
-    let mut operator = service.remembered_operator(state, login, address);
+    let mut operator = service.cached_operator(state, login, address);
     if operator.is_none() && !throttled {
         operator = service.verify_operator(state, login, address).await?;
     }

@@ -19,7 +19,7 @@ use sha2::{Digest, Sha256};
 
 use super::item::Resource;
 use crate::request::error::{ApiError, Result};
-use crate::request::{Answer, Call};
+use crate::request::{Call, Response};
 
 /// The maximum number of tags in one header.
 const TAGS_MAX: usize = 100;
@@ -28,7 +28,7 @@ const TAGGED_MAX: usize = 1024 * 1024;
 
 /// The tags that a header names, without quotes.
 #[derive(Debug, PartialEq, Eq)]
-enum Wanted {
+enum TagList {
     Any,
     These(Vec<String>),
 }
@@ -36,12 +36,12 @@ enum Wanted {
 /// The preconditions of a request.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct Conditions {
-    matches: Option<Wanted>,
-    none_matches: Option<Wanted>,
+    matches: Option<TagList>,
+    none_matches: Option<TagList>,
 }
 
 /// A response with its entity tag.
-pub type Tagged = (Answer, Option<String>);
+pub type Tagged = (Response, Option<String>);
 
 impl Conditions {
     /// `None` if the request has neither preconditions nor a bearer token.
@@ -50,8 +50,8 @@ impl Conditions {
     /// 400 if a header cannot be read.
     pub fn of(request: &HttpRequest) -> Result<Option<Self>> {
         let conditions = Self {
-            matches: wanted(request, &header::IF_MATCH)?,
-            none_matches: wanted(request, &header::IF_NONE_MATCH)?,
+            matches: tag_list(request, &header::IF_MATCH)?,
+            none_matches: tag_list(request, &header::IF_NONE_MATCH)?,
         };
         let is_asked = conditions != Self::default() || is_bearer(request);
         Ok(is_asked.then_some(conditions))
@@ -88,8 +88,8 @@ impl Conditions {
         let condition = Condition::new(Precondition {
             item,
             key: call.service.tag_key(),
-            matches: self.matches.as_ref().map(Wanted::versions),
-            none_matches: self.none_matches.as_ref().map(Wanted::versions),
+            if_match: self.matches.as_ref().map(TagList::versions),
+            if_none_match: self.none_matches.as_ref().map(TagList::versions),
         });
         call.caller.condition = Some(Arc::new(condition));
         Ok(())
@@ -113,27 +113,30 @@ impl Conditions {
     ///
     /// # Errors
     /// 412 if `If-Match` names other tags.
-    pub async fn tag(&self, version: Option<Tag>, answer: Answer) -> Result<Tagged> {
-        let answer = whole(answer).await;
-        let tag = match &answer {
-            Answer::Empty(_) => return Ok((answer, None)),
-            Answer::Stream { .. } | Answer::List(_) | Answer::Download(_) | Answer::Live(_) => None,
-            Answer::Body { bytes, .. } => Some(text(version, bytes)),
+    pub async fn tag(&self, version: Option<Tag>, response: Response) -> Result<Tagged> {
+        let response = buffer(response).await;
+        let tag = match &response {
+            Response::Empty(_) => return Ok((response, None)),
+            Response::Stream { .. }
+            | Response::List(_)
+            | Response::Download(_)
+            | Response::EventStreamRequest(_) => None,
+            Response::Body { bytes, .. } => Some(text(version, bytes)),
         };
-        let has = |wanted: &Wanted| wanted.has(tag.as_deref());
-        if self.matches.as_ref().is_some_and(|wanted| !has(wanted)) {
+        let has = |tag_list: &TagList| tag_list.has(tag.as_deref());
+        if self.matches.as_ref().is_some_and(|tag_list| !has(tag_list)) {
             return Err(ServiceError::from(Refusal::PreconditionFailed).into());
         }
         let is_known = self.none_matches.as_ref().is_some_and(has);
-        let answer = match is_known {
-            true => Answer::Empty(StatusCode::NOT_MODIFIED),
-            false => answer,
+        let response = match is_known {
+            true => Response::Empty(StatusCode::NOT_MODIFIED),
+            false => response,
         };
-        Ok((answer, tag.map(|tag| format!("\"{tag}\""))))
+        Ok((response, tag.map(|tag| format!("\"{tag}\""))))
     }
 }
 
-impl Wanted {
+impl TagList {
     fn has(&self, tag: Option<&str>) -> bool {
         match self {
             Self::Any => true,
@@ -171,33 +174,33 @@ fn text(version: Option<Tag>, body: &[u8]) -> String {
 }
 
 /// Buffers a streamed list, unless it is too large for a tag.
-async fn whole(answer: Answer) -> Answer {
-    let Answer::Stream {
+async fn buffer(response: Response) -> Response {
+    let Response::Stream {
         content_type,
-        mut pieces,
-    } = answer
+        chunks: mut pieces,
+    } = response
     else {
-        return answer;
+        return response;
     };
     let mut bytes = BytesMut::new();
-    while let Some(piece) = pieces.next().await {
-        bytes.extend_from_slice(&piece);
+    while let Some(chunk) = pieces.next().await {
+        bytes.extend_from_slice(&chunk);
         if bytes.len() > TAGGED_MAX {
             let pieces = stream::iter([bytes.freeze()]).chain(pieces).boxed_local();
-            return Answer::Stream {
+            return Response::Stream {
                 content_type,
-                pieces,
+                chunks: pieces,
             };
         }
     }
-    Answer::Body {
+    Response::Body {
         status: StatusCode::OK,
         content_type,
         bytes: Bytes::from(bytes),
     }
 }
 
-fn wanted(request: &HttpRequest, name: &header::HeaderName) -> Result<Option<Wanted>> {
+fn tag_list(request: &HttpRequest, name: &header::HeaderName) -> Result<Option<TagList>> {
     let values = request.headers().get_all(name);
     let values: Vec<&str> = values
         .map(|value| value.to_str().unwrap_or_default())
@@ -216,10 +219,10 @@ fn unreadable(name: &header::HeaderName) -> ApiError {
 
 /// Parses a list of tags. Proxies that compress bodies add `W/` or `-gzip` to a tag. Both are
 /// stripped, because the item's version is the same.
-fn parse(text: &str) -> Option<Wanted> {
+fn parse(text: &str) -> Option<TagList> {
     let mut rest = text.trim();
     if rest == "*" {
-        return Some(Wanted::Any);
+        return Some(TagList::Any);
     }
     let mut tags = Vec::new();
     while !rest.is_empty() {
@@ -233,7 +236,7 @@ fn parse(text: &str) -> Option<Wanted> {
     }
     (1..=TAGS_MAX)
         .contains(&tags.len())
-        .then_some(Wanted::These(tags))
+        .then_some(TagList::These(tags))
 }
 
 #[cfg(test)]
@@ -244,10 +247,10 @@ mod tests {
     fn headers_name_tags_in_quotes() {
         let these = |tags: &[&str]| {
             let tags = tags.iter().map(|&tag| tag.into()).collect();
-            Some(Wanted::These(tags))
+            Some(TagList::These(tags))
         };
         for (text, expected) in [
-            ("*", Some(Wanted::Any)),
+            ("*", Some(TagList::Any)),
             (r#""a.b""#, these(&["a.b"])),
             (r#""""#, these(&[""])),
             (r#"W/"a.b" , "c,d-gzip""#, these(&["a.b", "c,d"])),

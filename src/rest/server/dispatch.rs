@@ -13,7 +13,7 @@ use bytes::Bytes;
 use hearth_base::jid::Domain;
 use hearth_base::telemetry::metrics::Bound;
 use hearth_base::userref::{PathUser, path_user};
-use hearth_service::{Caller, Key, Service, ServiceError};
+use hearth_service::{Caller, IdempotencyKey, Service, ServiceError};
 use hearth_state::{Refusal, RequestId};
 
 use super::conditions::{Conditions, Tagged};
@@ -22,8 +22,10 @@ use super::{dry_run, pagination, permission};
 use crate::entities::Format;
 use crate::request::error::{ApiError, Result};
 use crate::request::path::{Query, segments};
-use crate::request::{Answer, Call, Deadline, Headers, Live};
-use crate::routes::{Access, Base, Endpoint, Gives, Route, Takes, find, is_below_public};
+use crate::request::{Call, Deadline, EventStreamRequest, Headers, Response};
+use crate::routes::{
+    Access, Base, Endpoint, RequestKind, ResponseKind, Route, find, is_below_public,
+};
 
 /// A request, independent of how it arrived. The provided methods stand for optional HTTP headers.
 pub(super) trait Request {
@@ -45,11 +47,11 @@ pub(super) trait Request {
 
     fn conditions(&self) -> Result<Option<Conditions>>;
 
-    fn idempotency_key(&self, _caller: &str, _body: &[u8]) -> Result<Option<Key>> {
+    fn idempotency_key(&self, _caller: &str, _body: &[u8]) -> Result<Option<IdempotencyKey>> {
         Ok(None)
     }
 
-    fn is_table(&self) -> bool {
+    fn is_csv(&self) -> bool {
         false
     }
 
@@ -62,14 +64,14 @@ pub(super) trait Request {
         false
     }
 
-    fn live(&self) -> Option<Live> {
+    fn live(&self) -> Option<EventStreamRequest> {
         None
     }
 }
 
 /// A successful response, with the data for its headers.
 pub(super) struct Handled {
-    pub answer: Tagged,
+    pub response: Tagged,
     pub headers: Headers,
     pub is_local_read: bool,
     /// The log index that the response reflects, if it is to be reported to the client.
@@ -133,39 +135,48 @@ pub(super) async fn dispatch<R: Request>(
     let (content, accept) = request.formats(endpoint)?;
     let limits = &service.config().limits;
     let (body, upload) = match endpoint.takes {
-        Takes::Nothing => (Bytes::new(), None),
-        Takes::Upload => (Bytes::new(), request.upload()),
-        Takes::Bulk(_) | Takes::Lines | Takes::Table => {
+        RequestKind::Nothing => (Bytes::new(), None),
+        RequestKind::Upload => (Bytes::new(), request.upload()),
+        RequestKind::Bulk(_) | RequestKind::Lines | RequestKind::Table => {
             (request.body(endpoint, limits.bulk_body_bytes).await?, None)
         }
-        Takes::Entity(_) | Takes::Vcard | Takes::Json { .. } => {
+        RequestKind::Entity(_) | RequestKind::Vcard | RequestKind::Json { .. } => {
             (request.body(endpoint, limits.body_bytes).await?, None)
         }
     };
     let key = request.idempotency_key(&caller.name, &body)?;
     let query = Query::parse(request.query()).with_default("encoding", request.csv_charset());
-    let caller = dry_run::heed(service, endpoint, &query, Caller { key, ..caller }).await?;
+    let caller = dry_run::resolve_caller(
+        service,
+        endpoint,
+        &query,
+        Caller {
+            idempotency_key: key,
+            ..caller
+        },
+    )
+    .await?;
     let headers = Headers::default();
-    if let Some(answer) = answered_before(service, endpoint, &caller).await? {
+    if let Some(response) = replay_response(service, endpoint, &caller).await? {
         return Ok(Handled {
-            answer: (answer, None),
+            response: (response, None),
             headers,
             is_local_read: false,
             position: None,
         });
     }
     let local_reads = query.get("consistency") == Some("local") || request.wants_local_reads();
-    let has_pages = pagination::are_asked(endpoint, &query);
+    let has_pages = pagination::is_paginated(endpoint, &query);
     let deadline = deadline.unwrap_or_else(|| Deadline::new(limits.request_timeout()));
-    let shown = Rc::new(Cell::new(None));
+    let read_index = Rc::new(Cell::new(None));
     let call = Call {
         deadline: deadline.clone(),
         headers: headers.clone(),
         upload,
-        is_table: request.is_table(),
+        is_csv: request.is_csv(),
         read: None,
         page: None,
-        shown: Rc::clone(&shown),
+        read_index: Rc::clone(&read_index),
         live: request.live(),
         user: user(route, &params, service.domain()),
         service: Arc::clone(service),
@@ -182,17 +193,19 @@ pub(super) async fn dispatch<R: Request>(
         None if route.path.starts_with("/keys") => Some(Conditions::default()),
         conditions => conditions,
     };
-    let is_new = target.base == Base::Hearth || conditions.is_some() || has_pages;
+    let reports_position = target.base == Base::Hearth || conditions.is_some() || has_pages;
     let handled = handle(endpoint, route, call, conditions);
-    let answer = deadline.limit(handled).await.ok_or_else(|| {
+    let response = deadline.limit(handled).await.ok_or_else(|| {
         Bound::RequestTime.hit();
         ApiError::plain(StatusCode::SERVICE_UNAVAILABLE, path).retry_after(1)
     })?;
     Ok(Handled {
-        answer: answer.map_err(|error| error.about(path))?,
+        response: response.map_err(|error| error.about(path))?,
         headers,
         is_local_read: local_reads,
-        position: shown.get().filter(|_| is_new && endpoint.is_read()),
+        position: read_index
+            .get()
+            .filter(|_| reports_position && endpoint.is_read()),
     })
 }
 
@@ -207,15 +220,15 @@ pub(super) fn too_large(max_bytes: usize, path: &str) -> ApiError {
 
 /// The stored response for a retry of a write that was already applied under its idempotency key.
 /// The handler is skipped, because it would see a state that others may have changed since.
-async fn answered_before(
+async fn replay_response(
     service: &Service,
     endpoint: &Endpoint,
     caller: &Caller,
-) -> Result<Option<Answer>> {
+) -> Result<Option<Response>> {
     // Only a response without a body can be replayed without the handler.
     let Some(key) = caller
-        .key
-        .filter(|_| matches!(endpoint.gives, Gives::Nothing))
+        .idempotency_key
+        .filter(|_| matches!(endpoint.gives, ResponseKind::Nothing))
     else {
         return Ok(None);
     };
@@ -226,7 +239,7 @@ async fn answered_before(
     {
         Some(Ok(_)) => Ok(StatusCode::from_u16(endpoint.success)
             .ok()
-            .map(Answer::Empty)),
+            .map(Response::Empty)),
         Some(Err(refusal @ Refusal::RequestMismatch)) => Err(ServiceError::from(refusal).into()),
         Some(Err(_)) | None => Ok(None),
     }
@@ -240,11 +253,11 @@ async fn handle(
     conditions: Option<Conditions>,
 ) -> Result<Tagged> {
     let Some(conditions) = conditions else {
-        let answer = match endpoint.is_read() {
+        let response = match endpoint.is_read() {
             true => pagination::read(endpoint, call).await,
             false => (endpoint.handler)(call).await,
         };
-        return Ok((answer?, None));
+        return Ok((response?, None));
     };
     let resource = Resource::of(route, &call);
     if endpoint.method == Method::GET {
@@ -255,13 +268,13 @@ async fn handle(
     }
     conditions.guard(&mut call, resource)?;
     let (service, condition) = (Arc::clone(&call.service), call.caller.condition.clone());
-    let answer = (endpoint.handler)(call).await?;
+    let response = (endpoint.handler)(call).await?;
     if let Some(condition) = condition
         && !condition.is_met(&*service.read().await?)
     {
         return Err(ServiceError::from(Refusal::PreconditionFailed).into());
     }
-    Ok((answer, None))
+    Ok((response, None))
 }
 
 /// The user that the path names.

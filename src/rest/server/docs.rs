@@ -10,7 +10,7 @@ use futures_util::future::{LocalBoxFuture, ready};
 use hearth_http::HttpService;
 
 use super::request_metrics;
-use super::respond::{Heads, refuse};
+use super::respond::{RequestInfo, error_response};
 use crate::openapi::{DOCS, File, file};
 use crate::request::error::ApiError;
 
@@ -23,10 +23,10 @@ impl HttpService for Docs {
         self.0 && below.is_some_and(|below| below.is_empty() || below.starts_with('/'))
     }
 
-    fn answer(&self, request: HttpRequest, _: Payload) -> LocalBoxFuture<'_, HttpResponse> {
-        let since = Instant::now();
+    fn handle(&self, request: HttpRequest, _: Payload) -> LocalBoxFuture<'_, HttpResponse> {
+        let started = Instant::now();
         let response = page(&request);
-        request_metrics::DOCS.note(since, &response);
+        request_metrics::DOCS.record(started, &response);
         Box::pin(ready(response))
     }
 }
@@ -44,13 +44,13 @@ fn page(request: &HttpRequest) -> HttpResponse {
             .finish();
     };
     let found = file(name);
-    let found = match takes_gzip(request) {
+    let found = match accepts_gzip(request) {
         true => found,
-        false => found.and_then(File::unpacked),
+        false => found.and_then(File::decompressed),
     };
     let Some(file) = found else {
         let error = ApiError::plain(StatusCode::NOT_FOUND, path);
-        return refuse(&error, &Heads::of(request));
+        return error_response(&error, &RequestInfo::of(request));
     };
     let mut response = HttpResponse::Ok();
     response
@@ -64,8 +64,8 @@ fn page(request: &HttpRequest) -> HttpResponse {
 
 /// Whether the client explicitly accepts gzip. Clients that send no `Accept-Encoding` often cannot
 /// decompress.
-fn takes_gzip(request: &HttpRequest) -> bool {
-    let ours = [Encoding::gzip(), Encoding::identity()];
+fn accepts_gzip(request: &HttpRequest) -> bool {
+    let supported = [Encoding::gzip(), Encoding::identity()];
     let accepted = AcceptEncoding::parse(request).ok();
-    accepted.and_then(|accepted| accepted.negotiate(ours.iter())) == Some(Encoding::gzip())
+    accepted.and_then(|accepted| accepted.negotiate(supported.iter())) == Some(Encoding::gzip())
 }

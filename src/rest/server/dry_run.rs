@@ -16,27 +16,27 @@ use crate::routes::{DRY_RUN, Endpoint};
 /// # Errors
 /// 400 if the parameter is malformed or the endpoint does not support dry runs. Also fails if the
 /// cluster is unavailable.
-pub async fn heed(
+pub async fn resolve_caller(
     service: &Service,
     endpoint: &Endpoint,
     query: &Query,
     caller: Caller,
 ) -> Result<Caller> {
-    if endpoint.is_read() || !is_asked(query)? {
+    if endpoint.is_read() || !is_requested(query)? {
         return Ok(caller);
     }
-    if !endpoint.can_be_tried {
+    if !endpoint.supports_dry_run {
         let message = "This endpoint does not support dry runs";
         return Err(ApiError::illegal(message, DRY_RUN));
     }
     let state = service.read_for(&caller).await?;
     // The idempotency key belongs to the real request, and a job must not record these commands.
     let caller = Caller {
-        key: None,
-        keeper: None,
+        idempotency_key: None,
+        recorder: None,
         ..caller
     };
-    Ok(caller.trying(&state))
+    Ok(caller.into_dry_run(&state))
 }
 
 /// Whether the query requests a dry run. A typo must not turn it into a real write, so anything
@@ -44,25 +44,25 @@ pub async fn heed(
 ///
 /// # Errors
 /// 400 if the parameter is misspelled, is not a boolean, or has conflicting values.
-pub fn is_asked(query: &Query) -> Result<bool> {
-    let mut asked = None;
-    for (name, value) in query.iter().filter(|(name, _)| is_similar(name)) {
-        let value = boolean::parse(value).ok_or_else(|| unclear(name))?;
-        if name != DRY_RUN || asked.is_some_and(|before| before != value) {
-            return Err(unclear(name));
+pub fn is_requested(query: &Query) -> Result<bool> {
+    let mut requested = None;
+    for (name, value) in query.iter().filter(|(name, _)| resembles_dry_run(name)) {
+        let value = boolean::parse(value).ok_or_else(|| invalid_parameter(name))?;
+        if name != DRY_RUN || requested.is_some_and(|before| before != value) {
+            return Err(invalid_parameter(name));
         }
-        asked = Some(value);
+        requested = Some(value);
     }
-    Ok(asked.unwrap_or(false))
+    Ok(requested.unwrap_or(false))
 }
 
-fn is_similar(name: &str) -> bool {
+fn resembles_dry_run(name: &str) -> bool {
     let letters = name.chars().filter(char::is_ascii_alphabetic);
     let letters: String = letters.map(|c| c.to_ascii_lowercase()).collect();
     letters.starts_with("dry") || letters.contains("dryrun")
 }
 
-fn unclear(name: &str) -> ApiError {
+fn invalid_parameter(name: &str) -> ApiError {
     ApiError::illegal("Write dryRun=true or dryRun=false", name)
 }
 
@@ -71,8 +71,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_typing_mistake_is_no_real_run() {
-        let asked = |query: &str| is_asked(&Query::parse(query)).ok();
+    fn a_misspelled_parameter_is_rejected() {
+        let asked = |query: &str| is_requested(&Query::parse(query)).ok();
         for (query, expected) in [
             ("", Some(false)),
             ("search=dryRun&laundry=1", Some(false)),

@@ -2,7 +2,7 @@
 
 use actix_web::HttpRequest;
 use actix_web::http::Method;
-use hearth_service::Key;
+use hearth_service::IdempotencyKey;
 use sha2::{Digest, Sha256};
 use uuid::Uuid;
 
@@ -10,24 +10,24 @@ use crate::request::error::{ApiError, Result};
 
 const HEADER: &str = "idempotency-key";
 /// Maximum key length, in bytes.
-const KEY_MAX: usize = 255;
+const MAX_KEY_BYTES: usize = 255;
 /// UUID namespace of the request ids derived from keys.
 const NAMESPACE: Uuid = Uuid::from_u128(0x7d2b_54b1_4c7e_4f0d_9a53_6f0c_5d0e_8a11);
 
 /// The idempotency key of a write request. Keys are scoped to the caller.
-pub fn key(request: &HttpRequest, caller: &str, body: &[u8]) -> Result<Option<Key>> {
+pub fn key(request: &HttpRequest, caller: &str, body: &[u8]) -> Result<Option<IdempotencyKey>> {
     let is_read = matches!(*request.method(), Method::GET | Method::HEAD);
     let Some(value) = request.headers().get(HEADER).filter(|_| !is_read) else {
         return Ok(None);
     };
-    if value.is_empty() || value.len() > KEY_MAX {
+    if value.is_empty() || value.len() > MAX_KEY_BYTES {
         return Err(ApiError::illegal(
-            format!("An Idempotency-Key must be 1 to {KEY_MAX} bytes long"),
+            format!("An Idempotency-Key must be 1 to {MAX_KEY_BYTES} bytes long"),
             "Idempotency-Key",
         ));
     }
     let name = [caller.as_bytes(), b"\0", value.as_bytes()].concat();
-    Ok(Some(Key {
+    Ok(Some(IdempotencyKey {
         id: Uuid::new_v5(&NAMESPACE, &name),
         fingerprint: fingerprint(request, body),
     }))

@@ -3,7 +3,7 @@
 use hearth_base::jid::Localpart;
 use hearth_state::Item;
 
-use crate::handlers::rooms::named;
+use crate::handlers::rooms::named_room;
 use crate::request::Call;
 use crate::routes::Route;
 
@@ -44,7 +44,7 @@ fn locator(route: &Route) -> Option<Locator> {
             |call| Some(Item::Property(call.param(0).to_owned()))
         }
         ["keys", "{name}", ..] => |call| Some(Item::Key(call.param(0).to_owned())),
-        ["chatrooms", "{roomName}", ..] => |call| named(call).address().map(Item::Room),
+        ["chatrooms", "{roomName}", ..] => |call| named_room(call).address().map(Item::Room),
         _ => return None,
     };
     Some(locate)

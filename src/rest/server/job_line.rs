@@ -14,7 +14,7 @@ use crate::entities::Format;
 use crate::request::Call;
 use crate::request::error::{ApiError, Result};
 use crate::request::path::Query;
-use crate::routes::{Base, Endpoint, Gives, Takes};
+use crate::routes::{Base, Endpoint, RequestKind, ResponseKind};
 
 pub struct JobLine {
     method: Method,
@@ -57,7 +57,7 @@ impl JobLine {
     }
 
     pub fn is_dry_run(&self) -> bool {
-        dry_run::is_asked(&Query::parse(&self.query)) == Ok(true)
+        dry_run::is_requested(&Query::parse(&self.query)) == Ok(true)
     }
 
     /// Passes the line through the pipeline, within the deadline of the job's own request.
@@ -90,14 +90,14 @@ impl Request for &JobLine {
     }
 
     fn formats(&self, endpoint: &Endpoint) -> Result<(Option<Format>, Format)> {
-        if !endpoint.can_be_tried || !matches!(endpoint.gives, Gives::Nothing) {
+        if !endpoint.supports_dry_run || !matches!(endpoint.gives, ResponseKind::Nothing) {
             let message = "A job can only contain writes that return no response body";
             return Err(ApiError::illegal(message, &self.path));
         }
         let content = match (endpoint.takes, &self.body) {
-            (Takes::Nothing, _) | (_, Value::Null) => None,
-            (Takes::Vcard, Value::String(_)) => Some(Format::Xml),
-            (Takes::Vcard, _) => {
+            (RequestKind::Nothing, _) | (_, Value::Null) => None,
+            (RequestKind::Vcard, Value::String(_)) => Some(Format::Xml),
+            (RequestKind::Vcard, _) => {
                 return Err(ApiError::illegal(
                     "A vCard must be a string containing XML",
                     &self.path,
@@ -111,7 +111,7 @@ impl Request for &JobLine {
     async fn body(&mut self, endpoint: &Endpoint, max_bytes: usize) -> Result<Bytes> {
         let body = match (endpoint.takes, &self.body) {
             (_, Value::Null) => String::new(),
-            (Takes::Vcard, Value::String(xml)) => xml.clone(),
+            (RequestKind::Vcard, Value::String(xml)) => xml.clone(),
             (_, json) => json.to_string(),
         };
         match body.len() > max_bytes {

@@ -16,15 +16,15 @@ use hearth_service::Service;
 
 use super::auth::{allows_address, client_address};
 use super::request_metrics;
-use super::respond::{Heads, refuse};
+use super::respond::{RequestInfo, error_response};
 use crate::request::error::ApiError;
 
 const PATH: &str = "/metrics";
 /// Connection limit of the dedicated port.
-const CONNECTIONS: usize = 64;
+const MAX_CONNECTIONS: usize = 64;
 /// Timeouts of the dedicated port.
-const IDLE: Duration = Duration::from_secs(75);
-const REQUEST_TIME: Duration = Duration::from_secs(1);
+const IDLE_TIMEOUT: Duration = Duration::from_secs(75);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(1);
 
 #[derive(Clone)]
 pub struct Metrics {
@@ -32,7 +32,7 @@ pub struct Metrics {
     /// The connections of the API port.
     connections: Connections,
     /// Whether this instance serves the dedicated port.
-    apart: bool,
+    is_dedicated_port: bool,
 }
 
 impl Metrics {
@@ -41,7 +41,7 @@ impl Metrics {
         Self {
             service,
             connections,
-            apart: false,
+            is_dedicated_port: false,
         }
     }
 
@@ -54,12 +54,12 @@ impl Metrics {
         let Some(address) = config.listen.filter(|_| config.enabled) else {
             return Ok(None);
         };
-        self.apart = true;
+        self.is_dedicated_port = true;
         let settings = Settings {
             workers: 1,
-            connections: Connections::new(CONNECTIONS),
-            idle: IDLE,
-            request_time: REQUEST_TIME,
+            connections: Connections::new(MAX_CONNECTIONS),
+            idle: IDLE_TIMEOUT,
+            request_timeout: REQUEST_TIMEOUT,
         };
         let (address, server) = TcpListener::bind(address)
             .and_then(|listener| {
@@ -69,14 +69,14 @@ impl Metrics {
                 Ok((address, server))
             })
             .map_err(|error| {
-                let why = format!("cannot serve metrics at {address}: {error}");
-                io::Error::new(error.kind(), why)
+                let message = format!("cannot serve metrics at {address}: {error}");
+                io::Error::new(error.kind(), message)
             })?;
         tracing::info!("serving metrics at http://{address}{PATH}");
         Ok(Some(server))
     }
 
-    fn write(&self) -> String {
+    fn render(&self) -> String {
         let mut page = Page::default();
         self.service.write_metrics(&mut page);
         page.number("hearth_rest_connections", self.connections.open());
@@ -86,21 +86,21 @@ impl Metrics {
 
     fn is_refused(&self, request: &HttpRequest) -> bool {
         let address = client_address(&self.service, request);
-        !self.apart && !allows_address(&self.service, &self.service.local(), address)
+        !self.is_dedicated_port && !allows_address(&self.service, &self.service.local(), address)
     }
 }
 
 impl HttpService for Metrics {
     fn serves(&self, path: &str) -> bool {
         let config = &self.service.config().metrics;
-        path == PATH && config.enabled && config.listen.is_some() == self.apart
+        path == PATH && config.enabled && config.listen.is_some() == self.is_dedicated_port
     }
 
-    fn answer(&self, request: HttpRequest, _: Payload) -> LocalBoxFuture<'_, HttpResponse> {
+    fn handle(&self, request: HttpRequest, _: Payload) -> LocalBoxFuture<'_, HttpResponse> {
         Box::pin(async move {
             if self.is_refused(&request) {
                 let error = ApiError::plain(StatusCode::UNAUTHORIZED, PATH);
-                return refuse(&error, &Heads::of(&request));
+                return error_response(&error, &RequestInfo::of(&request));
             }
             if !matches!(*request.method(), Method::GET | Method::HEAD) {
                 return HttpResponse::MethodNotAllowed()
@@ -109,7 +109,7 @@ impl HttpService for Metrics {
             }
             let metrics = self.clone();
             // Blocks, because the data size is read from disk.
-            match web::block(move || metrics.write()).await {
+            match web::block(move || metrics.render()).await {
                 Ok(text) => HttpResponse::Ok().content_type(CONTENT_TYPE).body(text),
                 Err(_) => HttpResponse::InternalServerError().finish(), // the server is shutting down
             }

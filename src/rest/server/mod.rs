@@ -31,7 +31,7 @@ use pipeline::Api;
 use crate::userservice::UserService;
 
 /// The maximum number of connections on the Unix socket.
-const LOCAL_CONNECTIONS: usize = 64;
+const MAX_LOCAL_CONNECTIONS: usize = 64;
 
 /// The running API.
 pub struct Server {
@@ -69,12 +69,12 @@ impl Server {
             workers: config.rest.worker_threads(),
             connections,
             idle: config.limits.idle(),
-            request_time: config.limits.request_timeout(),
+            request_timeout: config.limits.request_timeout(),
         };
         let metrics = metrics.listen()?;
         let local = Settings {
             workers: 1,
-            connections: Connections::new(LOCAL_CONNECTIONS),
+            connections: Connections::new(MAX_LOCAL_CONNECTIONS),
             ..settings.clone()
         };
         let local = socket

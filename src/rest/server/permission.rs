@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use actix_web::http::StatusCode;
 use hearth_base::scopes::Scope;
-use hearth_service::jobs::is_seen;
+use hearth_service::jobs::is_visible;
 use hearth_service::{Caller, Service};
 use hearth_state::permissions::Rate;
 
@@ -14,13 +14,13 @@ use crate::routes::Route;
 /// # Errors
 /// 403 if the caller lacks the scope.
 pub fn check_scope(caller: &Caller, scope: Option<Scope>, path: &str) -> Result<()> {
-    if let Some(scope) = scope.filter(|scope| !caller.has(*scope)) {
+    if let Some(scope) = scope.filter(|scope| !caller.has_scope(*scope)) {
         // RFC 6750 §3.1.
-        let told = format!(r#"Bearer error="insufficient_scope", scope="{scope}""#);
+        let challenge = format!(r#"Bearer error="insufficient_scope", scope="{scope}""#);
         let article = if caller.api_key.is_some() { "The " } else { "" };
         return Err(ApiError {
             message: format!("{article}{} lacks the scope {scope}", caller.name).into(),
-            headers: [("www-authenticate", told)].into(),
+            headers: [("www-authenticate", challenge)].into(),
             ..ApiError::plain(StatusCode::FORBIDDEN, path)
         });
     }
@@ -49,25 +49,25 @@ pub(super) async fn check_rate(
             .local()
             .jobs
             .get(job)
-            .is_some_and(|job| is_seen(job, caller))
+            .is_some_and(|job| is_visible(job, caller))
     {
         return Ok(());
     }
-    match (key.rights.rate, service.count_request(name, key).await) {
-        (Some(rate), Some(wait)) => Err(limited(rate, wait, path)),
+    match (key.rights.rate, service.check_rate_limit(name, key).await) {
+        (Some(rate), Some(wait)) => Err(rate_limit_error(rate, wait, path)),
         _ => Ok(()),
     }
 }
 
 /// 429, with the headers of draft-ietf-httpapi-ratelimit-headers-10.
-pub fn limited(Rate { requests, seconds }: Rate, wait: Duration, path: &str) -> ApiError {
+pub fn rate_limit_error(Rate { requests, seconds }: Rate, wait: Duration, path: &str) -> ApiError {
     let wait = u32::try_from(wait.as_millis().div_ceil(1000)).unwrap_or(seconds);
     let policy = format!(r#""key";q={requests};w={seconds}"#);
-    let left = format!(r#""key";r=0;t={wait}"#);
+    let remaining = format!(r#""key";r=0;t={wait}"#);
     ApiError {
         message: format!("The API key is limited to {requests} requests in {seconds} seconds")
             .into(),
-        headers: [("ratelimit-policy", policy), ("ratelimit", left)].into(),
+        headers: [("ratelimit-policy", policy), ("ratelimit", remaining)].into(),
         ..ApiError::plain(StatusCode::TOO_MANY_REQUESTS, path).retry_after(wait)
     }
 }

@@ -12,21 +12,21 @@ use bytes::Bytes;
 use futures_util::future::LocalBoxFuture;
 use hearth_http::HttpService;
 use hearth_http::reading::{self, BodyError};
-use hearth_service::{Caller, Key, Service};
+use hearth_service::{Caller, IdempotencyKey, Service};
 
 use super::auth::{self, Identity, allows_address, authenticate, client_address};
 use super::conditions::Conditions;
 use super::dispatch::{Request, Target, dispatch, too_large};
-use super::respond::{Heads, refuse, respond, with_headers};
+use super::respond::{RequestInfo, error_response, respond, with_headers};
 use super::{idempotency, position, request_metrics};
 use crate::entities::Format;
-use crate::request::Live;
+use crate::request::EventStreamRequest;
 use crate::request::error::{ApiError, Result};
 use crate::request::negotiation::{self, BadContentType};
-use crate::routes::{Access, Endpoint, Gives, Takes};
+use crate::routes::{Access, Endpoint, RequestKind, ResponseKind};
 
 /// With the value `local`, reads are served from this node's state, which may be stale.
-const CONSISTENCY: &str = "x-hearth-consistency";
+const CONSISTENCY_HEADER: &str = "x-hearth-consistency";
 
 /// The HTTP service of the REST API.
 pub struct Api {
@@ -39,24 +39,24 @@ impl HttpService for Api {
         true
     }
 
-    fn answer(&self, request: HttpRequest, payload: Payload) -> LocalBoxFuture<'_, HttpResponse> {
+    fn handle(&self, request: HttpRequest, payload: Payload) -> LocalBoxFuture<'_, HttpResponse> {
         Box::pin(async move {
-            let since = Instant::now();
-            let heads = Heads::of(&request);
+            let started = Instant::now();
+            let heads = RequestInfo::of(&request);
             let target = Target::of(&heads.path);
             let meter = match &target {
                 Some(Ok(target)) => {
                     let route = target.route.as_ref().map(|(route, _)| *route);
                     request_metrics::of(target.base, route, request.method())
                 }
-                _ => &request_metrics::NOWHERE,
+                _ => &request_metrics::UNMATCHED,
             };
             let answer = match target {
-                Some(target) => self.through(&request, &heads, payload, target).await,
+                Some(target) => self.handle(&request, &heads, payload, target).await,
                 None => Err(ApiError::plain(StatusCode::NOT_FOUND, &heads.path)),
             };
-            let answer = answer.unwrap_or_else(|error| refuse(&error, &heads));
-            meter.note(since, &answer);
+            let answer = answer.unwrap_or_else(|error| error_response(&error, &heads));
+            meter.record(started, &answer);
             answer
         })
     }
@@ -67,10 +67,10 @@ impl Api {
         Self { service }
     }
 
-    async fn through(
+    async fn handle(
         &self,
         request: &HttpRequest,
-        heads: &Heads,
+        heads: &RequestInfo,
         payload: Payload,
         target: Result<Target>,
     ) -> Result<HttpResponse> {
@@ -92,7 +92,7 @@ impl Api {
         };
         let handled = dispatch(&self.service, target, caller, incoming, None).await?;
         let applied = handled.is_local_read.then(|| self.service.local().index);
-        let mut response = respond(handled.answer, applied, heads);
+        let mut response = respond(handled.response, applied, heads);
         for (name, value) in handled.headers.take() {
             if let Ok(value) = HeaderValue::from_str(&value) {
                 let name = HeaderName::from_static(name);
@@ -103,7 +103,7 @@ impl Api {
             }
         }
         if let Some(index) = handled.position {
-            position::tell(&mut response, self.service.position(index));
+            position::set_header(&mut response, self.service.position(index));
         }
         Ok(response)
     }
@@ -114,37 +114,37 @@ impl Api {
             return Ok(caller);
         }
         let address = client_address(&self.service, request);
-        let stranger = || Caller::new("", address, auth::VIA);
+        let anonymous = || Caller::new("", address, auth::VIA);
         let is_open = match access {
             Access::Admin => false,
             Access::Public => true,
             Access::Document => self.service.config().rest.openapi_public,
         };
         if is_open {
-            return Ok(stranger());
+            return Ok(anonymous());
         }
         let state = self.service.local();
         if !self.service.api_enabled(&state) {
             return Err(ApiError::plain(StatusCode::FORBIDDEN, path));
         }
         if *request.method() == Method::OPTIONS {
-            return Ok(stranger());
+            return Ok(anonymous());
         }
         if !allows_address(&self.service, &state, address) {
             return Err(ApiError::plain(StatusCode::UNAUTHORIZED, path));
         }
-        let who = authenticate(&self.service, &state, request, address).await?;
-        if let Identity::Key(key) = &who {
-            self.service.note_key(key);
+        let identity = authenticate(&self.service, &state, request, address).await?;
+        if let Identity::Key(key) = &identity {
+            self.service.record_key_use(key);
         }
-        Ok(who.caller(address))
+        Ok(identity.caller(address))
     }
 }
 
 /// An HTTP request whose body has not been read yet.
 struct Incoming<'r> {
     request: &'r HttpRequest,
-    heads: &'r Heads,
+    heads: &'r RequestInfo,
     payload: Option<Payload>,
     /// Timeout for reading the body.
     timeout: Duration,
@@ -166,8 +166,8 @@ impl Request for Incoming<'_> {
     }
 
     fn formats(&self, endpoint: &Endpoint) -> Result<(Option<Format>, Format)> {
-        let content = content(endpoint, self.heads, has_body(self.request))?;
-        Ok((content, accept(endpoint, self.heads)?))
+        let request_format = request_format(endpoint, self.heads, has_body(self.request))?;
+        Ok((request_format, response_format(endpoint, self.heads)?))
     }
 
     async fn body(&mut self, _: &Endpoint, max_bytes: usize) -> Result<Bytes> {
@@ -177,7 +177,7 @@ impl Request for Incoming<'_> {
         let read = reading::read(self.request, payload, max_bytes, self.timeout).await;
         read.map_err(|error| match error {
             BodyError::TooLarge => too_large(max_bytes, self.path()),
-            BodyError::TooLate => ApiError::plain(StatusCode::REQUEST_TIMEOUT, self.path()),
+            BodyError::TimedOut => ApiError::plain(StatusCode::REQUEST_TIMEOUT, self.path()),
             BodyError::Broken => ApiError::plain(StatusCode::BAD_REQUEST, self.path()),
         })
     }
@@ -190,12 +190,12 @@ impl Request for Incoming<'_> {
         Conditions::of(self.request)
     }
 
-    fn idempotency_key(&self, caller: &str, body: &[u8]) -> Result<Option<Key>> {
+    fn idempotency_key(&self, caller: &str, body: &[u8]) -> Result<Option<IdempotencyKey>> {
         idempotency::key(self.request, caller, body)
     }
 
-    fn is_table(&self) -> bool {
-        self.heads.has_table()
+    fn is_csv(&self) -> bool {
+        self.heads.has_csv_body()
     }
 
     fn csv_charset(&self) -> Option<&str> {
@@ -203,7 +203,7 @@ impl Request for Incoming<'_> {
             .heads
             .content_type
             .as_deref()
-            .filter(|_| self.is_table())?;
+            .filter(|_| self.is_csv())?;
         let mut parameters = content_type
             .split(';')
             .filter_map(|part| part.split_once('='));
@@ -213,22 +213,22 @@ impl Request for Incoming<'_> {
     }
 
     fn wants_local_reads(&self) -> bool {
-        let consistency = self.request.headers().get(CONSISTENCY);
+        let consistency = self.request.headers().get(CONSISTENCY_HEADER);
         consistency.is_some_and(|value| value == "local")
     }
 
-    fn live(&self) -> Option<Live> {
+    fn live(&self) -> Option<EventStreamRequest> {
         live(self.request)
     }
 }
 
 /// Whether the client requests server-sent events, and from which event to resume.
-fn live(request: &HttpRequest) -> Option<Live> {
+fn live(request: &HttpRequest) -> Option<EventStreamRequest> {
     let text = |value: &header::HeaderValue| value.to_str().map(str::to_owned).ok();
     let headers = request.headers();
     let mut accepted = headers.get_all(header::ACCEPT).filter_map(text);
     let is_wanted = accepted.any(|accepted| accepted.contains("text/event-stream"));
-    is_wanted.then(|| Live {
+    is_wanted.then(|| EventStreamRequest {
         last_event: headers.get("last-event-id").and_then(text),
     })
 }
@@ -240,16 +240,20 @@ fn has_body(request: &HttpRequest) -> bool {
 }
 
 /// The format of the request body, if the endpoint parses one.
-fn content(endpoint: &Endpoint, heads: &Heads, has_body: bool) -> Result<Option<Format>> {
+fn request_format(
+    endpoint: &Endpoint,
+    heads: &RequestInfo,
+    has_body: bool,
+) -> Result<Option<Format>> {
     let plain = |status| Err(ApiError::plain(status, &heads.path));
     if matches!(
         endpoint.takes,
-        Takes::Nothing | Takes::Lines | Takes::Table | Takes::Upload
+        RequestKind::Nothing | RequestKind::Lines | RequestKind::Table | RequestKind::Upload
     ) {
         return Ok(None);
     }
-    let vcard = matches!(endpoint.takes, Takes::Vcard);
-    let json = matches!(endpoint.takes, Takes::Json { .. });
+    let vcard = matches!(endpoint.takes, RequestKind::Vcard);
+    let json = matches!(endpoint.takes, RequestKind::Json { .. });
     match heads.content_type.as_deref().map(negotiation::body) {
         Some(Ok(Format::Json)) if vcard => plain(StatusCode::UNSUPPORTED_MEDIA_TYPE),
         Some(Ok(Format::Xml)) if json => plain(StatusCode::UNSUPPORTED_MEDIA_TYPE),
@@ -263,11 +267,14 @@ fn content(endpoint: &Endpoint, heads: &Heads, has_body: bool) -> Result<Option<
 }
 
 /// The format of the response body, if there is one.
-fn accept(endpoint: &Endpoint, heads: &Heads) -> Result<Format> {
+fn response_format(endpoint: &Endpoint, heads: &RequestInfo) -> Result<Format> {
     let format = match endpoint.gives {
-        Gives::Nothing | Gives::Json(_) | Gives::Changes | Gives::Download => Some(Format::Xml),
-        Gives::Entity(_) => heads.accept.success(),
-        Gives::Vcard => heads.accept.takes_xml().then_some(Format::Xml),
+        ResponseKind::Nothing
+        | ResponseKind::Json(_)
+        | ResponseKind::Changes
+        | ResponseKind::Download => Some(Format::Xml),
+        ResponseKind::Entity(_) => heads.accept.success(),
+        ResponseKind::Vcard => heads.accept.accepts_xml().then_some(Format::Xml),
     };
     format.ok_or_else(|| ApiError::plain(StatusCode::NOT_ACCEPTABLE, &heads.path))
 }

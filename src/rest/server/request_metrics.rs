@@ -22,15 +22,15 @@ const STATUSES: [u16; 22] = [
 const OTHER: &str = "other";
 
 /// The meters of every route: one per method, and a last one for all other methods.
-static ROUTED: LazyLock<HashMap<(Base, &'static str), Vec<Meter>>> = LazyLock::new(|| {
+static ROUTE_METERS: LazyLock<HashMap<(Base, &'static str), Vec<Meter>>> = LazyLock::new(|| {
     let of_base = |base: Base| {
         let routes = base.routes();
-        routes.map(move |route| ((base, route.path), of_route(base, route)))
+        routes.map(move |route| ((base, route.path), route_meters(base, route)))
     };
     Base::ALL.into_iter().flat_map(of_base).collect()
 });
 /// Requests that match no route.
-pub static NOWHERE: LazyLock<Meter> = LazyLock::new(|| Meter::new("none".into(), OTHER));
+pub static UNMATCHED: LazyLock<Meter> = LazyLock::new(|| Meter::new("none".into(), OTHER));
 pub static DOCS: LazyLock<Meter> = LazyLock::new(|| Meter::new(openapi::DOCS.into(), "GET"));
 pub static USER_SERVICE: LazyLock<Meter> =
     LazyLock::new(|| Meter::new("/plugins/userService/userservice".into(), OTHER));
@@ -40,9 +40,9 @@ pub static USER_SERVICE: LazyLock<Meter> =
 pub struct Meter {
     endpoint: String,
     method: &'static str,
-    time: Histogram,
+    latency: Histogram,
     /// By status as in [`STATUSES`]; the last is for all others.
-    answers: [Counter; STATUSES.len() + 1],
+    responses: [Counter; STATUSES.len() + 1],
 }
 
 impl Meter {
@@ -50,26 +50,26 @@ impl Meter {
         Self {
             endpoint,
             method,
-            time: Histogram::of_times(),
-            answers: [const { Counter::new() }; STATUSES.len() + 1],
+            latency: Histogram::for_durations(),
+            responses: [const { Counter::new() }; STATUSES.len() + 1],
         }
     }
 
     /// Records the response to a request that arrived at `started`.
-    pub fn note(&self, since: Instant, answer: &HttpResponse) {
-        self.time.took(since.elapsed());
+    pub fn record(&self, started: Instant, response: &HttpResponse) {
+        self.latency.record_duration(started.elapsed());
         let at = STATUSES
-            .binary_search(&answer.status().as_u16())
+            .binary_search(&response.status().as_u16())
             .unwrap_or(STATUSES.len());
-        self.answers[at].add(1);
+        self.responses[at].add(1);
     }
 
     fn is_used(&self) -> bool {
-        self.answers.iter().any(|count| count.get() > 0)
+        self.responses.iter().any(|count| count.get() > 0)
     }
 
     fn write_counts(&self, page: &mut Page) {
-        for (at, count) in self.answers.iter().enumerate() {
+        for (at, count) in self.responses.iter().enumerate() {
             if count.get() == 0 {
                 continue;
             }
@@ -85,7 +85,7 @@ impl Meter {
     }
 }
 
-fn of_route(base: Base, route: &Route) -> Vec<Meter> {
+fn route_meters(base: Base, route: &Route) -> Vec<Meter> {
     let has = |method: &&str| {
         let mut endpoints = route.endpoints.iter();
         endpoints.any(|endpoint| endpoint.method.as_str() == *method)
@@ -104,12 +104,12 @@ pub fn of(base: Base, route: Option<&Route>, method: &Method) -> &'static Meter 
         Method::HEAD => "GET",
         _ => method.as_str(),
     };
-    let meters = route.and_then(|route| ROUTED.get(&(base, route.path)));
+    let meters = route.and_then(|route| ROUTE_METERS.get(&(base, route.path)));
     let meter = meters.and_then(|meters| {
         let found = meters.iter().find(|meter| meter.method == method);
         found.or(meters.last())
     });
-    meter.unwrap_or(&NOWHERE)
+    meter.unwrap_or(&UNMATCHED)
 }
 
 /// Writes the metrics in route table order.
@@ -118,9 +118,9 @@ pub fn write(page: &mut Page) {
         .into_iter()
         .flat_map(|base| base.routes().map(move |route| (base, route.path)));
     let meters: Vec<&Meter> = routes
-        .filter_map(|route| ROUTED.get(&route))
+        .filter_map(|route| ROUTE_METERS.get(&route))
         .flatten()
-        .chain([&*NOWHERE, &*DOCS, &*USER_SERVICE])
+        .chain([&*UNMATCHED, &*DOCS, &*USER_SERVICE])
         .filter(|meter| meter.is_used())
         .collect();
     meters.iter().for_each(|meter| meter.write_counts(page));
@@ -129,7 +129,7 @@ pub fn write(page: &mut Page) {
             ("endpoint", meter.endpoint.as_str()),
             ("method", meter.method),
         ];
-        page.histogram("hearth_rest_request_seconds", &labels, &meter.time);
+        page.histogram("hearth_rest_request_seconds", &labels, &meter.latency);
     }
 }
 
@@ -155,7 +155,7 @@ mod tests {
     }
 
     #[test]
-    fn every_endpoint_has_a_meter_of_its_own() {
+    fn every_endpoint_has_its_own_meter() {
         for base in Base::ALL {
             for route in base.routes() {
                 for endpoint in route.endpoints {

@@ -11,22 +11,22 @@ use hearth_service::backup::Download;
 
 use super::conditions::Tagged;
 use crate::entities::{ErrorBody, encode};
-use crate::request::Answer;
+use crate::request::Response;
 use crate::request::error::ApiError;
 use crate::request::negotiation::Accept;
 
 /// The last log index that a local read reflects.
-const APPLIED: HeaderName = HeaderName::from_static("x-hearth-applied");
+const APPLIED_HEADER: HeaderName = HeaderName::from_static("x-hearth-applied");
 
 /// The parts of a request that determine the format of its response.
-pub struct Heads {
+pub struct RequestInfo {
     pub path: String,
     pub accept: Accept,
     pub content_type: Option<String>,
     version: Version,
 }
 
-impl Heads {
+impl RequestInfo {
     pub fn of(request: &HttpRequest) -> Self {
         let headers = request.headers();
         let accept = headers.get_all(header::ACCEPT);
@@ -40,7 +40,7 @@ impl Heads {
     }
 
     /// Whether the request body is CSV.
-    pub fn has_table(&self) -> bool {
+    pub fn has_csv_body(&self) -> bool {
         let kind = self.content_type.as_deref().unwrap_or_default();
         kind.trim_start()
             .to_ascii_lowercase()
@@ -71,44 +71,48 @@ pub fn with_headers(status: StatusCode) -> HttpResponseBuilder {
 }
 
 /// `applied` is the last log index that a local read reflects.
-pub fn respond((answer, tag): Tagged, applied: Option<u64>, heads: &Heads) -> HttpResponse {
+pub fn respond((answer, tag): Tagged, applied: Option<u64>, heads: &RequestInfo) -> HttpResponse {
     let status = match &answer {
-        Answer::Empty(status) | Answer::Body { status, .. } => *status,
-        Answer::Stream { .. } | Answer::List(_) | Answer::Download(_) | Answer::Live(_) => {
-            StatusCode::OK
-        }
+        Response::Empty(status) | Response::Body { status, .. } => *status,
+        Response::Stream { .. }
+        | Response::List(_)
+        | Response::Download(_)
+        | Response::EventStreamRequest(_) => StatusCode::OK,
     };
     let mut response = with_headers(status);
     if let Some(index) = applied {
-        response.insert_header((APPLIED, index.to_string()));
+        response.insert_header((APPLIED_HEADER, index.to_string()));
     }
     if let Some(tag) = tag {
         response.insert_header((header::ETAG, tag));
         response.insert_header((header::ACCESS_CONTROL_EXPOSE_HEADERS, "etag"));
     }
     let mut response = match answer {
-        Answer::Empty(_) => response.finish(),
-        Answer::List(rows) => return respond((rows.into_answer(), None), applied, heads),
-        Answer::Body {
+        Response::Empty(_) => response.finish(),
+        Response::List(rows) => return respond((rows.into_response(), None), applied, heads),
+        Response::Body {
             content_type,
             bytes,
             ..
         } => response.content_type(content_type).body(bytes),
-        Answer::Stream {
+        Response::Stream {
             content_type,
-            pieces,
+            chunks: pieces,
         } => {
             let pieces = pieces.map(Ok::<_, Infallible>);
             response.content_type(content_type).streaming(pieces)
         }
-        Answer::Live(pieces) => {
+        Response::EventStreamRequest(pieces) => {
             response.insert_header(("x-accel-buffering", "no")); // nginx would buffer the events
             let pieces = pieces.map(Ok::<_, Infallible>);
             response.content_type("text/event-stream").streaming(pieces)
         }
-        Answer::Download(Download { name, parts }) => {
-            let named = format!("attachment; filename=\"{name}\"");
-            response.insert_header((header::CONTENT_DISPOSITION, named));
+        Response::Download(Download {
+            name,
+            chunks: parts,
+        }) => {
+            let disposition = format!("attachment; filename=\"{name}\"");
+            response.insert_header((header::CONTENT_DISPOSITION, disposition));
             response
                 .content_type("application/octet-stream")
                 .streaming(parts)
@@ -125,7 +129,7 @@ pub fn respond((answer, tag): Tagged, applied: Option<u64>, heads: &Heads) -> Ht
 }
 
 /// Encodes an error in a format that the client accepts.
-pub fn refuse(error: &ApiError, heads: &Heads) -> HttpResponse {
+pub fn error_response(error: &ApiError, heads: &RequestInfo) -> HttpResponse {
     let format = heads.accept.error(heads.content_type.as_deref());
     let body = ErrorBody {
         exception: Some(error.exception.into()),

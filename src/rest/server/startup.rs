@@ -14,14 +14,14 @@ use actix_web::{HttpRequest, HttpResponse};
 use futures_util::future::{LocalBoxFuture, ready};
 use hearth_http::{Connections, HttpService, Server, Settings};
 
-use super::respond::{Heads, refuse, with_headers};
+use super::respond::{RequestInfo, error_response, with_headers};
 use crate::request::error::ApiError;
 use crate::routes::Base;
 
-const CONNECTIONS: usize = 256;
-const REQUEST_TIME: Duration = Duration::from_secs(1);
+const MAX_CONNECTIONS: usize = 256;
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(1);
 /// The value of `Retry-After`, in seconds.
-const RETRY_AFTER: u32 = 1;
+const RETRY_AFTER_SECONDS: u32 = 1;
 
 /// Serves the API port until the API is ready.
 pub struct StartupServer(Server);
@@ -32,9 +32,9 @@ impl StartupServer {
     pub fn start(listener: TcpListener) -> io::Result<Self> {
         let settings = Settings {
             workers: 1,
-            connections: Connections::new(CONNECTIONS),
+            connections: Connections::new(MAX_CONNECTIONS),
             idle: Duration::ZERO,
-            request_time: REQUEST_TIME,
+            request_timeout: REQUEST_TIMEOUT,
         };
         Server::start("startup", listener, vec![Arc::new(Starting)], settings).map(Self)
     }
@@ -52,12 +52,12 @@ impl HttpService for Starting {
         true
     }
 
-    fn answer(&self, request: HttpRequest, _: Payload) -> LocalBoxFuture<'_, HttpResponse> {
-        Box::pin(ready(answer(&Heads::of(&request))))
+    fn handle(&self, request: HttpRequest, _: Payload) -> LocalBoxFuture<'_, HttpResponse> {
+        Box::pin(ready(answer(&RequestInfo::of(&request))))
     }
 }
 
-fn answer(heads: &Heads) -> HttpResponse {
+fn answer(heads: &RequestInfo) -> HttpResponse {
     let path = heads.path.strip_prefix(Base::Openfire.path());
     let path = path.unwrap_or_default();
     if path == "/system/liveness" || path.starts_with("/system/liveness/") {
@@ -71,5 +71,5 @@ fn answer(heads: &Heads) -> HttpResponse {
         message: message.into(),
         ..ApiError::plain(StatusCode::SERVICE_UNAVAILABLE, &heads.path)
     };
-    refuse(&error.retry_after(RETRY_AFTER), heads)
+    error_response(&error.retry_after(RETRY_AFTER_SECONDS), heads)
 }

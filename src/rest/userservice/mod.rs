@@ -35,14 +35,14 @@ const ALLOW: &str = "GET,POST,OPTIONS";
 
 /// The path under which the service is called.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Address {
+enum ServicePath {
     /// Below the REST API.
     Current,
     /// The paths used by older documentation and plugins.
     Alias,
 }
 
-impl Address {
+impl ServicePath {
     fn of(path: &str) -> Option<Self> {
         let path = path.strip_suffix('/').unwrap_or(path);
         let plugin = path
@@ -51,7 +51,7 @@ impl Address {
         match plugin {
             "restapi/v1" => Some(Self::Current),
             "restapi" => Some(Self::Alias),
-            alone if alone.eq_ignore_ascii_case("userservice") => Some(Self::Alias),
+            name if name.eq_ignore_ascii_case("userservice") => Some(Self::Alias),
             _ => None,
         }
     }
@@ -63,14 +63,14 @@ pub struct UserService {
 
 impl HttpService for UserService {
     fn serves(&self, path: &str) -> bool {
-        Address::of(path).is_some()
+        ServicePath::of(path).is_some()
     }
 
-    fn answer(&self, request: HttpRequest, payload: Payload) -> LocalBoxFuture<'_, HttpResponse> {
+    fn handle(&self, request: HttpRequest, payload: Payload) -> LocalBoxFuture<'_, HttpResponse> {
         Box::pin(async move {
-            let since = Instant::now();
+            let started = Instant::now();
             let response = self.respond(&request, payload).await;
-            request_metrics::USER_SERVICE.note(since, &response);
+            request_metrics::USER_SERVICE.record(started, &response);
             response
         })
     }
@@ -84,8 +84,8 @@ impl UserService {
     async fn respond(&self, request: &HttpRequest, payload: Payload) -> HttpResponse {
         let state = self.service.local();
         if !self.is_enabled(&state) {
-            let status = match Address::of(request.path()) {
-                Some(Address::Current) => StatusCode::FORBIDDEN,
+            let status = match ServicePath::of(request.path()) {
+                Some(ServicePath::Current) => StatusCode::FORBIDDEN,
                 _ => StatusCode::OK,
             };
             return Reply::error(status, Code::Disabled).respond();
@@ -129,7 +129,7 @@ impl UserService {
         }
         let mut caller = Caller::new(SECRET_HOLDER, address, VIA);
         if parameters.is_dry_run().map_err(|_| Code::Illegal)? {
-            caller = caller.trying(&*self.service.read().await?);
+            caller = caller.into_dry_run(&*self.service.read().await?);
         }
         operations::run(&self.service, &caller, &parameters).await
     }
@@ -140,11 +140,11 @@ impl UserService {
             return Ok(Bytes::new());
         }
         let limits = &self.service.config().limits;
-        let patience = limits.request_timeout();
-        let read = reading::read(request, payload, limits.body_bytes, patience).await;
+        let timeout = limits.request_timeout();
+        let read = reading::read(request, payload, limits.body_bytes, timeout).await;
         read.map_err(|error| match error {
             BodyError::TooLarge => Reply::error(StatusCode::PAYLOAD_TOO_LARGE, Code::Illegal),
-            BodyError::TooLate => Reply::error(StatusCode::REQUEST_TIMEOUT, Code::Illegal),
+            BodyError::TimedOut => Reply::error(StatusCode::REQUEST_TIMEOUT, Code::Illegal),
             BodyError::Broken => Code::Illegal.into(),
         })
     }

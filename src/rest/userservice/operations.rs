@@ -3,7 +3,7 @@
 use hearth_base::escape::legacy_username;
 use hearth_base::jid::{BareJid, Localpart};
 use hearth_base::secrets::Secret;
-use hearth_service::rosters::{Item, Unnamed};
+use hearth_service::rosters::{Item, OmittedFields};
 use hearth_service::users::Account;
 use hearth_service::{Caller, Service, ServiceError};
 use hearth_state::Refusal;
@@ -47,18 +47,18 @@ pub async fn run(
         "enable" => service.unlock_user(caller, username).await?,
         "update" => update(service, caller, username, parameters).await?,
         "add_roster" => {
-            let (jid, item) = contact(parameters)?;
+            let (jid, item) = roster_item(parameters)?;
             let jid = Some(jid.to_string());
             service.add_contact(caller, &username, jid, item).await?;
         }
         "update_roster" => {
-            let (jid, item) = contact(parameters)?;
+            let (jid, item) = roster_item(parameters)?;
             service
-                .update_contact(caller, &username, jid, Some(item), Unnamed::Goes)
+                .update_contact(caller, &username, jid, Some(item), OmittedFields::Clear)
                 .await?;
         }
         "delete_roster" => {
-            let (jid, _) = contact(parameters)?;
+            let (jid, _) = roster_item(parameters)?;
             remove(service, caller, &username, jid).await?;
         }
         "usergrouplist" => return groups_of(service, &username).await,
@@ -105,12 +105,12 @@ async fn update(
     let account = account(&username, parameters);
     service.update_user(caller, username, account).await?;
     match parameters.list("groups") {
-        Some(groups) => service.join_only_groups(&caller.nth(1), &jid, groups).await,
+        Some(groups) => service.set_user_groups(&caller.nth(1), &jid, groups).await,
         None => Ok(()),
     }
 }
 
-fn contact(parameters: &Parameters) -> Result<(BareJid, Item), Reply> {
+fn roster_item(parameters: &Parameters) -> Result<(BareJid, Item), Reply> {
     let illegal = || Reply::from(Code::Illegal);
     let jid = parameters.get("item_jid").ok_or_else(illegal)?;
     let subscription = match parameters.get("subscription") {

@@ -2,7 +2,7 @@
 
 use crate::request::error::ApiError;
 use crate::request::path::Query;
-use crate::server::dry_run::is_asked;
+use crate::server::dry_run::is_requested;
 
 /// Holds secrets, so it has no `Debug`.
 pub struct Parameters {
@@ -28,7 +28,7 @@ impl Parameters {
     /// # Errors
     /// The `dryRun` parameter is malformed.
     pub fn is_dry_run(&self) -> Result<bool, ApiError> {
-        Ok(is_asked(&self.query)? | is_asked(&self.form)?)
+        Ok(is_requested(&self.query)? | is_requested(&self.form)?)
     }
 
     pub fn text(&self, name: &str) -> Option<String> {

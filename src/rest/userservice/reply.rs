@@ -3,7 +3,7 @@
 use actix_web::HttpResponse;
 use actix_web::http::{StatusCode, header};
 use hearth_base::telemetry::LogRateLimit;
-use hearth_base::xml::{Place, escaped};
+use hearth_base::xml::{EscapeContext, escaped};
 use hearth_service::ServiceError;
 use hearth_state::Refusal;
 
@@ -64,7 +64,12 @@ impl Reply {
 
     /// A list of group names.
     pub fn groups<'a>(names: impl Iterator<Item = &'a str>) -> Self {
-        let name = |name| format!("<groupname>{}</groupname>", escaped(name, Place::Text));
+        let name = |name| {
+            format!(
+                "<groupname>{}</groupname>",
+                escaped(name, EscapeContext::Text)
+            )
+        };
         let names: String = names.map(name).collect();
         Self::ok(format!("<result>{names}</result>"))
     }
@@ -117,9 +122,11 @@ impl From<ServiceError> for Reply {
             | ServiceError::Invalid(_)
             | ServiceError::TooLarge
             | ServiceError::OverBudget(_) => Code::Illegal.into(),
-            ServiceError::Unavailable(_) | ServiceError::NotNow(_) | ServiceError::Overloaded => {
-                if let Some(left_out) = LIMIT.due() {
-                    tracing::warn!(%error, left_out, "answered 503");
+            ServiceError::Unavailable(_)
+            | ServiceError::Temporary(_)
+            | ServiceError::Overloaded => {
+                if let Some(suppressed) = LIMIT.due() {
+                    tracing::warn!(%error, suppressed, "answered 503");
                 }
                 Self {
                     retry_after: Some(1),

@@ -1,13 +1,19 @@
 use super::*;
 
 #[test]
-fn the_service_has_three_addresses() {
+fn the_service_is_served_under_three_paths() {
     let cases = [
-        ("/plugins/restapi/v1/userservice", Some(Address::Current)),
-        ("/plugins/restapi/v1/userservice/", Some(Address::Current)),
-        ("/plugins/restapi/userservice", Some(Address::Alias)),
-        ("/plugins/userService/userservice", Some(Address::Alias)),
-        ("/plugins/USERservice/userservice", Some(Address::Alias)),
+        (
+            "/plugins/restapi/v1/userservice",
+            Some(ServicePath::Current),
+        ),
+        (
+            "/plugins/restapi/v1/userservice/",
+            Some(ServicePath::Current),
+        ),
+        ("/plugins/restapi/userservice", Some(ServicePath::Alias)),
+        ("/plugins/userService/userservice", Some(ServicePath::Alias)),
+        ("/plugins/USERservice/userservice", Some(ServicePath::Alias)),
         ("/plugins/RESTAPI/userservice", None),
         ("/plugins/restapi/v1/users/userservice", None),
         ("/plugins/restapi/v1/userservice/x", None),
@@ -16,22 +22,25 @@ fn the_service_has_three_addresses() {
         ("/userservice", None),
     ];
     for (path, expected) in cases {
-        assert_eq!(Address::of(path), expected, "{path}");
+        assert_eq!(ServicePath::of(path), expected, "{path}");
     }
 }
 
 #[test]
-fn the_query_comes_before_the_form_and_names_keep_their_spaces() {
-    let asked = Parameters::read(
+fn the_query_overrides_the_form_and_names_are_not_trimmed() {
+    let parameters = Parameters::read(
         "type=add&groups=,A,%20B+,,&type=delete&x",
         b"type=update&name=Ann+L%C3%A9e&bad=%FF%zz",
     );
-    assert_eq!(asked.get("type"), Some("add"));
-    assert_eq!(asked.get("name"), Some("Ann L\u{e9}e"));
-    assert_eq!(asked.get("x"), Some(""));
-    assert_eq!(asked.get("bad"), Some("\u{FFFD}%zz"));
-    assert_eq!(asked.list("groups"), Some(vec!["A".into(), " B ".into()]));
-    assert_eq!(asked.list("nothing"), None);
+    assert_eq!(parameters.get("type"), Some("add"));
+    assert_eq!(parameters.get("name"), Some("Ann L\u{e9}e"));
+    assert_eq!(parameters.get("x"), Some(""));
+    assert_eq!(parameters.get("bad"), Some("\u{FFFD}%zz"));
+    assert_eq!(
+        parameters.list("groups"),
+        Some(vec!["A".into(), " B ".into()])
+    );
+    assert_eq!(parameters.list("nothing"), None);
 }
 
 #[test]

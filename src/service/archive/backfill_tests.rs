@@ -1,14 +1,16 @@
 //! Imports that are interrupted and repeated while accounts appear and live messages arrive.
 #![allow(clippy::unwrap_used)]
 
-use hearth_state::messages::{Command, Handling, Message, Restoration, Restored, Segment};
+use hearth_state::messages::{
+    Command, Handling, ImportedMessage, Message, MessageImportBatch, Segment,
+};
 use hearth_state::testing::arbitrary::{config, create};
 use hearth_state::testing::{World, name};
 use hearth_state::{Collection, Context, Effect};
 use proptest::collection::vec;
 use proptest::prelude::*;
 
-use super::tests::Book;
+use super::tests::MemoryArchive;
 use super::timeline::Timeline;
 use super::*;
 
@@ -27,7 +29,7 @@ fn message(from: usize, to: usize, at: i64) -> Message {
 
 struct Server {
     world: World,
-    book: Book,
+    book: MemoryArchive,
     /// Sender, recipient and time of all messages, oldest first. The first `dumped` of them are in
     /// the dump.
     sent: Vec<(usize, usize, i64)>,
@@ -37,21 +39,21 @@ struct Server {
 impl Server {
     fn import(&mut self, position: usize) {
         let (from, to, at) = self.sent[position];
-        let restored = Restored {
+        let restored = ImportedMessage {
             at: Timestamp(at),
             message: message(from, to, at),
-            waits: false,
-            said: None,
+            is_offline: false,
+            groupchat: None,
         };
-        let applied = self.world.apply(Command::Restore(Restoration {
+        let applied = self.world.apply(Command::Restore(MessageImportBatch {
             source: [1; 32],
-            before: position as u64,
+            offset: position as u64,
             messages: vec![restored],
             history: 10,
         }));
         applied.outcome.unwrap();
-        let puts = applied.ledger.into_iter();
-        let puts = puts.filter(|put| put.ledger == Ledger::Archive);
+        let puts = applied.table.into_iter();
+        let puts = puts.filter(|put| put.table == Table::Archive);
         self.book.0.extend(puts.map(|put| (put.key, put)));
     }
 
@@ -71,7 +73,7 @@ impl Server {
             copied: Vec::new(),
             author: None,
         };
-        let puts = self.world.state.messages.on_effect(&cx, routed).ledger;
+        let puts = self.world.state.messages.on_effect(&cx, routed).table;
         self.book
             .0
             .extend(puts.into_iter().map(|put| (put.key, put)));
@@ -82,7 +84,7 @@ impl Server {
         let messages = &self.world.state.messages;
         let reader = Reader {
             index: Arc::new(self.book.clone()),
-            ledger: Arc::new(self.book.clone()),
+            table: Arc::new(self.book.clone()),
             archived: messages.archived(),
             erased: messages.erased.clone(),
             times: messages.times.clone(),
@@ -117,7 +119,7 @@ proptest! {
         (start, end) in (0..14_i64, 0..20_i64),
     ) {
         let sent: Vec<_> = dump.into_iter().zip(1..).map(|((from, to), at)| (from, to, at)).collect();
-        let (world, book) = (World::with_users(&[]), Book::default());
+        let (world, book) = (World::with_users(&[]), MemoryArchive::default());
         let mut server = Server { world, book, dumped: sent.len(), sent };
         server.import(0);
         let mut position = 1;
@@ -154,7 +156,7 @@ proptest! {
         }
 
         // When the imported messages expire, retention must not purge a live one.
-        let timeline = Timeline { ledger: &server.book, times: &messages.times, backfill: &messages.backfill };
+        let timeline = Timeline { table: &server.book, times: &messages.times, backfill: &messages.backfill };
         let regular = Segment { ids: messages.archived(), is_backfill: false };
         let before = timeline.end_before(&regular, Timestamp(LIVE)).unwrap();
         for (id, put) in server.book.0.range(..before) {

@@ -8,35 +8,35 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use hearth_base::jid::{BareJid, Localpart};
-use hearth_state::messages::{Archived, room_mark};
-use hearth_state::{Ledger, Mark, State};
-use hearth_store::{FindByMark, Order};
+use hearth_state::messages::{Archived, room_index_key};
+use hearth_state::{IndexKey, State, Table};
+use hearth_store::{FindByIndexKey, Order};
 
 use super::reader::decode;
 
 /// How many messages are looked up at a time.
-const STEP: usize = 256;
+const BATCH_SIZE: usize = 256;
 
 /// An archived message with its index keys.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Found {
+pub struct IndexedMessage {
     pub id: u64,
     pub archived: Archived,
-    pub marks: Vec<Mark>,
+    pub index_keys: Vec<IndexKey>,
 }
 
 /// The archive at one log index.
 #[derive(Clone)]
 pub struct Archive {
-    pub index: Arc<dyn FindByMark>,
+    pub index: Arc<dyn FindByIndexKey>,
     pub state: Arc<State>,
 }
 
 impl Archive {
     /// The messages in a user's archive, oldest first.
-    pub fn of(&self, username: &Localpart) -> impl Iterator<Item = io::Result<Found>> {
-        let mark = self.state.messages.archives.mark(username, None);
-        self.with(mark, self.state.ledger_keys(Ledger::Archive))
+    pub fn of(&self, username: &Localpart) -> impl Iterator<Item = io::Result<IndexedMessage>> {
+        let index_key = self.state.messages.archives.index_key(username, None);
+        self.by_index_key(index_key, self.state.table_keys(Table::Archive))
     }
 
     /// The messages in a user's archive that were exchanged with one contact.
@@ -44,9 +44,13 @@ impl Archive {
         &self,
         username: &Localpart,
         contact: &BareJid,
-    ) -> impl Iterator<Item = io::Result<Found>> {
-        let mark = self.state.messages.archives.mark(username, Some(contact));
-        self.with(mark, self.state.ledger_keys(Ledger::Archive))
+    ) -> impl Iterator<Item = io::Result<IndexedMessage>> {
+        let index_key = self
+            .state
+            .messages
+            .archives
+            .index_key(username, Some(contact));
+        self.by_index_key(index_key, self.state.table_keys(Table::Archive))
     }
 
     /// The messages that a user wrote but that are not in the user's own archive: messages to
@@ -55,19 +59,19 @@ impl Archive {
         &self,
         username: &Localpart,
         jid: &BareJid,
-    ) -> impl Iterator<Item = io::Result<Found>> {
-        let all = self.state.ledger_keys(Ledger::Archive);
+    ) -> impl Iterator<Item = io::Result<IndexedMessage>> {
+        let all = self.state.table_keys(Table::Archive);
         let messages = &self.state.messages;
         // Format 1 had no index key for authors. Such messages can only be found per room, by the
         // sender's JID.
-        let border = messages.first_signed().clamp(all.start, all.end);
+        let border = messages.first_indexed_by_author().clamp(all.start, all.end);
         let (old, new) = (all.start..border, border..all.end);
         let rooms = self.state.rooms.iter().filter(move |_| !old.is_empty());
-        let said = rooms.flat_map(move |(address, room)| {
-            let mark = room_mark(&address.jid(), room.since, Some(jid));
-            self.with(mark, all.start..border)
+        let room_messages = rooms.flat_map(move |(address, room)| {
+            let index_key = room_index_key(&address.jid(), room.since, Some(jid));
+            self.by_index_key(index_key, all.start..border)
         });
-        said.chain(self.with(messages.archives.written(username), new))
+        room_messages.chain(self.by_index_key(messages.archives.author_key(username), new))
     }
 
     /// The public messages of a room. `since` distinguishes it from an earlier room with the same
@@ -76,44 +80,48 @@ impl Archive {
         &self,
         room: &BareJid,
         since: u64,
-    ) -> impl Iterator<Item = io::Result<Found>> + use<'_> {
-        let mark = room_mark(room, since, None);
-        self.with(mark, self.state.ledger_keys(Ledger::Archive))
+    ) -> impl Iterator<Item = io::Result<IndexedMessage>> + use<'_> {
+        let index_key = room_index_key(room, since, None);
+        self.by_index_key(index_key, self.state.table_keys(Table::Archive))
     }
 
     /// A message, unless it is erased or purged.
-    pub fn get(&self, id: u64) -> io::Result<Option<Found>> {
+    pub fn get(&self, id: u64) -> io::Result<Option<IndexedMessage>> {
         if self.state.messages.erased.contains(id) {
             return Ok(None);
         }
         let stored = self.index.read(id)?;
-        let found = stored.map(|(value, marks)| {
+        let found = stored.map(|(value, index_keys)| {
             let archived = decode(id, &value)?;
-            Ok(Found {
+            Ok(IndexedMessage {
                 id,
                 archived,
-                marks,
+                index_keys,
             })
         });
         found.transpose()
     }
 
-    fn with(&self, mark: Mark, ids: Range<u64>) -> impl Iterator<Item = io::Result<Found>> {
-        let ids = marked(Arc::clone(&self.index), mark, ids);
+    fn by_index_key(
+        &self,
+        index_key: IndexKey,
+        ids: Range<u64>,
+    ) -> impl Iterator<Item = io::Result<IndexedMessage>> {
+        let ids = ids_with_key(Arc::clone(&self.index), index_key, ids);
         ids.filter_map(|id| id.and_then(|id| self.get(id)).transpose())
     }
 }
 
 /// The ids of the messages with an index key, fetched in batches.
-fn marked(
-    index: Arc<dyn FindByMark>,
-    mark: Mark,
+fn ids_with_key(
+    index: Arc<dyn FindByIndexKey>,
+    index_key: IndexKey,
     mut ids: Range<u64>,
 ) -> impl Iterator<Item = io::Result<u64>> {
     let mut found = VecDeque::new();
     iter::from_fn(move || {
         if found.is_empty() && !ids.is_empty() {
-            match index.find(mark, ids.clone(), Order::Ascending, STEP) {
+            match index.find(index_key, ids.clone(), Order::Ascending, BATCH_SIZE) {
                 Ok(more) => found.extend(more),
                 Err(error) => {
                     ids = 0..0;
@@ -121,7 +129,7 @@ fn marked(
                 }
             }
             ids.start = match found.back() {
-                Some(last) if found.len() == STEP => last + 1,
+                Some(last) if found.len() == BATCH_SIZE => last + 1,
                 _ => ids.end,
             };
         }

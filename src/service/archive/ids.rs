@@ -40,9 +40,9 @@ impl<'s> ArchiveIds<'s> {
             return number.to_string();
         }
         let number = number.to_be_bytes();
-        let seal = self.hash("seal of a message", number);
-        let hidden = self.hide(seal, number);
-        data_encoding::HEXLOWER.encode(&[seal, hidden].concat())
+        let tag = self.hash("seal of a message", number);
+        let hidden = self.xor_mask(tag, number);
+        data_encoding::HEXLOWER.encode(&[tag, hidden].concat())
     }
 
     /// The message number that an id encodes; `None` if the id is invalid.
@@ -52,15 +52,15 @@ impl<'s> ArchiveIds<'s> {
             return Some(number).filter(|number| self.messages.is_known_by_number(*number));
         }
         let bytes = data_encoding::HEXLOWER.decode(id.as_bytes()).ok()?;
-        let (seal, hidden) = bytes.split_first_chunk::<SIZE>()?;
-        let number = self.hide(*seal, hidden.try_into().ok()?);
+        let (tag, hidden) = bytes.split_first_chunk::<SIZE>()?;
+        let number = self.xor_mask(*tag, hidden.try_into().ok()?);
         let number = u64::from_be_bytes(number);
         (self.of(number) == id).then_some(number)
     }
 
     /// Masks or unmasks the number with a keystream derived from the tag.
-    fn hide(&self, seal: [u8; SIZE], number: [u8; SIZE]) -> [u8; SIZE] {
-        let mask = self.hash("number of a message", seal);
+    fn xor_mask(&self, tag: [u8; SIZE], number: [u8; SIZE]) -> [u8; SIZE] {
+        let mask = self.hash("number of a message", tag);
         std::array::from_fn(|at| number[at] ^ mask[at])
     }
 
@@ -81,7 +81,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_id_tells_nothing_and_leads_back_to_its_message() {
+    fn ids_are_opaque_and_round_trip() {
         let messages = Messages::with_numbers_up_to(7);
         let ids = ArchiveIds::new("secret", &messages);
         let all: Vec<_> = (8..200).map(|number| ids.of(number)).collect();
@@ -98,7 +98,7 @@ mod tests {
     }
 
     #[test]
-    fn what_clients_have_kept_goes_on_to_work() {
+    fn legacy_numeric_ids_stay_valid() {
         let messages = Messages::with_numbers_up_to(7);
         let ids = ArchiveIds::new("secret", &messages);
         assert_eq!((ids.of(7), ids.number("7")), ("7".into(), Some(7)));

@@ -17,22 +17,22 @@ use std::sync::Arc;
 use hearth_base::clock::Timestamp;
 use hearth_base::jid::{BareJid, Jid, Localpart};
 use hearth_state::messages::Archived;
-use hearth_state::{Ledger, State};
+use hearth_state::{State, Table};
 use tokio::sync::Semaphore;
 
-pub use self::by_user::{Archive, Found};
+pub use self::by_user::{Archive, IndexedMessage};
 pub use self::ids::ArchiveIds;
 use self::reader::Reader;
 pub use self::retention::start_retention;
-pub use self::verify::Expected;
+pub use self::verify::ExpectedMessage;
 use super::{Service, ServiceError};
 
 /// The maximum number of messages in one page.
 pub const PAGE_MAX: usize = 100;
 /// How many queries run at once. Each blocks a thread.
-const QUERIES_MAX: usize = 8;
+const MAX_CONCURRENT_QUERIES: usize = 8;
 
-static QUERIES: Semaphore = Semaphore::const_new(QUERIES_MAX);
+static QUERIES: Semaphore = Semaphore::const_new(MAX_CONCURRENT_QUERIES);
 
 /// Whose archive is read.
 #[derive(Clone, Debug)]
@@ -76,7 +76,7 @@ pub struct Page {
 }
 
 /// The id and time of the oldest or newest message.
-pub type End = (u64, Timestamp);
+pub type ArchiveBound = (u64, Timestamp);
 
 #[derive(Debug, thiserror::Error)]
 pub enum ArchiveError {
@@ -107,11 +107,11 @@ impl Service {
     ///
     /// # Errors
     /// As [`Service::archive_page`].
-    pub async fn archive_ends(
+    pub async fn archive_bounds(
         &self,
         owner: Owner,
-    ) -> Result<Result<Option<(End, End)>, ArchiveError>, ServiceError> {
-        let read = |reader: Reader| reader.ends();
+    ) -> Result<Result<Option<(ArchiveBound, ArchiveBound)>, ArchiveError>, ServiceError> {
+        let read = |reader: Reader| reader.bounds();
         self.read_archive(owner, read).await
     }
 
@@ -120,10 +120,10 @@ impl Service {
     /// # Errors
     /// The archive index is not ready.
     pub async fn archive(&self, state: Arc<State>) -> Result<Archive, ServiceError> {
-        let index = &self.parts.archive_index;
+        let index = &self.deps.archive_index;
         if !index.is_ready().await {
-            let why = "the archive index is still being built";
-            return Err(ServiceError::NotNow(why.into()));
+            let reason = "the archive index is still being built";
+            return Err(ServiceError::Temporary(reason.into()));
         }
         let index = Arc::new(index.clone());
         Ok(Archive { index, state })
@@ -137,9 +137,9 @@ impl Service {
         let Archive { index, state } = self.archive(self.read().await?).await?;
         let _permit = QUERIES.acquire().await.map_err(ServiceError::internal)?;
         let reader = Reader {
-            ledger: Arc::clone(&self.parts.ledgers),
+            table: Arc::clone(&self.deps.tables),
             index,
-            archived: state.ledger_keys(Ledger::Archive),
+            archived: state.table_keys(Table::Archive),
             erased: state.messages.erased.clone(),
             times: state.messages.times.clone(),
             backfill: state.messages.backfill.clone(),

@@ -5,12 +5,14 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use hearth_base::jid::Jid;
-use hearth_state::messages::{Archived, Archives, Backfill, Erased, Segment, Times, room_mark};
-use hearth_state::{Mark, encoding};
-use hearth_store::{FindByMark, LedgerReader, Order, Space};
+use hearth_state::messages::{
+    ArchiveClock, Archived, Archives, Backfill, Erased, Segment, room_index_key,
+};
+use hearth_state::{IndexKey, encoding};
+use hearth_store::{FindByIndexKey, Keyspace, Order, TableReader};
 
 use super::timeline::Timeline;
-use super::{ArchiveError, End, Owner, PAGE_MAX, Page, Query};
+use super::{ArchiveBound, ArchiveError, Owner, PAGE_MAX, Page, Query};
 
 /// A page ends when its messages have this many bytes.
 const PAGE_BYTES: usize = 256 * 1024;
@@ -22,12 +24,12 @@ const COUNTED_MAX: usize = 10_000;
 
 /// Runs queries on the archive of one owner.
 pub struct Reader {
-    pub ledger: Arc<dyn LedgerReader>,
-    pub index: Arc<dyn FindByMark>,
+    pub table: Arc<dyn TableReader>,
+    pub index: Arc<dyn FindByIndexKey>,
     /// The id range of all archived messages, across all users.
     pub archived: Range<u64>,
     pub erased: Erased,
-    pub times: Times,
+    pub times: ArchiveClock,
     pub backfill: Backfill,
     pub archives: Archives,
     pub owner: Owner,
@@ -36,18 +38,18 @@ pub struct Reader {
 impl Reader {
     pub fn page(&self, query: &Query) -> Result<Page, ArchiveError> {
         // An erased message is still a valid paging cursor.
-        let places = query.after.iter().chain(&query.before);
-        let places = places.filter(|id| !self.erased.contains(**id));
-        for id in places.chain(&query.ids) {
+        let cursors = query.after.iter().chain(&query.before);
+        let cursors = cursors.filter(|id| !self.erased.contains(**id));
+        for id in cursors.chain(&query.ids) {
             self.check(*id)?;
         }
         let segments = self.segments(query)?;
         if !query.ids.is_empty() {
-            return self.named(query, &segments);
+            return self.by_ids(query, &segments);
         }
         if query.limit == 0 {
-            let mark = self.mark(query.with.as_ref());
-            let all = self.find(mark, segments, Order::Ascending, COUNTED_MAX + 1)?;
+            let index_key = self.index_key(query.with.as_ref());
+            let all = self.find(index_key, segments, Order::Ascending, COUNTED_MAX + 1)?;
             return Ok(Page {
                 is_complete: all.is_empty(),
                 count: (all.len() <= COUNTED_MAX).then_some(all.len()),
@@ -64,10 +66,10 @@ impl Reader {
     }
 
     /// The oldest and the newest message.
-    pub fn ends(&self) -> Result<Option<(End, End)>, ArchiveError> {
-        let end = |order| -> Result<Option<End>, ArchiveError> {
+    pub fn bounds(&self) -> Result<Option<(ArchiveBound, ArchiveBound)>, ArchiveError> {
+        let end = |order| -> Result<Option<ArchiveBound>, ArchiveError> {
             let all = self.backfill.segments(self.archived.clone());
-            let found = self.find(self.mark(None), all, order, 1)?;
+            let found = self.find(self.index_key(None), all, order, 1)?;
             let Some(id) = found.first() else {
                 return Ok(None);
             };
@@ -78,7 +80,7 @@ impl Reader {
 
     /// The first messages in the direction of the query.
     fn collect(&self, query: &Query, mut segments: Vec<Segment>) -> Result<Page, ArchiveError> {
-        let mark = self.mark(query.with.as_ref());
+        let index_key = self.index_key(query.with.as_ref());
         let limit = query.limit.min(PAGE_MAX);
         let order = match query.from_end {
             true => Order::Descending,
@@ -87,7 +89,7 @@ impl Reader {
         let (mut page, mut bytes, mut read) = (Page::default(), 0, 0);
         loop {
             let wanted = limit + 1 - page.messages.len();
-            let ids = self.find(mark, segments.clone(), order, wanted)?;
+            let ids = self.find(index_key, segments.clone(), order, wanted)?;
             for id in &ids {
                 if page.messages.len() == limit || bytes >= PAGE_BYTES {
                     return Ok(page);
@@ -96,7 +98,7 @@ impl Reader {
                 if read > READ_MAX {
                     return Err(ArchiveError::TooMany);
                 }
-                if let Some(message) = self.message(*id)?.filter(|one| query.wants(one)) {
+                if let Some(message) = self.message(*id)?.filter(|archived| query.wants(archived)) {
                     bytes += message.message.stanza.len();
                     page.messages.push((*id, message));
                 }
@@ -115,7 +117,7 @@ impl Reader {
     }
 
     /// The messages whose ids the query lists, subject to its other filters.
-    fn named(&self, query: &Query, segments: &[Segment]) -> Result<Page, ArchiveError> {
+    fn by_ids(&self, query: &Query, segments: &[Segment]) -> Result<Page, ArchiveError> {
         let mut ids = query.ids.clone();
         ids.sort_unstable();
         ids.dedup();
@@ -126,7 +128,7 @@ impl Reader {
             ..Page::default()
         };
         for id in ids {
-            if let Some(message) = self.message(id)?.filter(|one| query.wants(one)) {
+            if let Some(message) = self.message(id)?.filter(|archived| query.wants(archived)) {
                 page.messages.push((id, message));
             }
         }
@@ -134,36 +136,36 @@ impl Reader {
         Ok(page)
     }
 
-    fn mark(&self, with: Option<&Jid>) -> Mark {
+    fn index_key(&self, with: Option<&Jid>) -> IndexKey {
         let contact = with.map(|with| &with.bare);
         match &self.owner {
-            Owner::User(username) => self.archives.mark(username, contact),
+            Owner::User(username) => self.archives.index_key(username, contact),
             Owner::Room(room, since) => {
                 let by = with.and_then(|with| match (with.bare == *room, &with.resource) {
                     (true, None) => None,
                     (true, Some(_)) => Some(with.to_string()),
                     (false, _) => Some(with.bare.to_string()),
                 });
-                room_mark(room, *since, by.as_deref())
+                room_index_key(room, *since, by.as_deref())
             }
         }
     }
 
     /// Checks that the message is in the owner's archive.
     fn check(&self, id: u64) -> Result<(), ArchiveError> {
-        let is_there = self.archived.contains(&id) && !self.erased.contains(id) && {
+        let exists = self.archived.contains(&id) && !self.erased.contains(id) && {
             let found = self
                 .index
-                .find(self.mark(None), id..id + 1, Order::Ascending, 1)?;
+                .find(self.index_key(None), id..id + 1, Order::Ascending, 1)?;
             !found.is_empty()
         };
-        is_there.then_some(()).ok_or(ArchiveError::Unknown)
+        exists.then_some(()).ok_or(ArchiveError::Unknown)
     }
 
-    /// As [`FindByMark::find`], segment by segment and without erased messages.
+    /// As [`FindByIndexKey::find`], segment by segment and without erased messages.
     fn find(
         &self,
-        mark: Mark,
+        index_key: IndexKey,
         mut segments: Vec<Segment>,
         order: Order,
         limit: usize,
@@ -178,7 +180,7 @@ impl Reader {
                 if ids.is_empty() || wanted == 0 {
                     break;
                 }
-                let found = self.index.find(mark, ids, order, wanted)?;
+                let found = self.index.find(index_key, ids, order, wanted)?;
                 let is_kept =
                     |id: &u64| self.backfill.is_in(&segment, *id) && !self.erased.contains(*id);
                 kept.extend(found.iter().copied().filter(is_kept));
@@ -195,7 +197,7 @@ impl Reader {
     /// The segments of the global archive that the query covers, oldest first.
     fn segments(&self, query: &Query) -> io::Result<Vec<Segment>> {
         let timeline = Timeline {
-            ledger: &*self.ledger,
+            table: &*self.table,
             times: &self.times,
             backfill: &self.backfill,
         };
@@ -212,8 +214,9 @@ impl Reader {
         }
         for (segment, whole) in segments.iter_mut().zip(&all) {
             if !segment.ids.is_empty() {
-                let timely = timeline.between(whole, query.start, query.end)?.ids;
-                segment.ids = segment.ids.start.max(timely.start)..segment.ids.end.min(timely.end);
+                let in_range = timeline.between(whole, query.start, query.end)?.ids;
+                segment.ids =
+                    segment.ids.start.max(in_range.start)..segment.ids.end.min(in_range.end);
             }
         }
         Ok(segments)
@@ -237,7 +240,7 @@ impl Reader {
     }
 
     fn message(&self, id: u64) -> io::Result<Option<Archived>> {
-        message(&*self.ledger, id)
+        message(&*self.table, id)
     }
 }
 
@@ -255,15 +258,15 @@ fn cut_end(segments: &mut [Segment], at: usize, end: u64) {
     }
 }
 
-fn message(ledger: &dyn LedgerReader, id: u64) -> io::Result<Option<Archived>> {
-    let stored = ledger.get(Space::Archive, id)?;
+fn message(table: &dyn TableReader, id: u64) -> io::Result<Option<Archived>> {
+    let stored = table.get(Keyspace::Archive, id)?;
     stored.map(|stored| decode(id, &stored)).transpose()
 }
 
 pub fn decode(id: u64, stored: &[u8]) -> io::Result<Archived> {
     let damaged = |error| format!("message {id} is damaged: {error}");
     let message = encoding::decode(stored).map_err(damaged);
-    message.map_err(|why| io::Error::new(io::ErrorKind::InvalidData, why))
+    message.map_err(|reason| io::Error::new(io::ErrorKind::InvalidData, reason))
 }
 
 impl Query {
@@ -278,8 +281,8 @@ impl Query {
             return true;
         };
         let message = &archived.message;
-        let people = [&message.from, &message.to].into_iter();
-        people.chain(&archived.publisher).any(|jid| {
+        let parties = [&message.from, &message.to].into_iter();
+        parties.chain(&archived.publisher).any(|jid| {
             jid.bare == with.bare && (with.resource.is_none() || jid.resource == with.resource)
         })
     }

@@ -7,9 +7,11 @@ use std::time::{Duration, Instant};
 
 use hearth_base::clock::Timestamp;
 use hearth_base::worker::{Next, Worker};
-use hearth_state::messages::{Command as Messages, ERASED_MAX, Erasure, JUMP, Segment};
+use hearth_state::messages::{
+    Command as Messages, Erasure, MAX_CLOCK_JUMP_MS, MAX_ERASURES_PER_COMMAND, Segment,
+};
 use hearth_state::{Command, State};
-use hearth_store::LedgerReader;
+use hearth_store::TableReader;
 
 use super::timeline::Timeline;
 use crate::{Service, ServiceError};
@@ -17,33 +19,33 @@ use crate::{Service, ServiceError};
 const RETENTION_INTERVAL: Duration = Duration::from_secs(3600);
 const DAY: Duration = Duration::from_secs(24 * 3600);
 /// How far the clock may be ahead of the newest messages and still be trusted.
-const DOUBT: Duration = Duration::from_millis(JUMP.unsigned_abs());
+const MAX_CLOCK_SKEW: Duration = Duration::from_millis(MAX_CLOCK_JUMP_MS.unsigned_abs());
 
 /// Starts one worker for each kind of data, so that a failure of one delays no other.
 pub fn start_retention(service: &Arc<Service>) {
-    let began = Instant::now();
+    let started_at = Instant::now();
     let hourly = |name| Worker::leader_only(name).every(RETENTION_INTERVAL);
     service.spawn_worker(hourly("archive-retention"), move |service| async move {
         service
-            .purge_archive(service.retention_time(began).await?)
+            .purge_archive(service.retention_time(started_at).await?)
             .await?;
         Ok(Next::Idle)
     });
     service.spawn_worker(hourly("file-retention"), move |service| async move {
         service
-            .expire_files(service.retention_time(began).await?)
+            .expire_files(service.retention_time(started_at).await?)
             .await?;
         Ok(Next::Idle)
     });
     service.spawn_worker(hourly("audit-retention"), move |service| async move {
         service
-            .expire_audit(service.retention_time(began).await?)
+            .expire_audit(service.retention_time(started_at).await?)
             .await?;
         Ok(Next::Idle)
     });
     service.spawn_worker(hourly("changes-retention"), move |service| async move {
         service
-            .expire_changes(service.retention_time(began).await?)
+            .expire_changes(service.retention_time(started_at).await?)
             .await?;
         Ok(Next::Idle)
     });
@@ -52,19 +54,19 @@ pub fn start_retention(service: &Arc<Service>) {
 impl Service {
     /// Waits until this node has applied all committed entries, since a new leader may not know the
     /// current retention periods yet. Then returns the time against which ages are measured.
-    async fn retention_time(&self, began: Instant) -> Result<Timestamp, ServiceError> {
+    async fn retention_time(&self, started_at: Instant) -> Result<Timestamp, ServiceError> {
         self.read().await?;
-        Ok(self.earliest_time(began.elapsed()))
+        Ok(self.capped_now(started_at.elapsed()))
     }
 
     /// The time against which ages are measured.
     ///
     /// The clock may be ahead, so the result is capped by the time of the newest messages plus this
     /// node's uptime.
-    fn earliest_time(&self, runs_for: Duration) -> Timestamp {
+    fn capped_now(&self, uptime: Duration) -> Timestamp {
         match self.local().messages.times.trusted() {
             Timestamp(0) => Timestamp::now(), // there was no message yet
-            trusted => Timestamp::now().min(trusted.later(DOUBT + runs_for)),
+            trusted => Timestamp::now().min(trusted.later(MAX_CLOCK_SKEW + uptime)),
         }
     }
 
@@ -84,18 +86,18 @@ impl Service {
         let cutoff = self.archive_cutoff(time);
         let state = self.local();
         let archived = state.messages.archived();
-        let beyond = match self.config().xmpp.archive_messages {
+        let over_limit_end = match self.config().xmpp.archive_messages {
             0 => archived.start,
-            most => archived.end.saturating_sub(most),
+            max => archived.end.saturating_sub(max),
         };
-        let (ledger, searched) = (Arc::clone(&self.parts.ledgers), Arc::clone(&state));
-        let find = move || find_expired(&*ledger, &searched, cutoff);
+        let (table, searched) = (Arc::clone(&self.deps.tables), Arc::clone(&state));
+        let find = move || find_expired(&*table, &searched, cutoff);
         let found = tokio::task::spawn_blocking(find).await;
         let found = found.map_err(ServiceError::internal)?;
         let (before, backfilled) = found.map_err(ServiceError::internal)?;
-        let before = before.max(beyond);
+        let before = before.max(over_limit_end);
         if before > archived.start {
-            self.act_alone(Command::Messages(Messages::Purge { before }))
+            self.execute_as_node(Command::Messages(Messages::Purge { before }))
                 .await?;
             tracing::info!(before, "old messages are purged from the archive");
         }
@@ -110,18 +112,20 @@ impl Service {
     async fn erase_segment(&self, state: &State, segment: &Segment) -> Result<(), ServiceError> {
         let messages = &state.messages;
         let is_left = |id: &u64| messages.backfill.contains(*id) && !messages.erased.contains(*id);
-        for start in segment.ids.clone().step_by(ERASED_MAX) {
-            let ids = (start..segment.ids.end).take(ERASED_MAX).filter(is_left);
+        for start in segment.ids.clone().step_by(MAX_ERASURES_PER_COMMAND) {
+            let ids = (start..segment.ids.end)
+                .take(MAX_ERASURES_PER_COMMAND)
+                .filter(is_left);
             let erasures: Vec<_> = ids
                 .map(|message| Erasure {
                     message,
-                    place: None,
+                    location: None,
                 })
                 .collect();
             if erasures.is_empty() {
                 tokio::task::yield_now().await;
             } else {
-                self.act_alone(Command::Messages(Messages::Erase(erasures)))
+                self.execute_as_node(Command::Messages(Messages::Erase(erasures)))
                     .await?;
             }
         }
@@ -131,13 +135,13 @@ impl Service {
 
 /// The id before which all regular messages have expired, and the expired backfilled segments.
 fn find_expired(
-    ledger: &dyn LedgerReader,
+    table: &dyn TableReader,
     state: &State,
     cutoff: Timestamp,
 ) -> io::Result<(u64, Vec<Segment>)> {
     let messages = &state.messages;
     let timeline = Timeline {
-        ledger,
+        table,
         times: &messages.times,
         backfill: &messages.backfill,
     };

@@ -8,8 +8,8 @@ use hearth_base::formats;
 use hearth_base::jid::Domain;
 use hearth_state::messages::{Command, Erasure, Handling, Message, Messages};
 use hearth_state::testing::arbitrary::config;
-use hearth_state::{Collection, Context, Effect, Facts, LedgerPut, Mark};
-use hearth_store::{FindByMark, LedgerReader, Order, Space};
+use hearth_state::{Collection, Context, Effect, IndexKey, ReadSet, TablePut};
+use hearth_store::{FindByIndexKey, Keyspace, Order, TableReader};
 use proptest::collection::vec;
 use proptest::prelude::*;
 
@@ -17,7 +17,7 @@ use super::*;
 
 /// An in-memory archive table and its index.
 #[derive(Clone, Default)]
-pub struct Book(pub BTreeMap<u64, LedgerPut>);
+pub struct MemoryArchive(pub BTreeMap<u64, TablePut>);
 
 fn first<T>(found: impl DoubleEndedIterator<Item = T>, order: Order, limit: usize) -> Vec<T> {
     match order {
@@ -26,14 +26,14 @@ fn first<T>(found: impl DoubleEndedIterator<Item = T>, order: Order, limit: usiz
     }
 }
 
-impl LedgerReader for Book {
-    fn get(&self, _: Space, key: u64) -> io::Result<Option<Bytes>> {
+impl TableReader for MemoryArchive {
+    fn get(&self, _: Keyspace, key: u64) -> io::Result<Option<Bytes>> {
         Ok(self.0.get(&key).map(|put| put.value.clone().into()))
     }
 
     fn range(
         &self,
-        _: Space,
+        _: Keyspace,
         keys: Range<u64>,
         order: Order,
         limit: usize,
@@ -44,15 +44,15 @@ impl LedgerReader for Book {
     }
 }
 
-impl FindByMark for Book {
-    fn read(&self, id: u64) -> io::Result<Option<(Bytes, Vec<Mark>)>> {
+impl FindByIndexKey for MemoryArchive {
+    fn read(&self, id: u64) -> io::Result<Option<(Bytes, Vec<IndexKey>)>> {
         let put = self.0.get(&id);
-        Ok(put.map(|put| (put.value.clone().into(), put.marks.clone())))
+        Ok(put.map(|put| (put.value.clone().into(), put.index_keys.clone())))
     }
 
     fn find(
         &self,
-        mark: Mark,
+        mark: IndexKey,
         ids: Range<u64>,
         order: Order,
         limit: usize,
@@ -60,7 +60,7 @@ impl FindByMark for Book {
         let found = self
             .0
             .range(ids)
-            .filter(|(_, put)| put.marks.contains(&mark));
+            .filter(|(_, put)| put.index_keys.contains(&mark));
         Ok(first(found.map(|(id, _)| *id), order, limit))
     }
 }
@@ -95,7 +95,7 @@ fn archive_without(
     erased: &[u64],
     messages: &[(usize, usize, i64)],
 ) -> (Reader, Vec<(u64, Archived)>) {
-    let (mut state, mut book) = (Messages::default(), Book::default());
+    let (mut state, mut book) = (Messages::default(), MemoryArchive::default());
     for (index, (from, to, at)) in (1..).zip(messages) {
         let cx = cx(index, *at);
         let message = Message {
@@ -111,17 +111,17 @@ fn archive_without(
             copied: Vec::new(),
             author: None,
         };
-        for put in state.on_effect(&cx, routed).ledger {
+        for put in state.on_effect(&cx, routed).table {
             book.0.insert(put.key, put);
         }
     }
     let erasure = |message: &u64| Erasure {
         message: *message,
-        place: None,
+        location: None,
     };
     let erase = Command::Erase(erased.iter().map(erasure).collect());
     let cx = cx(0, 0);
-    state.execute(&cx, erase, &Facts::default()).unwrap();
+    state.execute(&cx, erase, &ReadSet::default()).unwrap();
     book.0.retain(|id, _| id % 2 == 0 || !erased.contains(id));
     let all = book.0.iter().filter(|(id, _)| !erased.contains(id));
     let all = all.map(|(id, put)| {
@@ -137,7 +137,7 @@ fn archive_without(
     let of_ann = all.filter(is_of_ann).collect();
     let reader = Reader {
         index: Arc::new(book.clone()),
-        ledger: Arc::new(book),
+        table: Arc::new(book),
         archived: state.archived(),
         erased: state.erased.clone(),
         times: state.times.clone(),
@@ -247,7 +247,7 @@ fn single_messages_ends_and_numbers_are_found() {
     let ids: Vec<_> = all.iter().map(|(id, _)| *id).collect();
     assert_eq!(ids, [1, 3, 4]);
     let ends = ((1, Timestamp(10)), (4, Timestamp(40)));
-    assert_eq!(reader.ends().unwrap(), Some(ends));
+    assert_eq!(reader.bounds().unwrap(), Some(ends));
     let named = |ids: &[u64]| {
         let ids = ids.to_vec();
         reader.page(&Query {
@@ -266,10 +266,10 @@ fn single_messages_ends_and_numbers_are_found() {
 }
 
 #[test]
-fn nobody_else_has_an_archive() {
+fn other_users_have_an_empty_archive() {
     let (mut reader, _) = archive(&[(0, 1, 10)]);
     reader.owner = Owner::User(Localpart::parse("cid").unwrap());
-    assert_eq!(reader.ends().unwrap(), None);
+    assert_eq!(reader.bounds().unwrap(), None);
     let query = Query {
         limit: 9,
         ..Query::default()

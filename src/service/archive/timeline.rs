@@ -4,14 +4,14 @@ use std::io;
 use std::ops::Range;
 
 use hearth_base::clock::Timestamp;
-use hearth_state::messages::{Archived, Backfill, Segment, Times};
-use hearth_store::{LedgerReader, Order, Space};
+use hearth_state::messages::{ArchiveClock, Archived, Backfill, Segment};
+use hearth_store::{Keyspace, Order, TableReader};
 
 use super::reader::decode;
 
 pub struct Timeline<'a> {
-    pub ledger: &'a dyn LedgerReader,
-    pub times: &'a Times,
+    pub table: &'a dyn TableReader,
+    pub times: &'a ArchiveClock,
     pub backfill: &'a Backfill,
 }
 
@@ -71,7 +71,7 @@ impl Timeline<'_> {
             let middle = start + (end - start) / 2;
             let ids = middle..end;
             match self.pop_first(&mut Segment { ids, ..*run })? {
-                Some((id, one)) if one.at < time => start = id + 1,
+                Some((id, archived)) if archived.at < time => start = id + 1,
                 _ => end = middle,
             }
         }
@@ -86,8 +86,8 @@ impl Timeline<'_> {
                 return Ok(None);
             }
             let found = self
-                .ledger
-                .range(Space::Archive, ids, Order::Ascending, 1)?;
+                .table
+                .range(Keyspace::Archive, ids, Order::Ascending, 1)?;
             let Some((id, stored)) = found.into_iter().next() else {
                 return Ok(None);
             };

@@ -6,19 +6,19 @@ use std::sync::Arc;
 
 use hearth_base::clock::Timestamp;
 use hearth_state::messages::Message;
-use hearth_state::{Mark, State};
-use hearth_store::LedgerReader;
+use hearth_state::{IndexKey, State};
+use hearth_store::TableReader;
 
 use super::timeline::Timeline;
 use super::{Archive, QUERIES};
 use crate::{Service, ServiceError};
 
 /// A message that should be in the archive.
-pub struct Expected {
+pub struct ExpectedMessage {
     pub at: Timestamp,
     pub message: Message,
     /// An index key for each archive that should list it. `None` only requires that it is stored.
-    pub marks: Vec<Option<Mark>>,
+    pub index_keys: Vec<Option<IndexKey>>,
 }
 
 impl Service {
@@ -30,17 +30,20 @@ impl Service {
     pub async fn verify_archived(
         &self,
         state: Arc<State>,
-        mut expected: Vec<Expected>,
+        mut expected: Vec<ExpectedMessage>,
     ) -> Result<Vec<bool>, ServiceError> {
         if expected.is_empty() {
             return Ok(Vec::new());
         }
         let archive = self.archive(state).await?;
-        let ledger = Arc::clone(&self.parts.ledgers);
+        let table = Arc::clone(&self.deps.tables);
         let _permit = QUERIES.acquire().await.map_err(ServiceError::internal)?;
         let verify = move || -> io::Result<Vec<bool>> {
-            remove_found(&archive, &*ledger, &mut expected)?;
-            Ok(expected.iter().map(|one| one.marks.is_empty()).collect())
+            remove_found(&archive, &*table, &mut expected)?;
+            Ok(expected
+                .iter()
+                .map(|item| item.index_keys.is_empty())
+                .collect())
         };
         let verified = tokio::task::spawn_blocking(verify).await;
         verified
@@ -53,18 +56,18 @@ impl Service {
 /// expectations.
 fn remove_found(
     archive: &Archive,
-    ledger: &dyn LedgerReader,
-    expected: &mut [Expected],
+    table: &dyn TableReader,
+    expected: &mut [ExpectedMessage],
 ) -> io::Result<()> {
-    let mut by_time = BTreeMap::<Timestamp, Vec<&mut Expected>>::new();
-    for one in expected {
-        by_time.entry(one.at).or_default().push(one);
+    let mut by_time = BTreeMap::<Timestamp, Vec<&mut ExpectedMessage>>::new();
+    for item in expected {
+        by_time.entry(item.at).or_default().push(item);
     }
     let start = by_time.keys().next().copied();
     let end = by_time.keys().next_back().copied();
     let messages = &archive.state.messages;
     let timeline = Timeline {
-        ledger,
+        table,
         times: &messages.times,
         backfill: &messages.backfill,
     };
@@ -79,16 +82,21 @@ fn remove_found(
             let Some(found) = archive.get(id)? else {
                 continue;
             };
-            let mut unused: Vec<_> = found.marks.into_iter().map(Some).chain([None]).collect();
-            for one in candidates.iter_mut() {
-                if one.message == stored.message {
-                    one.marks.retain(|mark| {
-                        let position = unused.iter().position(|other| other == mark);
+            let mut unused: Vec<_> = found
+                .index_keys
+                .into_iter()
+                .map(Some)
+                .chain([None])
+                .collect();
+            for item in candidates.iter_mut() {
+                if item.message == stored.message {
+                    item.index_keys.retain(|index_key| {
+                        let position = unused.iter().position(|other| other == index_key);
                         position.map(|at| unused.swap_remove(at)).is_none()
                     });
                 }
             }
-            candidates.retain(|one| !one.marks.is_empty());
+            candidates.retain(|item| !item.index_keys.is_empty());
             if candidates.is_empty() {
                 by_time.remove(&stored.at);
             }

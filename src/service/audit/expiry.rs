@@ -3,9 +3,9 @@
 use hearth_base::clock::Timestamp;
 use hearth_state::audit::{Audit, Command as Audited, Link};
 use hearth_state::{Command, Item, Precondition, Tags};
-use hearth_store::LedgerReader;
+use hearth_store::TableReader;
 
-use super::{AuditError, SKEW, chunk, damaged, newest};
+use super::{AuditError, MAX_CLOCK_SKEW_MS, chunk, damaged, newest};
 use crate::properties::AUDIT_DAYS;
 use crate::{Service, ServiceError};
 
@@ -17,13 +17,13 @@ impl Service {
     /// # Errors
     /// The log cannot be read, or the cluster is unavailable.
     pub async fn expire_audit(&self, at: Timestamp) -> Result<(), ServiceError> {
-        let _kept = self.parts.backups.keep();
+        let _pin = self.deps.backups.pause_deletions();
         let state = self.local();
         let days = Some(i64::from(AUDIT_DAYS.get(&state))).filter(|days| *days > 0);
         let Some(days) = days else { return Ok(()) };
         let before = at.0.saturating_sub(days.saturating_mul(DAY));
-        let (ledger, audit) = (self.parts.ledgers.clone(), state.audit.clone());
-        let find = move || last_before(&*ledger, &audit, before);
+        let (table, audit) = (self.deps.tables.clone(), state.audit.clone());
+        let find = move || last_before(&*table, &audit, before);
         let found = tokio::task::spawn_blocking(find).await;
         let found = found.map_err(ServiceError::internal)?;
         let Some(upto) = found.map_err(ServiceError::internal)? else {
@@ -32,13 +32,13 @@ impl Service {
         // The retention period may be extended concurrently, so require it to be unchanged.
         let (key, item) = (self.tag_key(), Item::Property(AUDIT_DAYS.key.into()));
         let unchanged = Precondition {
-            matches: state.tag(&key, &item).map(|tag| Tags::These(vec![tag])),
-            none_matches: None,
+            if_match: state.tag(&key, &item).map(|tag| Tags::These(vec![tag])),
+            if_none_match: None,
             item: Some(item),
             key,
         };
         let expire = Command::Audit(Audited::Expire(upto));
-        self.act_alone_if(unchanged, expire).await?;
+        self.execute_as_node_if(unchanged, expire).await?;
         tracing::info!(upto = upto.id, "old audit entries have expired");
         Ok(())
     }
@@ -47,17 +47,17 @@ impl Service {
 /// The newest entry from before that time. The next entry must chain to it, since the remaining
 /// hash chain will start there. The newest entry of the log never expires.
 fn last_before(
-    ledger: &dyn LedgerReader,
+    table: &dyn TableReader,
     audit: &Audit,
     before: i64,
 ) -> Result<Option<Link>, AuditError> {
     let ids = audit.first()..audit.last() + 1;
-    let last = newest(ledger, ids, Some(before.saturating_sub(SKEW)))?;
+    let last = newest(table, ids, Some(before.saturating_sub(MAX_CLOCK_SKEW_MS)))?;
     let last = last.min(audit.last().saturating_sub(1));
     if last < audit.first() {
         return Ok(None);
     }
-    match &chunk(ledger, last, last + 1)?[..] {
+    match &chunk(table, last, last + 1)?[..] {
         [next, entry] if next.follows(&entry.hash) => Ok(Some(Link {
             id: entry.id,
             hash: entry.hash,
@@ -75,15 +75,15 @@ fn last_before(
 mod tests {
     use hearth_base::formats;
     use hearth_base::jid::Domain;
-    use hearth_state::{Collection, Context, Facts};
+    use hearth_state::{Collection, Context, ReadSet};
 
     use super::*;
-    use crate::audit::tests::written;
+    use crate::audit::tests::sample_log;
     use crate::audit::verify;
 
     #[test]
-    fn the_rest_of_the_chain_can_still_be_checked() {
-        let (mut book, mut audit) = written(1500);
+    fn the_hash_chain_is_verifiable_after_expiry() {
+        let (mut book, mut audit) = sample_log(1500);
         assert_eq!(last_before(&book, &audit, 999).unwrap(), None);
         let upto = last_before(&book, &audit, 700_000).unwrap().unwrap();
         assert_eq!(upto.id, 700);
@@ -94,7 +94,7 @@ mod tests {
             format: formats::NEWEST,
         };
         let expire = Audited::Expire(upto);
-        audit.execute(&cx, expire, &Facts::default()).unwrap();
+        audit.execute(&cx, expire, &ReadSet::default()).unwrap();
         assert_eq!(verify(&book, &audit).unwrap(), 800);
         book.0.retain(|id, _| *id > 700);
         assert_eq!(verify(&book, &audit).unwrap(), 800);

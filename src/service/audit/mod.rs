@@ -9,25 +9,25 @@ use std::sync::Arc;
 
 use hearth_state::State;
 use hearth_state::audit::{Audit, Entry};
-use hearth_store::{LedgerReader, Order, Space};
+use hearth_store::{Keyspace, Order, TableReader};
 use tokio::sync::Semaphore;
 
 use super::{Service, ServiceError};
 
 /// How many entries are read from disk at once.
-const CHUNK: usize = 512;
+const CHUNK_SIZE: usize = 512;
 /// The maximum number of entries that one query examines. Beyond that, the caller must narrow the
 /// time range.
-pub const EXAMINED_MAX: usize = 200_000;
+pub const MAX_EXAMINED: usize = 200_000;
 /// The maximum number of entries that one search examines.
-const SEARCHED_MAX: u64 = 20_000;
+const MAX_SEARCHED: u64 = 20_000;
 /// How many queries run at once. Each blocks a thread.
-const QUERIES_MAX: usize = 4;
+const MAX_CONCURRENT_QUERIES: usize = 4;
 /// The maximum clock skew between nodes, in milliseconds. Apart from that skew, entries are in time
 /// order.
-const SKEW: i64 = 3_600_000;
+const MAX_CLOCK_SKEW_MS: i64 = 3_600_000;
 
-static QUERIES: Semaphore = Semaphore::const_new(QUERIES_MAX);
+static QUERIES: Semaphore = Semaphore::const_new(MAX_CONCURRENT_QUERIES);
 
 /// A filter and page for reading the audit log.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -45,7 +45,7 @@ pub struct Query {
 
 #[derive(Debug, thiserror::Error)]
 pub enum AuditError {
-    #[error("more than {EXAMINED_MAX} entries would have to be read; ask for a shorter time")]
+    #[error("more than {MAX_EXAMINED} entries would have to be read; ask for a shorter time")]
     TooMany,
     /// The disk failed, or the log is damaged.
     #[error("the audit log cannot be read: {0}")]
@@ -65,10 +65,10 @@ impl Service {
         before: Option<u64>,
     ) -> Result<Result<Vec<Entry>, AuditError>, ServiceError> {
         let _permit = QUERIES.acquire().await.map_err(ServiceError::internal)?;
-        let (_kept, mut ids) = self.keep_entries(state);
+        let (_pin, mut ids) = self.pin_entries(state);
         ids.end = before.map_or(ids.end, |before| before.clamp(ids.start, ids.end));
-        let ledger = Arc::clone(&self.parts.ledgers);
-        let read = tokio::task::spawn_blocking(move || read(ledger.as_ref(), ids, &query));
+        let table = Arc::clone(&self.deps.tables);
+        let read = tokio::task::spawn_blocking(move || read(table.as_ref(), ids, &query));
         read.await.map_err(ServiceError::internal)
     }
 
@@ -83,9 +83,9 @@ impl Service {
         limit: usize,
     ) -> Result<(Vec<Entry>, u64), ServiceError> {
         let _permit = QUERIES.acquire().await.map_err(ServiceError::internal)?;
-        let (_kept, ids) = self.keep_entries(state);
-        let ledger = Arc::clone(&self.parts.ledgers);
-        let search = move || search(ledger.as_ref(), ids, &wanted, limit);
+        let (_pin, ids) = self.pin_entries(state);
+        let table = Arc::clone(&self.deps.tables);
+        let search = move || search(table.as_ref(), ids, &wanted, limit);
         let found = tokio::task::spawn_blocking(search).await;
         found
             .map_err(ServiceError::internal)?
@@ -99,9 +99,9 @@ impl Service {
     /// means that the check could not be run.
     pub async fn verify_audit(&self) -> Result<Result<u64, AuditError>, ServiceError> {
         let _permit = QUERIES.acquire().await.map_err(ServiceError::internal)?;
-        let _kept = self.parts.backups.keep();
-        let (ledger, state) = (Arc::clone(&self.parts.ledgers), self.local());
-        let verify = move || verify(ledger.as_ref(), &state.audit);
+        let _pin = self.deps.backups.pause_deletions();
+        let (table, state) = (Arc::clone(&self.deps.tables), self.local());
+        let verify = move || verify(table.as_ref(), &state.audit);
         let checked = tokio::task::spawn_blocking(verify).await;
         checked.map_err(ServiceError::internal)
     }
@@ -115,11 +115,11 @@ impl Service {
         apply: fn(&mut T, &Entry),
     ) -> Result<T, ServiceError> {
         let _permit = QUERIES.acquire().await.map_err(ServiceError::internal)?;
-        let (_kept, mut ids) = self.keep_entries(state);
+        let (_pin, mut ids) = self.pin_entries(state);
         ids.start = ids.start.max(from).min(ids.end);
-        let ledger = Arc::clone(&self.parts.ledgers);
+        let table = Arc::clone(&self.deps.tables);
         let fold = move || {
-            let read = each_entry(ledger.as_ref(), ids, |entry| {
+            let read = each_entry(table.as_ref(), ids, |entry| {
                 apply(&mut value, entry);
                 Ok(())
             });
@@ -132,10 +132,10 @@ impl Service {
     }
 
     /// The ids of the readable entries, and a guard that keeps them from being deleted.
-    fn keep_entries(&self, state: &State) -> (impl Send + use<>, Range<u64>) {
-        let kept = self.parts.backups.keep();
+    fn pin_entries(&self, state: &State) -> (impl Send + use<>, Range<u64>) {
+        let pin = self.deps.backups.pause_deletions();
         let first = self.local().audit.first();
-        (kept, first..state.audit.last() + 1)
+        (pin, first..state.audit.last() + 1)
     }
 }
 
@@ -153,7 +153,7 @@ pub struct Search {
 }
 
 impl Search {
-    fn fits(&self, entry: &Entry) -> bool {
+    fn matches(&self, entry: &Entry) -> bool {
         let text = &entry.text;
         let details = || text.details.as_deref().unwrap_or_default();
         let is_login = text.summary.starts_with("logged ");
@@ -179,31 +179,31 @@ fn mentions(text: &str, name: &str) -> bool {
 /// # Errors
 /// The log cannot be read, or `visit` fails.
 pub fn each_about(
-    ledger: &dyn LedgerReader,
+    table: &dyn TableReader,
     ids: Range<u64>,
     username: &str,
-    mut show: impl FnMut(&Entry) -> io::Result<()>,
+    mut visit: impl FnMut(&Entry) -> io::Result<()>,
 ) -> io::Result<()> {
     let is_by = |entry: &Entry| entry.text.username == username;
     let about = Search {
         about: username.to_owned(),
         ..Search::default()
     };
-    each_entry(ledger, ids, |entry| {
-        match is_by(entry) || about.fits(entry) {
-            true => show(entry),
+    each_entry(table, ids, |entry| {
+        match is_by(entry) || about.matches(entry) {
+            true => visit(entry),
             false => Ok(()),
         }
     })
 }
 
 fn each_entry(
-    ledger: &dyn LedgerReader,
+    table: &dyn TableReader,
     mut ids: Range<u64>,
     mut visit: impl FnMut(&Entry) -> io::Result<()>,
 ) -> io::Result<()> {
     loop {
-        let found = ledger.range(Space::Audit, ids.clone(), Order::Ascending, CHUNK)?;
+        let found = table.range(Keyspace::Audit, ids.clone(), Order::Ascending, CHUNK_SIZE)?;
         let Some((last, _)) = found.last() else {
             return Ok(());
         };
@@ -216,7 +216,7 @@ fn each_entry(
 
 /// The newest matching entries, and the id of the last entry examined.
 fn search(
-    ledger: &dyn LedgerReader,
+    table: &dyn TableReader,
     ids: Range<u64>,
     search: &Search,
     limit: usize,
@@ -226,12 +226,12 @@ fn search(
         0 => last,
         before => last.min(before - 1),
     };
-    let end = next.saturating_sub(SEARCHED_MAX).max(ids.start - 1);
+    let end = next.saturating_sub(MAX_SEARCHED).max(ids.start - 1);
     let mut found = Vec::new();
     while next > end {
-        for entry in chunk(ledger, end + 1, next)? {
+        for entry in chunk(table, end + 1, next)? {
             next = entry.id - 1;
-            if search.fits(&entry) {
+            if search.matches(&entry) {
                 found.push(entry);
             }
             if found.len() >= limit {
@@ -247,34 +247,34 @@ fn search(
 /// # Errors
 /// See [`AuditError`].
 pub fn read(
-    ledger: &dyn LedgerReader,
+    table: &dyn TableReader,
     ids: Range<u64>,
     query: &Query,
 ) -> Result<Vec<Entry>, AuditError> {
-    read_within(EXAMINED_MAX, ledger, ids, query)
+    read_within(MAX_EXAMINED, table, ids, query)
 }
 
 fn read_within(
-    most: usize,
-    ledger: &dyn LedgerReader,
+    max_examined: usize,
+    table: &dyn TableReader,
     ids: Range<u64>,
     query: &Query,
 ) -> Result<Vec<Entry>, AuditError> {
     let first = ids.start;
-    let (mut next, mut skip) = (newest(ledger, ids, query.to)?, query.offset);
-    if query.takes_all() {
+    let (mut next, mut skip) = (newest(table, ids, query.to)?, query.offset);
+    if query.is_unfiltered() {
         next = next.saturating_sub(skip as u64);
         skip = 0;
     }
     let (mut found, mut examined) = (Vec::new(), 0);
     while next >= first && found.len() < query.limit {
-        for entry in chunk(ledger, first, next)? {
+        for entry in chunk(table, first, next)? {
             next = entry.id - 1;
             if query.is_before(&entry) || found.len() == query.limit {
                 return Ok(found);
             }
             examined += 1;
-            if examined > most {
+            if examined > max_examined {
                 return Err(AuditError::TooMany);
             }
             if !query.matches(&entry) {
@@ -290,7 +290,7 @@ fn read_within(
 }
 
 impl Query {
-    fn takes_all(&self) -> bool {
+    fn is_unfiltered(&self) -> bool {
         self.username.is_none() && self.from.is_none() && self.to.is_none()
     }
 
@@ -304,18 +304,19 @@ impl Query {
     /// Whether this entry and all older ones are too old.
     fn is_before(&self, entry: &Entry) -> bool {
         let at = entry.at.millis();
-        self.from.is_some_and(|from| at < from.saturating_sub(SKEW))
+        self.from
+            .is_some_and(|from| at < from.saturating_sub(MAX_CLOCK_SKEW_MS))
     }
 }
 
 /// The id of the newest entry that can date from `to` or earlier, found by binary search;
 /// `ids.start - 1` if there is none.
-fn newest(ledger: &dyn LedgerReader, ids: Range<u64>, to: Option<i64>) -> Result<u64, AuditError> {
+fn newest(table: &dyn TableReader, ids: Range<u64>, to: Option<i64>) -> Result<u64, AuditError> {
     let (mut low, mut high) = (ids.start - 1, ids.end - 1);
     let Some(to) = to else { return Ok(high) };
     while low < high {
         let middle = low + (high - low).div_ceil(2);
-        if one(ledger, middle)?.at.millis() <= to.saturating_add(SKEW) {
+        if read_entry(table, middle)?.at.millis() <= to.saturating_add(MAX_CLOCK_SKEW_MS) {
             low = middle;
         } else {
             high = middle - 1;
@@ -324,15 +325,20 @@ fn newest(ledger: &dyn LedgerReader, ids: Range<u64>, to: Option<i64>) -> Result
     Ok(low)
 }
 
-fn one(ledger: &dyn LedgerReader, id: u64) -> Result<Entry, AuditError> {
-    let bytes = ledger.get(Space::Audit, id)?.ok_or_else(|| missing(id))?;
+fn read_entry(table: &dyn TableReader, id: u64) -> Result<Entry, AuditError> {
+    let bytes = table.get(Keyspace::Audit, id)?.ok_or_else(|| missing(id))?;
     decode(id, &bytes)
 }
 
 /// Reads one chunk of entries, from id `newest` down to `first` at most, newest first.
-fn chunk(ledger: &dyn LedgerReader, first: u64, newest: u64) -> Result<Vec<Entry>, AuditError> {
-    let oldest = newest.saturating_sub(CHUNK as u64 - 1).max(first);
-    let records = ledger.range(Space::Audit, oldest..newest + 1, Order::Descending, CHUNK)?;
+fn chunk(table: &dyn TableReader, first: u64, newest: u64) -> Result<Vec<Entry>, AuditError> {
+    let oldest = newest.saturating_sub(CHUNK_SIZE as u64 - 1).max(first);
+    let records = table.range(
+        Keyspace::Audit,
+        oldest..newest + 1,
+        Order::Descending,
+        CHUNK_SIZE,
+    )?;
     entries((oldest..=newest).rev(), records)
 }
 
@@ -371,11 +377,11 @@ fn damaged(what: String) -> io::Error {
 ///
 /// # Errors
 /// The first entry that is missing, damaged or changed.
-pub fn verify(ledger: &dyn LedgerReader, head: &Audit) -> Result<u64, AuditError> {
+pub fn verify(table: &dyn TableReader, head: &Audit) -> Result<u64, AuditError> {
     let (mut previous, mut next) = (head.expired().hash, head.first());
     while next <= head.last() {
-        let end = head.last().min(next + CHUNK as u64 - 1);
-        let records = ledger.range(Space::Audit, next..end + 1, Order::Ascending, CHUNK)?;
+        let end = head.last().min(next + CHUNK_SIZE as u64 - 1);
+        let records = table.range(Keyspace::Audit, next..end + 1, Order::Ascending, CHUNK_SIZE)?;
         for entry in entries(next..=end, records)? {
             if !entry.follows(&previous) {
                 let id = entry.id;

@@ -14,16 +14,16 @@ use super::*;
 
 /// An in-memory audit table.
 #[derive(Default)]
-pub struct Book(pub BTreeMap<u64, Bytes>);
+pub struct MemoryAuditTable(pub BTreeMap<u64, Bytes>);
 
-impl LedgerReader for Book {
-    fn get(&self, _: Space, key: u64) -> io::Result<Option<Bytes>> {
+impl TableReader for MemoryAuditTable {
+    fn get(&self, _: Keyspace, key: u64) -> io::Result<Option<Bytes>> {
         Ok(self.0.get(&key).cloned())
     }
 
     fn range(
         &self,
-        _: Space,
+        _: Keyspace,
         keys: Range<u64>,
         order: Order,
         limit: usize,
@@ -37,8 +37,8 @@ impl LedgerReader for Book {
 }
 
 /// A log of `n` entries one second apart, alternately by `ann` and `bob`.
-pub fn written(n: u64) -> (Book, Audit) {
-    let (mut book, mut audit) = (Book::default(), Audit::default());
+pub fn sample_log(n: u64) -> (MemoryAuditTable, Audit) {
+    let (mut table, mut audit) = (MemoryAuditTable::default(), Audit::default());
     for index in 1..=n {
         let cx = Context {
             index,
@@ -55,11 +55,11 @@ pub fn written(n: u64) -> (Book, Audit) {
             changes: None,
         };
         let audited = Effect::Audited(Box::new(entry));
-        for put in audit.on_effect(&cx, audited).ledger {
-            book.0.insert(put.key, put.value.into());
+        for put in audit.on_effect(&cx, audited).table {
+            table.0.insert(put.key, put.value.into());
         }
     }
-    (book, audit)
+    (table, audit)
 }
 
 const ALL: Query = Query {
@@ -70,8 +70,8 @@ const ALL: Query = Query {
     limit: 100,
 };
 
-fn ids(book: &Book, last: u64, query: &Query) -> Vec<u64> {
-    read(book, 1..last + 1, query)
+fn ids(table: &MemoryAuditTable, last: u64, query: &Query) -> Vec<u64> {
+    read(table, 1..last + 1, query)
         .unwrap()
         .into_iter()
         .map(|entry| entry.id)
@@ -80,7 +80,7 @@ fn ids(book: &Book, last: u64, query: &Query) -> Vec<u64> {
 
 #[test]
 fn a_query_gets_its_entries_newest_first() {
-    let (book, _) = written(10);
+    let (table, _) = sample_log(10);
     let ann = Some("ann".to_owned());
     let cases: &[(Query, &[u64])] = &[
         (Query { limit: 3, ..ALL }, &[10, 9, 8]),
@@ -159,24 +159,24 @@ fn a_query_gets_its_entries_newest_first() {
         ),
     ];
     for (query, expected) in cases {
-        assert_eq!(ids(&book, 10, query), *expected, "{query:?}");
+        assert_eq!(ids(&table, 10, query), *expected, "{query:?}");
     }
 }
 
 #[test]
 fn entries_after_the_state_are_not_read() {
-    let (book, _) = written(10);
-    assert_eq!(ids(&book, 4, &Query { limit: 2, ..ALL }), [4, 3]);
-    assert_eq!(ids(&book, 0, &ALL), [] as [u64; 0]);
+    let (table, _) = sample_log(10);
+    assert_eq!(ids(&table, 4, &Query { limit: 2, ..ALL }), [4, 3]);
+    assert_eq!(ids(&table, 0, &ALL), [] as [u64; 0]);
 }
 
 #[test]
 fn only_entries_near_the_wanted_time_are_read() {
-    let (mut book, _) = written(20_000);
+    let (mut table, _) = sample_log(20_000);
     let expected: Vec<u64> = (4901..=5000).rev().collect();
     assert_eq!(
         ids(
-            &book,
+            &table,
             20_000,
             &Query {
                 to: Some(5_000_000),
@@ -186,10 +186,10 @@ fn only_entries_near_the_wanted_time_are_read() {
         expected
     );
     // An old entry may be missing, because this query does not read it.
-    book.0.remove(&10_000);
+    table.0.remove(&10_000);
     assert_eq!(
         ids(
-            &book,
+            &table,
             20_000,
             &Query {
                 from: Some(19_999_000),
@@ -202,21 +202,21 @@ fn only_entries_near_the_wanted_time_are_read() {
 
 #[test]
 fn a_query_that_examines_too_many_entries_is_refused() {
-    let (book, _) = written(1001);
+    let (table, _) = sample_log(1001);
     let nobody = Query {
         username: Some("nobody".into()),
         ..ALL
     };
     assert!(matches!(
-        read_within(1000, &book, 1..1002, &nobody),
+        read_within(1000, &table, 1..1002, &nobody),
         Err(AuditError::TooMany)
     ));
-    assert_eq!(read_within(1000, &book, 1..1001, &nobody).unwrap(), []);
+    assert_eq!(read_within(1000, &table, 1..1001, &nobody).unwrap(), []);
 }
 
 #[test]
 fn a_missing_or_damaged_entry_is_an_error() {
-    let (mut missing, audit) = written(10);
+    let (mut missing, audit) = sample_log(10);
     missing.0.remove(&7);
     assert!(matches!(
         read(&missing, 1..11, &ALL),
@@ -226,7 +226,7 @@ fn a_missing_or_damaged_entry_is_an_error() {
         verify(&missing, &audit),
         Err(AuditError::Damaged(_))
     ));
-    let (mut damaged, _) = written(10);
+    let (mut damaged, _) = sample_log(10);
     damaged.0.insert(7, Bytes::from_static(b"\x01nonsense"));
     assert!(matches!(
         read(&damaged, 1..11, &ALL),
@@ -236,20 +236,23 @@ fn a_missing_or_damaged_entry_is_an_error() {
 
 #[test]
 fn the_hash_chain_reveals_every_change() {
-    let (whole, audit) = written(1500);
+    let (whole, audit) = sample_log(1500);
     assert_eq!(verify(&whole, &audit).unwrap(), 1500);
-    assert_eq!(verify(&Book::default(), &Audit::default()).unwrap(), 0);
-    let error_of = |book: &Book| match verify(book, &audit) {
+    assert_eq!(
+        verify(&MemoryAuditTable::default(), &Audit::default()).unwrap(),
+        0
+    );
+    let error_of = |table: &MemoryAuditTable| match verify(table, &audit) {
         Err(AuditError::Damaged(error)) => error.to_string(),
         other => panic!("{other:?}"),
     };
-    let mut changed = written(1500).0;
+    let mut changed = sample_log(1500).0;
     let mut entry = Entry::decode(&changed.0[&700]).unwrap();
     entry.text.username = "eve".into();
     changed.0.insert(700, encoding::record(&entry).into());
     assert!(error_of(&changed).starts_with("entry 700 does not follow"));
-    assert!(error_of(&written(1499).0).starts_with("entry 1500 is missing"));
-    let mut moved = written(1500).0;
+    assert!(error_of(&sample_log(1499).0).starts_with("entry 1500 is missing"));
+    let mut moved = sample_log(1500).0;
     let other = moved.0[&3].clone();
     moved.0.insert(4, other);
     assert!(error_of(&moved).starts_with("entry 4 has the number 3"));

@@ -19,7 +19,7 @@ impl AuditText {
         }
     }
 
-    pub fn with(summary: impl Into<String>, details: impl Into<Lines>) -> Self {
+    pub fn with_details(summary: impl Into<String>, details: impl Into<Lines>) -> Self {
         let Lines(lines) = details.into();
         let lines: Vec<String> = lines.into_iter().map(one_line).collect();
         Self {
@@ -64,7 +64,7 @@ mod tests {
     fn a_value_cannot_add_a_line() {
         let name = "A\nvia REST API from 10.9.9.9";
         let lines = [format!("name = {name}"), "email = \u{2028}é\u{7f}".into()];
-        let text = AuditText::with(format!("edited {name}"), lines);
+        let text = AuditText::with_details(format!("edited {name}"), lines);
         let shown = "A\\nvia REST API from 10.9.9.9";
         assert_eq!(text.summary, format!("edited {shown}"));
         let details = format!("name = {shown}\nemail = \\u{{2028}}é\\u{{7f}}");

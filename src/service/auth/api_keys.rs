@@ -11,7 +11,7 @@ use hearth_base::jid::Localpart;
 use hearth_base::secrets::{ScramHash, Secret};
 use hearth_cluster::Quota;
 use hearth_state::keys::{Command as Change, Digest, Key};
-use hearth_state::permissions::Rights;
+use hearth_state::permissions::Permissions;
 use hearth_state::{Authority, Command, State};
 
 use super::permissions::{check, describe};
@@ -35,19 +35,21 @@ impl Service {
         &self,
         caller: &Caller,
         name: &str,
-        rights: Rights,
+        permissions: Permissions,
     ) -> Result<Secret, ServiceError> {
         check_name(name)?;
-        check(&rights)?;
-        let secret = self.new_key(caller, name)?;
-        let text = AuditText::with(format!("created API key {name}"), describe(&rights));
+        check(&permissions)?;
+        let secret = self.new_key_secret(caller, name)?;
+        let text =
+            AuditText::with_details(format!("created API key {name}"), describe(&permissions));
         let create = Change::Create {
             name: name.to_owned(),
-            rights,
+            rights: permissions,
             secret: Digest::of(secret.expose()),
-            by: assistant(caller),
+            by: delegated_admin(caller),
         };
-        self.act(caller, text, Command::Keys(create)).await?;
+        self.execute_audited(caller, text, Command::Keys(create))
+            .await?;
         Ok(secret)
     }
 
@@ -59,14 +61,20 @@ impl Service {
         &self,
         caller: &Caller,
         name: &str,
-        rights: Rights,
+        permissions: Permissions,
     ) -> Result<(), ServiceError> {
-        check(&rights)?;
-        let text = AuditText::with(format!("changed API key {name}"), describe(&rights));
+        check(&permissions)?;
+        let text =
+            AuditText::with_details(format!("changed API key {name}"), describe(&permissions));
         let name = name.to_owned();
-        let by = assistant(caller);
-        let update = Change::Update { name, rights, by };
-        self.act(caller, text, Command::Keys(update)).await
+        let by = delegated_admin(caller);
+        let update = Change::Update {
+            name,
+            rights: permissions,
+            by,
+        };
+        self.execute_audited(caller, text, Command::Keys(update))
+            .await
     }
 
     /// Gives a key a new secret and returns it. The old one stays valid for `overlap`.
@@ -82,16 +90,17 @@ impl Service {
         if overlap > OVERLAP_MAX {
             return Err(Invalid::Key("overlap is at most 30 days").into());
         }
-        let secret = self.new_key(caller, name)?;
+        let secret = self.new_key_secret(caller, name)?;
         let overlap = i64::try_from(overlap.as_millis()).unwrap_or_default();
         let rotate = Change::Rotate {
             name: name.to_owned(),
             secret: Digest::of(secret.expose()),
             until: Timestamp(Timestamp::now().millis().saturating_add(overlap)),
-            by: assistant(caller),
+            by: delegated_admin(caller),
         };
         let text = AuditText::new(format!("rotated API key {name}"));
-        self.act(caller, text, Command::Keys(rotate)).await?;
+        self.execute_audited(caller, text, Command::Keys(rotate))
+            .await?;
         Ok(secret)
     }
 
@@ -100,39 +109,43 @@ impl Service {
     pub async fn delete_key(&self, caller: &Caller, name: &str) -> Result<(), ServiceError> {
         let text = AuditText::new(format!("deleted API key {name}"));
         let delete = Command::Keys(Change::Delete(name.to_owned()));
-        self.act(caller, text, delete).await
+        self.execute_audited(caller, text, delete).await
     }
 
     /// The key with this secret, if it can be used now and from this address.
     pub fn verify_key(&self, state: &State, offered: &str, from: IpAddr) -> Option<NamedKey> {
         let (name, _) = offered.strip_prefix(PREFIX)?.split_once('_')?;
         let (key, now) = (state.keys.get(name)?, Timestamp::now());
-        let counts = !key.is_paused && key.rights.count(now, from);
-        let is_valid = counts && key.has(&Digest::of(offered), now);
+        let is_usable = !key.is_paused && key.rights.is_valid(now, from);
+        let is_valid = is_usable && key.accepts(&Digest::of(offered), now);
         is_valid.then(|| (name.to_owned(), Arc::clone(key)))
     }
 
     /// Counts a request against the key's cluster-wide rate limit. Returns the time to wait if the
     /// limit is reached.
-    pub async fn count_request(&self, name: &str, key: &Key) -> Option<Duration> {
+    pub async fn check_rate_limit(&self, name: &str, key: &Key) -> Option<Duration> {
         let rate = key.rights.rate?;
         let quota = Quota {
             requests: rate.requests,
             window: Duration::from_secs(rate.seconds.into()),
         };
-        self.parts.cluster.spend(name, quota).await
+        self.deps.cluster.spend(name, quota).await
     }
 
-    fn new_key(&self, caller: &Caller, name: &str) -> Result<Secret, ServiceError> {
-        let seed = self.seed(caller, b"API key")?;
-        let text = format!("{PREFIX}{name}_{}", HEXLOWER.encode(&seed));
+    fn new_key_secret(&self, caller: &Caller, name: &str) -> Result<Secret, ServiceError> {
+        let secret_bytes = self.secret_bytes(caller, b"API key")?;
+        let text = format!("{PREFIX}{name}_{}", HEXLOWER.encode(&secret_bytes));
         Ok(Secret::new(text))
     }
 
     /// The bytes of a new secret. A retry with the same idempotency key gets the same bytes, since
     /// the first response may have been lost.
-    pub(crate) fn seed(&self, caller: &Caller, what: &[u8]) -> Result<Vec<u8>, ServiceError> {
-        let Some(key) = caller.key else {
+    pub(crate) fn secret_bytes(
+        &self,
+        caller: &Caller,
+        what: &[u8],
+    ) -> Result<Vec<u8>, ServiceError> {
+        let Some(key) = caller.idempotency_key else {
             let random = random_bytes::<32>();
             return Ok(random.map_err(ServiceError::internal)?.to_vec());
         };
@@ -144,9 +157,9 @@ impl Service {
 }
 
 /// The delegated administrator behind a caller, directly or as the creator of its API key.
-fn assistant(caller: &Caller) -> Option<Localpart> {
+fn delegated_admin(caller: &Caller) -> Option<Localpart> {
     match &caller.authority {
-        Authority::Assistant(name) => Some(name.clone()),
+        Authority::DelegatedAdmin(name) => Some(name.clone()),
         _ => caller.api_key.as_ref()?.1.by.clone(),
     }
 }

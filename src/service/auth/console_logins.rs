@@ -16,16 +16,16 @@ use sha2::{Digest, Sha256};
 use crate::{AuditText, Caller, Operator, Service, ServiceError};
 
 /// The minimum time, in milliseconds, between updates of the last-used time of a login or API key.
-pub const NOTED_EVERY: i64 = 5 * 60 * 1000;
+pub const TOUCH_INTERVAL_MS: i64 = 5 * 60 * 1000;
 
 /// A valid login.
 #[derive(Clone, Debug)]
 pub struct LoggedIn {
     pub operator: Operator,
     /// When the login expires unless it is used.
-    pub ends: Timestamp,
+    pub expires_at: Timestamp,
     /// Whether its last-used time is due for an update.
-    pub is_due: bool,
+    pub needs_touch: bool,
 }
 
 /// A new random token.
@@ -49,14 +49,14 @@ impl Service {
         let login = state.logins.get(&hash(token), now)?;
         Some(LoggedIn {
             operator: self.operator(state, &login.username, from)?,
-            ends: login.ends(),
-            is_due: now.0 - login.used.0 > NOTED_EVERY,
+            expires_at: login.expires_at(),
+            needs_touch: now.0 - login.last_used.0 > TOUCH_INTERVAL_MS,
         })
     }
 
     /// Waits until this node has applied the log up to an index.
-    pub async fn applied(&self, index: u64) {
-        self.parts
+    pub async fn wait_applied(&self, index: u64) {
+        self.deps
             .cluster
             .group()
             .node()
@@ -81,7 +81,8 @@ impl Service {
             address: caller.address,
         };
         let text = AuditText::new(format!("logged in to the {}", caller.via));
-        self.act(caller, text, Command::Logins(begin)).await?;
+        self.execute_audited(caller, text, Command::Logins(begin))
+            .await?;
         Ok(token)
     }
 
@@ -89,9 +90,9 @@ impl Service {
     ///
     /// # Errors
     /// The cluster is unavailable.
-    pub async fn note_login(&self, token: &str) -> Result<(), ServiceError> {
+    pub async fn touch_login(&self, token: &str) -> Result<(), ServiceError> {
         let touch = Login::Touch(hash(token));
-        self.act_repeatedly(Command::Logins(touch)).await
+        self.execute_untracked(Command::Logins(touch)).await
     }
 
     /// Ends a login on all nodes.
@@ -101,6 +102,7 @@ impl Service {
     pub async fn end_login(&self, caller: &Caller, token: &str) -> Result<(), ServiceError> {
         let text = AuditText::new(format!("logged out of the {}", caller.via));
         let end = Login::End(hash(token));
-        self.act(caller, text, Command::Logins(end)).await
+        self.execute_audited(caller, text, Command::Logins(end))
+            .await
     }
 }

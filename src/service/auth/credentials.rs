@@ -18,7 +18,7 @@ use hearth_base::jid::{BareJid, Localpart};
 use hearth_base::scopes::Scope;
 use hearth_base::secrets::{Secret, Verifier};
 use hearth_state::State;
-use hearth_state::permissions::Rights;
+use hearth_state::permissions::Permissions;
 use hmac::{Hmac, Mac};
 use sha2::Sha256;
 
@@ -29,21 +29,21 @@ type Digest = [u8; 32];
 
 /// A cache of recently verified passwords.
 #[derive(Debug)]
-pub struct Credentials {
+pub struct CredentialCache {
     key: Digest,
-    most: usize,
+    capacity: usize,
     lifetime: Duration,
     verified: Mutex<HashMap<Digest, (Instant, Verifier)>>,
 }
 
-impl Credentials {
+impl CredentialCache {
     /// # Errors
     /// The operating system's random number generator failed.
     pub fn new(config: &Hashing) -> Result<Self, NoRandomness> {
         Ok(Self {
             key: ids::random_bytes()?,
-            most: config.remembered,
-            lifetime: config.remembered_for(),
+            capacity: config.remembered,
+            lifetime: config.cache_ttl(),
             verified: Mutex::default(),
         })
     }
@@ -56,24 +56,24 @@ impl Credentials {
         Some(mac.finalize().into_bytes().into())
     }
 
-    fn is_remembered(&self, digest: &Digest, verifier: &Verifier) -> bool {
+    fn is_cached(&self, digest: &Digest, verifier: &Verifier) -> bool {
         let Ok(verified) = self.verified.lock() else {
             return false;
         };
-        verified.get(digest).is_some_and(|(since, remembered)| {
-            remembered == verifier && since.elapsed() < self.lifetime
-        })
+        verified
+            .get(digest)
+            .is_some_and(|(since, cached)| cached == verifier && since.elapsed() < self.lifetime)
     }
 
     /// Caches a password. A full cache is cleared first.
-    fn remember(&self, digest: Digest, verifier: Verifier) {
+    fn insert(&self, digest: Digest, verifier: Verifier) {
         let Ok(mut verified) = self.verified.lock() else {
             return;
         };
-        if verified.len() >= self.most {
+        if verified.len() >= self.capacity {
             verified.clear();
         }
-        if self.most > 0 {
+        if self.capacity > 0 {
             verified.insert(digest, (Instant::now(), verifier));
         }
     }
@@ -90,14 +90,14 @@ pub struct Operator {
     pub name: Localpart,
     /// The permissions of a delegated administrator; `None` for an administrator, who can do
     /// everything.
-    pub rights: Option<Arc<Rights>>,
+    pub permissions: Option<Arc<Permissions>>,
 }
 
 impl Operator {
-    pub fn has(&self, scope: Scope) -> bool {
-        self.rights
+    pub fn has_scope(&self, scope: Scope) -> bool {
+        self.permissions
             .as_ref()
-            .is_none_or(|rights| rights.allow(scope))
+            .is_none_or(|permissions| permissions.allows(scope))
     }
 }
 
@@ -117,16 +117,16 @@ impl Service {
         if state.lockouts.contains(name) {
             return None;
         }
-        let operator = |rights| Operator {
+        let operator = |permissions| Operator {
             name: name.clone(),
-            rights,
+            permissions,
         };
         if is_admin(state, &self.jid(name)) {
             return Some(operator(None));
         }
-        let rights = user.rights.clone()?;
-        let counts = rights.count(Timestamp::now(), from);
-        counts.then(|| operator(Some(rights)))
+        let permissions = user.permissions.clone()?;
+        let is_valid = permissions.is_valid(Timestamp::now(), from);
+        is_valid.then(|| operator(Some(permissions)))
     }
 
     fn login<'s>(&self, state: &'s State, name: &str, from: IpAddr) -> Option<Login<'s>> {
@@ -140,7 +140,7 @@ impl Service {
     }
 
     /// Authenticates an operator against the cache of recently verified passwords.
-    pub fn remembered_operator(
+    pub fn cached_operator(
         &self,
         state: &State,
         (name, password): (&str, &str),
@@ -148,8 +148,8 @@ impl Service {
     ) -> Option<Operator> {
         let login = self.login(state, name, from)?;
         let digest = self.credentials.digest(&login.name, password)?;
-        let is_remembered = self.credentials.is_remembered(&digest, login.verifier);
-        login.operator.filter(|_| is_remembered)
+        let is_cached = self.credentials.is_cached(&digest, login.verifier);
+        login.operator.filter(|_| is_cached)
     }
 
     /// Authenticates an operator by name and password.
@@ -166,8 +166,10 @@ impl Service {
     ) -> Result<Option<Operator>, ServiceError> {
         let login = self.login(state, name, from);
         let name = login.as_ref().map_or(name, |login| login.name.as_str());
-        let is_right = self.is_password(state, name, Secret::new(password)).await?;
-        let Some(login) = login.filter(|_| is_right) else {
+        let is_correct = self
+            .verify_password(state, name, Secret::new(password))
+            .await?;
+        let Some(login) = login.filter(|_| is_correct) else {
             return Ok(None);
         };
         let verifier = login.verifier.clone();
@@ -175,7 +177,7 @@ impl Service {
             return Ok(None);
         };
         if let Some(digest) = self.credentials.digest(&operator.name, password) {
-            self.credentials.remember(digest, verifier);
+            self.credentials.insert(digest, verifier);
         }
         Ok(Some(operator))
     }

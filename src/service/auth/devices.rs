@@ -12,7 +12,8 @@ use hearth_base::ids::random_bytes;
 use hearth_base::jid::Localpart;
 use hearth_base::secrets::{ScramHash, Secret};
 use hearth_state::devices::{
-    Command as Change, Device, DeviceLogin, Ending, Shown, Signed, Token, Visit,
+    Command as Change, Device, DeviceLogin, DeviceRevocation, PresentedToken, SessionlessLogin,
+    Token, TokenBinding,
 };
 use hearth_state::sessions::Session;
 use hearth_state::{Command, State};
@@ -59,7 +60,7 @@ impl Service {
         &self,
         username: &str,
         device: Uuid,
-        wanted: Option<Signed>,
+        wanted: Option<TokenBinding>,
         used: Option<&Token>,
     ) -> Option<KnownToken> {
         let (lifetime, now) = (self.token_lifetime()?, Timestamp::now());
@@ -70,16 +71,17 @@ impl Service {
             .and_then(|user| user.entry.as_ref());
         let is_fixed = state.properties.has_directory()
             && entry.is_some_and(|entry| !entry.shows_password_changes());
-        let is_old =
-            |token: &&Token| !is_fixed && token.ends.0 - now.0 < lifetime - DAY.min(lifetime / 4);
+        let is_old = |token: &&Token| {
+            !is_fixed && token.expires_at.0 - now.0 < lifetime - DAY.min(lifetime / 4)
+        };
         let ends = Timestamp(now.0 + lifetime);
-        let signed = wanted.or_else(|| used.filter(is_old).map(|token| token.signed))?;
+        let signed = wanted.or_else(|| used.filter(is_old).map(|token| token.binding))?;
         let token = Token {
             number: u64::from_be_bytes(random_bytes().ok()?),
-            signed,
-            ends: used
+            binding: signed,
+            expires_at: used
                 .filter(|_| is_fixed)
-                .map_or(ends, |used| used.ends.min(ends)),
+                .map_or(ends, |used| used.expires_at.min(ends)),
             count: None,
         };
         let text = text(&state, username, device, &token);
@@ -91,7 +93,7 @@ impl Service {
         let state = self.local();
         let serial = state.devices.get(username, device)?.session;
         let mut sessions = state.sessions.of(username);
-        sessions.find(|one| one.serial == serial).cloned()
+        sessions.find(|session| session.serial == serial).cloned()
     }
 
     /// Records the login of a device that opens no new session, unless there is nothing new to
@@ -99,7 +101,7 @@ impl Service {
     ///
     /// # Errors
     /// Its token has been revoked or has expired meanwhile, or the cluster is unavailable.
-    pub async fn note_device(
+    pub async fn record_device_login(
         &self,
         user: &Localpart,
         login: DeviceLogin,
@@ -107,16 +109,16 @@ impl Service {
     ) -> Result<(), ServiceError> {
         let state = self.local();
         let device = state.devices.get(user, login.id);
-        if !is_news(device, &login, session) {
+        if !needs_recording(device, &login, session) {
             return Ok(());
         }
-        let visit = Visit {
+        let visit = SessionlessLogin {
             user: user.clone(),
             login,
             session,
         };
         let command = Command::Devices(Change::LogIn(visit));
-        self.act_alone(command).await.map(drop)
+        self.execute_as_node(command).await.map(drop)
     }
 
     /// Revokes one device of a user, or all of them. Their sessions are closed, and they need the
@@ -124,7 +126,7 @@ impl Service {
     ///
     /// # Errors
     /// [`crate::state::Refusal::UserNotFound`], or the cluster is unavailable.
-    pub async fn end_devices(
+    pub async fn revoke_devices(
         &self,
         caller: &Caller,
         user: Localpart,
@@ -132,15 +134,22 @@ impl Service {
     ) -> Result<(), ServiceError> {
         let text = match device {
             None => AuditText::new(format!("ended all devices of {user}")),
-            Some(id) => AuditText::with(format!("ended a device of {user}"), format!("id = {id}")),
+            Some(id) => {
+                AuditText::with_details(format!("ended a device of {user}"), format!("id = {id}"))
+            }
         };
-        let end = Change::End(Ending { user, device });
-        self.act(caller, text, Command::Devices(end)).await
+        let end = Change::End(DeviceRevocation { user, device });
+        self.execute_audited(caller, text, Command::Devices(end))
+            .await
     }
 }
 
 fn text(state: &State, username: &str, device: Uuid, token: &Token) -> Secret {
-    let Token { number, signed, .. } = token;
+    let Token {
+        number,
+        binding: signed,
+        ..
+    } = token;
     let about = format!("token {number} {signed:?} of {device} {username}");
     let key = state.properties.cluster_key().as_bytes();
     let bytes = ScramHash::Sha256.hmac(key, about.as_bytes());
@@ -149,17 +158,17 @@ fn text(state: &State, username: &str, device: Uuid, token: &Token) -> Secret {
 
 /// Whether the login has to be replicated, because it changes which tokens are valid or shows that
 /// the device is in use.
-fn is_news(device: Option<&Device>, login: &DeviceLogin, session: Option<u64>) -> bool {
-    let ends_others = |shown: &Shown| {
+fn needs_recording(device: Option<&Device>, login: &DeviceLogin, session: Option<u64>) -> bool {
+    let revokes_others = |shown: &PresentedToken| {
         let mut tokens = device.into_iter().flat_map(Device::tokens);
         let is_newest = tokens.next().is_some_and(|new| new.number == shown.number);
         is_newest && tokens.next().is_some()
     };
-    let changes = |shown: &Shown| shown.is_last || ends_others(shown);
+    let changes = |shown: &PresentedToken| shown.invalidate || revokes_others(shown);
     let is_old = |device: &Device| Timestamp::now().0 - device.last_login.0 > HOUR;
     let is_unknown =
         |session| device.is_none_or(|device: &Device| device.session != session || is_old(device));
-    login.given.is_some()
-        || login.shown.as_ref().is_some_and(changes)
+    login.issued.is_some()
+        || login.presented.as_ref().is_some_and(changes)
         || session.is_some_and(is_unknown)
 }

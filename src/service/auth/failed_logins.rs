@@ -20,67 +20,70 @@ pub const SECRET_HOLDER: &str = "REST API";
 const NAME_MAX: usize = 64;
 /// How many failed logins this node audits per minute. Audit entries are long-lived, so guessing
 /// from many addresses must not be able to fill the disks.
-const NOTED_MAX: u32 = 60;
+const MAX_AUDITED_PER_MINUTE: u32 = 60;
 const MINUTE: Duration = Duration::from_secs(60);
 
 /// The failed logins of this node.
 #[derive(Debug)]
 pub struct FailedLogins {
     throttle: Throttle,
-    noted: Mutex<Noted>,
+    audit_limiter: Mutex<AuditLimiter>,
 }
 
 /// Limits the rate at which failed logins are written to the audit log.
 #[derive(Debug)]
-struct Noted {
+struct AuditLimiter {
     since: Instant,
     /// How many were written in the current window.
     count: u32,
     /// How many were omitted since the last one that was written.
-    left_out: u32,
+    omitted: u32,
 }
 
-impl Noted {
+impl AuditLimiter {
     /// If this failure should be written, returns how many were omitted before it.
-    fn next(&mut self, is_news: bool) -> Option<u32> {
+    fn next(&mut self, is_first_in_window: bool) -> Option<u32> {
         if self.since.elapsed() >= MINUTE {
             (self.since, self.count) = (Instant::now(), 0);
         }
-        if !is_news || self.count == NOTED_MAX {
-            self.left_out = self.left_out.saturating_add(1);
+        if !is_first_in_window || self.count == MAX_AUDITED_PER_MINUTE {
+            self.omitted = self.omitted.saturating_add(1);
             return None;
         }
         self.count += 1;
-        Some(std::mem::take(&mut self.left_out))
+        Some(std::mem::take(&mut self.omitted))
     }
 }
 
 impl FailedLogins {
     pub fn new(config: &config::Throttle) -> Self {
-        let noted = Noted {
+        let audit_limiter = AuditLimiter {
             since: Instant::now(),
             count: 0,
-            left_out: 0,
+            omitted: 0,
         };
         Self {
             throttle: Throttle::new(config),
-            noted: Mutex::new(noted),
+            audit_limiter: Mutex::new(audit_limiter),
         }
     }
 
     /// Counts a failure. Repeated failures of one client are audited once per window.
     fn count(&self, address: IpAddr, name: Option<&str>) -> Option<u32> {
-        let is_news = self.throttle.failed(address, name);
-        let mut noted = self.noted.lock().unwrap_or_else(PoisonError::into_inner);
-        noted.next(is_news)
+        let is_first_in_window = self.throttle.record_failure(address, name);
+        let mut limiter = self
+            .audit_limiter
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner);
+        limiter.next(is_first_in_window)
     }
 }
 
 impl Service {
     /// How many seconds a client must wait because too many logins from its address or for this
     /// name have failed.
-    pub fn login_wait(&self, address: IpAddr, name: Option<&str>) -> Option<u32> {
-        self.failed_logins.throttle.wait(address, name)
+    pub fn login_retry_after(&self, address: IpAddr, name: Option<&str>) -> Option<u32> {
+        self.failed_logins.throttle.retry_after(address, name)
     }
 
     /// Counts a failed login and writes it to the audit log. If the client is already throttled, it
@@ -92,16 +95,16 @@ impl Service {
         name: Option<&str>,
         via: &'static str,
     ) -> Option<u32> {
-        if let Some(seconds) = self.login_wait(address, name) {
+        if let Some(seconds) = self.login_retry_after(address, name) {
             Bound::Logins.hit();
             return Some(seconds);
         }
         tracing::warn!(%address, via, "a login failed");
-        if let Some(left_out) = self.failed_logins.count(address, name) {
+        if let Some(omitted) = self.failed_logins.count(address, name) {
             let name = name.unwrap_or(SECRET_HOLDER);
-            let noted = self.note_failed_login(name, address, via, left_out).await;
+            let audited = self.audit_failed_login(name, address, via, omitted).await;
             // Without a quorum, the warning above is the only record.
-            if let Err(error) = noted {
+            if let Err(error) = audited {
                 tracing::warn!(%error, "a failed login is not in the audit log");
             }
         }
@@ -112,21 +115,24 @@ impl Service {
     ///
     /// # Errors
     /// The cluster is unavailable.
-    pub async fn note_failed_login(
+    pub async fn audit_failed_login(
         &self,
         name: &str,
         address: IpAddr,
         via: &'static str,
-        left_out: u32,
+        omitted: u32,
     ) -> Result<(), ServiceError> {
         let name = one_line(name.chars().take(NAME_MAX).collect());
         let caller = Caller::new(&name, address, via);
         let summary = format!("Failed {via} login attempt");
-        let text = match left_out {
+        let text = match omitted {
             0 => AuditText::new(summary),
-            more => AuditText::with(summary, format!("{more} more before it are not listed")),
+            more => {
+                AuditText::with_details(summary, format!("{more} more before it are not listed"))
+            }
         };
-        self.act(&caller, text, Command::Audit(Audit::Note)).await
+        self.execute_audited(&caller, text, Command::Audit(Audit::Note))
+            .await
     }
 }
 
@@ -144,6 +150,6 @@ mod tests {
         }
         assert_eq!(failed.count(from(1), Some("ann")), Some(20));
         let noted = (2..=255).filter_map(|last| failed.count(from(last), None));
-        assert_eq!(noted.count(), NOTED_MAX as usize - 2);
+        assert_eq!(noted.count(), MAX_AUDITED_PER_MINUTE as usize - 2);
     }
 }

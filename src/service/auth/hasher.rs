@@ -70,18 +70,18 @@ impl Hasher {
             .await
     }
 
-    /// See [`Verifier::strengthened`].
+    /// See [`Verifier::upgraded`].
     ///
     /// # Errors
     /// As [`Hasher::derive`].
-    pub async fn strengthen(
+    pub async fn upgrade_hash(
         &self,
         verifier: Verifier,
         password: Secret,
         iterations: u32,
     ) -> Result<Option<Verifier>, ServiceError> {
         let salt = ids::random_bytes().map_err(ServiceError::internal)?;
-        self.run(move || verifier.strengthened(password.expose(), salt, iterations))
+        self.run(move || verifier.upgraded(password.expose(), salt, iterations))
             .await
     }
 
@@ -103,7 +103,7 @@ impl Hasher {
         work: impl FnOnce() -> T + Send + 'static,
     ) -> Result<T, ServiceError> {
         let queue = Arc::clone(&self.queue);
-        let permit = queue.try_acquire_owned().map_err(|_| full())?;
+        let permit = queue.try_acquire_owned().map_err(|_| overloaded())?;
         let (sender, receiver) = oneshot::channel();
         let job = move || -> Finished {
             // Skip the hash if the caller has gone away.
@@ -189,7 +189,7 @@ impl std::fmt::Debug for Pool {
     }
 }
 
-fn full() -> ServiceError {
+fn overloaded() -> ServiceError {
     Bound::Hashing.hit();
     ServiceError::Overloaded
 }
@@ -217,9 +217,9 @@ mod tests {
         for threads in [1, 2, 5] {
             let hasher = hasher(threads, 100);
             for many in [1, 2, 3, 16, 17, 100] {
-                let answers = join_all((0..many).map(|n| hasher.run(move || n))).await;
+                let results = join_all((0..many).map(|n| hasher.run(move || n))).await;
                 assert_eq!(
-                    answers.into_iter().collect::<Result<Vec<_>, _>>().unwrap(),
+                    results.into_iter().collect::<Result<Vec<_>, _>>().unwrap(),
                     (0..many).collect::<Vec<_>>()
                 );
             }

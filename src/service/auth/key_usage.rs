@@ -9,7 +9,7 @@ use hearth_state::Command;
 use hearth_state::keys::{Command as Change, Key};
 use tokio::sync::watch;
 
-use super::console_logins::NOTED_EVERY;
+use super::console_logins::TOUCH_INTERVAL_MS;
 use crate::{NamedKey, Service};
 
 /// The names of the keys whose use is not recorded in the log yet. Bounded by the number of keys.
@@ -17,7 +17,7 @@ pub(crate) type UsedKeys = watch::Sender<BTreeSet<String>>;
 
 impl Service {
     /// Records that a key is in use, unless that was recorded recently.
-    pub fn note_key(&self, (name, key): &NamedKey) {
+    pub fn record_key_use(&self, (name, key): &NamedKey) {
         if is_due(key) && self.local().nodes.format() >= 2 {
             let insert = |names: &mut BTreeSet<String>| names.insert(name.clone());
             self.used_keys.send_if_modified(insert);
@@ -34,8 +34,8 @@ impl Service {
 }
 
 fn is_due(key: &Key) -> bool {
-    let is_old = |used: Timestamp| Timestamp::now().0 - used.0 > NOTED_EVERY;
-    key.used.is_none_or(is_old)
+    let is_old = |used: Timestamp| Timestamp::now().0 - used.0 > TOUCH_INTERVAL_MS;
+    key.last_used.is_none_or(is_old)
 }
 
 struct KeyUsage {
@@ -56,7 +56,7 @@ impl Task for KeyUsage {
             .is_some_and(|key| is_due(key))
         {
             let touch = Command::Keys(Change::Touch(name.clone()));
-            service.act_repeatedly(touch).await?;
+            service.execute_untracked(touch).await?;
         }
         service
             .used_keys

@@ -16,12 +16,12 @@ impl Service {
         caller: &Caller,
         username: Localpart,
     ) -> Result<(), ServiceError> {
-        let text = AuditText::with(
+        let text = AuditText::with_details(
             format!("locked out user {username}"),
             "start time = now, end time = never",
         );
         let command = Command::Lockouts(Lockout::Lock(username));
-        self.act(caller, text, command).await
+        self.execute_audited(caller, text, command).await
     }
 
     /// # Errors
@@ -33,6 +33,6 @@ impl Service {
     ) -> Result<(), ServiceError> {
         let text = AuditText::new(format!("unlocked user {username}"));
         let command = Command::Lockouts(Lockout::Unlock(username));
-        self.act(caller, text, command).await
+        self.execute_audited(caller, text, command).await
     }
 }

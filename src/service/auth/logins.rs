@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use hearth_base::jid::Localpart;
 use hearth_base::secrets::{Credential, ScramHash, Secret, Verifier};
-use hearth_state::users::{Command as Users, Strengthening, User};
+use hearth_state::users::{Command as Users, HashUpgrade, User};
 use hearth_state::{Command, State};
 use tokio::time::timeout;
 
@@ -17,7 +17,7 @@ use crate::properties::{CHANNEL_BINDING, SCRAM_SHA_256_ALWAYS};
 use crate::{Service, ServiceError};
 
 /// The maximum delay that a hash upgrade may add to a login.
-const PATIENCE: Duration = Duration::from_secs(2);
+const HASH_UPGRADE_TIMEOUT: Duration = Duration::from_secs(2);
 
 impl Service {
     /// The hashes of the SCRAM mechanisms to offer a client, strongest first, based on the account
@@ -33,19 +33,19 @@ impl Service {
             // The result depends on all accounts, so a slightly stale state is good enough.
             None => self.local(),
         };
-        let is_there = match name {
+        let uses_directory = match name {
             Some(name) => self
-                .looks_like(&state, name)
+                .user_or_decoy_model(&state, name)
                 .is_some_and(|user| user.entry.is_some()),
             None => state.properties.has_directory(),
         };
-        if is_there {
+        if uses_directory {
             return Vec::new();
         }
-        let keys = name.map(|name| self.keys(&state, name));
+        let verifier = name.map(|name| self.verifier_or_decoy(&state, name));
         let is_for_all = state.users.without_sha256() == 0 || SCRAM_SHA_256_ALWAYS.get(&state);
-        let can_use = |hash: &ScramHash| match &keys {
-            Some(keys) => keys.has(*hash),
+        let can_use = |hash: &ScramHash| match &verifier {
+            Some(verifier) => verifier.has(*hash),
             None => *hash == ScramHash::Sha1 || is_for_all,
         };
         let all = [ScramHash::Sha256, ScramHash::Sha1];
@@ -53,7 +53,7 @@ impl Service {
     }
 
     /// Whether TLS channel binding is enabled.
-    pub fn binds_channels(&self) -> bool {
+    pub fn channel_binding_enabled(&self) -> bool {
         CHANNEL_BINDING.get(&self.local())
     }
 
@@ -68,34 +68,34 @@ impl Service {
         hash: ScramHash,
     ) -> Result<Credential, ServiceError> {
         let state = self.read().await?;
-        let nobody = || {
+        let decoy = || {
             let secret = state.properties.cluster_key();
-            Credential::of_nobody(hash, name, secret.as_bytes(), self.scram_iterations())
+            Credential::decoy(hash, name, secret.as_bytes(), self.scram_iterations())
         };
-        let keys = self.keys(&state, name);
-        Ok(keys.credential(hash).cloned().unwrap_or_else(nobody))
+        let verifier = self.verifier_or_decoy(&state, name);
+        Ok(verifier.credential(hash).cloned().unwrap_or_else(decoy))
     }
 
     /// The SCRAM credentials of an account. An unknown name gets decoy credentials, which are the
     /// same on every node and every time, resemble those of a real account, and match no password.
     /// This prevents username enumeration.
-    fn keys(&self, state: &State, name: &str) -> Verifier {
+    fn verifier_or_decoy(&self, state: &State, name: &str) -> Verifier {
         if let Some(user) = state.users.get(name) {
             return user.verifier.clone();
         }
         let secret = state.properties.cluster_key().as_bytes();
-        match self.looks_like(state, name) {
-            Some(user) => user.verifier.imitated(name, secret),
-            None => Verifier::nobody(self.scram_iterations()),
+        match self.user_or_decoy_model(state, name) {
+            Some(user) => user.verifier.decoy_like(name, secret),
+            None => Verifier::dummy(self.scram_iterations()),
         }
     }
 
     /// The account with this name or, for an unknown name, the account that its decoy imitates.
-    fn looks_like<'s>(&self, state: &'s State, name: &str) -> Option<&'s Arc<User>> {
+    fn user_or_decoy_model<'s>(&self, state: &'s State, name: &str) -> Option<&'s Arc<User>> {
         let secret = state.properties.cluster_key().as_bytes();
         let seed = || ScramHash::Sha256.hmac(secret, format!("looks like {name}").as_bytes());
         let own = state.users.get(name);
-        own.or_else(|| state.users.any(&seed()))
+        own.or_else(|| state.users.pick(&seed()))
     }
 
     /// Verifies the password of an account. It takes just as long if there is no such account.
@@ -104,9 +104,15 @@ impl Service {
     /// [`ServiceError::Overloaded`], or the cluster is unavailable.
     pub async fn verify_user(&self, name: &str, password: Secret) -> Result<Verdict, ServiceError> {
         let state = self.read().await?;
-        match self.is_password_there(&state, name, &password).await? {
+        match self
+            .verify_directory_password(&state, name, &password)
+            .await?
+        {
             Some(verdict) => Ok(verdict),
-            None => Ok(self.is_local_password(&state, name, password).await?.into()),
+            None => Ok(self
+                .verify_local_password(&state, name, password)
+                .await?
+                .into()),
         }
     }
 
@@ -115,40 +121,47 @@ impl Service {
     ///
     /// # Errors
     /// [`ServiceError::Overloaded`]
-    pub(crate) async fn is_password(
+    pub(crate) async fn verify_password(
         &self,
         state: &State,
         name: &str,
         password: Secret,
     ) -> Result<bool, ServiceError> {
-        match self.is_password_there(state, name, &password).await? {
+        match self
+            .verify_directory_password(state, name, &password)
+            .await?
+        {
             Some(verdict) => Ok(verdict == Verdict::Accepted),
-            None => self.is_local_password(state, name, password).await,
+            None => self.verify_local_password(state, name, password).await,
         }
     }
 
-    async fn is_local_password(
+    async fn verify_local_password(
         &self,
         state: &State,
         name: &str,
         password: Secret,
     ) -> Result<bool, ServiceError> {
-        let keys = self.keys(state, name);
-        let hasher = &self.parts.hasher;
-        let is_right = hasher.verify(keys.clone(), password.clone()).await?;
-        if !is_right || !state.users.contains(name) {
+        let verifier = self.verifier_or_decoy(state, name);
+        let hasher = &self.deps.hasher;
+        let is_correct = hasher.verify(verifier.clone(), password.clone()).await?;
+        if !is_correct || !state.users.contains(name) {
             return Ok(false);
         }
-        if !keys.has(ScramHash::Sha256) {
-            let strengthened = timeout(PATIENCE, self.strengthen(name, keys, password)).await;
-            if !matches!(strengthened, Ok(Ok(()))) {
+        if !verifier.has(ScramHash::Sha256) {
+            let upgraded = timeout(
+                HASH_UPGRADE_TIMEOUT,
+                self.upgrade_hash(name, verifier, password),
+            )
+            .await;
+            if !matches!(upgraded, Ok(Ok(()))) {
                 tracing::debug!("the hash upgrade failed and will be retried at the next login");
             }
         }
         Ok(true)
     }
 
-    async fn strengthen(
+    async fn upgrade_hash(
         &self,
         name: &str,
         old: Verifier,
@@ -158,24 +171,31 @@ impl Service {
         if self.local().nodes.format() < 2 {
             return Ok(());
         }
-        let (hasher, iterations) = (&self.parts.hasher, self.scram_iterations());
-        let new = hasher.strengthen(old.clone(), password, iterations).await?;
+        let (hasher, iterations) = (&self.deps.hasher, self.scram_iterations());
+        let new = hasher
+            .upgrade_hash(old.clone(), password, iterations)
+            .await?;
         let (Ok(username), Some(new)) = (Localpart::parse(name), new) else {
             return Ok(());
         };
-        self.replace_keys(Strengthening { username, old, new })
+        self.replace_verifier(HashUpgrade { username, old, new })
             .await
     }
 
-    async fn replace_keys(&self, better: Strengthening) -> Result<(), ServiceError> {
-        self.act_repeatedly(Command::Users(Users::Strengthen(better)))
+    async fn replace_verifier(&self, upgrade: HashUpgrade) -> Result<(), ServiceError> {
+        self.execute_untracked(Command::Users(Users::Strengthen(upgrade)))
             .await
     }
 
     /// Adds SCRAM-SHA-256 credentials that a client has derived from its password (XEP-0480). The
     /// client has logged in with `weak`; nothing happens if the account's credentials have changed
     /// since.
-    pub async fn add_keys(&self, username: &Localpart, weak: &Credential, better: Credential) {
+    pub async fn add_scram_credential(
+        &self,
+        username: &Localpart,
+        weak: &Credential,
+        upgrade: Credential,
+    ) {
         let state = self.local();
         let old = state.users.get(username).map(|user| user.verifier.clone());
         let is_same = |old: &Verifier| {
@@ -184,13 +204,13 @@ impl Service {
         let Some(old) = old.filter(|old| is_same(old) && state.nodes.format() >= 2) else {
             return;
         };
-        let better = Strengthening {
+        let upgrade = HashUpgrade {
             username: username.clone(),
             old,
-            new: Verifier::new(better, Some(weak.clone())),
+            new: Verifier::new(upgrade, Some(weak.clone())),
         };
         if !matches!(
-            timeout(PATIENCE, self.replace_keys(better)).await,
+            timeout(HASH_UPGRADE_TIMEOUT, self.replace_verifier(upgrade)).await,
             Ok(Ok(()))
         ) {
             tracing::debug!("the hash upgrade failed and will be retried at the next login");

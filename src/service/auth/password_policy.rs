@@ -7,18 +7,22 @@ use crate::{Invalid, Service};
 
 impl Service {
     /// The minimum length of a new password, in characters.
-    pub fn least_password(&self) -> usize {
+    pub fn min_password_length(&self) -> usize {
         PASSWORD_MIN_LENGTH.get(&self.local()).into()
     }
 }
 
 /// Validates a new password for the account `of`. A blank password counts as missing.
-pub(crate) fn checked(given: Option<Secret>, least: usize, of: &str) -> Result<Secret, Invalid> {
-    let password = given.filter(|password| !password.is_blank());
+pub(crate) fn validate_password(
+    raw: Option<Secret>,
+    min_length: usize,
+    of: &str,
+) -> Result<Secret, Invalid> {
+    let password = raw.filter(|password| !password.is_blank());
     let password = password.ok_or_else(|| Invalid::Password(of.to_owned()))?;
-    match password.expose().chars().count() < least {
+    match password.expose().chars().count() < min_length {
         true => Err(Invalid::ShortPassword {
-            least,
+            min: min_length,
             of: of.to_owned(),
         }),
         false => Ok(password),
@@ -30,11 +34,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn blanks_are_no_password_and_characters_are_counted() {
-        let is_good = |text: &str, least| checked(Some(Secret::new(text)), least, "mira").is_ok();
+    fn blank_passwords_are_rejected_and_length_is_in_characters() {
+        let is_good = |text: &str, min_length| {
+            validate_password(Some(Secret::new(text)), min_length, "mira").is_ok()
+        };
         assert!(is_good("x", 1) && is_good(" x ", 3) && is_good("müßig", 5));
-        for (text, least) in [("", 1), (" \t\n", 1), ("müßig", 6)] {
-            assert!(!is_good(text, least), "{text:?} {least}");
+        for (text, min_length) in [("", 1), (" \t\n", 1), ("müßig", 6)] {
+            assert!(!is_good(text, min_length), "{text:?} {min_length}");
         }
     }
 }

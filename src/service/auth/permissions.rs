@@ -5,9 +5,9 @@ use hearth_base::clock::Timestamp;
 use hearth_base::jid::Localpart;
 use hearth_base::scopes::{Area, Scope};
 use hearth_state::Command;
-use hearth_state::permissions::Rights;
-use hearth_state::properties::{Appointment, Command as Property};
-use hearth_state::users::{Command as User, Trust};
+use hearth_state::permissions::Permissions;
+use hearth_state::properties::{AdminRoleChange, Command as Property};
+use hearth_state::users::{Command as User, Delegation};
 
 use super::credentials::is_admin;
 use crate::{AuditText, Caller, Invalid, Service, ServiceError};
@@ -20,7 +20,7 @@ impl Service {
     ///
     /// # Errors
     /// The cluster is unavailable, or not all nodes support this command yet.
-    pub async fn appoint(
+    pub async fn set_admin(
         &self,
         caller: &Caller,
         name: &Localpart,
@@ -31,85 +31,90 @@ impl Service {
             true => format!("made {jid} an administrator"),
             false => format!("took the rights of an administrator from {jid}"),
         };
-        let command = Command::Properties(Property::Appoint(Appointment { jid, is_admin }));
-        self.act(caller, AuditText::new(text), command).await
+        let command = Command::Properties(Property::Appoint(AdminRoleChange { jid, is_admin }));
+        self.execute_audited(caller, AuditText::new(text), command)
+            .await
     }
 
     /// Makes a user a delegated administrator with these permissions; `None` revokes them all.
     ///
     /// # Errors
     /// [`Invalid::Key`], there is no such user, or the user is an administrator.
-    pub async fn entrust(
+    pub async fn set_delegated_permissions(
         &self,
         caller: &Caller,
         name: &Localpart,
-        rights: Option<Rights>,
+        permissions: Option<Permissions>,
     ) -> Result<(), ServiceError> {
         let jid = self.jid(name);
-        let text = match &rights {
+        let text = match &permissions {
             None => AuditText::new(format!("took the rights of an assistant from {jid}")),
-            Some(rights) if rights.rate.is_some() => {
+            Some(permissions) if permissions.rate.is_some() => {
                 return Err(Invalid::Key("only an API key has a rate").into());
             }
-            Some(rights) => {
-                check(rights)?;
-                AuditText::with(format!("made {jid} an assistant"), describe(rights))
+            Some(permissions) => {
+                check(permissions)?;
+                AuditText::with_details(format!("made {jid} an assistant"), describe(permissions))
             }
         };
-        let command = Command::Users(User::Entrust(Trust { jid, rights }));
-        self.act(caller, text, command).await
+        let command = Command::Users(User::Entrust(Delegation { jid, permissions }));
+        self.execute_audited(caller, text, command).await
     }
 
     /// Revokes a user's permissions as an administrator or delegated administrator.
     ///
     /// # Errors
     /// There is no such user, or the cluster is unavailable.
-    pub async fn dismiss(&self, caller: &Caller, name: &Localpart) -> Result<(), ServiceError> {
+    pub async fn revoke_permissions(
+        &self,
+        caller: &Caller,
+        name: &Localpart,
+    ) -> Result<(), ServiceError> {
         match is_admin(&*self.read_for(caller).await?, &self.jid(name)) {
-            true => self.appoint(caller, name, false).await,
-            false => self.entrust(caller, name, None).await,
+            true => self.set_admin(caller, name, false).await,
+            false => self.set_delegated_permissions(caller, name, None).await,
         }
     }
 }
 
 /// # Errors
 /// The permissions are invalid. The error names the violated rule.
-pub(crate) fn check(rights: &Rights) -> Result<(), Invalid> {
-    let wrong = |what| Err(Invalid::Key(what));
-    if rights.scopes.is_empty() {
-        return wrong("scopes are missing");
+pub(crate) fn check(permissions: &Permissions) -> Result<(), Invalid> {
+    let invalid = |what| Err(Invalid::Key(what));
+    if permissions.scopes.is_empty() {
+        return invalid("scopes are missing");
     }
-    if rights.are_over(Timestamp::now()) {
-        return wrong("expires lies in the past");
+    if permissions.is_expired(Timestamp::now()) {
+        return invalid("expires lies in the past");
     }
-    if !AddressList::parse(&rights.addresses)
-        .unreadable()
+    if !AddressList::parse(&permissions.addresses)
+        .invalid_entries()
         .is_empty()
     {
-        return wrong("addresses are IP addresses and ranges, such as 10.0.0.0/8");
+        return invalid("addresses are IP addresses and ranges, such as 10.0.0.0/8");
     }
-    let Some(rate) = rights.rate else {
+    let Some(rate) = permissions.rate else {
         return Ok(());
     };
     if rate.requests == 0 || !(1..=WINDOW_MAX).contains(&rate.seconds) {
-        return wrong("a rate has at least one request in 1 to 86400 seconds");
+        return invalid("a rate has at least one request in 1 to 86400 seconds");
     }
     // Such a key could create more keys, each with a rate limit of its own.
-    let gives_keys = Scope {
+    let write_keys = Scope {
         area: Area::Keys,
         writes: true,
     };
-    if rights.allow(gives_keys) {
-        return wrong("a key with keys:write cannot have a rate");
+    if permissions.allows(write_keys) {
+        return invalid("a key with keys:write cannot have a rate");
     }
     Ok(())
 }
 
 /// Describes permissions for the audit log.
-pub(crate) fn describe(rights: &Rights) -> [String; 3] {
-    let scopes: Vec<String> = rights.scopes.iter().map(Scope::to_string).collect();
-    let until = rights.expires.map(Timestamp::to_stamp);
-    let addresses = match rights.addresses.as_str() {
+pub(crate) fn describe(permissions: &Permissions) -> [String; 3] {
+    let scopes: Vec<String> = permissions.scopes.iter().map(Scope::to_string).collect();
+    let until = permissions.expires.map(Timestamp::to_stamp);
+    let addresses = match permissions.addresses.as_str() {
         "" => "all",
         addresses => addresses,
     };

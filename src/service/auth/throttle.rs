@@ -17,7 +17,7 @@ pub struct Throttle {
     window: Duration,
     per_address: u32,
     per_name: u32,
-    remembered: usize,
+    capacity: usize,
     failures: Mutex<HashMap<Key, (Instant, u32)>>,
 }
 
@@ -41,23 +41,23 @@ impl Key {
 impl Throttle {
     /// A limit of 0 in `config` means unlimited.
     pub fn new(config: &config::Throttle) -> Self {
-        let limit = |most: u32| if most == 0 { u32::MAX } else { most };
+        let limit = |max: u32| if max == 0 { u32::MAX } else { max };
         Self {
             window: config.window(),
             per_address: limit(config.per_address),
             per_name: limit(config.per_name),
-            remembered: config.remembered,
+            capacity: config.remembered,
             failures: Mutex::default(),
         }
     }
 
     /// How many seconds a client must wait before its next attempt; `None` if it is not throttled.
-    pub fn wait(&self, address: IpAddr, name: Option<&str>) -> Option<u32> {
+    pub fn retry_after(&self, address: IpAddr, name: Option<&str>) -> Option<u32> {
         let failures = self.failures.lock().ok()?;
-        let over = |key: &Key, most: u32| {
+        let over = |key: &Key, max: u32| {
             let (since, count) = failures.get(key)?;
             let left = self.window.checked_sub(since.elapsed())?;
-            (*count >= most).then(|| u32::try_from(left.as_secs()).unwrap_or(u32::MAX).max(1))
+            (*count >= max).then(|| u32::try_from(left.as_secs()).unwrap_or(u32::MAX).max(1))
         };
         let by_name = name.and_then(|name| over(&Key::name(name), self.per_name));
         over(&Key::Address(address), self.per_address).max(by_name)
@@ -65,14 +65,14 @@ impl Throttle {
 
     /// Counts a failed login, and returns whether it is the first in this window for the address or
     /// the name. If the table is full, expired entries are evicted, or all if that is not enough.
-    pub fn failed(&self, address: IpAddr, name: Option<&str>) -> bool {
+    pub fn record_failure(&self, address: IpAddr, name: Option<&str>) -> bool {
         let Ok(mut failures) = self.failures.lock() else {
             return false;
         };
-        if failures.len() >= self.remembered {
+        if failures.len() >= self.capacity {
             failures.retain(|_, (since, _)| since.elapsed() < self.window);
         }
-        if failures.len() >= self.remembered {
+        if failures.len() >= self.capacity {
             failures.clear();
         }
         let mut is_first = false;
@@ -106,21 +106,21 @@ mod tests {
     fn an_address_and_a_name_must_wait_after_many_failures() {
         let throttle = throttle(60);
         let (here, there) = (IpAddr::from([127, 0, 0, 1]), IpAddr::from([127, 0, 0, 2]));
-        assert!(throttle.failed(here, Some("Ann")));
-        assert_eq!(throttle.wait(here, Some("ann")), None);
-        assert!(!throttle.failed(here, Some("ann")));
-        assert!(throttle.wait(there, Some("ANN")).is_some());
-        assert_eq!(throttle.wait(there, Some("bob")), None);
-        throttle.failed(here, None);
-        assert!(throttle.wait(here, Some("bob")).is_some());
+        assert!(throttle.record_failure(here, Some("Ann")));
+        assert_eq!(throttle.retry_after(here, Some("ann")), None);
+        assert!(!throttle.record_failure(here, Some("ann")));
+        assert!(throttle.retry_after(there, Some("ANN")).is_some());
+        assert_eq!(throttle.retry_after(there, Some("bob")), None);
+        throttle.record_failure(here, None);
+        assert!(throttle.retry_after(here, Some("bob")).is_some());
     }
 
     #[test]
-    fn nobody_waits_longer_than_the_window() {
+    fn throttling_ends_with_the_window() {
         let throttle = throttle(0);
         let here = IpAddr::from([127, 0, 0, 1]);
-        throttle.failed(here, Some("ann"));
-        throttle.failed(here, Some("ann"));
-        assert_eq!(throttle.wait(here, Some("ann")), None);
+        throttle.record_failure(here, Some("ann"));
+        throttle.record_failure(here, Some("ann"));
+        assert_eq!(throttle.retry_after(here, Some("ann")), None);
     }
 }

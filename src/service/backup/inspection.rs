@@ -7,12 +7,12 @@
 use std::collections::BTreeSet;
 use std::io::Read;
 
-use hearth_raft::backup::{BackupError, BackupReader, Head, Record};
+use hearth_raft::backup::{BackupError, BackupHeader, BackupReader, Record};
 use hearth_state::audit::{Audit, Entry, Link};
 use hearth_state::files::FileHash;
 use hearth_state::messages::Erased;
-use hearth_state::{Checksum, Ledger, State, encoding};
-use hearth_store::Space;
+use hearth_state::{Checksum, State, Table, encoding};
+use hearth_store::Keyspace;
 use sha2::{Digest, Sha256};
 
 /// An iterator over the validated records of a backup. It ends with an error if something is
@@ -23,24 +23,24 @@ pub struct Inspection<R: Read> {
     /// The start and head of the audit log according to the state.
     audit: Audit,
     /// The newest audit entry read so far.
-    audited: Link,
+    last_audit_link: Link,
     /// The id of the next expected message, unless it is erased, and the id after the last message.
     archive: (u64, u64),
     erased: Erased,
     /// The payloads that items refer to, and those that were found.
-    payloads: (Numbers, Numbers),
+    payloads: (SetFingerprint, SetFingerprint),
     /// The file that is being read.
-    read: Option<(FileHash, Sha256)>,
+    current_file: Option<(FileHash, Sha256)>,
     /// The files that the state refers to and that have not been read yet.
     expected_files: BTreeSet<FileHash>,
-    is_over: bool,
+    is_finished: bool,
 }
 
 /// A constant-size fingerprint of a set of numbers: their count and their sum.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-struct Numbers(u64, u64);
+struct SetFingerprint(u64, u64);
 
-impl Numbers {
+impl SetFingerprint {
     fn add(&mut self, number: u64) {
         self.0 += 1;
         self.1 = self.1.wrapping_add(number);
@@ -53,18 +53,18 @@ impl<R: Read> Inspection<R> {
             records,
             checksum: Checksum::default(),
             audit: Audit::default(),
-            audited: Link::default(),
+            last_audit_link: Link::default(),
             archive: (1, 1),
             erased: Erased::default(),
             payloads: Default::default(),
-            read: None,
+            current_file: None,
             expected_files: BTreeSet::new(),
-            is_over: false,
+            is_finished: false,
         }
     }
 
-    pub fn head(&self) -> &Head {
-        self.records.head()
+    pub fn head(&self) -> &BackupHeader {
+        self.records.header()
     }
 
     /// How many uploaded files the backup lacks, once all of it has been read. Such a backup can
@@ -78,46 +78,47 @@ impl<R: Read> Inspection<R> {
         self.checksum.finish()
     }
 
-    fn look(&mut self, record: &Record) -> Result<(), BackupError> {
+    fn inspect_record(&mut self, record: &Record) -> Result<(), BackupError> {
         match record {
             Record::State { collection, bytes } => self.state(*collection, bytes),
-            Record::Ledger { space, key, value } => match space {
-                Space::Audit => self.entry(*key, value),
-                Space::Payloads => self.payload(*key, value),
+            Record::Table { space, key, value } => match space {
+                Keyspace::Audit => self.entry(*key, value),
+                Keyspace::Payloads => self.payload(*key, value),
                 _ => self.message(*key),
             },
-            Record::File { hash, piece } => self.file(hash, piece),
+            Record::File { hash, chunk } => self.file(hash, chunk),
         }
     }
 
     fn state(&mut self, collection: u8, bytes: &[u8]) -> Result<(), BackupError> {
         self.checksum.add(collection, bytes);
-        let mut one = State::default();
-        one.restore(collection, bytes)
+        let mut partial = State::default();
+        partial
+            .restore(collection, bytes)
             .map_err(|error| contradiction(format!("a record of the state: {error}")))?;
-        let archive = one.ledger_keys(Ledger::Archive);
+        let archive = partial.table_keys(Table::Archive);
         if !archive.is_empty() {
             self.archive = (archive.start, archive.end);
         }
-        self.expected_files.extend(one.files.hashes());
-        self.erased.extend(one.messages.erased);
-        let payloads = one.pubsub.used_payloads();
+        self.expected_files.extend(partial.files.hashes());
+        self.erased.extend(partial.messages.erased);
+        let payloads = partial.pubsub.used_payloads();
         payloads.for_each(|number| self.payloads.0.add(number));
-        if one.audit.last() > 0 {
-            (self.audited, self.audit) = (one.audit.expired(), one.audit);
+        if partial.audit.last() > 0 {
+            (self.last_audit_link, self.audit) = (partial.audit.expired(), partial.audit);
         }
         Ok(())
     }
 
     fn entry(&mut self, key: u64, value: &[u8]) -> Result<(), BackupError> {
-        let Link { id: last, hash } = self.audited;
+        let Link { id: last, hash } = self.last_audit_link;
         let entry = Entry::decode(value)
             .map_err(|error| contradiction(format!("audit entry {key}: {error}")))?;
         if (key, entry.id) != (last + 1, last + 1) || !entry.follows(&hash) {
             let what = format!("audit entry {key} does not follow from the one before it");
             return Err(contradiction(what));
         }
-        self.audited = Link {
+        self.last_audit_link = Link {
             id: key,
             hash: entry.hash,
         };
@@ -140,8 +141,8 @@ impl<R: Read> Inspection<R> {
         Ok(())
     }
 
-    fn file(&mut self, hash: &FileHash, piece: &[u8]) -> Result<(), BackupError> {
-        let mut bytes = match self.read.take() {
+    fn file(&mut self, hash: &FileHash, chunk: &[u8]) -> Result<(), BackupError> {
+        let mut bytes = match self.current_file.take() {
             Some((same, bytes)) if same == *hash => bytes,
             other => {
                 check_file(other)?;
@@ -149,19 +150,21 @@ impl<R: Read> Inspection<R> {
                 Sha256::new()
             }
         };
-        bytes.update(piece);
-        self.read = Some((*hash, bytes));
+        bytes.update(chunk);
+        self.current_file = Some((*hash, bytes));
         Ok(())
     }
 
     fn end(&mut self) -> Result<(), BackupError> {
-        check_file(self.read.take())?;
+        check_file(self.current_file.take())?;
         let (used, found) = self.payloads;
         if used != found {
             let what = format!("items have {} payloads, and there are {}", used.0, found.0);
             return Err(contradiction(what));
         }
-        if (self.audited.id, &self.audited.hash) != (self.audit.last(), self.audit.head()) {
+        if (self.last_audit_link.id, &self.last_audit_link.hash)
+            != (self.audit.last(), self.audit.head())
+        {
             return Err(contradiction("the end of the audit log is missing"));
         }
         let (next, end) = self.archive;
@@ -178,15 +181,15 @@ impl<R: Read> Iterator for Inspection<R> {
     fn next(&mut self) -> Option<Self::Item> {
         let record = match self.records.next() {
             Some(record) => record,
-            None if self.is_over => return None,
+            None if self.is_finished => return None,
             None => {
-                self.is_over = true;
+                self.is_finished = true;
                 return self.end().err().map(Err);
             }
         };
-        let looked = record.and_then(|record| self.look(&record).map(|()| record));
-        self.is_over |= looked.is_err();
-        Some(looked)
+        let inspected = record.and_then(|record| self.inspect_record(&record).map(|()| record));
+        self.is_finished |= inspected.is_err();
+        Some(inspected)
     }
 }
 
@@ -201,5 +204,5 @@ fn check_file(read: Option<(FileHash, Sha256)>) -> Result<(), BackupError> {
 }
 
 fn contradiction(what: impl Into<String>) -> BackupError {
-    BackupError::Contradiction(what.into())
+    BackupError::Inconsistent(what.into())
 }

@@ -9,10 +9,10 @@ use bytes::Bytes;
 use futures_util::StreamExt;
 use futures_util::stream::BoxStream;
 use hearth_base::clock::Timestamp;
-use hearth_raft::backup::Head;
+use hearth_raft::backup::BackupHeader;
 pub use hearth_raft::backup::{BackupReader, RestoreError, restore};
 use hearth_state::nodes::Command as Nodes;
-use hearth_state::{Command, Ledger, State, audit};
+use hearth_state::{Command, State, Table, audit};
 pub use inspection::Inspection;
 
 use super::{AuditText, Caller, Service, ServiceError};
@@ -25,7 +25,7 @@ pub struct Download {
     /// The suggested file name.
     pub name: String,
     /// The contents. An error ends the stream and makes the file unusable.
-    pub parts: BoxStream<'static, io::Result<Bytes>>,
+    pub chunks: BoxStream<'static, io::Result<Bytes>>,
 }
 
 /// The file name of a backup taken at this time. Names sort by time.
@@ -44,14 +44,18 @@ impl Service {
     pub async fn backup(&self, caller: &Caller, is_local: bool) -> Result<Download, ServiceError> {
         // A backup exposes all data, so the audit log must record who took it.
         let text = AuditText::new("read a backup of everything");
-        let noted = self.act(caller, text, Command::Audit(audit::Command::Note));
-        match noted.await {
-            Err(ServiceError::Unavailable(why)) if is_local => {
-                tracing::warn!(%why, by = caller.name, "a backup is not in the audit log");
+        let audited = self.execute_audited(caller, text, Command::Audit(audit::Command::Note));
+        match audited.await {
+            Err(ServiceError::Unavailable(reason)) if is_local => {
+                tracing::warn!(%reason, by = caller.name, "a backup is not in the audit log");
             }
-            noted => noted?,
+            audited => audited?,
         }
-        let backup = self.parts.backups.begin().ok_or_else(Self::busy)?;
+        let backup = self
+            .deps
+            .backups
+            .begin()
+            .ok_or_else(Self::too_many_backups)?;
         let state = match is_local {
             true => self.local(),
             false => self.read().await?,
@@ -60,54 +64,57 @@ impl Service {
             self.await_files(&state).await?;
         }
         let time = Timestamp::now();
-        let head = Head {
+        let head = BackupHeader {
             release: env!("CARGO_PKG_VERSION").to_owned(),
             format: state.nodes.format(),
-            cluster: self.parts.backups.cluster,
+            cluster: self.deps.backups.cluster,
             index: state.index,
             time,
             domain: self.domain().to_string(),
             counts: counts(&state),
         };
-        let parts = backup.stream(head, state).map_err(ServiceError::internal)?;
+        let chunks = backup.stream(head, state).map_err(ServiceError::internal)?;
         Ok(Download {
             name: file_name(time),
-            parts: parts.boxed(),
+            chunks: chunks.boxed(),
         })
     }
 
     /// The error for a node that is at its limit of concurrent backups.
-    pub(super) fn busy() -> ServiceError {
-        let why =
+    pub(super) fn too_many_backups() -> ServiceError {
+        let reason =
             "This node is at its limit of concurrent backups. Try another node, or try again later";
-        ServiceError::NotNow(why.into())
+        ServiceError::Temporary(reason.into())
     }
 
     /// Records that a client has stored a complete backup, which only the client can know.
     ///
     /// # Errors
     /// The cluster is unavailable, or its store format cannot record this.
-    pub async fn note_backup(&self, caller: &Caller) -> Result<(), ServiceError> {
+    pub async fn record_backup(&self, caller: &Caller) -> Result<(), ServiceError> {
         let note = Command::Nodes(Nodes::BackedUp);
-        self.act_unnoted(caller, note).await?;
+        self.execute_privileged(caller, note).await?;
         Ok(())
     }
 }
 
 /// The record counts for the header of a backup.
 fn counts(state: &State) -> BTreeMap<String, u64> {
-    let records = |ledger| {
-        let keys = state.ledger_keys(ledger);
+    let records = |table| {
+        let keys = state.table_keys(table);
         keys.end.saturating_sub(keys.start)
     };
-    let erased = state.messages.erased.from(state.messages.archived().start);
-    let messages = records(Ledger::Archive).saturating_sub(erased.count() as u64);
+    let erased = state
+        .messages
+        .erased
+        .iter_from(state.messages.archived().start);
+    let messages = records(Table::Archive).saturating_sub(erased.count() as u64);
     let counts = [
         ("users", state.users.len() as u64),
         ("groups", state.groups.len() as u64),
         ("rooms", state.rooms.len() as u64),
         ("messages", messages),
-        ("auditEntries", records(Ledger::Audit)),
+        ("auditEntries", records(Table::Audit)),
         ("files", state.files.len() as u64),
     ];
     counts.map(|(name, count)| (name.to_owned(), count)).into()

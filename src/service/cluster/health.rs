@@ -11,9 +11,9 @@ use tokio::runtime::Handle;
 use crate::{Service, properties};
 
 /// How often a watched component is checked.
-const CHECK_EVERY: Duration = Duration::from_secs(1);
+const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 /// A component that passes no check for this long is considered stuck.
-const DEADLINE: Duration = Duration::from_secs(15);
+const STUCK_TIMEOUT: Duration = Duration::from_secs(15);
 
 #[derive(Debug)]
 struct Watched {
@@ -35,7 +35,7 @@ pub struct Watchdog {
 
 impl Default for Watchdog {
     fn default() -> Self {
-        Self::new(DEADLINE)
+        Self::new(STUCK_TIMEOUT)
     }
 }
 
@@ -63,7 +63,7 @@ impl Watchdog {
         let weak = Arc::downgrade(&last);
         self.lock().push(Watched { name, last });
         runtime.spawn(async move {
-            let mut every = tokio::time::interval(CHECK_EVERY);
+            let mut every = tokio::time::interval(CHECK_INTERVAL);
             every.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
             loop {
                 every.tick().await;
@@ -84,10 +84,13 @@ impl Watchdog {
     /// `now` is the time since the start.
     fn stuck_at(&self, now: Duration) -> Option<&'static str> {
         let now = millis(now);
-        let is_stuck = |part: &&Watched| {
-            now.saturating_sub(part.last.load(Ordering::Acquire)) > millis(self.deadline)
+        let is_stuck = |component: &&Watched| {
+            now.saturating_sub(component.last.load(Ordering::Acquire)) > millis(self.deadline)
         };
-        self.lock().iter().find(is_stuck).map(|part| part.name)
+        self.lock()
+            .iter()
+            .find(is_stuck)
+            .map(|component| component.name)
     }
 
     fn lock(&self) -> MutexGuard<'_, Vec<Watched>> {
@@ -131,7 +134,7 @@ impl Readiness {
 
 impl Service {
     /// Records that all components have started.
-    pub fn started(&self) {
+    pub fn mark_started(&self) {
         self.health.started.store(true, Ordering::Release);
     }
 
@@ -147,7 +150,7 @@ impl Service {
 
     /// A property whose new value takes effect only after a restart.
     pub fn awaiting_restart(&self) -> Option<&'static str> {
-        properties::awaiting_restart(&self.at_start, &self.local())
+        properties::awaiting_restart(&self.startup_state, &self.local())
     }
 
     pub async fn is_ready(&self, what: Readiness) -> bool {
@@ -155,11 +158,11 @@ impl Service {
             // The API listener opens last, and this request arrived through it.
             Readiness::Connections => true,
             Readiness::Server => {
-                self.health.started.load(Ordering::Acquire) && !self.parts.cluster.is_draining()
+                self.health.started.load(Ordering::Acquire) && !self.deps.cluster.is_draining()
             }
             Readiness::Plugins => self.health.started.load(Ordering::Acquire),
             Readiness::Cluster => match self.read().await {
-                Ok(_) => !self.clustered() || self.parts.cluster.is_up(),
+                Ok(_) => !self.clustered() || self.deps.cluster.is_up(),
                 Err(_) => false,
             },
         }
@@ -174,7 +177,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn the_watchdog_names_a_part_that_is_stuck() {
+    async fn the_watchdog_names_a_stuck_component() {
         // No machine is this slow. The test queries a later time instead of waiting.
         let deadline = Duration::from_secs(3600);
         let (watchdog, late) = (Watchdog::new(deadline), deadline + Duration::from_millis(1));

@@ -22,12 +22,12 @@ const STARTUP_DELAY: Duration = Duration::from_secs(1);
 impl Service {
     /// The background tasks of this node.
     pub fn workers(&self) -> &Workers {
-        self.parts.cluster.workers()
+        self.deps.cluster.workers()
     }
 
     /// Where this node reports the results of its own health checks.
     pub fn findings(&self) -> &Findings {
-        self.parts.cluster.findings()
+        self.deps.cluster.findings()
     }
 
     /// Starts a worker whose runs need nothing but the service.

@@ -18,12 +18,12 @@ impl Service {
         self.write_raft(page);
         Self::write_clock(page);
         self.write_health_metrics(page);
-        self.write_contents(page, &self.local());
+        self.write_state_metrics(page, &self.local());
         for part in ["log", "snapshots", "files"] {
             page.count(
                 "hearth_disk_bytes",
                 &[("part", part)],
-                size(&self.config().data_dir.join(part)),
+                dir_size(&self.config().data_dir.join(part)),
             );
         }
         if let Some(free) = free(&self.config().data_dir) {
@@ -37,9 +37,9 @@ impl Service {
     }
 
     fn write_raft(&self, page: &mut Page) {
-        let raft = self.parts.gauges.read();
+        let raft = self.deps.gauges.read();
         page.count("hearth_raft_term", &[], raft.term);
-        page.count("hearth_raft_is_leader", &[], raft.leads.into());
+        page.count("hearth_raft_is_leader", &[], raft.is_leader.into());
         page.count("hearth_raft_leader", &[], raft.leader.unwrap_or(0));
         page.number("hearth_raft_voters", raft.voters);
         page.number("hearth_raft_learners", raft.learners);
@@ -57,13 +57,13 @@ impl Service {
         }
     }
 
-    fn write_contents(&self, page: &mut Page, state: &State) {
-        let me = self.parts.node;
+    fn write_state_metrics(&self, page: &mut Page, state: &State) {
+        let me = self.deps.node;
         let is_senior = state.nodes.senior().is_some_and(|senior| senior.node == me);
         page.count(
             "hearth_cluster_in_contact",
             &[],
-            self.parts.cluster.group().lease().is_valid().into(),
+            self.deps.cluster.group().lease().is_valid().into(),
         );
         page.number("hearth_cluster_members", state.nodes.len());
         page.count("hearth_cluster_is_senior", &[], is_senior.into());
@@ -74,10 +74,10 @@ impl Service {
             backed_up.try_into().unwrap_or(0),
         );
         page.number("hearth_changes_streams", self.feed.streams());
-        let kept = self.kept_changes(state).map_or(0, |age| age.as_secs());
+        let kept = self.oldest_change_age(state).map_or(0, |age| age.as_secs());
         page.count("hearth_changes_oldest_seconds", &[], kept);
         for (id, webhook) in state.webhooks.iter() {
-            let (id, behind) = (id.to_string(), webhook.standing.behind(Timestamp::now()));
+            let (id, behind) = (id.to_string(), webhook.status.lag_seconds(Timestamp::now()));
             page.count("hearth_webhook_delay_seconds", &[("webhook", &id)], behind);
         }
         page.number("hearth_users", state.users.len());
@@ -85,7 +85,7 @@ impl Service {
         page.number("hearth_rooms", state.rooms.len());
         page.number("hearth_files", state.files.len());
         page.count("hearth_files_bytes", &[], state.files.bytes());
-        let cluster = &self.parts.cluster;
+        let cluster = &self.deps.cluster;
         let gauges = cluster.file_gauges();
         page.number(
             "hearth_files_missing",
@@ -113,12 +113,12 @@ fn free(dir: &Path) -> Option<u64> {
 
 /// The size of all files in a directory, in bytes. A file that is deleted meanwhile counts as
 /// empty.
-fn size(dir: &Path) -> u64 {
+fn dir_size(dir: &Path) -> u64 {
     let Ok(entries) = fs::read_dir(dir) else {
         return 0;
     };
     let of_entry = |entry: fs::DirEntry| match entry.metadata() {
-        Ok(found) if found.is_dir() => size(&entry.path()),
+        Ok(found) if found.is_dir() => dir_size(&entry.path()),
         found => found.map_or(0, |found| found.len()),
     };
     entries.flatten().map(of_entry).sum()
@@ -135,6 +135,9 @@ mod tests {
         fs::create_dir(dir.path().join("a")).unwrap();
         fs::write(dir.path().join("a/b"), [0; 100]).unwrap();
         fs::write(dir.path().join("c"), [0; 11]).unwrap();
-        assert_eq!((size(dir.path()), size(&dir.path().join("none"))), (111, 0));
+        assert_eq!(
+            (dir_size(dir.path()), dir_size(&dir.path().join("none"))),
+            (111, 0)
+        );
     }
 }

@@ -19,8 +19,8 @@ use super::{AuditText, Caller, Invalid, Service, ServiceError};
 impl From<AdminError> for ServiceError {
     fn from(error: AdminError) -> Self {
         match error {
-            AdminError::Refused(why) => Invalid::Cluster(why).into(),
-            AdminError::NotNow(why) => Self::NotNow(why),
+            AdminError::Refused(reason) => Invalid::Cluster(reason).into(),
+            AdminError::Temporary(reason) => Self::Temporary(reason),
         }
     }
 }
@@ -30,25 +30,25 @@ impl Service {
     /// log index.
     pub async fn cluster_overview(&self, checksums: bool) -> Overview {
         self.check_pending_restart();
-        self.parts.cluster.overview(checksums).await
+        self.deps.cluster.overview(checksums).await
     }
 
     /// A node's recent warnings, oldest first; `None` if it does not respond.
     pub async fn node_warnings(&self, node: NodeId) -> Option<Vec<String>> {
-        self.parts.cluster.warnings(node).await
+        self.deps.cluster.warnings(node).await
     }
 
     /// Transfers leadership to a voter, or to the most up-to-date one. Returns the new leader.
     ///
     /// # Errors
-    /// [`Invalid::Cluster`] if there is no such voter; [`ServiceError::NotNow`].
+    /// [`Invalid::Cluster`] if there is no such voter; [`ServiceError::Temporary`].
     pub async fn transfer_leadership(
         &self,
         caller: &Caller,
         to: Option<NodeId>,
     ) -> Result<NodeId, ServiceError> {
-        let leader = self.parts.cluster.transfer_leadership(to, false).await?;
-        self.note(caller, format!("transferred leadership to node {leader}"))
+        let leader = self.deps.cluster.transfer_leadership(to, false).await?;
+        self.write_audit_entry(caller, format!("transferred leadership to node {leader}"))
             .await?;
         Ok(leader)
     }
@@ -57,7 +57,7 @@ impl Service {
     /// uploaded files on too few nodes is refused.
     ///
     /// # Errors
-    /// [`Invalid::Cluster`] if there is no such node, or it is the leader. [`ServiceError::NotNow`]
+    /// [`Invalid::Cluster`] if there is no such node, or it is the leader. [`ServiceError::Temporary`]
     /// for temporary failures, including when the other nodes would have no quorum without it.
     pub async fn remove_node(
         &self,
@@ -71,12 +71,12 @@ impl Service {
         }
         // A removed node can no longer write, so a node that removes itself writes the audit entry
         // first.
-        if self.parts.cluster.group().node().identity().node_id == node {
-            self.note(caller, what).await?;
-            return Ok(self.parts.cluster.remove_node(node, force, false).await?);
+        if self.deps.cluster.group().node().identity().node_id == node {
+            self.write_audit_entry(caller, what).await?;
+            return Ok(self.deps.cluster.remove_node(node, force, false).await?);
         }
-        self.parts.cluster.remove_node(node, force, false).await?;
-        self.note(caller, what).await
+        self.deps.cluster.remove_node(node, force, false).await?;
+        self.write_audit_entry(caller, what).await
     }
 
     /// Drains or undrains a node, by default this one. Load balancers route new requests away from
@@ -90,26 +90,28 @@ impl Service {
         node: Option<NodeId>,
         draining: bool,
     ) -> Result<(), ServiceError> {
-        let cluster = &self.parts.cluster;
+        let cluster = &self.deps.cluster;
         let what = if draining { "drained" } else { "undrained" };
         let own = cluster.group().node().identity().node_id;
         if let Some(other) = node.filter(|node| *node != own) {
             let uuid = cluster.drain_member(other, draining).await?;
-            return self.note(caller, format!("{what} node {uuid}")).await;
+            return self
+                .write_audit_entry(caller, format!("{what} node {uuid}"))
+                .await;
         }
-        self.note(caller, format!("{what} node {}", self.parts.node))
+        self.write_audit_entry(caller, format!("{what} node {}", self.deps.node))
             .await?;
         cluster.set_draining(draining).await;
         Ok(())
     }
 
     /// Writes an audit entry without changing anything else.
-    pub(super) async fn note(
+    pub(super) async fn write_audit_entry(
         &self,
         caller: &Caller,
         what: impl Into<String>,
     ) -> Result<(), ServiceError> {
-        self.act(caller, AuditText::new(what), Command::Audit(Audit::Note))
+        self.execute_audited(caller, AuditText::new(what), Command::Audit(Audit::Note))
             .await
     }
 }

@@ -10,7 +10,7 @@ use crate::Service;
 
 /// A node's role in its cluster. The senior member is the node that has been up longest.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Standing {
+pub enum ClusterRole {
     /// Clustering is disabled.
     Disabled,
     /// It has not joined yet.
@@ -23,14 +23,14 @@ pub enum Standing {
 impl Service {
     /// The UUID of this node.
     pub fn own_node(&self) -> Uuid {
-        self.parts.node
+        self.deps.node
     }
 
-    pub fn standing(&self, state: &State) -> Standing {
+    pub fn cluster_role(&self, state: &State) -> ClusterRole {
         if !self.clustered() {
-            return Standing::Disabled;
+            return ClusterRole::Disabled;
         }
-        standing(state, self.parts.node)
+        cluster_role(state, self.deps.node)
     }
 
     /// The nodes of the cluster, in order of seniority. Empty if clustering is disabled.
@@ -43,12 +43,12 @@ impl Service {
     }
 }
 
-fn standing(state: &State, node: Uuid) -> Standing {
+fn cluster_role(state: &State, node: Uuid) -> ClusterRole {
     match (state.nodes.get(node), state.nodes.senior()) {
-        (Some(me), Some(senior)) if me.node != senior.node => Standing::Junior,
-        (Some(_), Some(_)) if state.nodes.len() == 1 => Standing::SeniorAndOnly,
-        (Some(_), Some(_)) => Standing::Senior,
-        _ => Standing::StartingUp,
+        (Some(me), Some(senior)) if me.node != senior.node => ClusterRole::Junior,
+        (Some(_), Some(_)) if state.nodes.len() == 1 => ClusterRole::SeniorAndOnly,
+        (Some(_), Some(_)) => ClusterRole::Senior,
+        _ => ClusterRole::StartingUp,
     }
 }
 
@@ -63,11 +63,14 @@ mod tests {
     fn the_first_node_that_started_is_the_senior() {
         let mut world = World::default();
         let (first, second) = (Uuid::from_u128(1), Uuid::from_u128(2));
-        assert_eq!(standing(&world.state, first), Standing::StartingUp);
+        assert_eq!(cluster_role(&world.state, first), ClusterRole::StartingUp);
         world.start_node(first);
-        assert_eq!(standing(&world.state, first), Standing::SeniorAndOnly);
+        assert_eq!(
+            cluster_role(&world.state, first),
+            ClusterRole::SeniorAndOnly
+        );
         world.start_node(second);
-        assert_eq!(standing(&world.state, first), Standing::Senior);
-        assert_eq!(standing(&world.state, second), Standing::Junior);
+        assert_eq!(cluster_role(&world.state, first), ClusterRole::Senior);
+        assert_eq!(cluster_role(&world.state, second), ClusterRole::Junior);
     }
 }

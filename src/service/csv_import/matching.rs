@@ -7,7 +7,7 @@ use hearth_base::secrets::Secret;
 use hearth_base::userref::{PathUser, path_user};
 use hearth_state::State;
 
-use super::{Absent, Person, Refused};
+use super::{AbsentUserPolicy, CsvUser, RefusedRow};
 use crate::{Invalid, Service};
 
 /// The first cell of a spreadsheet's summary row.
@@ -16,10 +16,10 @@ const SUMMARY_LABELS: [&str; 6] = ["total", "totals", "subtotal", "totale", "sum
 #[derive(Default)]
 pub struct Matched {
     /// One merged row for each user, in the order of the file.
-    pub users: Vec<(Localpart, Person)>,
+    pub users: Vec<(Localpart, CsvUser)>,
     /// Every account that a row could mean, refused rows included. None of them counts as absent.
     pub mentioned: HashSet<Localpart>,
-    pub refused: Vec<Refused>,
+    pub refused: Vec<RefusedRow>,
 }
 
 impl Matched {
@@ -28,50 +28,50 @@ impl Matched {
     pub fn new(
         state: &State,
         service: &Service,
-        people: Vec<Person>,
-        absent: Absent,
+        rows: Vec<CsvUser>,
+        absent: AbsentUserPolicy,
     ) -> Result<Self, Invalid> {
-        if people.is_empty() && absent != Absent::Stay {
-            return Err(Invalid::staff(
+        if rows.is_empty() && absent != AbsentUserPolicy::Stay {
+            return Err(Invalid::csv_import(
                 "the list has no users, so every account would count as absent; check the export",
             ));
         }
-        let owners = email_owners(state, &people);
-        let mut groups = GroupNames::new(state, &people);
+        let owners = email_owners(state, &rows);
+        let mut groups = GroupNames::new(state, &rows);
         let mut matched = Self::default();
         let mut positions: HashMap<Localpart, usize> = HashMap::new();
         let mut conflicts: HashMap<Localpart, u64> = HashMap::new();
-        for mut person in people {
-            let name = match username(&person.username, service) {
+        for mut row in rows {
+            let name = match username(&row.username, service) {
                 Ok(name) => name,
-                Err(why) if absent != Absent::Stay => {
-                    let line = person.line;
-                    return Err(Invalid::staff(format!(
-                        "line {line}: {why}, so it is unknown which users are absent"
+                Err(reason) if absent != AbsentUserPolicy::Stay => {
+                    let line = row.line;
+                    return Err(Invalid::csv_import(format!(
+                        "line {line}: {reason}, so it is unknown which users are absent"
                     )));
                 }
-                Err(why) => {
-                    matched.refused.push(Refused::row(&person, why));
+                Err(reason) => {
+                    matched.refused.push(RefusedRow::row(&row, reason));
                     continue;
                 }
             };
-            let addresses = addresses(&person);
+            let addresses = addresses(&row);
             let owners = addresses.iter().filter_map(|address| owners.get(address));
             let owners: Vec<&Localpart> = owners.flatten().collect();
             matched.mentioned.insert(name.clone());
             matched.mentioned.extend(owners.iter().copied().cloned());
-            let checked = check_identity(state, service, &name, &person, &owners);
-            if let Err(why) = checked.and_then(|()| groups.resolve(state, &mut person)) {
-                matched.refused.push(Refused::row(&person, why));
+            let checked = check_identity(state, service, &name, &row, &owners);
+            if let Err(reason) = checked.and_then(|()| groups.resolve(state, &mut row)) {
+                matched.refused.push(RefusedRow::row(&row, reason));
                 continue;
             }
             let position = *positions.entry(name.clone()).or_insert(matched.users.len());
             match matched.users.get_mut(position) {
-                None => matched.users.push((name, person)),
-                Some((_, first)) if agree(first, &person) => merge(first, person),
+                None => matched.users.push((name, row)),
+                Some((_, first)) if is_same_user(first, &row) => merge(first, row),
                 Some((_, first)) => {
-                    conflicts.entry(name).or_insert(person.line);
-                    matched.refused.push(conflict(&person, first.line));
+                    conflicts.entry(name).or_insert(row.line);
+                    matched.refused.push(conflict(&row, first.line));
                 }
             }
         }
@@ -96,10 +96,10 @@ fn username(raw: &str, service: &Service) -> Result<Localpart, &'static str> {
 }
 
 /// The lowercase addresses that identify a row without a username of its own.
-fn addresses(person: &Person) -> Vec<String> {
-    match &person.derived_from {
+fn addresses(row: &CsvUser) -> Vec<String> {
+    match &row.derived_from {
         None => Vec::new(),
-        Some(address) => person
+        Some(address) => row
             .email
             .iter()
             .chain([address])
@@ -109,9 +109,9 @@ fn addresses(person: &Person) -> Vec<String> {
 }
 
 /// The accounts by lowercase email address, if any row needs them.
-fn email_owners(state: &State, people: &[Person]) -> HashMap<String, Vec<Localpart>> {
+fn email_owners(state: &State, rows: &[CsvUser]) -> HashMap<String, Vec<Localpart>> {
     let mut owners: HashMap<String, Vec<Localpart>> = HashMap::new();
-    if people.iter().any(|person| person.derived_from.is_some()) {
+    if rows.iter().any(|row| row.derived_from.is_some()) {
         for (name, user) in state.users.after(None) {
             if let Some(email) = &user.email {
                 owners
@@ -129,16 +129,13 @@ fn check_identity(
     state: &State,
     service: &Service,
     name: &Localpart,
-    person: &Person,
+    row: &CsvUser,
     owners: &[&Localpart],
 ) -> Result<(), String> {
     let exists = state.users.get(name).is_some();
-    let Some(address) = &person.derived_from else {
+    let Some(address) = &row.derived_from else {
         let label: &str = name;
-        let has_email = person
-            .email
-            .as_ref()
-            .is_some_and(|email| email.contains('@'));
+        let has_email = row.email.as_ref().is_some_and(|email| email.contains('@'));
         return match !exists && !has_email && SUMMARY_LABELS.contains(&label) {
             true => Err(
                 "this looks like a summary row; remove it, or add an email address if it is a user"
@@ -162,7 +159,7 @@ fn check_identity(
 }
 
 /// Whether two rows with the same username describe the same user.
-fn agree(a: &Person, b: &Person) -> bool {
+fn is_same_user(a: &CsvUser, b: &CsvUser) -> bool {
     let same = |a: &Option<String>, b: &Option<String>| {
         let both = a.as_ref().zip(b.as_ref());
         both.is_none_or(|(a, b)| a.to_lowercase() == b.to_lowercase())
@@ -179,7 +176,7 @@ fn agree(a: &Person, b: &Person) -> bool {
         && a.is_inactive == b.is_inactive
 }
 
-fn merge(first: &mut Person, other: Person) {
+fn merge(first: &mut CsvUser, other: CsvUser) {
     first.name = first.name.take().or(other.name);
     first.email = first.email.take().or(other.email);
     first.password = first.password.take().or(other.password);
@@ -188,20 +185,20 @@ fn merge(first: &mut Person, other: Person) {
     }
 }
 
-fn conflict(person: &Person, other_line: u64) -> Refused {
-    let why = format!(
+fn conflict(row: &CsvUser, other_line: u64) -> RefusedRow {
+    let reason = format!(
         "line {other_line} has the same username with a different name, address, password or status"
     );
-    Refused::row(person, why)
+    RefusedRow::row(row, reason)
 }
 
 /// The spellings of group names, by their case-folded and normalized form.
 struct GroupNames(HashMap<String, Vec<String>>);
 
 impl GroupNames {
-    fn new(state: &State, people: &[Person]) -> Self {
+    fn new(state: &State, rows: &[CsvUser]) -> Self {
         let mut spellings: HashMap<String, Vec<String>> = HashMap::new();
-        if people.iter().any(|person| person.groups.is_some()) {
+        if rows.iter().any(|row| row.groups.is_some()) {
             for (name, _) in state.groups.iter() {
                 spellings
                     .entry(fold(name))
@@ -213,8 +210,8 @@ impl GroupNames {
     }
 
     /// Respells each group of a row as the existing group, or else as its first mention in the list.
-    fn resolve(&mut self, state: &State, person: &mut Person) -> Result<(), String> {
-        let groups = person.groups.iter_mut().flatten();
+    fn resolve(&mut self, state: &State, row: &mut CsvUser) -> Result<(), String> {
+        let groups = row.groups.iter_mut().flatten();
         for group in groups.filter(|group| !state.groups.contains(group)) {
             match self
                 .0

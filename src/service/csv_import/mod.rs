@@ -11,18 +11,18 @@ use futures_util::{StreamExt, TryStreamExt, stream};
 use hearth_base::scopes::{Area, Scope};
 use hearth_base::secrets::Secret;
 use hearth_state::Refusal;
-use hearth_state::jobs::{Flaw, Line};
-use plan::{Change, Newcomer, Plan};
+use hearth_state::jobs::{Line, LineError};
+use plan::{NewUser, Plan, UserUpdate};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::writes::Keeper;
+use super::writes::CommandRecorder;
 use super::{Caller, Invalid, Service, ServiceError};
 
 /// How many accounts one log entry creates.
-const TOGETHER: usize = 64;
+const CREATE_BATCH_SIZE: usize = 64;
 /// The maximum number of other changes in flight.
-const AT_ONCE: usize = 32;
+const CONCURRENT_CHANGES: usize = 32;
 
 /// The scope that every list needs.
 pub const WRITE_USERS: Scope = Scope {
@@ -35,18 +35,18 @@ const READ_GROUPS: Scope = Scope {
 };
 
 /// A list is compared with the stored data, so even one that changes nothing reveals that data.
-fn check_scopes(caller: &Caller, people: &[Person]) -> Result<(), Refusal> {
-    let has_groups = people.iter().any(|person| person.groups.is_some());
+fn check_scopes(caller: &Caller, rows: &[CsvUser]) -> Result<(), Refusal> {
+    let has_groups = rows.iter().any(|row| row.groups.is_some());
     let mut needed = [WRITE_USERS]
         .into_iter()
         .chain(has_groups.then_some(READ_GROUPS));
-    let missing = needed.find(|scope| !caller.has(*scope));
+    let missing = needed.find(|scope| !caller.has_scope(*scope));
     missing.map_or(Ok(()), |scope| Err(Refusal::LacksScope(scope)))
 }
 
 /// A row of the list. Fields that it omits are left unchanged.
 #[derive(Clone, Debug, Default)]
-pub struct Person {
+pub struct CsvUser {
     /// The line number in the file.
     pub line: u64,
     pub username: String,
@@ -63,7 +63,7 @@ pub struct Person {
 
 /// What to do with users who are not in the list.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum Absent {
+pub enum AbsentUserPolicy {
     #[default]
     Stay,
     Lock,
@@ -71,10 +71,10 @@ pub enum Absent {
 }
 
 #[derive(Clone, Copy, Debug, Default)]
-pub struct Rules {
-    pub absent: Absent,
+pub struct CsvImportOptions {
+    pub absent: AbsentUserPolicy,
     /// How many users may be locked or deleted; `None` for a tenth of all users, but at least five.
-    pub most: Option<usize>,
+    pub max_removals: Option<usize>,
 }
 
 /// What a CSV import changed, or would change.
@@ -83,7 +83,7 @@ pub struct Taken {
     /// The users who were created.
     pub created: Vec<String>,
     /// The users who were updated.
-    pub changed: Vec<Changed>,
+    pub changed: Vec<ChangedUser>,
     /// The users who were locked out or deleted.
     pub left: Vec<String>,
     /// How many users already matched the file.
@@ -91,7 +91,7 @@ pub struct Taken {
     /// How many users are not in the file and were kept.
     pub absent: usize,
     /// The rows that were rejected.
-    pub refused: Vec<Refused>,
+    pub refused: Vec<RefusedRow>,
     #[serde(flatten)]
     pub notices: Notices,
 }
@@ -113,7 +113,7 @@ pub struct Notices {
 /// A user whom a CSV import updated.
 #[derive(Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[schemars(rename = "CsvChangedUser")]
-pub struct Changed {
+pub struct ChangedUser {
     pub username: String,
     /// A description of each change.
     pub changes: Vec<String>,
@@ -122,17 +122,17 @@ pub struct Changed {
 /// A row that a CSV import rejected.
 #[derive(Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[schemars(rename = "CsvRefusedRow")]
-pub struct Refused {
+pub struct RefusedRow {
     pub line: u64,
     pub username: String,
     pub why: String,
 }
 
-impl Refused {
-    fn row(person: &Person, why: impl Into<String>) -> Self {
+impl RefusedRow {
+    fn row(row: &CsvUser, why: impl Into<String>) -> Self {
         Self {
-            line: person.line,
-            username: person.username.clone(),
+            line: row.line,
+            username: row.username.clone(),
             why: why.into(),
         }
     }
@@ -144,78 +144,78 @@ impl Service {
     /// # Errors
     /// The removal limit would be exceeded, or the cluster is unavailable. The same list can be
     /// sent again.
-    pub async fn take_staff(
+    pub async fn import_csv_users(
         &self,
         caller: &Caller,
-        people: Vec<Person>,
-        rules: Rules,
-        got_on: impl Fn(),
+        rows: Vec<CsvUser>,
+        options: CsvImportOptions,
+        on_progress: impl Fn(),
     ) -> Result<Taken, ServiceError> {
-        check_scopes(caller, &people)?;
+        check_scopes(caller, &rows)?;
         // An idempotency key covers a single command, and an import is idempotent without one.
         let caller = &Caller {
-            key: None,
+            idempotency_key: None,
             ..caller.clone()
         };
         let state = self.read_for(caller).await?;
-        let mut plan = Plan::new(&state, self, people, rules)?;
-        let mut taken = Taken {
+        let mut plan = Plan::new(&state, self, rows, options)?;
+        let mut summary = Taken {
             same: plan.same,
             absent: plan.absent,
             refused: std::mem::take(&mut plan.refused),
             notices: std::mem::take(&mut plan.notices),
             ..Taken::default()
         };
-        self.create_staff(caller, plan.new, &mut taken, &got_on)
+        self.create_csv_users(caller, plan.new, &mut summary, &on_progress)
             .await?;
-        self.change_staff(caller, plan.changes, &mut taken, &got_on)
+        self.update_csv_users(caller, plan.changes, &mut summary, &on_progress)
             .await?;
-        let lock = rules.absent == Absent::Lock;
+        let lock = options.absent == AbsentUserPolicy::Lock;
         let leave = async |name| match lock {
             true => self.lock_user(caller, name).await,
             false => self.delete_user(caller, name).await,
         };
         let leaving = plan.leaving.into_iter().map(|name| async {
             let why = refusal(leave(name.clone()).await)?;
-            got_on();
+            on_progress();
             Ok::<_, ServiceError>((name, why))
         });
         let left: Vec<_> = stream::iter(leaving)
-            .buffered(AT_ONCE)
+            .buffered(CONCURRENT_CHANGES)
             .try_collect()
             .await?;
         for (name, why) in left {
             match why {
-                None => taken.left.push(name.to_string()),
-                Some(why) => taken.refuse(0, &name, why),
+                None => summary.left.push(name.to_string()),
+                Some(why) => summary.refuse(0, &name, why),
             }
         }
-        Ok(taken)
+        Ok(summary)
     }
 
     /// Converts the list to job lines and passes them to `take` in order, without executing them.
     ///
     /// # Errors
-    /// As [`Service::take_staff`], or an error from `take`.
-    pub async fn keep_staff(
+    /// As [`Service::import_csv_users`], or an error from `take`.
+    pub async fn csv_import_job_lines(
         &self,
         caller: &Caller,
-        people: Vec<Person>,
-        rules: Rules,
-        mut take: impl AsyncFnMut(Line) -> Result<(), ServiceError>,
+        rows: Vec<CsvUser>,
+        options: CsvImportOptions,
+        mut on_line: impl AsyncFnMut(Line) -> Result<(), ServiceError>,
     ) -> Result<Notices, ServiceError> {
-        check_scopes(caller, &people)?;
-        let plan = Plan::new(&*self.read_for(caller).await?, self, people, rules)?;
+        check_scopes(caller, &rows)?;
+        let plan = Plan::new(&*self.read_for(caller).await?, self, rows, options)?;
         for refused in plan.refused {
-            let requests = Err(flaw(refused.why, refused.username));
-            take(Line {
+            let requests = Err(line_error(refused.why, refused.username));
+            on_line(Line {
                 number: refused.line,
                 requests,
             })
             .await?;
         }
         let new = plan.new.into_iter().map(|one| async move {
-            let (caller, keeper) = caller.keeping();
+            let (caller, recorder) = caller.recording();
             let created = self.create_users(&caller, vec![one.account]).await;
             let done = match created {
                 Ok(()) if !one.groups.is_empty() => {
@@ -223,25 +223,25 @@ impl Service {
                 }
                 created => created,
             };
-            kept(one.line, &one.name, done, &keeper)
+            job_line(one.line, &one.name, done, &recorder)
         });
-        let mut new = std::pin::pin!(stream::iter(new).buffered(self.parts.hasher.threads()));
+        let mut new = std::pin::pin!(stream::iter(new).buffered(self.deps.hasher.threads()));
         while let Some(line) = new.next().await {
-            take(line?).await?;
+            on_line(line?).await?;
         }
         for change in plan.changes {
-            let ((caller, keeper), line) = (caller.keeping(), change.line);
+            let ((caller, recorder), line) = (caller.recording(), change.line);
             let name = change.name.clone();
             let done = self.change_one(&caller, change).await;
-            take(kept(line, &name, done, &keeper)?).await?;
+            on_line(job_line(line, &name, done, &recorder)?).await?;
         }
         for name in plan.leaving {
-            let (caller, keeper) = caller.keeping();
-            let done = match rules.absent {
-                Absent::Lock => self.lock_user(&caller, name.clone()).await,
+            let (caller, recorder) = caller.recording();
+            let done = match options.absent {
+                AbsentUserPolicy::Lock => self.lock_user(&caller, name.clone()).await,
                 _ => self.delete_user(&caller, name.clone()).await,
             };
-            take(kept(0, &name, done, &keeper)?).await?;
+            on_line(job_line(0, &name, done, &recorder)?).await?;
         }
         Ok(plan.notices)
     }
@@ -250,33 +250,35 @@ impl Service {
     ///
     /// # Errors
     /// The caller lacks a scope, or the cluster is unavailable.
-    pub async fn staff_notices(
+    pub async fn csv_import_notices(
         &self,
         caller: &Caller,
-        people: Vec<Person>,
+        rows: Vec<CsvUser>,
     ) -> Result<Notices, ServiceError> {
-        check_scopes(caller, &people)?;
-        let rules = Rules {
-            absent: Absent::Stay,
-            most: Some(usize::MAX),
+        check_scopes(caller, &rows)?;
+        let options = CsvImportOptions {
+            absent: AbsentUserPolicy::Stay,
+            max_removals: Some(usize::MAX),
         };
         let state = self.read_for(caller).await?;
-        Ok(Plan::new(&state, self, people, rules)?.notices)
+        Ok(Plan::new(&state, self, rows, options)?.notices)
     }
 
-    async fn create_staff(
+    async fn create_csv_users(
         &self,
         caller: &Caller,
-        new: Vec<Newcomer>,
-        taken: &mut Taken,
-        got_on: &impl Fn(),
+        new: Vec<NewUser>,
+        summary: &mut Taken,
+        on_progress: &impl Fn(),
     ) -> Result<(), ServiceError> {
-        for together in new.chunks(TOGETHER) {
-            let accounts = together.iter().map(|one| one.account.clone()).collect();
-            let created = self.create_many_users(caller, accounts, got_on).await;
+        for batch in new.chunks(CREATE_BATCH_SIZE) {
+            let accounts = batch.iter().map(|one| one.account.clone()).collect();
+            let created = self
+                .create_users_with_progress(caller, accounts, on_progress)
+                .await;
             // One refused account fails the whole batch, so each is then created separately.
             let is_one_refused = refusal(created)?.is_some();
-            for one in together {
+            for one in batch {
                 let why = match is_one_refused {
                     false => None,
                     true => {
@@ -285,8 +287,8 @@ impl Service {
                     }
                 };
                 match why {
-                    None => taken.created.push(one.name.to_string()),
-                    Some(why) => taken.refuse(one.line, &one.name, why),
+                    None => summary.created.push(one.name.to_string()),
+                    Some(why) => summary.refuse(one.line, &one.name, why),
                 }
             }
         }
@@ -296,44 +298,45 @@ impl Service {
             Ok::<_, ServiceError>((one.line, one.name, refusal(joined)?))
         });
         let joined: Vec<_> = stream::iter(joining)
-            .buffered(AT_ONCE)
+            .buffered(CONCURRENT_CHANGES)
             .try_collect()
             .await?;
         for (line, name, why) in joined {
             if let Some(why) = why {
-                taken.refuse(line, &name, why);
+                summary.refuse(line, &name, why);
             }
         }
         Ok(())
     }
 
-    async fn change_staff(
+    async fn update_csv_users(
         &self,
         caller: &Caller,
-        changes: Vec<Change>,
-        taken: &mut Taken,
-        got_on: &impl Fn(),
+        changes: Vec<UserUpdate>,
+        summary: &mut Taken,
+        on_progress: &impl Fn(),
     ) -> Result<(), ServiceError> {
         let changing = changes.into_iter().map(|change| async move {
-            let (line, name, words) = (change.line, change.name.to_string(), change.words());
+            let (line, name, descriptions) =
+                (change.line, change.name.to_string(), change.descriptions());
             let why = refusal(self.change_one(caller, change).await)?;
-            got_on();
-            Ok::<_, ServiceError>((line, name, words, why))
+            on_progress();
+            Ok::<_, ServiceError>((line, name, descriptions, why))
         });
         let changed: Vec<_> = stream::iter(changing)
-            .buffered(AT_ONCE)
+            .buffered(CONCURRENT_CHANGES)
             .try_collect()
             .await?;
         for (line, username, changes, why) in changed {
             match why {
-                None => taken.changed.push(Changed { username, changes }),
-                Some(why) => taken.refuse(line, &username, why),
+                None => summary.changed.push(ChangedUser { username, changes }),
+                Some(why) => summary.refuse(line, &username, why),
             }
         }
         Ok(())
     }
 
-    async fn change_one(&self, caller: &Caller, change: Change) -> Result<(), ServiceError> {
+    async fn change_one(&self, caller: &Caller, change: UserUpdate) -> Result<(), ServiceError> {
         let name = change.name;
         if change.locks {
             self.lock_user(caller, name.clone()).await?;
@@ -354,7 +357,7 @@ impl Service {
 
 impl Taken {
     fn refuse(&mut self, line: u64, username: &str, why: String) {
-        self.refused.push(Refused {
+        self.refused.push(RefusedRow {
             line,
             username: username.to_owned(),
             why,
@@ -366,21 +369,21 @@ impl Taken {
 ///
 /// # Errors
 /// An error that affects all rows, not only this one.
-fn kept(
+fn job_line(
     number: u64,
     name: &str,
     done: Result<(), ServiceError>,
-    keeper: &Keeper,
+    recorder: &CommandRecorder,
 ) -> Result<Line, ServiceError> {
     let requests = match refusal(done)? {
-        None => Ok(keeper.take()),
-        Some(why) => Err(flaw(why, name.to_owned())),
+        None => Ok(recorder.take()),
+        Some(why) => Err(line_error(why, name.to_owned())),
     };
     Ok(Line { number, requests })
 }
 
-fn flaw(message: String, username: String) -> Flaw {
-    Flaw {
+fn line_error(message: String, username: String) -> LineError {
+    LineError {
         status: 400,
         exception: "IllegalArgumentException".into(),
         message,
@@ -408,7 +411,7 @@ fn refusal(done: Result<(), ServiceError>) -> Result<Option<String>, ServiceErro
 }
 
 impl Invalid {
-    fn staff(why: impl Into<String>) -> Self {
+    fn csv_import(why: impl Into<String>) -> Self {
         Self::Import(why.into())
     }
 }

@@ -8,7 +8,7 @@ use hearth_state::groups::Role;
 use hearth_state::users::User;
 
 use super::matching::Matched;
-use super::{Absent, Notices, Person, Refused, Rules};
+use super::{AbsentUserPolicy, CsvImportOptions, CsvUser, Notices, RefusedRow};
 use crate::auth::credentials::is_admin;
 use crate::users::{Account, check};
 use crate::{Invalid, Service, ServiceError};
@@ -18,7 +18,7 @@ const MIN_REMOVAL_LIMIT: usize = 5;
 
 /// An account to create.
 #[derive(Clone, Debug)]
-pub struct Newcomer {
+pub struct NewUser {
     pub line: u64,
     pub name: Localpart,
     pub account: Account,
@@ -27,7 +27,7 @@ pub struct Newcomer {
 
 /// An account to update.
 #[derive(Clone, Debug)]
-pub struct Change {
+pub struct UserUpdate {
     pub line: u64,
     pub name: Localpart,
     /// Only the name and email address, if they changed.
@@ -38,7 +38,7 @@ pub struct Change {
     pub locks: bool,
 }
 
-impl Change {
+impl UserUpdate {
     fn is_empty(&self) -> bool {
         let Account { name, email, .. } = &self.account;
         name.is_none()
@@ -48,7 +48,7 @@ impl Change {
             && !self.locks
     }
 
-    pub fn words(&self) -> Vec<String> {
+    pub fn descriptions(&self) -> Vec<String> {
         let Account { name, email, .. } = &self.account;
         let texts = [("name", name), ("email", email)].into_iter();
         let texts = texts.filter_map(|(what, text)| Some(format!("{what} = {}", text.as_ref()?)));
@@ -61,12 +61,12 @@ impl Change {
 
 #[derive(Debug, Default)]
 pub struct Plan {
-    pub new: Vec<Newcomer>,
-    pub changes: Vec<Change>,
+    pub new: Vec<NewUser>,
+    pub changes: Vec<UserUpdate>,
     pub leaving: Vec<Localpart>,
     pub same: usize,
     pub absent: usize,
-    pub refused: Vec<Refused>,
+    pub refused: Vec<RefusedRow>,
     pub notices: Notices,
 }
 
@@ -76,10 +76,10 @@ impl Plan {
     pub fn new(
         state: &State,
         service: &Service,
-        people: Vec<Person>,
-        rules: Rules,
+        rows: Vec<CsvUser>,
+        rules: CsvImportOptions,
     ) -> Result<Self, ServiceError> {
-        let matched = Matched::new(state, service, people, rules.absent)?;
+        let matched = Matched::new(state, service, rows, rules.absent)?;
         let mut plan = Self {
             refused: matched.refused,
             ..Self::default()
@@ -88,21 +88,21 @@ impl Plan {
         let named = matched
             .users
             .iter()
-            .filter_map(|(_, person)| person.groups.as_ref());
+            .filter_map(|(_, row)| row.groups.as_ref());
         let named: BTreeSet<String> = named.flatten().cloned().collect();
-        let least = service.least_password();
-        for (name, mut person) in matched.users {
-            if let Some(groups) = &mut person.groups {
+        let min_password_len = service.min_password_length();
+        for (name, mut row) in matched.users {
+            if let Some(groups) = &mut row.groups {
                 let mut seen = HashSet::new();
                 groups.retain(|group| seen.insert(group.clone()));
             }
             match state.users.get(&name) {
-                Some(user) => plan.compare(state, service, person, (name, user), &named),
-                None if person.is_inactive => plan.notices.skipped.push(name.to_string()),
-                None => plan.welcome(person, name, least),
+                Some(user) => plan.compare(state, service, row, (name, user), &named),
+                None if row.is_inactive => plan.notices.skipped.push(name.to_string()),
+                None => plan.plan_creation(row, name, min_password_len),
             }
         }
-        plan.dismiss(state, service, &matched.mentioned, rules)?;
+        plan.plan_removals(state, service, &matched.mentioned, rules)?;
         plan.refused.sort_by_key(|refused| refused.line);
         let joined = plan.new.iter().flat_map(|one| &one.groups);
         let joined = joined.chain(plan.changes.iter().flat_map(|change| &change.joins));
@@ -113,26 +113,26 @@ impl Plan {
         Ok(plan)
     }
 
-    fn refuse(&mut self, person: &Person, why: impl Into<String>) {
-        self.refused.push(Refused::row(person, why));
+    fn refuse(&mut self, row: &CsvUser, reason: impl Into<String>) {
+        self.refused.push(RefusedRow::row(row, reason));
     }
 
-    fn welcome(&mut self, mut person: Person, name: Localpart, least: usize) {
+    fn plan_creation(&mut self, mut row: CsvUser, name: Localpart, min_password_len: usize) {
         let account = Account {
             username: Some(name.to_string()),
-            password: person.password.take(),
-            name: person.name.clone(),
+            password: row.password.take(),
+            name: row.name.clone(),
             // The next import recognizes the account by this address.
-            email: person.email.clone().or_else(|| person.derived_from.clone()),
+            email: row.email.clone().or_else(|| row.derived_from.clone()),
             properties: None,
         };
-        match check(&account, least) {
-            Err(why) => self.refuse(&person, why.to_string()),
-            Ok(()) => self.new.push(Newcomer {
-                line: person.line,
+        match check(&account, min_password_len) {
+            Err(reason) => self.refuse(&row, reason.to_string()),
+            Ok(()) => self.new.push(NewUser {
+                line: row.line,
                 name,
                 account,
-                groups: person.groups.unwrap_or_default(),
+                groups: row.groups.unwrap_or_default(),
             }),
         }
     }
@@ -141,44 +141,41 @@ impl Plan {
         &mut self,
         state: &State,
         service: &Service,
-        person: Person,
+        row: CsvUser,
         (name, user): (Localpart, &User),
         named: &BTreeSet<String>,
     ) {
         let is_locked = state.lockouts.contains(&name);
-        let locks = person.is_inactive && !is_locked;
+        let locks = row.is_inactive && !is_locked;
         if locks && !is_ordinary(state, service, &name, user) {
-            return self.refuse(&person, "the user is marked as inactive, but an import never locks an administrator or a delegated administrator");
+            return self.refuse(&row, "the user is marked as inactive, but an import never locks an administrator or a delegated administrator");
         }
         // The lock may not come from an earlier import, so it is reported and not lifted.
-        let stays_locked = is_locked && !person.is_inactive;
+        let stays_locked = is_locked && !row.is_inactive;
         if stays_locked {
             self.notices.locked.push(name.to_string());
         }
         let is_new = |new: &String, old: &Option<Box<str>>| Some(&**new) != old.as_deref();
         let jid = service.jid(&name);
         let (mut joins, mut leaves) = (Vec::new(), Vec::new());
-        if let Some(groups) = person.groups {
+        if let Some(groups) = row.groups {
             let has: BTreeSet<&str> = state.groups.of(&jid).map(AsRef::as_ref).collect();
             let is_member = |group: &&&str| {
                 let group = state.groups.get(group);
                 group.is_some_and(|group| group.role(&jid) == Some(Role::Member))
             };
-            let too_much = has.iter().filter(|group| {
+            let surplus = has.iter().filter(|group| {
                 named.contains(**group) && !groups.iter().any(|wanted| wanted == **group)
             });
-            leaves = too_much
-                .filter(is_member)
-                .map(ToString::to_string)
-                .collect();
+            leaves = surplus.filter(is_member).map(ToString::to_string).collect();
             joins = groups;
             joins.retain(|group| !has.contains(group.as_str()));
         }
-        let change = Change {
-            line: person.line,
+        let change = UserUpdate {
+            line: row.line,
             account: Account {
-                name: person.name.filter(|name| is_new(name, &user.name)),
-                email: person.email.filter(|email| is_new(email, &user.email)),
+                name: row.name.filter(|name| is_new(name, &user.name)),
+                email: row.email.filter(|email| is_new(email, &user.email)),
                 ..Account::default()
             },
             joins,
@@ -193,12 +190,15 @@ impl Plan {
     }
 
     /// Plans what happens to absent users. Administrators are kept whether they are listed or not.
-    fn dismiss(
+    fn plan_removals(
         &mut self,
         state: &State,
         service: &Service,
         listed: &HashSet<Localpart>,
-        Rules { absent, most }: Rules,
+        CsvImportOptions {
+            absent,
+            max_removals,
+        }: CsvImportOptions,
     ) -> Result<(), Invalid> {
         let missing = state
             .users
@@ -207,18 +207,18 @@ impl Plan {
         let missing = missing.filter(|(name, user)| is_ordinary(state, service, name, user));
         let mut missing: Vec<Localpart> = missing.map(|(name, _)| name.clone()).collect();
         match absent {
-            Absent::Stay => self.absent = std::mem::take(&mut missing).len(),
-            Absent::Lock => missing.retain(|name| !state.lockouts.contains(name)),
-            Absent::Delete => {}
+            AbsentUserPolicy::Stay => self.absent = std::mem::take(&mut missing).len(),
+            AbsentUserPolicy::Lock => missing.retain(|name| !state.lockouts.contains(name)),
+            AbsentUserPolicy::Delete => {}
         }
         let inactive = self.changes.iter().filter(|change| change.locks).count();
         let (count, all) = (missing.len() + inactive, state.users.len());
-        let most = most.unwrap_or_else(|| MIN_REMOVAL_LIMIT.max(all / 10));
-        if count > most {
-            let why = format!(
-                "{count} of {all} users would be locked or deleted, and the limit is {most}; if the list is correct, raise it with --most {count} (most={count} in the API)"
+        let max_removals = max_removals.unwrap_or_else(|| MIN_REMOVAL_LIMIT.max(all / 10));
+        if count > max_removals {
+            let reason = format!(
+                "{count} of {all} users would be locked or deleted, and the limit is {max_removals}; if the list is correct, raise it with --most {count} (most={count} in the API)"
             );
-            return Err(Invalid::staff(why));
+            return Err(Invalid::csv_import(reason));
         }
         self.leaving = missing;
         Ok(())
@@ -227,5 +227,5 @@ impl Plan {
 
 /// Whether the user is neither an administrator nor a delegated administrator.
 fn is_ordinary(state: &State, service: &Service, name: &Localpart, user: &User) -> bool {
-    user.rights.is_none() && !is_admin(state, &service.jid(name))
+    user.permissions.is_none() && !is_admin(state, &service.jid(name))
 }

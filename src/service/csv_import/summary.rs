@@ -5,7 +5,7 @@ use std::fmt;
 use super::{Notices, Taken};
 
 /// The maximum number of names shown per section.
-const SHOWN: usize = 20;
+const SHOWN_MAX: usize = 20;
 
 impl Taken {
     /// Whether the import creates, updates and removes no user.
@@ -63,12 +63,12 @@ fn section(
 ) -> fmt::Result {
     let count = lines.len();
     writeln!(f, "{count:>8} {what}")?;
-    for line in lines.take(SHOWN) {
+    for line in lines.take(SHOWN_MAX) {
         // User-supplied names must not inject terminal control characters.
         let line = line.chars().map(|c| if c.is_control() { ' ' } else { c });
         writeln!(f, "         {}", line.collect::<String>())?;
     }
-    match count.saturating_sub(SHOWN) {
+    match count.saturating_sub(SHOWN_MAX) {
         0 => Ok(()),
         more => writeln!(f, "         and {more} more"),
     }

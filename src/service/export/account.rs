@@ -11,19 +11,19 @@ use hearth_state::rosters::Subscription;
 
 use super::personal;
 use super::secrets::without_passwords;
-use super::xml::Xml;
-use super::{Contents, Source};
+use super::xml::XmlWriter;
+use super::{ExportOptions, ExportSource};
 use crate::privacy;
 
 pub struct Account<'s> {
-    pub source: &'s Source,
+    pub source: &'s ExportSource,
     pub username: &'s Localpart,
     pub jid: BareJid,
-    pub contents: Contents,
+    pub contents: ExportOptions,
 }
 
 impl<'s> Account<'s> {
-    pub fn new(source: &'s Source, username: &'s Localpart, contents: Contents) -> Self {
+    pub fn new(source: &'s ExportSource, username: &'s Localpart, contents: ExportOptions) -> Self {
         Self {
             jid: BareJid::new(Some(username), &source.domain),
             source,
@@ -36,20 +36,20 @@ impl<'s> Account<'s> {
         &self.source.archive.state
     }
 
-    pub fn write(&self, xml: &mut Xml) -> io::Result<()> {
+    pub fn write(&self, xml: &mut XmlWriter) -> io::Result<()> {
         xml.open("user", &[("name", self.username)])?;
         if self.contents.secrets {
             self.credentials(xml)?;
         }
         self.roster(xml)?;
-        self.requests(xml)?;
+        self.subscription_requests(xml)?;
         if let Some(vcard) = self.state().vcards.get(self.username) {
-            xml.raw(&self.shown(vcard))?;
+            xml.raw(&self.redacted(vcard))?;
         }
         self.private(xml)?;
         self.nodes(xml)?;
         self.privacy_lists(xml)?;
-        self.waiting(xml)?;
+        self.offline_messages(xml)?;
         self.archive(xml)?;
         personal::write(self, xml)?;
         xml.close("user")?;
@@ -57,14 +57,14 @@ impl<'s> Account<'s> {
     }
 
     /// Client-supplied XML, with passwords removed unless the export includes secrets.
-    pub fn shown<'x>(&self, written: &'x str) -> Cow<'x, str> {
+    pub fn redacted<'x>(&self, client_xml: &'x str) -> Cow<'x, str> {
         match self.contents.secrets {
-            true => Cow::Borrowed(written),
-            false => without_passwords(written),
+            true => Cow::Borrowed(client_xml),
+            false => without_passwords(client_xml),
         }
     }
 
-    fn credentials(&self, xml: &mut Xml) -> io::Result<()> {
+    fn credentials(&self, xml: &mut XmlWriter) -> io::Result<()> {
         let user = self.state().users.get(self.username);
         // The passwords of LDAP users are managed by the directory.
         let user = user.filter(|user| user.entry.is_none());
@@ -76,8 +76,8 @@ impl<'s> Account<'s> {
             let Some(credential) = credential else {
                 continue;
             };
-            let about = [("xmlns", "urn:xmpp:pie:0#scram"), ("mechanism", mechanism)];
-            xml.open("scram-credentials", &about)?;
+            let attributes = [("xmlns", "urn:xmpp:pie:0#scram"), ("mechanism", mechanism)];
+            xml.open("scram-credentials", &attributes)?;
             let iterations = credential.iterations().to_string();
             xml.text("iter-count", &[], &iterations)?;
             for (name, bytes) in [
@@ -92,7 +92,7 @@ impl<'s> Account<'s> {
         Ok(())
     }
 
-    fn roster(&self, xml: &mut Xml) -> io::Result<()> {
+    fn roster(&self, xml: &mut XmlWriter) -> io::Result<()> {
         xml.open("query", &[("xmlns", "jabber:iq:roster")])?;
         for (jid, contact) in self.state().rosters.of(self.username) {
             let subscription = match contact.subscription {
@@ -101,14 +101,14 @@ impl<'s> Account<'s> {
                 Subscription::From => "from",
                 Subscription::Both => "both",
             };
-            let about = [
+            let attributes = [
                 ("jid", jid.as_str()),
                 ("name", contact.nickname.as_deref().unwrap_or_default()),
                 ("subscription", subscription),
-                ("ask", if contact.asked { "subscribe" } else { "" }),
-                ("approved", if contact.approved { "true" } else { "" }),
+                ("ask", if contact.pending_out { "subscribe" } else { "" }),
+                ("approved", if contact.pre_approved { "true" } else { "" }),
             ];
-            xml.open("item", &about)?;
+            xml.open("item", &attributes)?;
             for group in &contact.groups {
                 xml.text("group", &[], group)?;
             }
@@ -118,33 +118,33 @@ impl<'s> Account<'s> {
     }
 
     /// Pending inbound subscription requests.
-    fn requests(&self, xml: &mut Xml) -> io::Result<()> {
+    fn subscription_requests(&self, xml: &mut XmlWriter) -> io::Result<()> {
         for (from, children) in self.state().rosters.requests(self.username) {
-            let about = [
+            let attributes = [
                 ("xmlns", "jabber:client"),
                 ("type", "subscribe"),
                 ("from", from.as_str()),
                 ("to", self.jid.as_str()),
             ];
-            xml.open("presence", &about)?;
-            xml.raw(&self.shown(children))?;
+            xml.open("presence", &attributes)?;
+            xml.raw(&self.redacted(children))?;
             xml.close("presence")?;
         }
         Ok(())
     }
 
-    fn private(&self, xml: &mut Xml) -> io::Result<()> {
+    fn private(&self, xml: &mut XmlWriter) -> io::Result<()> {
         let mut elements = self.state().private.of(self.username).peekable();
         if elements.peek().is_none() {
             return Ok(());
         }
         xml.open("query", &[("xmlns", "jabber:iq:private")])?;
-        elements.try_for_each(|element| xml.raw(&self.shown(element)))?;
+        elements.try_for_each(|element| xml.raw(&self.redacted(element)))?;
         xml.close("query")
     }
 
     /// The blocklist is part of the default list.
-    fn privacy_lists(&self, xml: &mut Xml) -> io::Result<()> {
+    fn privacy_lists(&self, xml: &mut XmlWriter) -> io::Result<()> {
         match self.state().blocks.lists(self.username) {
             Some(lists) => xml.raw(&privacy::xml::all_lists(lists).to_string()),
             None => Ok(()),

@@ -5,16 +5,20 @@ use std::io;
 use hearth_state::messages::{Archived, Message};
 
 use super::account::Account;
-use super::xml::Xml;
-use crate::archive::{ArchiveIds, Found};
+use super::xml::XmlWriter;
+use crate::archive::{ArchiveIds, IndexedMessage};
 
 /// The hint that tells another server not to archive a message (XEP-0334).
-const TRANSIENT: &str = "no-permanent-store";
+const NO_PERMANENT_STORE: &str = "no-permanent-store";
 
 impl Account<'_> {
-    pub(super) fn waiting(&self, xml: &mut Xml) -> io::Result<()> {
+    pub(super) fn offline_messages(&self, xml: &mut XmlWriter) -> io::Result<()> {
         let archive = &self.source.archive;
-        let mut ids = self.state().messages.waiting_for(self.username).peekable();
+        let mut ids = self
+            .state()
+            .messages
+            .offline_messages(self.username)
+            .peekable();
         if ids.peek().is_none() {
             return Ok(());
         }
@@ -22,17 +26,18 @@ impl Account<'_> {
         for id in ids {
             if let Some(found) = archive.get(id)? {
                 let Archived { at, message, .. } = &found.archived;
-                let mut more = format!("<delay xmlns='urn:xmpp:delay' stamp='{}'/>", at.to_stamp());
-                if message.handling.is_transient && !message.stanza.contains(TRANSIENT) {
-                    more += &format!("<{TRANSIENT} xmlns='urn:xmpp:hints'/>");
+                let mut extra =
+                    format!("<delay xmlns='urn:xmpp:delay' stamp='{}'/>", at.to_stamp());
+                if message.handling.is_transient && !message.stanza.contains(NO_PERMANENT_STORE) {
+                    extra += &format!("<{NO_PERMANENT_STORE} xmlns='urn:xmpp:hints'/>");
                 }
-                self.message(xml, message, &more)?;
+                self.message(xml, message, &extra)?;
             }
         }
         xml.close("offline-messages")
     }
 
-    pub(super) fn archive(&self, xml: &mut Xml) -> io::Result<()> {
+    pub(super) fn archive(&self, xml: &mut XmlWriter) -> io::Result<()> {
         let mut all = self.source.archive.of(self.username).peekable();
         if all.peek().is_none() {
             return Ok(());
@@ -43,10 +48,10 @@ impl Account<'_> {
     }
 
     /// Writes a message as a MAM result (XEP-0313 §4.2).
-    pub(super) fn result(&self, xml: &mut Xml, found: &Found) -> io::Result<()> {
+    pub(super) fn result(&self, xml: &mut XmlWriter, found: &IndexedMessage) -> io::Result<()> {
         let ids = ArchiveIds::new(&self.source.secret, &self.state().messages);
-        let about = [("xmlns", "urn:xmpp:mam:2"), ("id", &*ids.of(found.id))];
-        xml.open("result", &about)?;
+        let attributes = [("xmlns", "urn:xmpp:mam:2"), ("id", &*ids.of(found.id))];
+        xml.open("result", &attributes)?;
         xml.open("forwarded", &[("xmlns", "urn:xmpp:forward:0")])?;
         let stamp = found.archived.at.to_stamp();
         xml.empty("delay", &[("xmlns", "urn:xmpp:delay"), ("stamp", &stamp)])?;
@@ -57,8 +62,8 @@ impl Account<'_> {
 
     /// Writes the full stanza with `more` appended to its children. The archive stores it without
     /// addresses.
-    fn message(&self, xml: &mut Xml, message: &Message, more: &str) -> io::Result<()> {
-        let stanza = self.shown(&message.stanza);
+    fn message(&self, xml: &mut XmlWriter, message: &Message, extra: &str) -> io::Result<()> {
+        let stanza = self.redacted(&message.stanza);
         let Some(rest) = stanza.strip_prefix("<message") else {
             return Ok(());
         };
@@ -67,9 +72,9 @@ impl Account<'_> {
             None => (rest.trim_end_matches("/>"), ""),
         };
         let (from, to) = (message.from.to_string(), message.to.to_string());
-        let about = [("xmlns", "jabber:client"), ("from", &*from), ("to", &*to)];
-        xml.tag("message", &about, "")?;
-        for part in [attributes, ">", children, more, "</message>"] {
+        let addressing = [("xmlns", "jabber:client"), ("from", &*from), ("to", &*to)];
+        xml.tag("message", &addressing, "")?;
+        for part in [attributes, ">", children, extra, "</message>"] {
             xml.raw(part)?;
         }
         Ok(())

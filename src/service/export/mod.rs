@@ -19,12 +19,12 @@ use std::sync::Arc;
 use futures_util::StreamExt;
 use hearth_base::jid::{Domain, Localpart};
 use hearth_state::{Command, State, audit};
-use hearth_store::LedgerReader;
+use hearth_store::TableReader;
 
 use self::account::Account;
-pub use self::personal::PERSON;
-pub use self::server::{JSON, SERVER};
-use self::xml::Xml;
+pub use self::personal::PERSON_NS;
+pub use self::server::{JSON_NS, SERVER_NS};
+use self::xml::XmlWriter;
 use super::archive::Archive;
 use super::backup::Download;
 use super::users::exists;
@@ -32,22 +32,22 @@ use super::{AuditText, Caller, Service, ServiceError, files};
 
 const NAMESPACE: &str = "urn:xmpp:pie:0";
 /// The chunk size in bytes.
-const PART: usize = 64 * 1024;
+const CHUNK_BYTES: usize = 64 * 1024;
 
 /// The data that an export reads.
-pub struct Source {
+pub struct ExportSource {
     pub archive: Archive,
-    pub ledgers: Arc<dyn LedgerReader>,
+    pub tables: Arc<dyn TableReader>,
     pub domain: Domain,
     /// See [`Service::room_secret`].
     pub secret: String,
     /// The URL prefix of uploaded files.
-    pub files: String,
+    pub files_url: String,
 }
 
 /// What an export includes besides the account data.
 #[derive(Clone, Copy, Debug)]
-pub struct Contents {
+pub struct ExportOptions {
     /// SCRAM credentials and room passwords. They are needed to migrate to another server, and must
     /// not be disclosed otherwise.
     pub secrets: bool,
@@ -63,18 +63,18 @@ pub struct Contents {
 /// Reading from disk or writing to `out` failed.
 pub fn write<'a>(
     out: &mut dyn Write,
-    source: &Source,
+    source: &ExportSource,
     accounts: impl Iterator<Item = &'a Localpart>,
-    contents: Contents,
+    options: ExportOptions,
 ) -> io::Result<()> {
-    let mut xml = Xml::begin(out)?;
-    let namespaces = [("xmlns", NAMESPACE), ("xmlns:h", SERVER)];
+    let mut xml = XmlWriter::begin(out)?;
+    let namespaces = [("xmlns", NAMESPACE), ("xmlns:h", SERVER_NS)];
     xml.open("server-data", &namespaces)?;
     xml.open("host", &[("jid", &source.domain)])?;
     for username in accounts {
-        Account::new(source, username, contents).write(&mut xml)?;
+        Account::new(source, username, options).write(&mut xml)?;
     }
-    if contents.server {
+    if options.server {
         server::write(source, &mut xml)?;
     }
     xml.close("host")?;
@@ -95,16 +95,16 @@ impl Service {
     ) -> Result<Download, ServiceError> {
         exists(&*self.read().await?, &username)?;
         let text = AuditText::new(format!("read all data of user {username}"));
-        self.act(caller, text, Command::Audit(audit::Command::Note))
+        self.execute_audited(caller, text, Command::Audit(audit::Command::Note))
             .await?;
-        let contents = Contents {
+        let options = ExportOptions {
             secrets: false,
             is_personal: true,
             server: false,
         };
         let name = file_name(&username);
         let accounts = move |_: &State| vec![username];
-        self.export(name, accounts, contents).await
+        self.export(name, accounts, options).await
     }
 
     /// Exports everything that another server can import: all accounts with their SCRAM
@@ -114,9 +114,9 @@ impl Service {
     /// The cluster is unavailable, or this node is busy with other downloads.
     pub async fn export_all(&self, caller: &Caller) -> Result<Download, ServiceError> {
         let text = AuditText::new("exported all accounts with their keys, and all messages");
-        self.act(caller, text, Command::Audit(audit::Command::Note))
+        self.execute_audited(caller, text, Command::Audit(audit::Command::Note))
             .await?;
-        let contents = Contents {
+        let options = ExportOptions {
             secrets: true,
             is_personal: false,
             server: true,
@@ -126,33 +126,37 @@ impl Service {
             all.map(|(name, _)| name.clone()).collect()
         };
         let name = file_name(self.domain());
-        self.export(name, accounts, contents).await
+        self.export(name, accounts, options).await
     }
 
     async fn export(
         &self,
         name: String,
         accounts: impl FnOnce(&State) -> Vec<Localpart> + Send + 'static,
-        contents: Contents,
+        options: ExportOptions,
     ) -> Result<Download, ServiceError> {
-        let kept = self.parts.backups.begin().ok_or_else(Self::busy)?;
+        let permit = self
+            .deps
+            .backups
+            .begin()
+            .ok_or_else(Self::too_many_backups)?;
         let state = self.read().await?;
         let port = self.config().files.address().port();
-        let source = Source {
+        let source = ExportSource {
             secret: self.room_secret(&state),
-            files: files::url(&state, self.domain(), Some(port)).unwrap_or_default(),
+            files_url: files::url(&state, self.domain(), Some(port)).unwrap_or_default(),
             archive: self.archive(state).await?,
-            ledgers: Arc::clone(&self.parts.ledgers),
+            tables: Arc::clone(&self.deps.tables),
             domain: self.domain().clone(),
         };
-        let parts = kept.download("export", move |_, out| {
-            let mut out = BufWriter::with_capacity(PART, out);
+        let parts = permit.download("export", move |_, out| {
+            let mut out = BufWriter::with_capacity(CHUNK_BYTES, out);
             let accounts = accounts(&source.archive.state);
-            write(&mut out, &source, accounts.iter(), contents)
+            write(&mut out, &source, accounts.iter(), options)
         });
         Ok(Download {
             name,
-            parts: parts.map_err(ServiceError::internal)?.boxed(),
+            chunks: parts.map_err(ServiceError::internal)?.boxed(),
         })
     }
 }

@@ -9,13 +9,13 @@ use hearth_state::pubsub::{Host, Node};
 use hearth_xml::ns;
 
 use super::account::Account;
-use super::server::AT;
-use super::xml::Xml;
+use super::server::PUBLISHED_AT_ATTRIBUTE;
+use super::xml::XmlWriter;
 use crate::pubsub::names::{AFFILIATIONS, SUBSCRIPTIONS, name};
 use crate::pubsub::{config_form, read};
 
 impl Account<'_> {
-    pub(super) fn nodes(&self, xml: &mut Xml) -> io::Result<()> {
+    pub(super) fn nodes(&self, xml: &mut XmlWriter) -> io::Result<()> {
         let host = Host::Account(self.username.clone());
         let mut nodes = self.state().pubsub.after(&host, "").peekable();
         if nodes.peek().is_none() {
@@ -25,16 +25,16 @@ impl Account<'_> {
         for (name, node) in nodes {
             xml.open("items", &[("node", name)])?;
             for item in node.items() {
-                let ledgers = &*self.source.ledgers;
-                let read = read(ledgers, Arc::clone(item)).map_err(io::Error::other)?;
+                let tables = &*self.source.tables;
+                let read = read(tables, Arc::clone(item)).map_err(io::Error::other)?;
                 if let Some((item, payload)) = read {
-                    let about = [
+                    let attributes = [
                         ("id", &*item.id),
                         ("publisher", item.publisher.as_deref().unwrap_or_default()),
-                        (AT, &*item.at.to_stamp()),
+                        (PUBLISHED_AT_ATTRIBUTE, &*item.at.to_stamp()),
                     ];
-                    xml.open("item", &about)?;
-                    xml.raw(&self.shown(&payload))?;
+                    xml.open("item", &attributes)?;
+                    xml.raw(&self.redacted(&payload))?;
                     xml.close("item")?;
                 }
             }
@@ -48,34 +48,41 @@ impl Account<'_> {
     }
 
     /// Writes node configurations, affiliations and subscriptions, for import into another server.
-    fn configurations(&self, xml: &mut Xml) -> io::Result<()> {
+    fn configurations(&self, xml: &mut XmlWriter) -> io::Result<()> {
         let host = Host::Account(self.username.clone());
         xml.open("pubsub", &[("xmlns", ns::PUBSUB_OWNER)])?;
         for (name, node) in self.state().pubsub.after(&host, "") {
             xml.open("configure", &[("node", name)])?;
             xml.raw(&config_form::submission(&node.config).to_string())?;
             xml.close("configure")?;
-            people(name, node, xml)?;
+            affiliations_and_subscriptions(name, node, xml)?;
         }
         xml.close("pubsub")
     }
 }
 
-fn people(node_name: &str, node: &Node, xml: &mut Xml) -> io::Result<()> {
+fn affiliations_and_subscriptions(
+    node_name: &str,
+    node: &Node,
+    xml: &mut XmlWriter,
+) -> io::Result<()> {
     let of_node = [("node", node_name)];
     xml.open("affiliations", &of_node)?;
-    for (who, what) in node.affiliations() {
-        let what = name(&AFFILIATIONS, &Some(what));
+    for (jid, affiliation) in node.affiliations() {
+        let affiliation = name(&AFFILIATIONS, &Some(affiliation));
         xml.empty(
             "affiliation",
-            &[("jid", who.as_str()), ("affiliation", what)],
+            &[("jid", jid.as_str()), ("affiliation", affiliation)],
         )?;
     }
     xml.close("affiliations")?;
     xml.open("subscriptions", &of_node)?;
-    for (jid, how) in node.subscriptions() {
-        let (jid, how) = (jid.to_string(), name(&SUBSCRIPTIONS, &Some(how)));
-        xml.empty("subscription", &[("jid", &*jid), ("subscription", how)])?;
+    for (jid, subscription) in node.subscriptions() {
+        let (jid, subscription) = (jid.to_string(), name(&SUBSCRIPTIONS, &Some(subscription)));
+        xml.empty(
+            "subscription",
+            &[("jid", &*jid), ("subscription", subscription)],
+        )?;
     }
     xml.close("subscriptions")
 }

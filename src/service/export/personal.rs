@@ -3,29 +3,29 @@
 use std::io;
 
 use hearth_base::clock::Timestamp;
-use hearth_state::Ledger;
+use hearth_state::Table;
 use hearth_state::affiliations::Affiliate;
 use hearth_state::audit::Entry;
 use hearth_state::groups::Role;
 use hearth_state::sessions::Session;
 
 use super::account::Account;
-use super::xml::Xml;
+use super::xml::XmlWriter;
 use crate::audit::each_about;
 use crate::auth::credentials::is_admin;
-use crate::files::address;
+use crate::files::file_url;
 
 /// The XML namespace of this data.
-pub const PERSON: &str = "urn:hearth:person:0";
+pub const PERSON_NS: &str = "urn:hearth:person:0";
 
-pub fn write(account: &Account, xml: &mut Xml) -> io::Result<()> {
+pub fn write(account: &Account, xml: &mut XmlWriter) -> io::Result<()> {
     let state = account.state();
     let since = state.lockouts.since(account.username);
     let is_admin = is_admin(state, &account.jid);
     let user = state.users.get(account.username);
     let time = |at: Option<Timestamp>| at.map(Timestamp::to_stamp).unwrap_or_default();
-    let about = [
-        ("xmlns", PERSON),
+    let attributes = [
+        ("xmlns", PERSON_NS),
         ("created", &*time(user.map(|user| user.created))),
         ("modified", &*time(user.map(|user| user.modified))),
         ("locked", &*time(since)),
@@ -35,7 +35,7 @@ pub fn write(account: &Account, xml: &mut Xml) -> io::Result<()> {
         ),
         ("administrator", if is_admin { "true" } else { "" }),
     ];
-    xml.open("person", &about)?;
+    xml.open("person", &attributes)?;
     if let Some(user) = user {
         for (name, text) in [("name", &user.name), ("email", &user.email)] {
             text.iter().try_for_each(|text| xml.text(name, &[], text))?;
@@ -47,50 +47,50 @@ pub fn write(account: &Account, xml: &mut Xml) -> io::Result<()> {
     if !account.contents.is_personal {
         return xml.close("person");
     }
-    places(account, xml)?;
+    write_memberships(account, xml)?;
     if let Some(entry) = user.and_then(|user| user.entry.as_ref()) {
         if let Some(vcard) = &entry.own_vcard {
             xml.open("own-vcard", &[])?;
-            xml.raw(&account.shown(vcard))?;
+            xml.raw(&account.redacted(vcard))?;
             xml.close("own-vcard")?;
         }
         if let Some(photo) = &entry.own_photo {
-            xml.text("own-photo", &[("type", &photo.kind)], &photo.data)?;
+            xml.text("own-photo", &[("type", &photo.media_type)], &photo.data)?;
         }
     }
     for (_, file) in state.files.of(account.username) {
-        let about = [
+        let attributes = [
             ("name", &*file.name),
-            ("type", &file.kind),
+            ("type", &file.media_type),
             ("size", &file.size.to_string()),
             ("time", &file.uploaded.to_stamp()),
             (
                 "address",
-                &address(&account.source.files, &file.id, &file.name),
+                &file_url(&account.source.files_url, &file.id, &file.name),
             ),
         ];
-        xml.empty("file", &about)?;
+        xml.empty("file", &attributes)?;
     }
     for session in state.sessions.of(account.username) {
-        connection(account, xml, session)?;
+        write_session(account, xml, session)?;
     }
     for device in state.devices.of(account.username) {
-        let about = [
+        let attributes = [
             ("id", &*device.id.to_string()),
             ("software", device.software.as_deref().unwrap_or_default()),
             ("name", device.name.as_deref().unwrap_or_default()),
             ("first-login", &*device.first_login.to_stamp()),
             ("last-login", &*device.last_login.to_stamp()),
         ];
-        xml.empty("device", &about)?;
+        xml.empty("device", &attributes)?;
     }
     for login in state.logins.of(account.username) {
-        let about = [
+        let attributes = [
             ("address", &*login.address.to_string()),
             ("since", &*login.since.to_stamp()),
-            ("used", &*login.used.to_stamp()),
+            ("used", &*login.last_used.to_stamp()),
         ];
-        xml.empty("console-login", &about)?;
+        xml.empty("console-login", &attributes)?;
     }
     xml.open("written-elsewhere", &[])?;
     let written = &account.source.archive;
@@ -98,13 +98,13 @@ pub fn write(account: &Account, xml: &mut Xml) -> io::Result<()> {
         account.result(xml, &found?)?;
     }
     xml.close("written-elsewhere")?;
-    let (ledgers, ids) = (&*account.source.ledgers, state.ledger_keys(Ledger::Audit));
-    each_about(ledgers, ids, account.username, |one| entry(xml, one))?;
+    let (tables, ids) = (&*account.source.tables, state.table_keys(Table::Audit));
+    each_about(tables, ids, account.username, |one| entry(xml, one))?;
     xml.close("person")
 }
 
 /// Writes group memberships and room affiliations.
-fn places(account: &Account, xml: &mut Xml) -> io::Result<()> {
+fn write_memberships(account: &Account, xml: &mut XmlWriter) -> io::Result<()> {
     let (state, jid) = (account.state(), &account.jid);
     for name in state.groups.of(jid) {
         let role = match state.groups.get(name).and_then(|group| group.role(jid)) {
@@ -117,30 +117,30 @@ fn places(account: &Account, xml: &mut Xml) -> io::Result<()> {
         let room = state.rooms.get(&address.service, &address.room);
         let nick = room.and_then(|room| room.affiliations.nick(jid));
         let address = address.jid();
-        let about = [
+        let attributes = [
             ("jid", address.as_str()),
             ("affiliation", affiliation.as_str()),
             ("nick", nick.map_or("", |nick| nick)),
         ];
-        xml.empty("room", &about)?;
+        xml.empty("room", &attributes)?;
     }
     Ok(())
 }
 
-fn connection(account: &Account, xml: &mut Xml, session: &Session) -> io::Result<()> {
+fn write_session(account: &Account, xml: &mut XmlWriter, session: &Session) -> io::Result<()> {
     let state = account.state();
     let address = session.address.map(|address| address.to_string());
-    let about = [
+    let attributes = [
         ("jid", &*session.jid.to_string()),
         ("address", address.as_deref().unwrap_or_default()),
         ("opened", &*session.opened.to_stamp()),
         ("active", &*session.active.to_stamp()),
     ];
-    xml.open("session", &about)?;
+    xml.open("session", &attributes)?;
     if let Some(status) = &session.presence.status {
         xml.text("status", &[], status)?;
     }
-    for address in state.rooms.with(&session.serial) {
+    for address in state.rooms.entered_by(&session.serial) {
         let room = state.rooms.get(&address.service, &address.room);
         let occupant = room.and_then(|room| room.occupant(session.serial));
         let nick = occupant.map_or("", |occupant| &occupant.nick);
@@ -150,15 +150,15 @@ fn connection(account: &Account, xml: &mut Xml, session: &Session) -> io::Result
     xml.close("session")
 }
 
-fn entry(xml: &mut Xml, entry: &Entry) -> io::Result<()> {
+fn entry(xml: &mut XmlWriter, entry: &Entry) -> io::Result<()> {
     let text = &entry.text;
-    let about = [
+    let attributes = [
         ("id", &*entry.id.to_string()),
         ("time", &*entry.at.to_stamp()),
         ("by", &text.username),
         ("node", &text.node),
     ];
-    xml.open("audit-entry", &about)?;
+    xml.open("audit-entry", &attributes)?;
     xml.text("summary", &[], &text.summary)?;
     for (name, lines) in [("details", &text.details), ("changes", &text.changes)] {
         lines

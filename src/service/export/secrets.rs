@@ -24,7 +24,7 @@ fn is_password(name: LocalName) -> bool {
 
 fn strip(xml: &str) -> Option<String> {
     let mut reader = Reader::from_str(xml);
-    let (mut out, mut from, mut hidden) = (String::with_capacity(xml.len()), 0, 0);
+    let (mut out, mut from, mut skip_depth) = (String::with_capacity(xml.len()), 0, 0);
     loop {
         let event = reader.read_event().ok()?;
         let end = usize::try_from(reader.buffer_position()).ok()?;
@@ -32,9 +32,9 @@ fn strip(xml: &str) -> Option<String> {
         from = end;
         match event {
             Event::Eof => return Some(out),
-            Event::Start(tag) if hidden > 0 || is_password(tag.local_name()) => hidden += 1,
-            Event::End(_) if hidden > 0 => hidden -= 1,
-            _ if hidden > 0 => {}
+            Event::Start(tag) if skip_depth > 0 || is_password(tag.local_name()) => skip_depth += 1,
+            Event::End(_) if skip_depth > 0 => skip_depth -= 1,
+            _ if skip_depth > 0 => {}
             Event::Empty(tag) if is_password(tag.local_name()) => {}
             Event::Start(tag) => out += &without_attribute(text, &tag)?,
             Event::Empty(tag) => out += &without_attribute(text, &tag)?,
@@ -70,7 +70,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn passwords_of_rooms_are_left_out() {
+    fn room_passwords_are_removed() {
         for (xml, expected) in [
             ("<a b='1'>my pass word</a>", "<a b='1'>my pass word</a>"),
             ("<a>my password &amp; I</a>", "<a>my password &amp; I</a>"),

@@ -15,8 +15,8 @@ use hearth_state::pubsub::{Host, Node as Stored};
 use hearth_state::rooms::{Address, Room as StoredRoom};
 use hearth_state::services::label;
 
-use super::Source;
-use super::xml::Xml;
+use super::ExportSource;
+use super::xml::XmlWriter;
 use crate::import::line::{
     Affiliated, ChatService, Group, Item, Line, Message, Node, Property, Room, RoomName, RoomVcard,
     Subject,
@@ -24,18 +24,18 @@ use crate::import::line::{
 use crate::pubsub::read;
 
 /// The XML namespace of server-wide data, and of attributes that Hearth adds to other elements.
-pub const SERVER: &str = "urn:hearth:server:0";
+pub const SERVER_NS: &str = "urn:hearth:server:0";
 /// The namespace of JSON containers (XEP-0335).
-pub const JSON: &str = "urn:xmpp:json:0";
+pub const JSON_NS: &str = "urn:xmpp:json:0";
 /// The attribute with an item's publication time.
-pub const AT: &str = "h:at";
+pub const PUBLISHED_AT_ATTRIBUTE: &str = "h:at";
 /// The maximum size of the PubSub items in one JSON object, in bytes.
-const TOGETHER: u64 = 256 << 10;
+const ITEM_BATCH_BYTES: u64 = 256 << 10;
 
-pub fn write(source: &Source, xml: &mut Xml) -> io::Result<()> {
+pub fn write(source: &ExportSource, xml: &mut XmlWriter) -> io::Result<()> {
     let state = &source.archive.state;
     let domain = &source.domain;
-    xml.open("server", &[("xmlns", SERVER)])?;
+    xml.open("server", &[("xmlns", SERVER_NS)])?;
     for (_, service) in state.services.iter() {
         let service = ChatService {
             name: service.name.clone(),
@@ -45,14 +45,14 @@ pub fn write(source: &Source, xml: &mut Xml) -> io::Result<()> {
         line(xml, &Line::Service(service))?;
     }
     for (name, group) in state.groups.iter() {
-        let people = |role| group.with(role).map(BareJid::to_string).collect();
+        let jids_with_role = |role| group.with_role(role).map(BareJid::to_string).collect();
         let group = Group {
             name: name.to_string(),
             description: group.description.as_deref().map(str::to_owned),
             shared: group.shared,
             sharing: group.sharing.clone(),
-            admins: people(Role::Admin),
-            members: people(Role::Member),
+            admins: jids_with_role(Role::Admin),
+            members: jids_with_role(Role::Member),
         };
         line(xml, &Line::Group(group))?;
     }
@@ -94,8 +94,8 @@ pub fn write(source: &Source, xml: &mut Xml) -> io::Result<()> {
     xml.close("server")
 }
 
-fn line(xml: &mut Xml, line: &Line) -> io::Result<()> {
-    xml.text("json", &[("xmlns", JSON)], &serde_json::to_string(line)?)?;
+fn line(xml: &mut XmlWriter, line: &Line) -> io::Result<()> {
+    xml.text("json", &[("xmlns", JSON_NS)], &serde_json::to_string(line)?)?;
     xml.raw("\n")
 }
 
@@ -130,11 +130,11 @@ fn room(address: &Address, room: &StoredRoom, domain: &Domain) -> Room {
     }
 }
 
-fn vcard(source: &Source, xml: &mut Xml, address: &Address) -> io::Result<()> {
+fn vcard(source: &ExportSource, xml: &mut XmlWriter, address: &Address) -> io::Result<()> {
     let Some(item) = source.archive.state.pubsub.vcard_of(address) else {
         return Ok(());
     };
-    let found = read(&*source.ledgers, Arc::clone(item)).map_err(io::Error::other)?;
+    let found = read(&*source.tables, Arc::clone(item)).map_err(io::Error::other)?;
     let Some((_, vcard)) = found else {
         return Ok(());
     };
@@ -146,7 +146,12 @@ fn vcard(source: &Source, xml: &mut Xml, address: &Address) -> io::Result<()> {
 }
 
 /// Writes a node of the PubSub service. A large node is split into several objects.
-fn nodes(source: &Source, xml: &mut Xml, name: &str, stored: &Stored) -> io::Result<()> {
+fn nodes(
+    source: &ExportSource,
+    xml: &mut XmlWriter,
+    name: &str,
+    stored: &Stored,
+) -> io::Result<()> {
     let affiliations = stored.affiliations();
     let subscriptions = stored.subscriptions();
     let node = Node {
@@ -155,21 +160,21 @@ fn nodes(source: &Source, xml: &mut Xml, name: &str, stored: &Stored) -> io::Res
         created: Some(stored.created),
         settings: stored.config.settings(),
         affiliations: affiliations
-            .map(|(who, what)| (who.to_string(), what))
+            .map(|(who, affiliation)| (who.to_string(), affiliation))
             .collect(),
         subscriptions: subscriptions
-            .map(|(jid, how)| (jid.to_string(), how))
+            .map(|(jid, subscription)| (jid.to_string(), subscription))
             .collect(),
         items: Vec::new(),
     };
     let (mut part, mut size) = (node.clone(), 0);
     for item in stored.items() {
-        let found = read(&*source.ledgers, Arc::clone(item)).map_err(io::Error::other)?;
+        let found = read(&*source.tables, Arc::clone(item)).map_err(io::Error::other)?;
         let Some((item, payload)) = found else {
             continue;
         };
         size += u64::from(item.size);
-        if size > TOGETHER && !part.items.is_empty() {
+        if size > ITEM_BATCH_BYTES && !part.items.is_empty() {
             let full = std::mem::replace(&mut part, node.clone());
             line(xml, &Line::Node(Box::new(full)))?;
             size = u64::from(item.size);
@@ -186,8 +191,8 @@ fn nodes(source: &Source, xml: &mut Xml, name: &str, stored: &Stored) -> io::Res
 
 /// Writes the groupchat messages of a room.
 fn messages(
-    source: &Source,
-    xml: &mut Xml,
+    source: &ExportSource,
+    xml: &mut XmlWriter,
     address: &Address,
     room: &StoredRoom,
 ) -> io::Result<()> {

@@ -8,16 +8,16 @@ use hearth_state::pubsub::Command::Publish;
 use hearth_state::pubsub::{Actor, Address, Limits, NewItem, Publication};
 use hearth_state::testing::{World, name};
 use hearth_state::{
-    Applied, Collection, Context, Effect, Ledger, blocks, groups, private, rosters, vcards,
+    Applied, Collection, Context, Effect, Table, blocks, groups, private, rosters, vcards,
 };
 use quick_xml::events::Event;
 use quick_xml::reader::Reader;
 
 use super::*;
-use crate::archive::tests::Book;
+use crate::archive::tests::MemoryArchive;
 
 /// The user `ann` with data of every kind, and a message from her to `bob`.
-fn source() -> Source {
+fn source() -> ExportSource {
     let mut world = World::with_users(&["ann", "bob"]);
     let (username, bob) = (name("ann"), BareJid::parse("bob@example.org").unwrap());
     world.apply(vcards::Command::Set {
@@ -85,30 +85,30 @@ fn source() -> Source {
         domain: ann.to_domain(),
         format: formats::NEWEST,
     };
-    let mut archive = Book::default();
-    for put in world.state.messages.on_effect(&cx, routed).ledger {
+    let mut archive = MemoryArchive::default();
+    for put in world.state.messages.on_effect(&cx, routed).table {
         archive.0.insert(put.key, put);
     }
-    let noted: Applied = world.audited("deleted the vCard of ann");
-    let mut audit = Book::default();
-    for put in noted.ledger {
-        assert_eq!(put.ledger, Ledger::Audit);
+    let audited: Applied = world.audited("deleted the vCard of ann");
+    let mut audit = MemoryArchive::default();
+    for put in audited.table {
+        assert_eq!(put.table, Table::Audit);
         audit.0.insert(put.key, put);
     }
-    Source {
+    ExportSource {
         archive: Archive {
             index: Arc::new(archive),
             state: Arc::new(world.state),
         },
-        ledgers: Arc::new(audit),
+        tables: Arc::new(audit),
         domain: ann.to_domain(),
         secret: "secret".into(),
-        files: String::new(),
+        files_url: String::new(),
     }
 }
 
-fn written(source: &Source, who: &[&str], secrets: bool) -> String {
-    let contents = Contents {
+fn export_xml(source: &ExportSource, who: &[&str], secrets: bool) -> String {
+    let contents = ExportOptions {
         secrets,
         is_personal: !secrets,
         server: secrets,
@@ -123,8 +123,8 @@ fn written(source: &Source, who: &[&str], secrets: bool) -> String {
 }
 
 #[test]
-fn a_person_gets_everything_but_passwords() {
-    let text = written(&source(), &["ann"], false);
+fn a_personal_export_has_everything_but_passwords() {
+    let text = export_xml(&source(), &["ann"], false);
     for part in [
         "<host jid='example.org'><user name='ann'>",
         "<item jid='bob@example.org' name='B&apos;ob' subscription='none'><group>Friends</group>",
@@ -144,8 +144,8 @@ fn a_person_gets_everything_but_passwords() {
 }
 
 #[test]
-fn another_server_gets_all_accounts_with_their_keys() {
-    let text = written(&source(), &["ann", "bob"], true);
+fn a_full_export_has_all_accounts_with_their_credentials() {
+    let text = export_xml(&source(), &["ann", "bob"], true);
     let bob = &text[text.find("<user name='bob'>").unwrap()..];
     assert!(bob.contains("<offline-messages><message xmlns='jabber:client' from='ann@"));
     assert!(bob.contains("<delay xmlns='urn:xmpp:delay' stamp='2023-11-14"));

@@ -2,14 +2,14 @@
 
 use std::io::{self, Write};
 
-use hearth_base::xml::{Place, escaped};
+use hearth_base::xml::{EscapeContext, escaped};
 
 /// Attribute names and values. An attribute with an empty value is omitted.
 pub type Attributes<'a> = &'a [(&'static str, &'a str)];
 
-pub struct Xml<'o>(&'o mut dyn Write);
+pub struct XmlWriter<'o>(&'o mut dyn Write);
 
-impl<'o> Xml<'o> {
+impl<'o> XmlWriter<'o> {
     pub fn begin(out: &'o mut dyn Write) -> io::Result<Self> {
         out.write_all(b"<?xml version='1.0' encoding='UTF-8'?>\n")?;
         Ok(Self(out))
@@ -30,7 +30,7 @@ impl<'o> Xml<'o> {
     /// Writes an element that contains only text.
     pub fn text(&mut self, name: &str, attributes: Attributes, text: &str) -> io::Result<()> {
         self.open(name, attributes)?;
-        write!(self.0, "{}", escaped(text, Place::Text))?;
+        write!(self.0, "{}", escaped(text, EscapeContext::Text))?;
         self.close(name)
     }
 
@@ -43,7 +43,11 @@ impl<'o> Xml<'o> {
     pub fn tag(&mut self, name: &str, attributes: Attributes, end: &str) -> io::Result<()> {
         write!(self.0, "<{name}")?;
         for (name, value) in attributes.iter().filter(|(_, value)| !value.is_empty()) {
-            write!(self.0, " {name}='{}'", escaped(value, Place::Attribute))?;
+            write!(
+                self.0,
+                " {name}='{}'",
+                escaped(value, EscapeContext::Attribute)
+            )?;
         }
         write!(self.0, "{end}")
     }

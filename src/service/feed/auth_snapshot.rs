@@ -16,7 +16,7 @@ use crate::{Caller, Service};
 /// Stays equal until the API key, the account or the API access settings change. Up to a thousand
 /// readers compare it after each change, so it is built without hashing.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Grounds {
+pub struct AuthSnapshot {
     key: Option<Key>,
     user: Option<Arc<User>>,
     is_admin: bool,
@@ -26,12 +26,12 @@ pub struct Grounds {
 }
 
 impl Service {
-    pub fn grounds(&self, caller: &Caller, state: &State) -> Grounds {
+    pub fn auth_snapshot(&self, caller: &Caller, state: &State) -> AuthSnapshot {
         let key = caller.api_key.as_ref();
         let user = Localpart::parse(&caller.name).ok();
         let user = user.filter(|_| key.is_none());
-        Grounds {
-            key: key.and_then(|(name, _)| Some(state.keys.get(name)?.unused())),
+        AuthSnapshot {
+            key: key.and_then(|(name, _)| Some(state.keys.get(name)?.without_last_used())),
             is_admin: user
                 .as_ref()
                 .is_some_and(|name| is_admin(state, &self.jid(name))),
@@ -43,10 +43,10 @@ impl Service {
     }
 
     /// Whether the caller's permissions have not expired.
-    pub fn is_in_time(&self, caller: &Caller) -> bool {
+    pub fn has_unexpired_permissions(&self, caller: &Caller) -> bool {
         let now = Timestamp::now();
         let key = caller.api_key.as_ref().map(|(_, key)| &key.rights);
-        let rights = key.or(caller.assistant.as_deref());
-        rights.is_none_or(|rights| !rights.are_over(now))
+        let permissions = key.or(caller.delegated_permissions.as_deref());
+        permissions.is_none_or(|permissions| !permissions.is_expired(now))
     }
 }

@@ -5,8 +5,8 @@ use std::sync::Arc;
 
 use hearth_base::clock::Timestamp;
 use hearth_state::Command;
-use hearth_state::changes::{Changes, Command as Change, Entry, Mark};
-use hearth_store::{LedgerReader, Order, Space};
+use hearth_state::changes::{Changes, Command as Change, Entry, FeedEntryId};
+use hearth_store::{Keyspace, Order, TableReader};
 
 use crate::properties::{FEED_DAYS, FEED_ENTRIES};
 use crate::{Service, ServiceError};
@@ -24,13 +24,13 @@ impl Service {
         let before = days.map_or(i64::MIN, |days| {
             at.0.saturating_sub(days.saturating_mul(DAY))
         });
-        let most = u64::try_from(FEED_ENTRIES.get(&state)).unwrap_or(u64::MAX);
-        let (ledger, changes) = (Arc::clone(&self.parts.ledgers), state.changes.clone());
-        let find = move || last_to_expire(&*ledger, &changes, before, most);
+        let max_entries = u64::try_from(FEED_ENTRIES.get(&state)).unwrap_or(u64::MAX);
+        let (table, changes) = (Arc::clone(&self.deps.tables), state.changes.clone());
+        let find = move || last_to_expire(&*table, &changes, before, max_entries);
         let found = tokio::task::spawn_blocking(find).await;
         let found = found.map_err(ServiceError::internal)?;
         if let Some(upto) = found.map_err(ServiceError::internal)? {
-            self.act_alone(Command::Changes(Change::Expire(upto)))
+            self.execute_as_node(Command::Changes(Change::Expire(upto)))
                 .await?;
             tracing::info!(upto = upto.index, "old changes have expired");
         }
@@ -40,17 +40,20 @@ impl Service {
 
 /// The newest entry that is older than `before`, or has at least `max_entries` after it.
 fn last_to_expire(
-    ledger: &dyn LedgerReader,
+    table: &dyn TableReader,
     changes: &Changes,
     before: i64,
-    most: u64,
-) -> io::Result<Option<Mark>> {
+    max_entries: u64,
+) -> io::Result<Option<FeedEntryId>> {
     let all = changes.keys();
-    let beyond = all.end.saturating_sub(most).clamp(all.start, all.end);
+    let beyond = all
+        .end
+        .saturating_sub(max_entries)
+        .clamp(all.start, all.end);
     let mut left = beyond..all.end;
     while !left.is_empty() {
         let middle = left.start + (left.end - left.start) / 2;
-        let stored = ledger.get(Space::Changes, middle)?;
+        let stored = table.get(Keyspace::Changes, middle)?;
         let entry = stored.map(|bytes| Entry::decode(&bytes)).transpose();
         let entry = entry.map_err(io::Error::other)?;
         // Entries from before a restore are missing.
@@ -61,27 +64,27 @@ fn last_to_expire(
     }
     // Entries that a restored backup lacks do not have to be expired.
     let expiring = all.start..left.start;
-    let last = ledger.range(Space::Changes, expiring, Order::Descending, 1)?;
+    let last = table.range(Keyspace::Changes, expiring, Order::Descending, 1)?;
     let Some((number, bytes)) = last.first() else {
         return Ok(None);
     };
     let entry = Entry::decode(bytes).map_err(io::Error::other)?;
     let (number, index) = (*number, entry.index);
-    Ok(Some(Mark { number, index }))
+    Ok(Some(FeedEntryId { number, index }))
 }
 
 #[cfg(test)]
 #[allow(clippy::unwrap_used)]
 mod tests {
     use super::*;
-    use crate::feed::tests::written;
+    use crate::feed::tests::sample_feed;
 
     #[test]
-    fn what_is_too_old_or_too_much_expires() {
+    fn entries_expire_by_age_and_count() {
         // Entry n has log index 10n and is from second n.
-        let (book, changes) = written(100);
-        let upto = |before, most| {
-            let found = last_to_expire(&book, &changes, before, most).unwrap();
+        let (table, changes) = sample_feed(100);
+        let upto = |before, max_entries| {
+            let found = last_to_expire(&table, &changes, before, max_entries).unwrap();
             found.map(|mark| (mark.number, mark.index))
         };
         assert_eq!(upto(0, 1000), None);

@@ -20,12 +20,12 @@ use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
-pub use auth_snapshot::Grounds;
+pub use auth_snapshot::AuthSnapshot;
 use hearth_base::clock::Timestamp;
-use hearth_base::position::{Life, Position};
+use hearth_base::position::{Epoch, Position};
 use hearth_state::State;
 use hearth_state::changes::{Changes, Entry, FORMAT};
-use hearth_store::{LedgerReader, Order, Space};
+use hearth_store::{Keyspace, Order, TableReader};
 use recent::Recent;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, watch};
 
@@ -34,7 +34,7 @@ use super::{Service, ServiceError};
 /// The maximum number of open streams on this node.
 const STREAMS_MAX: usize = 1000;
 /// How many entries are read at a time.
-const STEP: usize = 128;
+const BATCH_SIZE: usize = 128;
 
 /// The state shared by the feed readers on this node.
 pub struct Feed {
@@ -79,7 +79,7 @@ impl Feed {
 
 /// The changes after a position have expired, or the position is from an earlier epoch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Lost {
+pub struct PositionExpired {
     /// The oldest position from which a reader can still resume.
     pub oldest: Position,
     pub now: Position,
@@ -89,14 +89,14 @@ pub struct Lost {
 #[derive(Debug, thiserror::Error)]
 pub enum FollowError {
     #[error("these changes are no longer kept")]
-    Lost(Lost),
+    PositionExpired(PositionExpired),
     #[error(transparent)]
     Service(#[from] ServiceError),
 }
 
 /// A reader's cursor into the feed table.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-struct Place {
+struct FeedCursor {
     /// The key of the next entry.
     number: u64,
     /// How many of that entry's touches the reader has consumed.
@@ -104,7 +104,7 @@ struct Place {
 }
 
 /// A feed entry, and how many of its touches the reader has already consumed.
-pub struct News {
+pub struct UnreadEntry {
     pub entry: Arc<Entry>,
     pub skip: usize,
 }
@@ -112,7 +112,7 @@ pub struct News {
 /// A reader of the change feed.
 pub struct Reader {
     service: Arc<Service>,
-    place: Place,
+    cursor: FeedCursor,
     position: Position,
 }
 
@@ -120,7 +120,7 @@ impl Service {
     /// The position of this log index.
     pub fn position(&self, index: u64) -> Position {
         Position {
-            life: Life::of(self.parts.backups.cluster),
+            life: Epoch::of(self.deps.backups.cluster),
             index,
             event: None,
         }
@@ -129,42 +129,42 @@ impl Service {
     /// Starts reading the changes after a position, or from now on if there is none.
     ///
     /// # Errors
-    /// See [`FollowError`]. [`ServiceError::NotNow`] while the cluster's store format has no feed.
+    /// See [`FollowError`]. [`ServiceError::Temporary`] while the cluster's store format has no feed.
     pub async fn follow(self: &Arc<Self>, after: Option<Position>) -> Result<Reader, FollowError> {
         // A linearizable read brings this node up to any position that another node has issued.
         let state = self.read().await?;
         if state.nodes.format() < FORMAT {
-            let why = "There is no feed until all nodes run the new release";
-            return Err(ServiceError::NotNow(why.to_owned()).into());
+            let reason = "There is no feed until all nodes run the new release";
+            return Err(ServiceError::Temporary(reason.to_owned()).into());
         }
         let now = self.position(state.index);
         let position = after.unwrap_or(now);
-        let lost = || FollowError::Lost(self.too_old(&state));
+        let lost = || FollowError::PositionExpired(self.too_old(&state));
         if position.life != now.life || position.order() > now.order() {
             return Err(lost());
         }
-        let (ledger, changes) = (Arc::clone(&self.parts.ledgers), state.changes.clone());
-        let find = move || place_after(&*ledger, &changes, &position);
+        let (table, changes) = (Arc::clone(&self.deps.tables), state.changes.clone());
+        let find = move || cursor_after(&*table, &changes, &position);
         let found = tokio::task::spawn_blocking(find).await;
         let found = found.map_err(ServiceError::internal)?;
-        let place = found.map_err(ServiceError::internal)?.ok_or_else(lost)?;
+        let cursor = found.map_err(ServiceError::internal)?.ok_or_else(lost)?;
         Ok(Reader {
             service: Arc::clone(self),
-            place,
+            cursor,
             position,
         })
     }
 
     /// The age of the oldest retained change. Reads from disk.
-    pub fn kept_changes(&self, state: &State) -> Option<Duration> {
+    pub fn oldest_change_age(&self, state: &State) -> Option<Duration> {
         let oldest = state.changes.keys().start;
-        let stored = self.parts.ledgers.get(Space::Changes, oldest).ok()??;
+        let stored = self.deps.tables.get(Keyspace::Changes, oldest).ok()??;
         let age = Timestamp::now().0 - Entry::decode(&stored).ok()?.at.0;
         Some(Duration::from_millis(age.try_into().ok()?))
     }
 
-    fn too_old(&self, state: &State) -> Lost {
-        Lost {
+    fn too_old(&self, state: &State) -> PositionExpired {
+        PositionExpired {
             oldest: self.position(state.changes.expired().index),
             now: self.position(state.index),
         }
@@ -181,9 +181,9 @@ impl Reader {
     ///
     /// # Errors
     /// They have expired, or the disk failed.
-    pub async fn next(&mut self) -> Result<Vec<News>, FollowError> {
+    pub async fn next(&mut self) -> Result<Vec<UnreadEntry>, FollowError> {
         let state = self.service.local();
-        let (first, newest) = (self.place.number, state.changes.newest());
+        let (first, newest) = (self.cursor.number, state.changes.newest());
         if first > newest.number {
             let now = self.service.position(state.index);
             if now.order() > self.position.order() {
@@ -198,33 +198,33 @@ impl Reader {
         };
         let is_whole = found.first().is_some_and(|(number, _)| *number == first);
         if !is_whole || !self.service.local().changes.keys().contains(&first) {
-            return Err(FollowError::Lost(self.service.too_old(&state)));
+            return Err(FollowError::PositionExpired(self.service.too_old(&state)));
         }
-        let mut skip = self.place.skip;
-        let news = found.into_iter().map(|(_, entry)| News {
+        let mut skip = self.cursor.skip;
+        let unread_entries = found.into_iter().map(|(_, entry)| UnreadEntry {
             entry,
             skip: std::mem::take(&mut skip),
         });
-        Ok(news.collect())
+        Ok(unread_entries.collect())
     }
 
     /// Advances the reader past the first `touches` touches of its next entry.
-    pub fn took(&mut self, entry: &Entry, touches: usize) {
-        let given = entry
-            .before
+    pub fn advance(&mut self, entry: &Entry, touches: usize) {
+        let consumed = entry
+            .offset
             .saturating_add(u32::try_from(touches).unwrap_or(u32::MAX));
         self.position = Position {
             index: entry.index,
-            event: given.checked_sub(1),
+            event: consumed.checked_sub(1),
             ..self.position
         };
-        self.place = match touches < entry.touches.len() {
-            true => Place {
+        self.cursor = match touches < entry.touches.len() {
+            true => FeedCursor {
                 skip: touches,
-                ..self.place
+                ..self.cursor
             },
-            false => Place {
-                number: self.place.number + 1,
+            false => FeedCursor {
+                number: self.cursor.number + 1,
                 skip: 0,
             },
         };
@@ -232,8 +232,8 @@ impl Reader {
 
     /// Waits until there is an entry for the reader.
     pub async fn changed(&self) {
-        let (service, next) = (&self.service, self.place.number);
-        service.feed.recent.reached(service, next).await;
+        let (service, next) = (&self.service, self.cursor.number);
+        service.feed.recent.wait_for(service, next).await;
     }
 }
 
@@ -241,9 +241,9 @@ impl Reader {
 type Entries = Vec<(u64, Arc<Entry>)>;
 
 async fn read(service: &Service, keys: Range<u64>) -> Result<Entries, ServiceError> {
-    let ledger = Arc::clone(&service.parts.ledgers);
+    let table = Arc::clone(&service.deps.tables);
     let read = move || {
-        let found = ledger.range(Space::Changes, keys, Order::Ascending, STEP)?;
+        let found = table.range(Keyspace::Changes, keys, Order::Ascending, BATCH_SIZE)?;
         let decode = |(number, bytes): (u64, bytes::Bytes)| {
             let entry = Entry::decode(&bytes).map_err(std::io::Error::other)?;
             Ok((number, Arc::new(entry)))
@@ -256,11 +256,11 @@ async fn read(service: &Service, keys: Range<u64>) -> Result<Entries, ServiceErr
 }
 
 /// The cursor of the first change after a position. `None` if some of those changes have expired.
-fn place_after(
-    ledger: &dyn LedgerReader,
+fn cursor_after(
+    table: &dyn TableReader,
     changes: &Changes,
     after: &Position,
-) -> std::io::Result<Option<Place>> {
+) -> std::io::Result<Option<FeedCursor>> {
     let (expired, newest) = (changes.expired(), changes.newest());
     // The changes of a log entry may have expired only in part.
     if after.index < expired.index || (after.index == expired.index && after.event.is_some()) {
@@ -268,32 +268,32 @@ fn place_after(
     }
     if after.index > newest.index {
         let (number, skip) = (newest.number + 1, 0);
-        return Ok(Some(Place { number, skip }));
+        return Ok(Some(FeedCursor { number, skip }));
     }
     let mut numbers = changes.keys();
     let mut skip = 0;
     while !numbers.is_empty() {
         let middle = numbers.start + (numbers.end - numbers.start) / 2;
-        let stored = ledger.get(Space::Changes, middle)?;
+        let stored = table.get(Keyspace::Changes, middle)?;
         let entry = stored.map(|bytes| Entry::decode(&bytes)).transpose();
         // Entries from before a restore are missing.
         let entry = entry.map_err(std::io::Error::other)?;
-        match entry.and_then(|entry| unread(&entry, after)) {
+        match entry.and_then(|entry| consumed_touches(&entry, after)) {
             Some(read) => (numbers.end, skip) = (middle, read),
             None => numbers.start = middle + 1,
         }
     }
     let number = numbers.start;
     let skip = if number > newest.number { 0 } else { skip };
-    Ok(Some(Place { number, skip }))
+    Ok(Some(FeedCursor { number, skip }))
 }
 
 /// How many touches of an entry are at or before the position. `None` if all of them are.
-fn unread(entry: &Entry, after: &Position) -> Option<usize> {
+fn consumed_touches(entry: &Entry, after: &Position) -> Option<usize> {
     let read = match (entry.index.cmp(&after.index), after.event) {
         (std::cmp::Ordering::Greater, _) => 0,
         (std::cmp::Ordering::Equal, Some(event)) => {
-            (event + 1).saturating_sub(entry.before) as usize
+            (event + 1).saturating_sub(entry.offset) as usize
         }
         _ => return None,
     };

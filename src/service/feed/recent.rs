@@ -9,11 +9,11 @@ use std::sync::{Arc, PoisonError, RwLock};
 use hearth_state::changes::Entry;
 use tokio::sync::{Mutex, watch};
 
-use super::{Entries, STEP, read};
+use super::{BATCH_SIZE, Entries, read};
 use crate::Service;
 
 /// The maximum number of cached entries.
-const KEPT: usize = 256;
+const CAPACITY: usize = 256;
 
 pub struct Recent {
     /// The cached entries with their numbers, without gaps.
@@ -21,7 +21,7 @@ pub struct Recent {
     /// The number of the newest entry that a reader has seen in the state.
     newest: watch::Sender<u64>,
     /// Held by the reader that watches the log.
-    turn: Mutex<()>,
+    watcher: Mutex<()>,
 }
 
 impl Default for Recent {
@@ -29,7 +29,7 @@ impl Default for Recent {
         Self {
             entries: RwLock::default(),
             newest: watch::Sender::new(0),
-            turn: Mutex::default(),
+            watcher: Mutex::default(),
         }
     }
 }
@@ -40,12 +40,17 @@ impl Recent {
         let entries = self.entries.read().unwrap_or_else(PoisonError::into_inner);
         let (first, _) = entries.front()?;
         let skip = usize::try_from(number.checked_sub(*first)?).ok()?;
-        let found: Entries = entries.iter().skip(skip).take(STEP).cloned().collect();
+        let found: Entries = entries
+            .iter()
+            .skip(skip)
+            .take(BATCH_SIZE)
+            .cloned()
+            .collect();
         (!found.is_empty()).then_some(found)
     }
 
     /// Waits until the feed has an entry with this number.
-    pub async fn reached(&self, service: &Service, number: u64) {
+    pub async fn wait_for(&self, service: &Service, number: u64) {
         let mut newest = self.newest.subscribe();
         loop {
             let seen = *newest.borrow_and_update();
@@ -54,35 +59,35 @@ impl Recent {
             }
             tokio::select! {
                 _ = newest.changed() => {}
-                _turn = self.turn.lock() => self.look(service, number).await,
+                _guard = self.watcher.lock() => self.watch_log(service, number).await,
             }
         }
     }
 
     /// Watches the log until the entry exists, and notifies the other readers of new entries.
-    async fn look(&self, service: &Service, number: u64) {
+    async fn watch_log(&self, service: &Service, number: u64) {
         loop {
             let state = service.local();
             let last = state.changes.newest().number;
             if last > *self.newest.borrow() {
-                self.keep(service, last).await;
+                self.refill(service, last).await;
                 self.newest.send_replace(last);
             }
             if last >= number {
                 return;
             }
-            service.applied(state.index + 1).await;
+            service.wait_applied(state.index + 1).await;
         }
     }
 
     /// Loads new entries into the cache. If that fails, the readers read them from disk and get the
     /// error themselves.
-    async fn keep(&self, service: &Service, last: u64) {
+    async fn refill(&self, service: &Service, last: u64) {
         let next = {
             let entries = self.entries.read().unwrap_or_else(PoisonError::into_inner);
             entries.back().map_or(0, |(number, _)| number + 1)
         };
-        let first = next.max((last + 1).saturating_sub(STEP as u64));
+        let first = next.max((last + 1).saturating_sub(BATCH_SIZE as u64));
         let Ok(new) = read(service, first..last + 1).await else {
             return;
         };
@@ -92,7 +97,7 @@ impl Recent {
         }
         let known = entries.back().map_or(0, |(number, _)| *number);
         entries.extend(new.into_iter().filter(|(number, _)| *number > known));
-        let surplus = entries.len().saturating_sub(KEPT);
+        let surplus = entries.len().saturating_sub(CAPACITY);
         entries.drain(..surplus);
     }
 }

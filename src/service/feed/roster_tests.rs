@@ -4,18 +4,18 @@
 use std::collections::BTreeMap;
 
 use hearth_base::jid::BareJid;
-use hearth_state::changes::{Deed, Entry, Kind, NAMED_ROSTERS_MAX};
+use hearth_state::changes::{ChangeKind, Entry, Kind, NAMED_ROSTERS_MAX};
 use hearth_state::testing::{World, arbitrary, name};
-use hearth_state::{Applied, Command, Ledger, State, groups, rosters, users};
+use hearth_state::{Applied, Command, State, Table, groups, rosters, users};
 use proptest::prelude::*;
 
-use crate::rosters::{Seen, contacts};
+use crate::rosters::{EffectiveContact, contacts};
 
 fn jid(user: &str) -> BareJid {
     BareJid::parse(&format!("{user}@example.org")).unwrap()
 }
 
-fn all_rosters(state: &State) -> BTreeMap<String, Vec<(BareJid, Seen)>> {
+fn all_rosters(state: &State) -> BTreeMap<String, Vec<(BareJid, EffectiveContact)>> {
     let owners = state.users.after(None).map(|(owner, _)| owner.to_string());
     let with_roster = |owner: String| {
         let roster: Vec<_> = contacts(state, &jid(&owner)).collect();
@@ -24,12 +24,14 @@ fn all_rosters(state: &State) -> BTreeMap<String, Vec<(BareJid, Seen)>> {
     owners.map(with_roster).collect()
 }
 
-fn roster_events(applied: &Applied) -> Vec<(String, Deed)> {
-    let puts = applied.ledger.iter();
-    let puts = puts.filter(|put| put.ledger == Ledger::Changes);
+fn roster_events(applied: &Applied) -> Vec<(String, ChangeKind)> {
+    let puts = applied.table.iter();
+    let puts = puts.filter(|put| put.table == Table::Changes);
     let touches = puts.flat_map(|put| Entry::decode(&put.value).unwrap().touches);
     let touches = touches.filter(|touch| touch.kind == Kind::Rosters);
-    touches.map(|touch| (touch.name, touch.deed)).collect()
+    touches
+        .map(|touch| (touch.name, touch.change_kind))
+        .collect()
 }
 
 fn command() -> impl Strategy<Value = Command> {
@@ -47,7 +49,7 @@ fn command() -> impl Strategy<Value = Command> {
         Command::Users(users::Command::Rename {
             from: name(from),
             to: name(to),
-            given: to.into(),
+            raw_username: to.into(),
             changes: users::Changes::default(),
         })
     };
@@ -72,7 +74,7 @@ proptest! {
             let events = roster_events(&world.apply(command.clone()));
             for (owner, roster) in all_rosters(&world.state) {
                 let has_changed = before.get(&owner).is_some_and(|old| *old != roster);
-                let has_event = events.iter().any(|(name, deed)| *name == owner || *deed == Deed::Invalidated);
+                let has_event = events.iter().any(|(name, deed)| *name == owner || *deed == ChangeKind::Invalidated);
                 prop_assert!(has_event || !has_changed, "no event for {} after {:?}", owner, command);
             }
         }
@@ -81,7 +83,9 @@ proptest! {
 
 #[test]
 fn a_large_shared_group_makes_one_event() {
-    let names: Vec<String> = (0..groups::PEOPLE_MAX).map(|n| format!("u{n}")).collect();
+    let names: Vec<String> = (0..groups::MAX_GROUP_SIZE)
+        .map(|n| format!("u{n}"))
+        .collect();
     let with_account: Vec<&str> = names.iter().take(300).map(String::as_str).collect();
     let mut world = World::with_users(&with_account);
     let mut share = |size: usize| {
@@ -94,7 +98,7 @@ fn a_large_shared_group_makes_one_event() {
         roster_events(&world.apply(groups::Command::Create { name, definition }))
     };
     assert_eq!(share(NAMED_ROSTERS_MAX).len(), NAMED_ROSTERS_MAX);
-    for size in [NAMED_ROSTERS_MAX + 1, groups::PEOPLE_MAX] {
-        assert_eq!(share(size), [(String::new(), Deed::Invalidated)]);
+    for size in [NAMED_ROSTERS_MAX + 1, groups::MAX_GROUP_SIZE] {
+        assert_eq!(share(size), [(String::new(), ChangeKind::Invalidated)]);
     }
 }

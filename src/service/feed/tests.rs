@@ -9,23 +9,25 @@ use bytes::Bytes;
 use hearth_base::clock::Timestamp;
 use hearth_base::formats;
 use hearth_base::jid::Domain;
-use hearth_state::changes::{Command, Deed, Kind, Mark, Origin, Touch, Touched};
-use hearth_state::{Collection, Context, Effect, Facts};
+use hearth_state::changes::{
+    ChangeKind, ChangeSet, Command, FeedEntryId, ItemChange, Kind, Origin,
+};
+use hearth_state::{Collection, Context, Effect, ReadSet};
 use uuid::Uuid;
 
 use super::*;
 
 /// An in-memory feed table.
-pub struct Book(BTreeMap<u64, Bytes>);
+pub struct MemoryFeedTable(BTreeMap<u64, Bytes>);
 
-impl LedgerReader for Book {
-    fn get(&self, _: Space, key: u64) -> io::Result<Option<Bytes>> {
+impl TableReader for MemoryFeedTable {
+    fn get(&self, _: Keyspace, key: u64) -> io::Result<Option<Bytes>> {
         Ok(self.0.get(&key).cloned())
     }
 
     fn range(
         &self,
-        _: Space,
+        _: Keyspace,
         keys: Range<u64>,
         order: Order,
         limit: usize,
@@ -48,40 +50,45 @@ fn cx(index: u64) -> Context {
 }
 
 /// A feed of this many entries, each touching three items. Their log indexes are 10, 20 and so on.
-pub fn written(entries: u64) -> (Book, Changes) {
-    let (mut book, mut changes) = (BTreeMap::new(), Changes::default());
+pub fn sample_feed(entries: u64) -> (MemoryFeedTable, Changes) {
+    let (mut table, mut changes) = (BTreeMap::new(), Changes::default());
     for number in 1..=entries {
-        let touch = |name: &str| Touch {
+        let touch = |name: &str| ItemChange {
             kind: Kind::Users,
             name: name.into(),
-            deed: Deed::Updated,
+            change_kind: ChangeKind::Updated,
         };
-        let touched = Touched {
+        let touched = ChangeSet {
             origin: Origin::default(),
-            before: 0,
+            offset: 0,
             touches: ["ann", "bob", "cid"].map(touch).into(),
         };
         let output = changes.on_effect(&cx(number * 10), Effect::Touched(Box::new(touched)));
-        book.extend(
+        table.extend(
             output
-                .ledger
+                .table
                 .into_iter()
                 .map(|put| (put.key, put.value.into())),
         );
     }
-    (Book(book), changes)
+    (MemoryFeedTable(table), changes)
 }
 
-fn place(book: &Book, changes: &Changes, index: u64, event: Option<u32>) -> Option<(u64, usize)> {
-    let life = Life::of(Uuid::nil());
-    let found = place_after(book, changes, &Position { life, index, event });
-    found.unwrap().map(|place| (place.number, place.skip))
+fn cursor(
+    table: &MemoryFeedTable,
+    changes: &Changes,
+    index: u64,
+    event: Option<u32>,
+) -> Option<(u64, usize)> {
+    let life = Epoch::of(Uuid::nil());
+    let found = cursor_after(table, changes, &Position { life, index, event });
+    found.unwrap().map(|cursor| (cursor.number, cursor.skip))
 }
 
 #[test]
-fn a_reader_goes_on_behind_its_position() {
-    let (book, changes) = written(50);
-    let after = |index, event| place(&book, &changes, index, event).unwrap();
+fn a_reader_resumes_after_its_position() {
+    let (table, changes) = sample_feed(50);
+    let after = |index, event| cursor(&table, &changes, index, event).unwrap();
     assert_eq!(after(0, None), (1, 0));
     assert_eq!(after(10, None), (2, 0));
     assert_eq!(after(15, None), (2, 0));
@@ -94,14 +101,14 @@ fn a_reader_goes_on_behind_its_position() {
 }
 
 #[test]
-fn a_position_before_what_has_expired_is_lost() {
-    let (book, mut changes) = written(50);
+fn an_expired_position_is_rejected() {
+    let (table, mut changes) = sample_feed(50);
     let (number, index) = (20, 200);
-    let expire = Command::Expire(Mark { number, index });
+    let expire = Command::Expire(FeedEntryId { number, index });
     changes
-        .execute(&cx(900), expire, &Facts::default())
+        .execute(&cx(900), expire, &ReadSet::default())
         .unwrap();
-    let after = |index, event| place(&book, &changes, index, event);
+    let after = |index, event| cursor(&table, &changes, index, event);
     assert_eq!(after(190, None), None);
     assert_eq!(after(200, Some(1)), None);
     assert_eq!(after(200, None), Some((21, 0)));

@@ -18,23 +18,23 @@ use std::time::Duration;
 
 use hearth_base::clock::Timestamp;
 use hearth_base::jid::{BareJid, Domain};
-pub use hearth_cluster::NotKept;
+pub use hearth_cluster::StoreFileError;
 use hearth_state::files::{Command as Change, File, FileId, Limits};
 use hearth_state::{Command, Refusal, Reply, State};
-pub use hearth_store::NotReceived;
+pub use hearth_store::ReceiveError;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
-pub use slots::{NoSlot, Slot};
+pub use slots::{Slot, SlotError};
 pub use upkeep::start_workers;
-pub use upload::{NotTaken, Uploads};
+pub use upload::{UploadError, Uploads};
 
 use super::properties::catalog;
 use super::{AuditText, Caller, Service, ServiceError};
 
 /// The longest media type (RFC 6838).
-const KIND_MAX: usize = 255;
+const MEDIA_TYPE_MAX: usize = 255;
 
 /// The characters that are percent-encoded in a file name: all but the unreserved ones.
-const PLAIN: &AsciiSet = &NON_ALPHANUMERIC
+const NAME_ENCODE_SET: &AsciiSet = &NON_ALPHANUMERIC
     .remove(b'-')
     .remove(b'.')
     .remove(b'_')
@@ -42,14 +42,14 @@ const PLAIN: &AsciiSet = &NON_ALPHANUMERIC
 
 const DAY: Duration = Duration::from_secs(24 * 3600);
 /// The maximum number of files expired by one log entry.
-const TOGETHER: usize = 1000;
+const EXPIRY_BATCH_SIZE: usize = 1000;
 
 /// The JID of the upload service, or `None` if uploads are unavailable. An existing chat service
 /// with the same name takes precedence.
 pub fn service(state: &State, domain: &Domain) -> Option<BareJid> {
-    let is_on = state.nodes.format() >= 2 && catalog::UPLOAD_ENABLED.get(state);
+    let is_enabled = state.nodes.format() >= 2 && catalog::UPLOAD_ENABLED.get(state);
     let jid = BareJid::parse(&format!("upload.{domain}")).ok();
-    jid.filter(|jid| is_on && state.services.get(jid.domain()).is_none())
+    jid.filter(|jid| is_enabled && state.services.get(jid.domain()).is_none())
 }
 
 /// The type and subtype of a client-supplied media type, if it is well-formed (RFC 9110 §8.3.1).
@@ -60,11 +60,11 @@ pub fn media_type(text: &str) -> Option<&str> {
         !part.is_empty() && part.chars().all(is_plain)
     };
     let (first, second) = kind.split_once('/')?;
-    (is_token(first) && is_token(second) && kind.len() <= KIND_MAX).then_some(kind)
+    (is_token(first) && is_token(second) && kind.len() <= MEDIA_TYPE_MAX).then_some(kind)
 }
 
 /// Whether the text is a valid base URL for files.
-pub fn is_url(text: &str) -> bool {
+pub fn is_valid_base_url(text: &str) -> bool {
     let is_plain = |c: char| c.is_ascii_graphic() && !matches!(c, '?' | '#' | '"' | '<' | '>');
     let rest = text.strip_prefix("https://").unwrap_or_default();
     rest.starts_with(|c: char| c.is_ascii_alphanumeric() || c == '[') && rest.chars().all(is_plain)
@@ -80,13 +80,13 @@ pub fn url(state: &State, domain: &Domain, port: Option<u16>) -> Option<String> 
 }
 
 /// The URL of a file, valid on every node.
-pub fn address(url: &str, id: &FileId, name: &str) -> String {
-    format!("{url}/{id}/{}", plain(name))
+pub fn file_url(url: &str, id: &FileId, name: &str) -> String {
+    format!("{url}/{id}/{}", encode_name(name))
 }
 
 /// Percent-encodes a file name for use in URLs and headers.
-pub fn plain(name: &str) -> impl Display {
-    utf8_percent_encode(name, PLAIN)
+pub fn encode_name(name: &str) -> impl Display {
+    utf8_percent_encode(name, NAME_ENCODE_SET)
 }
 
 fn limits(state: &State) -> Limits {
@@ -97,14 +97,14 @@ fn limits(state: &State) -> Limits {
 }
 
 /// The size of the largest file that can be uploaded.
-pub fn largest(state: &State) -> u64 {
+pub fn max_file_size(state: &State) -> u64 {
     let Limits { total, day } = limits(state);
     catalog::UPLOAD_MAX_FILE.get(state).min(total).min(day)
 }
 
 /// The files of one user, or of all users, whose names contain `text`. Sorted largest first if
 /// `by_size` is set, otherwise newest first.
-pub fn listed(
+pub fn list_files(
     state: &State,
     user: Option<&str>,
     text: &str,
@@ -125,16 +125,16 @@ pub fn listed(
 }
 
 /// The time at which enough old files will have expired to free `size` bytes.
-fn room_at(state: &State, size: u64) -> Option<Timestamp> {
+fn space_available_at(state: &State, size: u64) -> Option<Timestamp> {
     let days = Some(catalog::UPLOAD_DAYS.get(state)).filter(|days| *days > 0)?;
     let (used, total) = (
         state.files.bytes().saturating_add(size),
         catalog::UPLOAD_MAX_TOTAL.get(state),
     );
-    let mut beyond = used.saturating_sub(total);
+    let mut excess = used.saturating_sub(total);
     let enough = state.files.iter().find(|(_, file)| {
-        beyond = beyond.saturating_sub(file.size);
-        beyond == 0
+        excess = excess.saturating_sub(file.size);
+        excess == 0
     });
     enough.map(|(_, file)| file.uploaded.later(DAY * days))
 }
@@ -142,7 +142,7 @@ fn room_at(state: &State, size: u64) -> Option<Timestamp> {
 impl Service {
     /// Keeps only the files of which no reachable node has a copy.
     pub async fn retain_unavailable(&self, state: &State, files: &mut Vec<(u64, Arc<File>)>) {
-        let inventory = self.parts.cluster.file_inventory(&state.files).await;
+        let inventory = self.deps.cluster.file_inventory(&state.files).await;
         files.retain(|(_, file)| inventory.is_unavailable(&file.hash));
     }
 
@@ -151,17 +151,20 @@ impl Service {
     /// # Errors
     /// [`Refusal::FileNotFound`], or the cluster is unavailable.
     pub async fn remove_file(&self, caller: &Caller, number: u64) -> Result<(), ServiceError> {
-        let absent = || Refusal::FileNotFound(number);
+        let not_found = || Refusal::FileNotFound(number);
         let state = self.read().await?;
-        let file = state.files.get(number).ok_or_else(absent)?;
+        let file = state.files.get(number).ok_or_else(not_found)?;
         let File { name, owner, .. } = &**file;
-        let text = AuditText::with(
+        let text = AuditText::with_details(
             format!("removed file {number} of user {owner}"),
             format!("name = {name}"),
         );
         let remove = Command::Files(Change::Remove(vec![number]));
-        match self.act_for_reply(caller, text, remove).await? {
-            Reply::Count(0) => Err(absent().into()),
+        match self
+            .execute_audited_with_reply(caller, text, remove)
+            .await?
+        {
+            Reply::Count(0) => Err(not_found().into()),
             _ => Ok(()),
         }
     }
@@ -180,9 +183,9 @@ impl Service {
         let old = state.files.iter();
         let old = old.filter(|(_, file)| file.uploaded < since);
         let old: Vec<u64> = old.map(|(number, _)| number).collect();
-        for some in old.chunks(TOGETHER) {
-            let remove = Command::Files(Change::Remove(some.to_vec()));
-            self.act_alone(remove).await?;
+        for batch in old.chunks(EXPIRY_BATCH_SIZE) {
+            let remove = Command::Files(Change::Remove(batch.to_vec()));
+            self.execute_as_node(remove).await?;
         }
         if !old.is_empty() {
             tracing::info!(files = old.len(), "removed expired uploaded files");
@@ -196,12 +199,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_address_has_the_name_in_letters_that_every_url_can_have() {
+    fn file_urls_are_percent_encoded_and_base_urls_validated() {
         let id = FileId([1; 16]);
-        let address = address("https://example.org:5443", &id, "très cool/?.jpg");
+        let file_url = file_url("https://example.org:5443", &id, "très cool/?.jpg");
         let path = "01010101010101010101010101010101/tr%C3%A8s%20cool%2F%3F.jpg";
-        assert_eq!(address, format!("https://example.org:5443/{path}"));
-        for (url, is_one) in [
+        assert_eq!(file_url, format!("https://example.org:5443/{path}"));
+        for (url, expected) in [
             ("https://files.example.org", true),
             ("https://[2001:db8::1]:5443/files/", true),
             ("http://files.example.org", false),
@@ -209,12 +212,12 @@ mod tests {
             ("https://files.example.org/?", false),
             ("https://files example.org", false),
         ] {
-            assert_eq!(is_url(url), is_one, "{url}");
+            assert_eq!(is_valid_base_url(url), expected, "{url}");
         }
     }
 
     #[test]
-    fn a_media_type_has_no_parameters_and_no_odd_letters() {
+    fn a_media_type_has_no_parameters_or_invalid_characters() {
         for (text, kind) in [
             ("text/plain; charset=utf-8", Some("text/plain")),
             ("image/svg+xml", Some("image/svg+xml")),

@@ -59,7 +59,7 @@ impl Task for Replicator {
 impl Replicator {
     pub(super) fn new(service: Arc<Service>) -> Self {
         Self {
-            cluster: service.parts.cluster.clone(),
+            cluster: service.deps.cluster.clone(),
             service,
             complete_up_to: 0,
             seen_losses: 0,
@@ -108,7 +108,7 @@ impl Replicator {
                     unstored += 1;
                     local_error = Some(error);
                 }
-                None if file.uploaded > overdue || store.is_coming(&file.hash) => {}
+                None if file.uploaded > overdue || store.is_incoming(&file.hash) => {}
                 None => pending += 1,
             }
         }
@@ -154,7 +154,7 @@ impl Replicator {
             if batch.len() >= BATCH_FILES || bytes >= BATCH_BYTES {
                 break;
             }
-            if !self.postponed.contains(&file.hash) && !store.is_coming(&file.hash) {
+            if !self.postponed.contains(&file.hash) && !store.is_incoming(&file.hash) {
                 bytes = bytes.saturating_add(file.size);
                 batch.push(file);
             }
@@ -183,7 +183,7 @@ impl Service {
     /// # Errors
     /// The files did not arrive within [`BACKUP_TIMEOUT`].
     pub(crate) async fn await_files(&self, state: &State) -> Result<(), ServiceError> {
-        let (cluster, deadline) = (&self.parts.cluster, Instant::now() + BACKUP_TIMEOUT);
+        let (cluster, deadline) = (&self.deps.cluster, Instant::now() + BACKUP_TIMEOUT);
         let store = cluster.files();
         store.rescan().await.map_err(ServiceError::internal)?;
         let mut missing = state.files.hashes();
@@ -198,7 +198,7 @@ impl Service {
                 return Ok(());
             }
             if Instant::now() >= deadline {
-                return Err(ServiceError::NotNow(format!(
+                return Err(ServiceError::Temporary(format!(
                     "This node has yet to fetch {} uploaded files. Make the backup at another node, or try again later",
                     missing.len()
                 )));

@@ -35,7 +35,7 @@ impl Task for Scrub {
         let Some((hash, size)) = self.queue.pop() else {
             return Ok(Next::After(self.interval));
         };
-        let result = self.service.parts.cluster.files().scrub(hash).await;
+        let result = self.service.deps.cluster.files().scrub(hash).await;
         if let Err(error) = result
             && !matches!(error.kind(), ErrorKind::NotFound | ErrorKind::InvalidData)
         {

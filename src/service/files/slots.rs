@@ -11,21 +11,21 @@ use hearth_base::ids::random_bytes;
 use hearth_base::jid::Localpart;
 use hearth_base::secrets::ScramHash;
 use hearth_state::State;
-use hearth_state::files::{Fault, FileId};
+use hearth_state::files::{FileId, FileRefusal};
 use serde::{Deserialize, Serialize};
 use subtle::ConstantTimeEq;
 
-use super::{largest, limits, media_type, room_at};
+use super::{limits, max_file_size, media_type, space_available_at};
 use crate::Service;
 
 /// How long a slot is valid for starting the upload, as recommended by the XEP.
-const VALID: Duration = Duration::from_secs(300);
+const SLOT_LIFETIME: Duration = Duration::from_secs(300);
 /// The longest name of a file, in bytes. File systems have the same limit.
 const NAME_MAX: usize = 255;
 /// Domain separation: prevents a signature made for another purpose from being accepted.
 const PURPOSE: &[u8] = b"file upload";
 /// The length of a signature, in bytes.
-const SIGNATURE: usize = 32;
+const SIGNATURE_LEN: usize = 32;
 
 /// Permission to upload one file.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -41,7 +41,7 @@ pub struct Slot {
 
 /// Why a slot request was refused.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum NoSlot {
+pub enum SlotError {
     #[error("the maximum file size is {0} bytes")]
     TooLarge(u64),
     #[error("the file name must be 1 to 255 bytes long and must not consist only of dots")]
@@ -50,7 +50,7 @@ pub enum NoSlot {
     Empty,
     /// A quota is exhausted. Includes the time when space may be available, if known.
     #[error("{0}")]
-    Full(Fault, Option<Timestamp>),
+    Full(FileRefusal, Option<Timestamp>),
     #[error("this node cannot issue an upload slot")]
     Internal,
 }
@@ -59,36 +59,36 @@ impl Service {
     /// Issues a slot and its token.
     ///
     /// # Errors
-    /// See [`NoSlot`].
+    /// See [`SlotError`].
     pub fn new_slot(
         &self,
         owner: &Localpart,
         name: &str,
         size: u64,
         kind: Option<&str>,
-    ) -> Result<(Slot, String), NoSlot> {
+    ) -> Result<(Slot, String), SlotError> {
         let (state, now) = (self.local(), Timestamp::now());
         if name.len() > NAME_MAX || name.chars().all(|c| c == '.') {
-            return Err(NoSlot::Name);
+            return Err(SlotError::Name);
         }
-        let largest = largest(&state);
+        let max_size = max_file_size(&state);
         match size {
-            0 => return Err(NoSlot::Empty),
-            size if size > largest => return Err(NoSlot::TooLarge(largest)),
+            0 => return Err(SlotError::Empty),
+            size if size > max_size => return Err(SlotError::TooLarge(max_size)),
             _ => {}
         }
-        let room = state.files.admit(owner, size, &limits(&state), now);
-        room.map_err(|fault| NoSlot::Full(fault, free_at(&state, fault, size)))?;
+        let admission = state.files.admit(owner, size, &limits(&state), now);
+        admission.map_err(|fault| SlotError::Full(fault, free_at(&state, fault, size)))?;
         let slot = Slot {
-            id: FileId(random_bytes().map_err(|_| NoSlot::Internal)?),
+            id: FileId(random_bytes().map_err(|_| SlotError::Internal)?),
             owner: owner.clone(),
             name: name.into(),
             kind: kind.and_then(media_type).map(Into::into),
             size,
-            until: now.later(VALID),
+            until: now.later(SLOT_LIFETIME),
         };
         let token = sign(&slot, state.properties.cluster_key());
-        Ok((slot, token.ok_or(NoSlot::Internal)?))
+        Ok((slot, token.ok_or(SlotError::Internal)?))
     }
 
     /// The slot encoded in a token, unless the token is invalid or expired.
@@ -98,11 +98,11 @@ impl Service {
     }
 }
 
-fn free_at(state: &State, fault: Fault, size: u64) -> Option<Timestamp> {
+fn free_at(state: &State, fault: FileRefusal, size: u64) -> Option<Timestamp> {
     match fault {
-        Fault::DayFull(until) => Some(until),
-        Fault::Full => room_at(state, size),
-        Fault::Taken => None,
+        FileRefusal::DailyQuotaExceeded(until) => Some(until),
+        FileRefusal::Full => space_available_at(state, size),
+        FileRefusal::Taken => None,
     }
 }
 
@@ -119,10 +119,10 @@ fn sign(slot: &Slot, key: &str) -> Option<String> {
 
 fn verify(token: &str, key: &str) -> Option<Slot> {
     let token = BASE64URL_NOPAD.decode(token.as_bytes()).ok()?;
-    let (slot, signed) = token.split_at_checked(token.len().checked_sub(SIGNATURE)?)?;
-    let is_right = signed.ct_eq(&signature(slot, key)).into();
+    let (slot, signed) = token.split_at_checked(token.len().checked_sub(SIGNATURE_LEN)?)?;
+    let is_valid = signed.ct_eq(&signature(slot, key)).into();
     let slot = postcard::from_bytes(slot).ok()?;
-    (is_right && !key.is_empty()).then_some(slot)
+    (is_valid && !key.is_empty()).then_some(slot)
 }
 
 #[cfg(test)]
@@ -131,7 +131,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_the_key_of_the_cluster_makes_a_token() {
+    fn only_tokens_signed_with_the_cluster_key_are_valid() {
         let slot = Slot {
             id: FileId([7; 16]),
             owner: Localpart::parse("ann").unwrap(),

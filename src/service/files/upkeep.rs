@@ -61,11 +61,11 @@ struct CopyCounter {
 
 impl Task for CopyCounter {
     async fn run(&mut self) -> RunResult {
-        let (cluster, started) = (&self.service.parts.cluster, Instant::now());
+        let (cluster, started) = (&self.service.deps.cluster, Instant::now());
         let gauges = cluster.file_gauges();
-        let is_well = gauges.missing.load(Ordering::Relaxed) == 0
+        let is_healthy = gauges.missing.load(Ordering::Relaxed) == 0
             && gauges.under_replicated.load(Ordering::Relaxed) == 0;
-        if is_well && started < self.due {
+        if is_healthy && started < self.due {
             return Ok(Next::Skipped);
         }
         let state = self.service.local();
@@ -79,7 +79,7 @@ impl Task for CopyCounter {
     }
 
     fn step_down(&mut self) {
-        let gauges = self.service.parts.cluster.file_gauges();
+        let gauges = self.service.deps.cluster.file_gauges();
         gauges.under_replicated.store(0, Ordering::Relaxed);
     }
 }
@@ -90,10 +90,10 @@ async fn sweep_files(service: Arc<Service>) -> RunResult {
         Err(ServiceError::Unavailable(_)) => return Ok(Next::Skipped),
         state => state?,
     };
-    if service.parts.backups.are_read() {
+    if service.deps.backups.are_deletions_paused() {
         return Ok(Next::Skipped);
     }
-    let store = service.parts.cluster.files().clone();
+    let store = service.deps.cluster.files().clone();
     store.rescan().await?;
     let delete = move || {
         let used = state.files.hashes();

@@ -7,7 +7,7 @@ use bytes::Bytes;
 use futures_util::Stream;
 use hearth_base::clock::Timestamp;
 use hearth_base::jid::Localpart;
-use hearth_cluster::{NotKept, Pieces};
+use hearth_cluster::{ChunkStream, StoreFileError};
 use hearth_state::Command;
 use hearth_state::files::{Command as Change, File, FileId, Upload};
 
@@ -15,19 +15,19 @@ use super::{Slot, limits};
 use crate::{Service, ServiceError};
 
 /// The maximum number of concurrent uploads per node.
-const TOGETHER: usize = 64;
+const CONCURRENT_UPLOADS_MAX: usize = 64;
 /// The maximum number of concurrent uploads per user on a node.
-const OF_PERSON: usize = 8;
+const CONCURRENT_UPLOADS_PER_USER_MAX: usize = 8;
 /// The media type of a file for which the client specified none.
-const UNKNOWN_KIND: &str = "application/octet-stream";
+const DEFAULT_MEDIA_TYPE: &str = "application/octet-stream";
 
 /// Why an upload failed.
 #[derive(Debug, thiserror::Error)]
-pub enum NotTaken<E> {
+pub enum UploadError<E> {
     #[error("too many uploads are in progress")]
     Busy,
     #[error("{0}")]
-    NotKept(#[from] NotKept<E>),
+    Storage(#[from] StoreFileError<E>),
     #[error("the upload was rejected: {0}")]
     Refused(#[from] ServiceError),
 }
@@ -37,21 +37,21 @@ pub enum NotTaken<E> {
 pub struct Uploads(Arc<Mutex<Vec<Localpart>>>);
 
 /// Counts an upload as in progress until it is dropped.
-struct Running(Uploads, Localpart);
+struct UploadPermit(Uploads, Localpart);
 
 impl Uploads {
-    fn begin(&self, owner: &Localpart) -> Option<Running> {
+    fn begin(&self, owner: &Localpart) -> Option<UploadPermit> {
         let mut all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let own = all.iter().filter(|other| *other == owner).count();
-        if all.len() >= TOGETHER || own >= OF_PERSON {
+        if all.len() >= CONCURRENT_UPLOADS_MAX || own >= CONCURRENT_UPLOADS_PER_USER_MAX {
             return None;
         }
         all.push(owner.clone());
-        Some(Running(self.clone(), owner.clone()))
+        Some(UploadPermit(self.clone(), owner.clone()))
     }
 }
 
-impl Drop for Running {
+impl Drop for UploadPermit {
     fn drop(&mut self) {
         let mut all = self.0.0.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some(at) = all.iter().position(|owner| *owner == self.1) {
@@ -65,28 +65,28 @@ impl Service {
     /// disk, and the file is visible on every node.
     ///
     /// # Errors
-    /// See [`NotTaken`].
-    pub async fn take_file<E>(
+    /// See [`UploadError`].
+    pub async fn store_upload<E>(
         &self,
         slot: Slot,
         kind: Option<&str>,
-        pieces: impl Stream<Item = Result<Bytes, E>> + Unpin,
-    ) -> Result<(), NotTaken<E>> {
-        let _running = self.uploads.begin(&slot.owner).ok_or(NotTaken::Busy)?;
-        let hash = self.parts.cluster.take_file(slot.size, pieces).await?;
-        let kind = slot.kind.as_deref().or(kind).unwrap_or(UNKNOWN_KIND);
+        chunks: impl Stream<Item = Result<Bytes, E>> + Unpin,
+    ) -> Result<(), UploadError<E>> {
+        let _permit = self.uploads.begin(&slot.owner).ok_or(UploadError::Busy)?;
+        let hash = self.deps.cluster.store_upload(slot.size, chunks).await?;
+        let kind = slot.kind.as_deref().or(kind).unwrap_or(DEFAULT_MEDIA_TYPE);
         let file = File {
             id: slot.id,
             owner: slot.owner,
             name: slot.name,
-            kind: kind.to_ascii_lowercase().into(),
+            media_type: kind.to_ascii_lowercase().into(),
             size: slot.size,
             hash,
             uploaded: Timestamp::now(),
         };
         let limits = limits(&self.local());
         let add = Command::Files(Change::Add(Upload { file, limits }));
-        self.act_alone(add).await?;
+        self.execute_as_node(add).await?;
         Ok(())
     }
 
@@ -105,8 +105,8 @@ impl Service {
     ///
     /// # Errors
     /// No reachable node has an intact copy.
-    pub async fn read_file(&self, file: &File, from: u64, length: u64) -> io::Result<Pieces> {
-        let pieces = self.parts.cluster.read_file(file, from, length).await;
-        pieces.ok_or_else(|| io::ErrorKind::NotFound.into())
+    pub async fn read_file(&self, file: &File, from: u64, length: u64) -> io::Result<ChunkStream> {
+        let chunks = self.deps.cluster.read_file(file, from, length).await;
+        chunks.ok_or_else(|| io::ErrorKind::NotFound.into())
     }
 }

@@ -10,56 +10,56 @@ use hearth_state::Command;
 use hearth_state::lockouts::Command as Lockout;
 use hearth_state::private::Command as Private;
 use hearth_state::pubsub::Split;
-use hearth_state::rosters::{Command as Rosters, Contact, List};
-use hearth_state::sessions::{Command as Sessions, Seen};
-use hearth_state::users::{Command as Users, Transfer, User};
+use hearth_state::rosters::{Command as Rosters, Contact, ImportedRoster};
+use hearth_state::sessions::{Command as Sessions, LastSeen};
+use hearth_state::users::{AccountImport, Command as Users, User};
 use hearth_state::vcards::Command as Vcard;
 
 use super::holders::{REASSIGNED, skipped};
 use super::line::{self, Account, Document, Roster};
-use super::{Done, Fate, Fates, Run, ServiceError, check};
+use super::{ImportOutcome, ImportResult, ImportRun, Outcomes, ServiceError, check};
 use crate::Invalid;
-use crate::pubsub::{BOOKMARK_LIST, is_on, vcard4};
+use crate::pubsub::{BOOKMARK_LIST, is_pubsub_available, vcard4};
 
 /// The username and display name of the account created when a cluster first starts.
-const ADMIN: (&str, &str) = ("admin", "Administrator");
+const DEFAULT_ADMIN: (&str, &str) = ("admin", "Administrator");
 
-impl Run<'_> {
+impl ImportRun<'_> {
     pub(super) async fn users(
         &mut self,
         accounts: impl Iterator<Item = Account>,
-    ) -> Result<Fates, ServiceError> {
+    ) -> Result<Outcomes, ServiceError> {
         let now = Timestamp::now();
-        let (mut fates, mut new, mut replacing) = (Vec::new(), Vec::new(), Vec::new());
+        let (mut outcomes, mut new, mut replacing) = (Vec::new(), Vec::new(), Vec::new());
         let mut to_lock = Vec::new();
         for account in accounts {
-            let (given, has_time) = (account.username.clone(), account.created.is_some());
+            let (raw_name, has_time) = (account.username.clone(), account.created.is_some());
             let is_locked = account.locked;
             let (name, user) = match check::account(account, now) {
                 Ok(checked) => checked,
-                Err(why) => {
-                    fates.push((given, Fate::Refused(why.to_string())));
+                Err(reason) => {
+                    outcomes.push((raw_name, ImportOutcome::Refused(reason.to_string())));
                     continue;
                 }
             };
             let old = self.state.users.get(&name);
-            let fate = match old {
-                Some(old) if is_same(old, &user, has_time) => Fate::Same,
-                Some(old) if is_untouched(&name, old) => Fate::Replaced,
-                old => self.fate(old.map(|_| false)),
+            let outcome = match old {
+                Some(old) if is_same(old, &user, has_time) => ImportOutcome::Same,
+                Some(old) if is_default_admin(&name, old) => ImportOutcome::Replaced,
+                old => self.planned_outcome(old.map(|_| false)),
             };
             // An interrupted import may have created the account without its lock, so a missing
             // lock is added.
-            let is_open = !self.state.lockouts.contains(&name);
-            if is_locked && is_open && fate != Fate::Different {
+            let is_unlocked = !self.state.lockouts.contains(&name);
+            if is_locked && is_unlocked && outcome != ImportOutcome::Different {
                 to_lock.push(Command::Lockouts(Lockout::Lock(name.clone())));
             }
-            match fate {
-                Fate::New => new.push((name.clone(), user)),
-                Fate::Replaced => replacing.push((name.clone(), user)),
+            match outcome {
+                ImportOutcome::New => new.push((name.clone(), user)),
+                ImportOutcome::Replaced => replacing.push((name.clone(), user)),
                 _ => {}
             }
-            fates.push((name.to_string(), fate));
+            outcomes.push((name.to_string(), outcome));
         }
         let mut exist = BTreeSet::new();
         for (accounts, replaces) in [(new, false), (replacing, true)] {
@@ -67,27 +67,27 @@ impl Run<'_> {
                 continue;
             }
             let names: Vec<String> = accounts.iter().map(|(name, _)| name.to_string()).collect();
-            let put = Users::Put(Transfer { accounts, replaces });
-            let refusals = self.each(Command::Users(put)).await?;
+            let put = Users::Put(AccountImport { accounts, replaces });
+            let refusals = self.execute_batch(Command::Users(put)).await?;
             let kept = names.into_iter().zip(refusals);
-            exist.extend(kept.filter_map(|(name, why)| why.map(|_| name)));
+            exist.extend(kept.filter_map(|(name, reason)| reason.map(|_| name)));
         }
         // These accounts were created concurrently, or belong to the LDAP directory.
-        for (name, fate) in &mut fates {
+        for (name, outcome) in &mut outcomes {
             if exist.contains(name) {
-                *fate = Fate::Different;
+                *outcome = ImportOutcome::Different;
             }
         }
         for lock in to_lock {
-            self.refused(lock).await?;
+            self.try_command(lock).await?;
         }
-        Ok(fates)
+        Ok(outcomes)
     }
 
     pub(super) async fn vcards(
         &mut self,
         documents: impl Iterator<Item = Document>,
-    ) -> Result<Fates, ServiceError> {
+    ) -> Result<Outcomes, ServiceError> {
         let documents: Vec<Document> = documents.collect();
         let mut items = BTreeMap::new();
         for document in &documents {
@@ -103,23 +103,23 @@ impl Run<'_> {
             let item = items.get(&username);
             let old = self.state.vcards.get(&username);
             let name = username.to_string();
-            if !is_on(&self.state) {
-                let fate = self.fate(old.map(|old| **old == *vcard));
+            if !is_pubsub_available(&self.state) {
+                let outcome = self.planned_outcome(old.map(|old| **old == *vcard));
                 let vcard = vcard.into();
                 let set = Command::Vcards(Vcard::Set { username, vcard });
-                return Ok((name, fate, set));
+                return Ok((name, outcome, set));
             }
-            let shows_one = self.state.pubsub.avatar(&username).is_some();
+            let has_avatar = self.state.pubsub.avatar(&username).is_some();
             let whole = Some(vcard.clone());
             let mut split = self.service.split_vcard(&self.state, username, whole);
             let has_photo = split.vcard.rest.as_deref() != Some(&vcard);
             // A published avatar is newer than the vCard photo.
-            if shows_one && !(has_photo && self.import.replaces) {
+            if has_avatar && !(has_photo && self.import.replaces) {
                 Arc::make_mut(&mut split.vcard.revision).changes.clear();
             }
             vcard4::prune_item(&self.state, item, &mut split);
-            let fate = self.fate(is_same_split(old, &split.vcard));
-            Ok((name, fate, Command::Vcards(Vcard::Split(split))))
+            let outcome = self.planned_outcome(is_same_split(old, &split.vcard));
+            Ok((name, outcome, Command::Vcards(Vcard::Split(split))))
         };
         self.plan(documents, |one| one.username.clone(), plan).await
     }
@@ -127,95 +127,99 @@ impl Run<'_> {
     pub(super) async fn private(
         &mut self,
         documents: impl Iterator<Item = Document>,
-    ) -> Result<Fates, ServiceError> {
+    ) -> Result<Outcomes, ServiceError> {
         let plan = |document: Document| {
             let (username, key, element) = check::private(document)?;
             let old = self.state.private.get(&username, &key);
             let name = format!("{username}: {key}");
-            if key == BOOKMARK_LIST && is_on(&self.state) {
+            if key == BOOKMARK_LIST && is_pubsub_available(&self.state) {
                 let split = self
                     .service
                     .split_bookmarks(&self.state, &username, &element);
-                let fate = self.fate(is_same_split(old, &split.element));
-                return Ok((name, fate, Command::Private(Private::Split(split))));
+                let outcome = self.planned_outcome(is_same_split(old, &split.element));
+                return Ok((name, outcome, Command::Private(Private::Split(split))));
             }
-            let fate = self.fate(old.map(|old| **old == *element));
+            let outcome = self.planned_outcome(old.map(|old| **old == *element));
             let set = Command::Private(Private::Set {
                 username,
                 key: key.into(),
                 element: element.into(),
             });
-            Ok((name, fate, set))
+            Ok((name, outcome, set))
         };
         self.plan(documents, |one| one.username.clone(), plan).await
     }
 
     /// Imports last-seen times. A more recent time on this server is kept.
-    pub(super) async fn seen(
+    pub(super) async fn last_seen(
         &mut self,
         all: impl Iterator<Item = line::Seen>,
-    ) -> Result<Fates, ServiceError> {
-        let (mut fates, mut others) = (Vec::new(), Vec::new());
+    ) -> Result<Outcomes, ServiceError> {
+        let (mut outcomes, mut others) = (Vec::new(), Vec::new());
         for one in all {
-            let fate = match check::username(&one.username) {
-                Ok(user) if self.state.sessions.last_seen(&user) >= Some(one.at) => Fate::Same,
-                Ok(user) => {
-                    others.push(Seen { user, at: one.at });
-                    Fate::New
+            let outcome = match check::username(&one.username) {
+                Ok(user) if self.state.sessions.last_seen(&user) >= Some(one.at) => {
+                    ImportOutcome::Same
                 }
-                Err(why) => Fate::Refused(why.to_string()),
+                Ok(user) => {
+                    others.push(LastSeen { user, at: one.at });
+                    ImportOutcome::New
+                }
+                Err(reason) => ImportOutcome::Refused(reason.to_string()),
             };
-            fates.push((one.username, fate));
+            outcomes.push((one.username, outcome));
         }
         if !others.is_empty() {
             let take_over = Command::Sessions(Sessions::TakeOver(others));
-            self.refused(take_over).await?;
+            self.try_command(take_over).await?;
         }
-        Ok(fates)
+        Ok(outcomes)
     }
 
     pub(super) async fn rosters(
         &mut self,
         rosters: impl Iterator<Item = Roster>,
-        done: &mut Done,
-    ) -> Result<Fates, ServiceError> {
-        let (mut fates, mut lists) = (Vec::new(), Vec::new());
-        let mut places = Vec::new();
+        done: &mut ImportResult,
+    ) -> Result<Outcomes, ServiceError> {
+        let (mut outcomes, mut lists) = (Vec::new(), Vec::new());
+        let mut indices = Vec::new();
         for roster in rosters {
-            let given = roster.username.clone();
-            let fate = match check::roster(roster) {
+            let raw_name = roster.username.clone();
+            let outcome = match check::roster(roster) {
                 Ok(mut list) => {
                     done.add("contacts", self.skip_reassigned_contacts(&mut list));
-                    let fate = self.fate(self.compare(&list));
-                    if matches!(fate, Fate::New | Fate::Replaced) {
-                        places.push(fates.len());
+                    let outcome = self.planned_outcome(self.compare(&list));
+                    if matches!(outcome, ImportOutcome::New | ImportOutcome::Replaced) {
+                        indices.push(outcomes.len());
                         lists.push(list);
                     }
-                    fate
+                    outcome
                 }
-                Err(why) => Fate::Refused(why.to_string()),
+                Err(reason) => ImportOutcome::Refused(reason.to_string()),
             };
-            fates.push((given, fate));
+            outcomes.push((raw_name, outcome));
         }
         if lists.is_empty() {
-            return Ok(fates);
+            return Ok(outcomes);
         }
-        let refusals = self.each(Command::Rosters(Rosters::Replace(lists))).await?;
-        for (place, refusal) in places.into_iter().zip(refusals) {
-            if let (Some(refusal), Some((_, fate))) = (refusal, fates.get_mut(place)) {
-                *fate = self.refusal(fate.clone(), refusal);
+        let refusals = self
+            .execute_batch(Command::Rosters(Rosters::Replace(lists)))
+            .await?;
+        for (index, refusal) in indices.into_iter().zip(refusals) {
+            if let (Some(refusal), Some((_, outcome))) = (refusal, outcomes.get_mut(index)) {
+                *outcome = self.outcome_of_refusal(outcome.clone(), refusal);
             }
         }
-        Ok(fates)
+        Ok(outcomes)
     }
 
     /// The next holder of a name must not inherit presence subscriptions.
-    fn skip_reassigned_contacts(&self, list: &mut List) -> Fates {
-        let (mut fates, owner) = (Vec::new(), &list.owner);
+    fn skip_reassigned_contacts(&self, list: &mut ImportedRoster) -> Outcomes {
+        let (mut outcomes, owner) = (Vec::new(), &list.owner);
         let mut keep = |jid: &BareJid| {
             let is_reassigned = self.is_reassigned_jid(jid);
             if is_reassigned {
-                fates.push(skipped(
+                outcomes.push(skipped(
                     format!("{jid} in the roster of {owner}"),
                     REASSIGNED,
                 ));
@@ -224,11 +228,11 @@ impl Run<'_> {
         };
         list.contacts.retain(|(jid, _)| keep(jid));
         list.requests.retain(|(jid, _)| keep(jid));
-        fates
+        outcomes
     }
 
     /// Whether the roster equals the existing one. `None` if there is none.
-    fn compare(&self, list: &List) -> Option<bool> {
+    fn compare(&self, list: &ImportedRoster) -> Option<bool> {
         let rosters = &self.state.rosters;
         let contacts: BTreeMap<_, _> = rosters.of(&list.owner).collect();
         let requests: BTreeSet<_> = rosters.requests(&list.owner).map(|(jid, _)| jid).collect();
@@ -237,37 +241,41 @@ impl Run<'_> {
         }
         let is_seen = |jid: &BareJid| {
             let entry = contacts.get(jid);
-            entry.is_some_and(|entry| entry.subscription.is_seen())
+            entry.is_some_and(|entry| entry.subscription.has_from())
         };
         // A request from a contact who is already subscribed is redundant.
-        let asking = list.requests.iter().map(|(jid, _)| jid);
-        let asking: BTreeSet<_> = asking.filter(|jid| !is_seen(jid)).collect();
+        let pending = list.requests.iter().map(|(jid, _)| jid);
+        let pending: BTreeSet<_> = pending.filter(|jid| !is_seen(jid)).collect();
         let is_known = |(jid, entry): &(BareJid, Contact)| {
             let old = contacts.get(jid);
             old.is_some_and(|old| ***old == *entry)
         };
         let is_same = contacts.len() == list.contacts.len() && list.contacts.iter().all(is_known);
-        Some(is_same && requests == asking)
+        Some(is_same && requests == pending)
     }
 
     /// Plans each object and executes the plans. Objects that stay unchanged need no command.
     pub(super) async fn plan<T>(
         &self,
-        things: impl Iterator<Item = T>,
+        objects: impl Iterator<Item = T>,
         name: impl Fn(&T) -> String,
-        plan: impl Fn(T) -> Result<(String, Fate, Command), Invalid>,
-    ) -> Result<Fates, ServiceError> {
-        let plans = things.map(|thing| {
-            let given = name(&thing);
-            match plan(thing) {
-                Ok((name, fate @ (Fate::New | Fate::Replaced), command)) => {
-                    (name, fate, vec![command])
+        plan: impl Fn(T) -> Result<(String, ImportOutcome, Command), Invalid>,
+    ) -> Result<Outcomes, ServiceError> {
+        let plans = objects.map(|object| {
+            let raw_name = name(&object);
+            match plan(object) {
+                Ok((name, outcome @ (ImportOutcome::New | ImportOutcome::Replaced), command)) => {
+                    (name, outcome, vec![command])
                 }
-                Ok((name, fate, _)) => (name, fate, Vec::new()),
-                Err(why) => (given, Fate::Refused(why.to_string()), Vec::new()),
+                Ok((name, outcome, _)) => (name, outcome, Vec::new()),
+                Err(reason) => (
+                    raw_name,
+                    ImportOutcome::Refused(reason.to_string()),
+                    Vec::new(),
+                ),
             }
         });
-        self.carry_out(plans.collect()).await
+        self.execute(plans.collect()).await
     }
 }
 
@@ -282,8 +290,8 @@ fn is_same_split(old: Option<&Arc<str>>, new: &Split) -> Option<bool> {
 
 /// Whether this is the unmodified administrator account of a new cluster. An imported account of
 /// the same name replaces it.
-fn is_untouched(name: &Localpart, user: &User) -> bool {
-    (name.as_str(), user.name.as_deref()) == (ADMIN.0, Some(ADMIN.1))
+fn is_default_admin(name: &Localpart, user: &User) -> bool {
+    (name.as_str(), user.name.as_deref()) == (DEFAULT_ADMIN.0, Some(DEFAULT_ADMIN.1))
         && user.created == user.modified
         && user.email.is_none()
         && user.properties.is_empty()
@@ -295,10 +303,10 @@ fn is_same(old: &User, new: &User, has_time: bool) -> bool {
     texts(old) == texts(new)
         && old.properties == new.properties
         && (!has_time || old.created == new.created)
-        && has_keys_of(&old.verifier, &new.verifier)
+        && has_credentials_of(&old.verifier, &new.verifier)
 }
 
-fn has_keys_of(old: &Verifier, new: &Verifier) -> bool {
+fn has_credentials_of(old: &Verifier, new: &Verifier) -> bool {
     [ScramHash::Sha1, ScramHash::Sha256]
         .into_iter()
         .all(|hash| {

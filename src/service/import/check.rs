@@ -11,11 +11,11 @@ use hearth_base::secrets::{DEFAULT_ITERATIONS, Verifier};
 use hearth_base::userref::user_reference;
 use hearth_base::xml::is_allowed;
 use hearth_state::groups::Definition as GroupDefinition;
-use hearth_state::messages::{Handling, Message as Sent, Restored};
-use hearth_state::pubsub::{self, Host, Limits, Restoration, Setting};
+use hearth_state::messages::{Handling, ImportedMessage, Message as Sent};
+use hearth_state::pubsub::{self, Host, Limits, NodeImport, Setting};
 use hearth_state::rooms;
-use hearth_state::rooms::{Address, AffiliationEntry, Definition, Past, UserOrGroup};
-use hearth_state::rosters::{Contact, List, REQUEST_SIZE_MAX};
+use hearth_state::rooms::{Address, AffiliationEntry, Definition, ImportedRoomState, UserOrGroup};
+use hearth_state::rosters::{Contact, ImportedRoster, REQUEST_SIZE_MAX};
 use hearth_state::services::{MucService, domain_of};
 use hearth_state::users::User;
 use hearth_xml::{Element, StanzaText, ns};
@@ -41,14 +41,15 @@ pub const ROOM_TEXT_MAX: usize = 4_000;
 
 type Checked<T> = Result<T, Invalid>;
 
-fn wrong(why: impl Into<String>) -> Invalid {
-    Invalid::Import(why.into())
+fn invalid(reason: impl Into<String>) -> Invalid {
+    Invalid::Import(reason.into())
 }
 
 /// Validates a username.
-pub fn username(given: &str) -> Checked<Localpart> {
-    let name = Localpart::parse(given).map_err(|_| Invalid::Username(given.to_owned()))?;
-    Invalid::if_longer(&name, USERNAME_MAX, "username", given)?;
+pub fn username(raw_username: &str) -> Checked<Localpart> {
+    let name =
+        Localpart::parse(raw_username).map_err(|_| Invalid::Username(raw_username.to_owned()))?;
+    Invalid::check_length(&name, USERNAME_MAX, "username", raw_username)?;
     Ok(name)
 }
 
@@ -57,17 +58,17 @@ pub fn account(account: Account, now: Timestamp) -> Checked<(Localpart, User)> {
     let name = username(&account.username)?;
     let text = |text: Option<String>, what| -> Checked<Option<Box<str>>> {
         let text = text.filter(|text| !text.trim().is_empty());
-        Invalid::if_longer(text.as_deref().unwrap_or_default(), NAME_MAX, what, &name)?;
+        Invalid::check_length(text.as_deref().unwrap_or_default(), NAME_MAX, what, &name)?;
         Ok(text.map(Into::into))
     };
     let mut credentials = account.credentials.into_iter();
     let verifier = match credentials.next() {
         Some(first) => Verifier::new(first, credentials.next()),
-        None => Verifier::nobody(DEFAULT_ITERATIONS),
+        None => Verifier::dummy(DEFAULT_ITERATIONS),
     };
-    let is_good =
+    let is_valid_key =
         |key: &String| (1..=KEY_MAX).contains(&key.chars().count()) && key.chars().all(is_allowed);
-    if !account.properties.iter().all(|(key, _)| is_good(key)) {
+    if !account.properties.iter().all(|(key, _)| is_valid_key(key)) {
         return Err(Invalid::Property(name.to_string()));
     }
     let properties: BTreeMap<String, String> = account.properties.into_iter().collect();
@@ -79,7 +80,7 @@ pub fn account(account: Account, now: Timestamp) -> Checked<(Localpart, User)> {
         created,
         modified: account.modified.unwrap_or(created),
         properties: properties.into_iter().collect(),
-        rights: None,
+        permissions: None,
         entry: None,
     };
     Ok((name, user))
@@ -94,7 +95,7 @@ pub fn service(service: ChatService, server: &Domain) -> Checked<(Domain, MucSer
     let domain = domain_of(&name, server).ok_or_else(|| Invalid::ServiceName(name.clone()))?;
     let description = description.filter(|text| !text.trim().is_empty());
     let text = description.as_deref().unwrap_or_default();
-    Invalid::if_longer(text, services::DESCRIPTION_MAX, "description", &name)?;
+    Invalid::check_length(text, services::DESCRIPTION_MAX, "description", &name)?;
     let service = MucService {
         name,
         description,
@@ -104,12 +105,15 @@ pub fn service(service: ChatService, server: &Domain) -> Checked<(Domain, MucSer
 }
 
 /// Parses one XML element of at most `most` bytes.
-fn element(text: &str, most: usize, what: &'static str) -> Checked<Element> {
-    if text.len() > most {
-        return Err(wrong(format!("{what} is larger than {} KiB", most / 1024)));
+fn element(text: &str, max_bytes: usize, what: &'static str) -> Checked<Element> {
+    if text.len() > max_bytes {
+        return Err(invalid(format!(
+            "{what} is larger than {} KiB",
+            max_bytes / 1024
+        )));
     }
     let read = Element::stored(text);
-    read.map_err(|_| wrong(format!("{what} is not well-formed XML")))
+    read.map_err(|_| invalid(format!("{what} is not well-formed XML")))
 }
 
 /// Parses the vCard of a user or a room.
@@ -117,7 +121,7 @@ pub fn vcard_element(text: &str) -> Checked<Element> {
     let vcard = element(text.trim(), VCARD_MAX, "the vCard")?;
     match vcard.is("vCard", ns::VCARD) {
         true => Ok(vcard),
-        false => Err(wrong("the element is not a vCard")),
+        false => Err(invalid("the element is not a vCard")),
     }
 }
 
@@ -138,15 +142,15 @@ pub fn private(document: Document) -> Checked<(Localpart, String, String)> {
     let name = username(&document.username)?;
     let stored = element(document.xml.trim(), PRIVATE_MAX, "the private element")?;
     if stored.namespace().is_empty() || stored.namespace() == ns::PRIVATE {
-        return Err(wrong("the private element has no namespace of its own"));
+        return Err(invalid("the private element has no namespace of its own"));
     }
     let key = format!("{} {}", stored.namespace(), stored.name());
     Ok((name, key, document.xml.trim().to_owned()))
 }
 
 /// An item's payload as canonical XML.
-pub fn payload(written: &str) -> Checked<String> {
-    match written.trim() {
+pub fn payload(raw_payload: &str) -> Checked<String> {
+    match raw_payload.trim() {
         "" => Ok(String::new()),
         text => element(text, PAYLOAD_MAX, "the item").map(|read| read.to_string()),
     }
@@ -158,13 +162,13 @@ pub fn is_node_name(name: &str) -> bool {
 }
 
 /// Validates a PubSub node. Missing timestamps of the node and its items default to `now`.
-pub fn node(node: Node, limits: Limits, now: Timestamp) -> Checked<Restoration> {
+pub fn node(node: Node, limits: Limits, now: Timestamp) -> Checked<NodeImport> {
     let host = match &node.username {
         Some(name) => Host::Account(username(name)?),
         None => Host::Service,
     };
     if !is_node_name(&node.name) || !node.items.iter().all(|item| is_node_name(&item.id)) {
-        return Err(wrong("a node name or an item id is empty or too long"));
+        return Err(invalid("a node name or an item id is empty or too long"));
     }
     let mut settings = node.settings;
     if !node.items.is_empty() {
@@ -175,14 +179,14 @@ pub fn node(node: Node, limits: Limits, now: Timestamp) -> Checked<Restoration> 
     let subscription = |(who, how): (String, _)| Ok((jid(&who)?, how));
     let item = |item: super::line::Item| {
         let publisher = item.publisher.as_deref().map(jid).transpose()?;
-        Ok(pubsub::Restored {
+        Ok(pubsub::ImportedItem {
             payload: payload(&item.payload)?.into(),
             id: item.id.into(),
             at: item.at.unwrap_or(now),
             publisher: publisher.map(Jid::into_bare),
         })
     };
-    Ok(Restoration {
+    Ok(NodeImport {
         address: pubsub::Address::new(host, &node.name),
         created: node.created.unwrap_or(now),
         settings,
@@ -210,19 +214,19 @@ fn jid(text: &str) -> Checked<Jid> {
 }
 
 /// Validates a user's roster and pending subscription requests.
-pub fn roster(roster: Roster) -> Checked<List> {
+pub fn roster(roster: Roster) -> Checked<ImportedRoster> {
     let owner = username(&roster.username)?;
     let mut contacts = BTreeMap::new();
     for contact in roster.contacts {
         let jid = jid(&contact.jid)?.into_bare();
-        Invalid::if_longer(&jid, JID_MAX, "jid", &owner)?;
+        Invalid::check_length(&jid, JID_MAX, "jid", &owner)?;
         let nickname = contact.nickname.filter(|name| !name.is_empty());
-        let given = nickname.as_deref().unwrap_or_default();
-        Invalid::if_longer(given, NICKNAME_MAX, "nickname", &owner)?;
+        let raw_nickname = nickname.as_deref().unwrap_or_default();
+        Invalid::check_length(raw_nickname, NICKNAME_MAX, "nickname", &owner)?;
         let mut groups: Vec<Box<str>> = Vec::new();
         for group in contact.groups {
-            Invalid::if_longer(&group, NICKNAME_MAX, "group", &owner)?;
-            Invalid::if_unwritable(&group, "The roster group")?;
+            Invalid::check_length(&group, NICKNAME_MAX, "group", &owner)?;
+            Invalid::check_xml_chars(&group, "The roster group")?;
             if !group.trim().is_empty() && !groups.iter().any(|other| **other == *group) {
                 groups.push(group.into());
             }
@@ -232,8 +236,8 @@ pub fn roster(roster: Roster) -> Checked<List> {
             nickname: nickname.map(Into::into),
             groups: groups.into(),
             subscription: contact.subscription,
-            asked: contact.asked && !contact.subscription.sees(),
-            approved: contact.approved && !contact.subscription.is_seen(),
+            pending_out: contact.asked && !contact.subscription.has_to(),
+            pre_approved: contact.approved && !contact.subscription.has_from(),
         };
         contacts.insert(jid, entry);
     }
@@ -243,7 +247,7 @@ pub fn roster(roster: Roster) -> Checked<List> {
         Ok((from, content.unwrap_or_default().into()))
     };
     let requests = roster.requests.into_iter().map(request);
-    Ok(List {
+    Ok(ImportedRoster {
         owner,
         contacts: contacts.into_iter().collect(),
         requests: requests.collect::<Checked<_>>()?,
@@ -258,9 +262,9 @@ fn content_of(presence: &str) -> Option<String> {
 
 /// Parses an element that inherited the `jabber:client` namespace from its stream.
 fn client_element(text: &str) -> Option<Element> {
-    let inside = format!("<x xmlns='{}'>{text}</x>", ns::CLIENT);
-    let outside = Element::stored(&inside).ok()?;
-    let mut children = outside.children();
+    let wrapped = format!("<x xmlns='{}'>{text}</x>", ns::CLIENT);
+    let wrapper = Element::stored(&wrapped).ok()?;
+    let mut children = wrapper.children();
     let element = children.next()?.clone();
     children.next().is_none().then_some(element)
 }
@@ -277,8 +281,8 @@ pub fn group(group: Group, server: &Domain) -> Checked<(String, GroupDefinition)
     groups::check_name(&name)?;
     groups::check_sharing(&name, &mut sharing)?;
     let text = description.as_deref().unwrap_or_default();
-    Invalid::if_longer(text, groups::DESCRIPTION_MAX, "description", &name)?;
-    let people = |list: Vec<String>| -> Checked<Option<Vec<BareJid>>> {
+    Invalid::check_length(text, groups::DESCRIPTION_MAX, "description", &name)?;
+    let parse_jids = |list: Vec<String>| -> Checked<Option<Vec<BareJid>>> {
         let user = |text: String| user_reference(&text, server).map_err(|_| Invalid::Member(text));
         list.into_iter().map(user).collect::<Checked<_>>().map(Some)
     };
@@ -286,8 +290,8 @@ pub fn group(group: Group, server: &Domain) -> Checked<(String, GroupDefinition)
         description: description.map(Into::into),
         shared,
         sharing: Some(sharing),
-        admins: people(admins)?,
-        members: people(members)?,
+        admins: parse_jids(admins)?,
+        members: parse_jids(members)?,
     };
     Ok((name, definition))
 }
@@ -311,7 +315,7 @@ pub fn room(room: Room, server: &Domain) -> Checked<Definition> {
         subject,
     ];
     for text in texts.into_iter().flatten() {
-        Invalid::if_longer(text, ROOM_TEXT_MAX, "text", &address.room)?;
+        Invalid::check_length(text, ROOM_TEXT_MAX, "text", &address.room)?;
     }
     let mut nicks = Vec::new();
     let mut affiliations = Vec::new();
@@ -325,11 +329,11 @@ pub fn room(room: Room, server: &Domain) -> Checked<Definition> {
         affiliations.push(AffiliationEntry {
             affiliation: one.affiliation,
             name: name.map_or_else(|| UserOrGroup::Jid(who.bare.into()), UserOrGroup::Group),
-            once: false,
+            must_be_unique: false,
         });
     }
     let subject = room.subject.filter(|subject| !subject.text.is_empty());
-    let past = Past {
+    let past = ImportedRoomState {
         subject: subject.as_ref().and_then(|subject| {
             let by = subject.by.as_deref();
             let by = by.and_then(|by| Resource::parse(by).ok());
@@ -347,7 +351,7 @@ pub fn room(room: Room, server: &Domain) -> Checked<Definition> {
         modified: room.modified,
         affiliations,
         invite: false,
-        past: Some(past),
+        imported: Some(past),
     })
 }
 
@@ -357,22 +361,23 @@ pub fn is_message(text: &str) -> bool {
 }
 
 /// The namespace of archive markers that only the source server can interpret.
-const ARCHIVED: &str = "urn:xmpp:mam:tmp";
-const ADDRESSES: &str = "http://jabber.org/protocol/address";
+const MAM_TMP_NS: &str = "urn:xmpp:mam:tmp";
+const ADDRESSES_NS: &str = "http://jabber.org/protocol/address";
 
-pub fn message(message: Message, server: &Domain) -> Checked<Restored> {
+pub fn message(message: Message, server: &Domain) -> Checked<ImportedMessage> {
     let (from, to) = (jid(&message.from)?, jid(&message.to)?);
     let stanza = client_element(&message.stanza).filter(|one| one.is("message", ns::CLIENT));
-    let mut stanza = stanza.ok_or_else(|| wrong("the message is not a well-formed XML stanza"))?;
+    let mut stanza =
+        stanza.ok_or_else(|| invalid("the message is not a well-formed XML stanza"))?;
     let is_ours = |by: Option<&str>| {
         by.is_none_or(|by| by == server.as_str() || by.ends_with(&format!(".{server}")))
     };
     stanza.retain_children(|child| match child.namespace() {
         ns::STANZA_ID => child.name() != "stanza-id",
         ns::DELAY => !is_ours(child.attr("from")),
-        ns::OCCUPANT_ID | ARCHIVED => false,
+        ns::OCCUPANT_ID | MAM_TMP_NS => false,
         // An `ofrom` address can reveal the real JID of a room occupant.
-        ADDRESSES => child
+        ADDRESSES_NS => child
             .children()
             .all(|one| one.attr("type") != Some("ofrom")),
         _ => true,
@@ -390,7 +395,7 @@ pub fn message(message: Message, server: &Domain) -> Checked<Restored> {
         ..Handling::default()
     };
     stanza.remove_attr("from");
-    Ok(Restored {
+    Ok(ImportedMessage {
         at: message.at,
         message: Sent {
             from,
@@ -398,7 +403,7 @@ pub fn message(message: Message, server: &Domain) -> Checked<Restored> {
             stanza: StanzaText::new(stanza).as_str().into(),
             handling,
         },
-        waits: message.waits,
-        said,
+        is_offline: message.waits,
+        groupchat: said,
     })
 }

@@ -8,57 +8,60 @@ use hearth_state::users::{Changes, Command as Users};
 
 use super::holders::skipped;
 use super::line::{Account, AccountExtras, Directory, GroupSharing, Property};
-use super::{Done, Fate, Fates, Plan, Run, ServiceError, check};
+use super::{ImportOutcome, ImportResult, ImportRun, Outcomes, Plan, ServiceError, check};
 use crate::properties::LDAP_HOST;
 use crate::{Invalid, groups};
 
 /// Everything else in the dump belongs to the directory's users, and the archive accepts old
 /// messages only once. So the import must not continue without them.
-fn stopped(why: &str) -> ServiceError {
+fn stopped(reason: &str) -> ServiceError {
     let text = format!(
-        "the import stopped before any data was written: {why}. Correct the ldap.* properties with hearth property set, test them with hearth directory check, and import again"
+        "the import stopped before any data was written: {reason}. Correct the ldap.* properties with hearth property set, test them with hearth directory check, and import again"
     );
     Invalid::Import(text).into()
 }
 
-impl Run<'_> {
+impl ImportRun<'_> {
     /// Stores the settings and synchronizes. Settings that the cluster already has are kept.
     pub(super) async fn directory(
         &mut self,
         all: impl Iterator<Item = Directory>,
-        done: &mut Done,
-    ) -> Result<Fates, ServiceError> {
-        let mut fates = Vec::new();
+        done: &mut ImportResult,
+    ) -> Result<Outcomes, ServiceError> {
+        let mut outcomes = Vec::new();
         let mut valid = Vec::new();
         // Skipping an invalid setting, such as the user filter, could let the wrong users log in.
         for setting in all.flat_map(|directory| directory.settings) {
-            match self.service.checked(&setting.key, setting.value.clone()) {
+            match self
+                .service
+                .validated_property(&setting.key, setting.value.clone())
+            {
                 Ok(_) => valid.push(setting),
                 Err(_) if self.state.properties.value(&setting.key).is_some() => {
-                    fates.push((setting.key, Fate::Different));
+                    outcomes.push((setting.key, ImportOutcome::Different));
                 }
-                Err(why) => return Err(stopped(&why.to_string())),
+                Err(reason) => return Err(stopped(&reason.to_string())),
             }
         }
         // The host starts the background synchronization, so it is stored last.
         let is_host = |setting: &Property| setting.key == LDAP_HOST.key;
         let (host, others): (Vec<_>, Vec<_>) = valid.into_iter().partition(is_host);
         for settings in [others, host] {
-            for (key, fate) in self.properties(settings.into_iter(), done).await? {
-                if let Fate::Refused(why) = &fate {
-                    return Err(stopped(&format!("{key}: {why}")));
+            for (key, outcome) in self.properties(settings.into_iter(), done).await? {
+                if let ImportOutcome::Refused(reason) = &outcome {
+                    return Err(stopped(&format!("{key}: {reason}")));
                 }
-                fates.push((key, fate));
+                outcomes.push((key, outcome));
             }
         }
-        if self.caller.is_trying() {
-            return Ok(fates);
+        if self.caller.is_dry_run() {
+            return Ok(outcomes);
         }
-        match self.service.renew_directory(Some(self.caller), false).await {
+        match self.service.sync_directory(Some(self.caller), false).await {
             Ok(summary) if summary.people == 0 => Err(stopped("the directory returned no users")),
             Ok(summary) if !summary.held.is_empty() => Err(stopped(&summary.held.join("; "))),
-            Ok(_) => Ok(fates),
-            Err(ServiceError::NotNow(why)) => Err(stopped(&why)),
+            Ok(_) => Ok(outcomes),
+            Err(ServiceError::Temporary(reason)) => Err(stopped(&reason)),
             Err(error) => Err(error),
         }
     }
@@ -66,13 +69,14 @@ impl Run<'_> {
     pub(super) async fn account_extras(
         &mut self,
         all: impl Iterator<Item = AccountExtras>,
-    ) -> Result<Fates, ServiceError> {
+    ) -> Result<Outcomes, ServiceError> {
         let plan = |extras: AccountExtras| {
             let name = extras.username.clone();
-            self.plan_extras(extras)
-                .unwrap_or_else(|why| (name, Fate::Refused(why.to_string()), Vec::new()))
+            self.plan_extras(extras).unwrap_or_else(|reason| {
+                (name, ImportOutcome::Refused(reason.to_string()), Vec::new())
+            })
         };
-        self.carry_out(all.map(plan).collect()).await
+        self.execute(all.map(plan).collect()).await
     }
 
     /// A lock is only ever added. Properties that differ are kept unless the import replaces them.
@@ -91,14 +95,14 @@ impl Run<'_> {
         let name = username.to_string();
         // Only a dry run gets here without the account.
         let Some(old) = self.state.users.get(&username) else {
-            return Ok((name, Fate::New, Vec::new()));
+            return Ok((name, ImportOutcome::New, Vec::new()));
         };
-        let mut fate = match new.properties.is_empty() || old.properties == new.properties {
-            true => Fate::Same,
-            false => self.fate((!old.properties.is_empty()).then_some(false)),
+        let mut outcome = match new.properties.is_empty() || old.properties == new.properties {
+            true => ImportOutcome::Same,
+            false => self.planned_outcome((!old.properties.is_empty()).then_some(false)),
         };
         let mut commands = Vec::new();
-        if matches!(fate, Fate::New | Fate::Replaced) {
+        if matches!(outcome, ImportOutcome::New | ImportOutcome::Replaced) {
             let changes = Changes {
                 properties: Some(new.properties.to_vec()),
                 ..Changes::default()
@@ -108,41 +112,43 @@ impl Run<'_> {
         }
         if extras.locked && !self.state.lockouts.contains(&username) {
             commands.insert(0, Command::Lockouts(Lockouts::Lock(username)));
-            if fate == Fate::Same {
-                fate = Fate::New;
+            if outcome == ImportOutcome::Same {
+                outcome = ImportOutcome::New;
             }
         }
-        Ok((name, fate, commands))
+        Ok((name, outcome, commands))
     }
 
     pub(super) async fn group_sharing(
         &mut self,
         all: impl Iterator<Item = GroupSharing>,
-        done: &mut Done,
-    ) -> Result<Fates, ServiceError> {
+        done: &mut ImportResult,
+    ) -> Result<Outcomes, ServiceError> {
         let plans = all.map(|group| self.plan_sharing(group, done)).collect();
-        self.carry_out(plans).await
+        self.execute(plans).await
     }
 
-    fn plan_sharing(&self, group: GroupSharing, done: &mut Done) -> Plan {
+    fn plan_sharing(&self, group: GroupSharing, done: &mut ImportResult) -> Plan {
         let GroupSharing {
             name,
             shared,
             mut sharing,
         } = group;
-        if let Err(why) = groups::check_sharing(&name, &mut sharing) {
-            return (name, Fate::Refused(why.to_string()), Vec::new());
+        if let Err(reason) = groups::check_sharing(&name, &mut sharing) {
+            return (name, ImportOutcome::Refused(reason.to_string()), Vec::new());
         }
         let Some(old) = self.state.groups.get(&name) else {
-            return (name, Fate::New, Vec::new());
+            return (name, ImportOutcome::New, Vec::new());
         };
-        let mut left_out = Vec::new();
+        let mut skipped_audiences = Vec::new();
         sharing.with_groups.retain(|other| {
-            let why = self.why_skip_group(other);
-            left_out.extend(why.map(|why| skipped(format!("{name} shared with {other}"), why)));
-            why.is_none()
+            let reason = self.group_skip_reason(other);
+            skipped_audiences.extend(
+                reason.map(|reason| skipped(format!("{name} shared with {other}"), reason)),
+            );
+            reason.is_none()
         });
-        done.add("group audiences", left_out);
+        done.add("group audiences", skipped_audiences);
         let is_same = old.shared == shared && old.sharing == sharing;
         let with_all_groups = Sharing {
             with_groups: sharing.with_groups.clone(),
@@ -153,9 +159,9 @@ impl Run<'_> {
             && old.sharing.with_groups.is_subset(&sharing.with_groups);
         let is_configured = old.shared || old.sharing != Sharing::default();
         let conflicts = is_configured && !lacks_only_groups;
-        let fate = self.fate((is_same || conflicts).then_some(is_same));
-        if !matches!(fate, Fate::New | Fate::Replaced) {
-            return (name, fate, Vec::new());
+        let outcome = self.planned_outcome((is_same || conflicts).then_some(is_same));
+        if !matches!(outcome, ImportOutcome::New | ImportOutcome::Replaced) {
+            return (name, outcome, Vec::new());
         }
         let definition = Definition {
             description: old.description.clone(),
@@ -168,6 +174,6 @@ impl Run<'_> {
             name: name.clone(),
             definition,
         };
-        (name, fate, vec![Command::Groups(update)])
+        (name, outcome, vec![Command::Groups(update)])
     }
 }

@@ -12,14 +12,14 @@ use hearth_state::{Command, groups};
 use super::holders::{REASSIGNED, skipped};
 use super::line::{ChatService, Group, Room, RoomName, RoomVcard};
 use super::room_affiliations::AFFILIATIONS;
-use super::{Done, Fate, Fates, Plan, Run, ServiceError, check};
+use super::{ImportOutcome, ImportResult, ImportRun, Outcomes, Plan, ServiceError, check};
 
-impl Run<'_> {
+impl ImportRun<'_> {
     pub(super) async fn groups(
         &mut self,
         all: impl Iterator<Item = Group>,
-        done: &mut Done,
-    ) -> Result<Fates, ServiceError> {
+        done: &mut ImportResult,
+    ) -> Result<Outcomes, ServiceError> {
         let mut plans = Vec::new();
         for group in all {
             let raw_name = group.name.clone();
@@ -28,26 +28,30 @@ impl Run<'_> {
                     self.skip_members(&name, &mut definition, done);
                     self.plan_group(name, definition)
                 }
-                Err(why) => (raw_name, Fate::Refused(why.to_string()), Vec::new()),
+                Err(reason) => (
+                    raw_name,
+                    ImportOutcome::Refused(reason.to_string()),
+                    Vec::new(),
+                ),
             });
         }
-        self.carry_out(plans).await
+        self.execute(plans).await
     }
 
     /// Removes and reports the members without a holder, and audiences whose name has been
     /// reassigned.
-    fn skip_members(&self, name: &str, group: &mut GroupDefinition, done: &mut Done) {
+    fn skip_members(&self, name: &str, group: &mut GroupDefinition, done: &mut ImportResult) {
         let (mut members, mut audiences) = (Vec::new(), Vec::new());
         for list in group.admins.iter_mut().chain(&mut group.members) {
             list.retain(|jid| {
-                let why = self.why_skip_jid(jid);
-                members.extend(why.map(|why| skipped(format!("{jid} in {name}"), why)));
-                why.is_none()
+                let reason = self.jid_skip_reason(jid);
+                members.extend(reason.map(|reason| skipped(format!("{jid} in {name}"), reason)));
+                reason.is_none()
             });
         }
         if let Some(sharing) = &mut group.sharing {
             sharing.with_groups.retain(|other| {
-                let is_reassigned = self.why_skip_group(other) == Some(REASSIGNED);
+                let is_reassigned = self.group_skip_reason(other) == Some(REASSIGNED);
                 if is_reassigned {
                     audiences.push(skipped(format!("{name} shared with {other}"), REASSIGNED));
                 }
@@ -59,22 +63,22 @@ impl Run<'_> {
     }
 
     fn plan_group(&self, name: String, definition: GroupDefinition) -> Plan {
-        let shown = name.clone();
+        let label = name.clone();
         let Some(old) = self.state.groups.get(&name) else {
             let create = Groups::Create { name, definition };
-            return (shown, Fate::New, vec![Command::Groups(create)]);
+            return (label, ImportOutcome::New, vec![Command::Groups(create)]);
         };
-        let fate = self.fate(Some(is_same_group(old, &definition)));
-        let (fate, definition) = match fate {
-            Fate::Replaced => (Fate::Replaced, Some(definition)),
-            Fate::Different => match self.complete_group(old, &definition) {
-                Some(completed) => (Fate::New, Some(completed)),
-                None => (Fate::Different, None),
+        let outcome = self.planned_outcome(Some(is_same_group(old, &definition)));
+        let (outcome, definition) = match outcome {
+            ImportOutcome::Replaced => (ImportOutcome::Replaced, Some(definition)),
+            ImportOutcome::Different => match self.complete_group(old, &definition) {
+                Some(completed) => (ImportOutcome::New, Some(completed)),
+                None => (ImportOutcome::Different, None),
             },
-            fate => (fate, None),
+            outcome => (outcome, None),
         };
         let update = |definition| Command::Groups(Groups::Update { name, definition });
-        (shown, fate, Vec::from_iter(definition.map(update)))
+        (label, outcome, Vec::from_iter(definition.map(update)))
     }
 
     /// The stored group plus the members that an earlier run skipped, if there are any.
@@ -83,7 +87,7 @@ impl Run<'_> {
             |jid: &&BareJid| old.role(jid).is_none() && self.is_newer_than_import(jid, "groups");
         let completed = |role, wanted: &Option<Vec<BareJid>>| -> Vec<BareJid> {
             let added = wanted.iter().flatten().filter(was_skipped).cloned();
-            old.with(role).cloned().chain(added).collect()
+            old.with_role(role).cloned().chain(added).collect()
         };
         let admins = completed(groups::Role::Admin, &new.admins);
         let members = completed(groups::Role::Member, &new.members);
@@ -101,17 +105,17 @@ impl Run<'_> {
     pub(super) async fn services(
         &mut self,
         all: impl Iterator<Item = ChatService>,
-    ) -> Result<Fates, ServiceError> {
+    ) -> Result<Outcomes, ServiceError> {
         let plan = |service: ChatService| {
             let (domain, service) = check::service(service, self.service.domain())?;
-            let fate = match self.state.services.get(&domain) {
-                None => Fate::New,
-                Some(old) if old.description == service.description => Fate::Same,
-                Some(_) => Fate::Different,
+            let outcome = match self.state.services.get(&domain) {
+                None => ImportOutcome::New,
+                Some(old) if old.description == service.description => ImportOutcome::Same,
+                Some(_) => ImportOutcome::Different,
             };
             let name = service.name.clone();
             let create = Services::Create { domain, service };
-            Ok((name, fate, Command::Services(create)))
+            Ok((name, outcome, Command::Services(create)))
         };
         self.plan(all, |service| service.name.clone(), plan).await
     }
@@ -119,126 +123,127 @@ impl Run<'_> {
     pub(super) async fn rooms(
         &mut self,
         all: impl Iterator<Item = Box<Room>>,
-        done: &mut Done,
-    ) -> Result<Fates, ServiceError> {
+        done: &mut ImportResult,
+    ) -> Result<Outcomes, ServiceError> {
         let mut completions = Vec::new();
-        let (mut fates, mut definitions, mut places) = (Vec::new(), Vec::new(), Vec::new());
+        let (mut outcomes, mut definitions, mut indices) = (Vec::new(), Vec::new(), Vec::new());
         for room in all {
-            let name = shown(&room.name);
-            let fate = match check::room(*room, self.service.domain()) {
+            let name = label(&room.name);
+            let outcome = match check::room(*room, self.service.domain()) {
                 Ok(mut definition) => {
                     done.add(AFFILIATIONS, self.skip_affiliations(&mut definition));
                     let old = self.stored_room(&definition);
-                    let fate = self.fate(old.map(|old| is_same_room(old, &definition)));
-                    if let (Fate::Different, Some(old)) = (&fate, old) {
+                    let outcome =
+                        self.planned_outcome(old.map(|old| is_same_room(old, &definition)));
+                    if let (ImportOutcome::Different, Some(old)) = (&outcome, old) {
                         let plans = self.complete_room(&name, old, &definition);
                         if !plans.is_empty() {
                             completions.push((name, definition, plans));
                             continue;
                         }
                     }
-                    if matches!(fate, Fate::New | Fate::Replaced) {
-                        places.push(fates.len());
+                    if matches!(outcome, ImportOutcome::New | ImportOutcome::Replaced) {
+                        indices.push(outcomes.len());
                         definitions.push(definition);
                     }
-                    fate
+                    outcome
                 }
-                Err(why) => Fate::Refused(why.to_string()),
+                Err(reason) => ImportOutcome::Refused(reason.to_string()),
             };
-            fates.push((name, fate));
+            outcomes.push((name, outcome));
         }
         for (name, definition, plans) in completions {
             for plan in plans {
-                done.add(AFFILIATIONS, self.carry_out(vec![plan]).await?);
+                done.add(AFFILIATIONS, self.execute(vec![plan]).await?);
             }
             self.state = self.service.read_for(self.caller).await?;
             let old = self.stored_room(&definition);
-            fates.push((
+            outcomes.push((
                 name,
-                self.fate(old.map(|old| is_same_room(old, &definition))),
+                self.planned_outcome(old.map(|old| is_same_room(old, &definition))),
             ));
         }
         if definitions.is_empty() {
-            return Ok(fates);
+            return Ok(outcomes);
         }
         let define = Command::Rooms(Rooms::DefineEach(definitions));
-        let refusals = self.each(define).await?;
-        for (place, refusal) in places.into_iter().zip(refusals) {
-            if let (Some(refusal), Some((_, fate))) = (refusal, fates.get_mut(place)) {
-                *fate = self.refusal(fate.clone(), refusal);
+        let refusals = self.execute_batch(define).await?;
+        for (index, refusal) in indices.into_iter().zip(refusals) {
+            if let (Some(refusal), Some((_, outcome))) = (refusal, outcomes.get_mut(index)) {
+                *outcome = self.outcome_of_refusal(outcome.clone(), refusal);
             }
         }
-        Ok(fates)
+        Ok(outcomes)
     }
 
     pub(super) async fn room_vcards(
         &mut self,
         all: impl Iterator<Item = RoomVcard>,
-    ) -> Result<Fates, ServiceError> {
+    ) -> Result<Outcomes, ServiceError> {
         let mut plans = Vec::new();
         for one in all {
-            let name = shown(&one.room);
+            let name = label(&one.room);
             plans.push(match check::room_vcard(&one, self.service.domain()) {
                 Ok((room, vcard)) => {
                     let old = self.service.room_vcard(&self.state, &room).await?;
-                    let fate = self.fate(old.map(|old| *old == *vcard));
-                    let command = match fate {
-                        Fate::New | Fate::Replaced => {
-                            Some(self.service.restored_vcard(room, vcard))
+                    let outcome = self.planned_outcome(old.map(|old| *old == *vcard));
+                    let command = match outcome {
+                        ImportOutcome::New | ImportOutcome::Replaced => {
+                            Some(self.service.restore_vcard_command(room, vcard))
                         }
                         _ => None,
                     };
-                    (name, fate, command.into_iter().collect())
+                    (name, outcome, command.into_iter().collect())
                 }
-                Err(why) => (name, Fate::Refused(why.to_string()), Vec::new()),
+                Err(reason) => (name, ImportOutcome::Refused(reason.to_string()), Vec::new()),
             });
         }
-        self.carry_out(plans).await
+        self.execute(plans).await
     }
 
     pub(super) async fn retired(
         &mut self,
         all: impl Iterator<Item = RoomName>,
-    ) -> Result<Fates, ServiceError> {
+    ) -> Result<Outcomes, ServiceError> {
         let plan = |name: RoomName| {
             let address = check::address(&name, self.service.domain())?;
-            let fate = match self.state.rooms.is_retired(&address) {
-                true => Fate::Same,
-                false => Fate::New,
+            let outcome = match self.state.rooms.is_retired(&address) {
+                true => ImportOutcome::Same,
+                false => ImportOutcome::New,
             };
             let retire = Command::Rooms(Rooms::Retire(vec![address]));
-            Ok((shown(&name), fate, retire))
+            Ok((label(&name), outcome, retire))
         };
-        self.plan(all, shown, plan).await
+        self.plan(all, label, plan).await
     }
 }
 
-fn shown(name: &RoomName) -> String {
+fn label(name: &RoomName) -> String {
     format!("{}@{}", name.room, name.service)
 }
 
 fn is_same_group(old: &Stored, new: &GroupDefinition) -> bool {
-    let is_all = |role, wanted: &Option<Vec<_>>| {
+    let has_same_jids = |role, wanted: &Option<Vec<_>>| {
         let mut wanted: Vec<_> = wanted.iter().flatten().collect();
         wanted.sort_unstable();
         wanted.dedup();
-        old.with(role).eq(wanted)
+        old.with_role(role).eq(wanted)
     };
     (&old.description, old.shared) == (&new.description, new.shared)
         && Some(&old.sharing) == new.sharing.as_ref()
-        && is_all(groups::Role::Admin, &new.admins)
-        && is_all(groups::Role::Member, &new.members)
+        && has_same_jids(groups::Role::Admin, &new.admins)
+        && has_same_jids(groups::Role::Member, &new.members)
 }
 
 /// Changes from normal use of a room, such as a new subject, are ignored.
 fn is_same_room(old: &StoredRoom, new: &Definition) -> bool {
     *old.settings == new.settings
         && new.created.is_none_or(|created| created == old.created)
-        && has_people_of(old, new)
+        && has_same_affiliations(old, new)
 }
 
 /// Whether the affiliations are the same. If a JID is listed twice, the last entry counts.
-fn has_people_of(old: &StoredRoom, new: &Definition) -> bool {
+fn has_same_affiliations(old: &StoredRoom, new: &Definition) -> bool {
     let wanted = new.affiliations.iter().map(|one| match &one.name {
         UserOrGroup::Jid(jid) => (Affiliate::User(jid.bare.clone()), one.affiliation),
         UserOrGroup::Group(name) | UserOrGroup::Either(name, _) => {

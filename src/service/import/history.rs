@@ -15,31 +15,31 @@ use hearth_state::users::User;
 use super::{Service, ServiceError};
 
 /// The summaries of an import's two audit entries. The first is followed by the source.
-pub const BEGAN: &str = "began to import ";
-pub const ENDED: &str = "ended an import";
+pub const BEGIN_SUMMARY: &str = "began to import ";
+pub const END_SUMMARY: &str = "ended an import";
 
 #[derive(Clone, Debug, Default)]
-pub struct History {
+pub struct ImportHistory {
     /// The id of the next audit entry to read.
     next: u64,
     /// The start of each import, and its end. Only the last one can be unfinished.
     runs: Vec<(Timestamp, Option<Timestamp>)>,
     /// By kind of object, the end of the last import whose report had that kind.
     last_report: HashMap<String, Timestamp>,
-    users: Names,
-    groups: Names,
+    users: NameChanges,
+    groups: NameChanges,
 }
 
 /// Renames and deletions since the first import.
 #[derive(Clone, Debug, Default)]
-struct Names {
+struct NameChanges {
     /// When each name was released.
     released: HashMap<String, Timestamp>,
     /// The names that were taken by a rename, with the holder's original name if they had one.
     renamed: HashMap<String, Option<String>>,
 }
 
-impl Names {
+impl NameChanges {
     /// Returns the original name of the holder.
     fn release(&mut self, name: &str, at: Timestamp) -> Option<String> {
         let is_original = !self.released.contains_key(name);
@@ -58,11 +58,11 @@ impl Names {
     }
 }
 
-impl History {
+impl ImportHistory {
     fn record(&mut self, entry: &Entry) {
         self.next = entry.id + 1;
         let (at, summary) = (entry.at, entry.text.summary.as_str());
-        if summary.starts_with(BEGAN) {
+        if summary.starts_with(BEGIN_SUMMARY) {
             self.runs.retain(|(_, end)| end.is_some());
             self.runs.push((at, None));
         }
@@ -70,7 +70,7 @@ impl History {
             return;
         };
         let mut details = entry.text.details.as_deref().unwrap_or_default().lines();
-        if summary == ENDED {
+        if summary == END_SUMMARY {
             *end = Some(at);
             let kinds = details.filter_map(|line| line.split_once(" = "));
             self.last_report
@@ -127,11 +127,14 @@ impl History {
 
 impl Service {
     /// The history up to this state. Each audit entry is read only once per process.
-    pub(super) async fn import_history(&self, state: &State) -> Result<Arc<History>, ServiceError> {
+    pub(super) async fn import_history(
+        &self,
+        state: &State,
+    ) -> Result<Arc<ImportHistory>, ServiceError> {
         let mut cached = self.import_history.lock().await;
         if cached.next <= state.audit.last() {
-            let history = History::clone(&cached);
-            let read = self.fold_audit(state, history.next, history, History::record);
+            let history = ImportHistory::clone(&cached);
+            let read = self.fold_audit(state, history.next, history, ImportHistory::record);
             *cached = Arc::new(read.await?);
         }
         Ok(Arc::clone(&cached))

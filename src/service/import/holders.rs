@@ -6,7 +6,7 @@
 use hearth_base::jid::{BareJid, Localpart};
 
 use super::line::Line;
-use super::{Fate, Fates, Run};
+use super::{ImportOutcome, ImportRun, Outcomes};
 
 const NO_SUCH_ACCOUNT: &str =
     "there is no such account here or in the directory: add it and import again";
@@ -15,14 +15,14 @@ const NO_SUCH_GROUP: &str =
 pub const REASSIGNED: &str =
     "the name has changed hands: its holder was renamed or deleted after the first import";
 
-pub fn skipped(what: String, why: &str) -> (String, Fate) {
-    (what, Fate::Skipped(Some(why.to_owned())))
+pub fn skipped(what: String, reason: &str) -> (String, ImportOutcome) {
+    (what, ImportOutcome::Skipped(Some(reason.to_owned())))
 }
 
-impl Run<'_> {
+impl ImportRun<'_> {
     /// A dry run before the first import has not created the accounts and groups that the rest needs.
     fn assumes_holders(&self) -> bool {
-        self.caller.is_trying() && !self.history.has_import()
+        self.caller.is_dry_run() && !self.history.has_import()
     }
 
     pub(super) fn is_reassigned(&self, name: &str) -> bool {
@@ -35,7 +35,7 @@ impl Run<'_> {
         name.is_some_and(|name| self.is_reassigned(&name))
     }
 
-    fn why_skip_user(&self, name: &str) -> Option<&'static str> {
+    fn user_skip_reason(&self, name: &str) -> Option<&'static str> {
         match self.state.users.contains(name) {
             true => self.is_reassigned(name).then_some(REASSIGNED),
             false => (!self.assumes_holders()).then_some(NO_SUCH_ACCOUNT),
@@ -43,11 +43,11 @@ impl Run<'_> {
     }
 
     /// The reason to skip this JID, if any. JIDs of other domains are never skipped.
-    pub(super) fn why_skip_jid(&self, jid: &BareJid) -> Option<&'static str> {
-        self.why_skip_user(&jid.local_user(self.service.domain())?)
+    pub(super) fn jid_skip_reason(&self, jid: &BareJid) -> Option<&'static str> {
+        self.user_skip_reason(&jid.local_user(self.service.domain())?)
     }
 
-    pub(super) fn why_skip_group(&self, name: &str) -> Option<&'static str> {
+    pub(super) fn group_skip_reason(&self, name: &str) -> Option<&'static str> {
         match self.state.groups.contains(name) {
             true => self.history.is_released_group(name).then_some(REASSIGNED),
             false => (!self.assumes_holders()).then_some(NO_SUCH_GROUP),
@@ -66,23 +66,23 @@ impl Run<'_> {
     /// The administrator who becomes the owner of a room or node whose owners were all skipped.
     pub(super) fn fallback_owner(&self) -> Option<BareJid> {
         let admins = || self.state.properties.admins(self.service.domain());
-        let present = admins().find(|admin| self.why_skip_jid(admin).is_none());
+        let present = admins().find(|admin| self.jid_skip_reason(admin).is_none());
         present.or_else(|| admins().next())
     }
 
     /// Removes and reports the lines whose user or group is missing or whose name has been
     /// reassigned.
-    pub(super) fn skip_without_holder(&self, lines: &mut Vec<Line>) -> Fates {
-        let mut fates = Vec::new();
+    pub(super) fn skip_without_holder(&self, lines: &mut Vec<Line>) -> Outcomes {
+        let mut outcomes = Vec::new();
         lines.retain(|line| {
-            let found = self.why_skip_line(line);
-            fates.extend(found.map(|(name, why)| skipped(name.to_owned(), why)));
+            let found = self.line_skip_reason(line);
+            outcomes.extend(found.map(|(name, reason)| skipped(name.to_owned(), reason)));
             found.is_none()
         });
-        fates
+        outcomes
     }
 
-    fn why_skip_line<'l>(&self, line: &'l Line) -> Option<(&'l str, &'static str)> {
+    fn line_skip_reason<'l>(&self, line: &'l Line) -> Option<(&'l str, &'static str)> {
         let name: &str = match line {
             Line::User(account) => &account.username,
             Line::Vcard(document) | Line::Private(document) => &document.username,
@@ -95,11 +95,11 @@ impl Run<'_> {
             Line::GroupSharing(group) => &group.name,
             _ => return None,
         };
-        let why = match line {
-            Line::Group(_) | Line::GroupSharing(_) => self.why_skip_group(name)?,
-            _ => self.why_skip_user(&Localpart::parse(name).ok()?)?,
+        let reason = match line {
+            Line::Group(_) | Line::GroupSharing(_) => self.group_skip_reason(name)?,
+            _ => self.user_skip_reason(&Localpart::parse(name).ok()?)?,
         };
         let creates_holder = matches!(line, Line::User(_) | Line::Group(_));
-        (why == REASSIGNED || !creates_holder).then_some((name, why))
+        (reason == REASSIGNED || !creates_holder).then_some((name, reason))
     }
 }

@@ -24,17 +24,17 @@ use std::sync::Arc;
 use futures_util::{StreamExt, TryStreamExt, stream};
 use hearth_state::audit::{Command as Audit, ImportId};
 use hearth_state::{Authority, Command, Refusal, Reply, State};
-pub(super) use history::History;
+pub(super) use history::ImportHistory;
 use line::{Beginning, Ending, Line};
-pub use tally::{Done, Fate, Tally};
+pub use tally::{ImportOutcome, ImportResult, Tally};
 
 use super::{AuditText, Caller, Invalid, Service, ServiceError};
 
 /// The maximum number of objects in one command, and their approximate maximum size in bytes.
-const TOGETHER: usize = 256;
-const TOGETHER_BYTES: usize = 256 << 10;
+const BATCH_SIZE: usize = 256;
+const BATCH_BYTES: usize = 256 << 10;
 /// The maximum number of commands in flight.
-const AT_ONCE: usize = 32;
+const CONCURRENT_COMMANDS: usize = 32;
 
 /// The import that the lines of a request belong to.
 #[derive(Clone, Debug)]
@@ -44,23 +44,23 @@ pub struct Import {
     /// Whether imported objects replace existing ones that differ.
     pub replaces: bool,
     /// The number of messages that precede those in this request.
-    pub before: u64,
+    pub message_offset: u64,
 }
 
 /// The context for importing a batch of objects of one kind.
-struct Run<'r> {
+struct ImportRun<'r> {
     service: &'r Service,
     caller: &'r Caller,
     import: &'r mut Import,
     state: Arc<State>,
-    history: Arc<History>,
+    history: Arc<ImportHistory>,
 }
 
 /// The outcome for each object, by name.
-type Fates = Vec<(String, Fate)>;
+type Outcomes = Vec<(String, ImportOutcome)>;
 
 /// An object's name, its planned outcome, and the commands that achieve it.
-type Plan = (String, Fate, Vec<Command>);
+type Plan = (String, ImportOutcome, Vec<Command>);
 
 /// Extracts the objects from lines of the given kind.
 macro_rules! only {
@@ -83,36 +83,36 @@ impl Service {
         caller: &Caller,
         import: &mut Import,
         lines: Vec<Line>,
-        got_on: impl Fn(),
-    ) -> Result<Done, ServiceError> {
+        on_progress: impl Fn(),
+    ) -> Result<ImportResult, ServiceError> {
         // An import may set an administrator's password.
         if caller.authority != Authority::Full {
             return Err(Refusal::AdministratorsOnly.into());
         }
-        let mut done = Done::default();
+        let mut done = ImportResult::default();
         let mut lines = lines.into_iter().peekable();
         while let Some(first) = lines.next() {
             let mut size = first.size();
             let kind = first.kind();
-            let mut together = vec![first];
+            let mut batch = vec![first];
             while let Some(next) = lines.next_if(|next| {
                 size += next.size();
-                next.kind() == kind && together.len() < TOGETHER && size < TOGETHER_BYTES
+                next.kind() == kind && batch.len() < BATCH_SIZE && size < BATCH_BYTES
             }) {
-                together.push(next);
+                batch.push(next);
             }
-            self.take_in(caller, import, together, &mut done).await?;
-            got_on();
+            self.import_batch(caller, import, batch, &mut done).await?;
+            on_progress();
         }
         Ok(done)
     }
 
-    async fn take_in(
+    async fn import_batch(
         &self,
         caller: &Caller,
         import: &mut Import,
         mut lines: Vec<Line>,
-        done: &mut Done,
+        done: &mut ImportResult,
     ) -> Result<(), ServiceError> {
         let Some(first) = lines.first() else {
             return Ok(());
@@ -123,15 +123,15 @@ impl Service {
             *done = self.begin(caller, import, &state, beginning).await?;
             return Ok(());
         }
-        if !caller.is_trying() && !state.audit.is_importing(&import.id) {
-            let why = "the import has not begun, or has ended";
-            return Err(Invalid::Import(why.into()).into());
+        if !caller.is_dry_run() && !state.audit.is_importing(&import.id) {
+            let reason = "the import has not begun, or has ended";
+            return Err(Invalid::Import(reason.into()).into());
         }
         if let Line::End(ending) = first {
             return self.end(caller, import, ending, done).await;
         }
         let history = self.import_history(&state).await?;
-        let mut run = Run {
+        let mut run = ImportRun {
             service: self,
             caller,
             import,
@@ -142,13 +142,13 @@ impl Service {
         let Some(first) = lines.first() else {
             return Ok(());
         };
-        let fates = match first {
+        let outcomes = match first {
             Line::User(_) => run.users(only!(lines, User)).await?,
             Line::Vcard(_) => run.vcards(only!(lines, Vcard)).await?,
             Line::Private(_) => run.private(only!(lines, Private)).await?,
             Line::Blocks(_) => run.blocks(only!(lines, Blocks)).await?,
             Line::Node(_) => run.nodes(only!(lines, Node), done).await?,
-            Line::Seen(_) => run.seen(only!(lines, Seen)).await?,
+            Line::Seen(_) => run.last_seen(only!(lines, Seen)).await?,
             Line::Roster(_) => run.rosters(only!(lines, Roster), done).await?,
             Line::Group(_) => run.groups(only!(lines, Group), done).await?,
             Line::Service(_) => run.services(only!(lines, Service)).await?,
@@ -162,7 +162,7 @@ impl Service {
             Line::GroupSharing(_) => run.group_sharing(only!(lines, GroupSharing), done).await?,
             Line::Begin(_) | Line::End(_) => Vec::new(),
         };
-        done.add(kind, fates);
+        done.add(kind, outcomes);
         Ok(())
     }
 
@@ -172,36 +172,37 @@ impl Service {
         import: &Import,
         state: &State,
         beginning: &Beginning,
-    ) -> Result<Done, ServiceError> {
+    ) -> Result<ImportResult, ServiceError> {
         let own = self.domain().as_str();
         if beginning.domain != own {
-            let (theirs, why) = (
+            let (source_domain, reason) = (
                 &beginning.domain,
                 "and accounts cannot be migrated to another domain",
             );
-            let why = format!("this cluster serves {own}, the other server {theirs}, {why}");
-            return Err(Invalid::Import(why).into());
+            let reason =
+                format!("this cluster serves {own}, the other server {source_domain}, {reason}");
+            return Err(Invalid::Import(reason).into());
         }
         if beginning.messages > 0 && !state.messages.can_restore(&import.id) {
-            let why = "the archive already has other messages, so older ones cannot be imported: skip the parts messages and history";
-            return Err(Invalid::Import(why.into()).into());
+            let reason = "the archive already has other messages, so older ones cannot be imported: skip the parts messages and history";
+            return Err(Invalid::Import(reason.into()).into());
         }
-        let summary = format!("{}{}", history::BEGAN, beginning.source);
-        let text = AuditText::with(summary, beginning.about.clone());
+        let summary = format!("{}{}", history::BEGIN_SUMMARY, beginning.source);
+        let text = AuditText::with_details(summary, beginning.about.clone());
         let begin = Command::Audit(Audit::BeginImport(import.id));
-        self.act(caller, text, begin).await?;
+        self.execute_audited(caller, text, begin).await?;
         // A dry run compares all messages, and a run that may add skipped messages needs all of
         // them too.
-        let resume_at = match caller.is_trying() || !state.messages.skipped.is_empty() {
+        let resume_at = match caller.is_dry_run() || !state.messages.skipped.is_empty() {
             true => 0,
             false => state
                 .messages
                 .resume_position(&import.id, state.nodes.format()),
         };
-        Ok(Done {
+        Ok(ImportResult {
             messages: resume_at,
             archive_days: self.config().xmpp.archive_days,
-            ..Done::default()
+            ..ImportResult::default()
         })
     }
 
@@ -210,41 +211,49 @@ impl Service {
         caller: &Caller,
         import: &Import,
         ending: &Ending,
-        last_batch: &Done,
+        last_batch: &ImportResult,
     ) -> Result<(), ServiceError> {
         // The sender wrote its report before it knew the outcome of the batch that carries it.
         let report = [ending.about.clone(), last_batch.lines()].concat();
-        let text = AuditText::with(history::ENDED, report);
+        let text = AuditText::with_details(history::END_SUMMARY, report);
         let end = Command::Audit(Audit::EndImport(import.id));
-        self.act(caller, text, end).await
+        self.execute_audited(caller, text, end).await
     }
 }
 
-impl Run<'_> {
+impl ImportRun<'_> {
     /// Executes plans concurrently.
-    async fn carry_out(&self, plans: Vec<Plan>) -> Result<Fates, ServiceError> {
-        let plans = plans.into_iter().map(|(name, fate, commands)| async move {
-            for command in commands {
-                if let Some(refusal) = self.refused(command).await? {
-                    return Ok((name, self.refusal(fate, refusal)));
+    async fn execute(&self, plans: Vec<Plan>) -> Result<Outcomes, ServiceError> {
+        let plans = plans
+            .into_iter()
+            .map(|(name, planned_outcome, commands)| async move {
+                for command in commands {
+                    if let Some(outcome_of_refusal) = self.try_command(command).await? {
+                        return Ok((
+                            name,
+                            self.outcome_of_refusal(planned_outcome, outcome_of_refusal),
+                        ));
+                    }
                 }
-            }
-            Ok((name, fate))
-        });
-        stream::iter(plans).buffered(AT_ONCE).try_collect().await
+                Ok((name, planned_outcome))
+            });
+        stream::iter(plans)
+            .buffered(CONCURRENT_COMMANDS)
+            .try_collect()
+            .await
     }
 
-    async fn refused(&self, command: Command) -> Result<Option<Refusal>, ServiceError> {
-        match self.service.act_within(self.caller, command).await {
+    async fn try_command(&self, command: Command) -> Result<Option<Refusal>, ServiceError> {
+        match self.service.execute_unaudited(self.caller, command).await {
             Ok(_) => Ok(None),
-            Err(ServiceError::Refused(refusal)) => Ok(Some(refusal)),
+            Err(ServiceError::Refused(outcome_of_refusal)) => Ok(Some(outcome_of_refusal)),
             Err(error) => Err(error),
         }
     }
 
     /// Executes a batch command that returns one result per object.
-    async fn each(&self, command: Command) -> Result<Vec<Option<Refusal>>, ServiceError> {
-        match self.service.act_within(self.caller, command).await? {
+    async fn execute_batch(&self, command: Command) -> Result<Vec<Option<Refusal>>, ServiceError> {
+        match self.service.execute_unaudited(self.caller, command).await? {
             Reply::Each(refusals) => Ok(refusals),
             other => Err(ServiceError::Internal(format!(
                 "unexpected reply: {other:?}"
@@ -254,30 +263,34 @@ impl Run<'_> {
 
     /// The outcome for an object whose command was refused. In a dry run, the objects it depends on
     /// have not been created, so "not found" is not an error.
-    fn refusal(&self, planned: Fate, refusal: Refusal) -> Fate {
+    fn outcome_of_refusal(
+        &self,
+        planned: ImportOutcome,
+        outcome_of_refusal: Refusal,
+    ) -> ImportOutcome {
         let is_missing = matches!(
-            refusal,
+            outcome_of_refusal,
             Refusal::UserNotFound(_)
                 | Refusal::GroupNotFound(_)
                 | Refusal::ServiceNotFound(_)
                 | Refusal::RoomNotFound(_)
         );
-        match refusal {
-            _ if self.caller.is_trying() && is_missing => planned,
+        match outcome_of_refusal {
+            _ if self.caller.is_dry_run() && is_missing => planned,
             // Data managed by the LDAP directory is never replaced.
-            Refusal::InDirectory(_) => Fate::Different,
-            refusal => Fate::Refused(refusal.to_string()),
+            Refusal::InDirectory(_) => ImportOutcome::Different,
+            outcome_of_refusal => ImportOutcome::Refused(outcome_of_refusal.to_string()),
         }
     }
 
     /// The planned outcome for an object. `is_same` is the result of comparing it with the existing
     /// object, or `None` if there is none.
-    fn fate(&self, is_same: Option<bool>) -> Fate {
+    fn planned_outcome(&self, is_same: Option<bool>) -> ImportOutcome {
         match is_same {
-            None => Fate::New,
-            Some(true) => Fate::Same,
-            Some(false) if self.import.replaces => Fate::Replaced,
-            Some(false) => Fate::Different,
+            None => ImportOutcome::New,
+            Some(true) => ImportOutcome::Same,
+            Some(false) if self.import.replaces => ImportOutcome::Replaced,
+            Some(false) => ImportOutcome::Different,
         }
     }
 }

@@ -8,24 +8,24 @@ use hearth_state::blocks::{self, Lists};
 use hearth_xml::Element;
 
 use super::line::Blocks;
-use super::{Fate, Fates, Plan, Run, ServiceError, check};
+use super::{ImportOutcome, ImportRun, Outcomes, Plan, ServiceError, check};
 use crate::Invalid;
 use crate::privacy::{has_privacy_lists, xml};
 
 const NEEDS_FORMAT: &str = "only the blocked addresses were imported, because privacy lists need \
     store format 3; upgrade all nodes, then import again with --replace";
 
-impl Run<'_> {
+impl ImportRun<'_> {
     pub(super) async fn blocks(
         &mut self,
         lines: impl Iterator<Item = Blocks>,
-    ) -> Result<Fates, ServiceError> {
+    ) -> Result<Outcomes, ServiceError> {
         let plan = |line: Blocks| {
-            let refused = |why: Invalid| Fate::Refused(why.to_string());
+            let refused = |reason: Invalid| ImportOutcome::Refused(reason.to_string());
             let plan = self.plan_lists(&line);
-            plan.unwrap_or_else(|why| (line.username, refused(why), Vec::new()))
+            plan.unwrap_or_else(|reason| (line.username, refused(reason), Vec::new()))
         };
-        self.carry_out(lines.map(plan).collect()).await
+        self.execute(lines.map(plan).collect()).await
     }
 
     fn plan_lists(&self, line: &Blocks) -> Result<Plan, Invalid> {
@@ -37,21 +37,21 @@ impl Run<'_> {
             .lists(&username)
             .cloned()
             .unwrap_or_default();
-        let is_whole = line.lists.is_some() && has_privacy_lists(&self.state);
-        let is_same = match is_whole && !new.only_block() {
+        let imports_all_lists = line.lists.is_some() && has_privacy_lists(&self.state);
+        let is_same = match imports_all_lists && !new.is_only_blocklist() {
             true => old.merged(&new) == *old,
             false => new.blocked().is_subset(&old.blocked()),
         };
-        let fate = self.fate((is_same || !old.is_empty()).then_some(is_same));
+        let outcome = self.planned_outcome((is_same || !old.is_empty()).then_some(is_same));
         let (name, is_written) = (
             username.to_string(),
-            matches!(fate, Fate::New | Fate::Replaced),
+            matches!(outcome, ImportOutcome::New | ImportOutcome::Replaced),
         );
-        let fate = match is_whole || new.only_block() {
-            true => fate,
-            false => Fate::Refused(NEEDS_FORMAT.into()),
+        let outcome = match imports_all_lists || new.is_only_blocklist() {
+            true => outcome,
+            false => ImportOutcome::Refused(NEEDS_FORMAT.into()),
         };
-        let command = match is_whole {
+        let command = match imports_all_lists {
             true => blocks::Command::Import((username, new)),
             false => {
                 let jids = new.blocked().into_iter().cloned().collect();
@@ -59,7 +59,7 @@ impl Run<'_> {
             }
         };
         let commands = is_written.then_some(Command::Blocks(command));
-        Ok((name, fate, Vec::from_iter(commands)))
+        Ok((name, outcome, Vec::from_iter(commands)))
     }
 }
 

@@ -9,105 +9,111 @@ use hearth_state::properties::{ADMIN_GROUP, ADMINS, Command as Properties, JID_L
 
 use super::holders::{REASSIGNED, skipped};
 use super::line::Property;
-use super::{Done, Fate, Fates, Plan, Run, ServiceError};
+use super::{ImportOutcome, ImportResult, ImportRun, Outcomes, Plan, ServiceError};
 use crate::Invalid;
 
 /// The report key for skipped entries of permission lists.
-const RIGHTS: &str = "rights";
-const PROPERTIES: &str = "properties";
+const PERMISSIONS_KIND: &str = "rights";
+const PROPERTIES_KIND: &str = "properties";
 
 fn entries(list: &str) -> impl Iterator<Item = &str> {
     let entries = list.split(',').map(str::trim);
     entries.filter(|entry| !entry.is_empty())
 }
 
-impl Run<'_> {
+impl ImportRun<'_> {
     pub(super) async fn properties(
         &mut self,
         all: impl Iterator<Item = Property>,
-        done: &mut Done,
-    ) -> Result<Fates, ServiceError> {
+        done: &mut ImportResult,
+    ) -> Result<Outcomes, ServiceError> {
         let mut plans = Vec::new();
         for property in all {
             let key = property.key.clone();
             plans.push(match self.plan_property(property, done) {
                 Ok(plan) => plan,
-                Err(why) => (key, Fate::Refused(why.to_string()), Vec::new()),
+                Err(reason) => (key, ImportOutcome::Refused(reason.to_string()), Vec::new()),
             });
         }
-        self.carry_out(plans).await
+        self.execute(plans).await
     }
 
-    fn plan_property(&self, property: Property, done: &mut Done) -> Result<Plan, Invalid> {
+    fn plan_property(&self, property: Property, done: &mut ImportResult) -> Result<Plan, Invalid> {
         let Property {
             key,
             value,
             replaces,
         } = property;
-        let value = self.service.checked(&key, value);
-        let value = value.map_err(|why| Invalid::Import(why.to_string()))?;
-        let (fate, value) = if key == ADMINS || JID_LISTS.contains(&key.as_str()) {
-            self.plan_rights(&key, value, done)
+        let value = self.service.validated_property(&key, value);
+        let value = value.map_err(|reason| Invalid::Import(reason.to_string()))?;
+        let (outcome, value) = if key == ADMINS || JID_LISTS.contains(&key.as_str()) {
+            self.plan_permissions(&key, value, done)
         } else if key == ADMIN_GROUP && self.history.is_released_group(&value) {
-            (Fate::Skipped(Some(REASSIGNED.into())), value)
+            (ImportOutcome::Skipped(Some(REASSIGNED.into())), value)
         } else {
             let old = self.state.properties.value(&key);
-            (self.fate(old.map(|old| old == value)), value)
+            (self.planned_outcome(old.map(|old| old == value)), value)
         };
-        let fate = match fate {
-            Fate::Different if replaces => Fate::Replaced,
-            fate => fate,
+        let outcome = match outcome {
+            ImportOutcome::Different if replaces => ImportOutcome::Replaced,
+            outcome => outcome,
         };
         let name = key.clone();
         let set = Command::Properties(Properties::Set { key, value });
-        let command = matches!(fate, Fate::New | Fate::Replaced).then_some(set);
-        Ok((name, fate, Vec::from_iter(command)))
+        let command =
+            matches!(outcome, ImportOutcome::New | ImportOutcome::Replaced).then_some(set);
+        Ok((name, outcome, Vec::from_iter(command)))
     }
 
     /// The outcome for a list of users and groups, and the value to store.
-    fn plan_rights(&self, key: &str, value: String, done: &mut Done) -> (Fate, String) {
-        let (mut kept, mut left_out) = (Vec::new(), Vec::new());
+    fn plan_permissions(
+        &self,
+        key: &str,
+        value: String,
+        done: &mut ImportResult,
+    ) -> (ImportOutcome, String) {
+        let (mut kept, mut skipped_entries) = (Vec::new(), Vec::new());
         for entry in entries(&value) {
-            let (name, why) = match reference(entry) {
-                Ok(Reference::Jid(jid)) => (jid.to_string(), self.why_skip_jid(&jid)),
-                Ok(Reference::Group(name)) => (name.clone(), self.why_skip_group(&name)),
+            let (name, reason) = match reference(entry) {
+                Ok(Reference::Jid(jid)) => (jid.to_string(), self.jid_skip_reason(&jid)),
+                Ok(Reference::Group(name)) => (name.clone(), self.group_skip_reason(&name)),
                 _ => (entry.to_owned(), None),
             };
-            match why {
-                Some(why) => left_out.push(skipped(format!("{name} in {key}"), why)),
+            match reason {
+                Some(reason) => skipped_entries.push(skipped(format!("{name} in {key}"), reason)),
                 None => kept.push(entry),
             }
         }
-        let is_whole = left_out.is_empty();
-        done.add(RIGHTS, left_out);
+        let keeps_all = skipped_entries.is_empty();
+        done.add(PERMISSIONS_KIND, skipped_entries);
         // In particular, the current administrators are kept if none of those in the dump exists
         // here.
-        if kept.is_empty() && !is_whole {
-            return (Fate::Skipped(None), String::new());
+        if kept.is_empty() && !keeps_all {
+            return (ImportOutcome::Skipped(None), String::new());
         }
         let old = self.state.properties.value(key);
         let stored: BTreeSet<&str> = entries(old.unwrap_or_default()).collect();
         let is_same = stored == kept.iter().copied().collect::<BTreeSet<_>>();
-        let fate = self.fate(old.map(|_| is_same));
-        if fate == Fate::Different {
+        let outcome = self.planned_outcome(old.map(|_| is_same));
+        if outcome == ImportOutcome::Different {
             kept.retain(|entry| !stored.contains(entry) && self.was_skipped(entry));
             if !kept.is_empty() {
                 let all: Vec<&str> = stored.into_iter().chain(kept).collect();
-                return (Fate::New, all.join(","));
+                return (ImportOutcome::New, all.join(","));
             }
         }
         let kept = kept.join(",");
-        (fate, if is_whole { value } else { kept })
+        (outcome, if keeps_all { value } else { kept })
     }
 
     /// Whether the last import of properties skipped this entry. Groups have no creation time, so
     /// for them it is enough that it skipped any.
     fn was_skipped(&self, entry: &str) -> bool {
         match reference(entry) {
-            Ok(Reference::Jid(jid)) => self.is_newer_than_import(&jid, PROPERTIES),
+            Ok(Reference::Jid(jid)) => self.is_newer_than_import(&jid, PROPERTIES_KIND),
             Ok(Reference::Group(_)) => {
-                let skipped = self.history.last_report(RIGHTS);
-                skipped.is_some() && skipped == self.history.last_report(PROPERTIES)
+                let skipped = self.history.last_report(PERMISSIONS_KIND);
+                skipped.is_some() && skipped == self.history.last_report(PROPERTIES_KIND)
             }
             _ => false,
         }

@@ -9,36 +9,38 @@ use hearth_state::rooms::{
 };
 
 use super::holders::skipped;
-use super::{Fate, Fates, Plan, Run};
+use super::{ImportOutcome, ImportRun, Outcomes, Plan};
 
 /// The report key for affiliations. It counts only those that are skipped or changed later.
 pub const AFFILIATIONS: &str = "room affiliations";
 
-impl Run<'_> {
+impl ImportRun<'_> {
     /// Removes the affiliations and nicknames that have no holder, and reports each affiliation.
-    pub(super) fn skip_affiliations(&self, room: &mut Definition) -> Fates {
-        let mut fates = Vec::new();
+    pub(super) fn skip_affiliations(&self, room: &mut Definition) -> Outcomes {
+        let mut outcomes = Vec::new();
         let address = room.address.jid();
         room.affiliations.retain(|one| {
-            let (name, why) = match &one.name {
-                UserOrGroup::Jid(jid) => (jid.to_string(), self.why_skip_jid(&jid.bare)),
+            let (name, reason) = match &one.name {
+                UserOrGroup::Jid(jid) => (jid.to_string(), self.jid_skip_reason(&jid.bare)),
                 UserOrGroup::Group(name) | UserOrGroup::Either(name, _) => {
-                    (name.clone(), self.why_skip_group(name))
+                    (name.clone(), self.group_skip_reason(name))
                 }
             };
             let rank = one.affiliation.as_str();
-            fates.extend(why.map(|why| skipped(format!("{name} as {rank} of {address}"), why)));
-            why.is_none()
+            outcomes.extend(
+                reason.map(|reason| skipped(format!("{name} as {rank} of {address}"), reason)),
+            );
+            reason.is_none()
         });
-        if let Some(past) = &mut room.past {
+        if let Some(past) = &mut room.imported {
             past.nicks
-                .retain(|(user, _)| self.why_skip_jid(user).is_none());
+                .retain(|(user, _)| self.jid_skip_reason(user).is_none());
         }
         if !room.affiliations.iter().any(is_owner) {
             let owners = self.substitute_owners(room);
             room.affiliations.extend(owners);
         }
-        fates
+        outcomes
     }
 
     pub(super) fn stored_room(&self, room: &Definition) -> Option<&Room> {
@@ -61,7 +63,7 @@ impl Run<'_> {
                 Affiliate::User(user) => UserOrGroup::Jid(user.into()),
                 Affiliate::Group(name) => UserOrGroup::Group(name),
             },
-            once: false,
+            must_be_unique: false,
         };
         owners.into_iter().map(entry).collect()
     }
@@ -102,7 +104,7 @@ impl Run<'_> {
         for one in absent.iter().copied() {
             let mut commands = vec![grant(one)];
             commands.extend(reserve_nickname(old, new, one));
-            plans.push((name.to_owned(), Fate::New, commands));
+            plans.push((name.to_owned(), ImportOutcome::New, commands));
         }
         let mut owners = new.affiliations.iter().filter(|one| is_owner(one));
         // The real owners have arrived, so the fallback owner gets the affiliation from the dump. The
@@ -119,7 +121,7 @@ impl Run<'_> {
                 name: fallback,
             });
             let command = listed.map_or(revoke, grant);
-            plans.push((name.to_owned(), Fate::Replaced, vec![command]));
+            plans.push((name.to_owned(), ImportOutcome::Replaced, vec![command]));
         }
         plans
     }
@@ -130,7 +132,7 @@ fn reserve_nickname(old: &Room, new: &Definition, one: &AffiliationEntry) -> Opt
     let UserOrGroup::Jid(jid) = &one.name else {
         return None;
     };
-    let nicks = &new.past.as_ref()?.nicks;
+    let nicks = &new.imported.as_ref()?.nicks;
     let (user, nick) = nicks.iter().find(|(user, _)| *user == jid.bare)?;
     let is_possible = old.settings.registration_enabled
         && one.affiliation != Affiliation::Outcast
@@ -140,7 +142,7 @@ fn reserve_nickname(old: &Room, new: &Definition, one: &AffiliationEntry) -> Opt
             address: new.address.clone(),
             user: user.clone(),
             nick: Some(nick.clone()),
-            question: "".into(),
+            approval_request: "".into(),
         }))
     })
 }

@@ -6,14 +6,14 @@ use std::fmt;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::Fates;
+use super::Outcomes;
 use super::line::Line;
 
 /// The maximum number of names in each list of a response. Further objects are only counted.
-const NAMED_MAX: usize = 100;
+const REPORTED_NAMES_MAX: usize = 100;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Fate {
+pub enum ImportOutcome {
     New,
     /// An identical object already exists.
     Same,
@@ -58,7 +58,7 @@ pub struct Tally {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 #[schemars(rename = "ImportResult")]
-pub struct Done {
+pub struct ImportResult {
     /// The outcomes by kind of object.
     pub kinds: BTreeMap<String, Tally>,
     /// How many messages, from the first on, the client need not send.
@@ -68,27 +68,27 @@ pub struct Done {
 }
 
 impl Tally {
-    fn add(&mut self, name: String, fate: Fate) {
-        match fate {
-            Fate::New => self.new += 1,
-            Fate::Skipped(why) => {
+    fn add(&mut self, name: String, outcome: ImportOutcome) {
+        match outcome {
+            ImportOutcome::New => self.new += 1,
+            ImportOutcome::Skipped(reason) => {
                 self.skipped += 1;
-                self.reasons.extend(why.map(|why| (name, why)));
+                self.reasons.extend(reason.map(|reason| (name, reason)));
             }
-            Fate::Expired => self.expired += 1,
-            Fate::Same => self.same += 1,
-            Fate::Replaced => self.replaced += 1,
-            Fate::Different => {
+            ImportOutcome::Expired => self.expired += 1,
+            ImportOutcome::Same => self.same += 1,
+            ImportOutcome::Replaced => self.replaced += 1,
+            ImportOutcome::Different => {
                 self.different += 1;
                 self.differing.push(name);
             }
-            Fate::Refused(why) => {
+            ImportOutcome::Refused(reason) => {
                 self.refused += 1;
-                self.reasons.push((name, why));
+                self.reasons.push((name, reason));
             }
         }
-        self.differing.truncate(NAMED_MAX);
-        self.reasons.truncate(NAMED_MAX);
+        self.differing.truncate(REPORTED_NAMES_MAX);
+        self.reasons.truncate(REPORTED_NAMES_MAX);
     }
 
     /// Whether any object was created, replaced or refused, or differs from the existing one.
@@ -130,19 +130,19 @@ impl Tally {
         self.expired += other.expired;
         self.differing.extend(other.differing);
         self.reasons.extend(other.reasons);
-        self.differing.truncate(NAMED_MAX);
-        self.reasons.truncate(NAMED_MAX);
+        self.differing.truncate(REPORTED_NAMES_MAX);
+        self.reasons.truncate(REPORTED_NAMES_MAX);
     }
 }
 
-impl Done {
-    pub(super) fn add(&mut self, kind: &str, fates: Fates) {
-        if fates.is_empty() {
+impl ImportResult {
+    pub(super) fn add(&mut self, kind: &str, outcomes: Outcomes) {
+        if outcomes.is_empty() {
             return;
         }
         let tally = self.kinds.entry(kind.to_owned()).or_default();
-        for (name, fate) in fates {
-            tally.add(name, fate);
+        for (name, outcome) in outcomes {
+            tally.add(name, outcome);
         }
     }
 
@@ -163,7 +163,7 @@ impl Done {
 }
 
 /// The human-readable report.
-impl fmt::Display for Done {
+impl fmt::Display for ImportResult {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let width = self.kinds.keys().map(String::len).max().unwrap_or(0);
         for (kind, tally) in &self.kinds {
@@ -173,8 +173,8 @@ impl fmt::Display for Done {
             if !tally.differing.is_empty() {
                 writeln!(f, "{kind} that differ here: {}", tally.differing.join(", "))?;
             }
-            for (name, why) in &tally.reasons {
-                writeln!(f, "{kind}: {name}: {why}")?;
+            for (name, reason) in &tally.reasons {
+                writeln!(f, "{kind}: {name}: {reason}")?;
             }
         }
         Ok(())
@@ -210,24 +210,28 @@ impl Line {
     /// The approximate size in bytes.
     pub fn size(&self) -> usize {
         /// Estimated bytes for the other fields of an object, and for each element of a list.
-        const REST: usize = 256;
-        const MEMBER: usize = 48;
-        REST + match self {
-            Self::Vcard(document) | Self::Private(document) => document.xml.len(),
-            Self::RoomVcard(vcard) => vcard.xml.len(),
-            Self::Message(message) => message.stanza.len(),
-            Self::Roster(roster) => roster.contacts.len() * 2 * MEMBER,
-            Self::Group(group) => (group.admins.len() + group.members.len()) * MEMBER,
-            Self::Room(room) => room.affiliations.len() * MEMBER,
-            Self::Blocks(blocks) => {
-                blocks.jids.len() * MEMBER + blocks.lists.as_ref().map_or(0, String::len)
+        const BASE_BYTES: usize = 256;
+        const ELEMENT_BYTES: usize = 48;
+        BASE_BYTES
+            + match self {
+                Self::Vcard(document) | Self::Private(document) => document.xml.len(),
+                Self::RoomVcard(vcard) => vcard.xml.len(),
+                Self::Message(message) => message.stanza.len(),
+                Self::Roster(roster) => roster.contacts.len() * 2 * ELEMENT_BYTES,
+                Self::Group(group) => (group.admins.len() + group.members.len()) * ELEMENT_BYTES,
+                Self::Room(room) => room.affiliations.len() * ELEMENT_BYTES,
+                Self::Blocks(blocks) => {
+                    blocks.jids.len() * ELEMENT_BYTES + blocks.lists.as_ref().map_or(0, String::len)
+                }
+                Self::Node(node) => {
+                    let jids = node.affiliations.len() + node.subscriptions.len();
+                    let items = node
+                        .items
+                        .iter()
+                        .map(|item| ELEMENT_BYTES + item.payload.len());
+                    jids * ELEMENT_BYTES + items.sum::<usize>()
+                }
+                _ => 0,
             }
-            Self::Node(node) => {
-                let people = node.affiliations.len() + node.subscriptions.len();
-                let items = node.items.iter().map(|item| MEMBER + item.payload.len());
-                people * MEMBER + items.sum::<usize>()
-            }
-            _ => 0,
-        }
     }
 }

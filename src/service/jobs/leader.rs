@@ -14,18 +14,18 @@ use super::pacing::Pacer;
 use crate::{Service, ServiceError};
 
 /// How often the leader checks for jobs while idle.
-const ROUND: Duration = Duration::from_millis(200);
+const POLL_INTERVAL: Duration = Duration::from_millis(200);
 /// How long the results of a finished job are kept.
-const KEPT: Duration = Duration::from_secs(7 * 24 * 3600);
+const RESULT_RETENTION: Duration = Duration::from_secs(7 * 24 * 3600);
 /// An incomplete upload is discarded after this long without new lines.
-const SILENCE: Duration = Duration::from_secs(300);
+const UPLOAD_IDLE_TIMEOUT: Duration = Duration::from_secs(300);
 
 pub fn start_runner(service: &Arc<Service>) {
     let task = JobRunner {
         service: Arc::clone(service),
         pacers: HashMap::new(),
     };
-    let worker = Worker::leader_only("jobs").every(ROUND);
+    let worker = Worker::leader_only("jobs").every(POLL_INTERVAL);
     service.workers().spawn(worker, task);
 }
 
@@ -36,7 +36,7 @@ struct JobRunner {
 
 impl Task for JobRunner {
     async fn run(&mut self) -> RunResult {
-        Ok(match self.service.go_on(&mut self.pacers).await? {
+        Ok(match self.service.advance_jobs(&mut self.pacers).await? {
             true => Next::Continue,
             false => Next::Idle,
         })
@@ -46,37 +46,42 @@ impl Task for JobRunner {
 impl Service {
     /// Executes the next chunk of each job that is within its rate limit, and removes expired jobs.
     /// Returns whether there was any work.
-    async fn go_on(&self, pacers: &mut HashMap<u64, Pacer>) -> Result<bool, ServiceError> {
+    async fn advance_jobs(&self, pacers: &mut HashMap<u64, Pacer>) -> Result<bool, ServiceError> {
         let (now, state) = (Timestamp::now(), self.local());
-        pacers.retain(|number, _| state.jobs.get(*number).is_some_and(|job| !job.is_over()));
+        pacers.retain(|number, _| {
+            state
+                .jobs
+                .get(*number)
+                .is_some_and(|job| !job.is_finished())
+        });
         let mut changes = Vec::new();
         for (number, job) in state.jobs.iter() {
-            if job.phase == Phase::Runs {
+            if job.phase == Phase::Running {
                 let wait = pacers
                     .entry(number)
                     .or_default()
                     .charge(self, &state, number)
                     .await;
                 changes.extend(wait.is_none().then_some(Change::GoOn(number)));
-            } else if is_forgotten(job, now) {
+            } else if is_expired(job, now) {
                 changes.push(Change::Forget(number));
             }
         }
         drop(state);
-        let is_any = !changes.is_empty();
+        let has_work = !changes.is_empty();
         for change in changes {
             // The next line may reuse the name of an account that the last one has deleted.
             self.finish_cleanups().await?;
-            self.act_repeatedly(Command::Jobs(change)).await?;
+            self.execute_untracked(Command::Jobs(change)).await?;
         }
-        Ok(is_any)
+        Ok(has_work)
     }
 }
 
-fn is_forgotten(job: &Job, now: Timestamp) -> bool {
-    let kept = match job.is_over() {
-        true => KEPT,
-        false => SILENCE,
+fn is_expired(job: &Job, now: Timestamp) -> bool {
+    let lifetime = match job.is_finished() {
+        true => RESULT_RETENTION,
+        false => UPLOAD_IDLE_TIMEOUT,
     };
-    job.changed < now.earlier(kept)
+    job.changed < now.earlier(lifetime)
 }

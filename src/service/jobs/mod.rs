@@ -12,14 +12,14 @@ use hearth_state::jobs::{Command as Change, Job};
 pub use leader::start_runner;
 pub use retry::UploadDigest;
 pub use simulation::Simulation;
-pub use submission::Intake;
+pub use submission::JobUpload;
 
 use super::{AuditText, Caller, Service, ServiceError};
 
 /// Whether the caller may see a job. Full administrators see all jobs, other callers only their
 /// own.
-pub fn is_seen(job: &Job, caller: &Caller) -> bool {
-    let sees_all = caller.api_key.is_none() && caller.assistant.is_none();
+pub fn is_visible(job: &Job, caller: &Caller) -> bool {
+    let sees_all = caller.api_key.is_none() && caller.delegated_permissions.is_none();
     sees_all || job.by == caller.name
 }
 
@@ -30,12 +30,12 @@ impl Service {
     /// [`crate::state::Refusal::JobNotFound`], or the cluster is unavailable.
     pub async fn stop_job(&self, caller: &Caller, job: u64) -> Result<(), ServiceError> {
         let state = self.read_for(caller).await?;
-        let is_over = state.jobs.get(job).is_some_and(|job| job.is_over());
+        let is_over = state.jobs.get(job).is_some_and(|job| job.is_finished());
         let (text, change) = match is_over {
             true => (format!("removed job {job}"), Change::Forget(job)),
             false => (format!("stopped job {job}"), Change::Stop(job)),
         };
-        self.act(caller, AuditText::new(text), Command::Jobs(change))
+        self.execute_audited(caller, AuditText::new(text), Command::Jobs(change))
             .await
     }
 }

@@ -7,13 +7,13 @@ use hearth_state::{Authority, State};
 use crate::{Caller, Service};
 
 /// A chunk holds at most this fraction of a key's requests per window.
-const PIECES_PER_WINDOW: u32 = 32;
+const CHUNKS_PER_WINDOW: u32 = 32;
 
 /// The maximum number of lines in one chunk of this caller's job. A chunk runs only when all of its
 /// lines are charged, so a key with a low rate gets small chunks.
-pub(super) fn piece_lines(caller: &Caller, max: usize) -> usize {
+pub(super) fn max_chunk_lines(caller: &Caller, max: usize) -> usize {
     let rate = caller.api_key.as_ref().and_then(|(_, key)| key.rights.rate);
-    let lines = rate.and_then(|rate| usize::try_from(rate.requests / PIECES_PER_WINDOW).ok());
+    let lines = rate.and_then(|rate| usize::try_from(rate.requests / CHUNKS_PER_WINDOW).ok());
     lines.map_or(max, |lines| lines.clamp(1, max))
 }
 
@@ -26,14 +26,14 @@ pub(super) struct Pacer {
 impl Pacer {
     /// Charges the lines of the job's next chunk. Returns how long to wait if the limit is reached.
     pub async fn charge(&mut self, service: &Service, state: &State, job: u64) -> Option<Duration> {
-        let (lines, job) = (state.jobs.waiting(job).next()?.count, state.jobs.get(job)?);
+        let (lines, job) = (state.jobs.pending(job).next()?.count, state.jobs.get(job)?);
         let Authority::Key(name) = &job.authority else {
             return None;
         };
         let key = state.keys.get(name)?;
         self.charged = self.charged.max(job.done);
         while self.charged < job.done + lines {
-            if let Some(wait) = service.count_request(name, key).await {
+            if let Some(wait) = service.check_rate_limit(name, key).await {
                 return Some(wait);
             }
             self.charged += 1;

@@ -8,7 +8,7 @@ use hearth_state::{Outcome, RequestId, State};
 use sha2::{Digest, Sha256};
 use uuid::Uuid;
 
-use crate::{Caller, Key};
+use crate::{Caller, IdempotencyKey};
 
 /// The digest of the part of an upload that has been read.
 #[derive(Clone, Copy, Debug, Default)]
@@ -38,21 +38,26 @@ pub(super) enum Step {
 
 impl Step {
     /// `None` if the caller has sent no `Idempotency-Key`.
-    pub(super) fn key(self, caller: &Caller, job: u64, digest: UploadDigest) -> Option<Key> {
+    pub(super) fn key(
+        self,
+        caller: &Caller,
+        job: u64,
+        digest: UploadDigest,
+    ) -> Option<IdempotencyKey> {
         let name = match self {
             Self::Opened => format!("job {job} opened"),
             Self::Added(lines) => format!("job {job} added {lines}"),
             Self::Started => format!("job {job} started"),
         };
-        Some(Key {
-            id: Uuid::new_v5(&caller.key?.id, name.as_bytes()),
+        Some(IdempotencyKey {
+            id: Uuid::new_v5(&caller.idempotency_key?.id, name.as_bytes()),
             fingerprint: digest.0,
         })
     }
 }
 
 /// The remembered outcome of a step: a mismatch if it had another digest.
-pub(super) fn recall(state: &State, key: Option<Key>) -> Option<Outcome> {
+pub(super) fn recall(state: &State, key: Option<IdempotencyKey>) -> Option<Outcome> {
     let key = key?;
     state
         .requests

@@ -27,14 +27,14 @@ impl<'s> Simulation<'s> {
     ) -> Result<Self, ServiceError> {
         let state = service.read_for(caller).await?;
         let caller = Caller {
-            key: None,
+            idempotency_key: None,
             condition: None,
             ..caller.clone()
         };
-        let caller = caller.trying(&state);
+        let caller = caller.into_dry_run(&state);
         let simulation = Self { service, caller };
-        for piece in state.jobs.waiting(job) {
-            let lines: Vec<Line> = encoding::decode(&piece.lines).unwrap_or_default();
+        for chunk in state.jobs.pending(job) {
+            let lines: Vec<Line> = encoding::decode(&chunk.lines).unwrap_or_default();
             for requests in lines.iter().filter_map(|line| line.requests.as_ref().ok()) {
                 simulation.apply(requests).await;
             }
@@ -45,7 +45,7 @@ impl<'s> Simulation<'s> {
     /// A dry-run caller with its own copy of the simulated state.
     pub fn fork(&self) -> Caller {
         let state = self.service.local_for(&self.caller);
-        self.caller.clone().trying(&state)
+        self.caller.clone().into_dry_run(&state)
     }
 
     /// Applies the requests of one line, up to the first refusal, which it returns.

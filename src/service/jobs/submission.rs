@@ -4,27 +4,27 @@ use std::time::Duration;
 
 use hearth_state::encoding::{self, DecodeError};
 use hearth_state::jobs::{
-    Addition, Beginning, Command as Change, ExpectedError, ExpectedErrors, Line, Phase, Piece,
+    Chunk, Command as Change, ExpectedError, ExpectedErrors, Line, NewChunks, NewJob, Phase,
 };
 use hearth_state::{Command, Refusal, Reply};
 
-use super::pacing::{Pacer, piece_lines};
+use super::pacing::{Pacer, max_chunk_lines};
 use super::retry::{Step, UploadDigest, recall, was_discarded};
 use crate::{AuditText, Caller, Service, ServiceError};
 
 /// The maximum number of lines in a chunk, and their approximate maximum size in bytes. One log
 /// entry executes one chunk.
-const TOGETHER: usize = 64;
-const TOGETHER_BYTES: usize = 256 << 10;
+const CHUNK_LINES: usize = 64;
+const CHUNK_BYTES: usize = 256 << 10;
 /// The number of buffered bytes at which chunks are written to the log.
-const SENT: usize = 1 << 20;
+const ENTRY_BYTES: usize = 1 << 20;
 /// The maximum number of chunks that one log entry adds.
-const PIECES_SENT: usize = 1024;
+const ENTRY_CHUNKS_MAX: usize = 1024;
 /// How many uploads one `Idempotency-Key` can begin.
 const ATTEMPTS_MAX: usize = 100;
 
 /// A job that is being uploaded.
-pub struct Intake<'s> {
+pub struct JobUpload<'s> {
     service: &'s Service,
     caller: &'s Caller,
     job: u64,
@@ -35,7 +35,7 @@ pub struct Intake<'s> {
     known: u64,
     lines: Vec<Line>,
     size: usize,
-    pieces: Vec<Piece>,
+    pieces: Vec<Chunk>,
     /// By line number, for the lines that have not been sent yet.
     expected: Vec<(u64, ExpectedError)>,
     pacer: Pacer,
@@ -43,7 +43,7 @@ pub struct Intake<'s> {
     is_started: bool,
 }
 
-impl<'s> Intake<'s> {
+impl<'s> JobUpload<'s> {
     /// Creates a job, or resumes the one with the same idempotency key.
     ///
     /// # Errors
@@ -53,26 +53,26 @@ impl<'s> Intake<'s> {
         caller: &'s Caller,
         stops_at_failure: bool,
     ) -> Result<Self, ServiceError> {
-        let begin = Command::Jobs(Change::Begin(Beginning {
+        let begin = Command::Jobs(Change::Begin(NewJob {
             by: caller.name.clone(),
             authority: caller.authority.clone(),
             stops_at_failure,
         }));
         let mut attempt = 0;
         let (job, state) = loop {
-            let caller_now = match attempt {
+            let attempt_caller = match attempt {
                 0 => caller.clone(),
                 _ => caller.nth(attempt),
             };
             let text = AuditText::new("handed in a job");
             let job = match service
-                .act_for_reply(&caller_now, text, begin.clone())
+                .execute_audited_with_reply(&attempt_caller, text, begin.clone())
                 .await?
             {
                 Reply::Number(job) => job,
                 other => {
-                    let why = format!("unexpected reply: {other:?}");
-                    return Err(ServiceError::Internal(why));
+                    let message = format!("unexpected reply: {other:?}");
+                    return Err(ServiceError::Internal(message));
                 }
             };
             let state = service.read_for(caller).await?;
@@ -95,13 +95,13 @@ impl<'s> Intake<'s> {
             expected: Vec::new(),
             pacer: Pacer::default(),
             digest: UploadDigest::default(),
-            is_started: begun.is_none_or(|job| job.phase != Phase::Arrives),
+            is_started: begun.is_none_or(|job| job.phase != Phase::Uploading),
         };
-        if caller.key.is_some() && !intake.is_started && known == 0 {
-            let nothing = Addition {
+        if caller.idempotency_key.is_some() && !intake.is_started && known == 0 {
+            let nothing = NewChunks {
                 job,
-                before: 0,
-                pieces: Vec::new(),
+                offset: 0,
+                chunks: Vec::new(),
             };
             intake.commit(Step::Opened, Change::Add(nothing)).await?;
         }
@@ -110,9 +110,9 @@ impl<'s> Intake<'s> {
 
     async fn commit(&self, step: Step, change: Change) -> Result<(), ServiceError> {
         let key = step.key(self.caller, self.job, self.digest);
-        let committed = self
-            .service
-            .act_unnoted_once(self.caller, key, Command::Jobs(change));
+        let committed =
+            self.service
+                .execute_privileged_once(self.caller, key, Command::Jobs(change));
         committed.await.map(drop)
     }
 
@@ -161,14 +161,15 @@ impl<'s> Intake<'s> {
     pub async fn add(&mut self, line: Line, size: usize) -> Result<(), ServiceError> {
         self.lines.push(line);
         self.size += size;
-        if self.lines.len() >= piece_lines(self.caller, TOGETHER) || self.size >= TOGETHER_BYTES {
-            self.close_piece()?;
+        if self.lines.len() >= max_chunk_lines(self.caller, CHUNK_LINES) || self.size >= CHUNK_BYTES
+        {
+            self.close_chunk()?;
         }
-        if self.expected.len() >= TOGETHER {
+        if self.expected.len() >= CHUNK_LINES {
             self.send_expected().await?;
         }
-        let waiting: usize = self.pieces.iter().map(|piece| piece.lines.len()).sum();
-        match waiting >= SENT || self.pieces.len() >= PIECES_SENT {
+        let buffered_bytes: usize = self.pieces.iter().map(|piece| piece.lines.len()).sum();
+        match buffered_bytes >= ENTRY_BYTES || self.pieces.len() >= ENTRY_CHUNKS_MAX {
             true => self.send().await,
             false => Ok(()),
         }
@@ -182,17 +183,18 @@ impl<'s> Intake<'s> {
     async fn send_expected(&mut self) -> Result<(), ServiceError> {
         let (job, errors) = (self.job, std::mem::take(&mut self.expected));
         let state = self.service.local_for(self.caller);
-        if errors.is_empty() || state.nodes.format() < 3 || !state.jobs.takes_expected(job) {
+        if errors.is_empty() || state.nodes.format() < 3 || !state.jobs.accepts_expected_errors(job)
+        {
             return Ok(());
         }
         let expect = Command::Jobs(Change::Expect(ExpectedErrors { job, errors }));
         self.service
-            .act_unnoted(self.caller, expect)
+            .execute_privileged(self.caller, expect)
             .await
             .map(drop)
     }
 
-    fn close_piece(&mut self) -> Result<(), ServiceError> {
+    fn close_chunk(&mut self) -> Result<(), ServiceError> {
         let lines = std::mem::take(&mut self.lines);
         self.size = 0;
         if lines.is_empty() {
@@ -200,10 +202,10 @@ impl<'s> Intake<'s> {
         }
         let format = self.service.local().nodes.format();
         let encoded = encoding::encode(format, &lines).map_err(|error| match error {
-            DecodeError::Needs(_) => ServiceError::NotNow(error.to_string()),
+            DecodeError::NeedsFormat(_) => ServiceError::Temporary(error.to_string()),
             error => ServiceError::internal(error),
         })?;
-        self.pieces.push(Piece {
+        self.pieces.push(Chunk {
             count: lines.len() as u64,
             lines: encoded.into(),
         });
@@ -214,10 +216,10 @@ impl<'s> Intake<'s> {
         self.send_expected().await?;
         let pieces = std::mem::take(&mut self.pieces);
         let count: u64 = pieces.iter().map(|piece| piece.count).sum();
-        let add = Change::Add(Addition {
+        let add = Change::Add(NewChunks {
             job: self.job,
-            before: self.sent,
-            pieces,
+            offset: self.sent,
+            chunks: pieces,
         });
         self.commit(Step::Added(self.sent + count), add).await?;
         self.sent += count;
@@ -229,7 +231,7 @@ impl<'s> Intake<'s> {
     /// # Errors
     /// The cluster is unavailable.
     pub async fn finish(&mut self) -> Result<(), ServiceError> {
-        self.close_piece()?;
+        self.close_chunk()?;
         self.send().await?;
         self.commit(Step::Started, Change::Start(self.job)).await
     }
@@ -239,34 +241,36 @@ impl<'s> Intake<'s> {
     ///
     /// # Errors
     /// The cluster is unavailable.
-    pub async fn run_next_piece(&mut self) -> Result<Option<Duration>, ServiceError> {
+    pub async fn run_next_chunk(&mut self) -> Result<Option<Duration>, ServiceError> {
         let state = self.service.read_for(self.caller).await?;
         if state
             .jobs
             .get(self.job)
-            .is_none_or(|job| job.phase != Phase::Runs)
+            .is_none_or(|job| job.phase != Phase::Running)
         {
             return Ok(None);
         }
         if let Some(wait) = self.pacer.charge(self.service, &state, self.job).await {
             return Ok(Some(wait));
         }
-        let go_on = Command::Jobs(Change::GoOn(self.job));
-        self.service.act_unnoted(self.caller, go_on).await?;
+        let advance = Command::Jobs(Change::GoOn(self.job));
+        self.service
+            .execute_privileged(self.caller, advance)
+            .await?;
         Ok(Some(Duration::ZERO))
     }
 
     /// Aborts the upload. None of the job's lines is executed.
-    pub async fn give_up(self) {
+    pub async fn abort(self) {
         let Ok(state) = self.service.read_for(self.caller).await else {
             return;
         };
         // A retry may have continued the job meanwhile.
         let job = state.jobs.get(self.job);
-        if job.is_none_or(|job| job.phase != Phase::Arrives || job.total != self.sent) {
+        if job.is_none_or(|job| job.phase != Phase::Uploading || job.total != self.sent) {
             return;
         }
         let forget = Command::Jobs(Change::Forget(self.job));
-        let _ = self.service.act_unnoted(self.caller, forget).await; // on failure, the leader removes it later
+        let _ = self.service.execute_privileged(self.caller, forget).await; // on failure, the leader removes it later
     }
 }

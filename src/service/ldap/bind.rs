@@ -85,7 +85,9 @@ pub async fn bind(
     }
     match connection.bind(dn, password.expose()).await {
         Ok(()) => Ok(None),
-        Err(LdapError::Refused(outcome)) if !outcome.is_trouble() => Ok(Some(outcome.into())),
-        Err(why) => Err(why),
+        Err(LdapError::Refused(outcome)) if !outcome.is_server_failure() => {
+            Ok(Some(outcome.into()))
+        }
+        Err(error) => Err(error),
     }
 }

@@ -11,14 +11,14 @@ use serde::Serialize;
 
 use super::bind::{Verdict, bind};
 use super::logins::find;
-use super::settings::{Settings, without_meaning};
+use super::settings::{Settings, ignored_property_warnings};
 use super::warnings::Warnings;
-use super::{named, user_entry};
+use super::{host_port, user_entry};
 use crate::{Caller, Service, ServiceError};
 
 /// How many users and groups are listed as examples. All are read, because a server's size limit
 /// shows only at the end.
-const NAMED_MAX: usize = 3;
+const MAX_EXAMPLES: usize = 3;
 const VIA: &str = "directory check";
 
 /// The result of testing the directory settings.
@@ -41,7 +41,7 @@ pub struct Step {
 }
 
 impl Check {
-    pub fn is_good(&self) -> bool {
+    pub fn passed(&self) -> bool {
         self.steps.iter().all(|step| step.good)
     }
 
@@ -71,24 +71,24 @@ impl Service {
         let settings = match Settings::read(&state) {
             Ok(Some(settings)) => settings,
             Ok(None) => {
-                check.bad("settings", super::unset().to_string());
+                check.bad("settings", super::not_configured().to_string());
                 return Ok(check);
             }
-            Err(trouble) => {
-                check.bad("settings", trouble.to_string());
+            Err(error) => {
+                check.bad("settings", error.to_string());
                 return Ok(check);
             }
         };
-        let idle: Vec<String> = without_meaning(&state).collect();
+        let ignored: Vec<String> = ignored_property_warnings(&state).collect();
         check.good(
             "settings",
-            match idle.is_empty() {
+            match ignored.is_empty() {
                 true => format!("people are below {}", settings.bases.join(" and ")),
-                false => idle.join("; "),
+                false => ignored.join("; "),
             },
         );
         if let Some(mut connection) = self.check_servers(&settings, &mut check).await {
-            let is_found = check_people(&settings, &mut connection, &mut check).await
+            let is_found = check_users(&settings, &mut connection, &mut check).await
                 && check_groups(&settings, &mut connection, &mut check).await;
             if let Some((name, password)) = login.filter(|_| is_found) {
                 self.check_login(
@@ -109,14 +109,14 @@ impl Service {
     async fn check_servers(&self, settings: &Settings, check: &mut Check) -> Option<Connection> {
         let trust = match self.trust() {
             Ok(trust) => trust,
-            Err(trouble) => {
-                check.bad("certificate", trouble.to_string());
+            Err(error) => {
+                check.bad("certificate", error.to_string());
                 return None;
             }
         };
         let mut first = None;
         for server in &settings.servers {
-            let name = named(server);
+            let name = host_port(server);
             let mut connection = match Connection::open(server, &trust).await {
                 Ok(connection) => connection,
                 Err(why) => {
@@ -124,7 +124,10 @@ impl Service {
                         LdapError::Certificate(_) | LdapError::Tls(_) => "certificate",
                         _ => "connection",
                     };
-                    check.bad(step, format!("{name}: {why}. {}", advice(&why, server)));
+                    check.bad(
+                        step,
+                        format!("{name}: {why}. {}", connection_advice(&why, server)),
+                    );
                     continue;
                 }
             };
@@ -133,7 +136,7 @@ impl Service {
                 Security::Tls | Security::StartTls => "with TLS, and its certificate is good",
             };
             check.good("connection", format!("{name} answers {how}"));
-            let bound = match &settings.reader {
+            let bound = match &settings.bind_credentials {
                 Some((dn, password)) => connection
                     .bind(dn, password.expose())
                     .await
@@ -141,17 +144,17 @@ impl Service {
                 None => Ok("an anonymous bind: ldap.adminDN is not set"),
             };
             match bound {
-                Ok(who) => {
-                    check.good("reader", format!("{name} lets in {who}"));
+                Ok(bind_dn) => {
+                    check.good("reader", format!("{name} lets in {bind_dn}"));
                     first.get_or_insert(connection);
                 }
                 Err(why) => {
-                    let advice = "Set ldap.adminDN to the full DN of an entry that may read users and groups, and ldap.adminPassword to its password";
-                    check.bad("reader", format!("{name}: {why}. {advice}"));
+                    let bind_advice = "Set ldap.adminDN to the full DN of an entry that may read users and groups, and ldap.adminPassword to its password";
+                    check.bad("reader", format!("{name}: {why}. {bind_advice}"));
                 }
             }
         }
-        first.filter(|_| check.is_good())
+        first.filter(|_| check.passed())
     }
 
     async fn check_login(
@@ -163,7 +166,7 @@ impl Service {
         check: &mut Check,
     ) {
         const STEP: &str = "login";
-        if let Some(seconds) = self.login_wait(caller.address, Some(name)) {
+        if let Some(seconds) = self.login_retry_after(caller.address, Some(name)) {
             return check.bad(
                 STEP,
                 format!("too many logins have failed; wait {seconds} seconds"),
@@ -176,7 +179,7 @@ impl Service {
         let found = match found {
             Ok(Some(found)) => found,
             Ok(None) => {
-                let filter = settings.everybody();
+                let filter = settings.all_users_filter();
                 let says = format!(
                     "no entry has the username {name}, or several have. It is looked up in {}, among the entries that match {filter}",
                     settings.username
@@ -189,7 +192,7 @@ impl Service {
         let state = self.local();
         let account = state.users.get(&found.person.username);
         let account = account.and_then(|user| user.entry.as_ref());
-        if account.is_some_and(|account| account.is_other_than(&found.person.entry)) {
+        if account.is_some_and(|account| account.is_different_user(&found.person.entry)) {
             let says = format!(
                 "{dn} is a different person than the owner of the account {name}, and cannot log in until that account is deleted"
             );
@@ -212,23 +215,23 @@ impl Service {
                     format!("the directory refuses the login of {dn}: {}", denial.reason),
                 );
             }
-            Err(trouble) => check.bad(STEP, trouble.to_string()),
+            Err(error) => check.bad(STEP, error.to_string()),
         }
     }
 }
 
-async fn check_people(settings: &Settings, connection: &mut Connection, check: &mut Check) -> bool {
+async fn check_users(settings: &Settings, connection: &mut Connection, check: &mut Check) -> bool {
     const STEP: &str = "people";
-    let filter = settings.everybody();
+    let filter = settings.all_users_filter();
     let (mut names, mut count) = (Vec::new(), 0_usize);
     let (mut unusable, mut first_reason) = (0_usize, None);
     let (mut has_names, mut has_mail) = (false, false);
     let mut warnings = Warnings::default();
     let (mut undetectable, mut first_undetectable) = (0_usize, None);
     for base in &settings.bases {
-        let looked = async {
+        let search = async {
             let mut results = connection
-                .search(settings.search_people(base, &filter))
+                .search(settings.search_users(base, &filter))
                 .await?;
             while let Some(entry) = results.next().await? {
                 count += 1;
@@ -241,7 +244,7 @@ async fn check_people(settings: &Settings, connection: &mut Connection, check: &
                         }
                         has_names |= found.person.name.is_some();
                         has_mail |= found.person.email.is_some();
-                        if names.len() < NAMED_MAX {
+                        if names.len() < MAX_EXAMPLES {
                             names.push(found.person.username.to_string());
                         }
                     }
@@ -254,7 +257,7 @@ async fn check_people(settings: &Settings, connection: &mut Connection, check: &
             warnings.add_referrals(results.references);
             Ok::<(), LdapError>(())
         };
-        if let Err(why) = looked.await {
+        if let Err(why) = search.await {
             check.bad(
                 STEP,
                 format!("below {base}: {why}. {}", search_advice(&why)),
@@ -321,7 +324,7 @@ async fn check_groups(settings: &Settings, connection: &mut Connection, check: &
     let (mut names, mut count, mut members) = (Vec::new(), 0, 0);
     let mut has_entries = false;
     for base in &settings.bases {
-        let looked = async {
+        let search = async {
             let mut results = connection
                 .search(settings.search_groups(base, groups))
                 .await?;
@@ -334,12 +337,14 @@ async fn check_groups(settings: &Settings, connection: &mut Connection, check: &
                     members += 1;
                     has_entries |= value.contains(&b'=');
                 }
-                let name = entry.text(&groups.name).filter(|_| names.len() < NAMED_MAX);
+                let name = entry
+                    .text(&groups.name)
+                    .filter(|_| names.len() < MAX_EXAMPLES);
                 names.extend(name.map(str::to_owned));
             }
             Ok::<(), LdapError>(())
         };
-        if let Err(why) = looked.await {
+        if let Err(why) = search.await {
             check.bad(
                 STEP,
                 format!("below {base}: {why}. {}", search_advice(&why)),
@@ -356,7 +361,7 @@ async fn check_groups(settings: &Settings, connection: &mut Connection, check: &
             "{count} found, such as {}, but they have no members: check ldap.groupMemberField (member, uniqueMember or memberUid)",
             names.join(", ")
         ),
-        _ if has_entries == groups.has_names => format!(
+        _ if has_entries == groups.is_posix_mode => format!(
             "{count} found, such as {}, but their members cannot be resolved: set ldap.posixMode to {}",
             names.join(", "),
             !has_entries
@@ -368,17 +373,17 @@ async fn check_groups(settings: &Settings, connection: &mut Connection, check: &
 }
 
 /// What to change if a server cannot be reached.
-fn advice(why: &LdapError, server: &Server) -> String {
-    const OTHER_KIND: &str = "Mostly the port is that of the other kind: set ldap.startTlsEnabled to true and ldap.sslEnabled to false for port 389, and the other way round for port 636";
+fn connection_advice(why: &LdapError, server: &Server) -> String {
+    const WRONG_TLS_MODE: &str = "Mostly the port is that of the other kind: set ldap.startTlsEnabled to true and ldap.sslEnabled to false for port 389, and the other way round for port 636";
     match why {
-        LdapError::Connection(why) if why.kind() == ErrorKind::UnexpectedEof => OTHER_KIND.into(),
-        LdapError::Connection(_) | LdapError::Silent => "Check ldap.host and ldap.port, and any firewall in between: TLS usually uses port 636, StartTLS port 389".into(),
+        LdapError::Connection(why) if why.kind() == ErrorKind::UnexpectedEof => WRONG_TLS_MODE.into(),
+        LdapError::Connection(_) | LdapError::Timeout => "Check ldap.host and ldap.port, and any firewall in between: TLS usually uses port 636, StartTLS port 389".into(),
         LdapError::Certificate(why) if why.contains("another name") => {
             format!("Set ldap.host to a name in the certificate's subjectAltName, or issue a certificate that lists {} there. The common name (CN) is ignored", server.host)
         }
         LdapError::Certificate(why) if why.contains("nobody") => "Name a file with the certificate of its issuer: directory.ca in the configuration of every node".into(),
         LdapError::Certificate(_) => "The directory server needs a new certificate".into(),
-        LdapError::Tls(_) | LdapError::Malformed => OTHER_KIND.into(),
+        LdapError::Tls(_) | LdapError::Malformed => WRONG_TLS_MODE.into(),
         LdapError::Refused(_) => "The server offers no StartTLS: set ldap.sslEnabled to true, with port 636".into(),
         LdapError::TooLarge | LdapError::Filter(_) => String::new(),
     }

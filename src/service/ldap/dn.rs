@@ -4,10 +4,10 @@
 use sha2::{Digest, Sha256};
 
 /// A hash of a normalized DN. Equivalent DNs have the same key.
-pub type Key = [u8; 16];
+pub type DnKey = [u8; 16];
 
 /// The key of a DN. It ignores case, spaces around separators, and how characters are escaped.
-pub fn key(dn: &str) -> Key {
+pub fn key(dn: &str) -> DnKey {
     let mut normal = Vec::with_capacity(dn.len());
     // The length of the output without trailing spaces.
     let mut end = 0;
@@ -48,8 +48,8 @@ pub fn key(dn: &str) -> Key {
     // Escaped bytes may form one multi-byte character, so decode before lowercasing.
     let normal = String::from_utf8_lossy(&normal).to_lowercase();
     let digest: [u8; 32] = Sha256::digest(normal).into();
-    let mut key = Key::default();
-    key.copy_from_slice(digest.split_at(size_of::<Key>()).0);
+    let mut key = DnKey::default();
+    key.copy_from_slice(digest.split_at(size_of::<DnKey>()).0);
     key
 }
 
@@ -72,7 +72,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_name_is_the_same_however_it_is_written() {
+    fn equivalent_dns_have_the_same_key() {
         let same = [
             "CN=Müller\\, Ann,OU=People,DC=example",
             "cn=M\\C3\\BCller\\2C Ann, ou=People , dc=EXAMPLE",

@@ -9,9 +9,9 @@ use hearth_state::Command;
 use hearth_state::groups::{Command as Group, GroupRename, Groups};
 use hearth_state::users::EntryId;
 
-use super::groups::Found;
+use super::groups::DirectoryGroup;
 use super::removal_guard::is_mass_rename;
-use super::sync::Run;
+use super::sync::SyncRun;
 use crate::{AuditText, ServiceError};
 
 /// The maximum length of a group name, in bytes.
@@ -33,17 +33,17 @@ fn bindings(groups: &Groups) -> HashMap<EntryId, Vec<Arc<str>>> {
 }
 
 /// The renames of the groups whose entries no longer have their name.
-fn due_renames(groups: &Groups, found: &[Found]) -> Vec<GroupRename> {
+fn due_renames(groups: &Groups, found: &[DirectoryGroup]) -> Vec<GroupRename> {
     let mut bound = bindings(groups);
-    for one in found {
-        if let Some(names) = one.id.and_then(|id| bound.get_mut(&id))
-            && names.iter().any(|name| one.names.contains(name))
+    for item in found {
+        if let Some(names) = item.id.and_then(|id| bound.get_mut(&id))
+            && names.iter().any(|name| item.names.contains(name))
         {
             names.clear();
         }
     }
-    let rename = |one: &Found| {
-        let (id, to) = (one.id?, Arc::clone(one.names.first()?));
+    let rename = |item: &DirectoryGroup| {
+        let (id, to) = (item.id?, Arc::clone(item.names.first()?));
         let from = bound.remove(&id)?.pop()?;
         Some(GroupRename { id, from, to })
     };
@@ -95,7 +95,7 @@ fn schedule(
 
 /// The index of a rename that is part of a dependency cycle.
 fn in_cycle(pending: &[GroupRename]) -> Option<usize> {
-    let by_name: HashMap<&str, usize> = pending.iter().map(|one| &*one.from).zip(0..).collect();
+    let by_name: HashMap<&str, usize> = pending.iter().map(|item| &*item.from).zip(0..).collect();
     let blocker = |at: &usize| by_name.get(&*pending.get(*at)?.to).copied();
     (0..pending.len()).find(|start| {
         let chain = std::iter::successors(blocker(start), blocker);
@@ -103,20 +103,27 @@ fn in_cycle(pending: &[GroupRename]) -> Option<usize> {
     })
 }
 
-impl Run<'_> {
+impl SyncRun<'_> {
     /// Renames the groups whose entries have a new name. The others keep theirs and are still synced.
-    pub(super) async fn rename_groups(&mut self, found: &[Found]) -> Result<(), ServiceError> {
+    pub(super) async fn rename_groups(
+        &mut self,
+        found: &[DirectoryGroup],
+    ) -> Result<(), ServiceError> {
         let groups = &self.state.groups;
         let due = due_renames(groups, found);
-        let known = groups.iter().filter(|(_, one)| one.entry.is_some()).count();
-        if !self.is_confirmed && is_mass_rename(known, due.len(), self.percent()) {
+        let known = groups
+            .iter()
+            .filter(|(_, item)| item.entry.is_some())
+            .count();
+        if !self.is_confirmed && is_mass_rename(known, due.len(), self.threshold_percent()) {
             self.summary.held.push(format!(
                 "{} of {known} groups have a new name: check ldap.groupNameField, or rename them with hearth directory renew --confirm",
                 due.len()
             ));
             return Ok(());
         }
-        let (valid, invalid): (Vec<_>, Vec<_>) = due.into_iter().partition(|one| is_valid(&one.to));
+        let (valid, invalid): (Vec<_>, Vec<_>) =
+            due.into_iter().partition(|item| is_valid(&item.to));
         let taken = groups.iter().map(|(name, _)| Arc::clone(name)).collect();
         let (steps, blocked) = schedule(valid, taken);
         for rename in invalid {
@@ -127,15 +134,19 @@ impl Run<'_> {
         }
         let mut renamed = HashSet::new();
         for rename in steps {
-            let text = AuditText::with(
+            let text = AuditText::with_details(
                 format!("edited group {}", rename.from),
                 format!("renamed to {} in the directory", rename.to),
             );
             let command = Command::Groups(Group::RenameEntry(rename.clone()));
-            match self.service.act(&self.caller, text, command).await {
+            match self
+                .service
+                .execute_audited(&self.caller, text, command)
+                .await
+            {
                 Ok(()) => drop(renamed.insert(rename.id)),
-                Err(why @ (ServiceError::Refused(_) | ServiceError::OverBudget(_))) => {
-                    self.keep_name(&rename, &why.to_string());
+                Err(reason @ (ServiceError::Refused(_) | ServiceError::OverBudget(_))) => {
+                    self.keep_name(&rename, &reason.to_string());
                 }
                 Err(error) => return Err(error),
             }
@@ -144,45 +155,46 @@ impl Run<'_> {
         Ok(())
     }
 
-    fn keep_name(&mut self, GroupRename { from, to, .. }: &GroupRename, why: &str) {
-        self.summary.leave_out(format!(
-            "the group {from} is now {to} in the directory, but keeps the old name: {why}"
+    fn keep_name(&mut self, GroupRename { from, to, .. }: &GroupRename, reason: &str) {
+        self.summary.record_skipped(format!(
+            "the group {from} is now {to} in the directory, but keeps the old name: {reason}"
         ));
     }
 
-    /// Sets [`Found::group`] of each entry that is synced.
-    pub(super) fn assign_groups(&mut self, found: &mut [Found]) {
+    /// Sets [`DirectoryGroup::group`] of each entry that is synced.
+    pub(super) fn assign_groups(&mut self, found: &mut [DirectoryGroup]) {
         let mut bound = bindings(&self.state.groups);
         let mut assigned = HashSet::new();
         // A group whose rename is blocked gets its entry in the second pass.
         for needs_same_name in [true, false] {
-            for one in found.iter_mut().filter(|one| one.group.is_none()) {
-                let Some(names) = one.id.and_then(|id| bound.get_mut(&id)) else {
+            for item in found.iter_mut().filter(|item| item.group.is_none()) {
+                let Some(names) = item.id.and_then(|id| bound.get_mut(&id)) else {
                     continue;
                 };
-                let fits = |name: &Arc<str>| !needs_same_name || one.names.contains(name);
-                one.group = names.iter().position(fits).map(|at| names.remove(at));
-                assigned.extend(one.group.clone());
+                let fits = |name: &Arc<str>| !needs_same_name || item.names.contains(name);
+                item.group = names.iter().position(fits).map(|at| names.remove(at));
+                assigned.extend(item.group.clone());
             }
         }
-        let mut claims = BTreeMap::<Arc<str>, Vec<&mut Found>>::new();
-        for one in found.iter_mut().filter(|one| one.group.is_none()) {
-            match self.claimed_name(one, &assigned) {
-                Ok(name) => claims.entry(name).or_default().push(one),
-                Err(why) => self.summary.leave_out(why),
+        let mut claims = BTreeMap::<Arc<str>, Vec<&mut DirectoryGroup>>::new();
+        for item in found.iter_mut().filter(|item| item.group.is_none()) {
+            match self.claimed_name(item, &assigned) {
+                Ok(name) => claims.entry(name).or_default().push(item),
+                Err(reason) => self.summary.record_skipped(reason),
             }
         }
         for (name, mut rivals) in claims {
             // The entry that was synced before wins, then the one under `ldap.baseDN`. The order of
             // search results means nothing, so a tie has no winner.
-            let rank = |one: &Found| (!one.was_synced_to(&self.state.groups, &name), one.base);
-            let best = rivals.iter().map(|one| rank(one)).min();
-            let mut winners = rivals.iter_mut().filter(|one| Some(rank(one)) == best);
+            let rank =
+                |item: &DirectoryGroup| (!item.was_synced_to(&self.state.groups, &name), item.base);
+            let best = rivals.iter().map(|item| rank(item)).min();
+            let mut winners = rivals.iter_mut().filter(|item| Some(rank(item)) == best);
             if let (Some(winner), None) = (winners.next(), winners.next()) {
                 winner.group = Some(Arc::clone(&name));
             }
-            for loser in rivals.iter().filter(|one| one.group.is_none()) {
-                self.summary.leave_out(format!(
+            for loser in rivals.iter().filter(|item| item.group.is_none()) {
+                self.summary.record_skipped(format!(
                     "{} is not synced because several groups are named {name}: rename one, or exclude it with ldap.groupSearchFilter",
                     loser.dn
                 ));
@@ -191,13 +203,17 @@ impl Run<'_> {
     }
 
     /// The name that an entry without a bound group claims, or why it cannot have it.
-    fn claimed_name(&self, one: &Found, assigned: &HashSet<Arc<str>>) -> Result<Arc<str>, String> {
-        let (groups, dn) = (&self.state.groups, &one.dn);
-        let former = one
+    fn claimed_name(
+        &self,
+        item: &DirectoryGroup,
+        assigned: &HashSet<Arc<str>>,
+    ) -> Result<Arc<str>, String> {
+        let (groups, dn) = (&self.state.groups, &item.dn);
+        let former = item
             .names
             .iter()
-            .find(|name| one.was_synced_to(groups, name));
-        let Some(name) = former.or(one.names.first()).filter(|name| is_valid(name)) else {
+            .find(|name| item.was_synced_to(groups, name));
+        let Some(name) = former.or(item.names.first()).filter(|name| is_valid(name)) else {
             return Err(format!(
                 "the name of {dn} is too long or has control characters"
             ));
@@ -206,7 +222,7 @@ impl Run<'_> {
             Some(None) => Err(format!(
                 "{name} is the name of a local group, which stays as it is"
             )),
-            Some(Some(entry)) if assigned.contains(name) || entry.is_other_than(dn, one.id) => {
+            Some(Some(entry)) if assigned.contains(name) || entry.is_other_than(dn, item.id) => {
                 Err(format!(
                     "{dn} is a different group than the existing group {name}, and is not synced until that one is deleted"
                 ))

@@ -7,27 +7,27 @@ use hearth_base::escape::escape_node;
 use hearth_base::jid::{BareJid, Localpart};
 use hearth_ldap::{Connection, Entry, LdapError, Search};
 use hearth_state::Command;
-use hearth_state::groups::{self, Command as Group, Renewed};
+use hearth_state::groups::{self, Command as Group, SyncedGroup};
 use hearth_state::users::EntryId;
 
 use super::identity::id_of;
-use super::removal_guard::is_odd;
-use super::settings::Groups;
-use super::sync::Run;
+use super::removal_guard::is_mass_removal;
+use super::settings::GroupSettings;
+use super::sync::SyncRun;
 use super::user_entry::SID;
-use super::{Trouble, dn};
+use super::{DirectoryError, dn};
 use crate::groups::DESCRIPTION_MAX;
 use crate::{AuditText, ServiceError};
 
 /// The maximum number of added members in one command, and likewise of removed ones.
-const MOVED_MAX: usize = 5_000;
+const MAX_MEMBERS_PER_COMMAND: usize = 5_000;
 /// How many memberships a sync may always remove. Beyond that, removing more than half needs
 /// confirmation.
-const LEAVING_MAX: usize = 10;
+const MAX_UNCONFIRMED_REMOVALS: usize = 10;
 
 /// A group entry found in the directory.
 #[derive(Debug)]
-pub struct Found {
+pub struct DirectoryGroup {
     pub dn: String,
     pub id: Option<EntryId>,
     /// All values of the name attribute, at least one.
@@ -40,7 +40,7 @@ pub struct Found {
     members: Vec<Member>,
 }
 
-impl Found {
+impl DirectoryGroup {
     /// Whether the group of this name was last synced from this DN.
     pub fn was_synced_to(&self, groups: &groups::Groups, name: &str) -> bool {
         let entry = groups.get(name).and_then(|group| group.entry.as_ref());
@@ -51,14 +51,14 @@ impl Found {
 #[derive(Debug)]
 enum Member {
     /// The key of the member's DN.
-    Entry(dn::Key),
+    Entry(dn::DnKey),
     User(Localpart),
 }
 
 impl Member {
-    fn new(groups: &Groups, value: &[u8]) -> Option<Self> {
+    fn new(groups: &GroupSettings, value: &[u8]) -> Option<Self> {
         let text = std::str::from_utf8(value).ok()?;
-        match groups.has_names {
+        match groups.is_posix_mode {
             true => Localpart::parse(&escape_node(text)).ok().map(Self::User),
             false => Some(Self::Entry(dn::key(text))),
         }
@@ -67,10 +67,10 @@ impl Member {
 
 /// Active Directory returns the members of large groups in ranges: `member;range=0-1499`. Returns
 /// the values of one range, and the start of the next one, if any.
-fn piece<'e>(entry: &'e Entry, member: &str) -> (&'e [Vec<u8>], Option<usize>) {
-    let begins = format!("{};range=", member.to_ascii_lowercase());
+fn member_range<'e>(entry: &'e Entry, member: &str) -> (&'e [Vec<u8>], Option<usize>) {
+    let prefix = format!("{};range=", member.to_ascii_lowercase());
     let mut attributes = entry.attributes.iter();
-    let found = attributes.find_map(|(name, values)| Some((name.strip_prefix(&begins)?, values)));
+    let found = attributes.find_map(|(name, values)| Some((name.strip_prefix(&prefix)?, values)));
     match found {
         None => (entry.values(member), None),
         Some((range, values)) => {
@@ -82,11 +82,11 @@ fn piece<'e>(entry: &'e Entry, member: &str) -> (&'e [Vec<u8>], Option<usize>) {
     }
 }
 
-impl Run<'_> {
+impl SyncRun<'_> {
     pub(super) async fn groups(
         &mut self,
         connection: &mut Connection,
-        failed: &impl Fn(LdapError) -> Trouble,
+        failed: &impl Fn(LdapError) -> DirectoryError,
     ) -> Result<(), ServiceError> {
         let mut found = match &self.settings.groups {
             Some(groups) => self.find(connection, groups).await.map_err(failed)?,
@@ -96,26 +96,26 @@ impl Run<'_> {
         self.rename_groups(&found).await?;
         self.state = self.service.read_for(&self.caller).await?;
         self.assign_groups(&mut found);
-        let names: HashSet<Arc<str>> = found.iter().filter_map(|one| one.group.clone()).collect();
+        let names: HashSet<Arc<str>> = found.iter().filter_map(|item| item.group.clone()).collect();
         self.summary.groups = names.len();
         let changes = self.changes(&found);
         let (known, leaving) = self.leaving(&changes);
-        if !self.is_confirmed && leaving > LEAVING_MAX.max(known / 2) {
+        if !self.is_confirmed && leaving > MAX_UNCONFIRMED_REMOVALS.max(known / 2) {
             self.summary.hold(known, leaving, "people in groups");
             return Ok(());
         }
         self.summary.changed_groups = changes.len();
         for change in changes {
-            self.renew(change).await?;
+            self.apply_group_change(change).await?;
         }
-        self.miss(&names).await
+        self.handle_missing_groups(&names).await
     }
 
     async fn find(
         &mut self,
         connection: &mut Connection,
-        groups: &Groups,
-    ) -> Result<Vec<Found>, LdapError> {
+        groups: &GroupSettings,
+    ) -> Result<Vec<DirectoryGroup>, LdapError> {
         let (settings, mut found) = (self.settings, Vec::new());
         // One search base can lie within the other.
         let mut seen = HashSet::new();
@@ -144,7 +144,7 @@ impl Run<'_> {
                 let sid = entry.values(SID).first();
                 let primary = sid.and_then(|sid| self.primary_groups.get(sid));
                 members.extend(primary.into_iter().flatten().cloned().map(Member::User));
-                found.push(Found {
+                found.push(DirectoryGroup {
                     id: id_of(settings, &entry),
                     names,
                     base: position,
@@ -159,10 +159,10 @@ impl Run<'_> {
     }
 
     /// The changes that bring the stored groups in line with the directory.
-    fn changes(&self, found: &[Found]) -> Vec<Renewed> {
-        let places: HashMap<dn::Key, usize> = (0..)
+    fn changes(&self, found: &[DirectoryGroup]) -> Vec<SyncedGroup> {
+        let index_by_dn: HashMap<dn::DnKey, usize> = (0..)
             .zip(found)
-            .map(|(at, one)| (dn::key(&one.dn), at))
+            .map(|(at, item)| (dn::key(&item.dn), at))
             .collect();
         let mut changes = Vec::new();
         for (at, group) in found.iter().enumerate() {
@@ -170,15 +170,15 @@ impl Run<'_> {
                 continue;
             };
             let old = self.state.groups.get(name);
-            let new = self.people_of(at, found, &places);
-            let people = old.map(|old| old.people().cloned().collect::<BTreeSet<_>>());
+            let new = self.members_of(at, found, &index_by_dn);
+            let people = old.map(|old| old.members().cloned().collect::<BTreeSet<_>>());
             let people = people.unwrap_or_default();
             let entry = old.and_then(|old| old.entry.as_ref());
             let is_same = entry.is_some_and(|entry| {
-                entry.gone.is_none() && *entry.dn == *group.dn && entry.id == group.id
+                entry.missing_since.is_none() && *entry.dn == *group.dn && entry.id == group.id
             }) && old.is_some_and(|old| old.description == group.description);
             if !is_same || new != people {
-                changes.push(Renewed {
+                changes.push(SyncedGroup {
                     name: Arc::clone(name),
                     dn: group.dn.as_str().into(),
                     id: group.id,
@@ -193,11 +193,11 @@ impl Run<'_> {
 
     /// The synced users in a group, including those of nested groups if these are flattened.
     /// Nesting may be cyclic.
-    fn people_of(
+    fn members_of(
         &self,
         at: usize,
-        all: &[Found],
-        places: &HashMap<dn::Key, usize>,
+        all: &[DirectoryGroup],
+        index_by_dn: &HashMap<dn::DnKey, usize>,
     ) -> BTreeSet<BareJid> {
         let flattens = self
             .settings
@@ -209,11 +209,11 @@ impl Run<'_> {
             for member in &group.members {
                 let name = match member {
                     Member::User(name) => self.names.get(name),
-                    Member::Entry(key) => self.found.get(key),
+                    Member::Entry(key) => self.usernames_by_dn.get(key),
                 };
                 people.extend(name.map(|name| self.service.jid(name)));
                 let inner = match member {
-                    Member::Entry(key) if flattens => places.get(key),
+                    Member::Entry(key) if flattens => index_by_dn.get(key),
                     _ => None,
                 };
                 open.extend(inner.filter(|inner| seen.insert(**inner)));
@@ -223,7 +223,7 @@ impl Run<'_> {
     }
 
     /// The number of memberships in directory groups, and how many of them would be removed.
-    fn leaving(&self, changes: &[Renewed]) -> (usize, usize) {
+    fn leaving(&self, changes: &[SyncedGroup]) -> (usize, usize) {
         let groups = self.state.groups.iter();
         let own = groups.filter(|(_, group)| group.entry.is_some());
         let known = own.map(|(_, group)| group.len()).sum();
@@ -231,10 +231,10 @@ impl Run<'_> {
     }
 
     /// Applies the change of one group, split into several commands if it is large.
-    async fn renew(&mut self, change: Renewed) -> Result<(), ServiceError> {
+    async fn apply_group_change(&mut self, change: SyncedGroup) -> Result<(), ServiceError> {
         let (joined, left) = (
-            change.joined.chunks(MOVED_MAX),
-            change.left.chunks(MOVED_MAX),
+            change.joined.chunks(MAX_MEMBERS_PER_COMMAND),
+            change.left.chunks(MAX_MEMBERS_PER_COMMAND),
         );
         let (mut joined, mut left) = (joined.map(<[_]>::to_vec), left.map(<[_]>::to_vec));
         let mut next = Some((
@@ -242,20 +242,22 @@ impl Run<'_> {
             left.next().unwrap_or_default(),
         ));
         while let Some((joined_now, left_now)) = next {
-            let text = AuditText::with(
+            let text = AuditText::with_details(
                 format!("the group {} has changed in the directory", change.name),
                 [
                     format!("joined = {}", names(&joined_now)),
                     format!("left = {}", names(&left_now)),
                 ],
             );
-            let part = Renewed {
+            let part = SyncedGroup {
                 joined: joined_now,
                 left: left_now,
                 ..change.clone()
             };
-            let renew = Command::Groups(Group::Renew(vec![part]));
-            self.service.act(&self.caller, text, renew).await?;
+            let apply_group_change = Command::Groups(Group::Renew(vec![part]));
+            self.service
+                .execute_audited(&self.caller, text, apply_group_change)
+                .await?;
             next = match (joined.next(), left.next()) {
                 (None, None) => None,
                 (joined, left) => Some((joined.unwrap_or_default(), left.unwrap_or_default())),
@@ -266,11 +268,14 @@ impl Run<'_> {
 
     /// Empties groups that are missing from the directory, and deletes those that have been missing
     /// for too long.
-    async fn miss(&mut self, found: &HashSet<Arc<str>>) -> Result<(), ServiceError> {
-        let before = self.removal(&self.state);
+    async fn handle_missing_groups(
+        &mut self,
+        found: &HashSet<Arc<str>>,
+    ) -> Result<(), ServiceError> {
+        let before = self.deletion_cutoff(&self.state);
         let (mut known, mut missing, mut long_gone) = (0, Vec::new(), Vec::new());
         for (name, group) in self.state.groups.iter() {
-            match group.entry.as_ref().map(|entry| entry.gone) {
+            match group.entry.as_ref().map(|entry| entry.missing_since) {
                 Some(None) => {
                     known += 1;
                     if !found.contains(name) {
@@ -285,17 +290,19 @@ impl Run<'_> {
                 _ => {}
             }
         }
-        if !self.is_confirmed && is_odd(known, missing.len(), self.percent()) {
+        if !self.is_confirmed && is_mass_removal(known, missing.len(), self.threshold_percent()) {
             self.summary.hold(known, missing.len(), "groups");
             return Ok(());
         }
         if !missing.is_empty() {
-            let text = AuditText::with(
+            let text = AuditText::with_details(
                 "groups have left the directory, and are empty",
                 missing.join(", "),
             );
-            let miss = Command::Groups(Group::Miss(missing));
-            self.service.act(&self.caller, text, miss).await?;
+            let handle_missing_groups = Command::Groups(Group::Miss(missing));
+            self.service
+                .execute_audited(&self.caller, text, handle_missing_groups)
+                .await?;
         }
         for name in long_gone {
             self.service.delete_group(&self.caller, name).await?;
@@ -311,10 +318,10 @@ fn names(people: &[BareJid]) -> String {
 
 async fn members(
     connection: &mut Connection,
-    groups: &Groups,
+    groups: &GroupSettings,
     entry: &Entry,
 ) -> Result<Vec<Member>, LdapError> {
-    let (values, mut next) = piece(entry, &groups.member);
+    let (values, mut next) = member_range(entry, &groups.member);
     let member = |value: &Vec<u8>| Member::new(groups, value);
     let mut members: Vec<Member> = values.iter().filter_map(member).collect();
     while let Some(from) = next {
@@ -323,13 +330,13 @@ async fn members(
             scope: 0,
             filter: "(objectClass=*)",
             attributes: vec![format!("{};range={from}-*", groups.member)],
-            page: 1,
+            page_size: 1,
         };
         let mut results = connection.search(search).await?;
         let Some(entry) = results.next().await? else {
             break;
         };
-        let (values, then) = piece(&entry, &groups.member);
+        let (values, then) = member_range(&entry, &groups.member);
         members.extend(values.iter().filter_map(member));
         next = then.filter(|then| *then > from);
     }
@@ -341,7 +348,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn large_groups_come_in_pieces() {
+    fn large_groups_are_read_in_ranges() {
         let entry = |name: &str| Entry {
             dn: String::new(),
             attributes: [(name.to_owned(), vec![b"x".to_vec()])].into(),
@@ -352,7 +359,7 @@ mod tests {
             ("member", None),
         ] {
             let entry = entry(name);
-            assert_eq!(piece(&entry, "Member"), (&[b"x".to_vec()][..], next));
+            assert_eq!(member_range(&entry, "Member"), (&[b"x".to_vec()][..], next));
         }
     }
 }

@@ -38,7 +38,7 @@ impl Bindings {
             };
             if let Some(id) = entry.id {
                 bindings.by_id.insert(id, name.clone());
-            } else if entry.gone.is_none() {
+            } else if entry.missing_since.is_none() {
                 bindings.by_dn.insert(entry.dn.clone(), name.clone());
             }
         }
@@ -75,11 +75,11 @@ impl Service {
         caller: &Caller,
         rename: EntryRename,
     ) -> Result<(), ServiceError> {
-        let text = AuditText::with(
+        let text = AuditText::with_details(
             format!("edited user {}", rename.from),
             format!("renamed to {} in the directory", rename.to),
         );
-        self.act(caller, text, Command::Users(User::RenameEntry(rename)))
+        self.execute_audited(caller, text, Command::Users(User::RenameEntry(rename)))
             .await
     }
 }

@@ -9,24 +9,24 @@ use hearth_base::jid::Localpart;
 use hearth_base::secrets::Secret;
 use hearth_base::telemetry::metrics::Bound;
 use hearth_ldap::{Connection, LdapError, Search, Server};
-use hearth_state::users::{Command as User, Entry, Verified};
+use hearth_state::users::{Command as User, Entry, VerifiedPassword};
 use hearth_state::{Command, State};
 use tokio::time::timeout;
 
 use super::bind::{Verdict, bind};
 use super::identity::Bindings;
 use super::settings::Settings;
-use super::{Trouble, no_servers, user_entry};
+use super::{DirectoryError, no_servers, user_entry};
 use crate::properties::LDAP_OFFLINE_HOURS;
 use crate::{AuditText, Caller, Service, ServiceError};
 
 /// The total timeout for a login across all servers.
 const LOGIN_TIMEOUT: Duration = Duration::from_secs(15);
 /// How long an unresponsive directory is not contacted.
-const REST: Duration = Duration::from_secs(5);
+const OUTAGE_BACKOFF: Duration = Duration::from_secs(5);
 const HOUR: Duration = Duration::from_secs(3600);
 /// The maximum delay that caching the credentials may add to a login.
-const KEEPING_TIME: Duration = Duration::from_secs(2);
+const CACHE_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The result of a login attempt on one server.
 enum Attempt {
@@ -44,7 +44,7 @@ impl Service {
     /// # Errors
     /// The directory is down and the account has no valid cached credentials, or too many logins
     /// are queued.
-    pub(crate) async fn is_password_there(
+    pub(crate) async fn verify_directory_password(
         &self,
         state: &State,
         name: &str,
@@ -63,58 +63,60 @@ impl Service {
         if password.is_empty() {
             return Ok(Some(Verdict::Rejected));
         }
-        let asked = match is_on {
-            true => self.ask_there(state, &name, entry, password).await?,
-            false => Err(super::unset()),
+        let result = match is_on {
+            true => self.query_directory(state, &name, entry, password).await?,
+            false => Err(super::not_configured()),
         };
-        match (asked, entry) {
+        match (result, entry) {
             (Ok(verdict), _) => {
                 if verdict == Some(Verdict::Accepted) {
-                    self.keep_keys(&name, password).await;
+                    self.cache_credentials(&name, password).await;
                 }
                 Ok(verdict)
             }
-            (Err(trouble), Some(entry)) => {
-                tracing::warn!(%trouble, "the directory is unavailable; using cached credentials for a login");
-                let is_right = self.is_last_password(state, &name, entry, password).await?;
-                is_right
-                    .map(|is_right| Some(is_right.into()))
-                    .ok_or_else(|| trouble.into())
+            (Err(error), Some(entry)) => {
+                tracing::warn!(%error, "the directory is unavailable; using cached credentials for a login");
+                let is_correct = self
+                    .verify_cached_password(state, &name, entry, password)
+                    .await?;
+                is_correct
+                    .map(|is_correct| Some(is_correct.into()))
+                    .ok_or_else(|| error.into())
             }
-            (Err(trouble), None) => Err(trouble.into()),
+            (Err(error), None) => Err(error.into()),
         }
     }
 
     /// Waits for a permit and queries the directory. The outer error concerns this node, the inner
     /// one the directory.
-    async fn ask_there(
+    async fn query_directory(
         &self,
         state: &State,
         name: &Localpart,
         entry: Option<&Entry>,
         password: &Secret,
-    ) -> Result<Result<Option<Verdict>, Trouble>, ServiceError> {
+    ) -> Result<Result<Option<Verdict>, DirectoryError>, ServiceError> {
         let full = || {
             Bound::Directory.hit();
             ServiceError::Overloaded
         };
         let _queued = self.directory.queue.try_acquire().map_err(|_| full())?;
-        let place = self.directory.places.acquire().await;
-        let _place = place.map_err(ServiceError::internal)?;
-        if self.directory.rests() {
+        let permit = self.directory.permits.acquire().await;
+        let _permit = permit.map_err(ServiceError::internal)?;
+        if self.directory.backing_off() {
             let why = "the directory was unreachable a moment ago";
-            return Ok(Err(Trouble::Setting(why.into())));
+            return Ok(Err(DirectoryError::Setting(why.into())));
         }
         let settings = match Settings::read(state) {
             Ok(Some(settings)) => settings,
-            Ok(None) => return Ok(Err(super::unset())),
-            Err(trouble) => return Ok(Err(trouble)),
+            Ok(None) => return Ok(Err(super::not_configured())),
+            Err(error) => return Ok(Err(error)),
         };
         let verdict = match self.try_servers(&settings, name, entry, password).await {
-            Err(trouble) => return Ok(Err(trouble)),
+            Err(error) => return Ok(Err(error)),
             Ok(Attempt::BindFailed(why)) => {
                 let server = format!("bind of {name}");
-                return Ok(Err(Trouble::Server { server, why }));
+                return Ok(Err(DirectoryError::Server { server, why }));
             }
             Ok(Attempt::NoEntry) => entry.map(|_| Verdict::Rejected),
             Ok(Attempt::Denied(verdict)) => Some(verdict),
@@ -142,7 +144,7 @@ impl Service {
         name: &Localpart,
         entry: Option<&Entry>,
         password: &Secret,
-    ) -> Result<Attempt, Trouble> {
+    ) -> Result<Attempt, DirectoryError> {
         let servers = self.directory.failover_order(settings);
         // An unresponsive server must leave time for the others.
         let share = LOGIN_TIMEOUT / u32::try_from(servers.len()).unwrap_or(u32::MAX).max(1);
@@ -153,16 +155,16 @@ impl Service {
                 self.try_server(settings, server, name, entry, password),
             )
             .await;
-            match attempt.unwrap_or_else(|_| Err(Trouble::at(server, LdapError::Silent))) {
+            match attempt.unwrap_or_else(|_| Err(DirectoryError::at(server, LdapError::Timeout))) {
                 Ok(failed @ Attempt::BindFailed(_)) => outcome = Ok(failed),
                 Ok(attempt) => {
                     self.directory.prefer(server);
                     return Ok(attempt);
                 }
-                Err(trouble) => {
-                    tracing::warn!(%trouble, "an LDAP server failed during a login");
-                    let is_final = !trouble.is_server_failure();
-                    outcome = outcome.or(Err(trouble));
+                Err(error) => {
+                    tracing::warn!(%error, "an LDAP server failed during a login");
+                    let is_final = !error.is_server_failure();
+                    outcome = outcome.or(Err(error));
                     if is_final {
                         break;
                     }
@@ -170,7 +172,8 @@ impl Service {
             }
         }
         if outcome.is_err() {
-            self.directory.rest(Some(Instant::now() + REST));
+            self.directory
+                .set_backoff(Some(Instant::now() + OUTAGE_BACKOFF));
         }
         outcome
     }
@@ -183,10 +186,10 @@ impl Service {
         name: &Localpart,
         entry: Option<&Entry>,
         password: &Secret,
-    ) -> Result<Attempt, Trouble> {
+    ) -> Result<Attempt, DirectoryError> {
         let mut connection = self.open_directory(settings, server).await?;
         let found = look_up(&mut connection, settings, name, entry).await;
-        let Some(found) = found.map_err(|why| Trouble::at(server, why))? else {
+        let Some(found) = found.map_err(|why| DirectoryError::at(server, why))? else {
             return Ok(Attempt::NoEntry);
         };
         match bind(&mut connection, &found.person.entry.dn, password).await {
@@ -201,7 +204,7 @@ impl Service {
             Err(LdapError::Refused(outcome)) if !outcome.is_outage() => {
                 Ok(Attempt::BindFailed(LdapError::Refused(outcome)))
             }
-            Err(why) => Err(Trouble::at(server, why)),
+            Err(why) => Err(DirectoryError::at(server, why)),
         }
     }
 
@@ -247,11 +250,11 @@ impl Service {
             return Ok(());
         };
         // Only a sync may reopen an account: a login also finds entries outside the search filter.
-        if entry.is_closed() || !has_newer_password(entry, &found.person.entry) {
+        if entry.is_locked() || !has_newer_password(entry, &found.person.entry) {
             return Ok(());
         }
         // Active Directory accepts the old password for a while. The sync must end such a session.
-        let (hasher, cached) = (&self.parts.hasher, user.verifier.clone());
+        let (hasher, cached) = (&self.deps.hasher, user.verifier.clone());
         if entry.verified.is_some() && hasher.verify(cached, password.clone()).await? {
             return Ok(());
         }
@@ -265,7 +268,7 @@ impl Service {
 
     /// Verifies a password against the cached credentials. `None` if there are none or they have
     /// expired.
-    async fn is_last_password(
+    async fn verify_cached_password(
         &self,
         state: &State,
         name: &Localpart,
@@ -279,23 +282,27 @@ impl Service {
         if entry.verified.is_none_or(|verified| verified < since) {
             return Ok(None);
         }
-        let hasher = &self.parts.hasher;
-        let is_right = hasher
+        let hasher = &self.deps.hasher;
+        let is_correct = hasher
             .verify(user.verifier.clone(), password.clone())
             .await?;
-        Ok(Some(is_right))
+        Ok(Some(is_correct))
     }
 
     /// Caches the credentials of an accepted password. If that times out, the login proceeds
     /// without it.
-    async fn keep_keys(&self, name: &Localpart, password: &Secret) {
-        let kept = timeout(KEEPING_TIME, self.keep_keys_patiently(name, password)).await;
-        if !matches!(kept, Ok(Ok(()))) {
+    async fn cache_credentials(&self, name: &Localpart, password: &Secret) {
+        let cached = timeout(
+            CACHE_TIMEOUT,
+            self.update_cached_credentials(name, password),
+        )
+        .await;
+        if !matches!(cached, Ok(Ok(()))) {
             tracing::debug!("cannot cache the credentials of a directory user");
         }
     }
 
-    async fn keep_keys_patiently(
+    async fn update_cached_credentials(
         &self,
         name: &Localpart,
         password: &Secret,
@@ -311,9 +318,9 @@ impl Service {
         if offline_hours(&state) == 0 {
             return Ok(());
         }
-        let hasher = &self.parts.hasher;
-        let keys = user.verifier.clone();
-        let is_known = entry.verified.is_some() && hasher.verify(keys, password.clone()).await?;
+        let hasher = &self.deps.hasher;
+        let cached = user.verifier.clone();
+        let is_known = entry.verified.is_some() && hasher.verify(cached, password.clone()).await?;
         let lately = Timestamp::now().earlier(HOUR);
         if is_known && entry.verified.is_some_and(|verified| verified > lately) {
             return Ok(());
@@ -329,14 +336,14 @@ impl Service {
         // If the directory records the time of password changes, a new time triggers revocation.
         // Active Directory accepts the old password for a while, which would look like another
         // change here.
-        let is_changed = !is_known && entry.verified.is_some() && entry.password.is_empty();
-        let verified = Verified {
+        let is_changed = !is_known && entry.verified.is_some() && entry.password_changed.is_empty();
+        let verified = VerifiedPassword {
             outdated: (is_changed && state.nodes.format() >= 3).then(|| user.verifier.clone()),
             username: name.clone(),
-            password: entry.password.clone(),
+            password_changed: entry.password_changed.clone(),
             verifier,
         };
-        self.act_repeatedly(Command::Users(User::Remember(verified)))
+        self.execute_untracked(Command::Users(User::Remember(verified)))
             .await
     }
 }
@@ -344,8 +351,9 @@ impl Service {
 /// Whether the password has changed since `stored`. A lagging replica may report an earlier change.
 fn has_newer_password(stored: &Entry, found: &Entry) -> bool {
     // Both decimal numbers and generalized times sort by length, then by text.
-    let is_earlier = !found.password.is_empty()
-        && (found.password.len(), &found.password) < (stored.password.len(), &stored.password);
+    let is_earlier = !found.password_changed.is_empty()
+        && (found.password_changed.len(), &found.password_changed)
+            < (stored.password_changed.len(), &stored.password_changed);
     !stored.has_same_password(found) && !is_earlier
 }
 
@@ -360,9 +368,9 @@ pub(super) async fn find(
     settings: &Settings,
     name: &Localpart,
 ) -> Result<Option<user_entry::Found>, LdapError> {
-    let filter = settings.one(name);
+    let filter = settings.filter_for_user(name);
     for base in &settings.bases {
-        let search = settings.search_people(base, &filter);
+        let search = settings.search_users(base, &filter);
         let mut results = connection.search(search).await?;
         let mut found = None;
         while let Some(entry) = results.next().await? {
@@ -395,7 +403,7 @@ async fn look_up(
     let is_own = |found: &user_entry::Found| {
         let entry = &found.person.entry;
         let has_same_id = account.id.is_some() && account.id == entry.id;
-        has_same_id || (found.usernames.contains(name) && !account.is_other_than(entry))
+        has_same_id || (found.usernames.contains(name) && !account.is_different_user(entry))
     };
     if let Some(found) = found.filter(is_own) {
         return Ok(Some(found));
@@ -404,7 +412,7 @@ async fn look_up(
     let filter = format!("({}=*)", settings.username);
     let search = Search {
         scope: 0,
-        ..settings.search_people(&account.dn, &filter)
+        ..settings.search_users(&account.dn, &filter)
     };
     let mut results = connection.search(search).await?;
     let mut found = None;

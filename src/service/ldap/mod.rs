@@ -3,7 +3,7 @@
 //! - [`settings`] reads the system properties `ldap.*`, which are those of Openfire.
 //! - [`person`], [`template`] and [`groups`] map entries to accounts and groups.
 //! - [`identity`] and [`group_identity`] link them to entries across renames and reused names.
-//! - [`renewal`] syncs the state with the directory every few minutes, on the leader.
+//! - [`last_sync`] syncs the state with the directory every few minutes, on the leader.
 //! - [`logins`] verifies passwords against the directory, on the client's node.
 //! - [`warnings`] collects what works but is probably not intended.
 //! - [`check`] tests the whole setup step by step, for operators.
@@ -39,43 +39,46 @@ use tokio::sync::Semaphore;
 use super::{Service, ServiceError};
 
 /// The maximum number of concurrent password checks against the directory.
-const AT_ONCE: usize = 64;
+const MAX_CONCURRENT_CHECKS: usize = 64;
 /// How many more checks may be queued.
-const WAITING_MAX: usize = 2000;
+const MAX_QUEUED_CHECKS: usize = 2000;
 /// How long the trusted CA certificates are cached.
-const TRUST_TIME: Duration = Duration::from_secs(60);
+const CA_CACHE_TTL: Duration = Duration::from_secs(60);
 
 /// This node's runtime state for the directory.
 #[derive(Debug)]
 pub struct Directory {
-    places: Semaphore,
+    permits: Semaphore,
     queue: Semaphore,
     /// Until when an unresponsive directory is not contacted.
-    rests: Mutex<Option<Instant>>,
+    backing_off: Mutex<Option<Instant>>,
     /// The server that answered last. It is tried first.
     preferred: Mutex<Option<String>>,
     trust: Mutex<Option<(Instant, Arc<ClientConfig>)>>,
     /// The result of this node's last sync. The lock allows one sync at a time.
-    renewal: tokio::sync::Mutex<Summary>,
+    last_sync: tokio::sync::Mutex<Summary>,
 }
 
 impl Default for Directory {
     fn default() -> Self {
         Self {
-            places: Semaphore::new(AT_ONCE),
-            queue: Semaphore::new(AT_ONCE + WAITING_MAX),
-            rests: Mutex::default(),
+            permits: Semaphore::new(MAX_CONCURRENT_CHECKS),
+            queue: Semaphore::new(MAX_CONCURRENT_CHECKS + MAX_QUEUED_CHECKS),
+            backing_off: Mutex::default(),
             preferred: Mutex::default(),
             trust: Mutex::default(),
-            renewal: tokio::sync::Mutex::default(),
+            last_sync: tokio::sync::Mutex::default(),
         }
     }
 }
 
 impl Directory {
     /// Sets or clears the time until which the directory is not contacted.
-    fn rest(&self, until: Option<Instant>) {
-        *self.rests.lock().unwrap_or_else(PoisonError::into_inner) = until;
+    fn set_backoff(&self, until: Option<Instant>) {
+        *self
+            .backing_off
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner) = until;
     }
 
     /// The servers in the order in which to try them.
@@ -85,7 +88,7 @@ impl Directory {
             .lock()
             .unwrap_or_else(PoisonError::into_inner);
         let mut servers: Vec<&Server> = settings.servers.iter().collect();
-        servers.sort_by_key(|server| preferred.as_ref() != Some(&named(server)));
+        servers.sort_by_key(|server| preferred.as_ref() != Some(&host_port(server)));
         servers
     }
 
@@ -94,19 +97,22 @@ impl Directory {
         *self
             .preferred
             .lock()
-            .unwrap_or_else(PoisonError::into_inner) = Some(named(server));
-        self.rest(None);
+            .unwrap_or_else(PoisonError::into_inner) = Some(host_port(server));
+        self.set_backoff(None);
     }
 
-    fn rests(&self) -> bool {
-        let until = *self.rests.lock().unwrap_or_else(PoisonError::into_inner);
+    fn backing_off(&self) -> bool {
+        let until = *self
+            .backing_off
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner);
         until.is_some_and(|until| Instant::now() < until)
     }
 }
 
 /// Why the directory cannot be queried.
 #[derive(Debug, thiserror::Error)]
-pub enum Trouble {
+pub enum DirectoryError {
     /// A property is missing or invalid. The string names it.
     #[error("{0}")]
     Setting(String),
@@ -116,9 +122,9 @@ pub enum Trouble {
     Server { server: String, why: LdapError },
 }
 
-impl Trouble {
+impl DirectoryError {
     fn at(server: &Server, why: LdapError) -> Self {
-        let server = named(server);
+        let server = host_port(server);
         Self::Server { server, why }
     }
 
@@ -128,36 +134,36 @@ impl Trouble {
     }
 }
 
-fn no_servers() -> Trouble {
-    Trouble::Setting("ldap.host names no server".into())
+fn no_servers() -> DirectoryError {
+    DirectoryError::Setting("ldap.host names no server".into())
 }
 
-impl From<Trouble> for ServiceError {
-    fn from(trouble: Trouble) -> Self {
-        Self::NotNow(format!("cannot query the directory: {trouble}"))
+impl From<DirectoryError> for ServiceError {
+    fn from(error: DirectoryError) -> Self {
+        Self::Temporary(format!("cannot query the directory: {error}"))
     }
 }
 
 /// The error for a directory that is not configured.
-fn unset() -> Trouble {
+fn not_configured() -> DirectoryError {
     let why = "no directory is configured: set ldap.host to its servers";
-    Trouble::Setting(why.into())
+    DirectoryError::Setting(why.into())
 }
 
 /// A server as `host:port`.
-fn named(server: &Server) -> String {
+fn host_port(server: &Server) -> String {
     format!("{}:{}", server.host, server.port)
 }
 
 impl Service {
-    fn trust(&self) -> Result<Arc<ClientConfig>, Trouble> {
+    fn trust(&self) -> Result<Arc<ClientConfig>, DirectoryError> {
         let trust = &self.directory.trust;
         let mut trust = trust.lock().unwrap_or_else(PoisonError::into_inner);
-        if let Some((_, config)) = trust.as_ref().filter(|(at, _)| at.elapsed() < TRUST_TIME) {
+        if let Some((_, config)) = trust.as_ref().filter(|(at, _)| at.elapsed() < CA_CACHE_TTL) {
             return Ok(Arc::clone(config));
         }
-        let config = hearth_ldap::trusting(self.config().directory.ca.as_deref());
-        let config = config.map_err(Trouble::Trust)?;
+        let config = hearth_ldap::tls_config(self.config().directory.ca.as_deref());
+        let config = config.map_err(DirectoryError::Trust)?;
         *trust = Some((Instant::now(), Arc::clone(&config)));
         Ok(config)
     }
@@ -167,13 +173,13 @@ impl Service {
         &self,
         settings: &Settings,
         server: &Server,
-    ) -> Result<Connection, Trouble> {
+    ) -> Result<Connection, DirectoryError> {
         let opened = Connection::open(server, &self.trust()?).await;
-        let mut connection = opened.map_err(|why| Trouble::at(server, why))?;
-        if let Some((dn, password)) = &settings.reader {
+        let mut connection = opened.map_err(|why| DirectoryError::at(server, why))?;
+        if let Some((dn, password)) = &settings.bind_credentials {
             let bound = connection.bind(dn, password.expose()).await;
-            bound.map_err(|why| Trouble::Server {
-                server: format!("{}, as {dn}", named(server)),
+            bound.map_err(|why| DirectoryError::Server {
+                server: format!("{}, as {dn}", host_port(server)),
                 why,
             })?;
         }

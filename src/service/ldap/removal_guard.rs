@@ -5,17 +5,17 @@
 use super::Summary;
 
 /// This many removals or renames are allowed regardless of the percentage.
-const ALWAYS: usize = 3;
+const ALWAYS_ALLOWED: usize = 3;
 
 /// Whether it is suspicious that `missing` of `known` entries are no longer found.
-pub fn is_odd(known: usize, missing: usize, percent: usize) -> bool {
+pub fn is_mass_removal(known: usize, missing: usize, percent: usize) -> bool {
     let is_everybody = known > 0 && missing == known;
-    is_everybody || missing > ALWAYS.max(known.saturating_mul(percent) / 100)
+    is_everybody || missing > ALWAYS_ALLOWED.max(known.saturating_mul(percent) / 100)
 }
 
 /// Whether it is suspicious that `renamed` of `known` users or groups have a new name.
 pub fn is_mass_rename(known: usize, renamed: usize, percent: usize) -> bool {
-    renamed > ALWAYS && is_odd(known, renamed, percent)
+    renamed > ALWAYS_ALLOWED && is_mass_removal(known, renamed, percent)
 }
 
 impl Summary {
@@ -32,8 +32,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn many_who_leave_at_once_are_odd() {
-        for (known, missing, odd) in [
+    fn mass_removals_are_detected() {
+        for (known, missing, suspicious) in [
             (0, 0, false),
             (1, 1, true),
             (3, 1, false),
@@ -43,7 +43,11 @@ mod tests {
             (100_000, 100_000, true),
             (100_000, 9_000, false),
         ] {
-            assert_eq!(is_odd(known, missing, 10), odd, "{missing} of {known}");
+            assert_eq!(
+                is_mass_removal(known, missing, 10),
+                suspicious,
+                "{missing} of {known}"
+            );
         }
     }
 }

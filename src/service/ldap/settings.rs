@@ -10,15 +10,15 @@ use hearth_base::secrets::Secret;
 use hearth_ldap::{Search, Security, Server, escape, is_filter};
 use hearth_state::State;
 
-use super::Trouble;
+use super::DirectoryError;
 use super::template::Template;
-use crate::properties::ldap::{filter_text, without_wrapping};
+use crate::properties::ldap::{filter_text, strip_cdata};
 use crate::properties::registry::REGISTRY;
 use crate::properties::types::{Integer, Text};
 use crate::properties::{self, Property};
 
 /// Openfire properties that Hearth ignores, each with the reason.
-const WITHOUT_MEANING: [(&str, &str); 16] = [
+const IGNORED_PROPERTIES: [(&str, &str); 16] = [
     (
         "ldap.authCache",
         "ldap.offline.hours sets how long a cached password is accepted while the directory is down",
@@ -65,7 +65,7 @@ const WITHOUT_MEANING: [(&str, &str); 16] = [
 ];
 
 /// The default page size. Active Directory returns at most 1000 entries per page.
-const PAGE: u32 = 500;
+const DEFAULT_PAGE_SIZE: u32 = 500;
 
 #[derive(Clone, Debug)]
 pub struct Settings {
@@ -73,11 +73,11 @@ pub struct Settings {
     /// The base DNs under which users and groups are searched.
     pub bases: Vec<String>,
     /// The bind DN and password for searches. `None` means anonymous access.
-    pub reader: Option<(String, Secret)>,
+    pub bind_credentials: Option<(String, Secret)>,
     /// As in [`Search::scope`].
     scope: u32,
-    page: u32,
-    people: String,
+    page_size: u32,
+    user_filter: String,
     pub username: String,
     /// The attributes that can identify an entry, in order of preference.
     pub id_attributes: Vec<String>,
@@ -88,20 +88,20 @@ pub struct Settings {
     pub name: Template,
     pub email: String,
     pub vcard: Option<Template>,
-    pub groups: Option<Groups>,
+    pub groups: Option<GroupSettings>,
     /// Whether the directory takes over local accounts with the same username.
     pub adopts: bool,
 }
 
 /// How groups are stored in the directory.
 #[derive(Clone, Debug)]
-pub struct Groups {
+pub struct GroupSettings {
     pub filter: String,
     pub name: String,
     pub description: String,
     pub member: String,
     /// Whether members are listed by username (POSIX mode) instead of by DN.
-    pub has_names: bool,
+    pub is_posix_mode: bool,
     /// Whether members of a nested group also belong to the enclosing group.
     pub flattens: bool,
 }
@@ -111,27 +111,27 @@ fn field(state: &State, property: &Property<Text>) -> String {
     property.get(state).unwrap_or_default().to_owned()
 }
 
-fn wrong(text: impl Into<String>) -> Trouble {
-    Trouble::Setting(text.into())
+fn invalid_setting(text: impl Into<String>) -> DirectoryError {
+    DirectoryError::Setting(text.into())
 }
 
 impl Settings {
     /// Reads the settings. Returns `None` if no directory is configured.
     ///
     /// # Errors
-    /// [`Trouble::Setting`]
-    pub fn read(state: &State) -> Result<Option<Self>, Trouble> {
+    /// [`DirectoryError::Setting`]
+    pub fn read(state: &State) -> Result<Option<Self>, DirectoryError> {
         let Some(hosts) = properties::LDAP_HOST.get(state) else {
             return Ok(None);
         };
         if state.nodes.format() < 2 {
-            let why =
+            let message =
                 "some nodes run a release without LDAP support; hearth cluster status lists them";
-            return Err(wrong(why));
+            return Err(invalid_setting(message));
         }
         let username = field(state, &properties::LDAP_USERNAME);
         let base = properties::LDAP_BASE_DN.get(state).ok_or_else(|| {
-            wrong("ldap.baseDN is missing: set it to the DN that contains the users, such as ou=People,dc=example,dc=org")
+            invalid_setting("ldap.baseDN is missing: set it to the DN that contains the users, such as ou=People,dc=example,dc=org")
         })?;
         let alternate = properties::LDAP_ALTERNATE_BASE_DN.get(state);
         let password = Secret::new(
@@ -139,20 +139,20 @@ impl Settings {
                 .get(state)
                 .unwrap_or_default(),
         );
-        let reader = properties::LDAP_ADMIN_DN
+        let bind_credentials = properties::LDAP_ADMIN_DN
             .get(state)
             .map(|dn| (dn.to_owned(), password));
-        if reader
+        if bind_credentials
             .as_ref()
             .is_some_and(|(_, password)| password.is_empty())
         {
-            return Err(wrong(
+            return Err(invalid_setting(
                 "ldap.adminPassword is missing: set it to the password of ldap.adminDN",
             ));
         }
-        let is_deep = properties::LDAP_SUBTREE.get(state);
-        let page = u32::try_from(properties::LDAP_PAGE_SIZE.get(state)).ok();
-        let vcard = properties::LDAP_VCARD.get(state).map(without_wrapping);
+        let is_subtree = properties::LDAP_SUBTREE.get(state);
+        let page_size = u32::try_from(properties::LDAP_PAGE_SIZE.get(state)).ok();
+        let vcard = properties::LDAP_VCARD.get(state).map(strip_cdata);
         let has_format_3 = state.nodes.format() >= 3;
         let ids = properties::LDAP_ID.get(state).filter(|_| has_format_3);
         let ids = ids.unwrap_or_default().split(',').map(str::trim);
@@ -167,18 +167,22 @@ impl Settings {
                 .chain(alternate)
                 .map(str::to_owned)
                 .collect(),
-            reader,
-            scope: if is_deep { 2 } else { 1 },
-            page: page.filter(|page| *page > 0).unwrap_or(PAGE),
-            people: filter(state, &properties::LDAP_USER_FILTER, &username)?,
+            bind_credentials,
+            scope: if is_subtree { 2 } else { 1 },
+            page_size: page_size
+                .filter(|page_size| *page_size > 0)
+                .unwrap_or(DEFAULT_PAGE_SIZE),
+            user_filter: filter(state, &properties::LDAP_USER_FILTER, &username)?,
             username,
             suffix: field(state, &properties::LDAP_USERNAME_SUFFIX),
-            name: Template::of_field(&field(state, &properties::LDAP_NAME)),
+            name: Template::from_field(&field(state, &properties::LDAP_NAME)),
             email: field(state, &properties::LDAP_EMAIL),
             vcard: vcard
-                .map(Template::of_vcard)
+                .map(Template::from_vcard)
                 .transpose()
-                .map_err(|expected| wrong(format!("ldap.vcard-mapping must be {expected}")))?,
+                .map_err(|expected| {
+                    invalid_setting(format!("ldap.vcard-mapping must be {expected}"))
+                })?,
             groups: groups(state)?,
             adopts: properties::LDAP_ADOPT_ACCOUNTS.get(state),
         }))
@@ -190,17 +194,17 @@ impl Settings {
             scope: self.scope,
             filter,
             attributes,
-            page: self.page,
+            page_size: self.page_size,
         }
     }
 
     /// A search for users under a base DN.
-    pub fn search_people<'s>(&'s self, base: &'s str, filter: &'s str) -> Search<'s> {
+    pub fn search_users<'s>(&'s self, base: &'s str, filter: &'s str) -> Search<'s> {
         self.search(base, filter, super::user_entry::attributes(self))
     }
 
     /// A search for all groups under a base DN.
-    pub fn search_groups<'s>(&self, base: &'s str, groups: &'s Groups) -> Search<'s> {
+    pub fn search_groups<'s>(&self, base: &'s str, groups: &'s GroupSettings) -> Search<'s> {
         let attributes = [&groups.name, &groups.description, &groups.member];
         let attributes = attributes.into_iter().chain(&self.id_attributes).cloned();
         let attributes = attributes.chain([super::user_entry::SID.to_owned()]);
@@ -208,35 +212,35 @@ impl Settings {
     }
 
     /// The filter that matches all users.
-    pub fn everybody(&self) -> String {
-        self.people.replace("{0}", "*")
+    pub fn all_users_filter(&self) -> String {
+        self.user_filter.replace("{0}", "*")
     }
 
     /// The filter that matches one username.
-    pub fn one(&self, username: &Localpart) -> String {
-        let there = unescape_node(username) + &self.suffix;
-        self.people.replace("{0}", &escape(&there))
+    pub fn filter_for_user(&self, username: &Localpart) -> String {
+        let ldap_name = unescape_node(username) + &self.suffix;
+        self.user_filter.replace("{0}", &escape(&ldap_name))
     }
 }
 
 /// Builds the search filter as Openfire does: `{0}` is the placeholder for the name. The configured
 /// filter may have been copied from Openfire's XML configuration file.
-fn filter(state: &State, property: &Property<Text>, field: &str) -> Result<String, Trouble> {
-    let (key, own) = (property.key, property.get(state).map(filter_text));
-    let filter = match &own {
-        Some(own) => format!("(&({field}={{0}}){own})"),
+fn filter(state: &State, property: &Property<Text>, field: &str) -> Result<String, DirectoryError> {
+    let (key, custom) = (property.key, property.get(state).map(filter_text));
+    let filter = match &custom {
+        Some(custom) => format!("(&({field}={{0}}){custom})"),
         None => format!("({field}={{0}})"),
     };
     match is_filter(&filter.replace("{0}", "x")) {
         true => Ok(filter),
-        false => Err(wrong(format!(
+        false => Err(invalid_setting(format!(
             "{key} is not a valid filter: {}; an example is (objectClass=person)",
-            own.as_ref().unwrap_or(&filter)
+            custom.as_ref().unwrap_or(&filter)
         ))),
     }
 }
 
-fn groups(state: &State) -> Result<Option<Groups>, Trouble> {
+fn groups(state: &State) -> Result<Option<GroupSettings>, DirectoryError> {
     // An empty name field disables group sync.
     let Some(name) = properties::LDAP_GROUP_NAME.get(state) else {
         return Ok(None);
@@ -250,21 +254,21 @@ fn groups(state: &State) -> Result<Option<Groups>, Trouble> {
         None => format!("(&({name}=*)({member}=*))"),
     };
     if !is_filter(&filter) {
-        return Err(wrong(format!(
+        return Err(invalid_setting(format!(
             "ldap.groupMemberField is not a valid attribute name: {member}"
         )));
     }
-    Ok(Some(Groups {
+    Ok(Some(GroupSettings {
         filter,
         name,
         description: field(state, &properties::LDAP_GROUP_DESCRIPTION),
         member,
-        has_names: properties::LDAP_POSIX_MODE.get(state),
+        is_posix_mode: properties::LDAP_POSIX_MODE.get(state),
         flattens: properties::LDAP_FLATTEN_GROUPS.get(state),
     }))
 }
 
-fn servers(state: &State, hosts: &str) -> Result<Vec<Server>, Trouble> {
+fn servers(state: &State, hosts: &str) -> Result<Vec<Server>, DirectoryError> {
     let security = match (
         properties::LDAP_TLS.get(state),
         properties::LDAP_START_TLS.get(state),
@@ -274,15 +278,15 @@ fn servers(state: &State, hosts: &str) -> Result<Vec<Server>, Trouble> {
         (None, _) => Security::Tls,
         (Some(false), _) => Security::Plain,
     };
-    let usual = match security {
+    let default_port = match security {
         Security::Tls => 636,
         Security::StartTls | Security::Plain => 389,
     };
     let port = match properties::LDAP_PORT.get(state) {
-        None => usual,
+        None => default_port,
         Some(port) => port
             .parse()
-            .map_err(|_| wrong(format!("ldap.port is not a valid port: {port}")))?,
+            .map_err(|_| invalid_setting(format!("ldap.port is not a valid port: {port}")))?,
     };
     let timeout = |property: &Property<Integer<i64>>| {
         let millis = Some(property.get(state)).filter(|millis| *millis > 0);
@@ -293,8 +297,8 @@ fn servers(state: &State, hosts: &str) -> Result<Vec<Server>, Trouble> {
     let hosts = hosts.split([',', ' ', '\t', '\n', '\r']);
     let server = |host: &str| {
         let (host, port) = address(host, port);
-        if security == Security::Plain && !is_here(&host) {
-            return Err(wrong(format!(
+        if security == Security::Plain && !is_loopback_host(&host) {
+            return Err(invalid_setting(format!(
                 "passwords would be sent to {host} unencrypted: set ldap.startTlsEnabled to true, or ldap.sslEnabled for a server with TLS on a port of its own, mostly 636"
             )));
         }
@@ -302,8 +306,8 @@ fn servers(state: &State, hosts: &str) -> Result<Vec<Server>, Trouble> {
             host,
             port,
             security,
-            connect_time,
-            answer_time,
+            connect_timeout: connect_time,
+            response_timeout: answer_time,
         })
     };
     hosts.filter(|host| !host.is_empty()).map(server).collect()
@@ -315,17 +319,19 @@ fn address(host: &str, port: u16) -> (String, u16) {
     let schemes = ["ldap://", "ldaps://"].iter();
     let mut bare = schemes.filter_map(|scheme| host.strip_prefix(scheme));
     let host = bare.next().unwrap_or(host).trim_end_matches('/');
-    let (name, own) = match host.rsplit_once(':') {
-        Some((name, own)) if !name.contains(':') || name.ends_with(']') => (name, own.parse().ok()),
+    let (name, explicit_port) = match host.rsplit_once(':') {
+        Some((name, explicit_port)) if !name.contains(':') || name.ends_with(']') => {
+            (name, explicit_port.parse().ok())
+        }
         _ => (host, None),
     };
-    let name = if own.is_some() { name } else { host };
+    let name = if explicit_port.is_some() { name } else { host };
     let name = name.trim_start_matches('[').trim_end_matches(']');
-    (name.to_owned(), own.unwrap_or(port))
+    (name.to_owned(), explicit_port.unwrap_or(port))
 }
 
 /// Whether the host is `localhost` or a loopback address.
-fn is_here(host: &str) -> bool {
+fn is_loopback_host(host: &str) -> bool {
     let address: Option<IpAddr> = host.parse().ok();
     address.map_or(host.eq_ignore_ascii_case("localhost"), |address| {
         address.is_loopback()
@@ -333,16 +339,16 @@ fn is_here(host: &str) -> bool {
 }
 
 /// Warnings about `ldap.*` properties that are set but ignored.
-pub fn without_meaning(state: &State) -> impl Iterator<Item = String> {
+pub fn ignored_property_warnings(state: &State) -> impl Iterator<Item = String> {
     let keys = state.properties.iter().map(|(key, _)| key);
     let own = keys.filter(|key| key.starts_with("ldap."));
     own.filter_map(|key| {
-        let is_it = |(own, _): &&(&str, &str)| {
+        let matches_key = |(own, _): &&(&str, &str)| {
             let rest = key.strip_prefix(own);
             rest.is_some_and(|rest| rest.is_empty() || rest.starts_with('.'))
         };
-        if let Some((_, why)) = WITHOUT_MEANING.iter().find(is_it) {
-            return Some(format!("{key} is ignored: {why}"));
+        if let Some((_, reason)) = IGNORED_PROPERTIES.iter().find(matches_key) {
+            return Some(format!("{key} is ignored: {reason}"));
         }
         let mut known = REGISTRY.keys();
         let known = known.find(|known| known.eq_ignore_ascii_case(key));
@@ -359,7 +365,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_host_may_have_a_port_of_its_own() {
+    fn a_host_may_specify_a_port() {
         for (host, name, port) in [
             ("ldap.example.org", "ldap.example.org", 636),
             ("ldap.example.org:10636", "ldap.example.org", 10636),
@@ -376,9 +382,9 @@ mod tests {
     }
 
     #[test]
-    fn only_servers_of_this_machine_need_no_tls() {
+    fn only_loopback_servers_are_exempt_from_tls() {
         let here = ["localhost", "127.0.0.1", "::1"];
-        assert!(here.into_iter().all(is_here));
-        assert!(!is_here("10.0.0.1") && !is_here("localhost.example.org"));
+        assert!(here.into_iter().all(is_loopback_host));
+        assert!(!is_loopback_host("10.0.0.1") && !is_loopback_host("localhost.example.org"));
     }
 }

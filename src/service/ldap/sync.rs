@@ -10,28 +10,28 @@ use std::time::Duration;
 use hearth_base::clock::Timestamp;
 use hearth_base::jid::Localpart;
 use hearth_ldap::{Connection, LdapError, Server};
-use hearth_state::users::{Command as User, Entry, EntryRename, Person, Renewal};
+use hearth_state::users::{Command as User, DirectoryUser, Entry, EntryRename, SyncBatch};
 use hearth_state::{Authority, Command, State, encoding};
 use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::identity::Bindings;
-use super::removal_guard::{is_mass_rename, is_odd};
+use super::removal_guard::{is_mass_removal, is_mass_rename};
 use super::settings::Settings;
 use super::warnings::Warnings;
-use super::{Trouble, dn, no_servers, user_entry};
+use super::{DirectoryError, dn, no_servers, user_entry};
 use crate::auth::credentials::is_admin;
 use crate::properties::{LDAP_LEAVERS_PERCENT, LDAP_REMOVAL_DAYS};
 use crate::{AuditText, Caller, Service, ServiceError};
 
 const DAY: Duration = Duration::from_secs(24 * 3600);
 /// The maximum number of users in one command, and their approximate maximum size in bytes.
-const TOGETHER: usize = 256;
-const TOGETHER_BYTES: usize = 256 << 10;
+const BATCH_SIZE: usize = 256;
+const BATCH_BYTES: usize = 256 << 10;
 /// The maximum number of skipped entries whose reason is reported.
-const NAMED_MAX: usize = 100;
+const SKIP_REASONS_MAX: usize = 100;
 /// The maximum number of accounts deleted in one sync.
-const REMOVED_MAX: usize = 1000;
+const DELETIONS_MAX: usize = 1000;
 
 /// The result of a directory synchronization.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, JsonSchema)]
@@ -67,16 +67,16 @@ pub struct Summary {
 }
 
 impl Summary {
-    pub(super) fn leave_out(&mut self, why: String) {
+    pub(super) fn record_skipped(&mut self, reason: String) {
         self.left_out += 1;
-        if self.reasons.len() < NAMED_MAX {
-            self.reasons.push(why);
+        if self.reasons.len() < SKIP_REASONS_MAX {
+            self.reasons.push(reason);
         }
     }
 }
 
 /// The state of a sync in progress.
-pub(super) struct Run<'r> {
+pub(super) struct SyncRun<'r> {
     pub(super) service: &'r Service,
     pub(super) settings: &'r Settings,
     pub(super) caller: Caller,
@@ -85,7 +85,7 @@ pub(super) struct Run<'r> {
     /// Whether an operator has confirmed mass changes.
     pub(super) is_confirmed: bool,
     /// The usernames of all users found, by DN.
-    pub(super) found: HashMap<dn::Key, Localpart>,
+    pub(super) usernames_by_dn: HashMap<dn::DnKey, Localpart>,
     pub(super) names: HashSet<Localpart>,
     /// The users of each primary group, by its SID.
     pub(super) primary_groups: HashMap<Vec<u8>, Vec<Localpart>>,
@@ -95,7 +95,7 @@ pub(super) struct Run<'r> {
     replacements: usize,
     accepts_replacements: bool,
     warnings: Warnings,
-    batch: Vec<Person>,
+    batch: Vec<DirectoryUser>,
     bytes: usize,
 }
 
@@ -104,28 +104,28 @@ impl Service {
     ///
     /// # Errors
     /// The directory or the cluster is unavailable.
-    pub async fn renew_directory(
+    pub async fn sync_directory(
         &self,
         caller: Option<&Caller>,
         is_confirmed: bool,
     ) -> Result<Summary, ServiceError> {
-        let mut last = self.directory.renewal.lock().await;
+        let mut last = self.directory.last_sync.lock().await;
         let state = match caller {
             Some(caller) => self.read_for(caller).await?,
             None => self.read().await?,
         };
         let settings = Settings::read(&state)?;
-        let settings = settings.ok_or_else(super::unset)?;
+        let settings = settings.ok_or_else(super::not_configured)?;
         let mut outcome = Err(no_servers().into());
         for server in self.directory.failover_order(&settings) {
             let connection = match self.open_directory(&settings, server).await {
                 Ok(connection) => connection,
-                Err(trouble) if trouble.is_server_failure() => {
-                    tracing::warn!(%trouble, "an LDAP server failed during a sync");
-                    outcome = Err(trouble.into());
+                Err(error) if error.is_server_failure() => {
+                    tracing::warn!(%error, "an LDAP server failed during a sync");
+                    outcome = Err(error.into());
                     continue;
                 }
-                Err(trouble) => return Err(trouble.into()),
+                Err(error) => return Err(error.into()),
             };
             let has_failed = AtomicBool::new(false);
             let source = (server, connection, &has_failed);
@@ -155,7 +155,7 @@ impl Service {
             Some(caller) => self.read_for(caller).await?,
             None => self.read().await?,
         };
-        let mut run = Run {
+        let mut run = SyncRun {
             service: self,
             settings,
             caller: match caller {
@@ -164,7 +164,7 @@ impl Service {
                 // have full authority.
                 Some(caller) => Caller {
                     authority: Authority::Full,
-                    key: None,
+                    idempotency_key: None,
                     condition: None,
                     ..caller.clone()
                 },
@@ -172,7 +172,7 @@ impl Service {
             state,
             summary: Summary::default(),
             is_confirmed,
-            found: HashMap::new(),
+            usernames_by_dn: HashMap::new(),
             names: HashSet::new(),
             primary_groups: HashMap::new(),
             renames: Vec::new(),
@@ -182,23 +182,23 @@ impl Service {
             batch: Vec::new(),
             bytes: 0,
         };
-        let failed = |why: LdapError| {
-            has_failed.store(why.is_server_failure(), Ordering::Relaxed);
-            Trouble::at(server, why)
+        let failed = |error: LdapError| {
+            has_failed.store(error.is_server_failure(), Ordering::Relaxed);
+            DirectoryError::at(server, error)
         };
-        run.people(&mut connection, &failed).await?;
+        run.sync_users(&mut connection, &failed).await?;
         run.hold_mass_rename();
         if run.rename().await? || run.replacements > 0 {
             // Renames may have freed names for new users, and replacements are still to be created.
             run.restart().await?;
-            run.people(&mut connection, &failed).await?;
+            run.sync_users(&mut connection, &failed).await?;
         }
         run.report_identities();
         // Users who are missing by mistake must not be removed from their groups.
-        if run.leavers().await? {
+        if run.handle_missing_users().await? {
             run.groups(&mut connection, &failed).await?;
         }
-        let Run {
+        let SyncRun {
             caller, summary, ..
         } = run;
         if summary.warnings != last.warnings {
@@ -207,14 +207,14 @@ impl Service {
             }
         }
         if !summary.held.is_empty() && summary.held != last.held {
-            let text = AuditText::with(
+            let text = AuditText::with_details(
                 "the directory sync waits for confirmation",
                 summary.held.clone(),
             );
             let note = Command::Audit(hearth_state::audit::Command::Note);
-            self.act(&caller, text, note).await?;
+            self.execute_audited(&caller, text, note).await?;
         }
-        if !caller.is_trying() {
+        if !caller.is_dry_run() {
             last.clone_from(&summary);
         }
         Ok(summary)
@@ -230,31 +230,35 @@ impl Service {
         let mut person = found.person;
         self.map_vcard(&mut person, found.vcard).await?;
         let (people, adopts) = (vec![person], false);
-        let renew = User::Renew(Renewal { people, adopts });
-        self.act(caller, text, Command::Users(renew)).await
+        let renew = User::Renew(SyncBatch {
+            users: people,
+            adopts_local: adopts,
+        });
+        self.execute_audited(caller, text, Command::Users(renew))
+            .await
     }
 }
 
-impl Run<'_> {
-    async fn people(
+impl SyncRun<'_> {
+    async fn sync_users(
         &mut self,
         connection: &mut Connection,
-        failed: &impl Fn(LdapError) -> Trouble,
+        failed: &impl Fn(LdapError) -> DirectoryError,
     ) -> Result<(), ServiceError> {
-        let (settings, filter) = (self.settings, self.settings.everybody());
+        let (settings, filter) = (self.settings, self.settings.all_users_filter());
         let bindings = Bindings::of(&self.state);
         for base in &settings.bases {
-            let search = settings.search_people(base, &filter);
+            let search = settings.search_users(base, &filter);
             let mut results = connection.search(search).await.map_err(failed)?;
             while let Some(entry) = results.next().await.map_err(failed)? {
-                if let Some(mut found) = self.take(&bindings, &entry) {
+                if let Some(mut usernames_by_dn) = self.process_entry(&bindings, &entry) {
                     self.service
-                        .map_vcard(&mut found.person, found.vcard)
+                        .map_vcard(&mut usernames_by_dn.person, usernames_by_dn.vcard)
                         .await?;
-                    self.bytes += encoding::record(&found.person).len();
-                    self.batch.push(found.person);
+                    self.bytes += encoding::record(&usernames_by_dn.person).len();
+                    self.batch.push(usernames_by_dn.person);
                 }
-                if self.batch.len() >= TOGETHER || self.bytes >= TOGETHER_BYTES {
+                if self.batch.len() >= BATCH_SIZE || self.bytes >= BATCH_BYTES {
                     self.flush().await?;
                 }
             }
@@ -266,9 +270,9 @@ impl Run<'_> {
 
     /// Leaves all usernames as they are if too many have changed, which usually means a wrong setting.
     fn hold_mass_rename(&mut self) {
-        let known = self.state.users.of_directory();
+        let known = self.state.users.directory_count();
         let count = self.renames.len() + self.replacements;
-        if self.is_confirmed || !is_mass_rename(known, count, self.percent()) {
+        if self.is_confirmed || !is_mass_rename(known, count, self.threshold_percent()) {
             self.accepts_replacements = true;
             return;
         }
@@ -315,7 +319,7 @@ impl Run<'_> {
     /// Prepares a second pass over the users.
     async fn restart(&mut self) -> Result<(), ServiceError> {
         self.state = self.service.read_for(&self.caller).await?;
-        self.found.clear();
+        self.usernames_by_dn.clear();
         self.names.clear();
         self.primary_groups.clear();
         self.renames.clear();
@@ -327,7 +331,7 @@ impl Run<'_> {
 
     fn report_identities(&mut self) {
         for EntryRename { from, to, .. } in std::mem::take(&mut self.renames) {
-            self.summary.leave_out(format!(
+            self.summary.record_skipped(format!(
                 "{from} is now {to} in the directory, but keeps the old username while another account has the new one"
             ));
         }
@@ -335,30 +339,33 @@ impl Run<'_> {
     }
 
     /// Records a user. Returns the user if the account has to be created or updated.
-    fn take(
+    fn process_entry(
         &mut self,
         bindings: &Bindings,
         entry: &hearth_ldap::Entry,
     ) -> Option<user_entry::Found> {
         let read = user_entry::read(self.settings, entry, Timestamp::now());
-        let taken = read.and_then(|found| self.admit(bindings, found));
-        taken.unwrap_or_else(|why| {
-            self.summary.leave_out(why);
+        let taken = read.and_then(|usernames_by_dn| self.admit(bindings, usernames_by_dn));
+        taken.unwrap_or_else(|reason| {
+            self.summary.record_skipped(reason);
             None
         })
     }
 
-    /// Like [`Run::take`]. The error says why the entry gets no account.
+    /// Like [`SyncRun::take`]. The error says why the entry gets no account.
     fn admit(
         &mut self,
         bindings: &Bindings,
-        mut found: user_entry::Found,
+        mut usernames_by_dn: user_entry::Found,
     ) -> Result<Option<user_entry::Found>, String> {
-        let rename = bindings.resolve(&self.state, &mut found);
-        let (name, new) = (&found.person.username, &found.person.entry);
+        let rename = bindings.resolve(&self.state, &mut usernames_by_dn);
+        let (name, new) = (
+            &usernames_by_dn.person.username,
+            &usernames_by_dn.person.entry,
+        );
         let old = self.state.users.get(name);
         let former = old.and_then(|old| old.entry.as_ref());
-        if former.is_some_and(|former| former.is_other_than(new)) {
+        if former.is_some_and(|former| former.is_different_user(new)) {
             return Err(format!(
                 "{} is a different person than the owner of the account {name}, and gets no account until that one is deleted",
                 new.dn
@@ -381,37 +388,38 @@ impl Run<'_> {
                 new.dn
             ));
         }
-        self.found.insert(dn::key(&new.dn), name.clone());
+        self.usernames_by_dn.insert(dn::key(&new.dn), name.clone());
         self.renames.extend(rename);
-        self.warnings.add_user(&found);
-        if let Some(sid) = &found.primary_group {
+        self.warnings.add_user(&usernames_by_dn);
+        if let Some(sid) = &usernames_by_dn.primary_group {
             let members = self.primary_groups.entry(sid.clone()).or_default();
             members.push(name.clone());
         }
-        let is_known = |former: &Arc<Entry>| {
+        let is_unchanged = |former: &Arc<Entry>| {
             // A different photo was set while no directory was configured.
             let shows_photo =
                 former.photo.is_none() || former.photo.as_ref() == self.state.vcards.photo(name);
             former.digest == new.digest
                 && former.id == new.id
                 && former.password_fingerprint == new.password_fingerprint
-                && former.gone.is_none()
+                && former.missing_since.is_none()
                 && shows_photo
         };
-        let is_due = replaced.is_none() && !former.is_some_and(is_known);
-        Ok(is_due.then_some(found))
+        let needs_update = replaced.is_none() && !former.is_some_and(is_unchanged);
+        Ok(needs_update.then_some(usernames_by_dn))
     }
 
     async fn flush(&mut self) -> Result<(), ServiceError> {
         self.bytes = 0;
-        let people = std::mem::take(&mut self.batch);
-        if people.is_empty() {
+        let sync_users = std::mem::take(&mut self.batch);
+        if sync_users.is_empty() {
             return Ok(());
         }
-        let is_new = |person: &&Person| !self.state.users.contains(&person.username);
-        let (new, changed): (Vec<&Person>, Vec<&Person>) = people.iter().partition(is_new);
-        let names = |people: &[&Person]| {
-            let names: Vec<&str> = people.iter().map(|one| one.username.as_str()).collect();
+        let is_new = |person: &&DirectoryUser| !self.state.users.contains(&person.username);
+        let (new, changed): (Vec<&DirectoryUser>, Vec<&DirectoryUser>) =
+            sync_users.iter().partition(is_new);
+        let names = |sync_users: &[&DirectoryUser]| {
+            let names: Vec<&str> = sync_users.iter().map(|one| one.username.as_str()).collect();
             names.join(", ")
         };
         let lines = [
@@ -426,21 +434,24 @@ impl Run<'_> {
         self.summary.came += new.len();
         self.summary.changed += changed.len();
         let adopts = self.settings.adopts;
-        let renew = User::Renew(Renewal { people, adopts });
-        let text = AuditText::with(summary, lines);
+        let renew = User::Renew(SyncBatch {
+            users: sync_users,
+            adopts_local: adopts,
+        });
+        let text = AuditText::with_details(summary, lines);
         self.service
-            .act(&self.caller, text, Command::Users(renew))
+            .execute_audited(&self.caller, text, Command::Users(renew))
             .await
     }
 
     /// Locks users who are missing from the directory, and deletes those missing for longer than
     /// the retention period. Returns `false` if the change is held for confirmation.
-    async fn leavers(&mut self) -> Result<bool, ServiceError> {
+    async fn handle_missing_users(&mut self) -> Result<bool, ServiceError> {
         let state = self.service.read_for(&self.caller).await?;
         let (mut known, mut missing, mut long_gone) = (0, Vec::new(), Vec::new());
-        let before = self.removal(&state);
+        let before = self.deletion_cutoff(&state);
         for (name, user) in state.users.after(None) {
-            match user.entry.as_ref().map(|entry| entry.gone) {
+            match user.entry.as_ref().map(|entry| entry.missing_since) {
                 None => {}
                 Some(Some(since)) if before.is_some_and(|before| since < before) => {
                     long_gone.push(name.clone());
@@ -454,22 +465,24 @@ impl Run<'_> {
                 }
             }
         }
-        if !self.is_confirmed && is_odd(known, missing.len(), self.percent()) {
+        if !self.is_confirmed && is_mass_removal(known, missing.len(), self.threshold_percent()) {
             self.summary.hold(known, missing.len(), "people");
             return Ok(false);
         }
         self.summary.left = missing.len();
-        for people in missing.chunks(TOGETHER) {
-            let names: Vec<&str> = people.iter().map(Localpart::as_str).collect();
+        for sync_users in missing.chunks(BATCH_SIZE) {
+            let names: Vec<&str> = sync_users.iter().map(Localpart::as_str).collect();
             let summary = format!(
                 "{} people have left the directory, and are locked",
-                people.len()
+                sync_users.len()
             );
-            let text = AuditText::with(summary, names.join(", "));
-            let miss = Command::Users(User::Miss(people.to_vec()));
-            self.service.act(&self.caller, text, miss).await?;
+            let text = AuditText::with_details(summary, names.join(", "));
+            let miss = Command::Users(User::Miss(sync_users.to_vec()));
+            self.service
+                .execute_audited(&self.caller, text, miss)
+                .await?;
         }
-        for name in long_gone.into_iter().take(REMOVED_MAX) {
+        for name in long_gone.into_iter().take(DELETIONS_MAX) {
             self.service.delete_user(&self.caller, name).await?;
             self.summary.removed += 1;
         }
@@ -477,13 +490,13 @@ impl Run<'_> {
     }
 
     /// Users missing since before this time are deleted. `None` if deletion is disabled.
-    pub(super) fn removal(&self, state: &State) -> Option<Timestamp> {
+    pub(super) fn deletion_cutoff(&self, state: &State) -> Option<Timestamp> {
         let days = Some(LDAP_REMOVAL_DAYS.get(state)).filter(|days| *days > 0)?;
         Some(Timestamp::now().earlier(DAY * days))
     }
 
     /// The percentage of users that may go missing in one sync without confirmation.
-    pub(super) fn percent(&self) -> usize {
+    pub(super) fn threshold_percent(&self) -> usize {
         LDAP_LEAVERS_PERCENT.get(&self.state).into()
     }
 }

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use hearth_base::telemetry::health::{Check, Severity};
-use hearth_base::telemetry::metrics::Renewal;
+use hearth_base::telemetry::metrics::DirectorySyncResult;
 use hearth_base::worker::{Next, RunResult, Task, Worker};
 use hearth_state::State;
 use sha2::{Digest, Sha256};
@@ -55,23 +55,23 @@ impl Task for LdapSync {
         if Instant::now() < self.due {
             return Ok(Next::Skipped);
         }
-        let result = self.service.renew_directory(None, false).await;
+        let result = self.service.sync_directory(None, false).await;
         self.due = Instant::now() + RETRY_INTERVAL;
         let findings = self.service.findings();
         match result {
             Ok(summary) if summary.held.is_empty() => {
-                Renewal::Success.count();
+                DirectorySyncResult::Success.count();
                 findings.clear(Check::LdapSync);
                 self.due = Instant::now() + sync_interval(&state);
             }
             Ok(summary) => {
-                Renewal::Held.count();
+                DirectorySyncResult::Held.count();
                 let message = format!("LDAP sync is held: {}", summary.held.join("; "));
                 tracing::warn!("{message}");
                 findings.report(Check::LdapSync, Severity::Warning, message);
             }
             Err(error) => {
-                Renewal::Failed.count();
+                DirectorySyncResult::Failed.count();
                 let message = format!("LDAP sync failed: {error}");
                 tracing::warn!("{message}");
                 findings.report(Check::LdapSync, Severity::Warning, message);
@@ -94,11 +94,11 @@ fn sync_interval(state: &State) -> Duration {
 /// A hash of all `ldap.*` properties.
 fn fingerprint(state: &State) -> [u8; 32] {
     let mut digest = Sha256::new();
-    let own = state
+    let ldap_properties = state
         .properties
         .iter()
         .filter(|(key, _)| key.starts_with("ldap."));
-    for text in own.flat_map(|(key, stored)| [key, &stored.value]) {
+    for text in ldap_properties.flat_map(|(key, stored)| [key, &stored.value]) {
         digest.update((text.len() as u64).to_be_bytes());
         digest.update(text);
     }

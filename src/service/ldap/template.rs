@@ -7,13 +7,13 @@ use std::borrow::Cow;
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use hearth_base::xml::{Place, escaped, is_allowed};
+use hearth_base::xml::{EscapeContext, escaped, is_allowed};
 use hearth_ldap::Entry;
 
 use crate::properties::ldap;
 
 /// The maximum photo size in bytes. Every node stores the photos of all users.
-const PICTURE_MAX: usize = 140_000;
+const PHOTO_BYTES_MAX: usize = 140_000;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Template {
@@ -60,7 +60,7 @@ fn parse(mut text: &str) -> Vec<Part> {
 
 impl Template {
     /// Parses a single attribute name, or a template with placeholders.
-    pub fn of_field(text: &str) -> Self {
+    pub fn from_field(text: &str) -> Self {
         let parts = match text.contains('{') {
             true => parse(text),
             false => vec![Part::Attribute(text.to_owned())],
@@ -71,7 +71,7 @@ impl Template {
 
     /// # Errors
     /// The text is not a vCard. The error describes what was expected.
-    pub fn of_vcard(text: &str) -> Result<Self, &'static str> {
+    pub fn from_vcard(text: &str) -> Result<Self, &'static str> {
         ldap::vcard(text)?;
         let (parts, is_xml) = (parse(text), true);
         Ok(Self { parts, is_xml })
@@ -96,19 +96,23 @@ impl Template {
     }
 
     /// Renders the template for an entry.
-    pub fn fill(&self, entry: &Entry) -> String {
-        self.filled(&self.parts, entry)
+    pub fn render(&self, entry: &Entry) -> String {
+        self.render_parts(&self.parts, entry)
     }
 
-    fn filled(&self, parts: &[Part], entry: &Entry) -> String {
+    fn render_parts(&self, parts: &[Part], entry: &Entry) -> String {
         let part = |part: &Part| match part {
             Part::Text(text) => text.clone(),
             Part::Attribute(name) => {
                 let value = entry.values(name).first();
-                value.map(|value| self.written(value)).unwrap_or_default()
+                value
+                    .map(|value| self.format_value(value))
+                    .unwrap_or_default()
             }
             Part::FirstOf(choices) => {
-                let mut choices = choices.iter().map(|choice| self.filled(choice, entry));
+                let mut choices = choices
+                    .iter()
+                    .map(|choice| self.render_parts(choice, entry));
                 choices.find(|text| !text.is_empty()).unwrap_or_default()
             }
         };
@@ -116,16 +120,16 @@ impl Template {
     }
 
     /// Formats an attribute value. Binary values, such as photos, are encoded in Base64.
-    fn written(&self, value: &[u8]) -> String {
+    fn format_value(&self, value: &[u8]) -> String {
         let text = std::str::from_utf8(value).ok();
         let text = text.filter(|text| text.chars().all(is_allowed));
         let text = match text {
             Some(text) => Cow::Borrowed(text),
-            None if value.len() > PICTURE_MAX => Cow::Borrowed(""),
+            None if value.len() > PHOTO_BYTES_MAX => Cow::Borrowed(""),
             None => Cow::Owned(STANDARD.encode(value)),
         };
         match self.is_xml {
-            true => escaped(&text, Place::Text),
+            true => escaped(&text, EscapeContext::Text),
             false => text.into_owned(),
         }
     }
@@ -145,7 +149,7 @@ mod tests {
     }
 
     #[test]
-    fn names_consist_of_attributes() {
+    fn names_are_rendered_from_attributes() {
         let ann = entry(&[("givenname", b"Ann"), ("sn", "O'Müller, jr.".as_bytes())]);
         for (template, name) in [
             ("sn", "O'Müller, jr."),
@@ -154,26 +158,30 @@ mod tests {
             ("cn", ""),
             ("{", "{"),
         ] {
-            assert_eq!(Template::of_field(template).fill(&ann), name, "{template}");
+            assert_eq!(
+                Template::from_field(template).render(&ann),
+                name,
+                "{template}"
+            );
         }
     }
 
     #[test]
-    fn a_vcard_stays_one_whatever_the_values_are() {
+    fn values_in_a_vcard_are_escaped() {
         let text = "<vCard xmlns='vcard-temp'><FN>{cn}</FN><N>(|({x})({sn}))</N><PHOTO><BINVAL>{jpegPhoto}</BINVAL></PHOTO></vCard>";
-        let template = Template::of_vcard(text).unwrap();
+        let template = Template::from_vcard(text).unwrap();
         assert_eq!(template.attributes(), ["cn", "x", "sn", "jpegPhoto"]);
         let odd = entry(&[
             ("cn", b"</FN><&{sn}"),
             ("sn", b"))"),
             ("jpegphoto", b"\xff\xd8"),
         ]);
-        let vcard = template.fill(&odd);
+        let vcard = template.render(&odd);
         assert_eq!(
             vcard,
             "<vCard xmlns='vcard-temp'><FN>&lt;/FN&gt;&lt;&amp;{sn}</FN><N>))</N><PHOTO><BINVAL>/9g=</BINVAL></PHOTO></vCard>"
         );
-        assert!(Template::of_vcard("<vCard><FN></vCard>").is_err());
-        assert!(Template::of_vcard("cn").is_err());
+        assert!(Template::from_vcard("<vCard><FN></vCard>").is_err());
+        assert!(Template::from_vcard("cn").is_err());
     }
 }

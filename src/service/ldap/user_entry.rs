@@ -3,7 +3,7 @@
 use hearth_base::clock::Timestamp;
 use hearth_base::escape::escape_node;
 use hearth_base::jid::Localpart;
-use hearth_state::users::{Entry, Person};
+use hearth_state::users::{DirectoryUser, Entry};
 use sha2::{Digest, Sha256};
 
 use super::identity::id_of;
@@ -11,40 +11,40 @@ use super::settings::Settings;
 use crate::users::{NAME_MAX, USERNAME_MAX};
 
 /// Account status attributes of Active Directory and other LDAP servers.
-const CONTROL: &str = "userAccountControl";
-const EXPIRES: &str = "accountExpires";
-const LOCKED: &str = "pwdAccountLockedTime";
-const LOCK: &str = "nsAccountLock";
+const ACCOUNT_CONTROL: &str = "userAccountControl";
+const ACCOUNT_EXPIRES: &str = "accountExpires";
+const LOCKED_TIME: &str = "pwdAccountLockedTime";
+const ACCOUNT_LOCK: &str = "nsAccountLock";
 /// Attributes that hold the time of the last password change.
-const CHANGED: [&str; 2] = ["pwdLastSet", "pwdChangedTime"];
+const PASSWORD_CHANGED: [&str; 2] = ["pwdLastSet", "pwdChangedTime"];
 const PASSWORD: &str = "userPassword";
 /// Prefixes of salted hash schemes. A fingerprint of any other value would help to guess the password.
-const SALTED: [&str; 5] = ["{SSHA", "{SMD5}", "{CRYPT}$", "{PBKDF2", "{ARGON2}"];
+const SALTED_SCHEMES: [&str; 5] = ["{SSHA", "{SMD5}", "{CRYPT}$", "{PBKDF2", "{ARGON2}"];
 /// Active Directory's security identifier. Its last four bytes are the relative identifier (RID).
 pub const SID: &str = "objectSid";
 /// The RID of the user's primary group, which does not list the user in `member`.
 const PRIMARY_GROUP: &str = "primaryGroupID";
 
-/// The bit of [`CONTROL`] that marks an account as disabled.
-const DISABLED: u32 = 2;
-/// The bits of [`CONTROL`] that mark workstations and domain controllers.
-const COMPUTER: u32 = 0x1000 | 0x2000;
-/// The value of [`LOCKED`] for a lock set by an administrator. Any other time is a lockout after
+/// The bit of [`ACCOUNT_CONTROL`] that marks an account as disabled.
+const DISABLED_BIT: u32 = 2;
+/// The bits of [`ACCOUNT_CONTROL`] that mark workstations and domain controllers.
+const COMPUTER_BITS: u32 = 0x1000 | 0x2000;
+/// The value of [`LOCKED_TIME`] for a lock set by an administrator. Any other time is a lockout after
 /// failed logins, which must not close the account owner's sessions.
-const FOR_EVER: &str = "000001010000Z";
+const PERMANENT_LOCK: &str = "000001010000Z";
 /// The Unix epoch in Windows time, in milliseconds since 1601.
-const EPOCH: i64 = 11_644_473_600_000;
+const UNIX_EPOCH_WINDOWS_MS: i64 = 11_644_473_600_000;
 
 /// A user read from the directory, with their vCard.
 #[derive(Debug)]
 pub struct Found {
-    pub person: Person,
+    pub person: DirectoryUser,
     pub vcard: Option<String>,
     /// All values of the username attribute. LDAP gives them no order.
     pub usernames: Vec<Localpart>,
     /// The SID of the primary group.
     pub primary_group: Option<Vec<u8>>,
-    /// Whether this is an Active Directory account whose [`CONTROL`] cannot be read.
+    /// Whether this is an Active Directory account whose [`ACCOUNT_CONTROL`] cannot be read.
     pub lacks_account_control: bool,
     pub is_computer: bool,
 }
@@ -55,9 +55,20 @@ pub fn attributes(settings: &Settings) -> Vec<String> {
     let mut names: Vec<String> = fields.into();
     names.extend(settings.name.attributes());
     names.extend(settings.vcard.iter().flat_map(|vcard| vcard.attributes()));
-    names.extend([CONTROL, EXPIRES, LOCKED, LOCK, SID, PRIMARY_GROUP, PASSWORD].map(str::to_owned));
+    names.extend(
+        [
+            ACCOUNT_CONTROL,
+            ACCOUNT_EXPIRES,
+            LOCKED_TIME,
+            ACCOUNT_LOCK,
+            SID,
+            PRIMARY_GROUP,
+            PASSWORD,
+        ]
+        .map(str::to_owned),
+    );
     names.extend(settings.id_attributes.iter().cloned());
-    names.extend(CHANGED.map(str::to_owned));
+    names.extend(PASSWORD_CHANGED.map(str::to_owned));
     names.sort_unstable();
     names.dedup();
     names
@@ -72,23 +83,24 @@ pub fn read(
     entry: &hearth_ldap::Entry,
     now: Timestamp,
 ) -> Result<Found, String> {
-    let given = entry.text(&settings.username);
-    let given = given.ok_or_else(|| format!("{} has no {}", entry.dn, settings.username))?;
-    let username =
-        username(settings, given).ok_or_else(|| format!("{given} is not a valid username"))?;
-    let short = |text: &str| -> Option<Box<str>> {
+    let raw_username = entry.text(&settings.username);
+    let raw_username =
+        raw_username.ok_or_else(|| format!("{} has no {}", entry.dn, settings.username))?;
+    let username = username(settings, raw_username)
+        .ok_or_else(|| format!("{raw_username} is not a valid username"))?;
+    let truncate = |text: &str| -> Option<Box<str>> {
         let text: String = text.trim().chars().take(NAME_MAX).collect();
         (!text.is_empty()).then(|| text.into())
     };
-    let vcard = settings.vcard.as_ref().map(|vcard| vcard.fill(entry));
-    let password = CHANGED.iter().find_map(|name| entry.text(name));
-    let mut person = Person {
+    let vcard = settings.vcard.as_ref().map(|vcard| vcard.render(entry));
+    let password = PASSWORD_CHANGED.iter().find_map(|name| entry.text(name));
+    let mut person = DirectoryUser {
         username,
-        name: short(&settings.name.fill(entry)),
-        email: entry.text(&settings.email).and_then(short),
+        name: truncate(&settings.name.render(entry)),
+        email: entry.text(&settings.email).and_then(truncate),
         entry: Entry {
             dn: entry.dn.as_str().into(),
-            password: password.unwrap_or_default().into(),
+            password_changed: password.unwrap_or_default().into(),
             disabled: is_disabled(entry, now),
             has_vcard: vcard.is_some(),
             id: id_of(settings, entry),
@@ -106,8 +118,8 @@ pub fn read(
         vcard,
         usernames: usernames(settings, entry),
         primary_group: primary_group(entry),
-        lacks_account_control: is_active_directory && entry.text(CONTROL).is_none(),
-        is_computer: has_control_bit(entry, COMPUTER),
+        lacks_account_control: is_active_directory && entry.text(ACCOUNT_CONTROL).is_none(),
+        is_computer: has_control_bit(entry, COMPUTER_BITS),
     })
 }
 
@@ -137,37 +149,39 @@ fn password_fingerprint(entry: &hearth_ldap::Entry) -> Option<[u8; 8]> {
     let hash = entry.text(PASSWORD)?;
     let scheme = hash.to_ascii_uppercase();
     let digest: [u8; 32] = Sha256::digest(hash).into();
-    let is_salted = SALTED.iter().any(|salted| scheme.starts_with(salted));
+    let is_salted = SALTED_SCHEMES
+        .iter()
+        .any(|salted| scheme.starts_with(salted));
     digest.first_chunk().copied().filter(|_| is_salted)
 }
 
 fn has_control_bit(entry: &hearth_ldap::Entry, mask: u32) -> bool {
     let control = entry
-        .text(CONTROL)
+        .text(ACCOUNT_CONTROL)
         .and_then(|bits| bits.parse::<i64>().ok());
     control.is_some_and(|bits| bits & i64::from(mask) != 0)
 }
 
 fn is_disabled(entry: &hearth_ldap::Entry, now: Timestamp) -> bool {
-    let is_off = has_control_bit(entry, DISABLED);
+    let has_disabled_bit = has_control_bit(entry, DISABLED_BIT);
     // In units of 100 ns. Zero and `i64::MAX` mean that the account never expires.
     let expires = entry
-        .text(EXPIRES)
+        .text(ACCOUNT_EXPIRES)
         .and_then(|time| time.parse::<i64>().ok());
     let expires = expires.filter(|time| (1..i64::MAX).contains(time));
-    let is_over = expires.is_some_and(|time| time / 10_000 - EPOCH <= now.0);
-    let is_locked = entry.text(LOCKED) == Some(FOR_EVER);
+    let is_expired = expires.is_some_and(|time| time / 10_000 - UNIX_EPOCH_WINDOWS_MS <= now.0);
+    let is_locked = entry.text(LOCKED_TIME) == Some(PERMANENT_LOCK);
     let has_lock = entry
-        .text(LOCK)
+        .text(ACCOUNT_LOCK)
         .is_some_and(|lock| lock.eq_ignore_ascii_case("true"));
-    is_off || is_over || is_locked || has_lock
+    has_disabled_bit || is_expired || is_locked || has_lock
 }
 
 /// A digest of the synced fields, used to detect changes.
-fn digest(person: &Person, vcard: Option<&str>) -> [u8; 16] {
+fn digest(person: &DirectoryUser, vcard: Option<&str>) -> [u8; 16] {
     let Entry {
         dn,
-        password,
+        password_changed: password,
         disabled,
         ..
     } = &person.entry;
@@ -195,9 +209,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn disabled_accounts_are_known_in_every_directory() {
+    fn disabled_accounts_are_detected_for_each_kind_of_directory() {
         let now = Timestamp(1_700_000_000_000);
-        for (name, value, is_out) in [
+        for (name, value, expected) in [
             ("useraccountcontrol", "514", true),
             ("useraccountcontrol", "512", false),
             ("accountexpires", "133000000000000000", true),
@@ -214,7 +228,7 @@ mod tests {
                 dn: String::new(),
                 attributes: [(name.to_owned(), values)].into(),
             };
-            assert_eq!(is_disabled(&entry, now), is_out, "{name} {value}");
+            assert_eq!(is_disabled(&entry, now), expected, "{name} {value}");
         }
     }
 }

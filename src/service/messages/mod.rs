@@ -11,13 +11,13 @@ use hearth_state::budget::affordable_messages;
 use hearth_state::messages::{Archived, Command as Message, NewMessage};
 use hearth_state::sessions::{Announcement, Command as Session};
 use hearth_state::{Command, encoding};
-use hearth_store::{LedgerReader, Space};
+use hearth_store::{Keyspace, TableReader};
 use uuid::Uuid;
 
 use super::{AuditText, Caller, Invalid, Service, ServiceError};
 
 /// How much of a message the audit log shows, in characters.
-const NOTED_MAX: usize = 1000;
+const AUDIT_BODY_MAX: usize = 1000;
 
 impl Service {
     /// Sends a message to all connected users.
@@ -42,12 +42,12 @@ impl Service {
         if body.is_empty() {
             return Err(Invalid::Missing("body").into());
         }
-        let mut noted: String = body.chars().take(NOTED_MAX).collect();
-        if noted.len() < body.len() {
-            noted.push_str("...");
+        let mut excerpt: String = body.chars().take(AUDIT_BODY_MAX).collect();
+        if excerpt.len() < body.len() {
+            excerpt.push_str("...");
         }
-        let details = ["jid = all active".into(), format!("message = {noted}")];
-        let text = AuditText::with("send server message", details);
+        let details = ["jid = all active".into(), format!("message = {excerpt}")];
+        let text = AuditText::with_details("send server message", details);
         let command = match subject {
             None => Session::Broadcast(body.into()),
             Some(subject) => Session::Announce(Announcement {
@@ -55,7 +55,8 @@ impl Service {
                 text: body.into(),
             }),
         };
-        self.act(caller, text, Command::Sessions(command)).await
+        self.execute_audited(caller, text, Command::Sessions(command))
+            .await
     }
 
     /// Checks that a client's message fits into a log entry.
@@ -87,11 +88,11 @@ impl Service {
                 messages: next.to_vec(),
                 history: self.history_length(),
             });
-            match self.act_repeatedly(command).await {
+            match self.execute_untracked(command).await {
                 Ok(()) => rest = later,
                 // A recipient has joined since the cost was estimated.
                 Err(ServiceError::OverBudget(_)) => tokio::task::yield_now().await,
-                Err(ServiceError::Unavailable(Unavailable::NoMajority | Unavailable::TooSlow)) => {
+                Err(ServiceError::Unavailable(Unavailable::NoQuorum | Unavailable::TimedOut)) => {
                     self.lease().acquired().await;
                 }
                 Err(error) => return Err(error),
@@ -110,8 +111,8 @@ impl Service {
     ) -> Result<Vec<(u64, Archived)>, ServiceError> {
         let state = self.local();
         messages.retain(|id| !state.messages.erased.contains(*id));
-        let ledger = Arc::clone(&self.parts.ledgers);
-        let read = move || read(ledger.as_ref(), &messages);
+        let table = Arc::clone(&self.deps.tables);
+        let read = move || read(table.as_ref(), &messages);
         let read = tokio::task::spawn_blocking(read).await;
         read.map_err(ServiceError::internal)?
     }
@@ -120,25 +121,25 @@ impl Service {
     ///
     /// # Errors
     /// See [`RelayError`].
-    pub fn send(&self, node: Uuid, content: Bytes) -> Result<(), RelayError> {
-        self.parts.cluster.send(node, content)
+    pub fn send_to_node(&self, node: Uuid, content: Bytes) -> Result<(), RelayError> {
+        self.deps.cluster.send(node, content)
     }
 
     /// Waits until another node is unreachable.
-    pub async fn lost(&self, node: Uuid) {
-        self.parts.cluster.lost(node).await;
+    pub async fn wait_unreachable(&self, node: Uuid) {
+        self.deps.cluster.wait_unreachable(node).await;
     }
 
     /// Receives the next messages relayed by other nodes.
-    pub async fn receive(&self) -> Option<Delivery> {
-        self.parts.cluster.receive().await
+    pub async fn receive_from_nodes(&self) -> Option<Delivery> {
+        self.deps.cluster.receive().await
     }
 }
 
-fn read(ledger: &dyn LedgerReader, messages: &[u64]) -> Result<Vec<(u64, Archived)>, ServiceError> {
+fn read(table: &dyn TableReader, messages: &[u64]) -> Result<Vec<(u64, Archived)>, ServiceError> {
     let mut found = Vec::with_capacity(messages.len());
     for id in messages {
-        let stored = ledger.get(Space::Archive, *id);
+        let stored = table.get(Keyspace::Archive, *id);
         if let Some(stored) = stored.map_err(ServiceError::internal)? {
             let archived = encoding::decode(&stored).map_err(ServiceError::internal)?;
             found.push((*id, archived));

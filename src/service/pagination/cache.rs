@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use hearth_state::Authority;
-use hearth_state::permissions::Rights;
+use hearth_state::permissions::Permissions;
 use tokio::sync::{Semaphore, SemaphorePermit};
 
 use super::window::SortedWindow;
@@ -24,14 +24,14 @@ pub struct SortedListId {
     snapshot: u64,
     request: String,
     /// Callers see different rows and fields, and their permissions can change between two pages.
-    caller: (String, Authority, Option<Rights>),
+    caller: (String, Authority, Option<Permissions>),
 }
 
 impl SortedListId {
     /// `request` describes the path, parameters, encoding and order.
     pub fn new(snapshot: u64, request: String, caller: &Caller) -> Self {
         let key = caller.api_key.as_ref().map(|(_, key)| &key.rights);
-        let rights = key.or(caller.assistant.as_deref()).cloned();
+        let rights = key.or(caller.delegated_permissions.as_deref()).cloned();
         Self {
             snapshot,
             request,

@@ -162,17 +162,19 @@ impl Service {
     /// The snapshot of the previous page, if this node still has it. Reading it keeps it pinned.
     pub fn snapshot_of(&self, cursor: &Cursor) -> Option<Arc<State>> {
         let is_known = cursor.life == self.position(0).life.to_string();
-        let cluster = &self.parts.cluster;
-        is_known.then(|| cluster.moment(cursor.index)).flatten()
+        let cluster = &self.deps.cluster;
+        is_known
+            .then(|| cluster.pinned_snapshot(cursor.index))
+            .flatten()
     }
 
     /// Pins a snapshot on every node, for a list with more than one page. It is `newest` or a later
     /// state. `None` if the Raft log is unavailable.
     pub async fn pin_snapshot(&self, newest: &State) -> Option<Arc<State>> {
-        let cluster = &self.parts.cluster;
-        match cluster.recent_moment(newest.index) {
+        let cluster = &self.deps.cluster;
+        match cluster.recent_pinned_snapshot(newest.index) {
             Some(snapshot) => Some(snapshot),
-            None => cluster.new_moment().await,
+            None => cluster.pin_snapshot().await,
         }
     }
 }

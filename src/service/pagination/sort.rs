@@ -140,8 +140,8 @@ fn push_text(text: impl Iterator<Item = u8>, out: &mut Vec<u8>) {
 /// Removes letter case and accents.
 fn fold(text: &str) -> String {
     let mut folded = String::with_capacity(text.len());
-    for letter in text.nfkd().flat_map(char::to_lowercase) {
-        match letter {
+    for character in text.nfkd().flat_map(char::to_lowercase) {
+        match character {
             // Only the block Combining Diacritical Marks: other scripts write vowels as marks.
             '\u{300}'..='\u{36F}' => {}
             // Unicode has no decomposition for these.
@@ -154,7 +154,7 @@ fn fold(text: &str) -> String {
             'ł' => folded.push('l'),
             'ø' => folded.push('o'),
             'ς' => folded.push('σ'),
-            letter => folded.push(letter),
+            character => folded.push(character),
         }
     }
     folded

@@ -36,7 +36,7 @@ pub fn unknown_group<'l>(
         .of(username)
         .flat_map(|(_, contact)| contact.groups.iter());
     let shared = state.groups.seen_by(Viewer::user(owner)).into_iter();
-    let shared = shared.map(|(name, group)| &**group.title(name));
+    let shared = shared.map(|(name, group)| &**group.display_name(name));
     let known: BTreeSet<&str> = stored
         .chain(own.map(|name| &**name))
         .chain(shared)
@@ -69,7 +69,9 @@ impl Service {
             serial,
             change,
         });
-        self.act_alone(Command::Blocks(change)).await.map(drop)
+        self.execute_as_node(Command::Blocks(change))
+            .await
+            .map(drop)
     }
 
     /// Adds JIDs to a user's blocklist. The change is not audited.
@@ -78,7 +80,7 @@ impl Service {
     /// The list is full, the account no longer exists, or the cluster is unavailable.
     pub async fn block(&self, username: Localpart, jids: Vec<Jid>) -> Result<(), ServiceError> {
         let block = Blocks::Block { username, jids };
-        self.act_alone(Command::Blocks(block)).await.map(drop)
+        self.execute_as_node(Command::Blocks(block)).await.map(drop)
     }
 
     /// Removes JIDs from a user's blocklist. An empty `jids` clears the list.
@@ -90,6 +92,8 @@ impl Service {
             true => Blocks::UnblockAll(username),
             false => Blocks::Unblock { username, jids },
         };
-        self.act_alone(Command::Blocks(unblock)).await.map(drop)
+        self.execute_as_node(Command::Blocks(unblock))
+            .await
+            .map(drop)
     }
 }

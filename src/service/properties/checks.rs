@@ -34,7 +34,7 @@ pub fn user_or_group_jid(text: &str) -> Checked {
 }
 
 pub fn ip_range(text: &str) -> Checked {
-    let is_valid = AddressList::parse(text).unreadable().is_empty();
+    let is_valid = AddressList::parse(text).invalid_entries().is_empty();
     require(is_valid, "an IP address or a range such as 10.0.0.0/8")
 }
 
@@ -45,7 +45,10 @@ pub fn search_field(text: &str) -> Checked {
 }
 
 pub fn https_url(text: &str) -> Checked {
-    require(files::is_url(text), "an address that begins with https://")
+    require(
+        files::is_valid_base_url(text),
+        "an address that begins with https://",
+    )
 }
 
 pub fn uri(text: &str) -> Checked {
@@ -63,7 +66,7 @@ pub fn uri(text: &str) -> Checked {
 
 pub fn relay_uri(text: &str) -> Checked {
     require(
-        stun_turn::unreadable(text).is_none(),
+        stun_turn::first_invalid(text).is_none(),
         "the address of a STUN or TURN server, such as turn:relay.example.org:3478",
     )
 }

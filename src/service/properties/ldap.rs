@@ -23,7 +23,7 @@ pub fn filter(text: &str) -> Result<(), &'static str> {
 }
 
 pub fn vcard(text: &str) -> Result<(), &'static str> {
-    let root = Element::parse(without_wrapping(text));
+    let root = Element::parse(strip_cdata(text));
     let is_valid = root.is_some_and(|root| root.tag.ends_with("vCard"));
     let expected = "a vCard in XML, such as <vCard xmlns='vcard-temp'><FN>{cn}</FN></vCard>";
     is_valid.then_some(()).ok_or(expected)
@@ -31,11 +31,11 @@ pub fn vcard(text: &str) -> Result<(), &'static str> {
 
 /// A filter without the XML escaping that it has in Openfire's configuration file.
 pub fn filter_text(text: &str) -> String {
-    without_wrapping(text).replace("&amp;", "&")
+    strip_cdata(text).replace("&amp;", "&")
 }
 
 /// Removes the CDATA wrapper that Openfire keeps from its configuration file.
-pub fn without_wrapping(text: &str) -> &str {
+pub fn strip_cdata(text: &str) -> &str {
     let inner = text.strip_prefix("<![CDATA[");
     inner
         .and_then(|inner| inner.strip_suffix("]]>"))

@@ -12,24 +12,31 @@ mod values;
 pub use catalog::*;
 use hearth_base::ids;
 use hearth_base::jid::{BareJid, Domain};
-use hearth_state::properties::{CLUSTER_KEY, Command as Change, KEY_MAX, VALUE_MAX, canonical_key};
+use hearth_state::properties::{
+    CLUSTER_KEY, Command as Change, MAX_KEY_CHARS, MAX_VALUE_CHARS, canonical_key,
+};
 use hearth_state::{Command, Refusal, State};
 pub use property::Property;
 pub use validation::{invalid_values, warn_about_invalid_values};
 pub use values::{
-    MASK, awaiting_restart, exists, is_listed, is_masked, keys, lists, shown, shown_as_stored,
+    MASK, awaiting_restart, displayed_stored_value, displayed_value, exists, is_listed, is_masked,
+    keys, list_contains_user,
 };
 
 use super::{AuditText, Caller, Invalid, Service, ServiceError};
 
 /// Whether a comma-separated list contains this JID.
-fn names(list: &str, jid: &BareJid) -> bool {
+fn contains_jid(list: &str, jid: &BareJid) -> bool {
     list.split(',').any(|one| one.trim() == jid.as_str())
 }
 
 /// The initial properties of a new cluster. The domain comes last, so its presence shows that all
 /// are stored.
-pub fn seeds(domain: &Domain, secret: &str, cluster_key: &str) -> Vec<(String, String)> {
+pub fn initial_properties(
+    domain: &Domain,
+    secret: &str,
+    cluster_key: &str,
+) -> Vec<(String, String)> {
     let pairs = [
         (API_ENABLED.key, "true"),
         (API_SECRET.key, secret),
@@ -57,12 +64,12 @@ impl Service {
         value: String,
     ) -> Result<(), ServiceError> {
         let canonical = canonical_key(key);
-        Invalid::if_unwritable(canonical, "The property key")?;
-        let value = self.with_implied(canonical, self.checked(canonical, value)?);
+        Invalid::check_xml_chars(canonical, "The property key")?;
+        let value = self.with_implied_admin(canonical, self.validated_property(canonical, value)?);
         let text = AuditText::new(format!("Updated server property {canonical}"));
         let key = key.to_owned(); // the state makes it canonical
         let command = Command::Properties(Change::Set { key, value });
-        self.act(caller, text, command).await
+        self.execute_audited(caller, text, command).await
     }
 
     /// Replaces the value of a property that exists.
@@ -80,16 +87,17 @@ impl Service {
             false => Err(Refusal::PropertyNotFound(key.into())),
         };
         let value = self
-            .refused_first(caller, self.checked(key, value), exists)
+            .prefer_refusal(caller, self.validated_property(key, value), exists)
             .await?;
-        let value = self.with_implied(key, value);
+        let value = self.with_implied_admin(key, value);
         let text = AuditText::new(format!("Updated server property {key}"));
         let update = Change::Update {
             key: key.into(),
             value,
             registered: is_listed(key),
         };
-        self.act(caller, text, Command::Properties(update)).await
+        self.execute_audited(caller, text, Command::Properties(update))
+            .await
     }
 
     /// Deletes a property and everything below it. If `lenient`, it may be missing.
@@ -115,16 +123,21 @@ impl Service {
                 (DOMAIN.key.into(), domain),
             ],
         };
-        self.act(caller, text, Command::Properties(delete)).await
+        self.execute_audited(caller, text, Command::Properties(delete))
+            .await
     }
 
     /// Validates a value for every entry point, and returns the value to store. A blank shared secret becomes a random one.
-    pub(super) fn checked(&self, key: &str, value: String) -> Result<String, ServiceError> {
+    pub(super) fn validated_property(
+        &self,
+        key: &str,
+        value: String,
+    ) -> Result<String, ServiceError> {
         if key.is_empty() {
             return Err(Invalid::Missing("Property key").into());
         }
-        Invalid::if_longer(key, KEY_MAX, "The property key", key)?;
-        Invalid::if_longer(&value, VALUE_MAX, "The property value", key)?;
+        Invalid::check_length(key, MAX_KEY_CHARS, "The property key", key)?;
+        Invalid::check_length(&value, MAX_VALUE_CHARS, "The property value", key)?;
         if value == MASK && is_masked(&self.local(), key) {
             return Err(Invalid::Masked(key.into()).into());
         }
@@ -137,12 +150,12 @@ impl Service {
 
     /// While no list of administrators is stored, `admin` is the only one. Setting the first list
     /// is meant to add administrators, so `admin` is kept in it.
-    fn with_implied(&self, key: &str, value: String) -> String {
+    fn with_implied_admin(&self, key: &str, value: String) -> String {
         if key != ADMINS.key || value.trim().is_empty() {
             return value;
         }
         let implied = self.local().properties.implied_admin(self.domain());
-        match implied.filter(|admin| !names(&value, admin)) {
+        match implied.filter(|admin| !contains_jid(&value, admin)) {
             Some(admin) => format!("{value},{admin}"),
             None => value,
         }

@@ -33,7 +33,7 @@ pub fn invalid_values(state: &State) -> impl Iterator<Item = (&'static str, Inva
 /// Logs a warning for each invalid stored value.
 pub fn warn_about_invalid_values(state: &State) {
     for (key, error) in invalid_values(state) {
-        let in_effect = super::shown(state, key, true).unwrap_or_default();
+        let in_effect = super::displayed_value(state, key, true).unwrap_or_default();
         tracing::warn!(
             key,
             in_effect,

@@ -16,7 +16,7 @@ use super::types::List;
 pub const MASK: &str = "***";
 
 /// The value that is in effect: the stored one if it is valid, else the default.
-fn text(state: &State, key: &str) -> Option<String> {
+fn effective_value(state: &State, key: &str) -> Option<String> {
     let stored = state.properties.value(key);
     match REGISTRY.get(key) {
         Some(registered) => registered.effective(stored),
@@ -25,7 +25,7 @@ fn text(state: &State, key: &str) -> Option<String> {
 }
 
 /// Whether a list of JIDs contains a user, or a group of the user.
-pub fn lists(state: &State, list: &Property<List>, user: &BareJid) -> bool {
+pub fn list_contains_user(state: &State, list: &Property<List>, user: &BareJid) -> bool {
     let entries = list.get(state).iter();
     let mut references = entries.filter_map(|entry| reference(entry).ok());
     references.any(|entry| match entry {
@@ -83,14 +83,14 @@ pub fn keys(state: &State) -> Vec<Cow<'static, str>> {
 }
 
 /// The effective value, as shown to an API client.
-pub fn shown(state: &State, key: &str, mask: bool) -> Option<String> {
-    text(state, key).map(|value| masked(state, key, value, mask))
+pub fn displayed_value(state: &State, key: &str, mask: bool) -> Option<String> {
+    effective_value(state, key).map(|value| masked(state, key, value, mask))
 }
 
 /// The value exactly as it is stored, or else the default, as shown to an API client.
-pub fn shown_as_stored(state: &State, key: &str, mask: bool) -> Option<String> {
+pub fn displayed_stored_value(state: &State, key: &str, mask: bool) -> Option<String> {
     let Some(stored) = state.properties.value(key) else {
-        return shown(state, key, mask);
+        return displayed_value(state, key, mask);
     };
     Some(masked(state, key, stored.to_owned(), mask))
 }
@@ -104,18 +104,18 @@ fn masked(state: &State, key: &str, value: String, mask: bool) -> String {
 
 /// A changed property that takes effect only after a restart. `then` is the state at the node's
 /// start.
-pub fn awaiting_restart(then: &State, now: &State) -> Option<&'static str> {
-    let waits = |key: &str| text(then, key) != text(now, key);
+pub fn awaiting_restart(at_start: &State, current: &State) -> Option<&'static str> {
+    let has_changed = |key: &str| effective_value(at_start, key) != effective_value(current, key);
     REGISTRY
         .iter()
-        .find(|(key, registered)| registered.listed && !registered.dynamic && waits(key))
+        .find(|(key, registered)| registered.listed && !registered.dynamic && has_changed(key))
         .map(|(key, _)| *key)
 }
 
 #[cfg(test)]
 #[allow(clippy::unwrap_used)]
 mod tests {
-    use hearth_state::properties::Stored;
+    use hearth_state::properties::StoredProperty;
     use hearth_state::{Collection, encoding};
 
     use super::*;
@@ -123,7 +123,7 @@ mod tests {
     fn stored(pairs: &[(&str, &str)]) -> State {
         let mut state = State::default();
         for (key, value) in pairs {
-            let record = (key, Stored::new((*value).into(), *key == "locked"));
+            let record = (key, StoredProperty::new((*value).into(), *key == "locked"));
             state
                 .properties
                 .restore(&encoding::record(&record))
@@ -139,7 +139,7 @@ mod tests {
             ("my.key", "7"),
             ("xmpp.client.idle", "oops"),
         ]);
-        let values = ["my.key", "xmpp.client.idle", "none"].map(|key| text(&state, key));
+        let values = ["my.key", "xmpp.client.idle", "none"].map(|key| effective_value(&state, key));
         assert_eq!(values, [Some("7".into()), Some("360000".into()), None]);
     }
 
@@ -177,10 +177,14 @@ mod tests {
             ("passwordKey", None),
         ];
         for (key, expected) in cases {
-            assert_eq!(shown(&state, key, true).as_deref(), expected, "{key}");
+            assert_eq!(
+                displayed_value(&state, key, true).as_deref(),
+                expected,
+                "{key}"
+            );
         }
         assert_eq!(
-            shown(&state, "plugin.restapi.secret", false).as_deref(),
+            displayed_value(&state, "plugin.restapi.secret", false).as_deref(),
             Some("s3cr3t")
         );
     }
@@ -188,7 +192,12 @@ mod tests {
     #[test]
     fn a_stored_value_is_shown_unchanged_on_request() {
         let state = stored(&[("httpbind.enabled", "TRUE"), ("xmpp.client.idle", "soon")]);
-        let both = |key| (shown(&state, key, true), shown_as_stored(&state, key, true));
+        let both = |key| {
+            (
+                displayed_value(&state, key, true),
+                displayed_stored_value(&state, key, true),
+            )
+        };
         let texts = |a: &str, b: &str| (Some(a.to_owned()), Some(b.to_owned()));
         assert_eq!(both("httpbind.enabled"), texts("true", "TRUE"));
         assert_eq!(both("xmpp.client.idle"), texts("360000", "soon"));

@@ -5,36 +5,38 @@ use hearth_state::pubsub::config::AVATAR_DATA;
 use hearth_state::pubsub::{AccessModel, Address, Affiliation, Fault, Host, Node};
 use hearth_state::{State, pubsub};
 
-use super::is_on;
+use super::is_pubsub_available;
 use crate::auth::credentials::is_admin;
 use crate::properties::{
-    PEP_ENABLED, PUBSUB_ANYONE_CREATES, PUBSUB_CREATORS, PUBSUB_ENABLED, PUBSUB_SYSADMINS, lists,
+    PEP_ENABLED, PUBSUB_ANYONE_CREATES, PUBSUB_CREATORS, PUBSUB_ENABLED, PUBSUB_SYSADMINS,
+    list_contains_user,
 };
 use crate::rosters::contact;
 use crate::rosters::visibility::{is_blocked, is_granted};
 
 /// Whether PEP is offered to clients.
-pub fn has_accounts(state: &State) -> bool {
-    is_on(state) && PEP_ENABLED.get(state)
+pub fn is_pep_enabled(state: &State) -> bool {
+    is_pubsub_available(state) && PEP_ENABLED.get(state)
 }
 
 /// The JID of the PubSub service, or `None` if it is not offered. An existing chat service with the
 /// same name takes precedence.
 pub fn service(state: &State, domain: &Domain) -> Option<BareJid> {
-    let jid = pubsub::service(domain).filter(|_| is_on(state) && PUBSUB_ENABLED.get(state));
+    let jid =
+        pubsub::service(domain).filter(|_| is_pubsub_available(state) && PUBSUB_ENABLED.get(state));
     jid.filter(|jid| state.services.get(jid.domain()).is_none())
 }
 
 /// Whether a user may create nodes at the service.
-pub fn may_create(state: &State, who: &BareJid) -> bool {
+pub fn may_create(state: &State, requester: &BareJid) -> bool {
     PUBSUB_ANYONE_CREATES.get(state)
-        || lists(state, &PUBSUB_CREATORS, who)
-        || is_administrator(state, who)
+        || list_contains_user(state, &PUBSUB_CREATORS, requester)
+        || is_administrator(state, requester)
 }
 
 /// Whether a user has owner privileges on all nodes of the service.
-pub fn is_administrator(state: &State, who: &BareJid) -> bool {
-    is_admin(state, who) || lists(state, &PUBSUB_SYSADMINS, who)
+pub fn is_administrator(state: &State, requester: &BareJid) -> bool {
+    is_admin(state, requester) || list_contains_user(state, &PUBSUB_SYSADMINS, requester)
 }
 
 /// Checks that an entity may subscribe to a node and read it. PEP nodes appear not to exist to
@@ -46,30 +48,30 @@ pub fn admit(
     state: &State,
     domain: &Domain,
     (address, node): (&Address, &Node),
-    who: &BareJid,
+    requester: &BareJid,
 ) -> Result<(), Fault> {
     if let Host::Account(_) = address.host
         && let Some(owner) = address.host.jid(domain)
-        && owner != *who
-        && is_blocked(state, &owner, who)
+        && owner != *requester
+        && is_blocked(state, &owner, requester)
     {
         return Err(Fault::NoNode);
     }
-    let affiliation = node.affiliation(&address.host, who, domain);
-    node.admit(who, affiliation, || {
-        is_close(state, domain, (address, node), who)
+    let affiliation = node.affiliation(&address.host, requester, domain);
+    node.check_access(requester, affiliation, || {
+        has_contact_access(state, domain, (address, node), requester)
     })
 }
 
 /// Whether an entity satisfies the node's `presence` or `roster` access model: it is subscribed to
 /// an owner's presence, or is in one of the allowed roster groups.
-pub fn is_close(
+pub fn has_contact_access(
     state: &State,
     domain: &Domain,
     (address, node): (&Address, &Node),
-    who: &BareJid,
+    requester: &BareJid,
 ) -> bool {
-    if !node.config.access.is_about_contacts() {
+    if !node.config.access.depends_on_roster() {
         return false;
     }
     let account = match address.host {
@@ -78,26 +80,31 @@ pub fn is_close(
     };
     let owners = node
         .affiliations()
-        .filter(|(_, what)| *what == Affiliation::Owner);
+        .filter(|(_, affiliation)| *affiliation == Affiliation::Owner);
     let mut owners = owners.map(|(owner, _)| owner).chain(&account);
     owners.any(|owner| match node.config.access {
-        AccessModel::Roster => is_in_group(state, owner, who, &node.config.texts().groups),
-        _ => is_granted(state, who, owner),
+        AccessModel::Roster => is_in_group(state, owner, requester, &node.config.texts().groups),
+        _ => is_granted(state, requester, owner),
     })
 }
 
-fn is_in_group(state: &State, owner: &BareJid, who: &BareJid, groups: &[Box<str>]) -> bool {
-    let Some(seen) = contact(state, owner, who) else {
+fn is_in_group(state: &State, owner: &BareJid, requester: &BareJid, groups: &[Box<str>]) -> bool {
+    let Some(seen) = contact(state, owner, requester) else {
         return false;
     };
     let own = seen.contact.groups.iter().map(AsRef::as_ref);
-    let mut all = own.chain(seen.through.iter().map(AsRef::as_ref));
+    let mut all = own.chain(seen.shared_groups.iter().map(AsRef::as_ref));
     all.any(|name: &str| groups.iter().any(|group| **group == *name))
 }
 
 /// Whether an entity may see a user's avatar.
-pub fn shows_avatar(domain: &Domain, state: &State, user: &Localpart, who: &BareJid) -> bool {
+pub fn may_see_avatar(
+    domain: &Domain,
+    state: &State,
+    user: &Localpart,
+    requester: &BareJid,
+) -> bool {
     let address = Address::of_account(user, AVATAR_DATA);
     let node = state.pubsub.get(&address);
-    node.is_some_and(|node| admit(state, domain, (&address, node), who).is_ok())
+    node.is_some_and(|node| admit(state, domain, (&address, node), requester).is_ok())
 }

@@ -13,13 +13,13 @@ use hearth_state::vcards::{Command as Vcard, SplitVcard};
 use hearth_state::{Command, State};
 
 use super::photo::{self, Photo};
-use super::{change, is_on, shows_avatar, vcard4};
+use super::{is_pubsub_available, item_change, may_see_avatar, vcard4};
 use crate::{AuditText, Caller, Service, ServiceError};
 
 /// The id of the metadata item that announces that a user has no avatar.
 const NO_AVATAR: &str = "none";
 /// The bytes that the item's XML adds to the image data.
-const AROUND: usize = 100;
+const ITEM_OVERHEAD_BYTES: usize = 100;
 
 impl Service {
     /// A user's current avatar, if any.
@@ -37,7 +37,7 @@ impl Service {
         let of = |name| state.pubsub.get(&Address::of_account(user, name));
         let shown = of(AVATAR_METADATA).and_then(|node| node.items().last());
         let both: Vec<_> = [item].into_iter().chain(shown).cloned().collect();
-        let both = self.published(both).await?;
+        let both = self.read_payloads(both).await?;
         let [(_, data), (_, metadata)] = &both[..] else {
             return Ok(None); // removed concurrently
         };
@@ -60,17 +60,17 @@ impl Service {
         &self,
         state: &State,
         user: &Localpart,
-        shows_photo: bool,
+        include_photo: bool,
     ) -> Result<Option<String>, ServiceError> {
         let stored = state.vcards.get(user).map(AsRef::as_ref);
-        if !is_on(state) {
+        if !is_pubsub_available(state) {
             return Ok(stored.map(str::to_owned));
         }
-        let photo = match shows_photo {
+        let photo = match include_photo {
             true => self.avatar(state, user).await?,
             false => None,
         };
-        Ok(photo::put(stored, photo.as_ref()))
+        Ok(photo::insert(stored, photo.as_ref()))
     }
 
     /// The vCard as another user may see it. The fields and the photo each have an access model.
@@ -83,12 +83,12 @@ impl Service {
         user: &Localpart,
         reader: &BareJid,
     ) -> Result<Option<String>, ServiceError> {
-        let shows_photo = shows_avatar(self.domain(), state, user, reader);
+        let include_photo = may_see_avatar(self.domain(), state, user, reader);
         if vcard4::shows_legacy(state, self.domain(), user, reader) {
-            return self.vcard(state, user, shows_photo).await;
+            return self.vcard(state, user, include_photo).await;
         }
-        let photo = self.avatar(state, user).await?.filter(|_| shows_photo);
-        Ok(photo::put(None, photo.as_ref()))
+        let photo = self.avatar(state, user).await?.filter(|_| include_photo);
+        Ok(photo::insert(None, photo.as_ref()))
     }
 
     /// Replaces the vCard of an account; `None` deletes it. Its photo is published as the avatar.
@@ -107,14 +107,15 @@ impl Service {
         } else {
             "deleted vCard"
         };
-        let text = AuditText::with(format!("edited user {username}"), details);
+        let text = AuditText::with_details(format!("edited user {username}"), details);
         let state = self.read_for(caller).await?;
         let command = match vcard {
             // Deleting the vCard of a missing user is not an error.
             None if state.users.get(&username).is_none() => Vcard::Delete(username),
-            vcard if is_on(&state) => {
+            vcard if is_pubsub_available(&state) => {
                 let item = self.stored_vcard4(&state, &username).await?;
-                let mut split = keeping_text(&state, self.split_vcard(&state, username, vcard));
+                let mut split =
+                    keep_directory_fields(&state, self.split_vcard(&state, username, vcard));
                 vcard4::prune_item(&state, item.as_ref(), &mut split);
                 Vcard::Split(split)
             }
@@ -124,19 +125,20 @@ impl Service {
             },
             None => Vcard::Delete(username),
         };
-        self.act(caller, text, Command::Vcards(command)).await
+        self.execute_audited(caller, text, Command::Vcards(command))
+            .await
     }
 
     /// The bytes of `vcard` that count towards the size limit for users. A photo does not count if it
     /// is stored as the avatar, or if the stored vCard already contains it.
     pub fn counted_vcard_len(&self, state: &State, user: &Localpart, vcard: &str) -> usize {
-        if is_on(state) {
+        if is_pubsub_available(state) {
             let split = self.split_vcard(state, user.clone(), Some(vcard.to_owned()));
             if let Some(rest) = split.vcard.rest.filter(|rest| rest.len() < vcard.len()) {
                 return rest.len();
             }
         }
-        let picture = |vcard: &str| photo::take(vcard)?.1.bytes();
+        let picture = |vcard: &str| photo::extract(vcard)?.1.bytes();
         let stored = state.vcards.get(user).and_then(|stored| picture(stored));
         let unchanged = stored.filter(|stored| picture(vcard).as_ref() == Some(stored));
         let base64_len = unchanged.map_or(0, |bytes| bytes.len().div_ceil(3) * 4);
@@ -153,14 +155,17 @@ impl Service {
         caller: &Caller,
         username: Localpart,
     ) -> Result<(), ServiceError> {
-        let text = AuditText::with(format!("edited user {username}"), "removed the picture");
+        let text =
+            AuditText::with_details(format!("edited user {username}"), "removed the picture");
         let state = self.read_for(caller).await?;
         let vcard = state.vcards.get(&username);
         // A vCard stored in format 1 may still contain the photo.
-        let vcard = vcard.map(|text| photo::take(text).map_or(text.to_string(), |(rest, _)| rest));
+        let vcard =
+            vcard.map(|text| photo::extract(text).map_or(text.to_string(), |(rest, _)| rest));
         let split = self.split_vcard(&state, username, vcard);
-        let command = Vcard::Split(keeping_text(&state, split));
-        self.act(caller, text, Command::Vcards(command)).await
+        let command = Vcard::Split(keep_directory_fields(&state, split));
+        self.execute_audited(caller, text, Command::Vcards(command))
+            .await
     }
 
     /// Splits a vCard into the part to store and the photo to publish as the avatar.
@@ -178,13 +183,13 @@ impl Service {
     /// Splits a vCard from the LDAP directory, and returns the SHA-1 of its photo. That photo
     /// replaces the user's avatar. Without a photo, an avatar that the user chose is kept, and one
     /// that came from the directory is removed.
-    pub(crate) fn split_vcard_of_directory(
+    pub(crate) fn split_directory_vcard(
         &self,
         state: &State,
         user: &Localpart,
         vcard: String,
     ) -> (Split, Option<Arc<str>>) {
-        let photo = photo::take(&vcard).and_then(|(_, photo)| photo.bytes());
+        let photo = photo::extract(&vcard).and_then(|(_, photo)| photo.bytes());
         let photo = photo.map(|picture| photo::digest(&picture).into());
         let limits = Limits {
             payload: u32::MAX,
@@ -204,7 +209,7 @@ impl Service {
 
     /// Publishes a vCard photo stored in format 1 as the avatar, unless the user has published a
     /// newer one.
-    pub(super) async fn move_photo(
+    pub(super) async fn migrate_photo(
         &self,
         state: &State,
         user: &Localpart,
@@ -216,25 +221,26 @@ impl Service {
         if split.vcard.rest.as_ref() == Some(stored) {
             return Ok(());
         }
-        split.vcard.was = Some(digest(stored));
+        split.vcard.expected = Some(digest(stored));
         if state.pubsub.avatar(user).is_some() {
             Arc::make_mut(&mut split.vcard.revision).changes.clear();
         }
         let command = Command::Vcards(Vcard::Split(split));
-        self.act_alone(command).await.map(drop)
+        self.execute_as_node(command).await.map(drop)
     }
 }
 
 /// Extracts the photo from a vCard, unless it is too large to be published.
 fn split(state: &State, user: &Localpart, vcard: Option<String>, limits: Limits) -> Split {
-    let most = usize::try_from(limits.payload).unwrap_or(usize::MAX);
+    let max_bytes = usize::try_from(limits.payload).unwrap_or(usize::MAX);
     // The current avatar is not published again. It can exceed the limit if it was imported.
     let is_current = |photo: &Photo| {
         let both = state.pubsub.avatar(user).zip(photo.bytes());
         both.is_some_and(|(avatar, bytes)| *avatar.id == *photo::digest(&bytes))
     };
-    let fits = |photo: &Photo| photo.data.len() + AROUND <= most || is_current(photo);
-    let taken = vcard.as_deref().and_then(photo::take);
+    let fits =
+        |photo: &Photo| photo.data.len() + ITEM_OVERHEAD_BYTES <= max_bytes || is_current(photo);
+    let taken = vcard.as_deref().and_then(photo::extract);
     let taken = taken.filter(|(_, photo)| fits(photo));
     let (rest, photo) = match taken {
         Some((rest, photo)) => (Some(rest), Some(photo)),
@@ -248,7 +254,7 @@ fn split(state: &State, user: &Localpart, vcard: Option<String>, limits: Limits)
     };
     Split {
         rest: rest.map(Into::into),
-        was: None,
+        expected: None,
         revision: revision.into(),
     }
 }
@@ -256,15 +262,15 @@ fn split(state: &State, user: &Localpart, vcard: Option<String>, limits: Limits)
 /// A user whose vCard comes from the LDAP directory can still set a photo if the directory has
 /// none. Clients serialize the other fields differently, so the stored text is kept if their values
 /// are equal.
-fn keeping_text(state: &State, mut new: SplitVcard) -> SplitVcard {
+fn keep_directory_fields(state: &State, mut new: SplitVcard) -> SplitVcard {
     let entry = state.users.get(&new.username);
     let entry = entry.and_then(|user| user.entry.as_ref());
     let stored = state.vcards.get(&new.username);
     let stored = stored.filter(|_| entry.is_some_and(|entry| entry.has_vcard));
     if let (Some(stored), Some(rest)) = (stored, &new.vcard.rest)
-        && photo::differs_alone(stored, rest)
+        && photo::is_equal_except_photo(stored, rest)
     {
-        new.vcard.was = Some(digest(stored));
+        new.vcard.expected = Some(digest(stored));
         new.vcard.rest = Some(Arc::clone(stored));
     }
     new
@@ -280,8 +286,8 @@ fn avatar_changes(state: &State, user: &Localpart, photo: Option<&Photo>) -> Vec
         return old.map_or_else(Vec::new, |old| {
             let none = format!("<metadata xmlns='{AVATAR_METADATA}'/>");
             vec![
-                change(metadata, AVATAR_METADATA, NO_AVATAR, Some(none)),
-                change(data, AVATAR_DATA, &old.id, None),
+                item_change(metadata, AVATAR_METADATA, NO_AVATAR, Some(none)),
+                item_change(data, AVATAR_DATA, &old.id, None),
             ]
         });
     };
@@ -297,7 +303,7 @@ fn avatar_changes(state: &State, user: &Localpart, photo: Option<&Photo>) -> Vec
     }
     info.push_str("/></metadata>");
     vec![
-        change(data, AVATAR_DATA, &id, Some(picture)),
-        change(metadata, AVATAR_METADATA, &id, Some(info)),
+        item_change(data, AVATAR_DATA, &id, Some(picture)),
+        item_change(metadata, AVATAR_METADATA, &id, Some(info)),
     ]
 }

@@ -7,9 +7,9 @@ use hearth_base::document::{Element, write_attribute};
 use hearth_base::jid::BareJid;
 
 /// The root element of the legacy list, and its namespace.
-const LIST: &str = "storage";
-const OLD: &str = "storage:bookmarks";
-const NEW: &str = hearth_state::pubsub::config::BOOKMARKS;
+const LIST_ELEMENT: &str = "storage";
+const LEGACY_NS: &str = "storage:bookmarks";
+const BOOKMARKS_NS: &str = hearth_state::pubsub::config::BOOKMARKS;
 /// The element that holds extension data added by clients.
 const EXTENSIONS: &str = "extensions";
 
@@ -18,7 +18,7 @@ pub type Bookmark = (BareJid, String);
 
 /// A legacy list, split into room bookmarks and the rest.
 #[derive(Debug, Default, PartialEq, Eq)]
-pub struct List {
+pub struct SplitList {
     pub rooms: Vec<Bookmark>,
     /// The list without the rooms, if anything is left: URL bookmarks and entries that cannot be
     /// parsed.
@@ -27,28 +27,29 @@ pub struct List {
 
 /// Whether an element of private storage is the legacy bookmark list.
 pub fn is_list(element: &str) -> bool {
-    Element::parse(element).is_some_and(|root| root.name == LIST && root.namespace == OLD)
+    Element::parse(element)
+        .is_some_and(|root| root.name == LIST_ELEMENT && root.namespace == LEGACY_NS)
 }
 
 /// Whether a PEP node holds the bookmarks.
 pub fn is_node(name: &str) -> bool {
-    name == NEW
+    name == BOOKMARKS_NS
 }
 
 /// Extracts the room bookmarks from a legacy list.
-pub fn take(list: &str) -> List {
-    let Some(root) = Element::parse(list).filter(|root| root.name == LIST) else {
+pub fn split_list(list: &str) -> SplitList {
+    let Some(root) = Element::parse(list).filter(|root| root.name == LIST_ELEMENT) else {
         let rest = Some(list.to_owned());
-        return List {
+        return SplitList {
             rest,
-            ..List::default()
+            ..SplitList::default()
         };
     };
     let (mut rest, mut rooms) = (list.to_owned(), Vec::<Bookmark>::new());
     let mut seen = BTreeSet::new();
     for child in root.children.iter().rev() {
         if let Some(room) = bookmark(child, list) {
-            rest.replace_range(child.whole.clone(), "");
+            rest.replace_range(child.range.clone(), "");
             // If a room is listed twice, the last entry wins.
             if seen.insert(room.0.clone()) {
                 rooms.push(room);
@@ -58,22 +59,26 @@ pub fn take(list: &str) -> List {
     rooms.reverse();
     let left = Element::parse(&rest).map(|root| root.content(&rest).trim().is_empty());
     let rest = Some(rest).filter(|_| left != Some(true));
-    List { rooms, rest }
+    SplitList { rooms, rest }
 }
 
 /// Converts a `<conference/>` of a legacy list to an item payload.
 fn bookmark(room: &Element, list: &str) -> Option<Bookmark> {
-    let is_room = room.name == "conference" && room.namespace == OLD;
+    let is_room = room.name == "conference" && room.namespace == LEGACY_NS;
     let jid = BareJid::parse(room.attribute("jid").filter(|_| is_room)?).ok()?;
     let mut extensions = String::new();
-    for child in room.children.iter().filter(|child| !is_known(child, OLD)) {
-        if child.namespace == OLD {
+    for child in room
+        .children
+        .iter()
+        .filter(|child| !is_known(child, LEGACY_NS))
+    {
+        if child.namespace == LEGACY_NS {
             return None;
         }
-        extensions.push_str(child.written(list));
+        extensions.push_str(child.source(list));
     }
     let mut payload = String::from("<conference");
-    write_attribute(&mut payload, "xmlns", NEW);
+    write_attribute(&mut payload, "xmlns", BOOKMARKS_NS);
     write_attributes(&mut payload, room);
     payload.push('>');
     write_known(&mut payload, room, list);
@@ -111,7 +116,7 @@ fn write_known(out: &mut String, room: &Element, text: &str) {
 }
 
 /// Converts an item to a `<conference/>` of a legacy list. `None` if the item is not a bookmark.
-pub fn old_form(room: &str, payload: &str) -> Option<String> {
+pub fn to_legacy(room: &str, payload: &str) -> Option<String> {
     let bookmark = Element::parse(payload)?;
     let mut text = String::from("<conference");
     write_attribute(&mut text, "jid", room);
@@ -120,21 +125,25 @@ pub fn old_form(room: &str, payload: &str) -> Option<String> {
     write_known(&mut text, &bookmark, payload);
     if let Some(extensions) = bookmark.child(EXTENSIONS) {
         let others = extensions.children.iter();
-        let others = others.filter(|child| child.namespace != NEW);
-        others.for_each(|child| text.push_str(child.written(payload)));
+        let others = others.filter(|child| child.namespace != BOOKMARKS_NS);
+        others.for_each(|child| text.push_str(child.source(payload)));
     }
     text.push_str("</conference>");
-    let is_whole = Element::parse(&text).is_some();
-    (bookmark.name == "conference" && bookmark.namespace == NEW && is_whole).then_some(text)
+    let is_well_formed = Element::parse(&text).is_some();
+    (bookmark.name == "conference" && bookmark.namespace == BOOKMARKS_NS && is_well_formed)
+        .then_some(text)
 }
 
 /// Builds the legacy list from the stored remainder and all room bookmarks.
-pub fn put(rest: Option<&str>, rooms: impl IntoIterator<Item = String>) -> String {
+pub fn build_list(rest: Option<&str>, rooms: impl IntoIterator<Item = String>) -> String {
     let stored = rest.and_then(|rest| Some((rest, Element::parse(rest)?)));
     let stored = stored.as_ref().map(|(rest, root)| root.content(rest));
-    let mut list = format!("<{LIST} xmlns='{OLD}'>{}", stored.unwrap_or_default());
+    let mut list = format!(
+        "<{LIST_ELEMENT} xmlns='{LEGACY_NS}'>{}",
+        stored.unwrap_or_default()
+    );
     list.extend(rooms);
-    list.push_str(&format!("</{LIST}>"));
+    list.push_str(&format!("</{LIST_ELEMENT}>"));
     list
 }
 
@@ -145,7 +154,7 @@ pub fn merge(new: String, old: &str) -> String {
         Some(
             Element::parse(text)?
                 .child(EXTENSIONS)?
-                .written(text)
+                .source(text)
                 .to_owned(),
         )
     };
@@ -167,35 +176,35 @@ mod tests {
     }
 
     #[test]
-    fn a_list_comes_back_as_it_was() {
-        let taken = take(&list(TEA));
+    fn a_list_survives_a_round_trip() {
+        let taken = split_list(&list(TEA));
         assert_eq!(taken.rest, None);
         let [(jid, payload)] = &taken.rooms[..] else {
             unreachable!("{taken:?}")
         };
         assert!(payload.contains("<extensions><x xmlns='a:b'><y/></x></extensions>"));
-        let old = old_form(jid, payload).unwrap();
-        assert_eq!(take(&put(None, [old])), taken);
+        let old = to_legacy(jid, payload).unwrap();
+        assert_eq!(split_list(&build_list(None, [old])), taken);
     }
 
     #[test]
-    fn what_is_no_room_stays_in_the_list() {
+    fn entries_other_than_rooms_stay_in_the_list() {
         let others = "<url name='Web' url='http://a.example/'/><conference name='nowhere'/>";
-        let taken = take(&list(&format!("{others}{TEA}{TEA}")));
+        let taken = split_list(&list(&format!("{others}{TEA}{TEA}")));
         assert_eq!(
             (taken.rooms.len(), taken.rest.clone()),
             (1, Some(list(others)))
         );
-        let shown = put(taken.rest.as_deref(), [TEA.to_owned()]);
+        let shown = build_list(taken.rest.as_deref(), [TEA.to_owned()]);
         assert_eq!(shown, list(&format!("{others}{TEA}")));
-        assert_eq!(take("<a").rest.as_deref(), Some("<a"));
+        assert_eq!(split_list("<a").rest.as_deref(), Some("<a"));
     }
 
     #[test]
-    fn an_older_client_loses_no_extensions() {
-        let stored = take(&list(TEA)).rooms.remove(0).1;
+    fn an_update_by_a_legacy_client_keeps_extensions() {
+        let stored = split_list(&list(TEA)).rooms.remove(0).1;
         let renamed = "<conference jid='tea@rooms.example' name='Coffee'/>";
-        let new = merge(take(&list(renamed)).rooms.remove(0).1, &stored);
+        let new = merge(split_list(&list(renamed)).rooms.remove(0).1, &stored);
         assert!(
             new.contains("name='Coffee'") && new.contains("<x xmlns='a:b'>"),
             "{new}"

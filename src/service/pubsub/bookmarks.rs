@@ -9,7 +9,7 @@ use hearth_state::pubsub::config::BOOKMARKS;
 use hearth_state::pubsub::{Address, Change, Item, Revision, Split, digest};
 use hearth_state::{Command, Refusal, State};
 
-use super::{Published, bookmark_list as list, change};
+use super::{Published, bookmark_list as list, item_change};
 use crate::{Service, ServiceError};
 
 /// Namespace and name of the list in private storage.
@@ -17,16 +17,16 @@ pub const BOOKMARK_LIST: &str = "storage:bookmarks storage";
 
 /// What a legacy client has seen of the list that it is changing.
 #[derive(Clone, Copy, Debug)]
-pub struct Reader {
+pub struct BookmarkReader {
     /// The serial of its session.
     pub session: u64,
     /// The number of the newest payload when the client last read the list, if it has read it.
     pub seen: Option<u64>,
 }
 
-impl Reader {
+impl BookmarkReader {
     /// Whether the client has seen the current version of an item.
-    fn knows(&self, item: &Item) -> bool {
+    fn has_seen(&self, item: &Item) -> bool {
         item.session == self.session || self.seen.is_some_and(|seen| item.number <= seen)
     }
 }
@@ -42,10 +42,10 @@ impl Service {
         user: &Localpart,
     ) -> Result<String, ServiceError> {
         let rooms = self.items_of(state, user, BOOKMARKS).await?;
-        let room = |(item, payload): &Published| list::old_form(&item.id, payload);
+        let room = |(item, payload): &Published| list::to_legacy(&item.id, payload);
         let rest = state.private.get(user, BOOKMARK_LIST);
         let rest = rest.map(AsRef::as_ref);
-        Ok(list::put(rest, rooms.iter().filter_map(room)))
+        Ok(list::build_list(rest, rooms.iter().filter_map(room)))
     }
 
     async fn items_of(
@@ -56,7 +56,7 @@ impl Service {
     ) -> Result<Vec<Published>, ServiceError> {
         let node = state.pubsub.get(&Address::of_account(user, node));
         let items = node.map(|node| node.items().to_vec());
-        self.published(items.unwrap_or_default()).await
+        self.read_payloads(items.unwrap_or_default()).await
     }
 
     /// Stores the bookmark list of a legacy client. Changes that other clients made since it read
@@ -68,22 +68,22 @@ impl Service {
         &self,
         user: &Localpart,
         text: &str,
-        reader: Reader,
+        reader: BookmarkReader,
     ) -> Result<(), ServiceError> {
         let state = self.read().await?;
         let address = Address::of_account(user, BOOKMARKS);
         let node = state.pubsub.get(&address);
         let stored = self.items_of(&state, user, BOOKMARKS).await?;
-        let new = list::take(text);
+        let new = list::split_list(text);
         let limits = self.pubsub_limits(&address.host);
         if new.rooms.len() > usize::try_from(limits.items).unwrap_or(usize::MAX) {
             return Err(Refusal::TooMany("bookmarks".into()).into());
         }
         let listed: BTreeSet<&str> = new.rooms.iter().map(|(room, _)| room.as_str()).collect();
-        let is_gone = |(item, _): &&Published| !listed.contains(&*item.id) && reader.knows(item);
+        let is_gone = |(item, _): &&Published| !listed.contains(&*item.id) && reader.has_seen(item);
         let gone = stored.iter().filter(is_gone);
         let mut changes: Vec<Change> = gone
-            .map(|(item, _)| change(node, BOOKMARKS, &item.id, None))
+            .map(|(item, _)| item_change(node, BOOKMARKS, &item.id, None))
             .collect();
         for (room, bookmark) in new.rooms {
             let old = stored.iter().find(|(item, _)| *item.id == *room);
@@ -91,15 +91,15 @@ impl Service {
                 None => bookmark,
                 Some((item, old)) => {
                     let merged = list::merge(bookmark, old);
-                    let form = |payload| list::old_form(&room, payload);
-                    let is_late = reader.seen.is_some() && !reader.knows(item);
-                    if is_late || form(&merged) == form(old) {
+                    let form = |payload| list::to_legacy(&room, payload);
+                    let is_stale = reader.seen.is_some() && !reader.has_seen(item);
+                    if is_stale || form(&merged) == form(old) {
                         continue;
                     }
                     merged
                 }
             };
-            changes.push(change(node, BOOKMARKS, &room, Some(bookmark)));
+            changes.push(item_change(node, BOOKMARKS, &room, Some(bookmark)));
         }
         let revision = Revision {
             changes,
@@ -109,7 +109,9 @@ impl Service {
         };
         self.check_revision(&state, user, &revision)?;
         let command = Private::Split(split(user, new.rest, revision));
-        self.act_alone(Command::Private(command)).await.map(drop)
+        self.execute_as_node(Command::Private(command))
+            .await
+            .map(drop)
     }
 
     /// Splits a list stored by a legacy client or another server, turning its rooms into items.
@@ -120,12 +122,13 @@ impl Service {
         user: &Localpart,
         stored: &str,
     ) -> SplitElement {
-        let old = list::take(stored);
+        let old = list::split_list(stored);
         let address = Address::of_account(user, BOOKMARKS);
         let node = state.pubsub.get(&address);
         let is_new = |room: &str| node.is_none_or(|node| node.item(room).is_none());
         let rooms = old.rooms.into_iter().filter(|(room, _)| is_new(room));
-        let changes = rooms.map(|(room, payload)| change(node, BOOKMARKS, &room, Some(payload)));
+        let changes =
+            rooms.map(|(room, payload)| item_change(node, BOOKMARKS, &room, Some(payload)));
         let revision = Revision {
             changes: changes.collect(),
             session: 0,
@@ -136,7 +139,7 @@ impl Service {
     }
 
     /// Migrates the bookmarks that a user stored in format 1 to PEP items.
-    pub(super) async fn move_bookmarks(
+    pub(super) async fn migrate_bookmarks(
         &self,
         state: &State,
         user: &Localpart,
@@ -144,13 +147,13 @@ impl Service {
         let Some(stored) = state.private.get(user, BOOKMARK_LIST) else {
             return Ok(());
         };
-        if list::take(stored).rooms.is_empty() {
+        if list::split_list(stored).rooms.is_empty() {
             return Ok(());
         }
         let mut split = self.split_bookmarks(state, user, stored);
-        split.element.was = Some(digest(stored));
+        split.element.expected = Some(digest(stored));
         let command = Command::Private(Private::Split(split));
-        self.act_alone(command).await.map(drop)
+        self.execute_as_node(command).await.map(drop)
     }
 }
 
@@ -161,7 +164,7 @@ fn split(user: &Localpart, rest: Option<String>, revision: Revision) -> SplitEle
         key: BOOKMARK_LIST.into(),
         element: Split {
             rest: rest.map(Into::into),
-            was: None,
+            expected: None,
             revision: revision.into(),
         },
     }

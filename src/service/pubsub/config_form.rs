@@ -1,20 +1,20 @@
 //! Node configuration as a data form (XEP-0060 §16.4.3, §16.4.4).
 
 use hearth_state::pubsub::{AccessModel, Config, Node, PublishModel, SendLast, Setting, UNLIMITED};
-use hearth_xml::forms::{NotABoolean, Submitted, is_true, offer, report};
+use hearth_xml::forms::{NotABoolean, Submitted, field_with_options, parse_bool, result_form};
 use hearth_xml::{Element, ns};
 
-use super::names::{name, named};
+use super::names::{from_name, name};
 
 /// A boolean setting: its field name, label, getter and constructor.
-type Switch = (
+type BooleanSetting = (
     &'static str,
     &'static str,
     fn(&Config) -> bool,
     fn(bool) -> Setting,
 );
 
-const SWITCHES: [Switch; 9] = [
+const BOOLEAN_SETTINGS: [BooleanSetting; 9] = [
     (
         "pubsub#persist_items",
         "Items are kept",
@@ -90,7 +90,7 @@ const NODE_TYPE: &str = "pubsub#node_type";
 const LEAF: &str = "leaf";
 
 /// Settings that cannot be changed, with the values that are accepted for them.
-const FIXED: [(&str, &[&str]); 7] = [
+const FIXED_SETTINGS: [(&str, &[&str]); 7] = [
     (NODE_TYPE, &[LEAF]),
     ("pubsub#item_expire", &["max", "0"]),
     ("pubsub#purge_offline", &["0", "false"]),
@@ -139,10 +139,10 @@ impl From<NotABoolean> for FormError {
     }
 }
 
-fn most(most: u32) -> String {
-    match most {
+fn limit(limit: u32) -> String {
+    match limit {
         UNLIMITED => "max".to_owned(),
-        most => most.to_string(),
+        limit => limit.to_string(),
     }
 }
 
@@ -154,11 +154,11 @@ pub fn settings(form: Submitted, is_strict: bool) -> Result<Vec<Setting>, FormEr
         let value = form.first(name).unwrap_or_default();
         match setting(form, name, &value)? {
             Some(setting) => settings.push(setting),
-            None if FIXED
+            None if FIXED_SETTINGS
                 .iter()
                 .any(|(known, is)| *known == name && is.contains(&value.trim())) => {}
             None if is_strict => return Err(FormError::PreconditionNotMet),
-            None if FIXED.iter().any(|(known, _)| *known == name) && !value.is_empty() => {
+            None if FIXED_SETTINGS.iter().any(|(known, _)| *known == name) && !value.is_empty() => {
                 return Err(FormError::BadValue);
             }
             None => {}
@@ -174,7 +174,7 @@ fn setting(form: Submitted, name: &str, value: &str) -> Result<Option<Setting>, 
         text => text
             .parse::<u64>()
             .map_err(|_| bad())
-            .map(|most| most.try_into().unwrap_or(UNLIMITED)),
+            .map(|limit| limit.try_into().unwrap_or(UNLIMITED)),
     };
     let one_of = |values: [&str; 2]| match value.trim() {
         text if text == values[0] => Ok(true),
@@ -189,23 +189,23 @@ fn setting(form: Submitted, name: &str, value: &str) -> Result<Option<Setting>, 
         GROUPS => Setting::Groups(form.all(name).into_iter().map(Into::into).collect()),
         MAX_ITEMS => Setting::MaxItems(number()?),
         MAX_PAYLOAD => Setting::MaxPayload(number()?),
-        ACCESS => Setting::Access(named(&ACCESS_MODELS, value.trim()).ok_or_else(access)?),
-        PUBLISH => Setting::Publish(named(&PUBLISH_MODELS, value.trim()).ok_or_else(bad)?),
-        SEND_LAST => Setting::SendLast(named(&SEND_LAST_ITEM, value.trim()).ok_or_else(bad)?),
+        ACCESS => Setting::Access(from_name(&ACCESS_MODELS, value.trim()).ok_or_else(access)?),
+        PUBLISH => Setting::Publish(from_name(&PUBLISH_MODELS, value.trim()).ok_or_else(bad)?),
+        SEND_LAST => Setting::SendLast(from_name(&SEND_LAST_ITEM, value.trim()).ok_or_else(bad)?),
         NOTIFICATION_TYPE => Setting::IsHeadline(one_of(NOTIFICATION_TYPES)?),
         ITEM_REPLY => Setting::NamesPublisher(one_of(ITEM_REPLIES)?),
-        _ => match SWITCHES.iter().find(|(known, ..)| *known == name) {
-            Some((.., set)) => set(is_true(value)?),
+        _ => match BOOLEAN_SETTINGS.iter().find(|(known, ..)| *known == name) {
+            Some((.., set)) => set(parse_bool(value)?),
             None => return Ok(None),
         },
     }))
 }
 
 /// Parses a form written by another server, skipping unknown and invalid settings.
-pub fn readable(form: Submitted) -> Vec<Setting> {
+pub fn parse_lenient(form: Submitted) -> Vec<Setting> {
     let named = form.names().filter(|name| *name != "FORM_TYPE");
-    let given = named.filter_map(|name| Some((name, form.first(name)?)));
-    let read = given.filter_map(|(name, value)| setting(form, name, &value).ok()?);
+    let values = named.filter_map(|name| Some((name, form.first(name)?)));
+    let read = values.filter_map(|(name, value)| setting(form, name, &value).ok()?);
     read.collect()
 }
 
@@ -233,37 +233,37 @@ pub fn form(config: &Config, kind: &'static str) -> Element {
     let names = |names: &[&'static str]| names.to_vec();
     let of = |is_first, values: [&'static str; 2]| if is_first { values[0] } else { values[1] };
     let choice = |name, label, value: &str, options: Vec<&str>| {
-        offer(name, "list-single", label, &[value], &options)
+        field_with_options(name, "list-single", label, &[value], &options)
     };
     let fields = [
-        offer("FORM_TYPE", "hidden", "", &[ns::PUBSUB_CONFIG], &[]),
-        offer(TITLE, "text-single", "Name", &[&texts.title], &[]),
-        offer(
+        field_with_options("FORM_TYPE", "hidden", "", &[ns::PUBSUB_CONFIG], &[]),
+        field_with_options(TITLE, "text-single", "Name", &[&texts.title], &[]),
+        field_with_options(
             DESCRIPTION,
             "text-single",
             "Description",
             &[&texts.description],
             &[],
         ),
-        offer(
+        field_with_options(
             TYPE,
             "text-single",
             "Kind of payload",
             &[&texts.payload_type],
             &[],
         ),
-        offer(
+        field_with_options(
             MAX_ITEMS,
             "text-single",
             "The most items",
-            &[&most(config.max_items)],
+            &[&limit(config.max_items)],
             &[],
         ),
-        offer(
+        field_with_options(
             MAX_PAYLOAD,
             "text-single",
             "The largest payload, in bytes",
-            &[&most(config.max_payload)],
+            &[&limit(config.max_payload)],
             &[],
         ),
         choice(NODE_TYPE, "The type of the node", LEAF, vec![LEAF]),
@@ -273,7 +273,7 @@ pub fn form(config: &Config, kind: &'static str) -> Element {
             name(&ACCESS_MODELS, &config.access),
             ACCESS_MODELS.iter().map(|(name, _)| *name).collect(),
         ),
-        offer(
+        field_with_options(
             GROUPS,
             "text-multi",
             "Groups of the roster that can",
@@ -305,10 +305,12 @@ pub fn form(config: &Config, kind: &'static str) -> Element {
             names(&ITEM_REPLIES),
         ),
     ];
-    let switches = SWITCHES.iter().filter(|(_, label, ..)| !label.is_empty());
+    let switches = BOOLEAN_SETTINGS
+        .iter()
+        .filter(|(_, label, ..)| !label.is_empty());
     let switches = switches.map(|(name, label, get, _)| {
         let value = if get(config) { "1" } else { "0" };
-        offer(name, "boolean", label, &[value], &[])
+        field_with_options(name, "boolean", label, &[value], &[])
     });
     Element::new("x", ns::DATA)
         .with_attr("type", kind)
@@ -317,22 +319,25 @@ pub fn form(config: &Config, kind: &'static str) -> Element {
 }
 
 /// The node metadata, visible to everyone who can discover the node (§5.4).
-pub fn facts(node: &Node) -> Element {
+pub fn metadata(node: &Node) -> Element {
     let (config, texts) = (&node.config, node.config.texts());
-    let fact = |name, text: String| (name, "text-single", vec![text]);
+    let field = |name, text: String| (name, "text-single", vec![text]);
     let access = name(&ACCESS_MODELS, &config.access);
     let publish = name(&PUBLISH_MODELS, &config.publish);
-    let facts = [
-        fact(TITLE, texts.title.into()),
-        fact(DESCRIPTION, texts.description.into()),
-        fact(TYPE, texts.payload_type.into()),
-        fact(ACCESS, access.into()),
-        fact(PUBLISH, publish.into()),
-        fact(MAX_ITEMS, most(config.max_items)),
-        fact("pubsub#creation_date", node.created.to_stamp()),
-        fact("pubsub#num_subscribers", node.subscribers().to_string()),
+    let metadata = [
+        field(TITLE, texts.title.into()),
+        field(DESCRIPTION, texts.description.into()),
+        field(TYPE, texts.payload_type.into()),
+        field(ACCESS, access.into()),
+        field(PUBLISH, publish.into()),
+        field(MAX_ITEMS, limit(config.max_items)),
+        field("pubsub#creation_date", node.created.to_stamp()),
+        field(
+            "pubsub#num_subscribers",
+            node.subscriber_count().to_string(),
+        ),
     ];
-    report(ns::PUBSUB_FACTS, facts)
+    result_form(ns::PUBSUB_METADATA, metadata)
 }
 
 #[cfg(test)]
@@ -343,8 +348,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_form_says_what_it_is_told() {
-        let mut config = Config::of(&Address::new(Host::Service, "tea"));
+    fn a_configuration_survives_a_form_round_trip() {
+        let mut config = Config::default_for(&Address::new(Host::Service, "tea"));
         for setting in [
             Setting::Title("Tea".into()),
             Setting::Groups(vec!["Crew".into(), "Staff".into()]),
@@ -359,16 +364,16 @@ mod tests {
                 Element::new("configure", ns::PUBSUB_OWNER).with_child(form(&config, "submit"));
             let read = settings(Submitted::within(&written).unwrap(), true).unwrap();
             assert!(config.meets(&read), "{setting:?}");
-            let other = Config::of(&Address::new(Host::Service, "tea")).with(&read);
+            let other = Config::default_for(&Address::new(Host::Service, "tea")).with(&read);
             assert_eq!(other, config, "{setting:?}");
         }
     }
 
     #[test]
-    fn a_condition_that_is_not_known_is_not_met() {
+    fn an_unknown_precondition_is_not_met() {
         let form = |name, value: &str| {
             let x = Element::new("x", ns::DATA).with_attr("type", "submit");
-            Element::new("configure", ns::PUBSUB).with_child(x.with_child(offer(
+            Element::new("configure", ns::PUBSUB).with_child(x.with_child(field_with_options(
                 name,
                 "",
                 "",

@@ -6,7 +6,7 @@ use hearth_base::jid::Localpart;
 use hearth_state::State;
 use hearth_state::pubsub::config::AVATAR_DATA;
 use hearth_state::pubsub::{Address, Revision, Setting, Split};
-use hearth_state::users::{Entry, OwnPhoto, Person};
+use hearth_state::users::{DirectoryUser, Entry, OwnPhoto};
 
 use super::photo::{self, Photo};
 use crate::{Service, ServiceError};
@@ -20,7 +20,7 @@ impl Service {
     /// [`ServiceError::Internal`] if the disk fails.
     pub(crate) async fn map_vcard(
         &self,
-        person: &mut Person,
+        person: &mut DirectoryUser,
         mapped: Option<String>,
     ) -> Result<(), ServiceError> {
         let (state, user) = (self.local(), &person.username);
@@ -31,13 +31,13 @@ impl Service {
             person.vcard = former.map(|former| {
                 Arc::new(Split {
                     rest: former.own_vcard.clone(),
-                    was: None,
+                    expected: None,
                     revision: self.restore_photo(&state, user, former),
                 })
             });
             return Ok(());
         };
-        let (mut split, photo) = self.split_vcard_of_directory(&state, user, mapped);
+        let (mut split, photo) = self.split_directory_vcard(&state, user, mapped);
         if can_keep && former.is_none_or(|former| !former.has_vcard) {
             person.entry.own_vcard = state.vcards.get(user).cloned();
         }
@@ -60,7 +60,13 @@ impl Service {
         let node = state.pubsub.get(&Address::of_account(user, AVATAR_DATA));
         let access = node.map(|node| node.config.access);
         let both = self.avatar(state, user).await?.zip(access);
-        Ok(both.map(|(Photo { kind, data }, access)| Arc::new(OwnPhoto { kind, data, access })))
+        Ok(both.map(|(Photo { kind, data }, access)| {
+            Arc::new(OwnPhoto {
+                media_type: kind,
+                data,
+                access,
+            })
+        }))
     }
 
     /// Replaces the directory's photo with the user's own, or with none. Any other avatar stays.
@@ -68,7 +74,7 @@ impl Service {
         let shows_former = former.photo.as_ref() == state.vcards.photo(user);
         let own = former.own_photo.as_deref().filter(|_| shows_former);
         let vcard = own.and_then(own_photo_vcard).unwrap_or_default();
-        let mut revision = self.split_vcard_of_directory(state, user, vcard).0.revision;
+        let mut revision = self.split_directory_vcard(state, user, vcard).0.revision;
         if let Some(own) = own {
             Arc::make_mut(&mut revision).settings = vec![Setting::Access(own.access)];
         }
@@ -78,6 +84,6 @@ impl Service {
 
 /// A vCard that contains only this photo.
 fn own_photo_vcard(own: &OwnPhoto) -> Option<String> {
-    let (kind, data) = (own.kind.clone(), own.data.clone());
-    photo::put(None, Some(&Photo { kind, data }))
+    let (kind, data) = (own.media_type.clone(), own.data.clone());
+    photo::insert(None, Some(&Photo { kind, data }))
 }

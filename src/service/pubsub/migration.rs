@@ -1,7 +1,7 @@
 //! Migrates bookmarks and vCard photos from format 1 to PEP, account by account, once the cluster
 //! writes format 2.
 //!
-//! An account that needs them earlier is migrated on demand: see [`Service::settle`].
+//! An account that needs them earlier is migrated on demand: see [`Service::migrate_to_pep`].
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -11,22 +11,22 @@ use hearth_base::worker::{Next, Worker};
 use hearth_state::State;
 
 use super::bookmarks::BOOKMARK_LIST;
-use super::is_on;
+use super::is_pubsub_available;
 use crate::{Service, ServiceError};
 
 /// How often the leader checks whether the cluster writes format 2.
 const POLL_INTERVAL: Duration = Duration::from_secs(2);
 /// The number of accounts looked up at a time.
-const TOGETHER: usize = 100;
+const BATCH_SIZE: usize = 100;
 
 /// Starts the worker that runs the migration once. A later leader finds nothing left to migrate.
 pub fn start_migration(service: &Arc<Service>) {
     let worker = Worker::leader_only("pep-migration").every(POLL_INTERVAL);
     service.spawn_worker(worker, |service| async move {
-        if !is_on(&service.local()) {
+        if !is_pubsub_available(&service.local()) {
             return Ok(Next::Skipped);
         }
-        let moved = service.move_all().await?;
+        let moved = service.migrate_all_to_pep().await?;
         if moved > 0 {
             tracing::info!(moved, "migrated bookmarks and vCard photos to PEP");
         }
@@ -39,14 +39,14 @@ impl Service {
     ///
     /// # Errors
     /// The cluster is unavailable.
-    pub async fn settle(&self, user: &Localpart) -> Result<(), ServiceError> {
+    pub async fn migrate_to_pep(&self, user: &Localpart) -> Result<(), ServiceError> {
         let state = self.local();
-        if !is_on(&state) {
+        if !is_pubsub_available(&state) {
             return Ok(());
         }
         for moved in [
-            self.move_bookmarks(&state, user).await,
-            self.move_photo(&state, user).await,
+            self.migrate_bookmarks(&state, user).await,
+            self.migrate_photo(&state, user).await,
         ] {
             match moved {
                 // The user changed the data in the meantime, or was deleted.
@@ -57,7 +57,7 @@ impl Service {
         Ok(())
     }
 
-    async fn move_all(self: &Arc<Self>) -> Result<usize, ServiceError> {
+    async fn migrate_all_to_pep(self: &Arc<Self>) -> Result<usize, ServiceError> {
         let mut moved = 0;
         let mut after = String::new();
         loop {
@@ -67,7 +67,7 @@ impl Service {
             };
             last.as_str().clone_into(&mut after);
             for user in &users {
-                self.settle(user).await?;
+                self.migrate_to_pep(user).await?;
                 moved += 1;
             }
         }
@@ -80,11 +80,11 @@ fn candidates(state: &State, after: &str) -> Vec<Localpart> {
     let lists = lists.filter(|(_, list)| list.contains("<conference"));
     let cards = state.vcards.after(after);
     let cards = cards.filter(|(_, card)| card.contains("BINVAL>") && !card.contains("<BINVAL></"));
-    let first = lists.map(|(user, _)| user.clone()).take(TOGETHER);
-    let second = cards.map(|(user, _)| user.clone()).take(TOGETHER);
+    let first = lists.map(|(user, _)| user.clone()).take(BATCH_SIZE);
+    let second = cards.map(|(user, _)| user.clone()).take(BATCH_SIZE);
     let mut users: Vec<Localpart> = first.chain(second).collect();
     users.sort_unstable();
     users.dedup();
-    users.truncate(TOGETHER);
+    users.truncate(BATCH_SIZE);
     users
 }

@@ -18,16 +18,16 @@ pub mod vcard4;
 
 use std::sync::Arc;
 
-pub use access::shows_avatar;
-pub use bookmarks::{BOOKMARK_LIST, Reader};
+pub use access::may_see_avatar;
+pub use bookmarks::{BOOKMARK_LIST, BookmarkReader};
 use hearth_state::pubsub::{
-    Address, Change, Command as PubSub, Host, Item, Node, Order, Retraction,
+    Address, Change, Command as PubSub, Host, Item, Node, OwnerRequest, Retraction,
 };
 use hearth_state::{Command, Reply, State, encoding};
-use hearth_store::{LedgerReader, Space};
+use hearth_store::{Keyspace, TableReader};
 pub use migration::start_migration;
 pub use photo::Photo;
-pub use room_vcards::{has_vcards, pictures_of};
+pub use room_vcards::{has_vcards, room_avatar_hashes};
 
 use super::{AuditText, Caller, Service, ServiceError};
 
@@ -35,7 +35,7 @@ use super::{AuditText, Caller, Service, ServiceError};
 pub type Published = (Arc<Item>, Arc<str>);
 
 /// Whether PubSub is available, which requires every node of the cluster to support it.
-pub fn is_on(state: &State) -> bool {
+pub fn is_pubsub_available(state: &State) -> bool {
     state.nodes.format() >= 2
 }
 
@@ -45,21 +45,24 @@ impl Service {
     /// # Errors
     /// A [`Fault`](crate::state::pubsub::Fault) or another refusal, or the cluster is unavailable.
     pub async fn change_pubsub(&self, command: PubSub) -> Result<Reply, ServiceError> {
-        self.act_alone(Command::PubSub(command)).await
+        self.execute_as_node(Command::PubSub(command)).await
     }
 
     /// Reads the payloads of items. Items that were removed in the meantime are omitted.
     ///
     /// # Errors
     /// [`ServiceError::Internal`] if the disk fails or a payload is damaged.
-    pub async fn published(&self, items: Vec<Arc<Item>>) -> Result<Vec<Published>, ServiceError> {
+    pub async fn read_payloads(
+        &self,
+        items: Vec<Arc<Item>>,
+    ) -> Result<Vec<Published>, ServiceError> {
         let in_memory = |item: &Arc<Item>| Some((Arc::clone(item), item.payload.clone()?));
         if let Some(found) = items.iter().map(in_memory).collect() {
             return Ok(found);
         }
-        let ledger = Arc::clone(&self.parts.ledgers);
+        let table = Arc::clone(&self.deps.tables);
         let read = move || {
-            let read = |item| read(ledger.as_ref(), item).transpose();
+            let read = |item| read(table.as_ref(), item).transpose();
             items.into_iter().filter_map(read).collect()
         };
         let read = tokio::task::spawn_blocking(read).await;
@@ -76,8 +79,9 @@ impl Service {
         address: Address,
     ) -> Result<(), ServiceError> {
         let text = AuditText::new(format!("removed {}", self.describe(&address)));
-        let command = PubSub::Delete(Order { address, by: None });
-        self.act(caller, text, Command::PubSub(command)).await
+        let command = PubSub::Delete(OwnerRequest { address, by: None });
+        self.execute_audited(caller, text, Command::PubSub(command))
+            .await
     }
 
     /// Removes items of a node, as an administrator. Subscribers are notified.
@@ -92,14 +96,15 @@ impl Service {
         ids: Vec<Arc<str>>,
     ) -> Result<(), ServiceError> {
         let summary = format!("removed items of {}", self.describe(&address));
-        let text = AuditText::with(summary, [format!("items = {}", ids.join(", "))]);
+        let text = AuditText::with_details(summary, [format!("items = {}", ids.join(", "))]);
         let command = PubSub::Retract(Retraction {
             address,
             by: None,
             ids,
             notifies: true,
         });
-        self.act(caller, text, Command::PubSub(command)).await
+        self.execute_audited(caller, text, Command::PubSub(command))
+            .await
     }
 
     fn describe(&self, address: &Address) -> String {
@@ -113,11 +118,11 @@ impl Service {
 }
 
 /// A change to an item, based on the item's current version.
-fn change(node: Option<&Arc<Node>>, name: &str, id: &str, payload: Option<String>) -> Change {
+fn item_change(node: Option<&Arc<Node>>, name: &str, id: &str, payload: Option<String>) -> Change {
     Change {
         node: name.into(),
         id: id.into(),
-        was: node.and_then(|node| Some(node.item(id)?.number)),
+        expected: node.and_then(|node| Some(node.item(id)?.number)),
         payload: payload.map(Into::into),
     }
 }
@@ -126,11 +131,11 @@ fn change(node: Option<&Arc<Node>>, name: &str, id: &str, payload: Option<String
 ///
 /// # Errors
 /// [`ServiceError::Internal`] if the disk fails or the payload is damaged.
-pub fn read(ledger: &dyn LedgerReader, item: Arc<Item>) -> Result<Option<Published>, ServiceError> {
+pub fn read(table: &dyn TableReader, item: Arc<Item>) -> Result<Option<Published>, ServiceError> {
     if let Some(payload) = item.payload.clone() {
         return Ok(Some((item, payload)));
     }
-    let stored = ledger.get(Space::Payloads, item.number);
+    let stored = table.get(Keyspace::Payloads, item.number);
     let Some(stored) = stored.map_err(ServiceError::internal)? else {
         return Ok(None);
     };

@@ -22,7 +22,7 @@ pub fn name<T: PartialEq>(all: &[(&'static str, T)], value: &T) -> &'static str 
 }
 
 /// The value with this name, if any.
-pub fn named<T: Copy>(all: &[(&str, T)], name: &str) -> Option<T> {
+pub fn from_name<T: Copy>(all: &[(&str, T)], name: &str) -> Option<T> {
     let found = all.iter().find(|(known, _)| *known == name);
     found.map(|(_, value)| *value)
 }

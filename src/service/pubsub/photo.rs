@@ -8,7 +8,7 @@ use base64::Engine;
 use base64::alphabet;
 use base64::engine::{DecodePaddingMode, GeneralPurpose, GeneralPurposeConfig};
 use hearth_base::document::Element;
-use hearth_base::xml::{Place, escaped};
+use hearth_base::xml::{EscapeContext, escaped};
 use quick_xml::escape::unescape;
 use sha1::{Digest, Sha1};
 
@@ -19,7 +19,7 @@ const BASE64: GeneralPurpose = GeneralPurpose::new(
 );
 
 /// The magic numbers of image formats, in Base64.
-const BEGINNINGS: [(&str, &str); 4] = [
+const MAGIC_PREFIXES: [(&str, &str); 4] = [
     ("iVBOR", "image/png"),
     ("/9j/", "image/jpeg"),
     ("R0lGOD", "image/gif"),
@@ -66,55 +66,57 @@ pub fn digests(vcard: &str) -> Vec<String> {
 }
 
 /// Whether two vCards have the same fields, ignoring the photo.
-pub fn differs_alone(one: &str, other: &str) -> bool {
-    let said = |vcard| {
-        let mut said = Vec::new();
-        note(vcard, &Element::parse(vcard)?, "", &mut said);
-        said.sort_unstable();
-        Some(said)
+pub fn is_equal_except_photo(one: &str, other: &str) -> bool {
+    let fields = |vcard| {
+        let mut fields = Vec::new();
+        collect_fields(vcard, &Element::parse(vcard)?, "", &mut fields);
+        fields.sort_unstable();
+        Some(fields)
     };
-    let one = said(one);
-    one.is_some() && one == said(other)
+    let one = fields(one);
+    one.is_some() && one == fields(other)
 }
 
 /// Collects all non-empty text values in an element, each prefixed with its path.
-fn note(vcard: &str, element: &Element, around: &str, said: &mut Vec<String>) {
+fn collect_fields(vcard: &str, element: &Element, path: &str, fields: &mut Vec<String>) {
     for child in element.children.iter().filter(|one| one.name != "PHOTO") {
-        let name = format!("{around}/{}", child.name);
+        let name = format!("{path}/{}", child.name);
         if !child.children.is_empty() {
-            note(vcard, child, &name, said);
+            collect_fields(vcard, child, &name, fields);
             continue;
         }
         let text = child.content(vcard).trim();
         let text = unescape(text).unwrap_or(Cow::Borrowed(text));
         if !text.is_empty() {
-            said.push(format!("{name} {text}"));
+            fields.push(format!("{name} {text}"));
         }
     }
 }
 
 /// The byte ranges of the photo in a vCard: the whole element, its type and its data.
-struct Found {
+struct PhotoRanges {
     whole: Range<usize>,
     kind: Option<Range<usize>>,
     data: Range<usize>,
 }
 
-fn find(vcard: &Element) -> Option<Found> {
+fn find(vcard: &Element) -> Option<PhotoRanges> {
     let photo = vcard.child("PHOTO")?;
     let data = photo
         .child("BINVAL")
         .filter(|data| data.children.is_empty())?;
-    let kind = photo.child("TYPE").and_then(|kind| kind.inside.clone());
-    Some(Found {
-        whole: photo.whole.clone(),
+    let kind = photo
+        .child("TYPE")
+        .and_then(|kind| kind.content_range.clone());
+    Some(PhotoRanges {
+        whole: photo.range.clone(),
         kind,
-        data: data.inside.clone()?,
+        data: data.content_range.clone()?,
     })
 }
 
 /// Removes the photo data from a vCard and returns both. `None` if there is no valid photo.
-pub fn take(vcard: &str) -> Option<(String, Photo)> {
+pub fn extract(vcard: &str) -> Option<(String, Photo)> {
     let found = find(&Element::parse(vcard)?)?;
     let data = vcard.get(found.data.clone())?;
     let named = found
@@ -123,7 +125,7 @@ pub fn take(vcard: &str) -> Option<(String, Photo)> {
         .unwrap_or_default();
     let begins = |(start, _): &&(&str, &str)| data.trim_start().starts_with(start);
     let kind = match named.trim() {
-        "" => BEGINNINGS.iter().find(begins)?.1,
+        "" => MAGIC_PREFIXES.iter().find(begins)?.1,
         named => named,
     };
     let photo = Photo {
@@ -136,9 +138,9 @@ pub fn take(vcard: &str) -> Option<(String, Photo)> {
     Some((rest, photo))
 }
 
-/// Inserts the photo where [`take`] removed one, or else at the end of the vCard. Without a photo,
+/// Inserts the photo where [`extract`] removed one, or else at the end of the vCard. Without a photo,
 /// the empty `PHOTO` element is removed.
-pub fn put(vcard: Option<&str>, photo: Option<&Photo>) -> Option<String> {
+pub fn insert(vcard: Option<&str>, photo: Option<&Photo>) -> Option<String> {
     let Some(vcard) = vcard else {
         let written = write(photo?);
         return Some(format!("<vCard xmlns='vcard-temp'>{written}</vCard>"));
@@ -152,7 +154,9 @@ pub fn put(vcard: Option<&str>, photo: Option<&Photo>) -> Option<String> {
         (Some(found), _) if !found.data.is_empty() => {}
         (Some(found), None) => text.replace_range(found.whole, ""),
         (Some(found), Some(photo)) => {
-            let kind = found.kind.map(|at| (at, escaped(&photo.kind, Place::Text)));
+            let kind = found
+                .kind
+                .map(|at| (at, escaped(&photo.kind, EscapeContext::Text)));
             let mut parts: Vec<_> = kind.into_iter().collect();
             parts.push((found.data, photo.data.clone()));
             // Replace from the end, so that earlier ranges stay valid.
@@ -161,10 +165,10 @@ pub fn put(vcard: Option<&str>, photo: Option<&Photo>) -> Option<String> {
                 text.replace_range(at, &part);
             }
         }
-        (None, Some(photo)) if root.child("PHOTO").is_none() => match root.inside {
+        (None, Some(photo)) if root.child("PHOTO").is_none() => match root.content_range {
             Some(inside) => text.insert_str(inside.end, &write(photo)),
             None => {
-                let end = root.whole.end;
+                let end = root.range.end;
                 let rest = format!(">{}</{}>", write(photo), root.tag);
                 text.replace_range(end - "/>".len()..end, &rest);
             }
@@ -175,7 +179,7 @@ pub fn put(vcard: Option<&str>, photo: Option<&Photo>) -> Option<String> {
 }
 
 fn write(photo: &Photo) -> String {
-    let (kind, data) = (escaped(&photo.kind, Place::Text), &photo.data);
+    let (kind, data) = (escaped(&photo.kind, EscapeContext::Text), &photo.data);
     format!("<PHOTO xmlns='vcard-temp'><TYPE>{kind}</TYPE><BINVAL>{data}</BINVAL></PHOTO>")
 }
 
@@ -187,50 +191,50 @@ mod tests {
     const VCARD: &str = "<vCard xmlns=\"vcard-temp\">\n <PHOTO><TYPE>image/png</TYPE><BINVAL>\n iVBO\n Rw0K</BINVAL></PHOTO><FN>Ann</FN></vCard>";
 
     #[test]
-    fn a_photo_comes_back_exactly_where_it_was() {
-        let (rest, photo) = take(VCARD).unwrap();
+    fn a_photo_is_reinserted_at_its_original_position() {
+        let (rest, photo) = extract(VCARD).unwrap();
         assert!(!rest.contains("iVBO") && rest.contains("<FN>Ann</FN>"));
         assert_eq!(photo.bytes().unwrap(), b"\x89PNG\r\n");
-        assert_eq!(put(Some(&rest), Some(&photo)).unwrap(), VCARD);
-        let none = put(Some(&rest), None).unwrap();
+        assert_eq!(insert(Some(&rest), Some(&photo)).unwrap(), VCARD);
+        let none = insert(Some(&rest), None).unwrap();
         assert_eq!(none, "<vCard xmlns=\"vcard-temp\">\n <FN>Ann</FN></vCard>");
         let other = Photo {
             kind: "image/gif".into(),
             data: "R0lGODlh".into(),
         };
-        let changed = put(Some(&rest), Some(&other)).unwrap();
-        assert_eq!(take(&changed).unwrap().1, other);
+        let changed = insert(Some(&rest), Some(&other)).unwrap();
+        assert_eq!(extract(&changed).unwrap().1, other);
     }
 
     #[test]
-    fn a_photo_finds_a_place_in_every_vcard() {
-        let photo = take(VCARD).unwrap().1;
+    fn a_photo_can_be_inserted_into_any_vcard() {
+        let photo = extract(VCARD).unwrap().1;
         for vcard in [
             None,
             Some("<vCard xmlns='vcard-temp'/>"),
             Some("<v:vCard xmlns:v='vcard-temp'><v:FN>x</v:FN></v:vCard>"),
         ] {
-            let with = put(vcard, Some(&photo)).unwrap();
-            assert_eq!(take(&with).unwrap().1, photo, "{with}");
+            let with = insert(vcard, Some(&photo)).unwrap();
+            assert_eq!(extract(&with).unwrap().1, photo, "{with}");
         }
     }
 
     #[test]
-    fn clients_write_the_same_person_in_their_own_way() {
+    fn vcard_comparison_ignores_serialization_and_photo() {
         let own = "<vCard xmlns='vcard-temp'><FN>A &amp; &apos;B&apos;</FN><TEL><WORK/><NUMBER></NUMBER></TEL></vCard>";
         let same = "<v:vCard xmlns:v='vcard-temp'>\n<v:PHOTO><v:BINVAL>AAAA</v:BINVAL></v:PHOTO><v:FN>A &#38; 'B'</v:FN></v:vCard>";
-        assert!(differs_alone(own, same));
+        assert!(is_equal_except_photo(own, same));
         for other in [
             "<vCard xmlns='vcard-temp'/>",
             "<vCard xmlns='vcard-temp'><FN>A</FN></vCard>",
             "<vCard",
         ] {
-            assert!(!differs_alone(own, other), "{other}");
+            assert!(!is_equal_except_photo(own, other), "{other}");
         }
     }
 
     #[test]
-    fn what_cannot_be_read_stays() {
+    fn an_unreadable_photo_is_left_in_place() {
         for photo in [
             "",
             "<PHOTO/>",
@@ -239,8 +243,8 @@ mod tests {
             "<PHOTO><BINVAL>AAAA</BINVAL></PHOTO>",
         ] {
             let vcard = format!("<vCard xmlns='vcard-temp'>{photo}<FN>x</FN></vCard>");
-            assert_eq!(take(&vcard), None, "{photo}");
-            assert_eq!(put(Some(&vcard), None).as_ref(), Some(&vcard));
+            assert_eq!(extract(&vcard), None, "{photo}");
+            assert_eq!(insert(Some(&vcard), None).as_ref(), Some(&vcard));
         }
     }
 }

@@ -6,13 +6,13 @@ use hearth_base::clock::Timestamp;
 use hearth_base::jid::BareJid;
 use hearth_state::pubsub::config::ROOM_VCARD;
 use hearth_state::pubsub::{
-    Address, Command as PubSub, Host, Limits, Restoration, Restored, Revision,
+    Address, Command as PubSub, Host, ImportedItem, Limits, NodeImport, Revision,
 };
 use hearth_state::rooms::{self, NewVcard};
 use hearth_state::{Command, State};
 
 use super::photo::{self, Photo};
-use super::{change, is_on};
+use super::{is_pubsub_available, item_change};
 use crate::import::check::VCARD_MAX;
 use crate::properties::MUC_VCARDS;
 use crate::{Caller, Service, ServiceError};
@@ -20,21 +20,21 @@ use crate::{Caller, Service, ServiceError};
 /// The maximum number of image formats of a room's avatar.
 const FORMATS_MAX: usize = 8;
 /// The item id of a vCard without an avatar.
-const NO_PICTURE: &str = "none";
+const NO_AVATAR: &str = "none";
 
 /// Whether rooms can have vCards.
 pub fn has_vcards(state: &State) -> bool {
-    is_on(state) && MUC_VCARDS.get(state)
+    is_pubsub_available(state) && MUC_VCARDS.get(state)
 }
 
 /// The SHA-1 of a room's avatar in each of its formats.
-pub fn pictures_of<'s>(
+pub fn room_avatar_hashes<'s>(
     state: &'s State,
     room: &rooms::Address,
 ) -> impl Iterator<Item = &'s str> + use<'s> {
     let ids = state.pubsub.vcard_of(room).into_iter();
     let ids = ids.flat_map(|item| item.id.split(' '));
-    ids.filter(|id| *id != NO_PICTURE)
+    ids.filter(|id| *id != NO_AVATAR)
 }
 
 impl Service {
@@ -48,7 +48,7 @@ impl Service {
         room: &rooms::Address,
     ) -> Result<Option<Arc<str>>, ServiceError> {
         let item = state.pubsub.vcard_of(room).cloned();
-        let read = self.published(item.into_iter().collect()).await?;
+        let read = self.read_payloads(item.into_iter().collect()).await?;
         Ok(read.into_iter().map(|(_, vcard)| vcard).next())
     }
 
@@ -64,8 +64,8 @@ impl Service {
     ) -> Result<(), ServiceError> {
         let host = Host::Room(room.clone());
         let limits = self.pubsub_limits(&host);
-        let most = usize::try_from(limits.payload).unwrap_or(usize::MAX);
-        if vcard.as_ref().is_some_and(|vcard| vcard.len() > most) {
+        let max_bytes = usize::try_from(limits.payload).unwrap_or(usize::MAX);
+        if vcard.as_ref().is_some_and(|vcard| vcard.len() > max_bytes) {
             return Err(ServiceError::TooLarge);
         }
         let state = self.read().await?;
@@ -75,7 +75,7 @@ impl Service {
             Some(vcard) => Some(id(vcard)),
             None => old,
         };
-        let changes = id.map(|id| change(node, ROOM_VCARD, &id, vcard));
+        let changes = id.map(|id| item_change(node, ROOM_VCARD, &id, vcard));
         let revision = Revision {
             changes: changes.into_iter().collect(),
             session: 0,
@@ -88,20 +88,20 @@ impl Service {
             revision: revision.into(),
         };
         let command = Command::Rooms(rooms::Command::SetVcard(new));
-        self.act_alone(command).await.map(drop)
+        self.execute_as_node(command).await.map(drop)
     }
 
     /// The avatar of a room, if it has one.
     ///
     /// # Errors
     /// [`ServiceError::Internal`] if the disk fails.
-    pub async fn room_picture(
+    pub async fn room_avatar(
         &self,
         state: &State,
         room: &rooms::Address,
     ) -> Result<Option<Photo>, ServiceError> {
         let vcard = self.room_vcard(state, room).await?;
-        Ok(vcard.and_then(|vcard| Some(photo::take(&vcard)?.1)))
+        Ok(vcard.and_then(|vcard| Some(photo::extract(&vcard)?.1)))
     }
 
     /// Removes a room's vCard and avatar, as an administrator.
@@ -118,19 +118,19 @@ impl Service {
     }
 
     /// The command that imports a room's vCard from another server, replacing any existing one.
-    pub(crate) fn restored_vcard(&self, room: rooms::Address, vcard: String) -> Command {
+    pub(crate) fn restore_vcard_command(&self, room: rooms::Address, vcard: String) -> Command {
         let (host, now) = (Host::Room(room), Timestamp::now());
         let limits = Limits {
             payload: u32::try_from(VCARD_MAX).unwrap_or(u32::MAX),
             ..self.pubsub_limits(&host)
         };
-        Command::PubSub(PubSub::Restore(Restoration {
+        Command::PubSub(PubSub::Restore(NodeImport {
             address: Address::new(host, ROOM_VCARD),
             created: now,
             settings: Vec::new(),
             affiliations: Vec::new(),
             subscriptions: Vec::new(),
-            items: vec![Restored {
+            items: vec![ImportedItem {
                 id: id(&vcard).into(),
                 payload: vcard.into(),
                 at: now,
@@ -147,7 +147,7 @@ fn id(vcard: &str) -> String {
     let mut digests = photo::digests(vcard);
     digests.truncate(FORMATS_MAX);
     match digests.is_empty() {
-        true => NO_PICTURE.to_owned(),
+        true => NO_AVATAR.to_owned(),
         false => digests.join(" "),
     }
 }

@@ -22,24 +22,24 @@ impl Service {
         reason: Option<Box<str>>,
     ) -> Result<(), ServiceError> {
         let address = self.address(caller, room).await?;
-        let who: Vec<&str> = nicks.iter().map(Resource::as_str).collect();
+        let nick_names: Vec<&str> = nicks.iter().map(Resource::as_str).collect();
         let summary = match role {
             Some(role) => format!("set MUC role to {} in {}", role.as_str(), address.room),
             None => format!("removed occupants of MUC room {}", address.room),
         };
-        let why = reason.as_deref().unwrap_or_default();
+        let reason_text = reason.as_deref().unwrap_or_default();
         let details = [
-            format!("who = {}", who.join(", ")),
-            format!("reason = {why}"),
+            format!("who = {}", nick_names.join(", ")),
+            format!("reason = {reason_text}"),
         ];
-        let text = AuditText::with(summary, details);
+        let text = AuditText::with_details(summary, details);
         let command = Command::Rooms(Chat::SetRole {
             address,
             nicks,
             role,
             reason,
         });
-        self.act(caller, text, command).await
+        self.execute_audited(caller, text, command).await
     }
 
     /// Changes only the settings of a room.
@@ -59,6 +59,6 @@ impl Service {
             by: None,
             settings: Box::new(settings),
         });
-        self.act(caller, text, command).await
+        self.execute_audited(caller, text, command).await
     }
 }

@@ -4,7 +4,7 @@ use hearth_state::Command;
 use hearth_state::affiliations::Affiliation;
 use hearth_state::rooms::{Command as Chat, Grant};
 
-use super::names::{Named, NamedRoom};
+use super::names::{AffiliateName, NamedRoom};
 use crate::{AuditText, Caller, Service, ServiceError};
 
 /// How an affiliation is granted.
@@ -27,7 +27,7 @@ impl Service {
         caller: &Caller,
         room: &NamedRoom<'_>,
         options: GrantOptions,
-        names: &[Named<'_>],
+        names: &[AffiliateName<'_>],
     ) -> Result<(), ServiceError> {
         let GrantOptions {
             affiliation,
@@ -37,12 +37,12 @@ impl Service {
         let parsed = names.iter().map(|name| name.parse(self.domain()));
         let parsed = parsed.collect::<Result<_, _>>()?;
         let address = self.address(caller, room).await?;
-        let whom: Vec<String> = names.iter().map(ToString::to_string).collect();
+        let targets: Vec<String> = names.iter().map(ToString::to_string).collect();
         let text = AuditText {
             summary: format!(
                 "set MUC affiliation to {} for {} in {}",
                 affiliation.as_str(),
-                whom.join(", "),
+                targets.join(", "),
                 address.room
             ),
             details: replace.then(|| format!("all {}s", affiliation.as_str())),
@@ -54,7 +54,7 @@ impl Service {
             replace,
             invite,
         };
-        self.act(caller, text, Command::Rooms(Chat::Grant(grant)))
+        self.execute_audited(caller, text, Command::Rooms(Chat::Grant(grant)))
             .await
     }
 
@@ -67,12 +67,15 @@ impl Service {
         caller: &Caller,
         room: &NamedRoom<'_>,
         affiliation: Affiliation,
-        whom: Named<'_>,
+        target: AffiliateName<'_>,
     ) -> Result<(), ServiceError> {
-        let name = whom.parse(self.domain())?;
+        let name = target.parse(self.domain())?;
         let address = self.address(caller, room).await?;
-        let text = AuditText::with(
-            format!("set MUC affiliation to none for {whom} in {}", address.room),
+        let text = AuditText::with_details(
+            format!(
+                "set MUC affiliation to none for {target} in {}",
+                address.room
+            ),
             format!("was {}", affiliation.as_str()),
         );
         let revoke = Chat::Revoke {
@@ -80,6 +83,7 @@ impl Service {
             affiliation,
             name,
         };
-        self.act(caller, text, Command::Rooms(revoke)).await
+        self.execute_audited(caller, text, Command::Rooms(revoke))
+            .await
     }
 }

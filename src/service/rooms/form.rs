@@ -11,7 +11,7 @@ use hearth_state::rooms::{
 };
 use hearth_state::services::domain_of;
 
-use super::names::{Named, parse_listed};
+use super::names::{AffiliateName, parse_listed};
 use crate::Invalid;
 
 /// The longest natural name and password, in characters.
@@ -28,10 +28,10 @@ pub struct Affiliates {
 
 /// A room as specified by an API client. Omitted fields are false, 0 or empty.
 #[derive(Clone, Debug, Default)]
-pub struct Form {
+pub struct RoomForm {
     pub name: Option<String>,
     /// The boolean settings. The other settings are the fields below.
-    pub switches: Settings,
+    pub flags: Settings,
     pub natural_name: Option<String>,
     pub description: Option<String>,
     pub password: Option<Password>,
@@ -49,7 +49,7 @@ pub struct Form {
     pub outcasts: Affiliates,
 }
 
-impl Form {
+impl RoomForm {
     /// The name as responses show it: in canonical form, if it is valid.
     pub fn shown_name(&self) -> Option<String> {
         let name = self.name.as_ref()?;
@@ -66,14 +66,14 @@ impl Form {
         server: &Domain,
         is_group: impl Fn(&str) -> bool,
     ) -> Result<Definition, Invalid> {
-        let affiliations = without_clashes(self.affiliations(server)?, is_group);
+        let affiliations = without_conflicts(self.affiliations(server)?, is_group);
         let domain = domain_of(service, server);
         let service = domain.ok_or_else(|| Invalid::ServiceName(service.to_owned()))?;
         let name = self.name.ok_or(Invalid::Missing("roomName"))?;
         let room = Localpart::parse(&name).map_err(|_| Invalid::RoomName(name))?;
-        let text = |text: Option<String>, what, most| bounded(text, what, most, &room);
+        let text = |text: Option<String>, what, max| bounded(text, what, max, &room);
         let password = self.password.as_ref().map_or("", Password::expose);
-        Invalid::if_longer(password, NAME_MAX, "password", &room)?;
+        Invalid::check_length(password, NAME_MAX, "password", &room)?;
         let allow_pm = self.allow_pm.as_deref().map(AllowPm::from_name);
         Ok(Definition {
             settings: Settings {
@@ -83,7 +83,7 @@ impl Form {
                 max_users: u32::try_from(self.max_users).unwrap_or(0),
                 broadcast: roles(&self.broadcast)?,
                 allow_pm: allow_pm.unwrap_or_default(),
-                ..self.switches
+                ..self.flags
             },
             subject: text(self.subject, "subject", TEXT_MAX)?,
             created: self.created,
@@ -93,7 +93,7 @@ impl Form {
             service: None,
             permitted: false,
             invite: false,
-            past: None,
+            imported: None,
         })
     }
 
@@ -105,16 +105,16 @@ impl Form {
                 move |name| AffiliationEntry {
                     affiliation,
                     name,
-                    once,
+                    must_be_unique: once,
                 }
             };
-            let mut people = users(&listed.users, server)?;
-            if affiliation == Affiliation::Owner && people.is_empty() {
-                people.push(default_owner(server)?);
+            let mut listed_users = users(&listed.users, server)?;
+            if affiliation == Affiliation::Owner && listed_users.is_empty() {
+                listed_users.push(default_owner(server)?);
             }
-            entries.extend(people.into_iter().map(entry(true)));
+            entries.extend(listed_users.into_iter().map(entry(true)));
             for group in &listed.groups {
-                entries.push(entry(false)(Named::Any(group).parse(server)?));
+                entries.push(entry(false)(AffiliateName::Any(group).parse(server)?));
             }
         }
         Ok(entries)
@@ -126,15 +126,17 @@ impl Form {
 ///
 /// COMPAT(openfire): listing a user twice with the domain is an error, which the state detects.
 /// Openfire reads a bare name as a domain, so there it conflicts with no user.
-fn without_clashes(
+fn without_conflicts(
     entries: Vec<AffiliationEntry>,
     is_group: impl Fn(&str) -> bool,
 ) -> Vec<AffiliationEntry> {
     let mut seen = BTreeMap::new();
     let mut is_first = |entry: &AffiliationEntry| {
         let (user, is_bare) = match &entry.name {
-            UserOrGroup::Jid(jid) if entry.once => (&jid.bare, false),
-            UserOrGroup::Either(name, Some(user)) if entry.once && !is_group(name) => (user, true),
+            UserOrGroup::Jid(jid) if entry.must_be_unique => (&jid.bare, false),
+            UserOrGroup::Either(name, Some(user)) if entry.must_be_unique && !is_group(name) => {
+                (user, true)
+            }
             // The state has its own rule for lists of groups.
             _ => return true,
         };
@@ -185,10 +187,10 @@ fn roles(names: &[String]) -> Result<Vec<Role>, Invalid> {
 fn bounded(
     text: Option<String>,
     what: &'static str,
-    most: usize,
+    max: usize,
     of: &str,
 ) -> Result<Option<Box<str>>, Invalid> {
-    Invalid::if_longer(text.as_deref().unwrap_or_default(), most, what, of)?;
+    Invalid::check_length(text.as_deref().unwrap_or_default(), max, what, of)?;
     Ok(text.map(Into::into))
 }
 
@@ -207,20 +209,20 @@ mod tests {
         UserOrGroup::Jid(Jid::parse(text).unwrap())
     }
 
-    fn check(form: Form) -> Result<Definition, Invalid> {
+    fn check(form: RoomForm) -> Result<Definition, Invalid> {
         form.check("conference", &server(), |name| name == "crew")
     }
 
-    fn form() -> Form {
-        Form {
+    fn form() -> RoomForm {
+        RoomForm {
             name: Some("Tea".into()),
-            ..Form::default()
+            ..RoomForm::default()
         }
     }
 
     #[test]
     fn a_room_without_owners_belongs_to_admin() {
-        let checked = check(Form {
+        let checked = check(RoomForm {
             owners: Affiliates {
                 users: vec![],
                 groups: vec!["Crew".into()],
@@ -232,7 +234,7 @@ mod tests {
         let owners: Vec<_> = checked
             .affiliations
             .into_iter()
-            .map(|entry| (entry.affiliation, entry.name, entry.once))
+            .map(|entry| (entry.affiliation, entry.name, entry.must_be_unique))
             .collect();
         let crew = UserOrGroup::Either(
             "Crew".into(),
@@ -248,13 +250,13 @@ mod tests {
     }
 
     #[test]
-    fn a_name_without_a_domain_clashes_with_nobody() {
+    fn a_name_without_a_domain_causes_no_conflict() {
         let affiliates = |users: &[&str]| Affiliates {
             users: users.iter().map(ToString::to_string).collect(),
             groups: vec![],
         };
         let named = |owners: &[&str], members: &[&str]| {
-            let form = Form {
+            let form = RoomForm {
                 owners: affiliates(owners),
                 members: affiliates(members),
                 ..form()
@@ -297,63 +299,63 @@ mod tests {
     }
 
     #[test]
-    fn the_first_fault_of_a_form_is_reported() {
+    fn the_first_error_in_a_form_is_reported() {
         let long = Some("x".repeat(NAME_MAX + 1));
         let too_long = |what| Invalid::TooLong {
             what,
-            most: NAME_MAX,
+            max: NAME_MAX,
             of: "tea".into(),
         };
         let cases = [
             (
-                Form {
+                RoomForm {
                     members: Affiliates {
                         users: vec!["@b".into()],
                         groups: vec![],
                     },
-                    ..Form::default()
+                    ..RoomForm::default()
                 },
                 Invalid::Jid("@b".into()),
             ),
-            (Form::default(), Invalid::Missing("roomName")),
+            (RoomForm::default(), Invalid::Missing("roomName")),
             (
-                Form {
+                RoomForm {
                     name: Some("a b".into()),
                     ..form()
                 },
                 Invalid::RoomName("a b".into()),
             ),
             (
-                Form {
+                RoomForm {
                     name: Some(String::new()),
                     ..form()
                 },
                 Invalid::RoomName(String::new()),
             ),
             (
-                Form {
+                RoomForm {
                     natural_name: long.clone(),
                     ..form()
                 },
                 too_long("naturalName"),
             ),
             (
-                Form {
+                RoomForm {
                     password: long.map(Password::new),
                     ..form()
                 },
                 too_long("password"),
             ),
             (
-                Form {
+                RoomForm {
                     broadcast: vec!["Owner".into()],
                     ..form()
                 },
                 Invalid::Role("Owner".into()),
             ),
         ];
-        for (form, why) in cases {
-            assert_eq!(check(form).err(), Some(why));
+        for (form, expected) in cases {
+            assert_eq!(check(form).err(), Some(expected));
         }
         assert_eq!(
             form().check("a b", &server(), |_| false).err(),
@@ -363,7 +365,7 @@ mod tests {
 
     #[test]
     fn values_that_openfire_does_not_know_become_the_default() {
-        let odd = Form {
+        let odd = RoomForm {
             max_users: -3,
             allow_pm: Some("MODERATORS".into()),
             broadcast: vec!["visitor".into(), "Visitor".into()],
@@ -374,7 +376,7 @@ mod tests {
             (settings.max_users, settings.allow_pm, settings.broadcast),
             (0, AllowPm::Moderators, vec![Role::Visitor])
         );
-        let junk = check(Form {
+        let junk = check(RoomForm {
             allow_pm: Some("junk".into()),
             ..form()
         })

@@ -10,12 +10,12 @@ pub mod services;
 
 pub use affiliations::GrantOptions;
 use form::TEXT_MAX;
-pub use form::{Affiliates, Form};
+pub use form::{Affiliates, RoomForm};
 use hearth_base::jid::BareJid;
 use hearth_state::rooms::{Address, Command as Chat, Definition};
 use hearth_state::services::label;
 use hearth_state::{Command, Refusal, Reply, State};
-pub use names::{Named, NamedRoom};
+pub use names::{AffiliateName, NamedRoom};
 pub use occupants::{affiliation, start_expiry};
 use services::creates_missing;
 
@@ -30,19 +30,19 @@ impl Service {
         &self,
         caller: &Caller,
         service: &str,
-        form: Form,
+        form: RoomForm,
         invite: bool,
     ) -> Result<(), ServiceError> {
         let state = self.local_for(caller);
         let definition = self.room_definition(&state, service, form, invite)?;
         let Address { service, room } = &definition.address;
-        let did = match state.rooms.get(service, room) {
+        let verb = match state.rooms.get(service, room) {
             Some(_) => "updated",
             None => "created new",
         };
-        let text = AuditText::with(format!("{did} MUC room {room}"), details(&definition));
+        let text = AuditText::with_details(format!("{verb} MUC room {room}"), details(&definition));
         let command = Command::Rooms(Chat::Define(Box::new(definition)));
-        self.act(caller, text, command).await
+        self.execute_audited(caller, text, command).await
     }
 
     /// Creates or replaces many rooms in one log entry. Each room has its own result.
@@ -53,7 +53,7 @@ impl Service {
         &self,
         caller: &Caller,
         service: &str,
-        forms: Vec<Form>,
+        forms: Vec<RoomForm>,
         invite: bool,
     ) -> Result<Vec<Result<(), ServiceError>>, ServiceError> {
         let state = self.local_for(caller);
@@ -87,9 +87,12 @@ impl Service {
             .map(|definition| &definition.address.room);
         let names: Vec<String> = rooms.map(ToString::to_string).collect();
         let summary = format!("created or updated {} MUC rooms", names.len());
-        let text = AuditText::with(summary, names);
+        let text = AuditText::with_details(summary, names);
         let command = Command::Rooms(Chat::DefineEach(definitions));
-        match self.act_for_reply(caller, text, command).await? {
+        match self
+            .execute_audited_with_reply(caller, text, command)
+            .await?
+        {
             Reply::Each(refusals) => Ok(refusals),
             other => Err(ServiceError::Internal(format!(
                 "unexpected reply: {other:?}"
@@ -101,7 +104,7 @@ impl Service {
         &self,
         state: &State,
         service: &str,
-        form: Form,
+        form: RoomForm,
         invite: bool,
     ) -> Result<Definition, Invalid> {
         let mut definition =
@@ -121,14 +124,15 @@ impl Service {
         caller: &Caller,
         room: &NamedRoom<'_>,
     ) -> Result<(), ServiceError> {
-        self.replace_room(caller, room, None, None).await
+        self.destroy_room_with_notice(caller, room, None, None)
+            .await
     }
 
     /// Destroys a room, and notifies its occupants of the reason and of an alternative room.
     ///
     /// # Errors
     /// As [`Service::destroy_room`].
-    pub async fn replace_room(
+    pub async fn destroy_room_with_notice(
         &self,
         caller: &Caller,
         room: &NamedRoom<'_>,
@@ -137,13 +141,14 @@ impl Service {
     ) -> Result<(), ServiceError> {
         let address = self.address(caller, room).await?;
         let summary = format!("destroyed MUC room {}", address.room);
-        let (why, to) = (reason.as_deref(), alternative.as_ref().map(BareJid::as_str));
+        let (reason_text, alternative_jid) =
+            (reason.as_deref(), alternative.as_ref().map(BareJid::as_str));
         let details = [
-            format!("reason = {}", why.unwrap_or_default()),
-            format!("alt jid = {}", to.unwrap_or_default()),
+            format!("reason = {}", reason_text.unwrap_or_default()),
+            format!("alt jid = {}", alternative_jid.unwrap_or_default()),
         ];
-        let text = AuditText::with(summary, details);
-        let retire = permissions::retires(&self.local_for(caller));
+        let text = AuditText::with_details(summary, details);
+        let retire = permissions::retires_names(&self.local_for(caller));
         let command = Command::Rooms(Chat::Destroy {
             address,
             retire,
@@ -152,7 +157,7 @@ impl Service {
             alternative,
             password: None,
         });
-        self.act(caller, text, command).await
+        self.execute_audited(caller, text, command).await
     }
 
     /// Invites users and group members to a room.
@@ -166,24 +171,25 @@ impl Service {
         entries: &[String],
         reason: Option<String>,
     ) -> Result<(), ServiceError> {
-        let parse = |entry: &String| Named::Any(entry).parse(self.domain());
+        let parse = |entry: &String| AffiliateName::Any(entry).parse(self.domain());
         let names: Vec<_> = entries.iter().map(parse).collect::<Result<_, _>>()?;
         let shown = reason.as_deref().unwrap_or_default();
-        Invalid::if_longer(shown, TEXT_MAX, "reason", room.shown())?;
+        Invalid::check_length(shown, TEXT_MAX, "reason", room.display_name())?;
         let address = self.address(caller, room).await?;
         if names.is_empty() {
             room.find(&*self.read_for(caller).await?)?;
             return Ok(());
         }
         let summary = format!("invited to MUC room {}", address.room);
-        let text = AuditText::with(summary, entries.to_vec());
+        let text = AuditText::with_details(summary, entries.to_vec());
         let invite = Chat::Invite {
             address,
             names,
             reason,
             by: None,
         };
-        self.act(caller, text, Command::Rooms(invite)).await
+        self.execute_audited(caller, text, Command::Rooms(invite))
+            .await
     }
 
     /// The address of a room, which need not exist. An invalid name yields a not-found error.

@@ -33,11 +33,11 @@ impl<'a> NamedRoom<'a> {
     }
 
     /// The name as responses show it: in canonical form, if it is valid.
-    pub fn shown(&self) -> &str {
+    pub fn display_name(&self) -> &str {
         self.localpart.as_deref().unwrap_or(self.room)
     }
 
-    pub fn is_legal(&self) -> bool {
+    pub fn is_valid(&self) -> bool {
         self.localpart.is_some()
     }
 
@@ -61,19 +61,19 @@ impl<'a> NamedRoom<'a> {
             let room = state.rooms.get(&address.service, &address.room)?;
             Some((address, room))
         });
-        found.ok_or_else(|| Refusal::RoomNotFound(self.shown().to_owned()))
+        found.ok_or_else(|| Refusal::RoomNotFound(self.display_name().to_owned()))
     }
 }
 
 /// A user or group as named by an API client.
 #[derive(Clone, Copy, Debug)]
-pub enum Named<'a> {
+pub enum AffiliateName<'a> {
     /// A JID, a group or a username.
     Any(&'a str),
     Group(&'a str),
 }
 
-impl Named<'_> {
+impl AffiliateName<'_> {
     pub(super) fn parse(self, server: &Domain) -> Result<UserOrGroup, Invalid> {
         match self {
             Self::Any(text) => parse(text, |name| local_user(name, server).ok()),
@@ -83,7 +83,7 @@ impl Named<'_> {
 }
 
 /// For the audit log.
-impl fmt::Display for Named<'_> {
+impl fmt::Display for AffiliateName<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Any(text) => f.write_str(text),
@@ -138,12 +138,16 @@ mod tests {
             ("a@", invalid("a@")),
         ] {
             assert_eq!(parse_listed(text, &server), expected, "{text:?}");
-            assert_eq!(Named::Any(text).parse(&server), expected, "{text:?}");
+            assert_eq!(
+                AffiliateName::Any(text).parse(&server),
+                expected,
+                "{text:?}"
+            );
         }
         let domain = "other.org";
         let listed = parse_listed(domain, &server);
         assert_eq!(listed, either(domain, Some("other.org")));
-        let elsewhere = Named::Any(domain).parse(&server);
+        let elsewhere = AffiliateName::Any(domain).parse(&server);
         assert_eq!(elsewhere, either(domain, Some("other.org@example.org")));
     }
 }

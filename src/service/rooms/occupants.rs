@@ -8,7 +8,7 @@ use hearth_base::jid::{BareJid, Jid};
 use hearth_base::worker::{Next, Worker};
 use hearth_state::affiliations::Affiliation;
 use hearth_state::rooms::{
-    Address, Change, Command as Chat, Entrant, Password, Registration, Role, Room, Settings,
+    Address, Change, Command as Chat, JoinRequest, Password, Registration, Role, Room, Settings,
     UserOrGroup,
 };
 use hearth_state::{Command, Refusal, State};
@@ -17,24 +17,24 @@ use super::permissions;
 use crate::{Service, ServiceError};
 
 /// How long a room is kept for occupants whose node failed, in milliseconds.
-const WAITING: i64 = 10 * 60 * 1000;
+const ABANDONED_ROOM_TIMEOUT_MS: i64 = 10 * 60 * 1000;
 /// How long before the other occupants are notified that such an occupant has left, in
 /// milliseconds.
-const AWAY: i64 = 60 * 1000;
+const LOST_OCCUPANT_TIMEOUT_MS: i64 = 60 * 1000;
 /// How often the leader checks these two timeouts.
 const EXPIRY_INTERVAL: Duration = Duration::from_secs(10);
 /// How many messages the history of a room keeps.
-const HISTORY: u32 = 25;
+const HISTORY_LENGTH: u32 = 25;
 /// The default occupant limit of a room created by a client.
-const MAX_USERS: u32 = 30;
+const DEFAULT_MAX_USERS: u32 = 30;
 
 /// The initial settings of a room created by a client.
-fn new_room(address: &Address) -> Settings {
+fn default_room_settings(address: &Address) -> Settings {
     let name: Box<str> = address.room.as_str().into();
     Settings {
         natural_name: Some(name.clone()),
         description: Some(name),
-        max_users: MAX_USERS,
+        max_users: DEFAULT_MAX_USERS,
         public: true,
         registration_enabled: true,
         can_anyone_discover_jid: true,
@@ -53,7 +53,7 @@ pub fn affiliation(state: &State, room: &Room, user: &BareJid) -> Option<Affilia
 
 impl Service {
     /// Whether the cluster writes at least this format.
-    fn writes(&self, format: u8) -> bool {
+    fn writes_format(&self, format: u8) -> bool {
         self.local().nodes.format() >= format
     }
 
@@ -66,7 +66,7 @@ impl Service {
     pub async fn enter_room(
         &self,
         address: Address,
-        mut entrant: Entrant,
+        mut entrant: JoinRequest,
     ) -> Result<(), ServiceError> {
         let state = self.local();
         if entrant.is_update {
@@ -76,9 +76,9 @@ impl Service {
         } else {
             let owner = UserOrGroup::Jid(entrant.session.clone());
             let may_create = permissions::may_create(&state, self.domain(), Some(&owner));
-            entrant.create = may_create.then(|| Box::new(new_room(&address)));
+            entrant.create = may_create.then(|| Box::new(default_room_settings(&address)));
         }
-        entrant.is_update &= self.writes(2);
+        entrant.is_update &= self.writes_format(2);
         self.change_room(Chat::Enter { address, entrant }).await
     }
 
@@ -93,14 +93,19 @@ impl Service {
         serial: u64,
         farewell: Arc<str>,
     ) -> Result<(), ServiceError> {
-        if !self.local().rooms.with(&serial).any(|one| *one == address) {
+        if !self
+            .local()
+            .rooms
+            .entered_by(&serial)
+            .any(|one| *one == address)
+        {
             return Ok(());
         }
-        let farewell = Some(farewell).filter(|_| self.writes(2));
+        let farewell = Some(farewell).filter(|_| self.writes_format(2));
         let leave = Chat::Leave {
             address,
             serial,
-            farewell: farewell.unwrap_or_default(),
+            presence: farewell.unwrap_or_default(),
         };
         match self.change_room(leave).await {
             // The occupant was removed concurrently.
@@ -160,7 +165,7 @@ impl Service {
     ///
     /// # Errors
     /// As [`Service::moderate_room`].
-    pub async fn end_own_room(
+    pub async fn destroy_room_as_owner(
         &self,
         address: Address,
         by: BareJid,
@@ -169,11 +174,11 @@ impl Service {
     ) -> Result<(), ServiceError> {
         self.change_room(Chat::Destroy {
             address,
-            retire: permissions::retires(&self.local()),
+            retire: permissions::retires_names(&self.local()),
             by: Some(by),
             reason,
             alternative,
-            password: password.filter(|_| self.writes(2)),
+            password: password.filter(|_| self.writes_format(2)),
         })
         .await
     }
@@ -199,12 +204,14 @@ impl Service {
     }
 
     async fn change_room(&self, command: Chat) -> Result<(), ServiceError> {
-        self.act_alone(Command::Rooms(command)).await.map(drop)
+        self.execute_as_node(Command::Rooms(command))
+            .await
+            .map(drop)
     }
 
     /// How many messages the history of a room keeps.
     pub fn history_length(&self) -> u32 {
-        HISTORY
+        HISTORY_LENGTH
     }
 
     /// The secret from which occupant ids are derived.
@@ -218,7 +225,7 @@ impl Service {
 pub fn start_expiry(service: &Arc<Service>) {
     let worker = Worker::leader_only("room-expiry").every(EXPIRY_INTERVAL);
     service.spawn_worker(worker, |service| async move {
-        let Some(command) = overdue(&service.local(), Timestamp::now()) else {
+        let Some(command) = next_expiry_command(&service.local(), Timestamp::now()) else {
             return Ok(Next::Idle);
         };
         service.change_room(command).await?;
@@ -226,11 +233,11 @@ pub fn start_expiry(service: &Arc<Service>) {
     });
 }
 
-fn overdue(state: &State, now: Timestamp) -> Option<Chat> {
+fn next_expiry_command(state: &State, now: Timestamp) -> Option<Chat> {
     let passed = |since: Option<Timestamp>, time| {
         let before = Timestamp(now.millis() - time);
         since.filter(|since| *since < before).map(|_| before)
     };
-    let away = passed(state.rooms.lost_since(), AWAY).map(Chat::GiveUp);
-    away.or_else(|| passed(state.rooms.abandoned(), WAITING).map(Chat::Expire))
+    let away = passed(state.rooms.lost_since(), LOST_OCCUPANT_TIMEOUT_MS).map(Chat::GiveUp);
+    away.or_else(|| passed(state.rooms.abandoned(), ABANDONED_ROOM_TIMEOUT_MS).map(Chat::Expire))
 }

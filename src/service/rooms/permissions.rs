@@ -8,11 +8,12 @@ use hearth_state::State;
 use hearth_state::rooms::UserOrGroup;
 
 use crate::properties::{
-    MUC_ALL_REGISTERED, MUC_CREATION_RESTRICTED, MUC_CREATORS, MUC_RETIRE, MUC_SYSADMINS, lists,
+    MUC_ALL_REGISTERED, MUC_CREATION_RESTRICTED, MUC_CREATORS, MUC_RETIRE, MUC_SYSADMINS,
+    list_contains_user,
 };
 
 /// Whether the names of destroyed rooms cannot be used again.
-pub(super) fn retires(state: &State) -> bool {
+pub(super) fn retires_names(state: &State) -> bool {
     MUC_RETIRE.get(state)
 }
 
@@ -30,7 +31,7 @@ pub(super) fn may_create(state: &State, server: &Domain, owner: Option<&UserOrGr
         let name = owner.local_user(server);
         name.is_some_and(|name| state.users.contains(&name))
     };
-    lists(state, &MUC_SYSADMINS, owner)
-        || lists(state, &MUC_CREATORS, owner)
+    list_contains_user(state, &MUC_SYSADMINS, owner)
+        || list_contains_user(state, &MUC_CREATORS, owner)
         || (MUC_ALL_REGISTERED.get(state) && has_account())
 }

@@ -45,9 +45,9 @@ impl Service {
         let domain = domain.ok_or_else(|| Invalid::ServiceName(name.clone()))?;
         let description = description.filter(|text| !text.trim().is_empty());
         let shown = description.as_deref().unwrap_or_default();
-        Invalid::if_longer(shown, DESCRIPTION_MAX, "description", &name)?;
+        Invalid::check_length(shown, DESCRIPTION_MAX, "description", &name)?;
         let name = label(&name, self.domain()).to_owned();
-        let text = AuditText::with(
+        let text = AuditText::with_details(
             format!("created MUC service {name}"),
             [format!("name = {name}"), format!("description = {shown}")],
         );
@@ -57,6 +57,6 @@ impl Service {
             hidden,
         };
         let command = Command::Services(Chat::Create { domain, service });
-        self.act(caller, text, command).await
+        self.execute_audited(caller, text, command).await
     }
 }

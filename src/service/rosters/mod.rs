@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use data_encoding::BASE64URL_NOPAD;
 use hearth_base::jid::{BareJid, Localpart};
-use hearth_state::groups::{Crowd, Viewer};
+use hearth_state::groups::{MergedJids, Viewer};
 use hearth_state::rosters::{Command as Roster, Contact, Subscription, SubscriptionStanza};
 use hearth_state::users::User;
 use hearth_state::{Command, Refusal, State};
@@ -38,50 +38,53 @@ pub struct Item {
 
 /// What an update does with a nickname or groups that it omits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Unnamed {
-    Stays,
-    Goes,
+pub enum OmittedFields {
+    Keep,
+    Clear,
 }
 
 /// An effective roster item: the stored contact merged with shared groups.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub struct Seen {
+pub struct EffectiveContact {
     /// The contact, with its effective subscription.
     pub contact: Contact,
     /// The display names of the shared groups that put it in the roster.
-    pub through: Vec<Arc<str>>,
+    pub shared_groups: Vec<Arc<str>>,
 }
 
 /// All contacts of a user, by JID.
 pub fn contacts<'s>(
     state: &'s State,
     owner: &'s BareJid,
-) -> impl Iterator<Item = (BareJid, Seen)> + 's {
-    let known = known(state, owner);
-    known.filter_map(|jid| contact(state, owner, &jid).map(|seen| (jid, seen)))
+) -> impl Iterator<Item = (BareJid, EffectiveContact)> + 's {
+    let candidates = candidates(state, owner);
+    candidates.filter_map(|jid| contact(state, owner, &jid).map(|seen| (jid, seen)))
 }
 
 /// All JIDs that may be in a user's roster.
-pub fn known(state: &State, owner: &BareJid) -> Crowd {
+pub fn candidates(state: &State, owner: &BareJid) -> MergedJids {
     let stored = state.rosters.of(owner.node().unwrap_or_default());
     let stored = stored.map(|(jid, _)| jid.clone()).collect();
     let groups = state.groups.seen_by(Viewer::user(owner)).into_iter();
-    groups.fold(Crowd::default().with_people(stored), |known, (_, group)| {
-        known.with_group(group)
-    })
+    groups.fold(
+        MergedJids::default().with_jids(stored),
+        |candidates, (_, group)| candidates.with_group(group),
+    )
 }
 
 /// One item of a user's roster, if it exists. Someone who only sees the user through a shared group
 /// has no item.
-pub fn contact(state: &State, owner: &BareJid, contact: &BareJid) -> Option<Seen> {
+pub fn contact(state: &State, owner: &BareJid, contact: &BareJid) -> Option<EffectiveContact> {
     let name = owner.node().unwrap_or_default();
     let stored = state.rosters.contact(name, contact);
-    let through = state.groups.through(Viewer::user(owner), contact);
+    let shared_groups = state
+        .groups
+        .roster_group_names(Viewer::user(owner), contact);
     let local = contact.local_user(&owner.to_domain());
     let account = local.as_ref().and_then(|name| state.users.get(name));
-    let nickname = match through.is_empty() {
+    let nickname = match shared_groups.is_empty() {
         true => None,
-        false => own_name(contact, local.as_ref(), account),
+        false => default_nickname(contact, local.as_ref(), account),
     };
     let stored = match stored {
         Some(stored) => Contact::clone(stored),
@@ -91,21 +94,24 @@ pub fn contact(state: &State, owner: &BareJid, contact: &BareJid) -> Option<Seen
         jid: contact,
         is_user: account.is_some(),
     };
-    let sees = stored.subscription.sees() || !through.is_empty();
-    let is_seen = stored.subscription.is_seen() || state.groups.sees(viewer, owner);
+    let sees = stored.subscription.has_to() || !shared_groups.is_empty();
+    let is_seen = stored.subscription.has_from() || state.groups.sees(viewer, owner);
     let contact = Contact {
         nickname: stored.nickname.or(nickname),
         groups: stored.groups,
         subscription: Subscription::of(sees, is_seen),
-        asked: stored.asked && !sees,
-        approved: stored.approved && !is_seen,
+        pending_out: stored.pending_out && !sees,
+        pre_approved: stored.pre_approved && !is_seen,
     };
-    Some(Seen { contact, through })
+    Some(EffectiveContact {
+        contact,
+        shared_groups,
+    })
 }
 
 /// The default nickname of a contact from a shared group, used unless the owner chose another. A
 /// local JID without an account has none, and is not listed.
-fn own_name(
+fn default_nickname(
     contact: &BareJid,
     local: Option<&Localpart>,
     account: Option<&Arc<User>>,
@@ -119,26 +125,36 @@ fn own_name(
 
 /// The roster version (RFC 6121 §2.6), a hash of the roster's contents. `None` for more than
 /// `max_items` contacts, because hashing them would hold up other work.
-pub fn version(state: &State, owner: &BareJid, most: usize) -> Option<String> {
+pub fn version(state: &State, owner: &BareJid, max_items: usize) -> Option<String> {
     let groups = state.groups.seen_by(Viewer::user(owner));
-    if groups.iter().any(|(_, group)| group.len() > most) {
+    if groups.iter().any(|(_, group)| group.len() > max_items) {
         return None;
     }
     let mut digest = Sha256::new();
-    for (count, (jid, Seen { contact, through })) in contacts(state, owner).enumerate() {
-        if count == most {
+    for (
+        count,
+        (
+            jid,
+            EffectiveContact {
+                contact,
+                shared_groups,
+            },
+        ),
+    ) in contacts(state, owner).enumerate()
+    {
+        if count == max_items {
             return None;
         }
         let Contact {
             nickname,
             groups,
             subscription,
-            asked,
-            approved,
+            pending_out: asked,
+            pre_approved: approved,
         } = contact;
         let flags = format!("{subscription:?} {asked} {approved} {}", groups.len());
         let own = groups.iter().map(|group| &**group);
-        let groups = own.chain(through.iter().map(|title| &**title));
+        let groups = own.chain(shared_groups.iter().map(|title| &**title));
         let nickname = nickname.as_deref().unwrap_or_default();
         for part in [&*jid, &flags, nickname].into_iter().chain(groups) {
             digest.update((part.len() as u64).to_be_bytes());
@@ -162,7 +178,7 @@ impl Service {
     ) -> Result<(), ServiceError> {
         let new = new_contact(jid, item).map_err(Into::into);
         let (jid, contact) = self
-            .refused_first(caller, new, |state| exists(state, owner))
+            .prefer_refusal(caller, new, |state| exists(state, owner))
             .await?;
         let summary = format!("added roster item for {owner}");
         let add = Roster::Add {
@@ -170,8 +186,9 @@ impl Service {
             contact: jid.clone(),
             entry: contact.clone(),
         };
-        let text = described(summary, &jid, &contact.nickname, &contact.groups);
-        self.act(caller, text, Command::Rosters(add)).await
+        let text = audit_text(summary, &jid, &contact.nickname, &contact.groups);
+        self.execute_audited(caller, text, Command::Rosters(add))
+            .await
     }
 
     /// Updates a contact, or removes it if the subscription is [`REMOVE`]. A missing `item` is an
@@ -185,31 +202,32 @@ impl Service {
         owner: &Localpart,
         contact: BareJid,
         item: Option<Item>,
-        unnamed: Unnamed,
+        omitted: OmittedFields,
     ) -> Result<(), ServiceError> {
         let jid = self.jid(owner);
         let change = item.ok_or(Invalid::Missing("roster item"));
         let change = change.and_then(|item| Change::new(&contact, item));
-        let is_there = |state: &State| {
+        let precheck = |state: &State| {
             exists(state, owner)?;
             is_contact(state, &jid, &contact)
         };
-        let change = self.refused_first(caller, change.map_err(Into::into), is_there);
+        let change = self.prefer_refusal(caller, change.map_err(Into::into), precheck);
         let Some(change) = change.await? else {
             return self.remove_contact(caller, owner, contact).await;
         };
         let groups = change.groups.as_deref().unwrap_or_default();
         let summary = format!("updated roster item for {owner}");
-        let text = described(summary, &contact, &change.nickname, groups);
+        let text = audit_text(summary, &contact, &change.nickname, groups);
         let update = Roster::Update {
             owner: jid,
             contact,
             nickname: change.nickname,
             groups: change.groups,
             subscription: change.subscription,
-            replace: unnamed == Unnamed::Goes,
+            replace: omitted == OmittedFields::Clear,
         };
-        self.act(caller, text, Command::Rosters(update)).await
+        self.execute_audited(caller, text, Command::Rosters(update))
+            .await
     }
 
     /// # Errors
@@ -220,13 +238,14 @@ impl Service {
         owner: &Localpart,
         contact: BareJid,
     ) -> Result<(), ServiceError> {
-        let text = AuditText::with(
+        let text = AuditText::with_details(
             format!("deleted roster item from {owner}"),
             ["roster item:".into(), format!("jid = {contact}")],
         );
         let owner = self.jid(owner);
         let remove = Roster::Remove { owner, contact };
-        self.act(caller, text, Command::Rosters(remove)).await
+        self.execute_audited(caller, text, Command::Rosters(remove))
+            .await
     }
 }
 
@@ -243,16 +262,16 @@ impl Service {
         nickname: Option<String>,
         names: Vec<String>,
     ) -> Result<(), ServiceError> {
-        Invalid::if_longer(&contact, JID_MAX, "jid", &contact)?;
-        let given = nickname.as_deref().unwrap_or_default();
-        Invalid::if_longer(given, NICKNAME_MAX, "nickname", &contact)?;
+        Invalid::check_length(&contact, JID_MAX, "jid", &contact)?;
+        let raw = nickname.as_deref().unwrap_or_default();
+        Invalid::check_length(raw, NICKNAME_MAX, "nickname", &contact)?;
         let set = Roster::Set {
             nickname: nickname.filter(|name| !name.is_empty()).map(Into::into),
             groups: groups(names, &contact)?,
             owner,
             contact,
         };
-        self.act_alone(Command::Rosters(set)).await.map(drop)
+        self.execute_as_node(Command::Rosters(set)).await.map(drop)
     }
 
     /// Removes a contact, and ends the subscriptions on both sides (RFC 6121 §2.5).
@@ -261,7 +280,9 @@ impl Service {
     /// There is no such contact, it comes from a shared group, or the cluster is unavailable.
     pub async fn drop_contact(&self, owner: BareJid, contact: BareJid) -> Result<(), ServiceError> {
         let remove = Roster::Remove { owner, contact };
-        self.act_alone(Command::Rosters(remove)).await.map(drop)
+        self.execute_as_node(Command::Rosters(remove))
+            .await
+            .map(drop)
     }
 
     /// Processes a presence subscription stanza (RFC 6121 §3).
@@ -281,7 +302,7 @@ impl Service {
             stanza,
             children,
         };
-        self.act_alone(Command::Rosters(send)).await.map(drop)
+        self.execute_as_node(Command::Rosters(send)).await.map(drop)
     }
 }
 
@@ -296,9 +317,9 @@ fn is_contact(state: &State, owner: &BareJid, contact: &BareJid) -> Result<(), R
 }
 
 fn new_contact(jid: Option<String>, item: Item) -> Result<(BareJid, Contact), Invalid> {
-    let given = jid.ok_or(Invalid::Missing("jid"))?;
-    let jid = BareJid::parse(&given).map_err(|_| Invalid::Jid(given.clone()))?;
-    Invalid::if_longer(&jid, JID_MAX, "jid", &given)?;
+    let raw = jid.ok_or(Invalid::Missing("jid"))?;
+    let jid = BareJid::parse(&raw).map_err(|_| Invalid::Jid(raw.clone()))?;
+    Invalid::check_length(&jid, JID_MAX, "jid", &raw)?;
     let change = Change::new(&jid, item)?.ok_or(Invalid::Subscription(REMOVE))?;
     let contact = Contact {
         nickname: change.nickname,
@@ -328,7 +349,7 @@ impl Change {
             other => return Err(Invalid::Subscription(other)),
         };
         let nickname = item.nickname.as_deref().unwrap_or_default();
-        Invalid::if_longer(nickname, NICKNAME_MAX, "nickname", contact)?;
+        Invalid::check_length(nickname, NICKNAME_MAX, "nickname", contact)?;
         Ok(Some(Self {
             nickname: item.nickname.map(Into::into),
             groups: item
@@ -346,22 +367,22 @@ fn groups(names: Vec<String>, contact: &BareJid) -> Result<Vec<Box<str>>, Invali
     let mut groups = Vec::new();
     for name in names {
         if !name.trim().is_empty() && seen.insert(name.clone()) {
-            Invalid::if_unwritable(&name, "The roster group")?;
-            Invalid::if_longer(&name, NICKNAME_MAX, "group", contact)?;
+            Invalid::check_xml_chars(&name, "The roster group")?;
+            Invalid::check_length(&name, NICKNAME_MAX, "group", contact)?;
             groups.push(name.into());
         }
     }
     if groups.len() > GROUPS_MAX {
         return Err(Invalid::TooMany {
             what: "roster groups",
-            most: GROUPS_MAX,
+            max: GROUPS_MAX,
             of: contact.to_string(),
         });
     }
     Ok(groups)
 }
 
-fn described(
+fn audit_text(
     summary: String,
     contact: &BareJid,
     nickname: &Option<Box<str>>,
@@ -375,7 +396,7 @@ fn described(
         format!("nickname = {nickname}"),
         format!("groupList = [{groups}]"),
     ];
-    AuditText::with(summary, details)
+    AuditText::with_details(summary, details)
 }
 
 #[cfg(test)]
@@ -408,9 +429,19 @@ mod tests {
     /// A line for each contact: `ann Both Crew`.
     fn listed(world: &World, owner: &str) -> Vec<String> {
         let owner = jid(owner);
-        let line = |(jid, Seen { contact, through }): (BareJid, Seen)| {
+        let line = |(
+            jid,
+            EffectiveContact {
+                contact,
+                shared_groups,
+            },
+        ): (BareJid, EffectiveContact)| {
             let name = jid.node().unwrap_or_default();
-            format!("{name} {:?} {}", contact.subscription, through.join(", "))
+            format!(
+                "{name} {:?} {}",
+                contact.subscription,
+                shared_groups.join(", ")
+            )
         };
         contacts(&world.state, &owner).map(line).collect()
     }
@@ -461,7 +492,7 @@ mod tests {
     proptest! {
         /// Two users' rosters never contradict each other, as long as neither has stored items.
         #[test]
-        fn both_lists_say_the_same(commands in proptest::collection::vec(arbitrary::command(), 0..30)) {
+        fn rosters_of_two_users_are_consistent(commands in proptest::collection::vec(arbitrary::command(), 0..30)) {
             let mut world = World::with_users(&USERS);
             for command in commands {
                 world.apply(command);
@@ -470,8 +501,8 @@ mod tests {
             for one in USERS.map(jid) {
                 for (other, seen) in contacts(state, &one) {
                     prop_assert_eq!(contact(state, &one, &other), Some(seen.clone()));
-                    prop_assert!(seen.contact.subscription.sees());
-                    let is_seen = seen.contact.subscription.is_seen();
+                    prop_assert!(seen.contact.subscription.has_to());
+                    let is_seen = seen.contact.subscription.has_from();
                     let is_listed = contact(state, &other, &one).is_some();
                     prop_assert!(is_seen == is_listed || other.domain() != one.domain());
                 }

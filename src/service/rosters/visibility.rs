@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use hearth_base::jid::BareJid;
 use hearth_state::State;
 use hearth_state::blocks::StanzaKind;
-use hearth_state::groups::{Crowd, Viewer};
+use hearth_state::groups::{MergedJids, Viewer};
 use hearth_state::sessions::Session;
 
 /// Whether the session `watcher` may see the presence of the session `user`.
@@ -31,7 +31,7 @@ pub fn lists_allow_presence(state: &State, watcher: &Session, user: &Session) ->
 }
 
 /// Whether the account `watcher` may see the presence of the account `user`.
-pub fn may_know(state: &State, watcher: &BareJid, user: &BareJid) -> bool {
+pub fn may_see_account(state: &State, watcher: &BareJid, user: &BareJid) -> bool {
     watcher == user || is_granted(state, watcher, user) && !is_blocked(state, watcher, user)
 }
 
@@ -42,8 +42,8 @@ pub fn is_granted(state: &State, watcher: &BareJid, user: &BareJid) -> bool {
 
 /// Whether the default privacy list of either user denies all traffic with the other.
 pub fn is_blocked(state: &State, one: &BareJid, other: &BareJid) -> bool {
-    let blocks = |by: &BareJid, who: &BareJid| {
-        let filter = state.privacy_filter(by, &who.clone().into());
+    let blocks = |by: &BareJid, target: &BareJid| {
+        let filter = state.privacy_filter(by, &target.clone().into());
         !filter.allows(None, StanzaKind::Other)
     };
     blocks(one, other) || blocks(other, one)
@@ -53,17 +53,17 @@ pub fn is_blocked(state: &State, one: &BareJid, other: &BareJid) -> bool {
 fn is_subscribed(state: &State, watcher: &BareJid, user: &BareJid) -> bool {
     let name = user.node().unwrap_or_default();
     let entry = state.rosters.contact(name, watcher);
-    entry.is_some_and(|entry| entry.subscription.is_seen())
+    entry.is_some_and(|entry| entry.subscription.has_from())
 }
 
 /// The distinct subscribers to a user's presence; `None` if there could be more than `max`.
 pub fn watchers<'s>(
     state: &'s State,
     user: &'s BareJid,
-    most: usize,
+    max: usize,
 ) -> Option<BTreeSet<&'s BareJid>> {
     let stored = state.rosters.of(user.node().unwrap_or_default());
-    let stored = stored.filter(|(_, entry)| entry.subscription.is_seen());
+    let stored = stored.filter(|(_, entry)| entry.subscription.has_from());
     let mut watchers: BTreeSet<_> = stored.map(|(jid, _)| jid).collect();
     for (_, group) in state.groups.shared_of(user) {
         if group.sharing.with_everybody {
@@ -72,20 +72,20 @@ pub fn watchers<'s>(
         let others = group.sharing.with_groups.iter();
         let others = others.filter_map(|name| state.groups.get(name));
         for group in others.chain([group]) {
-            if group.len() > most {
+            if group.len() > max {
                 return None;
             }
-            watchers.extend(group.people());
+            watchers.extend(group.members());
         }
     }
-    (watchers.len() <= most).then_some(watchers)
+    (watchers.len() <= max).then_some(watchers)
 }
 
 /// The contacts whose presence a user is subscribed to, before privacy lists are applied.
-pub fn watched(state: &State, user: &BareJid) -> Crowd {
+pub fn watched(state: &State, user: &BareJid) -> MergedJids {
     let stored = state.rosters.of(user.node().unwrap_or_default());
-    let stored = stored.filter(|(_, entry)| entry.subscription.sees());
+    let stored = stored.filter(|(_, entry)| entry.subscription.has_to());
     let groups = state.groups.seen_by(Viewer::user(user)).into_iter();
-    let crowd = Crowd::default().with_people(stored.map(|(jid, _)| jid.clone()).collect());
+    let crowd = MergedJids::default().with_jids(stored.map(|(jid, _)| jid.clone()).collect());
     groups.fold(crowd, |crowd, (_, group)| crowd.with_group(group))
 }

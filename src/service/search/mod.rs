@@ -6,19 +6,19 @@ mod users;
 use std::time::Duration;
 
 use hearth_state::State;
-pub use rooms::{RoomSearch, offers_rooms};
+pub use rooms::{RoomSearch, is_room_search_enabled};
 use tokio::sync::Semaphore;
 use tokio::time::timeout;
-pub use users::{Condition, Field, PeopleSearch, fields, people_service};
+pub use users::{Condition, Field, UserSearch, fields, user_search_service};
 
 use super::{Service, ServiceError};
 
 /// The maximum number of concurrent searches. Each scans all users or all rooms.
-const AT_ONCE: usize = 2;
+const CONCURRENT_SEARCHES: usize = 2;
 /// How long a search waits for a permit.
-const PATIENCE: Duration = Duration::from_secs(10);
+const QUEUE_TIMEOUT: Duration = Duration::from_secs(10);
 
-static SEARCHES: Semaphore = Semaphore::const_new(AT_ONCE);
+static SEARCHES: Semaphore = Semaphore::const_new(CONCURRENT_SEARCHES);
 
 impl Service {
     /// Runs a search on the latest state, on a blocking thread.
@@ -30,9 +30,9 @@ impl Service {
         &self,
         search: impl FnOnce(&State) -> T + Send + 'static,
     ) -> Result<T, ServiceError> {
-        let place = timeout(PATIENCE, SEARCHES.acquire()).await;
-        let place = place.map_err(|_| ServiceError::Overloaded)?;
-        let _place = place.map_err(ServiceError::internal)?;
+        let permit = timeout(QUEUE_TIMEOUT, SEARCHES.acquire()).await;
+        let permit = permit.map_err(|_| ServiceError::Overloaded)?;
+        let _permit = permit.map_err(ServiceError::internal)?;
         let state = self.read().await?;
         let found = tokio::task::spawn_blocking(move || search(&state)).await;
         found.map_err(ServiceError::internal)

@@ -7,17 +7,17 @@ use hearth_state::State;
 use hearth_state::rooms::Room;
 
 use crate::properties::MUC_SEARCH;
-use crate::users::lookup::Words;
+use crate::users::lookup::SearchTerms;
 
 /// Whether clients can search for rooms.
-pub fn offers_rooms(state: &State) -> bool {
+pub fn is_room_search_enabled(state: &State) -> bool {
     MUC_SEARCH.get(state)
 }
 
 /// A room search query. Without words, every listed room matches.
 #[derive(Clone, Debug)]
 pub struct RoomSearch {
-    pub words: Words,
+    pub words: SearchTerms,
     pub in_address: bool,
     pub in_name: bool,
     pub in_description: bool,
@@ -31,12 +31,12 @@ impl RoomSearch {
         service: &str,
     ) -> impl Iterator<Item = (&'s Localpart, &'s Arc<Room>)> {
         let rooms = state.rooms.after(service, None);
-        rooms.filter(move |(name, room)| room.is_listed() && self.fits(name, room))
+        rooms.filter(move |(name, room)| room.is_listed() && self.matches(name, room))
     }
 
-    fn fits(&self, address: &str, room: &Room) -> bool {
+    fn matches(&self, address: &str, room: &Room) -> bool {
         let (name, description) = (&room.settings.natural_name, &room.settings.description);
-        self.words.are_in([
+        self.words.matches_fields([
             Some(address).filter(|_| self.in_address),
             name.as_deref().filter(|_| self.in_name),
             description.as_deref().filter(|_| self.in_description),

@@ -10,10 +10,10 @@ use hearth_state::groups::Group;
 use hearth_state::users::User;
 
 use crate::properties::{SEARCH_ENABLED, SEARCH_EXCLUDED, SEARCH_GROUP_ONLY, SEARCH_SUBDOMAIN};
-use crate::users::lookup::Words;
+use crate::users::lookup::SearchTerms;
 
 /// The JID of the user search service, or `None` if it is not offered.
-pub fn people_service(state: &State, domain: &Domain) -> Option<BareJid> {
+pub fn user_search_service(state: &State, domain: &Domain) -> Option<BareJid> {
     let name = SEARCH_SUBDOMAIN
         .get(state)
         .filter(|_| SEARCH_ENABLED.get(state))?;
@@ -53,50 +53,50 @@ impl Field {
 /// The fields that clients may search and see.
 pub fn fields(state: &State) -> Vec<Field> {
     let excluded = SEARCH_EXCLUDED.get(state);
-    let is_open = |field: &Field| {
+    let is_allowed = |field: &Field| {
         let mut excluded = excluded.iter();
         !excluded.any(|name| name.eq_ignore_ascii_case(field.as_str()))
     };
-    Field::ALL.into_iter().filter(is_open).collect()
+    Field::ALL.into_iter().filter(is_allowed).collect()
 }
 
 /// Words that must occur in the given fields.
 #[derive(Clone, Debug)]
 pub struct Condition {
     pub fields: Vec<Field>,
-    pub words: Words,
+    pub words: SearchTerms,
 }
 
 /// A user search query.
 #[derive(Clone, Debug)]
-pub struct PeopleSearch {
+pub struct UserSearch {
     /// The searching user.
     pub by: BareJid,
     /// All conditions must match.
     pub conditions: Vec<Condition>,
 }
 
-impl PeopleSearch {
+impl UserSearch {
     /// The matching users, ordered by username. Locked-out users are excluded.
     pub fn run<'s>(
         &'s self,
         state: &'s State,
     ) -> impl Iterator<Item = (&'s Localpart, &'s Arc<User>)> {
-        let (open, domain) = (fields(state), self.by.to_domain());
+        let (allowed, domain) = (fields(state), self.by.to_domain());
         let groups = SEARCH_GROUP_ONLY.get(state).then(|| self.groups(state));
-        let is_near = move |name: &Localpart| {
+        let shares_group = move |name: &Localpart| {
             groups.as_ref().is_none_or(|groups| {
-                let who = BareJid::new(Some(name), &domain);
-                groups.iter().any(|group| group.role(&who).is_some())
+                let jid = BareJid::new(Some(name), &domain);
+                groups.iter().any(|group| group.role(&jid).is_some())
             })
         };
-        let fits = move |name: &Localpart, user: &User| {
+        let matches = move |name: &Localpart, user: &User| {
             let mut conditions = self.conditions.iter();
-            conditions.all(|one| one.fits(&open, name, user))
+            conditions.all(|one| one.fits(&allowed, name, user))
         };
-        let people = state.users.after(None);
-        people.filter(move |(name, user)| {
-            fits(name, user) && is_near(name) && !state.lockouts.contains(name)
+        let users = state.users.after(None);
+        users.filter(move |(name, user)| {
+            matches(name, user) && shares_group(name) && !state.lockouts.contains(name)
         })
     }
 
@@ -107,11 +107,11 @@ impl PeopleSearch {
 }
 
 impl Condition {
-    fn fits(&self, open: &[Field], username: &Localpart, user: &User) -> bool {
+    fn fits(&self, allowed: &[Field], username: &Localpart, user: &User) -> bool {
         let text = |field: Field| {
-            let is_searched = self.fields.contains(&field) && open.contains(&field);
+            let is_searched = self.fields.contains(&field) && allowed.contains(&field);
             field.of(username, user).filter(|_| is_searched)
         };
-        self.words.are_in(Field::ALL.map(text))
+        self.words.matches_fields(Field::ALL.map(text))
     }
 }

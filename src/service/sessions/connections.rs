@@ -9,7 +9,7 @@ use hearth_base::jid::{Jid, Localpart};
 use hearth_cluster::{MajorityLease, Unavailable};
 use hearth_state::devices::DeviceLogin;
 use hearth_state::sessions::{
-    self, Activity, Command as Session, Move, Named, NewSession, Presence, Received,
+    self, Activity, Command as Session, Move, NewSession, Presence, Received, SessionRef,
 };
 use hearth_state::{Command, Reply};
 use tokio::time::{Instant, sleep};
@@ -17,9 +17,9 @@ use tokio::time::{Instant, sleep};
 use crate::{Service, ServiceError, properties};
 
 /// How long to wait for the node that hosts a replaced session to close it.
-const REPLACE_TIME: Duration = Duration::from_millis(500);
+const REPLACE_TIMEOUT: Duration = Duration::from_millis(500);
 /// How often to check whether it has been closed.
-const REPLACE_ROUND: Duration = Duration::from_millis(10);
+const REPLACE_POLL_INTERVAL: Duration = Duration::from_millis(10);
 
 /// A client connection on this node that is opening a session.
 #[derive(Clone, Debug)]
@@ -38,7 +38,7 @@ pub struct Connection {
 impl Service {
     /// The majority lease, which determines whether this node may serve clients.
     pub fn lease(&self) -> &MajorityLease {
-        self.parts.cluster.group().lease()
+        self.deps.cluster.group().lease()
     }
 
     /// Opens a session and returns its serial.
@@ -57,11 +57,11 @@ impl Service {
             self.replace_session(old).await;
         }
         let not_up =
-            || ServiceError::NotNow("this node is not an active member of the cluster".into());
-        let incarnation = self.parts.cluster.incarnation().await.ok_or_else(not_up)?;
+            || ServiceError::Temporary("this node is not an active member of the cluster".into());
+        let incarnation = self.deps.cluster.incarnation().await.ok_or_else(not_up)?;
         let session = NewSession {
             jid,
-            node: self.parts.node,
+            node: self.deps.node,
             incarnation,
             stream: connection.stream,
             address: Some(connection.address),
@@ -73,7 +73,7 @@ impl Service {
             device: connection.device.clone().map(Box::new),
         };
         match self
-            .act_alone(Command::Sessions(Session::Open(session)))
+            .execute_as_node(Command::Sessions(Session::Open(session)))
             .await?
         {
             Reply::Number(serial) => Ok(serial),
@@ -87,19 +87,19 @@ impl Service {
     /// The session has ended or moved, or the cluster is unavailable.
     pub async fn move_session(&self, session: &sessions::Session) -> Result<(), ServiceError> {
         let not_up =
-            || ServiceError::NotNow("this node is not an active member of the cluster".into());
-        let incarnation = self.parts.cluster.incarnation().await.ok_or_else(not_up)?;
+            || ServiceError::Temporary("this node is not an active member of the cluster".into());
+        let incarnation = self.deps.cluster.incarnation().await.ok_or_else(not_up)?;
         let to = Move {
-            session: Named {
+            session: SessionRef {
                 jid: session.jid.clone(),
                 serial: session.serial,
             },
             from: session.incarnation,
-            node: self.parts.node,
+            node: self.deps.node,
             incarnation,
         };
         let command = Command::Sessions(Session::Move(to));
-        self.act_alone(command).await.map(drop)
+        self.execute_as_node(command).await.map(drop)
     }
 
     /// Replicates a session's presence.
@@ -117,7 +117,9 @@ impl Service {
             serial,
             presence,
         };
-        self.act_alone(Command::Sessions(command)).await.map(drop)
+        self.execute_as_node(Command::Sessions(command))
+            .await
+            .map(drop)
     }
 
     /// Asks the node that hosts a session to close it, because its client is starting a new one.
@@ -125,20 +127,20 @@ impl Service {
     /// redelivered. Gives up after a short wait if the node does not respond.
     pub async fn replace_session(&self, session: &Arc<sessions::Session>) {
         let (jid, serial) = (session.jid.clone(), session.serial);
-        let named = Named {
+        let named = SessionRef {
             jid: jid.clone(),
             serial,
         };
-        let is_there = || {
+        let still_exists = || {
             let state = self.local();
             let now = state.sessions.get(&jid);
             now.is_some_and(|now| now.serial == serial)
         };
         let replace = Command::Sessions(Session::Replace(named));
-        if self.act_alone(replace).await.is_ok() {
-            let deadline = Instant::now() + REPLACE_TIME;
-            while is_there() && Instant::now() < deadline {
-                sleep(REPLACE_ROUND).await;
+        if self.execute_as_node(replace).await.is_ok() {
+            let deadline = Instant::now() + REPLACE_TIMEOUT;
+            while still_exists() && Instant::now() < deadline {
+                sleep(REPLACE_POLL_INTERVAL).await;
             }
         }
     }
@@ -154,29 +156,30 @@ impl Service {
                 confirmed: last.confirmed,
             },
         };
-        self.act_until_done(command).await;
+        self.execute_until_applied(command).await;
     }
 
     /// Ends a session that no node has enough state to resume. Its client is about to start a new
     /// one, so the occupants of its rooms are not notified yet.
     pub async fn lose_session(&self, jid: Jid, serial: u64) {
-        self.act_until_done(Session::Lost(Named { jid, serial }))
+        self.execute_until_applied(Session::Lost(SessionRef { jid, serial }))
             .await;
     }
 
     /// Records which messages a client had acknowledged when its session was closed from elsewhere.
     /// Only this node knows them, and they must not be redelivered. Retries until the cluster has
     /// applied the command.
-    pub async fn note_received(&self, user: Localpart, messages: Vec<u64>) {
+    pub async fn record_acknowledged(&self, user: Localpart, messages: Vec<u64>) {
         if !messages.is_empty() {
             let received = Session::Received(Received { user, messages });
-            self.act_until_done(received).await;
+            self.execute_until_applied(received).await;
         }
     }
 
-    async fn act_until_done(&self, command: Session) {
-        while let Err(ServiceError::Unavailable(Unavailable::NoMajority | Unavailable::TooSlow)) =
-            self.act_alone(Command::Sessions(command.clone())).await
+    async fn execute_until_applied(&self, command: Session) {
+        while let Err(ServiceError::Unavailable(Unavailable::NoQuorum | Unavailable::TimedOut)) =
+            self.execute_as_node(Command::Sessions(command.clone()))
+                .await
         {
             self.lease().acquired().await;
         }
@@ -187,14 +190,14 @@ impl Service {
         let state = loop {
             match self.read().await {
                 Ok(state) => break state,
-                Err(ServiceError::Unavailable(Unavailable::NoMajority | Unavailable::TooSlow)) => {
+                Err(ServiceError::Unavailable(Unavailable::NoQuorum | Unavailable::TimedOut)) => {
                     self.lease().acquired().await;
                 }
                 Err(_) => return,
             }
         };
         let is_ours = |session: &&Arc<sessions::Session>| {
-            session.node == self.parts.node && session.stream == stream
+            session.node == self.deps.node && session.stream == stream
         };
         if let Some(session) = state.sessions.get(&jid).filter(is_ours) {
             let last = Activity {
@@ -214,7 +217,9 @@ impl Service {
     /// The session has ended, or the cluster is unavailable.
     pub async fn detach_session(&self, jid: Jid, serial: u64) -> Result<(), ServiceError> {
         let command = Session::Detach { jid, serial };
-        self.act_alone(Command::Sessions(command)).await.map(drop)
+        self.execute_as_node(Command::Sessions(command))
+            .await
+            .map(drop)
     }
 
     /// Resumes a session on a new connection.
@@ -234,7 +239,9 @@ impl Service {
             address: Some(address),
             secure,
         };
-        self.act_alone(Command::Sessions(command)).await.map(drop)
+        self.execute_as_node(Command::Sessions(command))
+            .await
+            .map(drop)
     }
 
     /// Enables or disables message carbons (XEP-0280) for a session.
@@ -252,7 +259,9 @@ impl Service {
             serial,
             wanted,
         };
-        self.act_alone(Command::Sessions(command)).await.map(drop)
+        self.execute_as_node(Command::Sessions(command))
+            .await
+            .map(drop)
     }
 
     /// Replicates the recent activity of sessions.
@@ -260,7 +269,7 @@ impl Service {
     /// # Errors
     /// The cluster is unavailable.
     pub async fn touch_sessions(&self, sessions: Vec<Activity>) -> Result<(), ServiceError> {
-        self.act_alone(Command::Sessions(Session::Touch(sessions)))
+        self.execute_as_node(Command::Sessions(Session::Touch(sessions)))
             .await
             .map(drop)
     }

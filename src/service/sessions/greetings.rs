@@ -11,7 +11,7 @@ use crate::{Caller, Service, ServiceError};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Greeting {
-    OfTheDay,
+    Motd,
     Welcome,
 }
 
@@ -19,7 +19,7 @@ impl Greeting {
     /// The properties that enable it and hold its text.
     fn properties(self) -> (&'static Property<Flag>, &'static Property<Text>) {
         match self {
-            Self::OfTheDay => (&MOTD_ENABLED, &MOTD_MESSAGE),
+            Self::Motd => (&MOTD_ENABLED, &MOTD_MESSAGE),
             Self::Welcome => (&WELCOME_ENABLED, &WELCOME_MESSAGE),
         }
     }
@@ -38,7 +38,7 @@ impl Greeting {
 }
 
 /// The subject of the message of the day.
-pub fn title(state: &State) -> Option<String> {
+pub fn motd_subject(state: &State) -> Option<String> {
     MOTD_SUBJECT.get(state).map(str::to_owned)
 }
 

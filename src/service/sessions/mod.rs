@@ -26,14 +26,15 @@ impl Service {
             username,
             resource: None,
         };
-        self.act(caller, text, Command::Sessions(kick)).await
+        self.execute_audited(caller, text, Command::Sessions(kick))
+            .await
     }
 
     /// Closes the session of a full JID. Succeeds if there is none.
     ///
     /// # Errors
     /// [`Invalid::Jid`] if it is not a full JID, or the cluster is unavailable.
-    pub async fn end_session(&self, caller: &Caller, jid: Jid) -> Result<(), ServiceError> {
+    pub async fn kick_session(&self, caller: &Caller, jid: Jid) -> Result<(), ServiceError> {
         let not_full = || Invalid::Jid(jid.to_string());
         let kick = Session::Kick {
             username: jid.bare.localpart().ok_or_else(not_full)?,
@@ -43,6 +44,7 @@ impl Service {
             return Ok(());
         }
         let text = AuditText::new(format!("closed session for address {jid}"));
-        self.act(caller, text, Command::Sessions(kick)).await
+        self.execute_audited(caller, text, Command::Sessions(kick))
+            .await
     }
 }

@@ -32,7 +32,7 @@ impl Service {
     pub(crate) async fn finish_cleanups(&self) -> Result<(), ServiceError> {
         while let Some(account) = self.local().cleanups.next().cloned() {
             let next = Command::Cleanups(cleanups::Command::Continue(account));
-            self.act_repeatedly(next).await?;
+            self.execute_untracked(next).await?;
         }
         Ok(())
     }

@@ -6,9 +6,9 @@ use hearth_state::users::User;
 
 /// The lowercased terms of a search. All of them must match.
 #[derive(Clone, Debug)]
-pub struct Words(Vec<String>);
+pub struct SearchTerms(Vec<String>);
 
-impl Words {
+impl SearchTerms {
     /// Splits a query into terms. An empty query matches everything.
     pub fn new(text: &str) -> Self {
         Self(
@@ -20,13 +20,13 @@ impl Words {
     }
 
     /// Whether each term occurs in the username, the full name or the email address.
-    pub fn fits(&self, username: &Localpart, user: &User) -> bool {
+    pub fn matches_user(&self, username: &Localpart, user: &User) -> bool {
         let (name, email) = (user.name.as_deref(), user.email.as_deref());
-        self.are_in([Some(username.as_ref()), name, email])
+        self.matches_fields([Some(username.as_ref()), name, email])
     }
 
     /// Whether each term occurs in one of these strings.
-    pub fn are_in<const N: usize>(&self, texts: [Option<&str>; N]) -> bool {
+    pub fn matches_fields<const N: usize>(&self, texts: [Option<&str>; N]) -> bool {
         let has = |word: &String| texts.iter().flatten().any(|text| contains(text, word));
         self.0.iter().all(has)
     }
@@ -51,7 +51,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn any_part_is_found_in_any_case() {
+    fn substrings_match_case_insensitively() {
         for (text, word, is_in) in [
             ("Anna Müller", "müll", true),
             ("ANNA MÜLLER", "müller", true),

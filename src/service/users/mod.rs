@@ -38,10 +38,10 @@ pub struct Account {
 }
 
 /// A validated new account, which the state can refuse only because it already exists.
-struct Checked {
+struct ValidatedAccount {
     username: Localpart,
     /// The name as the client wrote it.
-    given: String,
+    raw_username: String,
     password: Secret,
     name: Option<Box<str>>,
     email: Option<Box<str>>,
@@ -58,7 +58,8 @@ impl Service {
         caller: &Caller,
         accounts: Vec<Account>,
     ) -> Result<(), ServiceError> {
-        self.create_many_users(caller, accounts, || ()).await
+        self.create_users_with_progress(caller, accounts, || ())
+            .await
     }
 
     /// Like [`Service::create_users`], for batches whose passwords take long to hash. `on_progress`
@@ -66,18 +67,18 @@ impl Service {
     ///
     /// # Errors
     /// As [`Service::create_users`].
-    pub async fn create_many_users(
+    pub async fn create_users_with_progress(
         &self,
         caller: &Caller,
         accounts: Vec<Account>,
-        got_on: impl Fn(),
+        on_progress: impl Fn(),
     ) -> Result<(), ServiceError> {
-        let (mut names, least) = (BTreeSet::new(), self.least_password());
+        let (mut names, min_length) = (BTreeSet::new(), self.min_password_length());
         let mut checked = Vec::with_capacity(accounts.len());
         for account in accounts {
-            let account = Checked::new(account, least)?;
+            let account = ValidatedAccount::new(account, min_length)?;
             if !names.insert(account.username.clone()) {
-                return Err(Invalid::Twice(account.given).into());
+                return Err(Invalid::Duplicate(account.raw_username).into());
             }
             checked.push(account);
         }
@@ -86,19 +87,19 @@ impl Service {
             let state = self.read_for(caller).await?;
             let mut taken = checked.iter();
             if let Some(taken) = taken.find(|account| state.users.contains(&account.username)) {
-                return Err(Refusal::UserExists(taken.given.clone()).into());
+                return Err(Refusal::UserExists(taken.raw_username.clone()).into());
             }
         }
-        let text = creation(&checked);
+        let text = creation_audit_text(&checked);
         let hashed = checked
             .into_iter()
             .map(|account| self.hash(caller, account));
         let new = stream::iter(hashed)
-            .buffered(self.parts.hasher.threads())
-            .inspect(|_| got_on())
+            .buffered(self.deps.hasher.threads())
+            .inspect(|_| on_progress())
             .try_collect()
             .await?;
-        self.act(caller, text, Command::Users(User::Create(new)))
+        self.execute_audited(caller, text, Command::Users(User::Create(new)))
             .await
     }
 
@@ -112,15 +113,15 @@ impl Service {
         username: Localpart,
         account: Account,
     ) -> Result<(), ServiceError> {
-        let text = edit(&username, &account);
+        let text = edit_audit_text(&username, &account);
         let changes = self
             .changes(caller, &username, account, Blank::Removes)
             .await;
         let changes = self
-            .refused_first(caller, changes, |state| exists(state, &username))
+            .prefer_refusal(caller, changes, |state| exists(state, &username))
             .await?;
         let command = Command::Users(User::Update { username, changes });
-        self.act(caller, text, command).await
+        self.execute_audited(caller, text, command).await
     }
 
     /// Renames an account, with all its data, to the username in `account`, and applies the other
@@ -134,21 +135,23 @@ impl Service {
         from: Localpart,
         account: Account,
     ) -> Result<(), ServiceError> {
-        let given = account.username.clone().unwrap_or_default();
+        let raw_username = account.username.clone().unwrap_or_default();
         let exists = |state: &State| exists(state, &from);
         let to = self
-            .refused_first(caller, username(&given).map_err(Into::into), exists)
+            .prefer_refusal(caller, username(&raw_username).map_err(Into::into), exists)
             .await?;
-        let text = AuditText::with(format!("edited user {from}"), format!("renamed to {to}"));
+        let text =
+            AuditText::with_details(format!("edited user {from}"), format!("renamed to {to}"));
         let changes = self.changes(caller, &from, account, Blank::Keeps).await;
-        let changes = self.refused_first(caller, changes, exists).await?;
+        let changes = self.prefer_refusal(caller, changes, exists).await?;
         let rename = User::Rename {
             from,
             to,
-            given,
+            raw_username,
             changes,
         };
-        self.act(caller, text, Command::Users(rename)).await
+        self.execute_audited(caller, text, Command::Users(rename))
+            .await
     }
 
     /// Deletes an account with all its data.
@@ -160,19 +163,23 @@ impl Service {
         caller: &Caller,
         username: Localpart,
     ) -> Result<(), ServiceError> {
-        let text = AuditText::with(
+        let text = AuditText::with_details(
             format!("deleted user {username}"),
             format!("full jid was {}", self.jid(&username)),
         );
-        self.act(caller, text, Command::Users(User::Delete(username)))
+        self.execute_audited(caller, text, Command::Users(User::Delete(username)))
             .await
     }
 
-    async fn hash(&self, caller: &Caller, account: Checked) -> Result<NewUser, ServiceError> {
+    async fn hash(
+        &self,
+        caller: &Caller,
+        account: ValidatedAccount,
+    ) -> Result<NewUser, ServiceError> {
         Ok(NewUser {
             verifier: self.verifier(caller, account.password).await?,
             username: account.username,
-            given: account.given,
+            raw_username: account.raw_username,
             name: account.name,
             email: account.email,
             properties: account.properties,
@@ -181,10 +188,10 @@ impl Service {
 
     /// Hashes a password. A dry run skips the hash.
     async fn verifier(&self, caller: &Caller, password: Secret) -> Result<Verifier, ServiceError> {
-        if caller.is_trying() {
-            return Ok(Verifier::nobody(DEFAULT_ITERATIONS));
+        if caller.is_dry_run() {
+            return Ok(Verifier::dummy(DEFAULT_ITERATIONS));
         }
-        let hasher = &self.parts.hasher;
+        let hasher = &self.deps.hasher;
         hasher.derive(password, self.scram_iterations()).await
     }
 
@@ -195,14 +202,15 @@ impl Service {
         account: Account,
         blank: Blank,
     ) -> Result<Changes, ServiceError> {
-        let given = account.properties;
-        let properties = given.map(|given| properties(given, username)).transpose()?;
+        let raw = account.properties;
+        let properties = raw.map(|raw| properties(raw, username)).transpose()?;
         let name = blank.change(bounded(account.name, "name", username)?);
         let email = blank.change(bounded(account.email, "email", username)?);
         let verifier = match account.password {
             None => None,
-            given => {
-                let password = password_policy::checked(given, self.least_password(), username)?;
+            raw => {
+                let password =
+                    password_policy::validate_password(raw, self.min_password_length(), username)?;
                 Some(self.verifier(caller, password).await?)
             }
         };
@@ -219,8 +227,8 @@ impl Service {
 ///
 /// # Errors
 /// The account is invalid. `min_length` is the minimum password length.
-pub(super) fn check(account: &Account, least: usize) -> Result<(), Invalid> {
-    Checked::new(account.clone(), least).map(drop)
+pub(super) fn check(account: &Account, min_length: usize) -> Result<(), Invalid> {
+    ValidatedAccount::new(account.clone(), min_length).map(drop)
 }
 
 /// Checks that the account exists.
@@ -247,26 +255,30 @@ impl Blank {
     }
 }
 
-impl Checked {
+impl ValidatedAccount {
     /// `min_length` is the minimum password length.
-    fn new(account: Account, least: usize) -> Result<Self, Invalid> {
-        let given = account.username.filter(|name| !name.is_empty());
-        let given = given.ok_or(Invalid::Missing("username"))?;
+    fn new(account: Account, min_length: usize) -> Result<Self, Invalid> {
+        let raw_username = account.username.filter(|name| !name.is_empty());
+        let raw_username = raw_username.ok_or(Invalid::Missing("username"))?;
         Ok(Self {
-            password: password_policy::checked(account.password, least, &given)?,
-            username: username(&given)?,
-            name: bounded(account.name, "name", &given)?.and_then(not_blank),
-            email: bounded(account.email, "email", &given)?.and_then(not_blank),
-            properties: properties(account.properties.unwrap_or_default(), &given)?,
-            given,
+            password: password_policy::validate_password(
+                account.password,
+                min_length,
+                &raw_username,
+            )?,
+            username: username(&raw_username)?,
+            name: bounded(account.name, "name", &raw_username)?.and_then(not_blank),
+            email: bounded(account.email, "email", &raw_username)?.and_then(not_blank),
+            properties: properties(account.properties.unwrap_or_default(), &raw_username)?,
+            raw_username,
         })
     }
 }
 
 /// Validates the username of a new account.
-fn username(given: &str) -> Result<Localpart, Invalid> {
-    let name = Localpart::parse(given).map_err(|_| Invalid::Username(given.into()))?;
-    Invalid::if_longer(&name, USERNAME_MAX, "username", given)?;
+fn username(raw: &str) -> Result<Localpart, Invalid> {
+    let name = Localpart::parse(raw).map_err(|_| Invalid::Username(raw.into()))?;
+    Invalid::check_length(&name, USERNAME_MAX, "username", raw)?;
     Ok(name)
 }
 
@@ -275,47 +287,47 @@ fn not_blank(text: String) -> Option<Box<str>> {
 }
 
 fn bounded(text: Option<String>, what: &'static str, of: &str) -> Result<Option<String>, Invalid> {
-    Invalid::if_longer(text.as_deref().unwrap_or_default(), NAME_MAX, what, of)?;
+    Invalid::check_length(text.as_deref().unwrap_or_default(), NAME_MAX, what, of)?;
     Ok(text)
 }
 
 fn properties(
-    given: Vec<(Option<String>, Option<String>)>,
+    raw: Vec<(Option<String>, Option<String>)>,
     of: &str,
 ) -> Result<Vec<Property>, Invalid> {
     let property = |(key, value): (Option<String>, Option<String>)| {
         let is_good = |key: &String| (1..=KEY_MAX).contains(&key.chars().count());
         let key = key.filter(is_good);
         let key = key.ok_or_else(|| Invalid::Property(of.into()))?;
-        Invalid::if_unwritable(&key, "The property key")?;
+        Invalid::check_xml_chars(&key, "The property key")?;
         Ok((key, value.unwrap_or_default()))
     };
-    given.into_iter().map(property).collect()
+    raw.into_iter().map(property).collect()
 }
 
-fn creation(accounts: &[Checked]) -> AuditText {
-    let details = |account: &Checked| {
+fn creation_audit_text(accounts: &[ValidatedAccount]) -> AuditText {
+    let details = |account: &ValidatedAccount| {
         let name = account.name.as_deref().unwrap_or_default();
         let email = account.email.as_deref().unwrap_or_default();
         format!("name = {name}, email = {email}, admin = false")
     };
     if let [one] = accounts {
-        return AuditText::with(format!("created new user {}", one.username), details(one));
+        return AuditText::with_details(format!("created new user {}", one.username), details(one));
     }
-    let line = |account: &Checked| format!("{}: {}", account.username, details(account));
+    let line = |account: &ValidatedAccount| format!("{}: {}", account.username, details(account));
     let lines: Vec<String> = accounts.iter().map(line).collect();
     let summary = format!("created {} new users", accounts.len());
-    AuditText::with(summary, lines)
+    AuditText::with_details(summary, lines)
 }
 
-fn edit(username: &Localpart, account: &Account) -> AuditText {
+fn edit_audit_text(username: &Localpart, account: &Account) -> AuditText {
     let shown = |text: &Option<String>| text.clone().unwrap_or_else(|| "(unchanged)".into());
     let (name, email) = (shown(&account.name), shown(&account.email));
     let password = match account.password {
         Some(_) => ", set password",
         None => "",
     };
-    AuditText::with(
+    AuditText::with_details(
         format!("edited user {username}"),
         format!("set name = {name}, email = {email}{password}"),
     )

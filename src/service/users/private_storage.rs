@@ -22,6 +22,6 @@ impl Service {
             key: key.into(),
             element: element.into(),
         };
-        self.act_alone(Command::Private(set)).await.map(drop)
+        self.execute_as_node(Command::Private(set)).await.map(drop)
     }
 }

@@ -6,7 +6,7 @@ use crate::{Caller, Service, ServiceError};
 
 /// The maximum size in bytes of a vCard that users set themselves, since every node keeps it in
 /// memory. An administrator may set one as large as a request body, and clients can read all of it.
-pub const OWN_MAX: usize = 64 * 1024;
+pub const USER_VCARD_MAX: usize = 64 * 1024;
 
 impl Service {
     /// Replaces the vCard of an account. `vcard` is a `vCard` element. Its photo becomes the user's

@@ -9,9 +9,9 @@ use hearth_base::jid::{BareJid, Domain, Localpart};
 use hearth_base::scopes::{Area, Scope};
 use serde::{Deserialize, Serialize};
 
-use crate::permissions::Rights;
+use crate::permissions::Permissions;
 use crate::{
-    Command, Context, Facts, Question, Refusal, groups, keys, lockouts, properties, sessions, users,
+    Command, Context, Lookup, ReadSet, Refusal, groups, keys, lockouts, properties, sessions, users,
 };
 
 /// Properties that control API access or protect passwords, including all keys below them. Only
@@ -26,7 +26,7 @@ const GUARDED: [&str; 5] = [
 
 /// Also guarded from format 2 on. A caller who can set the LDAP server can capture everyone's
 /// password.
-const GUARDED_LATER: [&str; 2] = ["ldap", properties::ADMIN_GROUP];
+const GUARDED_SINCE_2: [&str; 2] = ["ldap", properties::ADMIN_GROUP];
 
 /// Also guarded from format 3 on: authentication, self-registration, audit log retention, and the
 /// lists that grant administrative permissions in a service.
@@ -49,69 +49,72 @@ pub enum Authority {
     /// The API key with this name.
     Key(String),
     /// An unauthenticated client that registers an account.
-    Stranger,
+    Anonymous,
     /// The delegated administrator with this name.
     #[serde(serialize_with = "Since::<2>::variant")]
-    Assistant(Localpart),
+    DelegatedAdmin(Localpart),
 }
 
 impl Authority {
     /// The lookups that [`Self::check`] needs.
-    pub fn questions(&self, command: &Command, domain: &Domain) -> Vec<Question> {
+    pub fn lookups(&self, command: &Command, domain: &Domain) -> Vec<Lookup> {
         if *self == Self::Full {
             return Vec::new();
         }
-        let mut questions = Vec::new();
+        let mut lookups = Vec::new();
         for name in accounts(command) {
-            questions.extend([is_admin(&name, domain), Question::User(name)]);
+            lookups.extend([is_admin(&name, domain), Lookup::User(name)]);
         }
-        questions.extend(groups(command).map(|name| Question::IsAdminGroup(name.clone())));
+        lookups.extend(groups(command).map(|name| Lookup::IsAdminGroup(name.clone())));
         match self {
-            Self::Key(caller) => questions.push(Question::Key(caller.clone())),
-            Self::Assistant(caller) => questions.extend([
-                Question::User(caller.clone()),
-                Question::IsLocked(caller.clone()),
+            Self::Key(caller) => lookups.push(Lookup::Key(caller.clone())),
+            Self::DelegatedAdmin(caller) => lookups.extend([
+                Lookup::User(caller.clone()),
+                Lookup::IsLocked(caller.clone()),
             ]),
-            Self::Full | Self::Stranger => {}
+            Self::Full | Self::Anonymous => {}
         }
         if let Command::Keys(keys::Command::Rotate { name, .. }) = command {
-            questions.push(Question::Key(name.clone()));
+            lookups.push(Lookup::Key(name.clone()));
         }
-        questions
+        lookups
     }
 
     /// Checks that this caller may execute the command.
     ///
     /// # Errors
     /// See [`Refusal`].
-    pub fn check(&self, command: &Command, facts: &Facts, cx: &Context) -> Result<(), Refusal> {
+    pub fn check(&self, command: &Command, reads: &ReadSet, cx: &Context) -> Result<(), Refusal> {
         if *self == Self::Full {
             return Ok(());
         }
         let accounts = accounts(command);
-        let is_admins = |name| facts.is(&is_admin(name, &cx.domain));
+        let is_admin_account = |name| reads.is(&is_admin(name, &cx.domain));
         // Joining the administrators' group makes a user an administrator.
-        let makes_admins = |name: &String| facts.is(&Question::IsAdminGroup(name.clone()));
+        let makes_admins = |name: &String| reads.is(&Lookup::IsAdminGroup(name.clone()));
         if groups(command).any(makes_admins) {
             return Err(Refusal::AdministratorsOnly);
         }
-        if accounts.iter().any(is_admins) || is_guarded(command, cx.format) {
+        if accounts.iter().any(is_admin_account) || is_guarded(command, cx.format) {
             return Err(Refusal::AdministratorsOnly);
         }
-        let Some(own) = self.rights(facts, cx)? else {
+        let Some(own) = self.permissions(reads, cx)? else {
             return Ok(());
         };
         let needed = scopes(command);
-        let has_one = needed.iter().any(|scope| own.allow(*scope));
+        let has_one = needed.iter().any(|scope| own.allows(*scope));
         if let Some(first) = needed.first().filter(|_| cx.format >= 2 && !has_one) {
             return Err(Refusal::LacksScope(*first));
         }
         // A caller who sets a delegated administrator's password can log in as them, bypassing an
         // API key's rate limit.
-        let rights = |name| facts.user(name)?.rights.as_deref();
-        let mut theirs = accounts.iter().filter_map(rights);
-        let is_below = theirs.any(|theirs| own.rate.is_some() || !own.cover(theirs));
-        if is_below || given(command, facts).is_some_and(|rights| !own.cover(rights)) {
+        let permissions = |name| reads.user(name)?.permissions.as_deref();
+        let mut theirs = accounts.iter().filter_map(permissions);
+        let escalates = theirs.any(|theirs| own.rate.is_some() || !own.covers(theirs));
+        if escalates
+            || granted_permissions(command, reads)
+                .is_some_and(|permissions| !own.covers(permissions))
+        {
             return Err(Refusal::BeyondRights);
         }
         Ok(())
@@ -119,28 +122,32 @@ impl Authority {
 
     /// The caller's current permissions. `None` if scopes do not apply: for full authority and for
     /// self-registration.
-    fn rights<'f>(&self, facts: &'f Facts, cx: &Context) -> Result<Option<&'f Rights>, Refusal> {
-        let (rights, gone) = match self {
-            Self::Full | Self::Stranger => return Ok(None),
+    fn permissions<'f>(
+        &self,
+        reads: &'f ReadSet,
+        cx: &Context,
+    ) -> Result<Option<&'f Permissions>, Refusal> {
+        let (permissions, revoked) = match self {
+            Self::Full | Self::Anonymous => return Ok(None),
             Self::Key(name) => {
-                let key = facts.key(name).filter(|key| !key.is_paused);
+                let key = reads.key(name).filter(|key| !key.is_paused);
                 (key.map(|key| &key.rights), Refusal::KeyRevoked)
             }
-            Self::Assistant(name) => {
-                let user = facts.user(name).filter(|_| !facts.is_locked(name));
+            Self::DelegatedAdmin(name) => {
+                let user = reads.user(name).filter(|_| !reads.is_locked(name));
                 (
-                    user.and_then(|user| user.rights.as_deref()),
+                    user.and_then(|user| user.permissions.as_deref()),
                     Refusal::NoAssistant,
                 )
             }
         };
-        let rights = rights.filter(|rights| !rights.are_over(cx.at));
-        rights.map(Some).ok_or(gone)
+        let permissions = permissions.filter(|permissions| !permissions.is_expired(cx.at));
+        permissions.map(Some).ok_or(revoked)
     }
 }
 
-fn is_admin(name: &Localpart, domain: &Domain) -> Question {
-    Question::IsAdmin(BareJid::new(Some(name), domain))
+fn is_admin(name: &Localpart, domain: &Domain) -> Lookup {
+    Lookup::IsAdmin(BareJid::new(Some(name), domain))
 }
 
 /// The scopes that allow a command; any one of them is enough. Empty if it needs none.
@@ -188,7 +195,7 @@ fn accounts(command: &Command) -> Vec<Localpart> {
         Command::Users(
             users::Command::Update { username: name, .. }
             | users::Command::Delete(name)
-            | users::Command::Strengthen(users::Strengthening { username: name, .. }),
+            | users::Command::Strengthen(users::HashUpgrade { username: name, .. }),
         )
         | Command::Lockouts(lockouts::Command::Lock(name) | lockouts::Command::Unlock(name)) => {
             vec![name.clone()]
@@ -233,9 +240,9 @@ fn is_guarded(command: &Command, format: u8) -> bool {
 }
 
 fn guarded(format: u8) -> impl Iterator<Item = &'static str> {
-    let later = GUARDED_LATER.into_iter().filter(move |_| format >= 2);
+    let since_2 = GUARDED_SINCE_2.into_iter().filter(move |_| format >= 2);
     let since_3 = GUARDED_SINCE_3.into_iter().filter(move |_| format >= 3);
-    GUARDED.into_iter().chain(later).chain(since_3)
+    GUARDED.into_iter().chain(since_2).chain(since_3)
 }
 
 /// Whether only administrators can change this property.
@@ -250,14 +257,14 @@ fn is_below(key: &str, other: &str) -> bool {
 }
 
 /// The permissions that the command grants or gives access to.
-fn given<'c>(command: &'c Command, facts: &'c Facts) -> Option<&'c Rights> {
+fn granted_permissions<'c>(command: &'c Command, reads: &'c ReadSet) -> Option<&'c Permissions> {
     match command {
-        Command::Users(users::Command::Entrust(trust)) => trust.rights.as_ref(),
+        Command::Users(users::Command::Entrust(trust)) => trust.permissions.as_ref(),
         Command::Keys(
             keys::Command::Create { rights, .. } | keys::Command::Update { rights, .. },
         ) => Some(rights),
         // The caller who rotates a key learns its secret.
-        Command::Keys(keys::Command::Rotate { name, .. }) => facts.key(name).map(|key| &key.rights),
+        Command::Keys(keys::Command::Rotate { name, .. }) => reads.key(name).map(|key| &key.rights),
         _ => None,
     }
 }

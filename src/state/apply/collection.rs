@@ -8,10 +8,10 @@ use hearth_base::formats;
 use hearth_base::jid::Domain;
 use serde::{Deserialize, Serialize};
 
-use crate::changes::{self, Touch};
+use crate::changes::{self, ItemChange};
 use crate::encoding::DecodeError;
 use crate::jobs::Batch;
-use crate::{Answer, Effect, Event, Facts, Item, Question, Refusal, Reply};
+use crate::{Effect, Event, Item, Lookup, LookupResult, ReadSet, Refusal, Reply};
 
 /// The log entry that is being applied.
 #[derive(Clone, Debug)]
@@ -36,15 +36,15 @@ pub trait Collection: Clone + Default + Send + Sync + 'static {
     type Command: Send + 'static;
 
     /// The lookups in other collections that `command` depends on.
-    fn questions(command: &Self::Command) -> Vec<Question> {
+    fn lookups(command: &Self::Command) -> Vec<Lookup> {
         let _ = command;
         Vec::new()
     }
 
     /// Resolves a lookup for another collection.
-    fn answer(&self, question: &Question) -> Answer {
-        let _ = question;
-        Answer::Unknown
+    fn lookup(&self, lookup: &Lookup) -> LookupResult {
+        let _ = lookup;
+        LookupResult::Unknown
     }
 
     /// The input for an item's entity tag: everything about it that a client can read or change.
@@ -62,7 +62,7 @@ pub trait Collection: Clone + Default + Send + Sync + 'static {
         &mut self,
         cx: &Context,
         command: Self::Command,
-        facts: &Facts,
+        read_set: &ReadSet,
     ) -> Result<Output, Refusal>;
 
     /// Reacts to a change in another collection. See [`Effect`] for which collections follow which
@@ -76,7 +76,7 @@ pub trait Collection: Clone + Default + Send + Sync + 'static {
     fn track(&mut self) {}
 
     /// The items that have changed since [`Collection::track`].
-    fn touched(&mut self, cx: &Context) -> Vec<Touch> {
+    fn touched(&mut self, cx: &Context) -> Vec<ItemChange> {
         let _ = cx;
         Vec::new()
     }
@@ -89,7 +89,7 @@ pub trait Collection: Clone + Default + Send + Sync + 'static {
     }
 
     /// Runs `change` and adds the items that it touched to the output.
-    fn noting(
+    fn with_tracking(
         &mut self,
         cx: &Context,
         change: impl FnOnce(&mut Self) -> Result<Output, Refusal>,
@@ -121,29 +121,29 @@ pub trait Collection: Clone + Default + Send + Sync + 'static {
 
     /// Executes a task of a transaction. Table writes use the format of the entry.
     fn perform(&mut self, cx: &Context, task: Task<Self::Command>) -> Report {
-        formats::within(cx.format, || match task {
-            Task::Answer(questions) => {
-                let answered = |question| {
-                    let answer = match &question {
-                        Question::Content(item) => Answer::Content(self.content(item)),
-                        question => self.answer(question),
+        formats::with_format(cx.format, || match task {
+            Task::Lookup(lookups) => {
+                let resolve = |lookup| {
+                    let answer = match &lookup {
+                        Lookup::Content(item) => LookupResult::Content(self.content(item)),
+                        lookup => self.lookup(lookup),
                     };
-                    (question, answer)
+                    (lookup, answer)
                 };
-                Report::Answers(questions.into_iter().map(answered).collect())
+                Report::LookupResults(lookups.into_iter().map(resolve).collect())
             }
-            Task::Execute(command, facts) => {
-                Report::Output(self.noting(cx, |own| own.execute(cx, command, &facts)))
+            Task::Execute(command, read_set) => {
+                Report::Output(self.with_tracking(cx, |own| own.execute(cx, command, &read_set)))
             }
-            Task::Refuse(command, facts, refusal) => {
-                let tried = self.clone().execute(cx, command, &facts);
+            Task::Refuse(command, read_set, refusal) => {
+                let tried = self.clone().execute(cx, command, &read_set);
                 Report::Output(tried.and(Err(refusal)))
             }
             Task::Follow(effect) if effect.is_traffic() => {
                 Report::Output(Ok(self.on_effect(cx, effect)))
             }
             Task::Follow(effect) => {
-                Report::Output(self.noting(cx, |own| Ok(own.on_effect(cx, effect))))
+                Report::Output(self.with_tracking(cx, |own| Ok(own.on_effect(cx, effect))))
             }
         })
     }
@@ -152,10 +152,10 @@ pub trait Collection: Clone + Default + Send + Sync + 'static {
 /// The work that a transaction assigns to one collection.
 #[derive(Debug)]
 pub enum Task<C> {
-    Answer(Vec<Question>),
-    Execute(C, Facts),
+    Lookup(Vec<Lookup>),
+    Execute(C, ReadSet),
     /// Refuses a command. The collection's own refusal takes precedence (RFC 9110 §13.2.1).
-    Refuse(C, Facts, Refusal),
+    Refuse(C, ReadSet, Refusal),
     Follow(Effect),
 }
 
@@ -168,7 +168,7 @@ impl<C> Task<C> {
 /// The result of a [`Task`].
 #[derive(Debug)]
 pub enum Report {
-    Answers(Vec<(Question, Answer)>),
+    LookupResults(Vec<(Lookup, LookupResult)>),
     Output(Result<Output, Refusal>),
 }
 
@@ -181,14 +181,14 @@ pub struct Output {
     pub effects: Vec<Effect>,
     /// Changes that clients may need to be notified of.
     pub events: Vec<Event>,
-    pub ledger: Vec<LedgerPut>,
+    pub table: Vec<TablePut>,
     /// Adds to the audit entry what only the state knows, such as the old value.
     pub note: Option<String>,
     /// The old and new values of what the command changed. The audit log stores them separately
     /// from the details.
     pub changes: Option<String>,
     /// [`Collection::perform`] adds the stored items that have changed.
-    pub touched: Vec<Touch>,
+    pub touched: Vec<ItemChange>,
     /// Further commands that are executed in the same entry.
     pub batch: Option<Box<Batch>>,
 }
@@ -209,17 +209,17 @@ impl Output {
     }
 
     /// Adds the result of another change, except its reply.
-    pub fn append(&mut self, more: Self) {
-        self.effects.extend(more.effects);
-        self.events.extend(more.events);
-        self.ledger.extend(more.ledger);
+    pub fn append(&mut self, other: Self) {
+        self.effects.extend(other.effects);
+        self.events.extend(other.events);
+        self.table.extend(other.table);
     }
 }
 
 /// An append-only table on disk, for data that is too large for memory. The state assigns keys from
 /// 1 and records which ones have expired. Only a retracted message is ever overwritten.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub enum Ledger {
+pub enum Table {
     /// Entries of the audit log, by their number.
     Audit,
     /// Messages, by their number.
@@ -232,15 +232,15 @@ pub enum Ledger {
 
 /// A new entry of a table. The write is idempotent.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct LedgerPut {
-    pub ledger: Ledger,
+pub struct TablePut {
+    pub table: Table,
     pub key: u64,
     pub value: Vec<u8>,
-    /// The entry's secondary index keys, at most five. Only [`Ledger::Archive`] has them.
-    pub marks: Vec<Mark>,
+    /// The entry's secondary index keys, at most five. Only [`Table::Archive`] has them.
+    pub index_keys: Vec<IndexKey>,
 }
 
 /// A secondary index key: a hash shared by many archive entries, such as all those of one user.
 /// Readers recompute it to query the archive.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-pub struct Mark(pub [u8; 16]);
+pub struct IndexKey(pub [u8; 16]);

@@ -5,7 +5,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::{Collection, Effect, Facts, Question, Refusal, Task};
+use crate::{Collection, Effect, Lookup, ReadSet, Refusal, Task};
 
 macro_rules! commands {
     ($($module:ident: $Collection:ident = $number:literal,)*) => {
@@ -30,9 +30,9 @@ macro_rules! commands {
 
         impl Command {
             /// The lookups in other collections that must run before the command is executed.
-            pub fn questions(&self) -> Vec<Question> {
+            pub fn lookups(&self) -> Vec<Lookup> {
                 match self {
-                    $(Self::$Collection(command) => crate::$module::$Collection::questions(command),)*
+                    $(Self::$Collection(command) => crate::$module::$Collection::lookups(command),)*
                 }
             }
         }
@@ -44,21 +44,21 @@ macro_rules! commands {
         }
 
         impl Step {
-            pub fn answer(collection: CollectionId, questions: Vec<Question>) -> Self {
+            pub fn lookup(collection: CollectionId, lookups: Vec<Lookup>) -> Self {
                 match collection {
-                    $(CollectionId::$Collection => Self::$Collection(Task::Answer(questions)),)*
+                    $(CollectionId::$Collection => Self::$Collection(Task::Lookup(lookups)),)*
                 }
             }
 
-            pub fn execute(command: Command, facts: Facts) -> Self {
+            pub fn execute(command: Command, reads: ReadSet) -> Self {
                 match command {
-                    $(Command::$Collection(command) => Self::$Collection(Task::Execute(command, facts)),)*
+                    $(Command::$Collection(command) => Self::$Collection(Task::Execute(command, reads)),)*
                 }
             }
 
-            pub fn refuse(command: Command, facts: Facts, refusal: Refusal) -> Self {
+            pub fn refuse(command: Command, reads: ReadSet, refusal: Refusal) -> Self {
                 match command {
-                    $(Command::$Collection(command) => Self::$Collection(Task::Refuse(command, facts, refusal)),)*
+                    $(Command::$Collection(command) => Self::$Collection(Task::Refuse(command, reads, refusal)),)*
                 }
             }
 

@@ -13,14 +13,14 @@ use crate::CollectionId::{
     self, Audit, Blocks, Changes, Cleanups, Devices, Files, Groups, Jobs, Keys, Lockouts, Logins,
     Messages, Private, Properties, PubSub, Rooms, Rosters, Services, Sessions, Users, Vcards,
 };
-use crate::Mark;
+use crate::IndexKey;
 use crate::audit::NewEntry;
 use crate::blocks::Filtering;
-use crate::changes::{AffectedRosters, Touched};
+use crate::changes::{AffectedRosters, ChangeSet};
 use crate::devices::DeviceLogin;
 use crate::jobs::Progress;
-use crate::messages::{Message, Place};
-use crate::permissions::Rights;
+use crate::messages::{Message, MessageLocation};
+use crate::permissions::Permissions;
 use crate::pubsub::{Host, Revision, Split};
 use crate::rooms::{Address, GroupchatMessage};
 use crate::sessions::{Departure, EndReason, Session};
@@ -47,11 +47,11 @@ pub enum Effect {
         after: Vec<BareJid>,
     },
     /// A user is no longer a delegated administrator.
-    Dismissed(Localpart),
+    DelegationRevoked(Localpart),
     /// A delegated administrator has these permissions from now on.
-    Entrusted {
+    PermissionsGranted {
         user: Localpart,
-        rights: Arc<Rights>,
+        rights: Arc<Permissions>,
     },
     SessionsEnded {
         sessions: Vec<Arc<Session>>,
@@ -129,7 +129,7 @@ pub enum Effect {
         /// The sessions that get a carbon copy.
         copied: Vec<Arc<Session>>,
         /// See [`Effect::PrivateMessageSent`].
-        author: Option<Mark>,
+        author: Option<IndexKey>,
     },
     /// An occupant has sent a private message to another occupant, who is in the room with these
     /// clients.
@@ -138,7 +138,7 @@ pub enum Effect {
         clients: Vec<Jid>,
         /// The index key under which the author finds the recipients' copies, which may lack the
         /// author's real JID.
-        author: Option<Mark>,
+        author: Option<IndexKey>,
     },
     /// An occupant has sent a message to a room. It is in the archive.
     RoomMessageSent {
@@ -151,12 +151,12 @@ pub enum Effect {
         /// Whether the sender asked for it not to be stored.
         is_transient: bool,
         /// How many messages the history keeps.
-        keep: u32,
+        history_size: u32,
     },
     /// A message that a room's history still holds has been erased.
     RoomMessageErased {
         message: u64,
-        place: Place,
+        place: MessageLocation,
     },
     /// Messages to a room were replaced with tombstones.
     RoomMessagesRetracted {
@@ -174,14 +174,14 @@ pub enum Effect {
         /// See [`Message::stanza`].
         stanza: Arc<str>,
         /// How many messages the history keeps.
-        keep: u32,
+        history_size: u32,
     },
     /// A room message migrated from another server is added to the room's history.
     RoomMessageRestored {
         address: Address,
         message: Arc<GroupchatMessage>,
         /// How many messages the history keeps.
-        keep: u32,
+        history_size: u32,
     },
     /// The messages of a session are in the log, up to this number.
     MessagesAccepted {
@@ -220,7 +220,7 @@ pub enum Effect {
         avatar: Option<Arc<str>>,
     },
     /// A room's avatar has been changed or removed.
-    RoomPictureChanged(Address),
+    RoomAvatarChanged(Address),
     RoomEnded(Address),
     /// A client has a new session and has identified its device.
     DeviceLoggedIn {
@@ -231,21 +231,21 @@ pub enum Effect {
     },
     /// Devices of a user can no longer log in without a password. These are the serials of their last
     /// sessions.
-    DevicesEnded {
+    DevicesRevoked {
         user: Localpart,
         sessions: Vec<u64>,
     },
     /// The command was executed, and the audit log gets its entry.
     Audited(Box<NewEntry>),
     /// A user's sessions and console logins end, forcing a new login.
-    Expelled(Localpart),
+    UserLoggedOut(Localpart),
     /// The LDAP directory has locked or unlocked an account.
-    ClosedByDirectory {
+    DirectoryLockChanged {
         user: Localpart,
-        is_closed: bool,
+        is_locked: bool,
     },
     /// A directory sync has changed a user's vCard.
-    VcardRenewed {
+    VcardSynced {
         user: Localpart,
         vcard: Arc<Split>,
     },
@@ -259,9 +259,9 @@ pub enum Effect {
     /// Shared groups have changed these rosters.
     RostersAffected(AffectedRosters),
     /// Items have changed, and the feed gets its entry.
-    Touched(Box<Touched>),
+    Touched(Box<ChangeSet>),
     /// Lines of a job were executed in this entry.
-    JobWentOn(Box<Progress>),
+    JobProgressed(Box<Progress>),
     KeyDeleted(String),
 }
 
@@ -276,13 +276,13 @@ impl Effect {
             Self::CleanupPending(_) => &[Cleanups],
             Self::CleanupContinued(_) => &[Rosters, Rooms, PubSub],
             Self::UserLocked(_) => &[Sessions, Logins, Devices, Keys],
-            Self::UserUnlocked(_) | Self::Entrusted { .. } => &[Keys],
-            Self::Expelled(_) => &[Sessions, Logins],
-            Self::ClosedByDirectory { .. } => &[Lockouts],
+            Self::UserUnlocked(_) | Self::PermissionsGranted { .. } => &[Keys],
+            Self::UserLoggedOut(_) => &[Sessions, Logins],
+            Self::DirectoryLockChanged { .. } => &[Lockouts],
             Self::PasswordChanged(_) => &[Logins, Devices],
-            Self::Dismissed(_) => &[Logins, Keys],
+            Self::DelegationRevoked(_) => &[Logins, Keys],
             Self::AdminsChanged { .. } => &[Users, Logins, Keys],
-            Self::NodeGone { .. } | Self::DevicesEnded { .. } => &[Sessions],
+            Self::NodeGone { .. } | Self::DevicesRevoked { .. } => &[Sessions],
             Self::GroupChanged { .. } => &[Sessions, Properties],
             Self::DeviceLoggedIn { .. } => &[Devices],
             Self::SessionsEnded { .. } => &[Rooms, Messages],
@@ -295,13 +295,13 @@ impl Effect {
             | Self::RoomMessagesRetracted { .. }
             | Self::RoomMessageModerated { .. }
             | Self::RoomMessageRestored { .. }
-            | Self::RoomPictureChanged(_) => &[Rooms],
+            | Self::RoomAvatarChanged(_) => &[Rooms],
             Self::RoomsOrphaned(_) | Self::DirectoryGroupDeleted(_) => &[Properties],
             Self::GroupRenamed { .. } => &[Rooms, Properties],
             Self::FormatRaised(_) => &[Properties, Changes],
             Self::ServiceNeeded { .. } => &[Services],
             Self::ItemsRevised { .. } | Self::RoomEnded(_) => &[PubSub],
-            Self::AvatarChanged { .. } | Self::VcardRenewed { .. } => &[Vcards],
+            Self::AvatarChanged { .. } | Self::VcardSynced { .. } => &[Vcards],
             Self::MessageOffered(_) => &[Blocks],
             Self::FilterNeedsContact(_) => &[Rosters],
             Self::FilterNeedsGroups(_) => &[Groups],
@@ -321,7 +321,7 @@ impl Effect {
             Self::UsersCreated(_) | Self::FullNamesChanged(_) => &[Groups],
             Self::PublicGroupsSeen(_) => &[Rosters],
             Self::Touched(_) => &[Changes],
-            Self::JobWentOn(_) | Self::KeyDeleted(_) => &[Jobs],
+            Self::JobProgressed(_) | Self::KeyDeleted(_) => &[Jobs],
         }
     }
 

@@ -9,9 +9,9 @@ use hearth_base::jid::{BareJid, Jid, Localpart};
 use uuid::Uuid;
 
 use crate::Refusal;
-use crate::groups::Regrouping;
+use crate::groups::SharedGroupChange;
 use crate::messages::{Message, Sent};
-use crate::pubsub::Notice;
+use crate::pubsub::NodeEvent;
 use crate::rooms::{Address, Cause, Room, RoomEvent};
 use crate::rosters::{Subscription, SubscriptionStanza};
 use crate::sessions::{EndReason, Session};
@@ -24,13 +24,13 @@ pub enum Event {
     UserDeleted(Localpart),
     PropertyChanged(String),
     /// A group has changed, and with it the rosters that it is shared with.
-    Regrouped(Arc<Regrouping>),
+    Regrouped(Arc<SharedGroupChange>),
     /// A contact was added, changed or removed.
     RosterChanged {
         owner: Localpart,
         contact: BareJid,
         /// The subscription before the change.
-        had: Subscription,
+        previous: Subscription,
     },
     /// A presence subscription stanza is addressed to a user.
     Subscription {
@@ -77,7 +77,7 @@ pub enum Event {
     Message(Arc<Sent>),
     /// Offline messages for a client that has become available, or messages that another session
     /// left undelivered.
-    MessagesWaited {
+    OfflineMessagesReady {
         session: Arc<Session>,
         /// Their numbers in the archive.
         messages: Vec<u64>,
@@ -89,7 +89,7 @@ pub enum Event {
         refusal: Refusal,
     },
     /// Something has happened to a PubSub node.
-    PubSub(Arc<Notice>),
+    PubSub(Arc<NodeEvent>),
     /// A text for every session, available or not.
     Broadcast {
         subject: Option<Arc<str>>,

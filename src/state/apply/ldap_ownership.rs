@@ -12,40 +12,40 @@ use crate::groups::{Command as Groups, Definition, Group, Role};
 use crate::lockouts::Command as Lockouts;
 use crate::users::{Changes, Command as Users, Entry, User};
 use crate::vcards::{Command as Vcards, SplitVcard};
-use crate::{Command, Facts, Question, Refusal};
+use crate::{Command, Lookup, ReadSet, Refusal};
 
 /// The lookups that [`check`] needs.
-pub fn questions(command: &Command) -> Vec<Question> {
-    let mut questions = Vec::new();
+pub fn lookups(command: &Command) -> Vec<Lookup> {
+    let mut lookups = Vec::new();
     if let Some(name) = account(command) {
-        questions.push(Question::User(name.clone()));
+        lookups.push(Lookup::User(name.clone()));
     }
     if let Command::Groups(command) = command {
-        questions.extend(groups(command).map(|name| Question::Group(name.clone())));
+        lookups.extend(groups(command).map(|name| Lookup::Group(name.clone())));
         if let Groups::JoinOnly { jid, .. } = command {
-            questions.push(Question::GroupsOf(jid.clone()));
+            lookups.push(Lookup::GroupsOf(jid.clone()));
         }
     }
-    if !questions.is_empty() {
-        questions.push(Question::HasDirectory);
+    if !lookups.is_empty() {
+        lookups.push(Lookup::HasDirectory);
     }
-    questions
+    lookups
 }
 
 /// Refuses to change what the directory owns.
 ///
 /// # Errors
 /// [`Refusal::InDirectory`]
-pub fn check(command: &Command, facts: &Facts) -> Result<(), Refusal> {
+pub fn check(command: &Command, reads: &ReadSet) -> Result<(), Refusal> {
     let owner = match command {
-        Command::Groups(command) => group_owner(command, facts),
+        Command::Groups(command) => group_owner(command, reads),
         command => account(command).and_then(|name| {
-            let user = facts.user(name)?;
+            let user = reads.user(name)?;
             let entry = user.entry.as_ref()?;
             is_owned(command, user, entry).then_some(&*entry.dn)
         }),
     };
-    match owner.filter(|_| facts.is(&Question::HasDirectory)) {
+    match owner.filter(|_| reads.is(&Lookup::HasDirectory)) {
         Some(dn) => Err(Refusal::InDirectory(dn.to_string())),
         None => Ok(()),
     }
@@ -62,26 +62,26 @@ fn account(command: &Command) -> Option<&Localpart> {
             | Vcards::Split(SplitVcard { username, .. }),
         )
         | Command::Lockouts(Lockouts::Unlock(username)) => Some(username),
-        Command::PubSub(command) => command.portrayed(),
+        Command::PubSub(command) => command.avatar_owner(),
         _ => None,
     }
 }
 
 fn is_owned(command: &Command, user: &User, entry: &Entry) -> bool {
     match command {
-        Command::Users(Users::Update { changes, .. }) => is_change(changes, user),
-        Command::Users(Users::Delete(_)) => entry.gone.is_none(),
+        Command::Users(Users::Update { changes, .. }) => changes_owned_fields(changes, user),
+        Command::Users(Users::Delete(_)) => entry.missing_since.is_none(),
         Command::Vcards(Vcards::Split(new)) if new.vcard.keeps_rest() => entry.photo.is_some(),
         Command::Vcards(_) => entry.has_vcard,
         Command::PubSub(_) => entry.photo.is_some(),
-        Command::Lockouts(_) => entry.is_closed(),
+        Command::Lockouts(_) => entry.is_locked(),
         _ => true,
     }
 }
 
 /// Whether the update changes a field that the directory owns. User properties are local, and
 /// clients send the unchanged name and email along with them.
-fn is_change(changes: &Changes, user: &User) -> bool {
+fn changes_owned_fields(changes: &Changes, user: &User) -> bool {
     let differs = |new: &Option<Option<Box<str>>>, old: &Option<Box<str>>| {
         new.as_ref().is_some_and(|new| new != old)
     };
@@ -103,13 +103,13 @@ fn groups(command: &Groups) -> Box<dyn Iterator<Item = &String> + '_> {
     }
 }
 
-fn group_owner<'f>(command: &Groups, facts: &'f Facts) -> Option<&'f str> {
-    let mut named = groups(command).filter_map(|name| facts.group(name));
+fn group_owner<'f>(command: &Groups, reads: &'f ReadSet) -> Option<&'f str> {
+    let mut named = groups(command).filter_map(|name| reads.group(name));
     let is_owned = |group: &Group| {
         let entry = group.entry.as_ref()?;
         let is_owned = match command {
-            Groups::Update { definition, .. } => is_other(definition, group),
-            Groups::Delete(_) => entry.gone.is_none(),
+            Groups::Update { definition, .. } => changes_owned_definition(definition, group),
+            Groups::Delete(_) => entry.missing_since.is_none(),
             Groups::Join { jid, .. } | Groups::JoinOnly { jid, .. } => group.role(jid).is_none(),
             Groups::Leave { jid, .. } => group.role(jid).is_some(),
             _ => false,
@@ -121,7 +121,7 @@ fn group_owner<'f>(command: &Groups, facts: &'f Facts) -> Option<&'f str> {
         let Groups::JoinOnly { jid, groups } = command else {
             return None;
         };
-        let all = facts.groups_of(jid).iter();
+        let all = reads.groups_of(jid).iter();
         let mut left = all.filter(|(name, _)| !groups.iter().any(|kept| **kept == **name));
         left.find(|(_, group)| group.entry.is_some())
             .map(|(_, group)| group)
@@ -131,10 +131,10 @@ fn group_owner<'f>(command: &Groups, facts: &'f Facts) -> Option<&'f str> {
 
 /// Whether the definition changes a field that the directory owns. Sharing is local, and clients
 /// send the unchanged members along with it.
-fn is_other(definition: &Definition, group: &Group) -> bool {
+fn changes_owned_definition(definition: &Definition, group: &Group) -> bool {
     let differs = |new: &Option<Vec<BareJid>>, role| {
         let new = new.as_ref().map(|new| new.iter().collect::<BTreeSet<_>>());
-        new.is_some_and(|new| !new.into_iter().eq(group.with(role)))
+        new.is_some_and(|new| !new.into_iter().eq(group.with_role(role)))
     };
     let text = |text: &Option<Box<str>>| text.as_deref().unwrap_or_default().to_owned();
     text(&definition.description) != text(&group.description)
@@ -150,41 +150,44 @@ mod tests {
     use hearth_base::secrets::Verifier;
 
     use super::*;
-    use crate::groups::Renewed;
+    use crate::groups::SyncedGroup;
     use crate::properties::{Command as Properties, DIRECTORY};
     use crate::pubsub::config::{AVATAR_DATA, AVATAR_METADATA};
     use crate::pubsub::{
-        Actor, Address, Change, Command as PubSub, Limits, NewItem, Order, Publication, Revision,
-        Setting, Split,
+        Actor, Address, Change, Command as PubSub, Limits, NewItem, OwnerRequest, Publication,
+        Revision, Setting, Split,
     };
     use crate::testing::{World, name};
-    use crate::users::{Person, Renewal, Verified};
+    use crate::users::{DirectoryUser, SyncBatch, VerifiedPassword};
 
-    fn mira(entry: Entry) -> Person {
-        Person {
+    fn mira(entry: Entry) -> DirectoryUser {
+        DirectoryUser {
             username: name("mira"),
             name: Some("Mira".into()),
             email: None,
             entry: Entry {
                 dn: "uid=mira".into(),
-                password: "1".into(),
+                password_changed: "1".into(),
                 ..entry
             },
             vcard: None,
         }
     }
 
-    fn renew(world: &mut World, person: Person) {
+    fn sync(world: &mut World, person: DirectoryUser) {
         let people = vec![person];
         let adopts = false;
-        let renewal = Renewal { people, adopts };
-        world.apply(Users::Renew(renewal)).outcome.unwrap();
+        let user_sync = SyncBatch {
+            users: people,
+            adopts_local: adopts,
+        };
+        world.apply(Users::Renew(user_sync)).outcome.unwrap();
     }
 
     fn world() -> World {
         let mut world = World::with_users(&["bot"]);
         let changes = Changes {
-            verifier: Some(Verifier::nobody(5000)),
+            verifier: Some(Verifier::dummy(5000)),
             ..Changes::default()
         };
         let username = name("bot");
@@ -195,8 +198,8 @@ mod tests {
             value: "ldap.example.org".into(),
         };
         world.apply(set).outcome.unwrap();
-        renew(&mut world, mira(Entry::default()));
-        let crew = Renewed {
+        sync(&mut world, mira(Entry::default()));
+        let crew = SyncedGroup {
             name: "Crew".into(),
             dn: "cn=Crew".into(),
             id: None,
@@ -215,13 +218,13 @@ mod tests {
 
     fn new_password() -> Command {
         update(Changes {
-            verifier: Some(Verifier::nobody(5000)),
+            verifier: Some(Verifier::dummy(5000)),
             ..Changes::default()
         })
     }
 
     #[test]
-    fn what_the_directory_owns_is_changed_there_alone() {
+    fn directory_owned_data_cannot_be_changed() {
         let mut world = world();
         let jid = BareJid::parse("mira@example.org").unwrap();
         let groups = vec!["Crew".to_owned()];
@@ -235,7 +238,7 @@ mod tests {
             Users::Rename {
                 from: name("mira"),
                 to: name("mara"),
-                given: "mara".into(),
+                raw_username: "mara".into(),
                 changes: Changes::default(),
             }
             .into(),
@@ -271,7 +274,7 @@ mod tests {
     }
 
     #[test]
-    fn a_photo_there_overrules_what_its_owner_has_published_and_set() {
+    fn a_directory_photo_overrides_the_users_own_avatar() {
         let mut world = world();
         let photo: Arc<str> = "1f".repeat(20).into();
         let limits = Limits {
@@ -301,7 +304,7 @@ mod tests {
         let change = |node: &str, payload: &str| Change {
             node: node.into(),
             id: Arc::clone(&photo),
-            was: Some(7), // a stale version
+            expected: Some(7), // a stale version
             payload: Some(payload.into()),
         };
         let revision = Revision {
@@ -319,23 +322,23 @@ mod tests {
         });
         person.vcard = Some(Arc::new(Split {
             rest: None,
-            was: None,
+            expected: None,
             revision: revision.into(),
         }));
-        renew(&mut world, person);
+        sync(&mut world, person);
         assert_eq!(world.state.vcards.photo("mira"), Some(&photo));
         let address = Address::of_account(&name("mira"), AVATAR_DATA);
-        let delete = PubSub::Delete(Order { address, by: None });
+        let delete = PubSub::Delete(OwnerRequest { address, by: None });
         for command in [publish(Vec::new()), delete] {
             let refused = Refusal::InDirectory("uid=mira".into());
             assert_eq!(world.apply(command).outcome, Err(refused));
         }
-        renew(&mut world, mira(Entry::default()));
+        sync(&mut world, mira(Entry::default()));
         world.apply(publish(Vec::new())).outcome.unwrap();
     }
 
     #[test]
-    fn what_is_kept_here_alone_can_be_changed() {
+    fn local_data_can_be_changed() {
         let mut world = world();
         let changes = Changes {
             name: Some(Some("Mira".into())),
@@ -361,7 +364,7 @@ mod tests {
     }
 
     #[test]
-    fn who_leaves_the_directory_is_locked_and_can_be_deleted() {
+    fn a_user_who_leaves_the_directory_is_locked_and_can_be_deleted() {
         let mut world = world();
         world
             .apply(Users::Miss(vec![name("mira")]))
@@ -370,7 +373,7 @@ mod tests {
         assert!(world.state.lockouts.contains("mira"));
         let unlock = Lockouts::Unlock(name("mira"));
         assert!(world.apply(unlock).outcome.is_err());
-        renew(&mut world, mira(Entry::default()));
+        sync(&mut world, mira(Entry::default()));
         assert!(
             !world.state.lockouts.contains("mira"),
             "the user is back in the directory"
@@ -380,33 +383,33 @@ mod tests {
             .outcome
             .unwrap();
         world.apply(Users::Delete(name("mira"))).outcome.unwrap();
-        assert_eq!(world.state.users.of_directory(), 0);
+        assert_eq!(world.state.users.directory_count(), 0);
     }
 
     #[test]
-    fn a_new_password_in_the_directory_ends_the_keys_of_the_old_one() {
+    fn a_directory_password_change_invalidates_cached_credentials() {
         let mut world = world();
-        let keys = Verifier::nobody(7000);
+        let credentials = Verifier::dummy(7000);
         let verified = |password: &str| {
-            Users::Remember(Verified {
+            Users::Remember(VerifiedPassword {
                 username: name("mira"),
-                password: password.into(),
-                verifier: Some(Verifier::nobody(7000)),
+                password_changed: password.into(),
+                verifier: Some(Verifier::dummy(7000)),
                 outdated: None,
             })
         };
         let stored = |world: &World| {
             let user = Arc::clone(world.state.users.get("mira").unwrap());
             let verified = user.entry.as_ref().unwrap().verified;
-            (user.verifier == Verifier::nobody(7000), verified.is_some())
+            (user.verifier == Verifier::dummy(7000), verified.is_some())
         };
         world.apply(verified("1")).outcome.unwrap();
-        assert_eq!(world.state.users.get("mira").unwrap().verifier, keys);
-        renew(&mut world, mira(Entry::default()));
+        assert_eq!(world.state.users.get("mira").unwrap().verifier, credentials);
+        sync(&mut world, mira(Entry::default()));
         assert_eq!(stored(&world), (true, true), "nothing new");
         let mut person = mira(Entry::default());
-        person.entry.password = "2".into();
-        renew(&mut world, person);
+        person.entry.password_changed = "2".into();
+        sync(&mut world, person);
         assert_eq!(stored(&world), (false, false));
         world.apply(verified("1")).outcome.unwrap();
         assert_eq!(stored(&world), (false, false), "that was the old one");
@@ -417,7 +420,7 @@ mod tests {
         let mut world = world();
         let mut person = mira(Entry::default());
         person.username = name("bot");
-        renew(&mut world, person);
+        sync(&mut world, person);
         assert!(world.state.users.get("bot").unwrap().entry.is_none());
         let delete = Properties::Delete {
             key: DIRECTORY.into(),

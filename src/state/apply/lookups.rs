@@ -1,7 +1,7 @@
 //! Lookups: how a command reads other collections.
 //!
-//! A collection cannot see any other. So each command first declares its [`Question`]s, and is
-//! executed with their results as a [`Facts`]. Results are keyed by their lookup, so one cannot be
+//! A collection cannot see any other. So each command first declares its [`Lookup`]s, and is
+//! executed with their results as a [`ReadSet`]. Results are keyed by their lookup, so one cannot be
 //! mistaken for another.
 
 use std::sync::Arc;
@@ -10,8 +10,8 @@ use hearth_base::jid::{BareJid, Domain, Jid, Localpart};
 use uuid::Uuid;
 
 use crate::blocks::{self, Lists};
-use crate::devices::Shown;
-use crate::groups::{Group, Ties};
+use crate::devices::PresentedToken;
+use crate::groups::{Group, SharedGroupLinks};
 use crate::keys::Key;
 use crate::quotas::{DailyUsage, QuotaLimits};
 use crate::rooms::{Address, Room};
@@ -22,7 +22,7 @@ use crate::{CollectionId, Item};
 
 /// A read from another collection.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Question {
+pub enum Lookup {
     /// The account of this name.
     User(Localpart),
     /// Whether this account is locked.
@@ -56,7 +56,7 @@ pub enum Question {
     /// The API key of this name.
     Key(String),
     /// Whether this token of a user's device is still valid.
-    TokenCounts(Localpart, Uuid, Shown),
+    IsTokenValid(Localpart, Uuid, PresentedToken),
     /// The input for an item's entity tag.
     Content(Item),
     /// Whether users come from an LDAP directory.
@@ -71,7 +71,7 @@ pub enum Question {
     PendingCleanups,
 }
 
-impl Question {
+impl Lookup {
     pub fn privacy(owner: &BareJid, peer: &BareJid) -> Self {
         let (owner, peer) = (owner.clone(), peer.clone());
         Self::Privacy { owner, peer }
@@ -79,9 +79,9 @@ impl Question {
 
     /// Further lookups that depend on this one's result. Few accounts have privacy lists, so
     /// messages to the others do not pay for the data that those need.
-    pub(crate) fn follow_up(&self, answer: &Answer) -> Vec<Self> {
-        match (self, answer) {
-            (Self::Privacy { owner, peer }, Answer::PrivacyLists(Some(lists))) => {
+    pub(crate) fn follow_up(&self, result: &LookupResult) -> Vec<Self> {
+        match (self, result) {
+            (Self::Privacy { owner, peer }, LookupResult::PrivacyLists(Some(lists))) => {
                 blocks::follow_up(owner, peer, lists)
             }
             _ => Vec::new(),
@@ -108,7 +108,7 @@ impl Question {
             Self::PendingCleanups => CollectionId::Cleanups,
             Self::DailyUsage(_) => CollectionId::Messages,
             Self::Key(_) => CollectionId::Keys,
-            Self::TokenCounts(..) => CollectionId::Devices,
+            Self::IsTokenValid(..) => CollectionId::Devices,
             Self::Content(item) => item.collection(),
         }
     }
@@ -118,12 +118,12 @@ impl Question {
 pub type NamedGroup = (Arc<str>, Arc<Group>);
 
 #[derive(Clone, Debug)]
-pub enum Answer {
+pub enum LookupResult {
     Is(bool),
     User(Option<Arc<User>>),
     Group(Option<Arc<Group>>),
     Groups(Vec<NamedGroup>),
-    Ties(Ties),
+    Ties(SharedGroupLinks),
     Contact(Option<Arc<Contact>>),
     PrivacyLists(Option<Arc<Lists>>),
     Room(Option<Arc<Room>>),
@@ -140,141 +140,139 @@ pub enum Answer {
 
 /// The lookup results of one command.
 #[derive(Debug, Default)]
-pub struct Facts {
-    answers: Vec<(Question, Answer)>,
+pub struct ReadSet {
+    results: Vec<(Lookup, LookupResult)>,
     /// The limits that the command's log entry carries.
     pub(crate) quotas: QuotaLimits,
 }
 
-impl From<QuotaLimits> for Facts {
+impl From<QuotaLimits> for ReadSet {
     fn from(quotas: QuotaLimits) -> Self {
-        let answers = Vec::new();
-        Self { answers, quotas }
+        let results = Vec::new();
+        Self { results, quotas }
     }
 }
 
-impl Extend<(Question, Answer)> for Facts {
-    fn extend<T: IntoIterator<Item = (Question, Answer)>>(&mut self, answers: T) {
-        self.answers.extend(answers);
-        self.answers
+impl Extend<(Lookup, LookupResult)> for ReadSet {
+    fn extend<T: IntoIterator<Item = (Lookup, LookupResult)>>(&mut self, results: T) {
+        self.results.extend(results);
+        self.results
             .sort_unstable_by(|(one, _), (other, _)| one.cmp(other));
     }
 }
 
-impl Facts {
-    pub(crate) fn get(&self, question: &Question) -> &Answer {
-        let found = self
-            .answers
-            .binary_search_by(|(asked, _)| asked.cmp(question));
-        debug_assert!(found.is_ok(), "{question:?} is used but was not declared");
-        found.map_or(&Answer::Unknown, |at| &self.answers[at].1)
+impl ReadSet {
+    pub(crate) fn get(&self, lookup: &Lookup) -> &LookupResult {
+        let found = self.results.binary_search_by(|(key, _)| key.cmp(lookup));
+        debug_assert!(found.is_ok(), "{lookup:?} is used but was not declared");
+        found.map_or(&LookupResult::Unknown, |at| &self.results[at].1)
     }
 
-    pub(crate) fn is(&self, question: &Question) -> bool {
-        matches!(self.get(question), Answer::Is(true))
+    pub(crate) fn is(&self, lookup: &Lookup) -> bool {
+        matches!(self.get(lookup), LookupResult::Is(true))
     }
 
     pub fn user(&self, name: &Localpart) -> Option<&Arc<User>> {
-        match self.get(&Question::User(name.clone())) {
-            Answer::User(user) => user.as_ref(),
+        match self.get(&Lookup::User(name.clone())) {
+            LookupResult::User(user) => user.as_ref(),
             _ => None,
         }
     }
 
     pub fn is_locked(&self, name: &Localpart) -> bool {
-        self.is(&Question::IsLocked(name.clone()))
+        self.is(&Lookup::IsLocked(name.clone()))
     }
 
     pub fn group(&self, name: &str) -> Option<&Arc<Group>> {
-        match self.get(&Question::Group(name.to_owned())) {
-            Answer::Group(group) => group.as_ref(),
+        match self.get(&Lookup::Group(name.to_owned())) {
+            LookupResult::Group(group) => group.as_ref(),
             _ => None,
         }
     }
 
     pub fn groups_of(&self, jid: &BareJid) -> &[NamedGroup] {
-        match self.get(&Question::GroupsOf(jid.clone())) {
-            Answer::Groups(groups) => groups,
+        match self.get(&Lookup::GroupsOf(jid.clone())) {
+            LookupResult::Groups(groups) => groups,
             _ => &[],
         }
     }
 
-    /// See [`Question::Shared`].
-    pub fn ties(&self, user: &BareJid, other: &BareJid) -> Option<&Ties> {
+    /// See [`Lookup::Shared`].
+    pub fn ties(&self, user: &BareJid, other: &BareJid) -> Option<&SharedGroupLinks> {
         let (user, other) = (user.clone(), other.clone());
-        match self.get(&Question::Shared { user, other }) {
-            Answer::Ties(ties) => Some(ties),
+        match self.get(&Lookup::Shared { user, other }) {
+            LookupResult::Ties(ties) => Some(ties),
             _ => None,
         }
     }
 
     pub fn has_title(&self, title: &str) -> bool {
-        self.is(&Question::HasTitle(title.to_owned()))
+        self.is(&Lookup::HasTitle(title.to_owned()))
     }
 
     pub fn room(&self, address: &Address) -> Option<&Arc<Room>> {
-        match self.get(&Question::Room(address.clone())) {
-            Answer::Room(room) => room.as_ref(),
+        match self.get(&Lookup::Room(address.clone())) {
+            LookupResult::Room(room) => room.as_ref(),
             _ => None,
         }
     }
 
     pub fn has_service(&self, domain: &Domain) -> bool {
-        self.is(&Question::HasService(domain.clone()))
+        self.is(&Lookup::HasService(domain.clone()))
     }
 
     pub fn services_full(&self) -> bool {
-        self.is(&Question::ServicesFull)
+        self.is(&Lookup::ServicesFull)
     }
 
     pub fn session(&self, jid: &Jid) -> Option<&Arc<Session>> {
-        match self.get(&Question::Session(jid.clone())) {
-            Answer::Session(session) => session.as_ref(),
+        match self.get(&Lookup::Session(jid.clone())) {
+            LookupResult::Session(session) => session.as_ref(),
             _ => None,
         }
     }
 
     pub fn sessions_of(&self, user: &Localpart) -> &[Arc<Session>] {
-        match self.get(&Question::SessionsOf(user.clone())) {
-            Answer::Sessions(sessions) => sessions,
+        match self.get(&Lookup::SessionsOf(user.clone())) {
+            LookupResult::Sessions(sessions) => sessions,
             _ => &[],
         }
     }
 
     pub fn key(&self, name: &str) -> Option<&Arc<Key>> {
-        match self.get(&Question::Key(name.to_owned())) {
-            Answer::Key(key) => key.as_ref(),
+        match self.get(&Lookup::Key(name.to_owned())) {
+            LookupResult::Key(key) => key.as_ref(),
             _ => None,
         }
     }
 
     pub fn content(&self, item: &Item) -> Option<&[u8]> {
-        match self.get(&Question::Content(item.clone())) {
-            Answer::Content(content) => content.as_deref(),
+        match self.get(&Lookup::Content(item.clone())) {
+            LookupResult::Content(content) => content.as_deref(),
             _ => None,
         }
     }
 
-    /// See [`Question::Welcome`].
+    /// See [`Lookup::Welcome`].
     pub fn welcome(&self) -> Option<&str> {
-        match self.get(&Question::Welcome) {
-            Answer::Text(text) => text.as_deref(),
+        match self.get(&Lookup::Welcome) {
+            LookupResult::Text(text) => text.as_deref(),
             _ => None,
         }
     }
 
     pub fn is_cleanup_pending(&self, account: &Localpart) -> bool {
-        matches!(self.get(&Question::PendingCleanups), Answer::Names(all) if all.contains(account))
+        matches!(self.get(&Lookup::PendingCleanups), LookupResult::Names(all) if all.contains(account))
     }
 
     pub fn daily_usage(&self, user: &Localpart) -> DailyUsage {
-        match self.get(&Question::DailyUsage(user.clone())) {
-            Answer::DailyUsage(usage) => *usage,
+        match self.get(&Lookup::DailyUsage(user.clone())) {
+            LookupResult::DailyUsage(usage) => *usage,
             _ => DailyUsage::default(),
         }
     }
 
     pub fn is_up(&self, node: Uuid, incarnation: u64) -> bool {
-        self.is(&Question::IsUp(node, incarnation))
+        self.is(&Lookup::IsUp(node, incarnation))
     }
 }

@@ -9,7 +9,7 @@ use hearth_base::secrets::ScramHash;
 use serde::{Deserialize, Serialize};
 
 use crate::rooms::Address;
-use crate::{CollectionId, Facts, Question, State};
+use crate::{CollectionId, Lookup, ReadSet, State};
 
 /// A resource that has an entity tag.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -85,19 +85,19 @@ pub struct Precondition {
     pub item: Option<Item>,
     pub key: TagKey,
     /// `If-Match`
-    pub matches: Option<Tags>,
+    pub if_match: Option<Tags>,
     /// `If-None-Match`
-    pub none_matches: Option<Tags>,
+    pub if_none_match: Option<Tags>,
 }
 
 impl Precondition {
-    pub fn question(&self) -> Option<Question> {
-        self.item.clone().map(Question::Content)
+    pub fn lookup(&self) -> Option<Lookup> {
+        self.item.clone().map(Lookup::Content)
     }
 
     /// Whether it holds, given the result of its lookup.
-    pub fn holds(&self, facts: &Facts) -> bool {
-        let content = self.item.as_ref().and_then(|item| facts.content(item));
+    pub fn holds(&self, reads: &ReadSet) -> bool {
+        let content = self.item.as_ref().and_then(|item| reads.content(item));
         self.allows(content.map(|content| self.key.tag(content)))
     }
 
@@ -109,15 +109,15 @@ impl Precondition {
 
     fn allows(&self, current: Option<Tag>) -> bool {
         let is_matched = |tags: &Tags| tags.has(current);
-        self.matches.as_ref().is_none_or(is_matched)
-            && !self.none_matches.as_ref().is_some_and(is_matched)
+        self.if_match.as_ref().is_none_or(is_matched)
+            && !self.if_none_match.as_ref().is_some_and(is_matched)
     }
 }
 
 impl State {
     /// The entity tag of an item, if it exists.
     pub fn tag(&self, key: &TagKey, item: &Item) -> Option<Tag> {
-        let content = formats::within(self.nodes.format(), || self.content(item));
+        let content = formats::with_format(self.nodes.format(), || self.content(item));
         Some(key.tag(&content?))
     }
 }

@@ -170,7 +170,7 @@ pub enum Refusal {
     /// An upload was refused.
     #[error(transparent)]
     #[serde(serialize_with = "Since::<2>::variant")]
-    File(#[from] files::Fault),
+    File(#[from] files::FileRefusal),
     #[error("the data of the deleted user {0} is still being removed; try again in a few seconds")]
     #[serde(serialize_with = "Since::<3>::variant")]
     CleanupPending(String),

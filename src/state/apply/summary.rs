@@ -23,7 +23,7 @@ impl Proposal {
     pub fn author(&self) -> Option<String> {
         match (&self.authority, &self.audit) {
             (Authority::Key(name), _) => Some(format!("API key {name}")),
-            (Authority::Assistant(name), _) => Some(name.to_string()),
+            (Authority::DelegatedAdmin(name), _) => Some(name.to_string()),
             (_, Some(audit)) => Some(audit.username.clone()),
             (_, None) => sender(&self.command),
         }

@@ -18,20 +18,20 @@ use std::collections::VecDeque;
 use hearth_base::jid::Domain;
 
 use super::ldap_ownership;
-use crate::changes::{Origin, Touch, Touched, merged};
+use crate::changes::{ChangeSet, ItemChange, Origin, merge_changes};
 use crate::jobs::Batch;
 use crate::requests::Requests;
 use crate::{
-    Authority, CollectionId, Command, Context, Effect, Event, Facts, Ledger, LedgerPut, LogEntry,
-    Outcome, Output, Precondition, Proposal, Question, Refusal, Reply, Report, RequestId, Step,
+    Authority, CollectionId, Command, Context, Effect, Event, LogEntry, Lookup, Outcome, Output,
+    Precondition, Proposal, ReadSet, Refusal, Reply, Report, RequestId, Step, Table, TablePut,
     audit, cleanups,
 };
 
 /// An entry starts no further line of a job once it has produced this many events, effects and
 /// changes.
-const BATCH_OUTPUTS_MAX: usize = 4_000;
+const MAX_BATCH_OUTPUTS: usize = 4_000;
 /// An entry starts no further line of a job once it has written this many bytes to tables.
-const BATCH_BYTES_MAX: usize = 4 << 20;
+const MAX_BATCH_BYTES: usize = 4 << 20;
 
 /// The result of applying one log entry.
 #[derive(Debug)]
@@ -40,7 +40,7 @@ pub struct Applied {
     pub outcome: Outcome,
     /// The events to notify clients of, in order.
     pub events: Vec<Event>,
-    pub ledger: Vec<LedgerPut>,
+    pub table: Vec<TablePut>,
 }
 
 impl From<Outcome> for Applied {
@@ -48,7 +48,7 @@ impl From<Outcome> for Applied {
         Self {
             outcome,
             events: Vec::new(),
-            ledger: Vec::new(),
+            table: Vec::new(),
         }
     }
 }
@@ -59,14 +59,14 @@ pub struct Transaction {
     pub cx: Context,
     id: Option<RequestId>,
     fingerprint: Option<[u8; 16]>,
-    questions: Vec<Question>,
-    facts: Facts,
+    lookups: Vec<Lookup>,
+    read_set: ReadSet,
     command: Option<Command>,
     precondition: Option<Box<Precondition>>,
     authority: Authority,
     effects: VecDeque<(CollectionId, Effect)>,
     audit: Option<audit::NewEntry>,
-    touches: Vec<Touch>,
+    touches: Vec<ItemChange>,
     /// Attribution for the change feed.
     origin: Origin,
     /// How many touches of this entry are already in the feed.
@@ -75,27 +75,27 @@ pub struct Transaction {
     batch: Option<Box<Batch>>,
     /// How many events, effects and changes there were so far.
     outputs: usize,
-    ledger_bytes: usize,
+    table_bytes: usize,
     /// Whether a deleted account has data left, which the next line of a job must not see.
     has_pending_cleanup: bool,
     applied: Applied,
 }
 
 /// All lookups that a command needs, deduplicated.
-fn questions(
+fn lookups(
     command: &Command,
     authority: &Authority,
     precondition: Option<&Precondition>,
     domain: &Domain,
-) -> Vec<Question> {
-    let mut questions = command.questions();
-    questions.extend(authority.questions(command, domain));
-    questions.extend(ldap_ownership::questions(command));
-    questions.extend(cleanups::question(command));
-    questions.extend(precondition.and_then(Precondition::question));
-    questions.sort_unstable();
-    questions.dedup();
-    questions
+) -> Vec<Lookup> {
+    let mut lookups = command.lookups();
+    lookups.extend(authority.lookups(command, domain));
+    lookups.extend(ldap_ownership::lookups(command));
+    lookups.extend(cleanups::lookup(command));
+    lookups.extend(precondition.and_then(Precondition::lookup));
+    lookups.sort_unstable();
+    lookups.dedup();
+    lookups
 }
 
 impl Transaction {
@@ -104,7 +104,7 @@ impl Transaction {
     /// # Errors
     /// The entry is a retry and must not be executed. The error holds its outcome.
     pub fn begin(index: u64, entry: LogEntry, requests: &Requests) -> Result<Self, Applied> {
-        if let Some(outcome) = requests.answer(&entry) {
+        if let Some(outcome) = requests.deduplicate(&entry) {
             return Err(outcome.into());
         }
         let format = entry.format;
@@ -119,7 +119,7 @@ impl Transaction {
             authority,
             quotas,
         } = entry.proposal;
-        let questions = questions(&command, &authority, precondition.as_deref(), &domain);
+        let lookups = lookups(&command, &authority, precondition.as_deref(), &domain);
         Ok(Self {
             cx: Context {
                 index,
@@ -129,8 +129,8 @@ impl Transaction {
             },
             id,
             fingerprint,
-            questions,
-            facts: Facts::from(quotas),
+            lookups,
+            read_set: ReadSet::from(quotas),
             command: Some(command),
             precondition,
             authority,
@@ -141,7 +141,7 @@ impl Transaction {
             touches_written: 0,
             batch: None,
             outputs: 0,
-            ledger_bytes: 0,
+            table_bytes: 0,
             has_pending_cleanup: false,
             applied: Ok(Reply::Done).into(),
         })
@@ -151,7 +151,7 @@ impl Transaction {
     pub fn next_step(&mut self) -> Option<Step> {
         loop {
             let step = self
-                .ask()
+                .resolve_lookups()
                 .or_else(|| self.execute())
                 .or_else(|| self.follow())
                 .or_else(|| self.write_audit())
@@ -174,19 +174,19 @@ impl Transaction {
         let outcome = std::mem::replace(&mut self.applied.outcome, Ok(Reply::Done));
         let Some(request) = batch.next(&outcome, self.has_room_for_line()) else {
             let progress = Box::new(batch.into_progress(self.cx.format));
-            let effect = Effect::JobWentOn(progress);
+            let effect = Effect::JobProgressed(progress);
             self.effects.push_back((CollectionId::Jobs, effect));
             return true;
         };
         let (command, precondition) = (request.command, request.precondition);
         self.authority = batch.authority.clone();
-        self.questions = questions(
+        self.lookups = lookups(
             &command,
             &self.authority,
             precondition.as_deref(),
             &self.cx.domain,
         );
-        self.facts = Facts::default();
+        self.read_set = ReadSet::default();
         self.command = Some(command);
         self.precondition = precondition;
         self.audit = request.audit;
@@ -196,37 +196,33 @@ impl Transaction {
 
     /// Before format 3, an entry executes all lines of its batch.
     fn has_room_for_line(&self) -> bool {
-        let is_full = self.outputs >= BATCH_OUTPUTS_MAX || self.ledger_bytes >= BATCH_BYTES_MAX;
+        let is_full = self.outputs >= MAX_BATCH_OUTPUTS || self.table_bytes >= MAX_BATCH_BYTES;
         self.cx.format < 3 || !is_full && !self.has_pending_cleanup
     }
 
     /// Takes the trailing lookups that one collection can resolve together.
-    fn ask(&mut self) -> Option<Step> {
-        let collection = self.questions.last()?.collection();
-        let others = |question: &Question| question.collection() != collection;
-        let first = self
-            .questions
-            .iter()
-            .rposition(others)
-            .map_or(0, |at| at + 1);
-        Some(Step::answer(collection, self.questions.split_off(first)))
+    fn resolve_lookups(&mut self) -> Option<Step> {
+        let collection = self.lookups.last()?.collection();
+        let others = |lookup: &Lookup| lookup.collection() != collection;
+        let first = self.lookups.iter().rposition(others).map_or(0, |at| at + 1);
+        Some(Step::lookup(collection, self.lookups.split_off(first)))
     }
 
     fn execute(&mut self) -> Option<Step> {
         let command = self.command.take()?;
-        let facts = std::mem::take(&mut self.facts);
-        Some(match self.allow(&command, &facts) {
-            Ok(()) => Step::execute(command, facts),
-            Err(refusal) => Step::refuse(command, facts, refusal),
+        let read_set = std::mem::take(&mut self.read_set);
+        Some(match self.allow(&command, &read_set) {
+            Ok(()) => Step::execute(command, read_set),
+            Err(refusal) => Step::refuse(command, read_set, refusal),
         })
     }
 
-    fn allow(&self, command: &Command, facts: &Facts) -> Result<(), Refusal> {
-        self.authority.check(command, facts, &self.cx)?;
-        ldap_ownership::check(command, facts)?;
-        cleanups::check(command, facts)?;
+    fn allow(&self, command: &Command, read_set: &ReadSet) -> Result<(), Refusal> {
+        self.authority.check(command, read_set, &self.cx)?;
+        ldap_ownership::check(command, read_set)?;
+        cleanups::check(command, read_set)?;
         let precondition = self.precondition.as_ref();
-        if precondition.is_none_or(|one| one.holds(facts)) {
+        if precondition.is_none_or(|one| one.holds(read_set)) {
             return Ok(());
         }
         Err(Refusal::PreconditionFailed)
@@ -250,12 +246,12 @@ impl Transaction {
         if self.touches.is_empty() {
             return None;
         }
-        let touches = merged(std::mem::take(&mut self.touches));
+        let touches = merge_changes(std::mem::take(&mut self.touches));
         let before = u32::try_from(self.touches_written).unwrap_or(u32::MAX);
         self.touches_written += touches.len();
-        let touched = Box::new(Touched {
+        let touched = Box::new(ChangeSet {
             origin,
-            before,
+            offset: before,
             touches,
         });
         Some(Step::follow(
@@ -267,14 +263,14 @@ impl Transaction {
     /// Records the result of the last step.
     pub fn record(&mut self, report: Report) {
         match report {
-            Report::Answers(answers) => {
-                let raised = answers
+            Report::LookupResults(results) => {
+                let follow_ups = results
                     .iter()
-                    .flat_map(|(question, answer)| question.follow_up(answer));
-                self.questions.extend(raised);
-                self.questions.sort_unstable();
-                self.questions.dedup();
-                self.facts.extend(answers);
+                    .flat_map(|(lookup, result)| lookup.follow_up(result));
+                self.lookups.extend(follow_ups);
+                self.lookups.sort_unstable();
+                self.lookups.dedup();
+                self.read_set.extend(results);
             }
             Report::Output(Ok(output)) => self.collect(output),
             Report::Output(Err(refusal)) => {
@@ -295,8 +291,8 @@ impl Transaction {
             }
         }
         self.outputs += output.events.len() + output.effects.len() + output.touched.len();
-        self.ledger_bytes += output
-            .ledger
+        self.table_bytes += output
+            .table
             .iter()
             .map(|put| put.value.len())
             .sum::<usize>();
@@ -315,13 +311,13 @@ impl Transaction {
                 .extend(followers.map(|collection| (*collection, effect.clone())));
         }
         self.applied.events.extend(output.events);
-        let is_audit = |put: &&LedgerPut| put.ledger == Ledger::Audit;
+        let is_audit = |put: &&TablePut| put.table == Table::Audit;
         if let Some((_, number)) = &mut self.origin.audited
-            && let Some(put) = output.ledger.iter().find(is_audit)
+            && let Some(put) = output.table.iter().find(is_audit)
         {
             *number = put.key;
         }
-        self.applied.ledger.extend(output.ledger);
+        self.applied.table.extend(output.table);
     }
 
     /// Ends the transaction and remembers its outcome for retries.

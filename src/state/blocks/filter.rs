@@ -9,11 +9,11 @@ use hearth_base::jid::{BareJid, Jid};
 
 use super::Lists;
 use super::list::{Peer, StanzaKind};
-use crate::groups::{Groups, Ties};
+use crate::groups::{Groups, SharedGroupLinks};
 use crate::messages::Message;
 use crate::rosters::{Contact, Rosters, Subscription};
 use crate::sessions::Session;
-use crate::{Answer, Effect, Facts, Output, Question, State};
+use crate::{Effect, Lookup, LookupResult, Output, ReadSet, State};
 
 /// The default filter allows everything.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -43,20 +43,20 @@ impl Filter {
     }
 
     /// Adds the groups and the subscription that the owner's clients see in the roster.
-    fn add_roster_item(&mut self, contact: Option<&Arc<Contact>>, ties: &Ties) {
+    fn add_roster_item(&mut self, contact: Option<&Arc<Contact>>, ties: &SharedGroupLinks) {
         let subscription = match contact {
-            None if ties.through.is_empty() => Subscription::None,
+            None if ties.group_names.is_empty() => Subscription::None,
             _ => {
                 let stored = contact.map_or(Subscription::None, |one| one.subscription);
-                let sees = stored.sees() || !ties.through.is_empty();
-                Subscription::of(sees, stored.is_seen() || ties.is_seen)
+                let sees = stored.has_to() || !ties.group_names.is_empty();
+                Subscription::of(sees, stored.has_from() || ties.is_seen)
             }
         };
         let own = contact
             .into_iter()
             .flat_map(|contact| contact.groups.iter());
         let own = own.map(|name| Arc::<str>::from(&**name));
-        let groups = own.chain(ties.through.iter().cloned());
+        let groups = own.chain(ties.group_names.iter().cloned());
         self.peers.extend(groups.map(Peer::Group));
         self.peers.push(Peer::Subscription(subscription));
     }
@@ -87,7 +87,7 @@ impl State {
         let mut filter = Filter::new(owner, self.blocks.lists(name), peer);
         if filter.uses_roster() {
             let contact = self.rosters.contact(name, &peer.bare);
-            filter.add_roster_item(contact, &self.groups.ties(owner, &peer.bare));
+            filter.add_roster_item(contact, &self.groups.links(owner, &peer.bare));
         }
         filter
     }
@@ -105,38 +105,39 @@ impl State {
     }
 }
 
-/// What else [`Facts::privacy_filter`] needs, once the owner is known to have these lists.
-pub(crate) fn follow_up(owner: &BareJid, peer: &BareJid, lists: &Lists) -> Vec<Question> {
-    let mut questions = Vec::from_iter(owner.localpart().map(Question::SessionsOf));
+/// What else [`ReadSet::privacy_filter`] needs, once the owner is known to have these lists.
+pub(crate) fn follow_up(owner: &BareJid, peer: &BareJid, lists: &Lists) -> Vec<Lookup> {
+    let mut lookups = Vec::from_iter(owner.localpart().map(Lookup::SessionsOf));
     if lists.uses_roster() {
-        questions.extend(roster_questions(owner, peer));
+        lookups.extend(roster_lookups(owner, peer));
     }
-    questions
+    lookups
 }
 
-fn roster_questions(owner: &BareJid, peer: &BareJid) -> [Question; 2] {
+fn roster_lookups(owner: &BareJid, peer: &BareJid) -> [Lookup; 2] {
     [
-        Question::Contact {
+        Lookup::Contact {
             owner: owner.clone(),
             contact: peer.clone(),
         },
-        Question::Shared {
+        Lookup::Shared {
             user: owner.clone(),
             other: peer.clone(),
         },
     ]
 }
 
-impl Facts {
-    /// Needs [`Question::privacy`].
+impl ReadSet {
+    /// Needs [`Lookup::privacy`].
     pub fn privacy_filter(&self, owner: &BareJid, peer: &Jid) -> Filter {
-        let Answer::PrivacyLists(lists) = self.get(&Question::privacy(owner, &peer.bare)) else {
+        let LookupResult::PrivacyLists(lists) = self.get(&Lookup::privacy(owner, &peer.bare))
+        else {
             return Filter::default();
         };
         let mut filter = Filter::new(owner, lists.as_ref(), peer);
         if filter.uses_roster()
-            && let [Answer::Contact(contact), Answer::Ties(ties)] =
-                roster_questions(owner, &peer.bare).map(|question| self.get(&question))
+            && let [LookupResult::Contact(contact), LookupResult::Ties(ties)] =
+                roster_lookups(owner, &peer.bare).map(|lookup| self.get(&lookup))
         {
             filter.add_roster_item(contact.as_ref(), ties);
         }
@@ -195,7 +196,7 @@ impl Filtering {
     }
 
     pub(crate) fn add_groups(mut self: Box<Self>, groups: &Groups) -> Output {
-        let ties = groups.ties(&self.message.to.bare, &self.message.from.bare);
+        let ties = groups.links(&self.message.to.bare, &self.message.from.bare);
         self.filter.add_roster_item(self.contact.as_ref(), &ties);
         Output::with_effect(Effect::FilterReady(self))
     }

@@ -11,11 +11,11 @@ use crate::Refusal;
 use crate::sessions::Session;
 
 /// The maximum number of lists of one account.
-const LISTS_MAX: usize = 32;
+const MAX_LISTS: usize = 32;
 /// The maximum number of items in one list, and so of blocked addresses.
-pub const ITEMS_MAX: usize = 1000;
+pub const MAX_ITEMS: usize = 1000;
 /// The maximum size of all lists of one account, from format 3 on.
-const BYTES_MAX: usize = 256 << 10;
+const MAX_BYTES: usize = 256 << 10;
 
 /// The name of a default list that the blocking command has created.
 const BLOCKLIST_NAME: &str = "blocked";
@@ -70,7 +70,7 @@ impl Lists {
     }
 
     /// Whether these lists hold nothing but the blocklist.
-    pub fn only_block(&self) -> bool {
+    pub fn is_only_blocklist(&self) -> bool {
         let is_blocklist = |(name, list): (&Arc<str>, &Arc<List>)| {
             self.default.as_ref() == Some(name) && list.only_blocks()
         };
@@ -185,12 +185,12 @@ impl Lists {
     /// # Errors
     /// [`Refusal::TooMany`], which names the limit.
     pub fn check_limits(&self, before: &Self) -> Result<(), Refusal> {
-        let exceeded = if self.by_name.len() > LISTS_MAX {
-            format!("privacy lists (the limit is {LISTS_MAX})")
-        } else if self.iter().any(|(_, list)| list.items().len() > ITEMS_MAX) {
-            format!("items in one privacy list (the limit is {ITEMS_MAX})")
-        } else if self.bytes() > BYTES_MAX.max(before.bytes()) {
-            format!("bytes in privacy lists (the limit is {BYTES_MAX})")
+        let exceeded = if self.by_name.len() > MAX_LISTS {
+            format!("privacy lists (the limit is {MAX_LISTS})")
+        } else if self.iter().any(|(_, list)| list.items().len() > MAX_ITEMS) {
+            format!("items in one privacy list (the limit is {MAX_ITEMS})")
+        } else if self.bytes() > MAX_BYTES.max(before.bytes()) {
+            format!("bytes in privacy lists (the limit is {MAX_BYTES})")
         } else {
             return Ok(());
         };

@@ -21,7 +21,7 @@ use hearth_base::formats::Since;
 use hearth_base::jid::{BareJid, Jid, Localpart};
 use imbl::{OrdMap, OrdSet};
 pub use list::{Item, List, Peer, StanzaKind};
-pub use lists::{ITEMS_MAX, Lists};
+pub use lists::{Lists, MAX_ITEMS};
 pub use request::{Change, Request};
 use serde::{Deserialize, Serialize};
 
@@ -29,7 +29,7 @@ use super::encoding::{self, DecodeError};
 use super::messages::Message;
 use super::util::multimap::MultiMap;
 use super::{
-    Answer, Collection, Context, Effect, Event, Facts, Output, Question, Records, Refusal,
+    Collection, Context, Effect, Event, Lookup, LookupResult, Output, ReadSet, Records, Refusal,
 };
 
 /// The first store format that holds more than a blocklist.
@@ -175,7 +175,7 @@ impl Blocks {
     fn block(&mut self, cx: &Context, owner: Localpart, jids: &[Jid]) -> Result<Output, Refusal> {
         let mut lists = self.copy_of(&owner);
         lists.block(jids);
-        if lists.blocked().len() > ITEMS_MAX {
+        if lists.blocked().len() > MAX_ITEMS {
             return Err(Refusal::TooMany("blocked addresses".into()));
         }
         self.commit_within_limits(cx, owner, lists)
@@ -216,22 +216,22 @@ impl Blocks {
 impl Collection for Blocks {
     type Command = Command;
 
-    fn questions(command: &Command) -> Vec<Question> {
+    fn lookups(command: &Command) -> Vec<Lookup> {
         match command {
             Command::Block { username, .. } | Command::Import((username, _)) => {
-                vec![Question::User(username.clone())]
+                vec![Lookup::User(username.clone())]
             }
-            Command::Change(request) => request.questions(),
+            Command::Change(request) => request.lookups(),
             Command::Unblock { .. } | Command::UnblockAll(_) => Vec::new(),
         }
     }
 
-    fn answer(&self, question: &Question) -> Answer {
-        match question {
-            Question::Privacy { owner, .. } => {
-                Answer::PrivacyLists(self.lists(owner.node().unwrap_or_default()).cloned())
+    fn lookup(&self, lookup: &Lookup) -> LookupResult {
+        match lookup {
+            Lookup::Privacy { owner, .. } => {
+                LookupResult::PrivacyLists(self.lists(owner.node().unwrap_or_default()).cloned())
             }
-            _ => Answer::Unknown,
+            _ => LookupResult::Unknown,
         }
     }
 
@@ -239,11 +239,11 @@ impl Collection for Blocks {
         &mut self,
         cx: &Context,
         command: Command,
-        facts: &Facts,
+        reads: &ReadSet,
     ) -> Result<Output, Refusal> {
         match command {
             Command::Block { username, .. } | Command::Import((username, _))
-                if facts.user(&username).is_none() =>
+                if reads.user(&username).is_none() =>
             {
                 Err(Refusal::UserNotFound(username.to_string()))
             }
@@ -253,7 +253,7 @@ impl Collection for Blocks {
                 Ok(self.unblock(username, |jid| jids.contains(jid)))
             }
             Command::UnblockAll(username) => Ok(self.unblock(username, |_| true)),
-            Command::Change(request) => self.change(cx, request, facts),
+            Command::Change(request) => self.change(cx, request, reads),
             Command::Import((username, imported)) => {
                 let merged = self.copy_of(&username).merged(&imported);
                 self.commit_within_limits(cx, username, merged)

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{Blocks, List};
 use crate::sessions::Session;
-use crate::{Context, Effect, Event, Facts, Output, Question, Refusal};
+use crate::{Context, Effect, Event, Lookup, Output, ReadSet, Refusal};
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Request {
@@ -29,10 +29,11 @@ pub enum Change {
 }
 
 impl Request {
-    pub(super) fn questions(&self) -> Vec<Question> {
+    pub(super) fn lookups(&self) -> Vec<Lookup> {
         let owner = self.jid.bare.localpart().into_iter();
-        let about = |owner: Localpart| [Question::User(owner.clone()), Question::SessionsOf(owner)];
-        owner.flat_map(about).collect()
+        let lookups_for =
+            |owner: Localpart| [Lookup::User(owner.clone()), Lookup::SessionsOf(owner)];
+        owner.flat_map(lookups_for).collect()
     }
 }
 
@@ -41,7 +42,7 @@ impl Blocks {
         &mut self,
         cx: &Context,
         request: Request,
-        facts: &Facts,
+        reads: &ReadSet,
     ) -> Result<Output, Refusal> {
         let Request {
             jid,
@@ -49,9 +50,9 @@ impl Blocks {
             change,
         } = request;
         let owner = jid.bare.localpart();
-        let owner = owner.filter(|name| facts.user(name).is_some());
+        let owner = owner.filter(|name| reads.user(name).is_some());
         let owner = owner.ok_or_else(|| Refusal::UserNotFound(jid.bare.to_string()))?;
-        let sessions = facts.sessions_of(&owner).iter().map(Arc::as_ref);
+        let sessions = reads.sessions_of(&owner).iter().map(Arc::as_ref);
         let (own, others): (Vec<&Session>, Vec<&Session>) =
             sessions.partition(|one| one.serial == serial && one.jid == jid);
         if own.is_empty() {

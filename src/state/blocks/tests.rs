@@ -27,7 +27,7 @@ fn block(world: &mut World, blocked: &[&str]) -> Result<Vec<Event>, Refusal> {
 }
 
 #[test]
-fn an_entry_covers_what_is_below_it() {
+fn an_entry_covers_more_specific_jids() {
     let ann = Jid::parse("ann@example.org").unwrap();
     for (entry, covered, free) in [
         ("bob@a.org/x", "bob@a.org/x", "bob@a.org/y"),
@@ -38,10 +38,10 @@ fn an_entry_covers_what_is_below_it() {
         ("example.org", "bob@example.org", "ann@example.org/x"),
     ] {
         let world = ann_blocks(&[entry]);
-        let is_blocked = |who| {
+        let is_blocked = |peer| {
             !world
                 .state
-                .privacy_allows(&ann, &Jid::parse(who).unwrap(), StanzaKind::Other)
+                .privacy_allows(&ann, &Jid::parse(peer).unwrap(), StanzaKind::Other)
         };
         assert!(is_blocked(covered), "{entry} covers {covered}");
         assert!(!is_blocked(free), "{entry} does not cover {free}");
@@ -49,10 +49,10 @@ fn an_entry_covers_what_is_below_it() {
 }
 
 #[test]
-fn only_what_is_new_is_told() {
+fn only_new_entries_are_reported() {
     let mut world = ann_blocks(&["bob@example.org"]);
     let events = block(&mut world, &["bob@example.org", "a.org", "a.org"]).unwrap();
-    let told = Event::BlocksChanged {
+    let changed = Event::BlocksChanged {
         owner: name("ann"),
         blocked: jids(&["a.org"]),
         unblocked: Vec::new(),
@@ -61,17 +61,17 @@ fn only_what_is_new_is_told() {
         owner: name("ann"),
         edited: vec!["blocked".into()],
     };
-    assert_eq!(events, [told, edited]);
+    assert_eq!(events, [changed, edited]);
     assert_eq!(block(&mut world, &["a.org"]), Ok(Vec::new()));
 }
 
 #[test]
-fn a_list_has_a_bound() {
-    let most: Vec<_> = (0..ITEMS_MAX).map(|n| format!("u{n}@a.org")).collect();
-    let most: Vec<_> = most.iter().map(String::as_str).collect();
-    let mut world = ann_blocks(&most);
+fn a_list_is_limited_in_size() {
+    let full: Vec<_> = (0..MAX_ITEMS).map(|n| format!("u{n}@a.org")).collect();
+    let full: Vec<_> = full.iter().map(String::as_str).collect();
+    let mut world = ann_blocks(&full);
     assert!(block(&mut world, &["bob@example.org"]).is_err());
-    block(&mut world, &most[..5]).unwrap();
+    block(&mut world, &full[..5]).unwrap();
 }
 
 #[test]
@@ -180,7 +180,7 @@ proptest! {
         }
         world.rename("bob", "abe");
         let mut restored = Blocks::default();
-        for record in hearth_base::formats::within(2, || Vec::from_iter(world.state.blocks.records())) {
+        for record in hearth_base::formats::with_format(2, || Vec::from_iter(world.state.blocks.records())) {
             restored.restore(&record).unwrap();
         }
         prop_assert_eq!(restored.by_owner, world.state.blocks.by_owner);

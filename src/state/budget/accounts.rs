@@ -1,10 +1,10 @@
 //! Cost estimates for changes to users, groups, rosters and privacy lists.
 
 use super::Cost;
-use super::estimate::{ENVELOPE, text_len};
+use super::estimate::{ENVELOPE_BYTES, text_len};
 use super::messages::from_server;
 use crate::affiliations::Affiliate;
-use crate::{Answer, Collection, Question, State, blocks, groups, rosters, users};
+use crate::{Collection, Lookup, LookupResult, State, blocks, groups, rosters, users};
 
 /// Adding one member to a group or removing one, in microseconds.
 const PER_MEMBER: usize = 2;
@@ -17,8 +17,8 @@ pub(super) fn users(command: &users::Command, size: usize, state: &State) -> Cos
     use users::Command::*;
     match command {
         Create(new) => {
-            let welcome = match state.properties.answer(&Question::Welcome) {
-                Answer::Text(Some(text)) => from_server(ENVELOPE + text_len(&text), 0),
+            let welcome = match state.properties.lookup(&Lookup::Welcome) {
+                LookupResult::Text(Some(text)) => from_server(ENVELOPE_BYTES + text_len(&text), 0),
                 _ => Cost::default(),
             };
             Cost::bulk(size) + welcome * new.len()

@@ -3,14 +3,14 @@
 //! The matches here and in the sibling modules have no wildcard, so a new command does not compile
 //! until it has an estimate.
 
-use hearth_base::xml::{Place, escaped_len};
+use hearth_base::xml::{EscapeContext, escaped_len};
 use serde::Serialize;
 
 use super::{Cost, accounts, messages, pubsub, rooms};
 use crate::{Command, Proposal, State, private, properties, sessions, vcards};
 
 /// The addresses and markup that the server puts around a text, for names of ordinary length.
-pub(super) const ENVELOPE: usize = 400;
+pub(super) const ENVELOPE_BYTES: usize = 400;
 
 impl Cost {
     /// Estimates what `proposal` costs if it is applied to `state`.
@@ -76,7 +76,8 @@ fn amplification(command: &Command, size: usize, state: &State) -> Cost {
 fn sessions(command: &sessions::Command, state: &State) -> Cost {
     use sessions::Command::*;
     let broadcast = |bytes: usize| {
-        Cost::stored(ENVELOPE + bytes) + Cost::sent(ENVELOPE + bytes, state.sessions.len())
+        Cost::stored(ENVELOPE_BYTES + bytes)
+            + Cost::sent(ENVELOPE_BYTES + bytes, state.sessions.len())
     };
     match command {
         Broadcast(text) => broadcast(text_len(text)),
@@ -102,7 +103,7 @@ fn sessions(command: &sessions::Command, state: &State) -> Cost {
 
 /// The length of a text in a stanza.
 pub(super) fn text_len(text: &str) -> usize {
-    escaped_len(text, Place::Text)
+    escaped_len(text, EscapeContext::Text)
 }
 
 pub(super) fn encoded_len(value: &impl Serialize) -> usize {

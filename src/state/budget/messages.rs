@@ -3,21 +3,21 @@
 
 use hearth_base::jid::{BareJid, Jid};
 
-use super::estimate::{ENVELOPE, encoded_len};
+use super::estimate::{ENVELOPE_BYTES, encoded_len};
 use super::{Budget, Cost, OverBudget};
 use crate::State;
-use crate::messages::{Command, NewMessage, Retraction, RoomText};
+use crate::messages::{Command, NewMessage, Retraction, RoomMessageKind};
 
 /// Routing and archiving a message, in microseconds.
-const ROUTING: usize = 12;
+const ROUTING_MICROS: usize = 12;
 /// Recording that one session must acknowledge it.
 const PER_SESSION: usize = 3;
 /// Overwriting a record of the archive, which rewrites its block.
-const OVERWRITING: usize = 50;
+const OVERWRITE_MICROS: usize = 50;
 /// How many bytes the archive writes in a microsecond.
-const ARCHIVE_RATE: usize = 60;
+const ARCHIVE_BYTES_PER_MICRO: usize = 60;
 /// The size of a proposal without its messages: the sender, the domain and a few numbers.
-const PROPOSAL_BYTES_MAX: usize = 8 << 10;
+const MAX_PROPOSAL_OVERHEAD: usize = 8 << 10;
 
 pub(super) fn cost(command: &Command, size: usize, state: &State) -> Cost {
     match command {
@@ -39,7 +39,7 @@ pub fn affordable_messages(
     messages: &[NewMessage],
     state: &State,
 ) -> Result<usize, OverBudget> {
-    let mut total = Cost::entry(PROPOSAL_BYTES_MAX);
+    let mut total = Cost::entry(MAX_PROPOSAL_OVERHEAD);
     for (count, new) in messages.iter().enumerate() {
         // One more, so that rounding cannot make the sum less than the estimate of the whole entry.
         total = total + Cost::entry(encoded_len(new)) + Cost::work(1) + send(from, new, state);
@@ -54,7 +54,7 @@ pub fn affordable_messages(
 
 fn send(from: &Jid, new: &NewMessage, state: &State) -> Cost {
     let to = &new.to.bare;
-    let envelope = ENVELOPE + from.bare.len() + to.len();
+    let envelope = ENVELOPE_BYTES + from.bare.len() + to.len();
     let bytes = new.stanza.len() + envelope;
     let room = || state.rooms.get(to.domain(), to.node()?);
     let occupants = || room().map_or(0, |room| room.occupant_count());
@@ -63,18 +63,20 @@ fn send(from: &Jid, new: &NewMessage, state: &State) -> Cost {
             bytes,
             sessions_of(to, state) + sessions_of(&from.bare, state),
         ),
-        Some(RoomText::Body(_) | RoomText::Subject(_)) => Cost::sent(bytes, occupants()),
+        Some(RoomMessageKind::Body(_) | RoomMessageKind::Subject(_)) => {
+            Cost::sent(bytes, occupants())
+        }
         // The occupant is searched for, and the sender's archive gets a copy.
-        Some(RoomText::Private) => {
+        Some(RoomMessageKind::Private) => {
             let named = room().zip(new.to.resource.as_ref());
-            let named = named.map_or(0, |(room, nick)| room.named(nick).count());
+            let named = named.map_or(0, |(room, nick)| room.with_nick(nick).count());
             let clients = named + sessions_of(&from.bare, state);
-            Cost::work(ROUTING + occupants() / 25)
+            Cost::work(ROUTING_MICROS + occupants() / 25)
                 + Cost::stored(bytes)
                 + to_sessions(bytes, clients)
         }
     };
-    Cost::work(ROUTING + bytes / ARCHIVE_RATE) + Cost::stored(envelope) + delivery
+    Cost::work(ROUTING_MICROS + bytes / ARCHIVE_BYTES_PER_MICRO) + Cost::stored(envelope) + delivery
 }
 
 fn retract(retraction: &Retraction, size: usize, state: &State) -> Cost {
@@ -83,17 +85,19 @@ fn retract(retraction: &Retraction, size: usize, state: &State) -> Cost {
         let occupants = room.map_or(0, |room| room.occupant_count());
         let notice = one.notice.as_ref().map_or(0, |notice| notice.stanza.len());
         // The notice, and the removal of the subject.
-        Cost::stored(ENVELOPE)
-            + Cost::sent(ENVELOPE + notice, occupants)
-            + Cost::sent(ENVELOPE, occupants)
+        Cost::stored(ENVELOPE_BYTES)
+            + Cost::sent(ENVELOPE_BYTES + notice, occupants)
+            + Cost::sent(ENVELOPE_BYTES, occupants)
     });
-    let work = ROUTING + OVERWRITING * retraction.tombstones.len() + size / ARCHIVE_RATE;
+    let work = ROUTING_MICROS
+        + OVERWRITE_MICROS * retraction.tombstones.len()
+        + size / ARCHIVE_BYTES_PER_MICRO;
     Cost::work(work) + broadcast.unwrap_or_default()
 }
 
 /// A message that the server writes, such as an invitation, to a user with this many sessions.
 pub(super) fn from_server(bytes: usize, sessions: usize) -> Cost {
-    Cost::work(2 * ROUTING + bytes / ARCHIVE_RATE)
+    Cost::work(2 * ROUTING_MICROS + bytes / ARCHIVE_BYTES_PER_MICRO)
         + Cost::stored(bytes)
         + to_sessions(bytes, sessions)
 }

@@ -6,21 +6,21 @@ use std::collections::BTreeMap;
 use hearth_base::jid::{BareJid, Resource};
 
 use super::Cost;
-use super::estimate::{ENVELOPE, text_len};
+use super::estimate::{ENVELOPE_BYTES, text_len};
 use super::messages::{from_server, sessions_of};
 use super::pubsub;
 use crate::State;
 use crate::affiliations::{Affiliate, Affiliation};
 use crate::pubsub::Host;
 use crate::rooms::{
-    Address, Change, Command, Definition, Grant, NewRank, OUTSIDERS_TOLD, PRESENCE_MAX, Role, Room,
-    Settings, UserOrGroup,
+    Address, Change, Command, Definition, Grant, MAX_AFFILIATION_NOTICES, ModerationAction,
+    PRESENCE_MAX, Role, Room, Settings, UserOrGroup,
 };
 
 /// Granting or revoking one affiliation, in microseconds.
 const PER_AFFILIATION: usize = 4;
 /// The maximum number of admins that a membership request is sent to.
-const ADMINS_ASKED: usize = 100;
+const MAX_ADMINS_NOTIFIED: usize = 100;
 
 pub(super) fn cost(command: &Command, size: usize, state: &State) -> Cost {
     let with = |address: &Address, cost: &dyn Fn(&Target) -> Cost| {
@@ -49,9 +49,11 @@ pub(super) fn cost(command: &Command, size: usize, state: &State) -> Cost {
             target.commit() + target.announce(1, entrant.presence.len())
         }),
         Command::Register(new) => with(&new.address, &|target| {
-            let admins = target.room.affiliations.len().min(ADMINS_ASKED);
+            let admins = target.room.affiliations.len().min(MAX_ADMINS_NOTIFIED);
             let search = Cost::work(target.room.affiliations.len() / 4);
-            target.commit() + search + from_server(ENVELOPE + new.question.len(), 1) * admins
+            target.commit()
+                + search
+                + from_server(ENVELOPE_BYTES + new.approval_request.len(), 1) * admins
         }),
         Command::Moderate {
             address, changes, ..
@@ -147,7 +149,7 @@ impl<'s> Target<'s> {
         if self.occupants() == 0 {
             return Cost::default();
         }
-        let bytes = ENVELOPE + text;
+        let bytes = ENVELOPE_BYTES + text;
         let rendered = Cost::stored(bytes) * recipients.clamp(1, 3);
         let search = Cost::work(5 + self.occupants() / 50);
         (rendered + search + Cost::sent(bytes, recipients)) * events
@@ -163,12 +165,12 @@ impl<'s> Target<'s> {
                 .filter(|one| one.role == Role::Moderator)
                 .count(),
         };
-        self.announce_to(recipients, changes.min(OUTSIDERS_TOLD), reason)
+        self.announce_to(recipients, changes.min(MAX_AFFILIATION_NOTICES), reason)
     }
 
     /// Each occupant gets a stanza of its own.
     fn destroy(&self, text: usize) -> Cost {
-        let farewell = Cost::stored(text) + Cost::work(1) + Cost::sent(ENVELOPE + text, 1);
+        let farewell = Cost::stored(text) + Cost::work(1) + Cost::sent(ENVELOPE_BYTES + text, 1);
         farewell * self.occupants() + Cost::work(self.room.affiliations.len() / 2)
     }
 
@@ -210,13 +212,15 @@ impl<'s> Target<'s> {
         let (mut cost, mut nicks, mut outsiders) = (self.commit(), Vec::new(), 0);
         for change in changes {
             cost = cost
-                + match &change.what {
-                    NewRank::Role(nick, _) => {
+                + match &change.action {
+                    ModerationAction::Role(nick, _) => {
                         nicks.push(nick);
                         Cost::default()
                     }
-                    NewRank::Nickname(..) => Cost::work(PER_AFFILIATION + self.occupants() / 50),
-                    NewRank::Affiliation(user, affiliation) => {
+                    ModerationAction::Nickname(..) => {
+                        Cost::work(PER_AFFILIATION + self.occupants() / 50)
+                    }
+                    ModerationAction::Affiliation(user, affiliation) => {
                         let sessions = inside.get(user).copied().unwrap_or(0);
                         outsiders += usize::from(sessions == 0);
                         let invites = self.room.settings.members_only
@@ -245,7 +249,7 @@ impl<'s> Target<'s> {
 
     /// Each session of the occupant gets a stanza of its own, and the others get one for all of them.
     fn change_occupant(&self, sessions: usize, reason: usize) -> Cost {
-        let own = Cost::work(5) + Cost::stored(ENVELOPE + reason);
+        let own = Cost::work(5) + Cost::stored(ENVELOPE_BYTES + reason);
         let others = self.announce(usize::from(sessions > 0), PRESENCE_MAX + reason);
         own * sessions + others
     }
@@ -276,9 +280,9 @@ fn invitations(name: &UserOrGroup, bytes: usize, state: &State) -> Cost {
 
 /// An invitation names its room up to four times, and carries the room's password.
 fn invitation_len(address: &Address, settings: &Settings, reason: Option<&str>) -> usize {
-    let password = settings.needed_password().map(|one| one.expose());
+    let password = settings.required_password().map(|one| one.expose());
     let room = address.room.len() + address.service.len();
-    ENVELOPE + 4 * room + optional_len(password) + optional_len(reason)
+    ENVELOPE_BYTES + 4 * room + optional_len(password) + optional_len(reason)
 }
 
 fn optional_len(text: Option<&str>) -> usize {

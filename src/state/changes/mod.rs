@@ -14,25 +14,25 @@ use hearth_base::clock::Timestamp;
 use hearth_base::formats::Since;
 pub use rosters::{AffectedRosters, NAMED_ROSTERS_MAX};
 use serde::{Deserialize, Serialize};
-pub use touch::{Deed, Differing, Kind, Touch, differing, merged, touches};
-pub use tracked_map::{Before, TrackedMap};
+pub use touch::{ChangeKind, ItemChange, KeyDiff, Kind, diff_maps, item_changes, merge_changes};
+pub use tracked_map::{PreviousValues, TrackedMap};
 
 use super::encoding::{self, DecodeError};
-use super::{Collection, Context, Effect, Facts, Ledger, LedgerPut, Output, Records, Refusal};
+use super::{Collection, Context, Effect, Output, ReadSet, Records, Refusal, Table, TablePut};
 
 /// The first format that has a feed.
 pub const FORMAT: u8 = 2;
 
 /// The maximum number of items in one feed entry. A log entry that changes more gets several.
-const TOGETHER: usize = 256;
+const MAX_ITEMS_PER_ENTRY: usize = 256;
 
 /// The items changed by one request of a log entry.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Touched {
+pub struct ChangeSet {
     pub origin: Origin,
-    /// See [`Entry::before`].
-    pub before: u32,
-    pub touches: Vec<Touch>,
+    /// See [`Entry::offset`].
+    pub offset: u32,
+    pub touches: Vec<ItemChange>,
 }
 
 /// Metadata about the log entry that caused a change.
@@ -56,8 +56,8 @@ pub struct Entry {
     pub at: Timestamp,
     pub origin: Origin,
     /// The number of changes of the same log entry that precede these.
-    pub before: u32,
-    pub touches: Vec<Touch>,
+    pub offset: u32,
+    pub touches: Vec<ItemChange>,
 }
 
 impl Entry {
@@ -72,7 +72,7 @@ impl Entry {
 
 /// Identifies a feed entry.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Mark {
+pub struct FeedEntryId {
     /// The entry's number, or 0 for none.
     pub number: u64,
     /// The index of its log entry.
@@ -82,24 +82,24 @@ pub struct Mark {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub enum Command {
     /// Expires all entries up to and including this one.
-    Expire(Mark),
+    Expire(FeedEntryId),
 }
 
 /// The bounds of the feed.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Changes {
-    newest: Mark,
+    newest: FeedEntryId,
     /// The last expired entry. The feed contains all later ones.
-    expired: Mark,
+    expired: FeedEntryId,
 }
 
 impl Changes {
-    pub fn newest(&self) -> Mark {
+    pub fn newest(&self) -> FeedEntryId {
         self.newest
     }
 
     /// The last entry that has expired from the feed.
-    pub fn expired(&self) -> Mark {
+    pub fn expired(&self) -> FeedEntryId {
         self.expired
     }
 
@@ -108,15 +108,15 @@ impl Changes {
         self.expired.number + 1..self.newest.number + 1
     }
 
-    fn append(&mut self, cx: &Context, touched: Touched) -> Output {
-        let Touched {
+    fn append(&mut self, cx: &Context, touched: ChangeSet) -> Output {
+        let ChangeSet {
             origin,
-            mut before,
+            mut offset,
             touches,
         } = touched;
         let mut output = Output::default();
-        for touches in touches.chunks(TOGETHER) {
-            self.newest = Mark {
+        for touches in touches.chunks(MAX_ITEMS_PER_ENTRY) {
+            self.newest = FeedEntryId {
                 number: self.newest.number + 1,
                 index: cx.index,
             };
@@ -124,15 +124,15 @@ impl Changes {
                 index: cx.index,
                 at: cx.at,
                 origin: origin.clone(),
-                before,
+                offset,
                 touches: touches.to_vec(),
             };
-            before = before.saturating_add(u32::try_from(touches.len()).unwrap_or(u32::MAX));
-            output.ledger.push(LedgerPut {
-                ledger: Ledger::Changes,
+            offset = offset.saturating_add(u32::try_from(touches.len()).unwrap_or(u32::MAX));
+            output.table.push(TablePut {
+                table: Table::Changes,
                 key: self.newest.number,
                 value: encoding::record(&entry),
-                marks: Vec::new(),
+                index_keys: Vec::new(),
             });
         }
         output
@@ -142,7 +142,7 @@ impl Changes {
 impl Collection for Changes {
     type Command = Command;
 
-    fn execute(&mut self, _: &Context, command: Command, _: &Facts) -> Result<Output, Refusal> {
+    fn execute(&mut self, _: &Context, command: Command, _: &ReadSet) -> Result<Output, Refusal> {
         let Command::Expire(upto) = command;
         if self.keys().contains(&upto.number) {
             self.expired = upto;
@@ -181,11 +181,11 @@ pub mod arbitrary {
     use super::*;
 
     pub fn command() -> BoxedStrategy<Command> {
-        let mark = (0..9_u64).prop_map(|number| Mark {
+        let id = (0..9_u64).prop_map(|number| FeedEntryId {
             number,
             index: number * 2,
         });
-        mark.prop_map(Command::Expire).boxed()
+        id.prop_map(Command::Expire).boxed()
     }
 }
 

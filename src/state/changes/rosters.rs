@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 
 use hearth_base::jid::Localpart;
 
-use super::{Deed, Kind, Touch};
+use super::{ChangeKind, ItemChange, Kind};
 use crate::{Effect, Output};
 
 /// The maximum number of rosters that get individual events.
@@ -43,16 +43,16 @@ impl AffectedRosters {
 
     /// The events for the feed.
     pub fn into_output(self, has_account: impl Fn(&Localpart) -> bool) -> Output {
-        let touch = |name, deed| Touch {
+        let touch = |name, deed| ItemChange {
             kind: Kind::Rosters,
             name,
-            deed,
+            change_kind: deed,
         };
         let touched = match self {
-            Self::All => vec![touch(String::new(), Deed::Invalidated)],
+            Self::All => vec![touch(String::new(), ChangeKind::Invalidated)],
             Self::Of(owners) => {
                 let owners = owners.iter().filter(|owner| has_account(owner));
-                let touched = owners.map(|owner| touch(owner.to_string(), Deed::Updated));
+                let touched = owners.map(|owner| touch(owner.to_string(), ChangeKind::Updated));
                 touched.collect()
             }
         };

@@ -7,9 +7,9 @@ use hearth_base::formats;
 use hearth_base::jid::Domain;
 use proptest::prelude::*;
 
-use super::{Deed, Entry, Kind, Touch};
-use crate::testing::{World, arbitrary, empty, name, writing};
-use crate::{Applied, Item, Ledger, LogEntry, State, groups, users};
+use super::{ChangeKind, Entry, ItemChange, Kind};
+use crate::testing::{World, arbitrary, empty, empty_with_format, name};
+use crate::{Applied, Item, LogEntry, State, Table, groups, users};
 
 type Items = BTreeMap<(Kind, String), Vec<u8>>;
 
@@ -74,28 +74,32 @@ fn items(state: &State) -> Items {
 }
 
 /// The changes that turn `before` into `after`.
-fn difference(before: &Items, after: &Items) -> Vec<Touch> {
+fn difference(before: &Items, after: &Items) -> Vec<ItemChange> {
     let all: BTreeSet<_> = before.keys().chain(after.keys()).collect();
     let touch = |item: &(Kind, String)| {
-        let deed = match (before.get(item), after.get(item)) {
-            (None, _) => Deed::Created,
-            (_, None) => Deed::Deleted,
+        let change_kind = match (before.get(item), after.get(item)) {
+            (None, _) => ChangeKind::Created,
+            (_, None) => ChangeKind::Deleted,
             (old, new) if old == new => return None,
-            _ => Deed::Updated,
+            _ => ChangeKind::Updated,
         };
         let (kind, name) = item.clone();
-        Some(Touch { kind, name, deed })
+        Some(ItemChange {
+            kind,
+            name,
+            change_kind,
+        })
     };
     all.into_iter().filter_map(touch).collect()
 }
 
 fn entries(applied: &Applied) -> Vec<Entry> {
-    let puts = applied.ledger.iter();
-    let puts = puts.filter(|put| put.ledger == Ledger::Changes);
+    let puts = applied.table.iter();
+    let puts = puts.filter(|put| put.table == Table::Changes);
     puts.map(|put| Entry::decode(&put.value).unwrap()).collect()
 }
 
-fn touched(applied: &Applied) -> Vec<Touch> {
+fn touched(applied: &Applied) -> Vec<ItemChange> {
     let entries = entries(applied).into_iter();
     entries.flat_map(|entry| entry.touches).collect()
 }
@@ -109,24 +113,24 @@ proptest! {
         let mut before = items(&state);
         for (index, proposal) in (1..).zip(&proposals) {
             let applied = state.apply(index, proposal.clone().into());
-            let (after, told) = (items(&state), touched(&applied));
+            let (after, reported) = (items(&state), touched(&applied));
             for touch in difference(&before, &after) {
-                prop_assert!(told.contains(&touch), "{touch:?} is missing after {:?}: {told:?}", proposal.command);
+                prop_assert!(reported.contains(&touch), "{touch:?} is missing after {:?}: {reported:?}", proposal.command);
             }
             // The feed may report changes that clients cannot see, such as a locked account or an
             // item that changed and changed back.
-            for touch in told {
+            for touch in reported {
                 let item = (touch.kind, touch.name.clone());
-                let there = (before.contains_key(&item), after.contains_key(&item));
-                let expected = match touch.deed {
-                    Deed::Invalidated => continue,
+                let exists = (before.contains_key(&item), after.contains_key(&item));
+                let expected = match touch.change_kind {
+                    ChangeKind::Invalidated => continue,
                     // Every account has a roster, which shared groups can change.
-                    Deed::Updated if touch.kind == Kind::Rosters && state.users.contains(&touch.name) => continue,
-                    Deed::Created => (false, true),
-                    Deed::Updated => (true, true),
-                    Deed::Deleted => (true, false),
+                    ChangeKind::Updated if touch.kind == Kind::Rosters && state.users.contains(&touch.name) => continue,
+                    ChangeKind::Created => (false, true),
+                    ChangeKind::Updated => (true, true),
+                    ChangeKind::Deleted => (true, false),
                 };
-                prop_assert_eq!(there, expected, "{:?} after {:?}", touch, proposal.command);
+                prop_assert_eq!(exists, expected, "{:?} after {:?}", touch, proposal.command);
             }
             before = after;
         }
@@ -134,59 +138,59 @@ proptest! {
 }
 
 #[test]
-fn a_deleted_user_leaves_groups_and_the_feed_says_so() {
+fn deleting_a_user_also_reports_their_groups_as_updated() {
     let mut world = World::with_users(&["ann", "bob"]);
     let join = groups::Command::Join {
         jid: hearth_base::jid::BareJid::parse("ann@example.org").unwrap(),
         groups: vec!["Crew".into()],
     };
     world.apply(join);
-    let told = touched(&world.apply(users::Command::Delete(name("ann"))));
-    let told: Vec<_> = told
+    let reported = touched(&world.apply(users::Command::Delete(name("ann"))));
+    let reported: Vec<_> = reported
         .iter()
-        .map(|one| (one.kind, &*one.name, one.deed))
+        .map(|one| (one.kind, &*one.name, one.change_kind))
         .collect();
     let expected = [
-        (Kind::Users, "ann", Deed::Deleted),
-        (Kind::Groups, "Crew", Deed::Updated),
+        (Kind::Users, "ann", ChangeKind::Deleted),
+        (Kind::Groups, "Crew", ChangeKind::Updated),
     ];
-    assert_eq!(told, expected);
+    assert_eq!(reported, expected);
 }
 
 #[test]
-fn a_renamed_user_is_known_by_both_names() {
+fn a_rename_is_reported_with_both_names() {
     let mut world = World::with_users(&["ann"]);
     let rename = users::Command::Rename {
         from: name("ann"),
         to: name("zoe"),
-        given: "zoe".into(),
+        raw_username: "zoe".into(),
         changes: users::Changes::default(),
     };
-    let told = entries(&world.apply(rename));
+    let reported = entries(&world.apply(rename));
     let names = Some(("ann".to_owned(), "zoe".to_owned()));
-    assert_eq!(told[0].origin.renamed, names);
-    assert_eq!(told[0].touches.len(), 2);
+    assert_eq!(reported[0].origin.renamed, names);
+    assert_eq!(reported[0].touches.len(), 2);
 }
 
 #[test]
-fn a_log_entry_that_touches_much_has_several_entries() {
+fn a_log_entry_with_many_changes_gets_several_feed_entries() {
     let new = |n: usize| {
         let name = name(&format!("u{n:04}"));
         users::NewUser {
-            given: name.to_string(),
+            raw_username: name.to_string(),
             username: name,
             name: None,
             email: None,
-            verifier: hearth_base::secrets::Verifier::nobody(4096),
+            verifier: hearth_base::secrets::Verifier::dummy(4096),
             properties: Vec::new(),
         }
     };
     let mut world = World::default();
     let create = users::Command::Create((0..600).map(new).collect());
-    let told = entries(&world.apply(create));
-    let parts: Vec<_> = told
+    let reported = entries(&world.apply(create));
+    let parts: Vec<_> = reported
         .iter()
-        .map(|one| (one.before, one.touches.len()))
+        .map(|one| (one.offset, one.touches.len()))
         .collect();
     assert_eq!(parts, [(0, 256), (256, 256), (512, 88)]);
     assert_eq!(world.state.changes.keys(), 1..4);
@@ -195,11 +199,11 @@ fn a_log_entry_that_touches_much_has_several_entries() {
 /// Old nodes have no feed table.
 #[test]
 fn an_entry_of_format_1_is_not_in_the_feed() {
-    let mut state = writing(formats::OLDEST);
+    let mut state = empty_with_format(formats::OLDEST);
     let entry = LogEntry {
         format: formats::OLDEST,
         ..arbitrary::command(arbitrary::create("ann")).into()
     };
-    assert!(state.apply(1, entry).ledger.is_empty());
+    assert!(state.apply(1, entry).table.is_empty());
     assert_eq!(state.records_in(1).filter(|(id, _)| *id == 18).count(), 0);
 }

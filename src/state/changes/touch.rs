@@ -48,7 +48,7 @@ impl Kind {
         found.unwrap_or(Self::ALL[0]) // `ALL` lists every kind
     }
 
-    pub fn named(name: &str) -> Option<Self> {
+    pub fn from_name(name: &str) -> Option<Self> {
         let found = Self::ALL.into_iter().find(|(_, known, _)| *known == name);
         found.map(|(kind, ..)| kind)
     }
@@ -77,7 +77,7 @@ impl Kind {
 
 /// How an item changed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Deed {
+pub enum ChangeKind {
     Created,
     Updated,
     Deleted,
@@ -88,21 +88,21 @@ pub enum Deed {
 
 /// A change to one item by a log entry.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Touch {
+pub struct ItemChange {
     pub kind: Kind,
     /// The name of the item, unique among those of its kind.
     pub name: String,
-    pub deed: Deed,
+    pub change_kind: ChangeKind,
 }
 
 /// A key with its old and new value. A value is `None` if that map lacks the key.
-pub type Differing<'m, K, V> = (&'m K, Option<&'m V>, Option<&'m V>);
+pub type KeyDiff<'m, K, V> = (&'m K, Option<&'m V>, Option<&'m V>);
 
 /// The keys whose values differ between the maps. Structurally shared subtrees are skipped.
-pub fn differing<'m, K: Ord, V: PartialEq>(
+pub fn diff_maps<'m, K: Ord, V: PartialEq>(
     before: &'m OrdMap<K, V>,
     after: &'m OrdMap<K, V>,
-) -> impl Iterator<Item = Differing<'m, K, V>> {
+) -> impl Iterator<Item = KeyDiff<'m, K, V>> {
     before.diff(after).map(|item| match item {
         DiffItem::Add(key, new) => (key, None, Some(new)),
         DiffItem::Update { old, new } => (old.0, Some(old.1), Some(new.1)),
@@ -112,43 +112,52 @@ pub fn differing<'m, K: Ord, V: PartialEq>(
 
 /// Classifies the changes to items whose values may differ. `visible` returns the part of a value
 /// that readers see, or `None` if the item does not exist for them.
-pub fn touches<'m, K: 'm, V: 'm, S: PartialEq>(
+pub fn item_changes<'m, K: 'm, V: 'm, S: PartialEq>(
     kind: Kind,
-    changed: impl Iterator<Item = Differing<'m, K, V>>,
+    changed: impl Iterator<Item = KeyDiff<'m, K, V>>,
     name: impl Fn(&'m K, &'m V) -> String,
-    shown: impl Fn(&'m V) -> Option<S>,
-) -> Vec<Touch> {
-    let touch = |(key, old, new): Differing<'m, K, V>| {
-        let deed = match (old.and_then(&shown), new.and_then(&shown)) {
-            (None, Some(_)) => Deed::Created,
-            (Some(_), None) => Deed::Deleted,
-            (Some(old), Some(new)) if old != new => Deed::Updated,
+    visible: impl Fn(&'m V) -> Option<S>,
+) -> Vec<ItemChange> {
+    let touch = |(key, old, new): KeyDiff<'m, K, V>| {
+        let change_kind = match (old.and_then(&visible), new.and_then(&visible)) {
+            (None, Some(_)) => ChangeKind::Created,
+            (Some(_), None) => ChangeKind::Deleted,
+            (Some(old), Some(new)) if old != new => ChangeKind::Updated,
             _ => return None,
         };
         let name = name(key, new.or(old)?);
-        Some(Touch { kind, name, deed })
+        Some(ItemChange {
+            kind,
+            name,
+            change_kind,
+        })
     };
     changed.filter_map(touch).collect()
 }
 
 /// Merges the changes into one per item, sorted. Several steps of a log entry may change the same
 /// item.
-pub fn merged(touches: Vec<Touch>) -> Vec<Touch> {
+pub fn merge_changes(item_changes: Vec<ItemChange>) -> Vec<ItemChange> {
     let mut items = BTreeMap::new();
-    for Touch { kind, name, deed } in touches {
-        let deed = match (items.get(&(kind, name.clone())), deed) {
-            (Some(Some(Deed::Created)), Deed::Deleted) => None,
-            (Some(Some(Deed::Deleted)), Deed::Created) => Some(Deed::Updated),
-            (Some(before), Deed::Updated) => *before,
-            (_, deed) => Some(deed),
+    for ItemChange {
+        kind,
+        name,
+        change_kind,
+    } in item_changes
+    {
+        let change_kind = match (items.get(&(kind, name.clone())), change_kind) {
+            (Some(Some(ChangeKind::Created)), ChangeKind::Deleted) => None,
+            (Some(Some(ChangeKind::Deleted)), ChangeKind::Created) => Some(ChangeKind::Updated),
+            (Some(before), ChangeKind::Updated) => *before,
+            (_, change_kind) => Some(change_kind),
         };
-        items.insert((kind, name), deed);
+        items.insert((kind, name), change_kind);
     }
-    let touch = |((kind, name), deed)| {
-        Some(Touch {
+    let touch = |((kind, name), change_kind)| {
+        Some(ItemChange {
             kind,
             name,
-            deed: deed?,
+            change_kind: change_kind?,
         })
     };
     items.into_iter().filter_map(touch).collect()
@@ -156,19 +165,19 @@ pub fn merged(touches: Vec<Touch>) -> Vec<Touch> {
 
 #[cfg(test)]
 mod tests {
-    use super::Deed::{Created, Deleted, Updated};
+    use super::ChangeKind::{Created, Deleted, Updated};
     use super::*;
 
     #[test]
-    fn several_touches_of_an_item_are_one() {
-        let merge = |deeds: &[Deed]| -> Vec<Deed> {
-            let touch = |deed: &Deed| Touch {
+    fn several_changes_to_an_item_are_merged() {
+        let merge = |change_kinds: &[ChangeKind]| -> Vec<ChangeKind> {
+            let touch = |change_kind: &ChangeKind| ItemChange {
                 kind: Kind::Users,
                 name: "ann".into(),
-                deed: *deed,
+                change_kind: *change_kind,
             };
-            let merged = merged(deeds.iter().map(touch).collect());
-            merged.into_iter().map(|touch| touch.deed).collect()
+            let result = merge_changes(change_kinds.iter().map(touch).collect());
+            result.into_iter().map(|touch| touch.change_kind).collect()
         };
         assert_eq!(merge(&[Created, Updated]), [Created]);
         assert_eq!(merge(&[Updated, Deleted]), [Deleted]);

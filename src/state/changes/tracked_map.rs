@@ -8,18 +8,18 @@ use std::ops::Deref;
 
 use imbl::OrdMap;
 
-use super::Differing;
+use super::KeyDiff;
 
 /// The values of the changed keys before a command, or `None` for keys that were absent.
 ///
 /// A persistent map, because a command may clone its collection for each key that it changes.
-pub type Before<K, V> = OrdMap<K, Option<V>>;
+pub type PreviousValues<K, V> = OrdMap<K, Option<V>>;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct TrackedMap<K: Ord, V> {
     map: OrdMap<K, V>,
     /// `None` while tracking is off.
-    before: Option<Before<K, V>>,
+    before: Option<PreviousValues<K, V>>,
 }
 
 impl<K: Ord, V> Default for TrackedMap<K, V> {
@@ -34,29 +34,29 @@ impl<K: Ord, V> Default for TrackedMap<K, V> {
 impl<K: Ord + Clone, V: Clone> TrackedMap<K, V> {
     /// Starts tracking changes.
     pub fn track(&mut self) {
-        self.before = Some(Before::new());
+        self.before = Some(PreviousValues::new());
     }
 
     /// Stops tracking and returns the changes since [`TrackedMap::track`].
-    pub fn tracked(&mut self) -> Before<K, V> {
+    pub fn finish_tracking(&mut self) -> PreviousValues<K, V> {
         self.before.take().unwrap_or_default()
     }
 
     /// The keys of `before` with their old and current values.
     pub fn since<'m>(
         &'m self,
-        before: &'m Before<K, V>,
-    ) -> impl Iterator<Item = Differing<'m, K, V>> {
+        before: &'m PreviousValues<K, V>,
+    ) -> impl Iterator<Item = KeyDiff<'m, K, V>> {
         let with_new = |(key, old): (&'m K, &'m Option<V>)| (key, old.as_ref(), self.map.get(key));
         before.iter().map(with_new)
     }
 
     /// The changes since [`TrackedMap::track`], without stopping the tracking.
-    pub fn changes(&self) -> impl Iterator<Item = Differing<'_, K, V>> {
+    pub fn changes(&self) -> impl Iterator<Item = KeyDiff<'_, K, V>> {
         self.before.iter().flat_map(|before| self.since(before))
     }
 
-    fn remember(&mut self, key: &K) {
+    fn record_previous(&mut self, key: &K) {
         if let Some(before) = &mut self.before
             && !before.contains_key(key)
         {
@@ -65,7 +65,7 @@ impl<K: Ord + Clone, V: Clone> TrackedMap<K, V> {
     }
 
     pub fn insert(&mut self, key: K, value: V) -> Option<V> {
-        self.remember(&key);
+        self.record_previous(&key);
         self.map.insert(key, value)
     }
 
@@ -81,13 +81,13 @@ impl<K: Ord + Clone, V: Clone> TrackedMap<K, V> {
     }
 
     pub fn get_mut(&mut self, key: &K) -> Option<&mut V> {
-        self.remember(key);
+        self.record_previous(key);
         self.map.get_mut(key)
     }
 
     /// The value of a key, inserted first if it is absent.
     pub fn get_or_insert_with(&mut self, key: K, new: impl FnOnce() -> V) -> &mut V {
-        self.remember(&key);
+        self.record_previous(&key);
         self.map.entry(key).or_insert_with(new)
     }
 }
@@ -111,7 +111,7 @@ mod tests {
         for key in ["changed", "gone", "kept", "again"] {
             map.insert(key, 1);
         }
-        assert!(map.tracked().is_empty());
+        assert!(map.finish_tracking().is_empty());
 
         map.track();
         map.insert("changed", 2);
@@ -124,7 +124,7 @@ mod tests {
         if let Some(value) = map.get_mut(&"new") {
             *value += 1;
         }
-        let before = map.tracked();
+        let before = map.finish_tracking();
         let changes: Vec<_> = map.since(&before).collect();
         assert_eq!(
             changes,
@@ -136,6 +136,6 @@ mod tests {
             ]
         );
         map.insert("kept", 2);
-        assert!(map.tracked().is_empty());
+        assert!(map.finish_tracking().is_empty());
     }
 }

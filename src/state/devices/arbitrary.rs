@@ -15,44 +15,48 @@ fn id() -> impl Strategy<Value = Uuid> {
 }
 
 fn token() -> impl Strategy<Value = Token> {
-    let signed = vec![Signed::Exporter, Signed::ServerEndPoint, Signed::Nothing];
+    let signed = vec![
+        TokenBinding::Exporter,
+        TokenBinding::ServerEndPoint,
+        TokenBinding::Nothing,
+    ];
     let parts = (1..5_u64, prop::sample::select(signed), 0..9_i64);
-    parts.prop_map(|(number, signed, ends)| Token {
+    parts.prop_map(|(number, signed, expires)| Token {
         number,
-        signed,
-        ends: Timestamp(ends),
+        binding: signed,
+        expires_at: Timestamp(expires),
         count: None,
     })
 }
 
-fn shown() -> impl Strategy<Value = Shown> {
+fn presented() -> impl Strategy<Value = PresentedToken> {
     let parts = (1..5_u64, option::of(0..4_u32), any::<bool>());
-    parts.prop_map(|(number, count, is_last)| Shown {
+    parts.prop_map(|(number, count, is_last)| PresentedToken {
         number,
         count,
-        is_last,
+        invalidate: is_last,
     })
 }
 
 pub fn login() -> impl Strategy<Value = DeviceLogin> {
     let text = || option::of("[a-z]{0,3}".prop_map(Into::into));
-    let shown = option::weighted(0.3, shown());
-    let parts = (id(), text(), text(), shown, option::of(token()));
-    parts.prop_map(|(id, software, name, shown, given)| DeviceLogin {
+    let presented = option::weighted(0.3, presented());
+    let parts = (id(), text(), text(), presented, option::of(token()));
+    parts.prop_map(|(id, software, name, presented, issued)| DeviceLogin {
         id,
         software,
         name,
-        shown,
-        given,
+        presented,
+        issued,
     })
 }
 
 pub fn command() -> BoxedStrategy<Command> {
     prop_oneof![
         4 => (user(), login(), option::of(1..9_u64)).prop_map(|(user, login, session)| {
-            Command::LogIn(Visit { user, login, session })
+            Command::LogIn(SessionlessLogin { user, login, session })
         }),
-        1 => (user(), option::of(id())).prop_map(|(user, device)| Command::End(Ending { user, device })),
+        1 => (user(), option::of(id())).prop_map(|(user, device)| Command::End(DeviceRevocation { user, device })),
     ]
     .boxed()
 }

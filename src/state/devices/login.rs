@@ -6,7 +6,7 @@ use hearth_base::jid::Localpart;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
-use super::{DEVICES_MAX, Device, Devices, Token};
+use super::{Device, Devices, MAX_DEVICES, Token};
 use crate::Context;
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -18,33 +18,39 @@ pub struct DeviceLogin {
     /// See [`Device::name`].
     pub name: Option<Arc<str>>,
     /// The token that the client presented instead of a password.
-    pub shown: Option<Shown>,
+    pub presented: Option<PresentedToken>,
     /// The token issued for the next login.
-    pub given: Option<Token>,
+    pub issued: Option<Token>,
 }
 
 /// A token that a client presented at login.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub struct Shown {
+pub struct PresentedToken {
     /// See [`Token::number`].
     pub number: u64,
     /// See [`Token::count`].
     pub count: Option<u32>,
     /// Whether the client asked to invalidate the token.
-    pub is_last: bool,
+    pub invalidate: bool,
 }
 
 impl Token {
     /// Whether the client presented this token, and the login is not a replay.
-    pub fn is_fresh(&self, shown: &Shown) -> bool {
-        self.number == shown.number && (shown.count.is_none() || shown.count > self.count)
+    pub fn is_fresh(&self, presented: &PresentedToken) -> bool {
+        self.number == presented.number
+            && (presented.count.is_none() || presented.count > self.count)
     }
 }
 
 impl Devices {
-    pub(super) fn token_counts(&self, username: &str, id: Uuid, shown: &Shown) -> bool {
+    pub(super) fn is_token_valid(
+        &self,
+        username: &str,
+        id: Uuid,
+        presented: &PresentedToken,
+    ) -> bool {
         let device = self.get(username, id);
-        device.is_some_and(|device| device.tokens().any(|token| token.is_fresh(shown)))
+        device.is_some_and(|device| device.tokens().any(|token| token.is_fresh(presented)))
     }
 
     pub(super) fn log_in(
@@ -55,9 +61,9 @@ impl Devices {
         session: Option<u64>,
     ) {
         let devices = Arc::make_mut(self.by_user.entry(user).or_default());
-        let place = devices.iter().position(|one| one.id == login.id);
-        let place = place.unwrap_or_else(|| {
-            make_room(devices);
+        let position = devices.iter().position(|one| one.id == login.id);
+        let position = position.unwrap_or_else(|| {
+            evict_if_full(devices);
             devices.push(Device {
                 id: login.id,
                 software: None,
@@ -70,38 +76,38 @@ impl Devices {
             });
             devices.len() - 1
         });
-        let device = &mut devices[place];
+        let device = &mut devices[position];
         device.software = login.software.or(device.software.take());
         device.name = login.name.or(device.name.take());
         device.last_login = device.last_login.max(cx.at);
         device.session = session.unwrap_or(device.session);
-        if let Some(shown) = &login.shown {
-            device.take(shown);
+        if let Some(presented) = &login.presented {
+            device.record_token_use(presented);
         }
-        device.new = login.given.or(device.new);
+        device.new = login.issued.or(device.new);
     }
 }
 
 /// Evicts the least recently used device if the limit is reached.
-fn make_room(devices: &mut Vec<Device>) {
+fn evict_if_full(devices: &mut Vec<Device>) {
     let oldest = devices.iter().enumerate();
     let oldest = oldest.min_by_key(|(_, device)| device.last_login);
-    if let Some((place, _)) = oldest.filter(|_| devices.len() >= DEVICES_MAX) {
-        devices.remove(place);
+    if let Some((position, _)) = oldest.filter(|_| devices.len() >= MAX_DEVICES) {
+        devices.remove(position);
     }
 }
 
 impl Device {
     /// Records the use of a token. Using the new token invalidates the previous one.
-    fn take(&mut self, shown: &Shown) {
-        if shown.is_last {
-            return self.forget_tokens();
+    fn record_token_use(&mut self, presented: &PresentedToken) {
+        if presented.invalidate {
+            return self.clear_tokens();
         }
-        if self.new.is_some_and(|new| new.number == shown.number) {
+        if self.new.is_some_and(|new| new.number == presented.number) {
             self.current = self.new.take();
         }
         if let Some(current) = &mut self.current {
-            current.count = current.count.max(shown.count);
+            current.count = current.count.max(presented.count);
         }
     }
 }

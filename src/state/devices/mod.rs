@@ -16,21 +16,21 @@ use hearth_base::clock::Timestamp;
 use hearth_base::formats::Since;
 use hearth_base::jid::Localpart;
 use imbl::OrdMap;
-pub use login::{DeviceLogin, Shown};
+pub use login::{DeviceLogin, PresentedToken};
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use super::encoding::{self, DecodeError};
 use super::{
-    Answer, Collection, Context, Effect, Facts, Output, Question, Records, Refusal, Reply,
+    Collection, Context, Effect, Lookup, LookupResult, Output, ReadSet, Records, Refusal, Reply,
 };
 
 /// The maximum number of devices per account. A new one then evicts the least recently used.
-pub const DEVICES_MAX: usize = if cfg!(test) { 3 } else { 50 };
+pub const MAX_DEVICES: usize = if cfg!(test) { 3 } else { 50 };
 
 /// The channel binding of a token's mechanism.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-pub enum Signed {
+pub enum TokenBinding {
     /// `tls-exporter` (RFC 9266).
     Exporter,
     /// `tls-server-end-point` (RFC 5929 §4).
@@ -44,8 +44,8 @@ pub struct Token {
     /// Random, so no two tokens are the same.
     pub number: u64,
     /// The token is valid only with this mechanism.
-    pub signed: Signed,
-    pub ends: Timestamp,
+    pub binding: TokenBinding,
+    pub expires_at: Timestamp,
     /// The highest count that the client has sent with it. Only releases up to format 2 record one.
     pub count: Option<u32>,
 }
@@ -76,11 +76,11 @@ impl Device {
     }
 
     /// Until when the client can log in without a password.
-    pub fn token_ends(&self) -> Option<Timestamp> {
-        self.tokens().map(|token| token.ends).max()
+    pub fn token_expires_at(&self) -> Option<Timestamp> {
+        self.tokens().map(|token| token.expires_at).max()
     }
 
-    fn forget_tokens(&mut self) {
+    fn clear_tokens(&mut self) {
         (self.current, self.new) = (None, None);
     }
 }
@@ -90,14 +90,14 @@ pub enum Command {
     /// A device logged in without creating a session. All other logins are recorded through
     /// [`super::sessions::NewSession`].
     #[serde(serialize_with = "Since::<2>::variant")]
-    LogIn(Visit),
+    LogIn(SessionlessLogin),
     /// Revokes devices, with their tokens and sessions. Replies with their number.
     #[serde(serialize_with = "Since::<2>::variant")]
-    End(Ending),
+    End(DeviceRevocation),
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Visit {
+pub struct SessionlessLogin {
     pub user: Localpart,
     pub login: DeviceLogin,
     /// The serial of the session that it resumes.
@@ -105,7 +105,7 @@ pub struct Visit {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Ending {
+pub struct DeviceRevocation {
     pub user: Localpart,
     /// `None` for all of them.
     pub device: Option<Uuid>,
@@ -114,8 +114,8 @@ pub struct Ending {
 impl Command {
     fn user(&self) -> &Localpart {
         match self {
-            Self::LogIn(visit) => &visit.user,
-            Self::End(ending) => &ending.user,
+            Self::LogIn(login) => &login.user,
+            Self::End(revocation) => &revocation.user,
         }
     }
 }
@@ -146,14 +146,14 @@ impl Devices {
         }
     }
 
-    fn end(&mut self, Ending { user, device }: Ending) -> Output {
-        let is_meant = |one: &Device| device.is_none_or(|id| one.id == id);
-        let ended = self.of(&user).iter().filter(|one| is_meant(one));
-        let sessions: Vec<u64> = ended.map(|one| one.session).collect();
-        self.change(&user, |devices| devices.retain(|one| !is_meant(one)));
+    fn revoke(&mut self, DeviceRevocation { user, device }: DeviceRevocation) -> Output {
+        let is_selected = |one: &Device| device.is_none_or(|id| one.id == id);
+        let revoked = self.of(&user).iter().filter(|one| is_selected(one));
+        let sessions: Vec<u64> = revoked.map(|one| one.session).collect();
+        self.change(&user, |devices| devices.retain(|one| !is_selected(one)));
         Output {
             reply: Some(Reply::Count(sessions.len() as u64)),
-            ..Output::with_effect(Effect::DevicesEnded { user, sessions })
+            ..Output::with_effect(Effect::DevicesRevoked { user, sessions })
         }
     }
 }
@@ -161,16 +161,16 @@ impl Devices {
 impl Collection for Devices {
     type Command = Command;
 
-    fn questions(command: &Command) -> Vec<Question> {
-        vec![Question::User(command.user().clone())]
+    fn lookups(command: &Command) -> Vec<Lookup> {
+        vec![Lookup::User(command.user().clone())]
     }
 
-    fn answer(&self, question: &Question) -> Answer {
-        match question {
-            Question::TokenCounts(user, device, shown) => {
-                Answer::Is(self.token_counts(user, *device, shown))
+    fn lookup(&self, lookup: &Lookup) -> LookupResult {
+        match lookup {
+            Lookup::IsTokenValid(user, device, presented) => {
+                LookupResult::Is(self.is_token_valid(user, *device, presented))
             }
-            _ => Answer::Unknown,
+            _ => LookupResult::Unknown,
         }
     }
 
@@ -178,30 +178,32 @@ impl Collection for Devices {
         &mut self,
         cx: &Context,
         command: Command,
-        facts: &Facts,
+        reads: &ReadSet,
     ) -> Result<Output, Refusal> {
-        if facts.user(command.user()).is_none() {
+        if reads.user(command.user()).is_none() {
             return Err(Refusal::UserNotFound(command.user().to_string()));
         }
         match command {
-            Command::LogIn(Visit {
+            Command::LogIn(SessionlessLogin {
                 user,
                 login,
                 session,
             }) => {
-                let shown = login.shown.as_ref();
-                if shown.is_some_and(|shown| !self.token_counts(&user, login.id, shown)) {
+                let presented = login.presented.as_ref();
+                if presented
+                    .is_some_and(|presented| !self.is_token_valid(&user, login.id, presented))
+                {
                     return Err(Refusal::TokenEnded);
                 }
                 self.log_in(cx, user, login, session);
                 Ok(Output::default())
             }
-            Command::End(ending) => Ok(self.end(ending)),
+            Command::End(revocation) => Ok(self.revoke(revocation)),
         }
     }
 
     fn on_effect(&mut self, cx: &Context, effect: Effect) -> Output {
-        let forget = |devices: &mut Vec<Device>| devices.iter_mut().for_each(Device::forget_tokens);
+        let forget = |devices: &mut Vec<Device>| devices.iter_mut().for_each(Device::clear_tokens);
         match effect {
             Effect::DeviceLoggedIn {
                 user,

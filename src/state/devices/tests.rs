@@ -11,30 +11,30 @@ const PHONE: Uuid = Uuid::from_u128(7);
 fn token(number: u64) -> Token {
     Token {
         number,
-        signed: Signed::Exporter,
-        ends: Timestamp(5),
+        binding: TokenBinding::Exporter,
+        expires_at: Timestamp(5),
         count: None,
     }
 }
 
 /// A login of device `id` that optionally presents a token and is optionally issued one, both given
 /// by number.
-fn login(id: Uuid, shown: Option<u64>, given: Option<u64>) -> DeviceLogin {
+fn login(id: Uuid, presented: Option<u64>, issued: Option<u64>) -> DeviceLogin {
     DeviceLogin {
         id,
         software: None,
         name: Some("phone".into()),
-        shown: shown.map(|number| Shown {
+        presented: presented.map(|number| PresentedToken {
             number,
             count: None,
-            is_last: false,
+            invalidate: false,
         }),
-        given: given.map(token),
+        issued: issued.map(token),
     }
 }
 
 fn log_in(world: &mut World, login: DeviceLogin) -> Result<(), Refusal> {
-    let visit = Visit {
+    let visit = SessionlessLogin {
         user: name("ann"),
         login,
         session: None,
@@ -49,7 +49,7 @@ fn numbers(world: &World) -> Vec<u64> {
 }
 
 #[test]
-fn an_old_token_counts_until_the_new_one_is_used() {
+fn an_old_token_is_valid_until_the_new_one_is_used() {
     let mut world = World::with_users(&["ann"]);
     log_in(&mut world, login(PHONE, None, Some(1))).unwrap();
     log_in(&mut world, login(PHONE, Some(1), Some(2))).unwrap();
@@ -63,20 +63,20 @@ fn an_old_token_counts_until_the_new_one_is_used() {
         let again = log_in(&mut world, login(PHONE, Some(gone), Some(4)));
         assert_eq!(again, Err(Refusal::TokenEnded));
     }
-    let stranger = login(Uuid::from_u128(8), Some(3), None);
-    assert_eq!(log_in(&mut world, stranger), Err(Refusal::TokenEnded));
+    let other_device = login(Uuid::from_u128(8), Some(3), None);
+    assert_eq!(log_in(&mut world, other_device), Err(Refusal::TokenEnded));
 }
 
 #[test]
-fn a_login_that_is_counted_cannot_be_repeated() {
+fn a_login_with_a_counter_cannot_be_replayed() {
     let mut world = World::with_users(&["ann"]);
     log_in(&mut world, login(PHONE, None, Some(1))).unwrap();
-    let mut with = |count, is_last| {
+    let mut with = |count, invalidate| {
         let mut login = login(PHONE, Some(1), None);
-        login.shown = login.shown.map(|shown| Shown {
+        login.presented = login.presented.map(|presented| PresentedToken {
             count,
-            is_last,
-            ..shown
+            invalidate,
+            ..presented
         });
         log_in(&mut world, login)
     };
@@ -91,14 +91,14 @@ fn a_login_that_is_counted_cannot_be_repeated() {
 }
 
 #[test]
-fn tokens_end_with_what_made_them_good() {
-    let ends: [fn(&mut World); 4] = [
+fn lockout_deletion_rename_and_password_change_revoke_tokens() {
+    let invalidations: [fn(&mut World); 4] = [
         |world| drop(world.apply(lockouts::Command::Lock(name("ann")))),
         |world| drop(world.apply(users::Command::Delete(name("ann")))),
         |world| world.rename("ann", "eve"),
         |world| {
             let changes = users::Changes {
-                verifier: Some(Verifier::nobody(4096)),
+                verifier: Some(Verifier::dummy(4096)),
                 ..users::Changes::default()
             };
             let username = name("ann");
@@ -106,16 +106,16 @@ fn tokens_end_with_what_made_them_good() {
             world.apply(update).outcome.unwrap();
         },
     ];
-    let devices = ends.map(|end| {
+    let devices = invalidations.map(|invalidation| {
         let mut world = World::with_users(&["ann", "bob"]);
         log_in(&mut world, login(PHONE, None, Some(1))).unwrap();
-        end(&mut world);
+        invalidation(&mut world);
         let all = &world.state.devices;
         let left = ["ann", "eve"].map(|name| all.of(name));
         assert!(
             left.concat()
                 .iter()
-                .all(|device| device.token_ends().is_none())
+                .all(|device| device.token_expires_at().is_none())
         );
         left.map(<[Device]>::len)
     });
@@ -123,7 +123,7 @@ fn tokens_end_with_what_made_them_good() {
 }
 
 #[test]
-fn the_device_that_was_away_for_longest_makes_room() {
+fn the_least_recently_used_device_is_evicted() {
     let mut world = World::with_users(&["ann"]);
     for id in [1, 2, 3, 1, 4] {
         log_in(&mut world, login(Uuid::from_u128(id), None, None)).unwrap();

@@ -21,7 +21,7 @@ use serde::{Deserialize, Serialize};
 
 use super::encoding::{self, DecodeError};
 use super::util::multimap::MultiMap;
-use super::{Collection, Context, Effect, Facts, Output, Question, Records, Refusal, Reply};
+use super::{Collection, Context, Effect, Lookup, Output, ReadSet, Records, Refusal, Reply};
 
 const DAY: Duration = Duration::from_secs(24 * 3600);
 
@@ -67,7 +67,7 @@ pub struct File {
     pub owner: Localpart,
     pub name: Box<str>,
     /// Its media type, such as `image/jpeg`.
-    pub kind: Box<str>,
+    pub media_type: Box<str>,
     /// In bytes.
     pub size: u64,
     pub hash: FileHash,
@@ -86,14 +86,14 @@ pub struct Limits {
 
 /// Why an upload is refused.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
-pub enum Fault {
+pub enum FileRefusal {
     #[error("another file has this address")]
     Taken,
     #[error("there is no room for more files")]
     Full,
     /// The daily quota has room again at this time.
     #[error("the daily upload quota is exceeded")]
-    DayFull(Timestamp),
+    DailyQuotaExceeded(Timestamp),
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -168,29 +168,29 @@ impl Files {
     /// Checks that a file of this size fits the quotas.
     ///
     /// # Errors
-    /// See [`Fault`].
+    /// See [`FileRefusal`].
     pub fn admit(
         &self,
         owner: &Localpart,
         size: u64,
         limits: &Limits,
         at: Timestamp,
-    ) -> Result<(), Fault> {
+    ) -> Result<(), FileRefusal> {
         let recent = || {
             let own = self.of(owner).map(|(_, file)| file);
             own.filter(move |file| file.uploaded.later(DAY) > at)
         };
         let today = recent().fold(size, |sum, file| sum.saturating_add(file.size));
-        if let Some(mut beyond) = today.checked_sub(limits.day).filter(|beyond| *beyond > 0) {
+        if let Some(mut excess) = today.checked_sub(limits.day).filter(|excess| *excess > 0) {
             let enough = recent().find(|file| {
-                beyond = beyond.saturating_sub(file.size);
-                beyond == 0
+                excess = excess.saturating_sub(file.size);
+                excess == 0
             });
             let since = enough.map_or(at, |file| file.uploaded);
-            return Err(Fault::DayFull(since.later(DAY)));
+            return Err(FileRefusal::DailyQuotaExceeded(since.later(DAY)));
         }
         match self.bytes.saturating_add(size) > limits.total {
-            true => Err(Fault::Full),
+            true => Err(FileRefusal::Full),
             false => Ok(()),
         }
     }
@@ -202,7 +202,7 @@ impl Files {
             return if is_same {
                 Ok(())
             } else {
-                Err(Fault::Taken.into())
+                Err(FileRefusal::Taken.into())
             };
         }
         self.admit(&file.owner, file.size, &limits, cx.at)?;
@@ -237,11 +237,11 @@ impl Files {
 impl Collection for Files {
     type Command = Command;
 
-    fn questions(command: &Command) -> Vec<Question> {
+    fn lookups(command: &Command) -> Vec<Lookup> {
         match command {
             Command::Add(Upload { file, .. }) => vec![
-                Question::User(file.owner.clone()),
-                Question::IsLocked(file.owner.clone()),
+                Lookup::User(file.owner.clone()),
+                Lookup::IsLocked(file.owner.clone()),
             ],
             Command::Remove(_) => Vec::new(),
         }
@@ -251,13 +251,13 @@ impl Collection for Files {
         &mut self,
         cx: &Context,
         command: Command,
-        facts: &Facts,
+        reads: &ReadSet,
     ) -> Result<Output, Refusal> {
         match command {
-            Command::Add(Upload { file, .. }) if facts.user(&file.owner).is_none() => {
+            Command::Add(Upload { file, .. }) if reads.user(&file.owner).is_none() => {
                 Err(Refusal::UserNotFound(file.owner.to_string()))
             }
-            Command::Add(Upload { file, .. }) if facts.is_locked(&file.owner) => {
+            Command::Add(Upload { file, .. }) if reads.is_locked(&file.owner) => {
                 Err(Refusal::UserLocked(file.owner.to_string()))
             }
             Command::Add(upload) => self.add(cx, upload).map(|()| Output::default()),
@@ -313,7 +313,7 @@ pub mod arbitrary {
             id: FileId([id; 16]),
             owner,
             name: "a.txt".into(),
-            kind: "text/plain".into(),
+            media_type: "text/plain".into(),
             size,
             hash: FileHash([u8::try_from(size).unwrap_or_default(); 32]),
             uploaded: Timestamp(1_700_000_000_000),

@@ -15,7 +15,7 @@ fn add(world: &mut World, owner: &str, id: u8, size: u64, at: i64) -> Result<(),
         id: FileId([id; 16]),
         owner: name(owner),
         name: "a.txt".into(),
-        kind: "text/plain".into(),
+        media_type: "text/plain".into(),
         size,
         hash: FileHash([id; 32]),
         uploaded: Timestamp(at * 1000),
@@ -60,17 +60,20 @@ fn a_file_that_is_sent_again_counts_once() {
     add(&mut world, "ann", 1, 10, 0).unwrap();
     add(&mut world, "ann", 1, 10, 0).unwrap();
     assert_eq!(world.state.files.bytes(), 10);
-    assert_eq!(add(&mut world, "bob", 1, 10, 0), Err(Fault::Taken.into()));
+    assert_eq!(
+        add(&mut world, "bob", 1, 10, 0),
+        Err(FileRefusal::Taken.into())
+    );
 }
 
 #[test]
-fn a_person_has_a_limit_for_each_day_and_all_have_one_together() {
+fn uploads_have_a_daily_limit_per_user_and_a_global_limit() {
     let world = &mut World::with_users(&["ann", "bob"]);
     add(world, "ann", 1, 30, 0).unwrap();
     add(world, "ann", 2, 30, 1).unwrap();
     // The retry time is when enough earlier uploads are more than a day old.
     let full = |at: i64| {
-        Err(Refusal::from(Fault::DayFull(
+        Err(Refusal::from(FileRefusal::DailyQuotaExceeded(
             Timestamp(at * 1000).later(DAY),
         )))
     };
@@ -81,7 +84,7 @@ fn a_person_has_a_limit_for_each_day_and_all_have_one_together() {
     assert_eq!(files.admit(&name("ann"), 40, &LIMITS, later), Ok(()));
     assert_eq!(
         files.admit(&name("bob"), 41, &LIMITS, later),
-        Err(Fault::Full)
+        Err(FileRefusal::Full)
     );
     add(world, "bob", 4, 40, 2).unwrap();
     let numbers: Vec<u64> = world.state.files.iter().map(|(number, _)| number).collect();
@@ -91,7 +94,7 @@ fn a_person_has_a_limit_for_each_day_and_all_have_one_together() {
 }
 
 #[test]
-fn an_id_is_read_as_it_is_written_and_is_in_no_log() {
+fn a_file_id_round_trips_and_is_redacted_in_debug_output() {
     let id = FileId([171; 16]);
     assert_eq!(id.to_string().parse(), Ok(id));
     assert_eq!("../../secrets.toml".parse::<FileId>(), Err(()));

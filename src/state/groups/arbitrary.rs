@@ -5,7 +5,7 @@ use proptest::collection::{btree_set, vec};
 use proptest::option;
 use proptest::prelude::*;
 
-use super::{Command, Definition, GroupRename, Renewed, Sharing};
+use super::{Command, Definition, GroupRename, Sharing, SyncedGroup};
 
 fn name() -> impl Strategy<Value = String> {
     prop::sample::select(vec!["Crew", "Drivers", "Night Shift"]).prop_map(String::from)
@@ -36,9 +36,9 @@ fn sharing() -> impl Strategy<Value = Sharing> {
 
 fn definition() -> impl Strategy<Value = Definition> {
     let description = option::of("[a-z]{0,3}".prop_map(Box::from));
-    let people = || option::of(vec(jid(), 0..4));
+    let jids = || option::of(vec(jid(), 0..4));
     let sharing = option::of(sharing());
-    (description, any::<bool>(), people(), people(), sharing).prop_map(
+    (description, any::<bool>(), jids(), jids(), sharing).prop_map(
         |(description, shared, admins, members, sharing)| Definition {
             description,
             shared,
@@ -49,15 +49,17 @@ fn definition() -> impl Strategy<Value = Definition> {
     )
 }
 
-fn renewed() -> impl Strategy<Value = Renewed> {
+fn synced_group() -> impl Strategy<Value = SyncedGroup> {
     let id = option::of(Just([1; 16]));
-    (name(), vec(jid(), 0..3), vec(jid(), 0..2), id).prop_map(|(name, joined, left, id)| Renewed {
-        dn: format!("cn={name}").into(),
-        name: name.into(),
-        description: None,
-        joined,
-        left,
-        id,
+    (name(), vec(jid(), 0..3), vec(jid(), 0..2), id).prop_map(|(name, joined, left, id)| {
+        SyncedGroup {
+            dn: format!("cn={name}").into(),
+            name: name.into(),
+            description: None,
+            joined,
+            left,
+            id,
+        }
     })
 }
 
@@ -70,7 +72,7 @@ pub fn command() -> BoxedStrategy<Command> {
         (jid(), groups()).prop_map(|(jid, groups)| Command::Join { jid, groups }),
         (jid(), groups()).prop_map(|(jid, groups)| Command::Leave { jid, groups }),
         (jid(), groups()).prop_map(|(jid, groups)| Command::JoinOnly { jid, groups }),
-        vec(renewed(), 0..3).prop_map(Command::Renew),
+        vec(synced_group(), 0..3).prop_map(Command::Renew),
         vec(name().prop_map(Into::into), 0..3).prop_map(Command::Miss),
         (name(), name()).prop_map(|(from, to)| Command::RenameEntry(GroupRename {
             id: [1; 16],

@@ -6,19 +6,19 @@ use std::sync::Arc;
 use hearth_base::jid::BareJid;
 use imbl::OrdMap;
 
-use super::index::Moved;
-use super::{Definition, Group, Groups, PEOPLE_MAX, Regrouping, Role};
+use super::index::MembershipDiff;
+use super::{Definition, Group, Groups, MAX_GROUP_SIZE, Role, SharedGroupChange};
 use crate::diff::difference;
 use crate::{Effect, Event, Output, Refusal};
 
-type People = OrdMap<BareJid, Role>;
+type Membership = OrdMap<BareJid, Role>;
 
 impl Groups {
     pub(super) fn create(&mut self, name: &str, definition: Definition) -> Result<Output, Refusal> {
         if self.contains(name) {
             return Err(Refusal::GroupExists(name.into()));
         }
-        let group = defined(name, &Group::default(), definition)?;
+        let group = apply_definition(name, &Group::default(), definition)?;
         Ok(self.put(&Arc::from(name), group))
     }
 
@@ -28,9 +28,9 @@ impl Groups {
         name: &str,
         definition: Definition,
     ) -> Result<Output, Refusal> {
-        let (name, old) = self.found(name)?;
-        let group = defined(&name, &old, definition)?;
-        let changes = difference(format, &old.values(), &group.values());
+        let (name, old) = self.require(name)?;
+        let group = apply_definition(&name, &old, definition)?;
+        let changes = difference(format, &old.audit_values(), &group.audit_values());
         Ok(Output {
             changes,
             ..self.put(&name, group)
@@ -38,7 +38,7 @@ impl Groups {
     }
 
     pub(super) fn delete(&mut self, name: &str) -> Result<Output, Refusal> {
-        let (name, old) = self.found(name)?;
+        let (name, old) = self.require(name)?;
         let mut output = self.put(&name, Group::default());
         self.by_name.remove(&name);
         self.replace_audience(&name, None);
@@ -52,8 +52,9 @@ impl Groups {
 
     pub(super) fn join(&mut self, jid: &BareJid, groups: &[String]) -> Result<Output, Refusal> {
         let full = |name: &&String| {
-            self.get(name)
-                .is_some_and(|group| group.role(jid).is_none() && group.people.len() >= PEOPLE_MAX)
+            self.get(name).is_some_and(|group| {
+                group.role(jid).is_none() && group.members.len() >= MAX_GROUP_SIZE
+            })
         };
         if let Some(name) = groups.iter().find(full) {
             return Err(Refusal::GroupFull(name.clone()));
@@ -71,21 +72,21 @@ impl Groups {
                     }),
                 )
             };
-            let (name, group) = self.found(name).unwrap_or_else(|_| absent());
+            let (name, group) = self.require(name).unwrap_or_else(|_| absent());
             let mut group = Group::clone(&group);
-            group.people.entry(jid.clone()).or_insert(Role::Member);
+            group.members.entry(jid.clone()).or_insert(Role::Member);
             output.append(self.put(&name, group));
         }
         Ok(output)
     }
 
     pub(super) fn leave(&mut self, jid: &BareJid, groups: &[String]) -> Result<Output, Refusal> {
-        let found = groups
+        let require = groups
             .iter()
-            .map(|name| self.found(name).map(|(name, _)| name))
+            .map(|name| self.require(name).map(|(name, _)| name))
             .collect::<Result<Vec<_>, _>>()?;
-        Ok(self.change(found, |people| {
-            people.remove(jid);
+        Ok(self.edit_members(require, |membership| {
+            membership.remove(jid);
         }))
     }
 
@@ -104,48 +105,48 @@ impl Groups {
             })
             .cloned()
             .collect();
-        let left = self.change(others, |people| {
-            people.remove(jid);
+        let left = self.edit_members(others, |membership| {
+            membership.remove(jid);
         });
         output.append(left);
         Ok(output)
     }
 
     /// Removes a user from every group.
-    pub(super) fn forget(&mut self, jid: &BareJid) -> Output {
+    pub(super) fn remove_user(&mut self, jid: &BareJid) -> Output {
         let groups = self.of(jid).cloned().collect();
-        self.change(groups, |people| {
-            people.remove(jid);
+        self.edit_members(groups, |membership| {
+            membership.remove(jid);
         })
     }
 
     /// Renames a user in every group. If a group contains both names, the higher role is kept.
-    pub(super) fn rename(&mut self, from: &BareJid, to: &BareJid) -> Output {
+    pub(super) fn rename_user(&mut self, from: &BareJid, to: &BareJid) -> Output {
         let groups = self.of(from).cloned().collect();
-        self.change(groups, |people| {
-            let old = people.remove(from);
-            let role = old.max(people.get(to).copied());
-            people.extend(role.map(|role| (to.clone(), role)));
+        self.edit_members(groups, |membership| {
+            let old = membership.remove(from);
+            let role = old.max(membership.get(to).copied());
+            membership.extend(role.map(|role| (to.clone(), role)));
         })
     }
 
-    fn found(&self, name: &str) -> Result<(Arc<str>, Arc<Group>), Refusal> {
-        let found = self
+    fn require(&self, name: &str) -> Result<(Arc<str>, Arc<Group>), Refusal> {
+        let require = self
             .by_name
             .get_key_value(name)
             .ok_or_else(|| Refusal::GroupNotFound(name.into()))?;
-        Ok((Arc::clone(found.0), Arc::clone(found.1)))
+        Ok((Arc::clone(require.0), Arc::clone(require.1)))
     }
 
     /// Edits the membership of several groups.
-    fn change(&mut self, groups: Vec<Arc<str>>, how: impl Fn(&mut People)) -> Output {
+    fn edit_members(&mut self, groups: Vec<Arc<str>>, edit: impl Fn(&mut Membership)) -> Output {
         let mut output = Output::default();
         for name in groups {
             let Some(old) = self.by_name.get(&name) else {
                 continue;
             };
             let mut group = Group::clone(old);
-            how(&mut group.people);
+            edit(&mut group.members);
             output.append(self.put(&name, group));
         }
         output
@@ -168,7 +169,7 @@ impl Groups {
     /// Stores a group and reports the changes in membership and roster visibility.
     pub(super) fn put(&mut self, name: &Arc<str>, group: Group) -> Output {
         let before = self.clone();
-        let Moved { joined, left } = self.set(name, group);
+        let MembershipDiff { joined, left } = self.set(name, group);
         let mut moved = [&*joined, &*left].concat();
         moved.sort_unstable();
         let mut output = Output::default();
@@ -179,23 +180,23 @@ impl Groups {
                 left,
             });
         }
-        let regrouping = Regrouping::new(before, self, name, moved).map(Arc::new);
+        let regrouping = SharedGroupChange::new(before, self, name, moved).map(Arc::new);
         output.events.extend(regrouping.map(Event::Regrouped));
         output
     }
 
     /// Stores a group and updates the index.
-    pub(super) fn set(&mut self, name: &Arc<str>, group: Group) -> Moved {
-        let nothing = Arc::new(Group::default());
-        let old = self.by_name.get(name).unwrap_or(&nothing);
-        let moved = self.index.follow(name, old, &group);
+    pub(super) fn set(&mut self, name: &Arc<str>, group: Group) -> MembershipDiff {
+        let empty = Arc::new(Group::default());
+        let old = self.by_name.get(name).unwrap_or(&empty);
+        let moved = self.index.update(name, old, &group);
         self.by_name.insert(Arc::clone(name), Arc::new(group));
         moved
     }
 }
 
 /// The result of applying a definition to a group.
-fn defined(name: &str, old: &Group, definition: Definition) -> Result<Group, Refusal> {
+fn apply_definition(name: &str, old: &Group, definition: Definition) -> Result<Group, Refusal> {
     let Definition {
         description,
         shared,
@@ -203,12 +204,12 @@ fn defined(name: &str, old: &Group, definition: Definition) -> Result<Group, Ref
         members,
         sharing,
     } = definition;
-    let people = if admins.is_none() && members.is_none() {
-        old.people.clone()
+    let membership = if admins.is_none() && members.is_none() {
+        old.members.clone()
     } else {
-        people(old, admins, members)
+        membership(old, admins, members)
     };
-    if people.len() > PEOPLE_MAX {
+    if membership.len() > MAX_GROUP_SIZE {
         return Err(Refusal::GroupFull(name.into()));
     }
     Ok(Group {
@@ -216,15 +217,19 @@ fn defined(name: &str, old: &Group, definition: Definition) -> Result<Group, Ref
         shared,
         sharing: sharing.unwrap_or_else(|| old.sharing.clone()),
         entry: old.entry.clone(),
-        people,
+        members: membership,
     })
 }
 
-fn people(old: &Group, admins: Option<Vec<BareJid>>, members: Option<Vec<BareJid>>) -> People {
-    let kept = |role| old.with(role).cloned().collect();
+fn membership(
+    old: &Group,
+    admins: Option<Vec<BareJid>>,
+    members: Option<Vec<BareJid>>,
+) -> Membership {
+    let kept = |role| old.with_role(role).cloned().collect();
     let members: Vec<BareJid> = members.unwrap_or_else(|| kept(Role::Member));
     let admins: Vec<BareJid> = admins.unwrap_or_else(|| kept(Role::Admin));
-    let mut people: People = members.into_iter().map(|jid| (jid, Role::Member)).collect();
-    people.extend(admins.into_iter().map(|jid| (jid, Role::Admin)));
-    people
+    let mut membership: Membership = members.into_iter().map(|jid| (jid, Role::Member)).collect();
+    membership.extend(admins.into_iter().map(|jid| (jid, Role::Admin)));
+    membership
 }

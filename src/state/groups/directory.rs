@@ -8,7 +8,7 @@ use hearth_base::formats::Since;
 use hearth_base::jid::BareJid;
 use serde::{Deserialize, Serialize};
 
-use super::{Group, Groups, PEOPLE_MAX, Regrouping, Role};
+use super::{Group, Groups, MAX_GROUP_SIZE, Role, SharedGroupChange};
 use crate::users::EntryId;
 use crate::{Context, Effect, Event, Output, Refusal, Reply};
 
@@ -18,7 +18,7 @@ pub struct Entry {
     /// The distinguished name.
     pub dn: Box<str>,
     /// When the group was first found missing from the directory.
-    pub gone: Option<Timestamp>,
+    pub missing_since: Option<Timestamp>,
     /// `None` if the directory provides no id, or the group has not been synced since format 3.
     #[serde(with = "Since::<3>")]
     pub id: Option<EntryId>,
@@ -30,7 +30,7 @@ impl Entry {
         match (self.id, id) {
             (Some(own), Some(other)) => own != other,
             // The group was removed before it was bound, so the DN is the only evidence.
-            (None, Some(_)) => self.gone.is_some() && !self.dn.eq_ignore_ascii_case(dn),
+            (None, Some(_)) => self.missing_since.is_some() && !self.dn.eq_ignore_ascii_case(dn),
             (_, None) => false,
         }
     }
@@ -46,7 +46,7 @@ pub struct GroupRename {
 
 /// The changes to one group found by a directory sync.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct Renewed {
+pub struct SyncedGroup {
     pub name: Arc<str>,
     pub dn: Box<str>,
     pub description: Option<Box<str>>,
@@ -58,16 +58,16 @@ pub struct Renewed {
 
 impl Groups {
     /// Skips names that belong to a local group or to a different entry.
-    pub(super) fn renew(&mut self, renewed: Vec<Renewed>) -> Output {
+    pub(super) fn sync(&mut self, synced: Vec<SyncedGroup>) -> Output {
         let mut output = Output::default();
-        for Renewed {
+        for SyncedGroup {
             name,
             dn,
             description,
             joined,
             left,
             id,
-        } in renewed
+        } in synced
         {
             let old = self.get(&name).map(|group| Group::clone(group));
             let is_other = |old: &Group| {
@@ -79,15 +79,19 @@ impl Groups {
             }
             let mut group = Group {
                 description,
-                entry: Some(Entry { dn, gone: None, id }),
+                entry: Some(Entry {
+                    dn,
+                    missing_since: None,
+                    id,
+                }),
                 ..old.unwrap_or_default()
             };
             for jid in &left {
-                group.people.remove(jid);
+                group.members.remove(jid);
             }
-            let room = PEOPLE_MAX.saturating_sub(group.people.len());
-            let joined = joined.into_iter().take(room);
-            group.people.extend(joined.map(|jid| (jid, Role::Member)));
+            let capacity = MAX_GROUP_SIZE.saturating_sub(group.members.len());
+            let joined = joined.into_iter().take(capacity);
+            group.members.extend(joined.map(|jid| (jid, Role::Member)));
             output.append(self.put(&name, group));
         }
         output
@@ -114,25 +118,29 @@ impl Groups {
         self.by_name.remove(&from);
         let members = self.set(&to, group).joined;
         self.replace_audience(&from, Some(&to));
-        let regrouping = Regrouping::new(before, self, &to, members.clone()).map(Arc::new);
+        let regrouping = SharedGroupChange::new(before, self, &to, members.clone()).map(Arc::new);
         let mut output = Output::with_effect(Effect::GroupRenamed { from, to, members });
         output.events.extend(regrouping.map(Event::Regrouped));
         Ok(output)
     }
 
     /// Empties groups that are missing from the directory. Their local settings are kept.
-    pub(super) fn miss(&mut self, cx: &Context, names: &[Arc<str>]) -> Output {
+    pub(super) fn mark_missing(&mut self, cx: &Context, names: &[Arc<str>]) -> Output {
         let mut output = Output::default();
         let mut count = 0;
         for name in names {
             let Some(mut group) = self.get(name).map(|group| Group::clone(group)) else {
                 continue;
             };
-            let Some(entry) = group.entry.as_mut().filter(|entry| entry.gone.is_none()) else {
+            let Some(entry) = group
+                .entry
+                .as_mut()
+                .filter(|entry| entry.missing_since.is_none())
+            else {
                 continue;
             };
-            entry.gone = Some(cx.at);
-            group.people.clear();
+            entry.missing_since = Some(cx.at);
+            group.members.clear();
             output.append(self.put(name, group));
             count += 1;
         }

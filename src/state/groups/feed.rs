@@ -20,7 +20,7 @@ struct TooMany;
 /// Collects the users whose rosters may have changed.
 #[derive(Default)]
 struct Search<'g> {
-    people: Vec<&'g BareJid>,
+    jids: Vec<&'g BareJid>,
     visits: usize,
 }
 
@@ -30,8 +30,8 @@ impl<'g> Search<'g> {
         let mut search = Self::default();
         let affected = match find(&mut search) {
             Ok(()) => {
-                let people = search.people.into_iter();
-                AffectedRosters::of(people.filter_map(|jid| jid.local_user(domain)))
+                let jids = search.jids.into_iter();
+                AffectedRosters::of(jids.filter_map(|jid| jid.local_user(domain)))
             }
             Err(TooMany) => AffectedRosters::All,
         };
@@ -48,7 +48,7 @@ impl<'g> Search<'g> {
 
     fn add_members(&mut self, group: &'g Group) -> Result<(), TooMany> {
         self.visit(1 + group.len())?;
-        self.people.extend(group.people());
+        self.jids.extend(group.members());
         Ok(())
     }
 
@@ -77,16 +77,22 @@ impl<'g> Search<'g> {
 }
 
 /// The users who joined or left a group.
-fn moved<'g>(old: Option<&'g Arc<Group>>, new: Option<&'g Arc<Group>>) -> Vec<&'g BareJid> {
+fn joined_or_left<'g>(
+    old: Option<&'g Arc<Group>>,
+    new: Option<&'g Arc<Group>>,
+) -> Vec<&'g BareJid> {
     let (Some(old), Some(new)) = (old, new) else {
         let existing = old.or(new).into_iter();
-        return existing.flat_map(|group| group.people()).collect();
+        return existing.flat_map(|group| group.members()).collect();
     };
-    let moved = old.people.diff(&new.people).filter_map(|item| match item {
-        DiffItem::Add(jid, _) | DiffItem::Remove(jid, _) => Some(jid),
-        DiffItem::Update { .. } => None,
-    });
-    moved.collect()
+    let joined_or_left = old
+        .members
+        .diff(&new.members)
+        .filter_map(|item| match item {
+            DiffItem::Add(jid, _) | DiffItem::Remove(jid, _) => Some(jid),
+            DiffItem::Update { .. } => None,
+        });
+    joined_or_left.collect()
 }
 
 impl Groups {
@@ -105,8 +111,8 @@ impl Groups {
                 if old_sharing.is_none() && new_sharing.is_none() && !is_viewer {
                     continue;
                 }
-                let moved = moved(old, new);
-                if moved.is_empty() && old_sharing == new_sharing {
+                let joined_or_left = joined_or_left(old, new);
+                if joined_or_left.is_empty() && old_sharing == new_sharing {
                     continue;
                 }
                 if let Some(old) = old {
@@ -115,9 +121,9 @@ impl Groups {
                 if let Some(new) = new {
                     search.add_viewers(new, |name| self.get(name))?;
                 }
-                if is_viewer && !moved.is_empty() {
-                    search.visit(moved.len())?;
-                    search.people.extend(moved);
+                if is_viewer && !joined_or_left.is_empty() {
+                    search.visit(joined_or_left.len())?;
+                    search.jids.extend(joined_or_left);
                     // Their subscriptions to the users who joined or left change.
                     for (_, shown) in self.shown_to(name) {
                         search.add_members(shown)?;

@@ -18,12 +18,12 @@ pub(super) struct Index {
     /// The groups that all users see while they are shared.
     public: OrdSet<Arc<str>>,
     /// Groups by display name.
-    by_title: MultiMap<Arc<str>, Arc<str>>,
+    by_display_name: MultiMap<Arc<str>, Arc<str>>,
 }
 
 /// The users who joined and left a group, each sorted by JID.
 #[derive(Debug, Default)]
-pub(super) struct Moved {
+pub(super) struct MembershipDiff {
     pub(super) joined: Vec<BareJid>,
     pub(super) left: Vec<BareJid>,
 }
@@ -44,47 +44,47 @@ impl Index {
         self.public.iter()
     }
 
-    pub(super) fn titled<'a>(
+    pub(super) fn with_display_name<'a>(
         &'a self,
         title: &'a Arc<str>,
     ) -> impl Iterator<Item = &'a Arc<str>> + 'a {
-        self.by_title.get(title)
+        self.by_display_name.get(title)
     }
 
     /// Updates the indexes for a group that changes from `old` to `new`.
-    pub(super) fn follow(&mut self, name: &Arc<str>, old: &Group, new: &Group) -> Moved {
-        let mut moved = Moved::default();
-        for difference in old.people.diff(&new.people) {
+    pub(super) fn update(&mut self, name: &Arc<str>, old: &Group, new: &Group) -> MembershipDiff {
+        let mut diff = MembershipDiff::default();
+        for difference in old.members.diff(&new.members) {
             match difference {
-                DiffItem::Add(jid, _) => moved.joined.push(jid.clone()),
-                DiffItem::Remove(jid, _) => moved.left.push(jid.clone()),
+                DiffItem::Add(jid, _) => diff.joined.push(jid.clone()),
+                DiffItem::Remove(jid, _) => diff.left.push(jid.clone()),
                 DiffItem::Update { .. } => {}
             }
         }
-        for jid in &moved.left {
+        for jid in &diff.left {
             self.by_member.remove(jid, name);
         }
-        for jid in &moved.joined {
+        for jid in &diff.joined {
             self.by_member.insert(jid.clone(), Arc::clone(name));
         }
         if old.sharing != new.sharing {
-            self.forget(name, old);
-            self.add(name, new);
+            self.remove_sharing(name, old);
+            self.add_sharing(name, new);
         }
-        moved
+        diff
     }
 
-    fn forget(&mut self, name: &Arc<str>, group: &Group) {
+    fn remove_sharing(&mut self, name: &Arc<str>, group: &Group) {
         self.public.remove(name);
         for audience in &group.sharing.with_groups {
             self.shown_to.remove(audience, name);
         }
         if let Some(title) = &group.sharing.display_name {
-            self.by_title.remove(title, name);
+            self.by_display_name.remove(title, name);
         }
     }
 
-    fn add(&mut self, name: &Arc<str>, group: &Group) {
+    fn add_sharing(&mut self, name: &Arc<str>, group: &Group) {
         if group.sharing.with_everybody {
             self.public.insert(Arc::clone(name));
         }
@@ -92,7 +92,8 @@ impl Index {
             self.shown_to.insert(Arc::clone(audience), Arc::clone(name));
         }
         if let Some(title) = &group.sharing.display_name {
-            self.by_title.insert(Arc::clone(title), Arc::clone(name));
+            self.by_display_name
+                .insert(Arc::clone(title), Arc::clone(name));
         }
     }
 }

@@ -18,26 +18,28 @@ mod tests;
 use std::ops::Bound;
 use std::sync::Arc;
 
-pub use directory::{Entry, GroupRename, Renewed};
+pub use directory::{Entry, GroupRename, SyncedGroup};
 use hearth_base::formats::Since;
 use hearth_base::jid::BareJid;
 use imbl::OrdMap;
 use index::Index;
-pub use member_union::Crowd;
-pub use regrouping::{Difference, Reach, Regrouping};
+pub use member_union::MergedJids;
+pub use regrouping::{AffectedContacts, ContactDiff, SharedGroupChange};
 use serde::{Deserialize, Serialize};
-pub use sharing::{Sharing, Ties, Viewer};
+pub use sharing::{SharedGroupLinks, Sharing, Viewer};
 
-use super::changes::{Kind, Touch, TrackedMap, touches};
+use super::changes::{ItemChange, Kind, TrackedMap, item_changes};
 use super::diff::Values;
 use super::encoding::{self, DecodeError};
-use super::util::prefix_scan::beginning;
-use super::{Answer, Collection, Context, Effect, Facts, Item, Output, Question, Records, Refusal};
+use super::util::prefix_scan::prefix_scan;
+use super::{
+    Collection, Context, Effect, Item, Lookup, LookupResult, Output, ReadSet, Records, Refusal,
+};
 
 /// The maximum number of users or groups listed in one audit log value.
-const SHOWN_MAX: usize = 20;
+const MAX_AUDITED_NAMES: usize = 20;
 /// The maximum number of users in a group, including admins.
-pub const PEOPLE_MAX: usize = 100_000;
+pub const MAX_GROUP_SIZE: usize = 100_000;
 
 /// A user's role in a group. A user who is given both roles is an admin.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -56,52 +58,55 @@ pub struct Group {
     /// The group's LDAP directory entry, or `None` for a local group.
     pub entry: Option<Entry>,
     /// Any JIDs; they need not be users of this server.
-    people: OrdMap<BareJid, Role>,
+    members: OrdMap<BareJid, Role>,
 }
 
 impl Group {
     /// For the audit log.
-    fn values(&self) -> Values {
-        let people = |role| {
-            let people = self.with(role).take(SHOWN_MAX).map(BareJid::as_str);
-            people.collect::<Vec<_>>().join(", ")
+    fn audit_values(&self) -> Values {
+        let members = |role| {
+            let members = self
+                .with_role(role)
+                .take(MAX_AUDITED_NAMES)
+                .map(BareJid::as_str);
+            members.collect::<Vec<_>>().join(", ")
         };
-        let mut values = vec![
+        let mut audit_values = vec![
             (
                 "description",
                 self.description.as_deref().unwrap_or_default().to_owned(),
             ),
             ("shared", self.shared.to_string()),
-            ("admins", people(Role::Admin)),
-            ("members", people(Role::Member)),
+            ("admins", members(Role::Admin)),
+            ("members", members(Role::Member)),
         ];
-        values.extend(self.sharing.values());
-        values
+        audit_values.extend(self.sharing.audit_values());
+        audit_values
     }
 
     pub fn role(&self, jid: &BareJid) -> Option<Role> {
-        self.people.get(jid).copied()
+        self.members.get(jid).copied()
     }
 
     /// All members and admins, sorted by JID.
-    pub fn people(&self) -> impl Iterator<Item = &BareJid> {
-        self.people.keys()
+    pub fn members(&self) -> impl Iterator<Item = &BareJid> {
+        self.members.keys()
     }
 
     /// All members and admins with their roles, sorted by JID.
     pub fn roles(&self) -> impl Iterator<Item = (&BareJid, Role)> {
-        self.people.iter().map(|(jid, role)| (jid, *role))
+        self.members.iter().map(|(jid, role)| (jid, *role))
     }
 
     /// The number of members and admins.
     pub fn len(&self) -> usize {
-        self.people.len()
+        self.members.len()
     }
 
     /// The users with this role, sorted by JID.
-    pub fn with(&self, role: Role) -> impl Iterator<Item = &BareJid> {
+    pub fn with_role(&self, role: Role) -> impl Iterator<Item = &BareJid> {
         let has_role = move |(_, has): &(&BareJid, &Role)| **has == role;
-        self.people.iter().filter(has_role).map(|(jid, _)| jid)
+        self.members.iter().filter(has_role).map(|(jid, _)| jid)
     }
 }
 
@@ -149,7 +154,7 @@ pub enum Command {
     },
     /// Applies changes to groups from a directory sync.
     #[serde(serialize_with = "Since::<2>::variant")]
-    Renew(Vec<Renewed>),
+    Renew(Vec<SyncedGroup>),
     /// Empties groups that are missing from the directory. Replies with the number of newly missing
     /// groups.
     #[serde(serialize_with = "Since::<2>::variant")]
@@ -196,12 +201,12 @@ impl Groups {
     }
 
     /// The groups whose names start with `prefix` and sort after `after`.
-    pub fn beginning<'s>(
+    pub fn with_prefix<'s>(
         &'s self,
         prefix: &'s str,
         after: &str,
     ) -> impl Iterator<Item = (&'s Arc<str>, &'s Arc<Group>)> + use<'s> {
-        beginning(&self.by_name, prefix, after)
+        prefix_scan(&self.by_name, prefix, after)
     }
 
     /// The sorted names of the groups that contain `jid`.
@@ -212,11 +217,11 @@ impl Groups {
 
 /// A group's snapshot record.
 #[derive(Serialize, Deserialize)]
-struct Record<People> {
+struct Record<Members> {
     name: Arc<str>,
     description: Option<Box<str>>,
     shared: bool,
-    people: People,
+    members: Members,
     #[serde(with = "Since::<2>")]
     sharing: Sharing,
     #[serde(with = "Since::<2>")]
@@ -224,12 +229,12 @@ struct Record<People> {
 }
 
 fn record((name, group): (&Arc<str>, &Arc<Group>)) -> Vec<u8> {
-    let people: Vec<(&BareJid, &Role)> = group.people.iter().collect();
+    let members: Vec<(&BareJid, &Role)> = group.members.iter().collect();
     encoding::record(&Record {
         name: Arc::clone(name),
         description: group.description.clone(),
         shared: group.shared,
-        people,
+        members,
         sharing: group.sharing.clone(),
         entry: group.entry.clone(),
     })
@@ -238,21 +243,21 @@ fn record((name, group): (&Arc<str>, &Arc<Group>)) -> Vec<u8> {
 impl Collection for Groups {
     type Command = Command;
 
-    fn answer(&self, question: &Question) -> Answer {
-        match question {
-            Question::Group(name) => Answer::Group(self.get(name).cloned()),
-            Question::GroupsOf(jid) => {
+    fn lookup(&self, lookup: &Lookup) -> LookupResult {
+        match lookup {
+            Lookup::Group(name) => LookupResult::Group(self.get(name).cloned()),
+            Lookup::GroupsOf(jid) => {
                 let entry = |name| self.by_name.get_key_value(name);
                 let entries = self.of(jid).filter_map(entry);
-                Answer::Groups(
+                LookupResult::Groups(
                     entries
                         .map(|(name, group)| (name.clone(), group.clone()))
                         .collect(),
                 )
             }
-            Question::Shared { user, other } => Answer::Ties(self.ties(user, other)),
-            Question::HasTitle(title) => Answer::Is(self.has_title(title)),
-            _ => Answer::Unknown,
+            Lookup::Shared { user, other } => LookupResult::Ties(self.links(user, other)),
+            Lookup::HasTitle(title) => LookupResult::Is(self.has_display_name(title)),
+            _ => LookupResult::Unknown,
         }
     }
 
@@ -263,7 +268,7 @@ impl Collection for Groups {
         }
     }
 
-    fn execute(&mut self, cx: &Context, command: Command, _: &Facts) -> Result<Output, Refusal> {
+    fn execute(&mut self, cx: &Context, command: Command, _: &ReadSet) -> Result<Output, Refusal> {
         match command {
             Command::Create { name, definition } => self.create(&name, definition),
             Command::Update { name, definition } => self.update(cx.format, &name, definition),
@@ -271,8 +276,8 @@ impl Collection for Groups {
             Command::Join { jid, groups } => self.join(&jid, &groups),
             Command::Leave { jid, groups } => self.leave(&jid, &groups),
             Command::JoinOnly { jid, groups } => self.join_only(&jid, &groups),
-            Command::Renew(renewed) => Ok(self.renew(renewed)),
-            Command::Miss(names) => Ok(self.miss(cx, &names)),
+            Command::Renew(renewed) => Ok(self.sync(renewed)),
+            Command::Miss(names) => Ok(self.mark_missing(cx, &names)),
             Command::RenameEntry(rename) => self.rename_entry(rename),
         }
     }
@@ -281,8 +286,8 @@ impl Collection for Groups {
         let jid = |name| BareJid::new(Some(&name), &cx.domain);
         match effect {
             Effect::FilterNeedsGroups(filtering) => filtering.add_groups(self),
-            Effect::UserDeleted(name) => self.forget(&jid(name)),
-            Effect::UserRenamed { from, to } => self.rename(&jid(from), &jid(to)),
+            Effect::UserDeleted(name) => self.remove_user(&jid(name)),
+            Effect::UserRenamed { from, to } => self.rename_user(&jid(from), &jid(to)),
             Effect::UsersCreated(users) => self.rosters_after_creation(users, &cx.domain),
             Effect::FullNamesChanged(users) => self.rosters_listing(&users, &cx.domain),
             _ => Output::default(),
@@ -297,10 +302,10 @@ impl Collection for Groups {
         self.rosters_after_change(&cx.domain).into_iter().collect()
     }
 
-    fn touched(&mut self, _: &Context) -> Vec<Touch> {
-        let before = self.by_name.tracked();
+    fn touched(&mut self, _: &Context) -> Vec<ItemChange> {
+        let before = self.by_name.finish_tracking();
         let changed = self.by_name.since(&before);
-        touches(Kind::Groups, changed, |name, _| name.to_string(), Some)
+        item_changes(Kind::Groups, changed, |name, _| name.to_string(), Some)
     }
 
     fn records(&self) -> Records<'_> {
@@ -312,7 +317,7 @@ impl Collection for Groups {
             name,
             description,
             shared,
-            people,
+            members,
             sharing,
             entry,
         } = encoding::decode::<Record<Vec<(BareJid, Role)>>>(record)?;
@@ -321,7 +326,7 @@ impl Collection for Groups {
             shared,
             sharing,
             entry,
-            people: people.into_iter().collect(),
+            members: members.into_iter().collect(),
         };
         self.set(&name, group);
         Ok(())

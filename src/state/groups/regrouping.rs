@@ -7,84 +7,85 @@ use std::sync::Arc;
 
 use hearth_base::jid::BareJid;
 
-use super::{Crowd, Group, Groups, Viewer};
+use super::{Group, Groups, MergedJids, Viewer};
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Regrouping {
+pub struct SharedGroupChange {
     before: Groups,
     after: Groups,
     /// The group that has changed.
     name: Arc<str>,
     /// The users who joined or left it, sorted by JID.
-    moved: Arc<[BareJid]>,
+    joined_or_left: Arc<[BareJid]>,
     /// Whether its visibility or display name changed.
-    is_shown_anew: bool,
+    sharing_changed: bool,
 }
 
 /// The contacts about which a client may need a notification.
 #[derive(Clone, Debug)]
-pub enum Reach {
+pub enum AffectedContacts {
     /// Only these users.
-    Few(Arc<[BareJid]>),
+    Only(Arc<[BareJid]>),
     /// Every contact in the roster, plus these users, who were in it before.
-    Contacts(Crowd),
+    WholeRoster(MergedJids),
 }
 
 /// How the relation between a roster's owner and a contact changed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Difference {
+pub struct ContactDiff {
     /// The roster item changed.
-    pub is_listed_anew: bool,
+    pub item_changed: bool,
     /// A shared group put the contact in the roster before the change.
     pub was_listed: bool,
     /// The contact became visible or invisible to the owner.
-    pub is_sight: bool,
+    pub visibility_changed: bool,
 }
 
-impl Regrouping {
+impl SharedGroupChange {
     /// Describes the change of a group, or returns `None` if it affects no roster.
     pub(super) fn new(
         before: Groups,
         after: &Groups,
         name: &Arc<str>,
-        moved: Vec<BareJid>,
+        joined_or_left: Vec<BareJid>,
     ) -> Option<Self> {
-        let nothing = Arc::new(Group::default());
-        let [old, new] = [&before, after].map(|groups| groups.get(name).unwrap_or(&nothing));
+        let empty = Arc::new(Group::default());
+        let [old, new] = [&before, after].map(|groups| groups.get(name).unwrap_or(&empty));
         let is_shown = old.shared || new.shared;
-        let is_shown_anew = is_shown && (old.shared, &old.sharing) != (new.shared, &new.sharing);
+        let sharing_changed = is_shown && (old.shared, &old.sharing) != (new.shared, &new.sharing);
         let shows_others = || after.shown_to(name).next().is_some();
-        let is_news = is_shown_anew || !moved.is_empty() && (is_shown || shows_others());
-        is_news.then(|| Self {
+        let affects_rosters =
+            sharing_changed || !joined_or_left.is_empty() && (is_shown || shows_others());
+        affects_rosters.then(|| Self {
             after: after.clone(),
             name: Arc::clone(name),
-            moved: moved.into(),
-            is_shown_anew,
+            joined_or_left: joined_or_left.into(),
+            sharing_changed,
             before,
         })
     }
 
     /// The contacts about which `user` may need a notification, if any.
-    pub fn reach(&self, user: &BareJid) -> Option<Reach> {
-        let has_moved = self.moved.binary_search(user).is_ok();
-        if !has_moved && !self.is_near(user) {
+    pub fn affected_contacts(&self, user: &BareJid) -> Option<AffectedContacts> {
+        let membership_changed = self.joined_or_left.binary_search(user).is_ok();
+        if !membership_changed && !self.is_related(user) {
             return None;
         }
-        if !has_moved && !self.is_shown_anew {
-            return Some(Reach::Few(Arc::clone(&self.moved)));
+        if !membership_changed && !self.sharing_changed {
+            return Some(AffectedContacts::Only(Arc::clone(&self.joined_or_left)));
         }
         let before = self.before.seen_by(Viewer::user(user)).into_iter();
-        let before = before.fold(Crowd::default(), |crowd, (_, group)| {
-            crowd.with_group(group)
+        let before = before.fold(MergedJids::default(), |jids, (_, group)| {
+            jids.with_group(group)
         });
-        Some(Reach::Contacts(before))
+        Some(AffectedContacts::WholeRoster(before))
     }
 
     /// Whether `user` sees the group's members, or they see `user`.
-    fn is_near(&self, user: &BareJid) -> bool {
+    fn is_related(&self, user: &BareJid) -> bool {
         let sees = |groups: &Groups| {
             let group = groups.get(&self.name);
-            group.is_some_and(|group| groups.is_shown(group, Viewer::user(user)))
+            group.is_some_and(|group| groups.is_visible(group, Viewer::user(user)))
         };
         let is_seen = || {
             let mut groups = self.after.shown_to(&self.name);
@@ -94,15 +95,15 @@ impl Regrouping {
     }
 
     /// How the relation between a roster's owner and `other` changed.
-    pub fn difference(&self, owner: &BareJid, other: Viewer<'_>) -> Difference {
+    pub fn contact_diff(&self, owner: &BareJid, other: Viewer<'_>) -> ContactDiff {
         let [(old, was_seen), (new, is_seen)] = [&self.before, &self.after].map(|groups| {
-            let through = groups.through(Viewer::user(owner), other.jid);
+            let through = groups.roster_group_names(Viewer::user(owner), other.jid);
             (through, groups.sees(other, owner))
         });
-        Difference {
-            is_listed_anew: old != new || was_seen != is_seen,
+        ContactDiff {
+            item_changed: old != new || was_seen != is_seen,
             was_listed: !old.is_empty(),
-            is_sight: old.is_empty() != new.is_empty(),
+            visibility_changed: old.is_empty() != new.is_empty(),
         }
     }
 }
@@ -114,20 +115,20 @@ mod tests {
     use super::*;
     use crate::Event;
     use crate::groups::arbitrary;
-    use crate::groups::sharing::tests::{people, viewer};
+    use crate::groups::sharing::tests::{jids, viewer};
     use crate::testing::World;
 
     /// Whether `user` is notified about `other`, who may also be in the roster for other reasons.
-    fn is_told(regrouping: &Regrouping, user: &BareJid, other: &BareJid) -> bool {
-        let is_new = regrouping.difference(user, viewer(other)).is_listed_anew;
+    fn is_notified(group_change: &SharedGroupChange, user: &BareJid, other: &BareJid) -> bool {
+        let is_new = group_change.contact_diff(user, viewer(other)).item_changed;
         is_new
-            && match regrouping.reach(user) {
+            && match group_change.affected_contacts(user) {
                 None => false,
-                Some(Reach::Few(people)) => people.contains(other),
+                Some(AffectedContacts::Only(people)) => people.contains(other),
                 // The roster already covers the currently visible contacts and those that the user
                 // added.
-                Some(Reach::Contacts(mut before)) => {
-                    let has_seen = regrouping.before.sees(Viewer::user(user), other);
+                Some(AffectedContacts::WholeRoster(mut before)) => {
+                    let has_seen = group_change.before.sees(Viewer::user(user), other);
                     !has_seen || before.any(|jid| jid == *other)
                 }
             }
@@ -137,23 +138,23 @@ mod tests {
         /// Every change to the relation between two users, or to the roster item that one has for
         /// the other, comes with an event that reaches the roster's owner.
         #[test]
-        fn everybody_is_told_what_is_new_for_him(commands in proptest::collection::vec(arbitrary::command(), 0..30)) {
+        fn every_user_is_notified_of_changes_to_their_roster(commands in proptest::collection::vec(arbitrary::command(), 0..30)) {
             let mut world = World::default();
             for command in commands {
                 let before = world.state.groups.clone();
                 let events = world.apply(command).events;
-                let regroupings: Vec<_> = events.iter().filter_map(|event| match event {
-                    Event::Regrouped(regrouping) => Some(regrouping),
+                let group_changes: Vec<_> = events.iter().filter_map(|event| match event {
+                    Event::Regrouped(group_change) => Some(group_change),
                     _ => None,
                 }).collect();
-                for user in people().iter().filter(|user| viewer(user).is_user) {
-                    for other in people().iter().filter(|other| *other != user) {
+                for user in jids().iter().filter(|user| viewer(user).is_user) {
+                    for other in jids().iter().filter(|other| *other != user) {
                         let relation = |groups: &Groups| {
-                            (groups.through(viewer(user), other), groups.sees(viewer(other), user))
+                            (groups.roster_group_names(viewer(user), other), groups.sees(viewer(other), user))
                         };
                         let is_new = relation(&before) != relation(&world.state.groups);
-                        let is_told = regroupings.iter().any(|one| is_told(one, user, other));
-                        prop_assert!(is_told || !is_new, "{} is not notified about {}", user, other);
+                        let is_notified = group_changes.iter().any(|one| is_notified(one, user, other));
+                        prop_assert!(is_notified || !is_new, "{} is not notified about {}", user, other);
                     }
                 }
             }
@@ -161,10 +162,10 @@ mod tests {
     }
 
     #[test]
-    fn whoever_joins_a_large_group_is_news_to_it_and_nobody_else_is() {
+    fn existing_members_are_notified_only_about_the_user_who_joins() {
         use crate::groups::{Command, Definition};
         let mut world = World::default();
-        let everybody = people();
+        let everybody = jids();
         let definition = Definition {
             shared: true,
             members: Some(everybody[..2].to_vec()),
@@ -174,15 +175,17 @@ mod tests {
         world.apply(Command::Create { name, definition });
         let (jid, groups) = (everybody[2].clone(), vec!["Crew".into()]);
         let events = world.apply(Command::Join { jid, groups }).events;
-        let [Event::Regrouped(regrouping)] = &events[..] else {
+        let [Event::Regrouped(group_change)] = &events[..] else {
             unreachable!("{events:?}");
         };
-        let reach = regrouping.reach(&everybody[0]);
-        assert!(matches!(reach, Some(Reach::Few(new)) if *new == everybody[2..3]));
+        let affected_contacts = group_change.affected_contacts(&everybody[0]);
+        assert!(
+            matches!(affected_contacts, Some(AffectedContacts::Only(new)) if *new == everybody[2..3])
+        );
         assert!(matches!(
-            regrouping.reach(&everybody[2]),
-            Some(Reach::Contacts(_))
+            group_change.affected_contacts(&everybody[2]),
+            Some(AffectedContacts::WholeRoster(_))
         ));
-        assert!(regrouping.reach(&everybody[3]).is_none());
+        assert!(group_change.affected_contacts(&everybody[3]).is_none());
     }
 }

@@ -7,7 +7,7 @@ use hearth_base::jid::BareJid;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::{Group, Groups, SHOWN_MAX};
+use super::{Group, Groups, MAX_AUDITED_NAMES};
 
 /// Who sees the members of a shared group besides the members themselves, and the group's name in
 /// rosters.
@@ -23,9 +23,9 @@ pub struct Sharing {
 
 impl Sharing {
     /// For the audit log.
-    pub(super) fn values(&self) -> [(&'static str, String); 3] {
+    pub(super) fn audit_values(&self) -> [(&'static str, String); 3] {
         let title = self.display_name.as_deref().unwrap_or_default();
-        let groups = self.with_groups.iter().take(SHOWN_MAX);
+        let groups = self.with_groups.iter().take(MAX_AUDITED_NAMES);
         let groups: Vec<&str> = groups.map(|name| &**name).collect();
         [
             ("display name", title.to_owned()),
@@ -52,16 +52,16 @@ impl<'v> Viewer<'v> {
 
 /// How shared groups connect a local user with a contact.
 #[derive(Clone, Debug, Default)]
-pub struct Ties {
+pub struct SharedGroupLinks {
     /// The display names of the groups through which the user sees the contact.
-    pub through: Vec<Arc<str>>,
+    pub group_names: Vec<Arc<str>>,
     /// Whether the contact sees the user.
     pub is_seen: bool,
 }
 
 impl Group {
     /// The name in rosters of this group, whose own name is `name`.
-    pub fn title<'g>(&'g self, name: &'g Arc<str>) -> &'g Arc<str> {
+    pub fn display_name<'g>(&'g self, name: &'g Arc<str>) -> &'g Arc<str> {
         self.sharing.display_name.as_ref().unwrap_or(name)
     }
 }
@@ -89,40 +89,40 @@ impl Groups {
     /// Whether a shared group lets `viewer` see `user`.
     pub fn sees(&self, viewer: Viewer<'_>, user: &BareJid) -> bool {
         let mut groups = self.shared_of(user);
-        viewer.jid != user && groups.any(|(_, group)| self.is_shown(group, viewer))
+        viewer.jid != user && groups.any(|(_, group)| self.is_visible(group, viewer))
     }
 
     /// The distinct display names of the groups through which `viewer` sees `user`.
-    pub fn through(&self, viewer: Viewer<'_>, user: &BareJid) -> Vec<Arc<str>> {
+    pub fn roster_group_names(&self, viewer: Viewer<'_>, user: &BareJid) -> Vec<Arc<str>> {
         let mut titles: Vec<Arc<str>> = Vec::new();
         if viewer.jid == user {
             return titles;
         }
         for (name, group) in self.shared_of(user) {
-            let title = group.title(name);
-            if self.is_shown(group, viewer) && !titles.contains(title) {
+            let title = group.display_name(name);
+            if self.is_visible(group, viewer) && !titles.contains(title) {
                 titles.push(Arc::clone(title));
             }
         }
         titles
     }
 
-    pub fn ties(&self, user: &BareJid, other: &BareJid) -> Ties {
+    pub fn links(&self, user: &BareJid, other: &BareJid) -> SharedGroupLinks {
         let viewer = Viewer {
             jid: other,
             is_user: other.node().is_some() && other.domain() == user.domain(),
         };
-        Ties {
-            through: self.through(Viewer::user(user), other),
+        SharedGroupLinks {
+            group_names: self.roster_group_names(Viewer::user(user), other),
             is_seen: self.sees(viewer, user),
         }
     }
 
     /// Whether a shared group appears in rosters under this name.
-    pub fn has_title(&self, title: &str) -> bool {
+    pub fn has_display_name(&self, title: &str) -> bool {
         let is_named = |group: &Arc<Group>| group.shared && group.sharing.display_name.is_none();
         let title = Arc::<str>::from(title);
-        let mut titled = self.shared(self.index.titled(&title));
+        let mut titled = self.shared(self.index.with_display_name(&title));
         self.get(&title).is_some_and(is_named) || titled.next().is_some()
     }
 
@@ -136,7 +136,7 @@ impl Groups {
     }
 
     /// Whether `viewer` sees the members of a group.
-    pub(super) fn is_shown(&self, group: &Group, viewer: Viewer<'_>) -> bool {
+    pub(super) fn is_visible(&self, group: &Group, viewer: Viewer<'_>) -> bool {
         let named = &group.sharing.with_groups;
         let is_named = || !named.is_empty() && self.of(viewer.jid).any(|own| named.contains(own));
         let is_public = viewer.is_user && group.sharing.with_everybody;
@@ -162,16 +162,16 @@ pub(super) mod tests {
     use crate::testing::World;
     use crate::{Collection, groups};
 
-    const PEOPLE: [&str; 4] = [
+    const JIDS: [&str; 4] = [
         "ann@example.org",
         "bob@example.org",
         "cyd@example.org",
         "ann@elsewhere.org",
     ];
 
-    pub fn people() -> Vec<BareJid> {
-        let people = PEOPLE.iter().map(|jid| BareJid::parse(jid));
-        people.collect::<Result<_, _>>().unwrap()
+    pub fn jids() -> Vec<BareJid> {
+        let jids = JIDS.iter().map(|jid| BareJid::parse(jid));
+        jids.collect::<Result<_, _>>().unwrap()
     }
 
     pub fn viewer(jid: &BareJid) -> Viewer<'_> {
@@ -182,7 +182,7 @@ pub(super) mod tests {
     /// A reference implementation of [`Groups::through`] that uses no index.
     fn expected(groups: &Groups, viewer: Viewer<'_>, user: &BareJid) -> Vec<Arc<str>> {
         let is_in = |group: &Arc<Group>| group.role(viewer.jid).is_some();
-        let is_shown = |group: &Group| {
+        let is_visible = |group: &Group| {
             let Sharing {
                 with_everybody,
                 with_groups,
@@ -197,7 +197,7 @@ pub(super) mod tests {
         for (name, group) in groups.iter() {
             let title = group.sharing.display_name.as_ref().unwrap_or(name);
             let is_other = viewer.jid != user && group.role(user).is_some();
-            if group.shared && is_other && is_shown(group) && !titles.contains(title) {
+            if group.shared && is_other && is_visible(group) && !titles.contains(title) {
                 titles.push(Arc::clone(title));
             }
         }
@@ -205,28 +205,28 @@ pub(super) mod tests {
     }
 
     fn check(groups: &Groups) -> Result<(), TestCaseError> {
-        for jid in people() {
+        for jid in jids() {
             let viewer = viewer(&jid);
             let seen = groups.seen_by(viewer);
-            for user in people() {
+            for user in jids() {
                 let titles = expected(groups, viewer, &user);
                 prop_assert_eq!(groups.sees(viewer, &user), !titles.is_empty());
                 let is_listed = seen.iter().any(|(_, group)| group.role(&user).is_some());
                 prop_assert_eq!(is_listed && user != jid, !titles.is_empty());
-                prop_assert_eq!(groups.through(viewer, &user), titles);
+                prop_assert_eq!(groups.roster_group_names(viewer, &user), titles);
             }
         }
         for title in ["Crew", "Drivers", "Friends", "Night Shift", "Team"] {
             let mut shared = groups.iter().filter(|(_, group)| group.shared);
-            let is_there = shared.any(|(name, group)| **group.title(name) == *title);
-            prop_assert_eq!(groups.has_title(title), is_there, "{}", title);
+            let is_there = shared.any(|(name, group)| **group.display_name(name) == *title);
+            prop_assert_eq!(groups.has_display_name(title), is_there, "{}", title);
         }
         Ok(())
     }
 
     proptest! {
         #[test]
-        fn who_sees_whom_is_what_the_groups_say(commands in proptest::collection::vec(arbitrary::command(), 0..40)) {
+        fn visibility_matches_the_group_definitions(commands in proptest::collection::vec(arbitrary::command(), 0..40)) {
             let mut world = World::default();
             for command in commands {
                 world.apply(command);
@@ -241,9 +241,9 @@ pub(super) mod tests {
     }
 
     #[test]
-    fn a_new_group_does_not_see_what_a_deleted_one_of_its_name_saw() {
-        let (mut world, people) = (World::default(), people());
-        let (ann, bob) = (&people[0], &people[1]);
+    fn a_recreated_group_does_not_inherit_the_visibility_of_the_deleted_one() {
+        let (mut world, jids) = (World::default(), jids());
+        let (ann, bob) = (&jids[0], &jids[1]);
         let define = |members: &BareJid, sharing| groups::Definition {
             shared: true,
             members: Some(vec![members.clone()]),

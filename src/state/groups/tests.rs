@@ -46,7 +46,7 @@ fn with(definition: Definition) -> Groups {
 }
 
 /// `*` marks admins.
-fn people(groups: &Groups, name: &str) -> Vec<String> {
+fn member_names(groups: &Groups, name: &str) -> Vec<String> {
     let of = |(jid, role): (&BareJid, &Role)| {
         format!(
             "{}{}",
@@ -54,7 +54,7 @@ fn people(groups: &Groups, name: &str) -> Vec<String> {
             jid.node().unwrap()
         )
     };
-    groups.get(name).unwrap().people.iter().map(of).collect()
+    groups.get(name).unwrap().members.iter().map(of).collect()
 }
 
 fn of(groups: &Groups, name: &str) -> Vec<String> {
@@ -62,9 +62,9 @@ fn of(groups: &Groups, name: &str) -> Vec<String> {
 }
 
 #[test]
-fn who_has_both_roles_is_an_admin() {
+fn a_user_with_both_roles_is_an_admin() {
     let groups = with(definition(false, &["ann"], &["bob", "ann", "bob"]));
-    assert_eq!(people(&groups, "Crew"), ["*ann", "bob"]);
+    assert_eq!(member_names(&groups, "Crew"), ["*ann", "bob"]);
 }
 
 #[test]
@@ -96,7 +96,11 @@ fn an_update_replaces_the_lists_that_are_given() {
             ..Definition::default()
         };
         groups.update(formats::NEWEST, "Crew", definition).unwrap();
-        assert_eq!(people(&groups, "Crew"), *expected, "{admins:?} {members:?}");
+        assert_eq!(
+            member_names(&groups, "Crew"),
+            *expected,
+            "{admins:?} {members:?}"
+        );
     }
 }
 
@@ -126,7 +130,7 @@ fn joining_creates_groups_and_leaves_admins_alone() {
         .join(&jid("ann"), &list(&["Crew", "New", "New"]))
         .unwrap();
     assert_eq!(
-        (people(&groups, "Crew"), people(&groups, "New")),
+        (member_names(&groups, "Crew"), member_names(&groups, "New")),
         (list(&["*ann"]), list(&["ann"]))
     );
     assert_eq!(groups.get("New").unwrap().description.as_deref(), Some(""));
@@ -134,7 +138,7 @@ fn joining_creates_groups_and_leaves_admins_alone() {
 }
 
 #[test]
-fn leaving_needs_every_group_and_takes_any_role() {
+fn leaving_requires_every_group_to_exist_and_removes_any_role() {
     let mut groups = with(definition(false, &["ann"], &["bob"]));
     let refused = groups
         .leave(&jid("ann"), &list(&["Crew", "Gone"]))
@@ -146,13 +150,13 @@ fn leaving_needs_every_group_and_takes_any_role() {
     groups.leave(&jid("ann"), &list(&["Crew"])).unwrap();
     groups.leave(&jid("nobody"), &list(&["Crew"])).unwrap();
     assert_eq!(
-        (people(&groups, "Crew"), of(&groups, "ann")),
+        (member_names(&groups, "Crew"), of(&groups, "ann")),
         (list(&["bob"]), vec![])
     );
 }
 
 #[test]
-fn joining_only_some_leaves_the_others_but_not_as_admin() {
+fn join_only_leaves_other_groups_except_as_admin() {
     let mut groups = with(definition(false, &["ann"], &[]));
     groups.join(&jid("ann"), &list(&["A", "B"])).unwrap();
     groups.join_only(&jid("ann"), &list(&["B", "C"])).unwrap();
@@ -163,7 +167,7 @@ fn joining_only_some_leaves_the_others_but_not_as_admin() {
 
 #[test]
 fn a_full_group_refuses_and_nothing_changes() {
-    let everybody = (0..PEOPLE_MAX).map(|n| jid(&format!("u{n}"))).collect();
+    let everybody = (0..MAX_GROUP_SIZE).map(|n| jid(&format!("u{n}"))).collect();
     let mut groups = with(Definition {
         members: Some(everybody),
         ..Definition::default()
@@ -190,7 +194,7 @@ fn a_full_group_refuses_and_nothing_changes() {
 }
 
 #[test]
-fn groups_follow_their_people() {
+fn groups_follow_user_renames_and_deletions() {
     let mut groups = with(definition(false, &["ann"], &["bob"]));
     groups
         .create(
@@ -207,7 +211,7 @@ fn groups_follow_their_people() {
         },
     );
     assert_eq!(
-        (people(&groups, "Crew"), of(&groups, "anna")),
+        (member_names(&groups, "Crew"), of(&groups, "anna")),
         (list(&["*anna", "bob"]), list(&["Crew", "Other"]))
     );
     groups.on_effect(
@@ -218,22 +222,25 @@ fn groups_follow_their_people() {
         },
     );
     assert_eq!(
-        (people(&groups, "Crew"), people(&groups, "Other")),
+        (
+            member_names(&groups, "Crew"),
+            member_names(&groups, "Other")
+        ),
         (list(&["*bob"]), list(&["ann", "*bob"]))
     );
     groups.on_effect(&cx(), Effect::UserDeleted(name("bob")));
     assert_eq!(
-        (people(&groups, "Crew"), of(&groups, "bob")),
+        (member_names(&groups, "Crew"), of(&groups, "bob")),
         (vec![], vec![])
     );
 }
 
 proptest! {
     #[test]
-    fn the_index_is_what_the_groups_say(commands in proptest::collection::vec(arbitrary::command(), 0..40)) {
+    fn the_index_matches_the_groups(commands in proptest::collection::vec(arbitrary::command(), 0..40)) {
         let mut groups = Groups::default();
         for command in commands {
-            let _ = groups.execute(&cx(), command, &Facts::default());
+            let _ = groups.execute(&cx(), command, &ReadSet::default());
         }
         let mut restored = Groups::default();
         for record in groups.records() {

@@ -18,15 +18,15 @@ const KEPT_MAX: usize = 100;
 /// The size of all kept failures above which finished jobs are evicted.
 const KEPT_FAILURE_BYTES_MAX: usize = 16 << 20;
 /// The limit on the bytes of pending lines in all jobs together.
-const WAITING_MAX: usize = 512 << 20;
-/// The part of [`WAITING_MAX`] that only administrators can use.
-const WAITING_RESERVED: usize = 192 << 20;
+const PENDING_BYTES_MAX: usize = 512 << 20;
+/// The part of [`PENDING_BYTES_MAX`] that only administrators can use.
+const PENDING_BYTES_RESERVED: usize = 192 << 20;
 
 impl Jobs {
     /// Makes room for a new job of this caller.
     pub(super) fn admit(&mut self, format: u8, authority: &Authority) -> Result<(), Refusal> {
         let active = |counts: &dyn Fn(&Job) -> bool| {
-            let active = self.iter().filter(|(_, job)| !job.is_over());
+            let active = self.iter().filter(|(_, job)| !job.is_finished());
             active.filter(|(_, job)| counts(job)).count()
         };
         let is_full = active(&|job| format < 3 || job.authority == *authority) >= ACTIVE_MAX
@@ -40,31 +40,31 @@ impl Jobs {
                 ..3 => self.finished().next().map(|(number, _)| number),
                 _ => self.eviction_candidate(|_| 1),
             };
-            evicted.into_iter().for_each(|number| self.forget(number));
+            evicted.into_iter().for_each(|number| self.remove(number));
         }
         while format >= 3
             && self.failures.total_bytes() > KEPT_FAILURE_BYTES_MAX
             && let Some(number) = self.eviction_candidate(|number| self.failures.bytes(number))
         {
-            self.forget(number);
+            self.remove(number);
         }
         Ok(())
     }
 
     /// The maximum bytes of pending lines after a write to this job.
-    pub(super) fn waiting_max(&self, format: u8, job: u64) -> usize {
+    pub(super) fn max_pending_bytes(&self, format: u8, job: u64) -> usize {
         let is_delegated = self
             .get(job)
             .is_some_and(|job| job.authority != Authority::Full);
         match format >= 3 && is_delegated {
-            true => WAITING_MAX - WAITING_RESERVED,
-            false => WAITING_MAX,
+            true => PENDING_BYTES_MAX - PENDING_BYTES_RESERVED,
+            false => PENDING_BYTES_MAX,
         }
     }
 
     fn finished(&self) -> impl Iterator<Item = (u64, &Job)> {
         let all = self.iter().map(|(number, job)| (number, &**job));
-        all.filter(|(_, job)| job.is_over())
+        all.filter(|(_, job)| job.is_finished())
     }
 
     /// The oldest finished job of the caller whose finished jobs have the highest total weight.

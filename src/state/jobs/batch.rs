@@ -2,7 +2,7 @@
 
 use std::collections::VecDeque;
 
-use super::{Failure, Job, Line, Piece, Request};
+use super::{Chunk, Failure, Job, Line, Request};
 use crate::{Authority, Outcome, Refusal, encoding};
 
 /// The results of a batch.
@@ -15,7 +15,7 @@ pub struct Progress {
     /// Whether the remaining lines must not be executed.
     pub is_stopped: bool,
     /// The lines that did not fit into the entry. The next one executes them.
-    pub rest: Option<Piece>,
+    pub rest: Option<Chunk>,
 }
 
 /// Feeds the requests of its lines to a transaction, one at a time.
@@ -63,7 +63,7 @@ impl Batch {
             self.line = Some(number);
             match requests {
                 Ok(requests) => self.requests = requests.into(),
-                Err(flaw) => self.fail(Failure::Wrong(flaw)),
+                Err(error) => self.fail(Failure::Invalid(error)),
             }
         }
     }
@@ -73,11 +73,11 @@ impl Batch {
             return;
         };
         // The submitter has lost their authority, so all remaining lines would fail too.
-        let has_ended = matches!(
+        let is_revoked = matches!(
             failure,
             Failure::Refused(Refusal::KeyRevoked | Refusal::NoAssistant)
         );
-        self.progress.is_stopped = self.stops_at_failure || has_ended;
+        self.progress.is_stopped = self.stops_at_failure || is_revoked;
         self.progress.failures.push((line, failure));
         self.requests.clear();
     }
@@ -85,7 +85,7 @@ impl Batch {
     pub fn into_progress(self, format: u8) -> Progress {
         let has_rest = !self.progress.is_stopped && !self.lines.is_empty();
         // The lines were decoded from this format or an older one, so they can be encoded.
-        let rest = has_rest.then(|| Piece {
+        let rest = has_rest.then(|| Chunk {
             count: self.lines.len() as u64,
             lines: encoding::encode(format, &self.lines)
                 .unwrap_or_default()

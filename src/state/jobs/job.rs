@@ -3,7 +3,7 @@
 use hearth_base::clock::Timestamp;
 use serde::{Deserialize, Serialize};
 
-use super::Beginning;
+use super::NewJob;
 use crate::audit::NewEntry;
 use crate::{Authority, Command, Effect, Precondition, Refusal};
 
@@ -21,12 +21,12 @@ pub struct Line {
     /// The line number in the submitted input, starting at 1.
     pub number: u64,
     /// The first refused request ends the line.
-    pub requests: Result<Vec<Request>, Flaw>,
+    pub requests: Result<Vec<Request>, LineError>,
 }
 
 /// The API error for a line that can never be executed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Flaw {
+pub struct LineError {
     pub status: u16,
     pub exception: String,
     pub message: String,
@@ -38,21 +38,21 @@ pub struct Flaw {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ExpectedError {
     pub refusal: Refusal,
-    pub error: Flaw,
+    pub error: LineError,
 }
 
 /// Why a line failed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Failure {
-    Wrong(Flaw),
+    Invalid(LineError),
     Refused(Refusal),
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Phase {
     /// Its lines are being uploaded.
-    Arrives,
-    Runs,
+    Uploading,
+    Running,
     Done,
     /// Stopped by a failure or on request. The remaining lines are not executed.
     Stopped,
@@ -75,12 +75,12 @@ pub struct Job {
 }
 
 impl Job {
-    pub fn new(new: Beginning, at: Timestamp) -> Self {
+    pub fn new(new: NewJob, at: Timestamp) -> Self {
         Self {
             by: new.by,
             authority: new.authority,
             stops_at_failure: new.stops_at_failure,
-            phase: Phase::Arrives,
+            phase: Phase::Uploading,
             begun: at,
             changed: at,
             total: 0,
@@ -103,7 +103,7 @@ impl Job {
             }
             (Effect::UserRenamed { from, to }, authority) if **from == *self.by => {
                 let authority = match authority {
-                    Authority::Assistant(_) => Authority::Assistant(to.clone()),
+                    Authority::DelegatedAdmin(_) => Authority::DelegatedAdmin(to.clone()),
                     other => other.clone(),
                 };
                 (to.to_string(), authority)
@@ -117,7 +117,7 @@ impl Job {
         })
     }
 
-    pub fn is_over(&self) -> bool {
+    pub fn is_finished(&self) -> bool {
         matches!(self.phase, Phase::Done | Phase::Stopped)
     }
 }

@@ -18,30 +18,30 @@ use by_line::ByLine;
 use bytes::Bytes;
 use hearth_base::formats::Since;
 use imbl::OrdMap;
-pub use job::{ExpectedError, Failure, Flaw, Job, Line, Phase, Request};
+pub use job::{ExpectedError, Failure, Job, Line, LineError, Phase, Request};
 use serde::{Deserialize, Serialize};
 
 use super::encoding::{self, DecodeError};
-use super::{Authority, Collection, Context, Effect, Facts, Output, Records, Refusal, Reply};
+use super::{Authority, Collection, Context, Effect, Output, ReadSet, Records, Refusal, Reply};
 
 /// The maximum number of lines in a job.
-const LINES_MAX: u64 = 1_000_000;
+const MAX_LINES: u64 = 1_000_000;
 /// The maximum number of failures per job that are stored with their reason. Further ones are only
 /// counted.
-const FAILURES_MAX: u64 = 10_000;
+const MAX_STORED_FAILURES: u64 = 10_000;
 /// From format 3 on, the maximum bytes of failures, and of expected errors, that one job keeps.
-const FAILURE_BYTES_MAX: usize = 2 << 20;
+const MAX_FAILURE_BYTES: usize = 2 << 20;
 
 /// Lines that are executed in one log entry.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Piece {
+pub struct Chunk {
     pub count: u64,
     /// An encoded list of [`Line`]s.
     pub lines: Bytes,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Beginning {
+pub struct NewJob {
     /// The submitter's name, as it appears in the audit log.
     pub by: String,
     /// The authority with which the lines are executed.
@@ -51,11 +51,11 @@ pub struct Beginning {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Addition {
+pub struct NewChunks {
     pub job: u64,
     /// The number of lines that the job must already have.
-    pub before: u64,
-    pub pieces: Vec<Piece>,
+    pub offset: u64,
+    pub chunks: Vec<Chunk>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -69,9 +69,9 @@ pub struct ExpectedErrors {
 pub enum Command {
     /// Creates a job. Replies with its number ([`Reply::Number`]).
     #[serde(serialize_with = "Since::<2>::variant")]
-    Begin(Beginning),
+    Begin(NewJob),
     #[serde(serialize_with = "Since::<2>::variant")]
-    Add(Addition),
+    Add(NewChunks),
     /// Marks the upload as complete, so that execution can start.
     #[serde(serialize_with = "Since::<2>::variant")]
     Start(u64),
@@ -93,18 +93,18 @@ pub enum Command {
 pub struct Jobs {
     by_number: OrdMap<u64, Arc<Job>>,
     /// The chunks not yet executed, by job number and line offset.
-    waiting: OrdMap<(u64, u64), Piece>,
+    pending: OrdMap<(u64, u64), Chunk>,
     failures: ByLine<Failure>,
     /// Only for unfinished jobs.
     expected: ByLine<ExpectedError>,
     /// The total size of the pending chunks.
-    size: usize,
+    pending_bytes: usize,
 }
 
 #[derive(Serialize, Deserialize)]
 enum Record {
     Job(u64, Arc<Job>),
-    Piece((u64, u64), Piece),
+    Chunk((u64, u64), Chunk),
     Failure((u64, u64), Arc<Failure>),
     /// Only [`Command::Expect`] creates these, so they do not occur before format 3.
     Expected((u64, u64), Arc<ExpectedError>),
@@ -126,22 +126,22 @@ impl Jobs {
     }
 
     /// The chunks of a job that have not been executed, in order.
-    pub fn waiting(&self, job: u64) -> impl Iterator<Item = &Piece> {
-        let all = self.waiting.range((job, 0)..=(job, u64::MAX));
-        all.map(|(_, piece)| piece)
+    pub fn pending(&self, job: u64) -> impl Iterator<Item = &Chunk> {
+        let all = self.pending.range((job, 0)..=(job, u64::MAX));
+        all.map(|(_, chunk)| chunk)
     }
 
     /// Whether a job has room for more expected errors.
-    pub fn takes_expected(&self, job: u64) -> bool {
-        self.expected.bytes(job) < FAILURE_BYTES_MAX
+    pub fn accepts_expected_errors(&self, job: u64) -> bool {
+        self.expected.bytes(job) < MAX_FAILURE_BYTES
     }
 
     fn expect_errors(&mut self, new: ExpectedErrors) -> Result<Output, Refusal> {
-        if self.of(new.job)?.phase != Phase::Arrives {
+        if self.job_mut(new.job)?.phase != Phase::Uploading {
             return Err(Refusal::PreconditionFailed);
         }
         for (line, error) in new.errors {
-            if self.takes_expected(new.job) {
+            if self.accepts_expected_errors(new.job) {
                 self.expected.insert((new.job, line), Arc::new(error));
             }
         }
@@ -149,16 +149,16 @@ impl Jobs {
     }
 
     /// Replaces an expected refusal with the error of the line's endpoint.
-    fn worded(&self, job: u64, line: u64, failure: Failure) -> Failure {
+    fn with_expected_error(&self, job: u64, line: u64, failure: Failure) -> Failure {
         match (&failure, self.expected.get(job, line)) {
             (Failure::Refused(refusal), Some(expected)) if *refusal == expected.refusal => {
-                Failure::Wrong(expected.error.clone())
+                Failure::Invalid(expected.error.clone())
             }
             _ => failure,
         }
     }
 
-    fn begin(&mut self, cx: &Context, new: Beginning) -> Result<Output, Refusal> {
+    fn begin(&mut self, cx: &Context, new: NewJob) -> Result<Output, Refusal> {
         self.admit(cx.format, &new.authority)?;
         self.by_number
             .insert(cx.index, Arc::new(Job::new(new, cx.at)));
@@ -168,69 +168,75 @@ impl Jobs {
         })
     }
 
-    fn of(&mut self, number: u64) -> Result<&mut Job, Refusal> {
+    fn job_mut(&mut self, number: u64) -> Result<&mut Job, Refusal> {
         let job = self.by_number.get_mut(&number).map(Arc::make_mut);
         job.ok_or(Refusal::JobNotFound(number))
     }
 
-    fn add(&mut self, cx: &Context, new: Addition) -> Result<Output, Refusal> {
-        let size: usize = new.pieces.iter().map(|piece| piece.lines.len()).sum();
-        let count: u64 = new.pieces.iter().map(|piece| piece.count).sum();
-        if self.size + size > self.waiting_max(cx.format, new.job) {
+    fn add(&mut self, cx: &Context, new: NewChunks) -> Result<Output, Refusal> {
+        let added_bytes: usize = new.chunks.iter().map(|chunk| chunk.lines.len()).sum();
+        let count: u64 = new.chunks.iter().map(|chunk| chunk.count).sum();
+        if self.pending_bytes + added_bytes > self.max_pending_bytes(cx.format, new.job) {
             return Err(Refusal::TooMany("requests waiting in jobs".into()));
         }
-        let job = self.of(new.job)?;
-        if job.phase != Phase::Arrives || job.total != new.before {
+        let job = self.job_mut(new.job)?;
+        if job.phase != Phase::Uploading || job.total != new.offset {
             return Err(Refusal::PreconditionFailed);
         }
-        if job.total + count > LINES_MAX {
+        if job.total + count > MAX_LINES {
             return Err(Refusal::TooMany("lines in a job".into()));
         }
         (job.total, job.changed) = (job.total + count, cx.at);
-        let mut before = new.before;
-        for piece in new.pieces {
-            let count = piece.count;
-            self.waiting.insert((new.job, before), piece);
-            before += count;
+        let mut offset = new.offset;
+        for chunk in new.chunks {
+            let count = chunk.count;
+            self.pending.insert((new.job, offset), chunk);
+            offset += count;
         }
-        self.size += size;
+        self.pending_bytes += added_bytes;
         Ok(Output::default())
     }
 
     fn start(&mut self, cx: &Context, number: u64) -> Result<Output, Refusal> {
-        let job = self.of(number)?;
-        if job.phase == Phase::Arrives {
+        let job = self.job_mut(number)?;
+        if job.phase == Phase::Uploading {
             let is_empty = job.total == 0;
-            job.phase = if is_empty { Phase::Done } else { Phase::Runs };
+            job.phase = if is_empty {
+                Phase::Done
+            } else {
+                Phase::Running
+            };
             job.changed = cx.at;
         }
         Ok(Output::default())
     }
 
-    fn go_on(&mut self, number: u64) -> Result<Output, Refusal> {
+    fn execute_next(&mut self, number: u64) -> Result<Output, Refusal> {
         let job = self.get(number).cloned();
         let job = job.ok_or(Refusal::JobNotFound(number))?;
-        let next = self.next(number).filter(|_| job.phase == Phase::Runs);
-        let Some((place, piece)) = next else {
+        let next_chunk = self
+            .next_chunk(number)
+            .filter(|_| job.phase == Phase::Running);
+        let Some((key, chunk)) = next_chunk else {
             return Ok(Output::default());
         };
-        self.waiting.remove(&place);
-        self.size = self.size.saturating_sub(piece.lines.len());
+        self.pending.remove(&key);
+        self.pending_bytes = self.pending_bytes.saturating_sub(chunk.lines.len());
         // The state only accepts chunks that can be decoded.
-        let lines: Vec<Line> = encoding::decode(&piece.lines).unwrap_or_default();
+        let lines: Vec<Line> = encoding::decode(&chunk.lines).unwrap_or_default();
         Ok(Output {
             batch: Some(Box::new(Batch::new(number, &job, lines))),
             ..Output::default()
         })
     }
 
-    fn next(&self, job: u64) -> Option<((u64, u64), Piece)> {
-        let mut all = self.waiting.range((job, 0)..=(job, u64::MAX));
-        all.next().map(|(place, piece)| (*place, piece.clone()))
+    fn next_chunk(&self, job: u64) -> Option<((u64, u64), Chunk)> {
+        let mut all = self.pending.range((job, 0)..=(job, u64::MAX));
+        all.next().map(|(key, chunk)| (*key, chunk.clone()))
     }
 
     /// Records the results of a chunk.
-    fn note(&mut self, cx: &Context, progress: Progress) {
+    fn record_progress(&mut self, cx: &Context, progress: Progress) {
         let Progress {
             job: number,
             done,
@@ -240,14 +246,14 @@ impl Jobs {
         } = progress;
         if let Some(rest) = rest {
             // Sorts before all other chunks: the first one, which had this key, has been executed.
-            self.size += rest.lines.len();
-            self.waiting.insert((number, 0), rest);
+            self.pending_bytes += rest.lines.len();
+            self.pending.insert((number, 0), rest);
         }
-        let is_last = self.next(number).is_none();
-        let Ok(job) = self.of(number) else {
+        let is_last = self.next_chunk(number).is_none();
+        let Ok(job) = self.job_mut(number) else {
             return;
         };
-        let known = job.failed;
+        let failed_before = job.failed;
         job.done += done;
         job.failed += failures.len() as u64;
         job.changed = cx.at;
@@ -256,14 +262,14 @@ impl Jobs {
         } else if is_last {
             job.phase = Phase::Done;
         }
-        let left = usize::try_from(FAILURES_MAX.saturating_sub(known)).unwrap_or(0);
+        let left = usize::try_from(MAX_STORED_FAILURES.saturating_sub(failed_before)).unwrap_or(0);
         for (line, failure) in failures.into_iter().take(left) {
             let max_bytes = if cx.format >= 3 {
-                FAILURE_BYTES_MAX
+                MAX_FAILURE_BYTES
             } else {
                 usize::MAX
             };
-            let failure = self.worded(number, line, failure);
+            let failure = self.with_expected_error(number, line, failure);
             self.failures
                 .insert_within((number, line), failure, max_bytes);
         }
@@ -273,8 +279,8 @@ impl Jobs {
     }
 
     fn stop(&mut self, cx: &Context, number: u64) -> Result<Output, Refusal> {
-        let job = self.of(number)?;
-        if !job.is_over() {
+        let job = self.job_mut(number)?;
+        if !job.is_finished() {
             (job.phase, job.changed) = (Phase::Stopped, cx.at);
             self.drop_lines(number);
         }
@@ -293,13 +299,13 @@ impl Jobs {
 
     fn drop_lines(&mut self, job: u64) {
         self.expected.remove_job(job);
-        while let Some((place, piece)) = self.next(job) {
-            self.waiting.remove(&place);
-            self.size = self.size.saturating_sub(piece.lines.len());
+        while let Some((key, chunk)) = self.next_chunk(job) {
+            self.pending.remove(&key);
+            self.pending_bytes = self.pending_bytes.saturating_sub(chunk.lines.len());
         }
     }
 
-    fn forget(&mut self, number: u64) {
+    fn remove(&mut self, number: u64) {
         self.failures.remove_job(number);
         self.drop_lines(number);
         self.by_number.remove(&number);
@@ -309,16 +315,16 @@ impl Jobs {
 impl Collection for Jobs {
     type Command = Command;
 
-    fn execute(&mut self, cx: &Context, command: Command, _: &Facts) -> Result<Output, Refusal> {
+    fn execute(&mut self, cx: &Context, command: Command, _: &ReadSet) -> Result<Output, Refusal> {
         match command {
             Command::Begin(new) => self.begin(cx, new),
             Command::Add(new) => self.add(cx, new),
             Command::Expect(new) => self.expect_errors(new),
             Command::Start(job) => self.start(cx, job),
-            Command::GoOn(job) => self.go_on(job),
+            Command::GoOn(job) => self.execute_next(job),
             Command::Stop(job) => self.stop(cx, job),
             Command::Forget(job) => {
-                self.forget(job);
+                self.remove(job);
                 Ok(Output::default())
             }
         }
@@ -326,7 +332,7 @@ impl Collection for Jobs {
 
     fn on_effect(&mut self, cx: &Context, effect: Effect) -> Output {
         match effect {
-            Effect::JobWentOn(progress) => self.note(cx, *progress),
+            Effect::JobProgressed(progress) => self.record_progress(cx, *progress),
             effect if cx.format >= 3 => self.follow_owner(&effect),
             _ => {}
         }
@@ -336,24 +342,24 @@ impl Collection for Jobs {
     fn records(&self) -> Records<'_> {
         let jobs = self.by_number.iter();
         let jobs = jobs.map(|(number, job)| Record::Job(*number, Arc::clone(job)));
-        let pieces = self.waiting.iter();
-        let pieces = pieces.map(|(place, piece)| Record::Piece(*place, piece.clone()));
+        let chunks = self.pending.iter();
+        let chunks = chunks.map(|(key, chunk)| Record::Chunk(*key, chunk.clone()));
         let failures = self.failures.iter();
-        let failures = failures.map(|(place, why)| Record::Failure(place, Arc::clone(why)));
+        let failures = failures.map(|(key, failure)| Record::Failure(key, Arc::clone(failure)));
         let expected = self.expected.iter();
         let expected = expected.map(|(key, error)| Record::Expected(key, Arc::clone(error)));
-        let records = jobs.chain(pieces).chain(failures).chain(expected);
+        let records = jobs.chain(chunks).chain(failures).chain(expected);
         Box::new(records.map(|record| encoding::record(&record)))
     }
 
     fn restore(&mut self, record: &[u8]) -> Result<(), DecodeError> {
         match encoding::decode(record)? {
             Record::Job(number, job) => drop(self.by_number.insert(number, job)),
-            Record::Failure(place, why) => self.failures.insert(place, why),
+            Record::Failure(key, failure) => self.failures.insert(key, failure),
             Record::Expected(key, error) => self.expected.insert(key, error),
-            Record::Piece(place, piece) => {
-                self.size += piece.lines.len();
-                self.waiting.insert(place, piece);
+            Record::Chunk(key, chunk) => {
+                self.pending_bytes += chunk.lines.len();
+                self.pending.insert(key, chunk);
             }
         }
         Ok(())

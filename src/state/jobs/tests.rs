@@ -4,11 +4,11 @@ use hearth_base::formats;
 
 use super::*;
 use crate::keys::Command as Key;
-use crate::permissions::Rights;
+use crate::permissions::Permissions;
 use crate::testing::{World, arbitrary};
 
 /// Lines that create these users, in chunks of two.
-fn pieces(names: &[&str]) -> Vec<Piece> {
+fn chunks(names: &[&str]) -> Vec<Chunk> {
     let line = |(number, name): (u64, &&str)| Line {
         number,
         requests: Ok(vec![Request {
@@ -18,16 +18,16 @@ fn pieces(names: &[&str]) -> Vec<Piece> {
         }]),
     };
     let lines: Vec<Line> = (1..).zip(names).map(line).collect();
-    let piece = |lines: &[Line]| Piece {
+    let chunk = |lines: &[Line]| Chunk {
         count: lines.len() as u64,
         lines: encoding::encode(formats::NEWEST, &lines).unwrap().into(),
     };
-    lines.chunks(2).map(piece).collect()
+    lines.chunks(2).map(chunk).collect()
 }
 
 fn begin(world: &mut World, names: &[&str], stops_at_failure: bool, authority: Authority) -> u64 {
     let by = "ann".into();
-    let begun = world.apply(Command::Begin(Beginning {
+    let begun = world.apply(Command::Begin(NewJob {
         by,
         authority,
         stops_at_failure,
@@ -35,10 +35,10 @@ fn begin(world: &mut World, names: &[&str], stops_at_failure: bool, authority: A
     let Ok(Reply::Number(job)) = begun.outcome else {
         unreachable!("{begun:?}")
     };
-    let add = Addition {
+    let add = NewChunks {
         job,
-        before: 0,
-        pieces: pieces(names),
+        offset: 0,
+        chunks: chunks(names),
     };
     world.apply(Command::Add(add.clone())).outcome.unwrap();
     let again = world.apply(Command::Add(add)).outcome;
@@ -47,13 +47,13 @@ fn begin(world: &mut World, names: &[&str], stops_at_failure: bool, authority: A
     job
 }
 
-fn told(world: &World, job: u64) -> (Phase, u64, u64) {
+fn status(world: &World, job: u64) -> (Phase, u64, u64) {
     let job = world.state.jobs.get(job).unwrap();
     (job.phase, job.done, job.failed)
 }
 
 #[test]
-fn each_line_is_carried_out_once_however_often_somebody_says_go_on() {
+fn each_line_is_executed_once_however_often_the_job_is_advanced() {
     let mut world = World::with_users(&["cyd"]);
     let job = begin(
         &mut world,
@@ -61,11 +61,11 @@ fn each_line_is_carried_out_once_however_often_somebody_says_go_on() {
         false,
         Authority::Full,
     );
-    let went_on = |world: &mut World| {
+    let step = |world: &mut World| {
         world.apply(Command::GoOn(job)).outcome.unwrap();
-        told(world, job)
+        status(world, job)
     };
-    assert_eq!(went_on(&mut world), (Phase::Runs, 2, 0));
+    assert_eq!(step(&mut world), (Phase::Running, 2, 0));
     let copied = |state: &crate::State| {
         let mut copy = crate::State::default();
         for (collection, record) in state.records() {
@@ -74,14 +74,14 @@ fn each_line_is_carried_out_once_however_often_somebody_says_go_on() {
         copy.checksum()
     };
     assert_eq!(copied(&world.state), world.state.checksum());
-    assert_eq!(went_on(&mut world), (Phase::Runs, 4, 1));
-    assert_eq!(went_on(&mut world), (Phase::Done, 5, 1));
-    assert_eq!(went_on(&mut world), (Phase::Done, 5, 1));
+    assert_eq!(step(&mut world), (Phase::Running, 4, 1));
+    assert_eq!(step(&mut world), (Phase::Done, 5, 1));
+    assert_eq!(step(&mut world), (Phase::Done, 5, 1));
     assert_eq!(world.state.users.len(), 5);
     let failures: Vec<_> = world.state.jobs.failures(job).collect();
     let refusal = Refusal::UserExists("cyd".into());
     assert_eq!(failures, [(3, &Arc::new(Failure::Refused(refusal)))]);
-    assert_eq!(world.state.jobs.size, 0);
+    assert_eq!(world.state.jobs.pending_bytes, 0);
 }
 
 #[test]
@@ -89,19 +89,22 @@ fn a_failure_can_stop_a_job() {
     let mut world = World::with_users(&["ann"]);
     let job = begin(&mut world, &["ann", "bob", "dan"], true, Authority::Full);
     world.apply(Command::GoOn(job)).outcome.unwrap();
-    assert_eq!(told(&world, job), (Phase::Stopped, 1, 1));
-    assert_eq!((world.state.users.len(), world.state.jobs.size), (1, 0));
+    assert_eq!(status(&world, job), (Phase::Stopped, 1, 1));
+    assert_eq!(
+        (world.state.users.len(), world.state.jobs.pending_bytes),
+        (1, 0)
+    );
 }
 
 #[test]
-fn a_job_stops_when_its_key_is_gone() {
+fn a_job_stops_when_its_api_key_is_deleted() {
     let mut world = World::default();
     let create = Key::Create {
         by: None,
         name: "portal".into(),
-        rights: Rights {
+        rights: Permissions {
             scopes: ["users:write".parse().unwrap()].into(),
-            ..Rights::default()
+            ..Permissions::default()
         },
         secret: crate::keys::Digest::of("secret"),
     };
@@ -109,9 +112,9 @@ fn a_job_stops_when_its_key_is_gone() {
     let authority = Authority::Key("portal".into());
     let job = begin(&mut world, &["ann", "bob", "dan"], false, authority);
     world.apply(Command::GoOn(job)).outcome.unwrap();
-    assert_eq!(told(&world, job), (Phase::Runs, 2, 0));
+    assert_eq!(status(&world, job), (Phase::Running, 2, 0));
     world.apply(Key::Delete("portal".into())).outcome.unwrap();
     world.apply(Command::GoOn(job)).outcome.unwrap();
-    assert_eq!(told(&world, job), (Phase::Stopped, 3, 1));
+    assert_eq!(status(&world, job), (Phase::Stopped, 3, 1));
     assert!(!world.state.users.contains("dan"));
 }

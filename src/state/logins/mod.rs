@@ -11,14 +11,14 @@ use imbl::OrdMap;
 use serde::{Deserialize, Serialize};
 
 use super::encoding::{self, DecodeError};
-use super::{Collection, Context, Effect, Facts, Output, Question, Records, Refusal};
+use super::{Collection, Context, Effect, Lookup, Output, ReadSet, Records, Refusal};
 
 /// The idle timeout of a login, in milliseconds.
-pub const IDLE_MAX: i64 = 30 * 60 * 1000;
+pub const IDLE_TIMEOUT_MS: i64 = 30 * 60 * 1000;
 /// The maximum lifetime of a login, in milliseconds.
-pub const AGE_MAX: i64 = 12 * 60 * 60 * 1000;
+pub const MAX_AGE_MS: i64 = 12 * 60 * 60 * 1000;
 /// The maximum number of logins. A new one then evicts the least recently used.
-pub const LOGINS_MAX: usize = if cfg!(test) { 3 } else { 1000 };
+pub const MAX_LOGINS: usize = if cfg!(test) { 3 } else { 1000 };
 
 /// SHA-256 of a random token.
 pub type TokenHash = [u8; 32];
@@ -29,14 +29,14 @@ pub struct Login {
     pub address: IpAddr,
     pub since: Timestamp,
     /// When it was last used. Nodes report this periodically.
-    pub used: Timestamp,
+    pub last_used: Timestamp,
 }
 
 impl Login {
     /// When it expires, unless it is used before then.
-    pub fn ends(&self) -> Timestamp {
-        let idle = self.used.0.saturating_add(IDLE_MAX);
-        Timestamp(idle.min(self.since.0.saturating_add(AGE_MAX)))
+    pub fn expires_at(&self) -> Timestamp {
+        let idle = self.last_used.0.saturating_add(IDLE_TIMEOUT_MS);
+        Timestamp(idle.min(self.since.0.saturating_add(MAX_AGE_MS)))
     }
 }
 
@@ -61,7 +61,9 @@ pub struct Logins {
 impl Logins {
     /// The login with this token, if it has not expired at `at`.
     pub fn get(&self, token: &TokenHash, at: Timestamp) -> Option<&Login> {
-        self.by_token.get(token).filter(|login| at < login.ends())
+        self.by_token
+            .get(token)
+            .filter(|login| at < login.expires_at())
     }
 
     /// The logins of a user. Some may have expired.
@@ -71,22 +73,25 @@ impl Logins {
     }
 
     fn begin(&mut self, cx: &Context, token: TokenHash, username: Localpart, address: IpAddr) {
-        self.keep(|login| cx.at < login.ends());
-        let unused = self.by_token.iter().min_by_key(|(_, login)| login.used);
-        let unused = unused.map(|(token, _)| *token);
-        if let Some(unused) = unused.filter(|_| self.by_token.len() >= LOGINS_MAX) {
-            self.by_token.remove(&unused);
+        self.retain(|login| cx.at < login.expires_at());
+        let least_recent = self
+            .by_token
+            .iter()
+            .min_by_key(|(_, login)| login.last_used);
+        let least_recent = least_recent.map(|(token, _)| *token);
+        if let Some(least_recent) = least_recent.filter(|_| self.by_token.len() >= MAX_LOGINS) {
+            self.by_token.remove(&least_recent);
         }
         let login = Login {
             username,
             address,
             since: cx.at,
-            used: cx.at,
+            last_used: cx.at,
         };
         self.by_token.insert(token, login);
     }
 
-    fn keep(&mut self, is_kept: impl Fn(&Login) -> bool) {
+    fn retain(&mut self, is_kept: impl Fn(&Login) -> bool) {
         let ended = self.by_token.iter().filter(|(_, login)| !is_kept(login));
         let ended: Vec<TokenHash> = ended.map(|(token, _)| *token).collect();
         for token in ended {
@@ -98,11 +103,11 @@ impl Logins {
 impl Collection for Logins {
     type Command = Command;
 
-    fn questions(command: &Command) -> Vec<Question> {
+    fn lookups(command: &Command) -> Vec<Lookup> {
         match command {
             Command::Begin { username, .. } => vec![
-                Question::User(username.clone()),
-                Question::IsLocked(username.clone()),
+                Lookup::User(username.clone()),
+                Lookup::IsLocked(username.clone()),
             ],
             _ => Vec::new(),
         }
@@ -112,7 +117,7 @@ impl Collection for Logins {
         &mut self,
         cx: &Context,
         command: Command,
-        facts: &Facts,
+        reads: &ReadSet,
     ) -> Result<Output, Refusal> {
         match command {
             Command::Begin {
@@ -120,17 +125,17 @@ impl Collection for Logins {
                 username,
                 address,
             } => {
-                if facts.user(&username).is_none() {
+                if reads.user(&username).is_none() {
                     return Err(Refusal::UserNotFound(username.to_string()));
                 }
-                if facts.is_locked(&username) {
+                if reads.is_locked(&username) {
                     return Err(Refusal::UserLocked(username.to_string()));
                 }
                 self.begin(cx, token, username, address);
             }
             Command::Touch(token) => {
                 if let Some(login) = self.by_token.get_mut(&token) {
-                    login.used = login.used.max(cx.at);
+                    login.last_used = login.last_used.max(cx.at);
                 }
             }
             Command::End(token) => drop(self.by_token.remove(&token)),
@@ -142,10 +147,10 @@ impl Collection for Logins {
         match effect {
             Effect::UserDeleted(name)
             | Effect::UserLocked(name)
-            | Effect::Expelled(name)
+            | Effect::UserLoggedOut(name)
             | Effect::UserRenamed { from: name, .. }
             | Effect::PasswordChanged(name)
-            | Effect::Dismissed(name) => self.keep(|login| login.username != name),
+            | Effect::DelegationRevoked(name) => self.retain(|login| login.username != name),
             Effect::AdminsChanged { before, after } => {
                 let is_in = |admins: &[BareJid], name: &Localpart| {
                     let mut users = admins.iter().map(|jid| jid.local_user(&cx.domain));
@@ -153,7 +158,7 @@ impl Collection for Logins {
                 };
                 // Delegated administrators stay logged in. Format 1 has none.
                 let was_admin = |name: &Localpart| cx.format < 2 || is_in(&before, name);
-                self.keep(|login| is_in(&after, &login.username) || !was_admin(&login.username));
+                self.retain(|login| is_in(&after, &login.username) || !was_admin(&login.username));
             }
             _ => {}
         }

@@ -3,7 +3,7 @@ use std::net::Ipv4Addr;
 use hearth_base::secrets::Verifier;
 
 use super::*;
-use crate::permissions::Rights;
+use crate::permissions::Permissions;
 use crate::properties::{self, ADMINS};
 use crate::testing::{World, name};
 use crate::{lockouts, users};
@@ -29,7 +29,7 @@ fn set_admins(world: &mut World, admins: &str) {
 }
 
 #[test]
-fn a_login_ends_with_whatever_made_it_good() {
+fn logout_lockout_deletion_demotion_and_password_change_end_a_login() {
     let ends: [fn(&mut World); 5] = [
         |world| drop(world.apply(Command::End([1; 32]))),
         |world| drop(world.apply(lockouts::Command::Lock(name("ann")))),
@@ -37,7 +37,7 @@ fn a_login_ends_with_whatever_made_it_good() {
         |world| set_admins(world, "bob@example.org"),
         |world| {
             let changes = users::Changes {
-                verifier: Some(Verifier::nobody(4096)),
+                verifier: Some(Verifier::dummy(4096)),
                 ..users::Changes::default()
             };
             let username = name("ann");
@@ -57,23 +57,26 @@ fn a_login_ends_with_whatever_made_it_good() {
 }
 
 #[test]
-fn the_login_of_an_assistant_ends_with_his_rights_alone() {
+fn a_delegated_administrators_login_depends_on_their_permissions_not_the_admin_list() {
     let mut world = World::with_users(&["ann", "bob"]);
-    let entrust = |world: &mut World, rights| {
+    let set_permissions = |world: &mut World, rights| {
         let jid = BareJid::parse("ann@example.org").unwrap();
-        let entrust = users::Command::Entrust(users::Trust { jid, rights });
-        world.apply(entrust).outcome.unwrap();
+        let set_permissions = users::Command::Entrust(users::Delegation {
+            jid,
+            permissions: rights,
+        });
+        world.apply(set_permissions).outcome.unwrap();
     };
-    entrust(&mut world, Some(Rights::default()));
+    set_permissions(&mut world, Some(Permissions::default()));
     begin(&mut world, 1, "ann").unwrap();
     set_admins(&mut world, "bob@example.org");
     assert_eq!(tokens(&world), [1]);
-    entrust(&mut world, None);
+    set_permissions(&mut world, None);
     assert_eq!(tokens(&world), [0_u8; 0]);
 }
 
 #[test]
-fn nobody_logs_in_without_an_account_or_to_a_locked_one() {
+fn login_is_refused_for_missing_and_locked_accounts() {
     let mut world = World::with_users(&["ann"]);
     let gone = begin(&mut world, 1, "bob");
     assert_eq!(gone, Err(Refusal::UserNotFound("bob".into())));
@@ -83,7 +86,7 @@ fn nobody_logs_in_without_an_account_or_to_a_locked_one() {
 }
 
 #[test]
-fn too_many_logins_end_the_one_that_was_unused_for_longest() {
+fn too_many_logins_evict_the_least_recently_used() {
     let mut world = World::with_users(&["ann"]);
     for token in 1..=3 {
         begin(&mut world, token, "ann").unwrap();
@@ -94,13 +97,13 @@ fn too_many_logins_end_the_one_that_was_unused_for_longest() {
 }
 
 #[test]
-fn a_login_ends_without_use_and_after_twelve_hours() {
+fn a_login_expires_when_idle_and_after_twelve_hours() {
     let login = |since, used| Login {
         username: name("ann"),
         address: Ipv4Addr::LOCALHOST.into(),
         since: Timestamp(since),
-        used: Timestamp(used),
+        last_used: Timestamp(used),
     };
-    assert_eq!(login(0, 0).ends(), Timestamp(IDLE_MAX));
-    assert_eq!(login(0, AGE_MAX - 1).ends(), Timestamp(AGE_MAX));
+    assert_eq!(login(0, 0).expires_at(), Timestamp(IDLE_TIMEOUT_MS));
+    assert_eq!(login(0, MAX_AGE_MS - 1).expires_at(), Timestamp(MAX_AGE_MS));
 }

@@ -12,7 +12,7 @@ impl Messages {
     /// An archive from the time when clients identified messages by their numbers.
     pub fn with_numbers_up_to(newest: u64) -> Self {
         Self {
-            shown: Some(newest),
+            last_exposed_number: Some(newest),
             ..Self::default()
         }
     }
@@ -74,14 +74,14 @@ pub fn command() -> BoxedStrategy<Command> {
         history: 10,
     });
     let purge = (1..20_u64).prop_map(|before| Command::Purge { before });
-    let erasure = (1..20_u64, option::of(place()));
-    let erasure = erasure.prop_map(|(message, place)| Erasure { message, place });
+    let erasure = (1..20_u64, option::of(location()));
+    let erasure = erasure.prop_map(|(message, location)| Erasure { message, location });
     let erase = vec(erasure, 0..5).prop_map(Command::Erase);
     let restore = (0..2_u8, 0..3_u64, vec(restored(), 0..3));
     let restore = restore.prop_map(|(source, before, messages)| {
-        Command::Restore(Restoration {
+        Command::Restore(MessageImportBatch {
             source: [source; 32],
-            before,
+            offset: before,
             messages,
             history: 10,
         })
@@ -99,7 +99,7 @@ fn retraction() -> impl Strategy<Value = Retraction> {
             message,
             publisher: None,
         },
-        marks: Vec::new(),
+        index_keys: Vec::new(),
         was_subject,
     });
     let room = (address(), option::of(stanza())).prop_map(|(address, notice)| RoomRetraction {
@@ -120,21 +120,23 @@ fn retraction() -> impl Strategy<Value = Retraction> {
     })
 }
 
-fn restored() -> impl Strategy<Value = Restored> {
+fn restored() -> impl Strategy<Value = ImportedMessage> {
     let parts = (0..2_000_000_000_000_i64, message(), any::<[bool; 2]>());
-    parts.prop_map(|(at, message, [waits, is_said])| Restored {
+    parts.prop_map(|(at, message, [waits, is_groupchat])| ImportedMessage {
         at: Timestamp(at),
-        said: is_said.then(|| (message.from.clone(), "x".into())),
+        groupchat: is_groupchat.then(|| (message.from.clone(), "x".into())),
         message,
-        waits,
+        is_offline: waits,
     })
 }
 
-pub fn place() -> impl Strategy<Value = Place> {
+pub fn location() -> impl Strategy<Value = MessageLocation> {
     let user = jid().prop_filter_map("a user", |jid| jid.bare.localpart());
     prop_oneof![
-        (user, any::<bool>()).prop_map(|(user, has_body)| Place::Waiting { user, has_body }),
-        address().prop_map(Place::History),
-        address().prop_map(|address| Place::Subject(address, Timestamp(1_700_000_000_000))),
+        (user, any::<bool>())
+            .prop_map(|(user, has_body)| MessageLocation::Offline { user, has_body }),
+        address().prop_map(MessageLocation::History),
+        address()
+            .prop_map(|address| MessageLocation::Subject(address, Timestamp(1_700_000_000_000))),
     ]
 }

@@ -98,7 +98,12 @@ impl Backfill {
 
     /// Registers the imported message that gets the number `id`. `newest` is the time of the last
     /// regular message. Returns the time to store if the message is backfilled.
-    pub(super) fn place(&mut self, id: u64, at: Timestamp, newest: Timestamp) -> Option<Timestamp> {
+    pub(super) fn register(
+        &mut self,
+        id: u64,
+        at: Timestamp,
+        newest: Timestamp,
+    ) -> Option<Timestamp> {
         let summary = &mut self.summary;
         if at >= newest && self.ranges.is_empty() {
             if summary.head + 1 == id {

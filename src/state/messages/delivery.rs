@@ -6,9 +6,9 @@ use std::sync::Arc;
 
 use hearth_base::jid::Localpart;
 
-use super::{Message, Messages, Sent, WAITING_MAX};
-use crate::sessions::{Departure, Session, copied, permitted, recipients};
-use crate::{Context, Effect, Event, Facts, Output, Refusal};
+use super::{MAX_OFFLINE_MESSAGES, Message, Messages, Sent};
+use crate::sessions::{Departure, Session, carbon_recipients, permitted, recipients};
+use crate::{Context, Effect, Event, Output, ReadSet, Refusal};
 
 impl Messages {
     /// Delivers a message to a local user, or queues it as an offline message.
@@ -16,19 +16,23 @@ impl Messages {
         &mut self,
         cx: &Context,
         message: &Message,
-        facts: &Facts,
+        reads: &ReadSet,
     ) -> Result<Output, Refusal> {
-        let nobody = || Refusal::UserNotFound(message.to.to_string());
-        let user = message.to.bare.local_user(&cx.domain).ok_or_else(nobody)?;
-        facts.user(&user).ok_or_else(nobody)?;
-        let sessions = facts.sessions_of(&user);
+        let not_found = || Refusal::UserNotFound(message.to.to_string());
+        let user = message
+            .to
+            .bare
+            .local_user(&cx.domain)
+            .ok_or_else(not_found)?;
+        reads.user(&user).ok_or_else(not_found)?;
+        let sessions = reads.sessions_of(&user);
         let recipients = recipients(sessions, &message.to, message.handling.is_chat);
-        let recipients = recipients.ok_or_else(nobody)?;
-        let copied = copied(sessions, &message.from, &recipients);
-        let filter = facts.privacy_filter(&message.to.bare, &message.from);
+        let recipients = recipients.ok_or_else(not_found)?;
+        let copied = carbon_recipients(sessions, &message.from, &recipients);
+        let filter = reads.privacy_filter(&message.to.bare, &message.from);
         let (recipients, copied) =
             permitted(&filter, recipients, copied).ok_or(Refusal::Blocked)?;
-        if recipients.is_empty() && self.waiting(&user) >= WAITING_MAX {
+        if recipients.is_empty() && self.offline(&user) >= MAX_OFFLINE_MESSAGES {
             return Err(Refusal::TooMany("messages that wait for the user".into()));
         }
         Ok(self.store(cx, &user, message.clone(), (recipients, copied)))
@@ -43,19 +47,19 @@ impl Messages {
     ) -> Output {
         let id = self.last + 1;
         if recipients.is_empty() {
-            let waiting = self.waiting.entry(user.clone()).or_default();
-            waiting.push_back(id);
+            let offline = self.offline.entry(user.clone()).or_default();
+            offline.push_back(id);
             if let Some(unread) = self.unread.get_mut(user)
                 && message.handling.has_body
             {
                 *unread += 1;
             }
         }
-        let marks = match message.handling.is_transient {
+        let index_keys = match message.handling.is_transient {
             true => Vec::new(),
-            false => self.archives.marks_of(&cx.domain, id, &message),
+            false => self.archives.assign_index_keys(&cx.domain, id, &message),
         };
-        let (_, _, put) = self.archive(cx, message.clone(), None, marks);
+        let (_, _, put) = self.archive(cx, message.clone(), None, index_keys);
         if message.handling.is_private {
             copied.clear();
         }
@@ -73,7 +77,7 @@ impl Messages {
         });
         Output {
             effects: delivered.into_iter().collect(),
-            ledger: vec![put],
+            table: vec![put],
             events: vec![Event::Message(Arc::new(Sent {
                 id,
                 message,
@@ -86,21 +90,21 @@ impl Messages {
     }
 
     /// Delivers the user's offline messages to a session that has become available.
-    pub(super) fn welcome(&mut self, cx: &Context, session: Arc<Session>) -> Output {
+    pub(super) fn deliver_offline(&mut self, cx: &Context, session: Arc<Session>) -> Output {
         let user = session.jid.bare.localpart();
-        let Some(waiting) = user.and_then(|user| self.waiting.remove(&user)) else {
+        let Some(offline) = user.and_then(|user| self.offline.remove(&user)) else {
             return Output::default();
         };
         // An eviction queues messages that the user's other detached sessions have been sent too.
         let sent = session.deliveries.unconfirmed().filter(|_| cx.format >= 3);
         let sent: BTreeSet<u64> = sent.collect();
         let is_due = |message: &u64| !self.erased.contains(*message) && !sent.contains(message);
-        give(&[session], waiting.into_iter().filter(is_due).collect())
+        deliver_archived(&[session], offline.into_iter().filter(is_due).collect())
     }
 
     /// Redelivers the unacknowledged messages of ended sessions to the user's other sessions, or
     /// queues them as offline messages.
-    pub(super) fn keep(&mut self, cx: &Context, departures: Vec<Departure>) -> Output {
+    pub(super) fn redeliver(&mut self, cx: &Context, departures: Vec<Departure>) -> Output {
         let mut output = Output::default();
         for Departure {
             user,
@@ -113,8 +117,8 @@ impl Messages {
                 self.unread.insert(user.clone(), 0);
             }
             if cx.format >= 2 {
-                let is_there = |message| message > self.purged && !self.erased.contains(message);
-                unconfirmed.retain(|message| is_there(*message));
+                let exists = |message| message > self.purged && !self.erased.contains(message);
+                unconfirmed.retain(|message| exists(*message));
             }
             if unconfirmed.is_empty() {
                 continue;
@@ -122,13 +126,13 @@ impl Messages {
             if cx.format >= 2 && !available.is_empty() {
                 unconfirmed.sort_unstable();
                 unconfirmed.dedup();
-                output.append(give(&available, unconfirmed));
+                output.append(deliver_archived(&available, unconfirmed));
             } else {
-                let waiting = self.waiting.remove(&user).unwrap_or_default();
-                let mut all: Vec<u64> = waiting.into_iter().chain(unconfirmed).collect();
+                let offline = self.offline.remove(&user).unwrap_or_default();
+                let mut all: Vec<u64> = offline.into_iter().chain(unconfirmed).collect();
                 all.sort_unstable();
                 all.dedup();
-                self.waiting.insert(user, all.into());
+                self.offline.insert(user, all.into());
             }
         }
         output
@@ -136,8 +140,8 @@ impl Messages {
 }
 
 /// Sends messages from the archive to clients.
-fn give(to: &[Arc<Session>], messages: Vec<u64>) -> Output {
-    let event = |session: &Arc<Session>| Event::MessagesWaited {
+fn deliver_archived(to: &[Arc<Session>], messages: Vec<u64>) -> Output {
+    let event = |session: &Arc<Session>| Event::OfflineMessagesReady {
         session: Arc::clone(session),
         messages: messages.clone(),
     };

@@ -8,8 +8,8 @@ use std::sync::Arc;
 use imbl::OrdMap;
 
 /// The number of messages per page, one bit each.
-const PAGE: u64 = 4096;
-const WORD: u64 = 64;
+const PAGE_BITS: u64 = 4096;
+const WORD_BITS: u64 = 64;
 
 /// The numbers of the erased messages, or of the retracted ones.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -22,24 +22,27 @@ pub type Page = Arc<[u64]>;
 
 impl Erased {
     /// Whether both share the same storage, which is a cheap proof that they are equal.
-    pub fn is_same(&self, other: &Self) -> bool {
+    pub fn ptr_eq(&self, other: &Self) -> bool {
         self.pages.ptr_eq(&other.pages)
     }
 
     pub fn contains(&self, message: u64) -> bool {
-        let (word, bit) = place(message);
-        let page = self.pages.get(&(message / PAGE));
+        let (word, bit) = bit_position(message);
+        let page = self.pages.get(&(message / PAGE_BITS));
         page.and_then(|page| page.get(word))
             .is_some_and(|word| word & bit != 0)
     }
 
     /// The erased messages from this number on.
-    pub fn from(&self, message: u64) -> impl Iterator<Item = u64> {
-        let pages = self.pages.range(message / PAGE..);
-        let words = pages.flat_map(|(page, words)| (page * PAGE / WORD..).zip(words.iter()));
-        let numbers = words.flat_map(|(place, bits)| {
+    pub fn iter_from(&self, message: u64) -> impl Iterator<Item = u64> {
+        let pages = self.pages.range(message / PAGE_BITS..);
+        let words =
+            pages.flat_map(|(page, words)| (page * PAGE_BITS / WORD_BITS..).zip(words.iter()));
+        let numbers = words.flat_map(|(word_index, bits)| {
             let is_set = move |bit: &u64| bits >> bit & 1 == 1;
-            (0..WORD).filter(is_set).map(move |bit| place * WORD + bit)
+            (0..WORD_BITS)
+                .filter(is_set)
+                .map(move |bit| word_index * WORD_BITS + bit)
         });
         numbers.skip_while(move |number| *number < message)
     }
@@ -68,19 +71,19 @@ impl Erased {
         if self.contains(message) {
             return false;
         }
-        let (word, bit) = place(message);
-        let page = self.pages.get(&(message / PAGE));
+        let (word, bit) = bit_position(message);
+        let page = self.pages.get(&(message / PAGE_BITS));
         let mut bits = page.map_or_else(Vec::new, |page| page.to_vec());
         bits.resize(bits.len().max(word + 1), 0);
         bits[word] |= bit;
-        self.pages.insert(message / PAGE, bits.into());
+        self.pages.insert(message / PAGE_BITS, bits.into());
         true
     }
 
     /// Drops the pages whose messages are all purged.
     pub(super) fn forget_before(&mut self, first: u64) {
         while let Some(oldest) = self.pages.get_min().map(|(page, _)| *page)
-            && (oldest + 1) * PAGE <= first
+            && (oldest + 1) * PAGE_BITS <= first
         {
             self.pages.remove(&oldest);
         }
@@ -101,10 +104,10 @@ impl Erased {
 }
 
 /// The word index and bit mask of a message within its page.
-fn place(message: u64) -> (usize, u64) {
-    let number = message % PAGE;
-    let word = usize::try_from(number / WORD).unwrap_or_default(); // it is small
-    (word, 1 << (number % WORD))
+fn bit_position(message: u64) -> (usize, u64) {
+    let number = message % PAGE_BITS;
+    let word = usize::try_from(number / WORD_BITS).unwrap_or_default(); // it is small
+    (word, 1 << (number % WORD_BITS))
 }
 
 #[cfg(test)]
@@ -112,7 +115,7 @@ mod tests {
     use super::*;
 
     fn all(erased: &Erased) -> Vec<u64> {
-        erased.from(0).collect()
+        erased.iter_from(0).collect()
     }
 
     #[test]
@@ -120,14 +123,14 @@ mod tests {
         let messages = [1, 63, 64, 4095, 4096, 4097, 1_000_000];
         let mut erased = Erased::of(&messages);
         assert_eq!(all(&erased), messages);
-        assert_eq!(erased.from(65).next(), Some(4095));
+        assert_eq!(erased.iter_from(65).next(), Some(4095));
         assert!(!erased.insert(64) && erased.insert(65));
         let kept = [1, 63, 66, 4095, 4098].map(|one| erased.next_kept(one));
         assert_eq!(kept, [2, 66, 66, 4098, 4098]);
     }
 
     #[test]
-    fn only_new_pages_are_news() {
+    fn since_returns_only_changed_pages() {
         let (old, new) = (Erased::of(&[1, 5000]), Erased::of(&[1, 5000, 5001, 9000]));
         assert_eq!(all(&new.since(&old)), [5000, 5001, 9000]);
         assert_eq!(old.since(&old), Erased::default());

@@ -12,21 +12,21 @@ use crate::rooms::Address;
 use crate::{Effect, Output, Refusal};
 
 /// The maximum number of messages that one command can erase.
-pub const ERASED_MAX: usize = 1024;
+pub const MAX_ERASURES_PER_COMMAND: usize = 1024;
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Erasure {
     /// The number in the archive. The message may already be purged from it.
     pub message: u64,
     /// Where else the message is held.
-    pub place: Option<Place>,
+    pub location: Option<MessageLocation>,
 }
 
 /// Where the state holds a message or its number.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Place {
+pub enum MessageLocation {
     /// This user's offline queue.
-    Waiting {
+    Offline {
         user: Localpart,
         /// Whether it counts as unread.
         has_body: bool,
@@ -39,30 +39,33 @@ pub enum Place {
 
 impl Messages {
     /// Whether a message is in this user's offline queue.
-    pub fn is_waiting(&self, username: &str, message: u64) -> bool {
-        let waiting = self.waiting.get(username);
-        waiting.is_some_and(|all| all.binary_search(&message).is_ok())
+    pub fn is_queued_offline(&self, username: &str, message: u64) -> bool {
+        let offline = self.offline.get(username);
+        offline.is_some_and(|all| all.binary_search(&message).is_ok())
     }
 
     /// This user's offline messages, oldest first.
-    pub fn waiting_for(&self, username: &str) -> impl Iterator<Item = u64> {
-        self.waiting.get(username).into_iter().flatten().copied()
+    pub fn offline_messages(&self, username: &str) -> impl Iterator<Item = u64> {
+        self.offline.get(username).into_iter().flatten().copied()
     }
 
     pub(super) fn erase(&mut self, erasures: Vec<Erasure>) -> Result<Output, Refusal> {
-        if erasures.len() > ERASED_MAX {
+        if erasures.len() > MAX_ERASURES_PER_COMMAND {
             return Err(Refusal::TooMany("messages in one command".into()));
         }
         let mut output = Output::default();
-        for Erasure { message, place } in erasures {
+        for Erasure { message, location } in erasures {
             if self.archived().contains(&message) {
                 self.erased.insert(message);
             }
-            match place {
-                Some(Place::Waiting { user, has_body }) => self.withdraw(&user, message, has_body),
-                Some(place) => output
-                    .effects
-                    .push(Effect::RoomMessageErased { message, place }),
+            match location {
+                Some(MessageLocation::Offline { user, has_body }) => {
+                    self.remove_offline(&user, message, has_body)
+                }
+                Some(location) => output.effects.push(Effect::RoomMessageErased {
+                    message,
+                    place: location,
+                }),
                 None => {}
             }
         }
@@ -70,16 +73,16 @@ impl Messages {
     }
 
     /// Removes a message from the offline queue.
-    fn withdraw(&mut self, user: &Localpart, message: u64, has_body: bool) {
-        let Some(waiting) = self.waiting.get_mut(user) else {
+    fn remove_offline(&mut self, user: &Localpart, message: u64, has_body: bool) {
+        let Some(offline) = self.offline.get_mut(user) else {
             return;
         };
-        let Ok(at) = waiting.binary_search(&message) else {
+        let Ok(at) = offline.binary_search(&message) else {
             return;
         };
-        waiting.remove(at);
-        if waiting.is_empty() {
-            self.waiting.remove(user);
+        offline.remove(at);
+        if offline.is_empty() {
+            self.offline.remove(user);
         }
         if let Some(unread) = self.unread.get_mut(user)
             && has_body

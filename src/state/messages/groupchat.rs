@@ -5,14 +5,14 @@ use std::sync::Arc;
 
 use hearth_base::jid::{BareJid, Jid};
 
-use super::{Handling, Message, Messages, NewMessage, RoomText, Sent};
+use super::{Handling, Message, Messages, NewMessage, RoomMessageKind, Sent};
 use crate::rooms::{Address, BODY_MAX, GroupchatMessage, Occupant, Room};
 use crate::sessions::Session;
-use crate::{Context, Effect, Event, Facts, Mark, Output, Refusal};
+use crate::{Context, Effect, Event, IndexKey, Output, ReadSet, Refusal};
 
 /// The index key for all archived messages of a room, or for those of one occupant, by nickname or
 /// bare JID. `since` distinguishes the room from an earlier one with the same name.
-pub fn room_mark(room: &BareJid, since: u64, by: Option<&str>) -> Mark {
+pub fn room_index_key(room: &BareJid, since: u64, by: Option<&str>) -> IndexKey {
     use sha2::{Digest, Sha256};
     let mut hash = Sha256::new();
     hash.update(since.to_be_bytes());
@@ -24,7 +24,7 @@ pub fn room_mark(room: &BareJid, since: u64, by: Option<&str>) -> Mark {
     let hash: [u8; 32] = hash.finalize().into();
     // In contrast, a user's key has the archive number in the first half, and zeros or the hash of
     // a contact in the second.
-    Mark(*hash.first_chunk().unwrap_or(&[0; 16]))
+    IndexKey(*hash.first_chunk().unwrap_or(&[0; 16]))
 }
 
 /// The room that a message is addressed to.
@@ -35,17 +35,17 @@ pub(super) fn address(to: &Jid) -> Option<Address> {
     })
 }
 
-fn in_room(address: &Address, occupant: &Occupant) -> Jid {
+fn occupant_jid(address: &Address, occupant: &Occupant) -> Jid {
     Jid::new(address.jid(), Some(occupant.nick.clone()))
 }
 
 /// Indexes a message by room, by nickname and by real JID. Only some users may search by the
 /// latter.
-pub(super) fn marks(room: &Room, message: &Message, speaker: &BareJid) -> Vec<Mark> {
+pub(super) fn index_keys(room: &Room, message: &Message, speaker: &BareJid) -> Vec<IndexKey> {
     let nick = message.from.to_string();
     let by = [None, Some(&*nick), Some(speaker.as_str())];
-    let mark = |by| room_mark(&message.to.bare, room.since, by);
-    by.map(mark).to_vec()
+    let index_key = |by| room_index_key(&message.to.bare, room.since, by);
+    by.map(index_key).to_vec()
 }
 
 impl Messages {
@@ -53,54 +53,68 @@ impl Messages {
     pub(super) fn send_to_room(
         &mut self,
         cx: &Context,
-        facts: &Facts,
+        reads: &ReadSet,
         sender: &Session,
         new: &NewMessage,
-        keep: u32,
+        history_limit: u32,
     ) -> Result<Output, Refusal> {
         let missing = || Refusal::RoomNotFound(new.to.to_string());
         let address = address(&new.to).ok_or_else(missing)?;
-        let room = facts.room(&address).ok_or_else(missing)?;
-        if let Some(RoomText::Subject(text) | RoomText::Body(text)) = &new.room
+        let room = reads.room(&address).ok_or_else(missing)?;
+        if let Some(RoomMessageKind::Subject(text) | RoomMessageKind::Body(text)) = &new.room
             && text.len() > BODY_MAX
         {
             return Err(Refusal::TooMany("bytes in one message".into()));
         }
         match &new.room {
-            Some(RoomText::Subject(text)) => {
+            Some(RoomMessageKind::Subject(text)) => {
                 let speaker = room.subject_setter(sender.serial)?;
-                Ok(self.say(cx, &address, room, speaker, new, (text, true, keep)))
+                Ok(self.send_groupchat(
+                    cx,
+                    &address,
+                    room,
+                    speaker,
+                    new,
+                    (text, true, history_limit),
+                ))
             }
-            Some(RoomText::Body(text)) => {
+            Some(RoomMessageKind::Body(text)) => {
                 let speaker = room.speaker(sender.serial)?;
-                Ok(self.say(cx, &address, room, speaker, new, (text, false, keep)))
+                Ok(self.send_groupchat(
+                    cx,
+                    &address,
+                    room,
+                    speaker,
+                    new,
+                    (text, false, history_limit),
+                ))
             }
-            _ if cx.format < 2 => send_unseen(&address, room, sender, new),
+            _ if cx.format < 2 => send_unarchived(&address, room, sender, new),
             _ => self.send_privately(cx, &address, room, sender, new),
         }
     }
 
-    fn say(
+    fn send_groupchat(
         &mut self,
         cx: &Context,
         address: &Address,
         room: &Room,
         speaker: &Occupant,
         new: &NewMessage,
-        (text, is_subject, keep): (&str, bool, u32),
+        (text, is_subject, history_limit): (&str, bool, u32),
     ) -> Output {
         let message = Message {
-            from: in_room(address, speaker),
+            from: occupant_jid(address, speaker),
             to: address.jid().into(),
             stanza: Arc::clone(&new.stanza),
             handling: new.handling,
         };
-        let marks = match room.settings.log_enabled && !new.handling.is_transient {
-            true => marks(room, &message, &speaker.session.bare),
+        let index_keys = match room.settings.log_enabled && !new.handling.is_transient {
+            true => index_keys(room, &message, &speaker.session.bare),
             false => Vec::new(),
         };
         let publisher = Some(speaker.session.clone());
-        let (id, at, put) = self.archive(cx, message, publisher, marks);
+        let (id, at, put) = self.archive(cx, message, publisher, index_keys);
         let message = GroupchatMessage {
             id,
             nick: speaker.nick.clone(),
@@ -109,14 +123,14 @@ impl Messages {
             at,
         };
         Output {
-            ledger: vec![put],
+            table: vec![put],
             ..Output::with_effect(Effect::RoomMessageSent {
                 address: address.clone(),
                 message: Arc::new(message),
                 stanza: Arc::clone(&new.stanza),
                 is_subject,
                 is_transient: new.handling.is_transient,
-                keep,
+                history_size: history_limit,
             })
         }
     }
@@ -133,7 +147,10 @@ impl Messages {
     ) -> Result<Output, Refusal> {
         let speaker = room.private_sender(sender.serial)?;
         let nick = new.to.resource.as_ref().ok_or(Refusal::NotAnOccupant)?;
-        let clients: Vec<Jid> = room.named(nick).map(|one| one.session.clone()).collect();
+        let clients: Vec<Jid> = room
+            .with_nick(nick)
+            .map(|one| one.session.clone())
+            .collect();
         let to = match &clients[..] {
             [] => return Err(Refusal::NotAnOccupant),
             [client] => client.clone(),
@@ -141,7 +158,7 @@ impl Messages {
         };
         let is_to_oneself = to.bare == speaker.session.bare;
         let message = Message {
-            from: in_room(address, speaker),
+            from: occupant_jid(address, speaker),
             to,
             stanza: Arc::clone(&new.stanza),
             // No carbons: each session in the room receives the message directly.
@@ -151,32 +168,34 @@ impl Messages {
             },
         };
         let author = speaker.session.bare.local_user(&cx.domain);
-        let author = author.map(|author| self.archives.sign(&author, self.last + 1));
+        let author = author.map(|author| self.archives.assign_author_key(&author, self.last + 1));
         let mut output = Output::with_effect(Effect::PrivateMessageSent {
             message: Arc::new(message),
             clients,
             author,
         });
         if !is_to_oneself {
-            output.append(self.keep_own(cx, speaker, new));
+            output.append(self.archive_for_sender(cx, speaker, new));
         }
         Ok(output)
     }
 
     /// Stores a private message in the archive of its sender, whose other sessions get carbon
     /// copies.
-    fn keep_own(&mut self, cx: &Context, speaker: &Occupant, new: &NewMessage) -> Output {
+    fn archive_for_sender(&mut self, cx: &Context, speaker: &Occupant, new: &NewMessage) -> Output {
         let message = Message {
             from: speaker.session.clone(),
             to: new.to.clone(),
             stanza: Arc::clone(&new.stanza),
             handling: new.handling,
         };
-        let marks = match message.handling.is_transient {
+        let index_keys = match message.handling.is_transient {
             true => Vec::new(),
-            false => self.archives.marks_of(&cx.domain, self.last + 1, &message),
+            false => self
+                .archives
+                .assign_index_keys(&cx.domain, self.last + 1, &message),
         };
-        let (id, _, put) = self.archive(cx, message.clone(), None, marks);
+        let (id, _, put) = self.archive(cx, message.clone(), None, index_keys);
         let sent = Sent {
             id,
             message,
@@ -185,14 +204,14 @@ impl Messages {
             confirms_copies: false,
         };
         Output {
-            ledger: vec![put],
+            table: vec![put],
             ..Output::with_event(Event::Message(Arc::new(sent)))
         }
     }
 }
 
 /// In format 1, private messages are not archived.
-fn send_unseen(
+fn send_unarchived(
     address: &Address,
     room: &Room,
     sender: &Session,
@@ -201,7 +220,7 @@ fn send_unseen(
     let speaker = room.private_sender(sender.serial)?;
     let nick = new.to.resource.as_ref().ok_or(Refusal::NotAnOccupant)?;
     let message = |to: &Arc<Occupant>| Message {
-        from: in_room(address, speaker),
+        from: occupant_jid(address, speaker),
         to: to.session.clone(),
         stanza: Arc::clone(&new.stanza),
         handling: Handling {
@@ -210,7 +229,7 @@ fn send_unseen(
             ..new.handling
         },
     };
-    let messages = room.named(nick).map(message);
+    let messages = room.with_nick(nick).map(message);
     let effects: Vec<_> = messages
         .map(|one| Effect::MessageArrived(Arc::new(one)))
         .collect();

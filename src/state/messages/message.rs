@@ -50,12 +50,12 @@ pub struct NewMessage {
     pub stanza: Arc<str>,
     pub handling: Handling,
     /// `None` if it is not for a room.
-    pub room: Option<RoomText>,
+    pub room: Option<RoomMessageKind>,
 }
 
 /// The kind of a message to a room.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum RoomText {
+pub enum RoomMessageKind {
     /// A groupchat message to all occupants.
     Body(Box<str>),
     Subject(Box<str>),

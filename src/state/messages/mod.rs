@@ -24,35 +24,35 @@ use std::collections::VecDeque;
 use std::ops::Range;
 use std::sync::Arc;
 
-pub use archives::{Archives, archives_with, author_mark};
+pub use archives::{Archives, archives_with, find_author_key};
 pub use backfill::{Backfill, Segment};
 pub use erased::Erased;
-pub use erasure::{ERASED_MAX, Erasure, Place};
-pub use groupchat::room_mark;
+pub use erasure::{Erasure, MAX_ERASURES_PER_COMMAND, MessageLocation};
+pub use groupchat::room_index_key;
 use hearth_base::clock::Timestamp;
 use hearth_base::formats::{self, Since};
 use hearth_base::jid::{Jid, Localpart};
 use imbl::{OrdMap, Vector};
-pub use message::{Archived, Handling, Message, NewMessage, RoomText, Sent};
-pub use restore::{Restoration, Restored};
+pub use message::{Archived, Handling, Message, NewMessage, RoomMessageKind, Sent};
+pub use restore::{ImportedMessage, MessageImportBatch};
 pub use retraction::{
     ModerationNotice, Retraction, RoomRetraction, TOMBSTONES_MAX, Tombstone, is_same_message,
 };
 use serde::{Deserialize, Serialize};
 pub use skipped::ArchiveOwner;
-pub use times::{JUMP, Times};
+pub use times::{ArchiveClock, MAX_CLOCK_JUMP_MS};
 
 use super::encoding::{self, DecodeError};
 use super::quotas::{DailyUsage, Quota, message_cost};
 use super::{
-    Answer, Collection, Context, Effect, Event, Facts, Ledger, LedgerPut, Mark, Output, Question,
-    Records, Refusal,
+    Collection, Context, Effect, Event, IndexKey, Lookup, LookupResult, Output, ReadSet, Records,
+    Refusal, Table, TablePut,
 };
 
 /// The maximum number of offline messages per user.
-pub const WAITING_MAX: usize = 1_000;
+pub const MAX_OFFLINE_MESSAGES: usize = 1_000;
 /// The maximum number of messages in one command.
-pub const TOGETHER_MAX: usize = 256;
+pub const MAX_MESSAGES_PER_COMMAND: usize = 256;
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Command {
@@ -73,7 +73,7 @@ pub enum Command {
     Erase(Vec<Erasure>),
     /// Imports messages from another server, oldest first.
     #[serde(serialize_with = "Since::<2>::variant")]
-    Restore(Restoration),
+    Restore(MessageImportBatch),
     /// Replaces messages with tombstones.
     #[serde(serialize_with = "Since::<3>::variant")]
     Retract(Box<Retraction>),
@@ -90,11 +90,11 @@ pub struct Messages {
     pub erased: Erased,
     /// The messages whose record in the archive was overwritten with a tombstone.
     pub retracted: Erased,
-    pub times: Times,
+    pub times: ArchiveClock,
     /// The newest message that clients may know by its number. Format 1 exposed all numbers.
-    shown: Option<u64>,
+    last_exposed_number: Option<u64>,
     /// The numbers of each user's offline messages, oldest first.
-    waiting: OrdMap<Localpart, Vector<u64>>,
+    offline: OrdMap<Localpart, Vector<u64>>,
     /// For each offline user who has been online before: the number of messages with a body
     /// received since going offline.
     unread: OrdMap<Localpart, u64>,
@@ -107,27 +107,27 @@ pub struct Messages {
 
 #[derive(Serialize, Deserialize)]
 enum Record {
-    Ends {
+    Header {
         purged: u64,
         last: u64,
-        /// See [`Times::last`].
+        /// See [`ArchiveClock::last`].
         time: Timestamp,
-        /// See [`Times::turns`].
+        /// See [`ArchiveClock::run_starts`].
         #[serde(with = "Since::<2>")]
-        turns: VecDeque<u64>,
-        /// See [`Times::trusted`].
+        run_starts: VecDeque<u64>,
+        /// See [`ArchiveClock::trusted`].
         #[serde(with = "Since::<2>")]
         trusted: Option<Timestamp>,
-        /// See [`Times::doubted`].
+        /// See [`ArchiveClock::suspect`].
         #[serde(with = "Since::<2>")]
-        doubted: Option<Timestamp>,
+        suspect: Option<Timestamp>,
         /// See [`Messages::is_known_by_number`].
         #[serde(with = "Since::<2>")]
-        shown: Option<u64>,
+        last_exposed_number: Option<u64>,
         #[serde(with = "Since::<2>")]
         restored: Option<restore::Progress>,
     },
-    Waiting(Localpart, Vec<u64>),
+    Offline(Localpart, Vec<u64>),
     Unread(Localpart, u64),
     Archive(Localpart, u64),
     /// A page of [`Erased`].
@@ -150,8 +150,8 @@ impl Messages {
     }
 
     /// The number of offline messages for the user.
-    pub fn waiting(&self, username: &str) -> usize {
-        self.waiting.get(username).map_or(0, Vector::len)
+    pub fn offline(&self, username: &str) -> usize {
+        self.offline.get(username).map_or(0, Vector::len)
     }
 
     /// The range of message numbers in the archive, including erased messages.
@@ -161,13 +161,15 @@ impl Messages {
 
     /// Whether clients may know this message by its number.
     pub fn is_known_by_number(&self, message: u64) -> bool {
-        self.shown.is_none_or(|newest| message <= newest)
+        self.last_exposed_number
+            .is_none_or(|newest| message <= newest)
     }
 
     /// From this message on, [`Archives::written`] finds the messages that are not in their
     /// author's archive.
-    pub fn first_signed(&self) -> u64 {
-        self.shown.map_or(u64::MAX, |shown| shown + 1)
+    pub fn first_indexed_by_author(&self) -> u64 {
+        self.last_exposed_number
+            .map_or(u64::MAX, |last_exposed_number| last_exposed_number + 1)
     }
 
     fn purge(&mut self, before: u64) {
@@ -176,26 +178,26 @@ impl Messages {
             return;
         }
         self.purged = purged;
-        self.times.forget(purged + 1);
+        self.times.forget_before(purged + 1);
         self.backfill.forget_before(purged + 1);
         self.erased.forget_before(purged + 1);
         self.retracted.forget_before(purged + 1);
         let is_old = |messages: &Vector<u64>| messages.front().is_some_and(|id| *id <= purged);
-        let old = self.waiting.iter().filter(|(_, messages)| is_old(messages));
+        let old = self.offline.iter().filter(|(_, messages)| is_old(messages));
         let old: Vec<Localpart> = old.map(|(user, _)| user.clone()).collect();
         for user in old {
-            self.drop_waiting(&user, |message| message <= purged);
+            self.drop_offline(&user, |message| message <= purged);
         }
     }
 
-    fn drop_waiting(&mut self, user: &Localpart, is_dropped: impl Fn(u64) -> bool) {
-        let Some(messages) = self.waiting.remove(user) else {
+    fn drop_offline(&mut self, user: &Localpart, is_dropped: impl Fn(u64) -> bool) {
+        let Some(messages) = self.offline.remove(user) else {
             return;
         };
         let left = messages.into_iter().filter(|message| !is_dropped(*message));
         let left: Vector<u64> = left.collect();
         if !left.is_empty() {
-            self.waiting.insert(user.clone(), left);
+            self.offline.insert(user.clone(), left);
         }
     }
 
@@ -206,11 +208,11 @@ impl Messages {
         serial: u64,
         messages: Vec<NewMessage>,
         history: u32,
-        facts: &Facts,
+        reads: &ReadSet,
     ) -> Result<Output, Refusal> {
-        let sender = facts.session(from).filter(|one| one.serial == serial);
+        let sender = reads.session(from).filter(|one| one.serial == serial);
         let sender = sender.ok_or_else(|| Refusal::SessionNotFound(from.to_string()))?;
-        if messages.len() > TOGETHER_MAX {
+        if messages.len() > MAX_MESSAGES_PER_COMMAND {
             return Err(Refusal::TooMany("messages in one command".into()));
         }
         let mut output = Output::default();
@@ -230,15 +232,15 @@ impl Messages {
                 handling: new.handling,
             };
             let total = sent_today.saturating_add(message_cost(&message));
-            let allowed = facts.quotas.check(Quota::MessageBytes, sent_today, total);
+            let allowed = reads.quotas.check(Quota::MessageBytes, sent_today, total);
             let sent = allowed.and_then(|()| match new.room {
-                Some(_) => self.send_to_room(cx, facts, sender, &new, history),
-                None => self.deliver(cx, &message, facts),
+                Some(_) => self.send_to_room(cx, reads, sender, &new, history),
+                None => self.deliver(cx, &message, reads),
             });
             match sent {
                 Ok(mut delivered) => {
                     sent_today = total;
-                    self.sign(cx, from, &new, &mut delivered.ledger);
+                    self.index_by_author(cx, from, &new, &mut delivered.table);
                     output.append(delivered);
                 }
                 Err(refusal) => output.events.push(Event::MessageRefused {
@@ -266,10 +268,10 @@ impl Messages {
         cx: &Context,
         message: Message,
         publisher: Option<Jid>,
-        marks: Vec<Mark>,
-    ) -> (u64, Timestamp, LedgerPut) {
+        index_keys: Vec<IndexKey>,
+    ) -> (u64, Timestamp, TablePut) {
         if cx.format >= 2 {
-            self.shown.get_or_insert(self.last);
+            self.last_exposed_number.get_or_insert(self.last);
         }
         self.last += 1;
         let at = match cx.format {
@@ -282,38 +284,48 @@ impl Messages {
             message,
             publisher,
         };
-        let put = LedgerPut {
-            ledger: Ledger::Archive,
+        let put = TablePut {
+            table: Table::Archive,
             key: self.last,
             value: encoding::record(&archived),
-            marks,
+            index_keys,
         };
         (self.last, at, put)
     }
 
     /// Indexes a message by author if it is not in the author's own archive.
-    fn sign(&mut self, cx: &Context, author: &Jid, new: &NewMessage, ledger: &mut [LedgerPut]) {
-        let is_public = matches!(new.room, Some(RoomText::Body(_) | RoomText::Subject(_)));
+    fn index_by_author(
+        &mut self,
+        cx: &Context,
+        author: &Jid,
+        new: &NewMessage,
+        table: &mut [TablePut],
+    ) {
+        let is_public = matches!(
+            new.room,
+            Some(RoomMessageKind::Body(_) | RoomMessageKind::Subject(_))
+        );
         let is_hidden = new.handling.is_transient && new.handling.has_body;
         let author = author.bare.local_user(&cx.domain);
         if let (true, Some(author)) = (cx.format >= 2 && (is_public || is_hidden), author) {
-            for put in ledger {
-                put.marks.push(self.archives.sign(&author, put.key));
+            for put in table {
+                put.index_keys
+                    .push(self.archives.assign_author_key(&author, put.key));
             }
         }
     }
 
     fn delete(&mut self, username: &Localpart) {
         self.archives.delete(username);
-        self.waiting.remove(username);
+        self.offline.remove(username);
         self.unread.remove(username);
         self.sent.remove(username);
     }
 
     fn rename(&mut self, from: &Localpart, to: &Localpart) {
         self.archives.rename(from, to);
-        if let Some(messages) = self.waiting.remove(from) {
-            self.waiting.insert(to.clone(), messages);
+        if let Some(messages) = self.offline.remove(from) {
+            self.offline.insert(to.clone(), messages);
         }
         if let Some(sent) = self.sent.remove(from) {
             self.sent.insert(to.clone(), sent);
@@ -327,12 +339,12 @@ impl Messages {
 impl Collection for Messages {
     type Command = Command;
 
-    fn questions(command: &Command) -> Vec<Question> {
+    fn lookups(command: &Command) -> Vec<Lookup> {
         let (from, messages) = match command {
             Command::Send { from, messages, .. } => (from, messages),
-            Command::Retract(retraction) => return retraction.questions(),
+            Command::Retract(retraction) => return retraction.lookups(),
             Command::Purge { .. } | Command::Erase(_) => return Vec::new(),
-            Command::Restore(restoration) => return restore::questions(restoration),
+            Command::Restore(restoration) => return restore::lookups(restoration),
         };
         let (to_rooms, to_users): (Vec<_>, Vec<_>) =
             messages.iter().partition(|new| new.room.is_some());
@@ -340,19 +352,19 @@ impl Collection for Messages {
             .iter()
             .filter_map(|new| groupchat::address(&new.to));
         let users = to_users.iter().filter_map(|new| new.to.bare.localpart());
-        let about = |user: Localpart| [Question::User(user.clone()), Question::SessionsOf(user)];
+        let about = |user: Localpart| [Lookup::User(user.clone()), Lookup::SessionsOf(user)];
         let blocks = to_users
             .iter()
-            .map(|new| Question::privacy(&new.to.bare, &from.bare));
-        let questions = users.flat_map(about).chain(blocks);
-        let questions = questions.chain(rooms.map(Question::Room));
-        questions.chain([Question::Session(from.clone())]).collect()
+            .map(|new| Lookup::privacy(&new.to.bare, &from.bare));
+        let lookups = users.flat_map(about).chain(blocks);
+        let lookups = lookups.chain(rooms.map(Lookup::Room));
+        lookups.chain([Lookup::Session(from.clone())]).collect()
     }
 
-    fn answer(&self, question: &Question) -> Answer {
-        match question {
-            Question::DailyUsage(user) => Answer::DailyUsage(self.daily_usage(user)),
-            _ => Answer::Unknown,
+    fn lookup(&self, lookup: &Lookup) -> LookupResult {
+        match lookup {
+            Lookup::DailyUsage(user) => LookupResult::DailyUsage(self.daily_usage(user)),
+            _ => LookupResult::Unknown,
         }
     }
 
@@ -360,7 +372,7 @@ impl Collection for Messages {
         &mut self,
         cx: &Context,
         command: Command,
-        facts: &Facts,
+        reads: &ReadSet,
     ) -> Result<Output, Refusal> {
         match command {
             Command::Send {
@@ -368,14 +380,14 @@ impl Collection for Messages {
                 serial,
                 messages,
                 history,
-            } => self.send(cx, &from, serial, messages, history, facts),
+            } => self.send(cx, &from, serial, messages, history, reads),
             Command::Purge { before } => {
                 self.purge(before);
                 Ok(Output::default())
             }
-            Command::Retract(retraction) => self.retract(cx, *retraction, facts),
+            Command::Retract(retraction) => self.retract(cx, *retraction, reads),
             Command::Erase(erasures) => self.erase(erasures),
-            Command::Restore(restoration) => self.restore(cx, restoration, facts),
+            Command::Restore(restoration) => self.restore(cx, restoration, reads),
         }
     }
 
@@ -387,17 +399,17 @@ impl Collection for Messages {
                 recipients,
                 copied,
                 author,
-            } if !recipients.is_empty() || self.waiting(&user) < WAITING_MAX => {
+            } if !recipients.is_empty() || self.offline(&user) < MAX_OFFLINE_MESSAGES => {
                 let clients = (recipients, copied);
                 let mut output = self.store(cx, &user, Message::clone(&message), clients);
-                let marks = output.ledger.iter_mut().map(|put| &mut put.marks);
-                marks.for_each(|marks| marks.extend(author));
+                let index_keys = output.table.iter_mut().map(|put| &mut put.index_keys);
+                index_keys.for_each(|index_keys| index_keys.extend(author));
                 return output;
             }
-            Effect::SessionAvailable(session) => return self.welcome(cx, session),
-            Effect::SessionsEnded { departures, .. } => return self.keep(cx, departures),
+            Effect::SessionAvailable(session) => return self.deliver_offline(cx, session),
+            Effect::SessionsEnded { departures, .. } => return self.redeliver(cx, departures),
             Effect::MessagesReceived { user, messages } => {
-                self.drop_waiting(&user, |message| messages.contains(&message))
+                self.drop_offline(&user, |message| messages.contains(&message))
             }
             Effect::MessagesCharged { user, bytes } => self.charge(cx, user, bytes),
             Effect::UserDeleted(name) => self.delete(&name),
@@ -408,18 +420,18 @@ impl Collection for Messages {
     }
 
     fn records(&self) -> Records<'_> {
-        let ends = std::iter::once(Record::Ends {
+        let header = std::iter::once(Record::Header {
             purged: self.purged,
             last: self.last,
             time: self.times.last,
-            turns: self.times.turns.clone(),
+            run_starts: self.times.run_starts.clone(),
             trusted: (formats::current() >= 2).then_some(self.times.trusted),
-            doubted: self.times.doubted,
-            shown: self.shown,
+            suspect: self.times.suspect,
+            last_exposed_number: self.last_exposed_number,
             restored: self.restored,
         });
-        let waiting = self.waiting.iter().map(|(username, messages)| {
-            Record::Waiting(username.clone(), messages.iter().copied().collect())
+        let offline = self.offline.iter().map(|(username, messages)| {
+            Record::Offline(username.clone(), messages.iter().copied().collect())
         });
         let unread = self.unread.iter();
         let unread = unread.map(|(username, count)| Record::Unread(username.clone(), *count));
@@ -427,7 +439,7 @@ impl Collection for Messages {
         let archives = archives.map(|(username, number)| Record::Archive(username.clone(), number));
         let erased = self.erased.pages();
         let erased = erased.map(|(number, page)| Record::Erased((number, page.clone())));
-        let records = ends.chain(waiting).chain(unread).chain(archives);
+        let records = header.chain(offline).chain(unread).chain(archives);
         let sent = self.sent.iter();
         let sent = sent.map(|(username, usage)| Record::Sent((username.clone(), *usage)));
         let records = records.chain(erased).chain(sent);
@@ -440,27 +452,28 @@ impl Collection for Messages {
 
     fn restore(&mut self, record: &[u8]) -> Result<(), DecodeError> {
         match encoding::decode(record)? {
-            Record::Ends {
+            Record::Header {
                 purged,
                 last,
                 time,
-                turns,
+                run_starts,
                 trusted,
-                doubted,
-                shown,
+                suspect,
+                last_exposed_number,
                 restored,
             } => {
-                (self.purged, self.last, self.shown) = (purged, last, shown);
+                (self.purged, self.last, self.last_exposed_number) =
+                    (purged, last, last_exposed_number);
                 self.restored = restored;
-                self.times = Times {
+                self.times = ArchiveClock {
                     last: time,
-                    turns,
+                    run_starts,
                     trusted: trusted.unwrap_or(time),
-                    doubted,
+                    suspect,
                 };
             }
-            Record::Waiting(username, messages) => {
-                self.waiting.insert(username, messages.into());
+            Record::Offline(username, messages) => {
+                self.offline.insert(username, messages.into());
             }
             Record::Unread(username, count) => {
                 self.unread.insert(username, count);

@@ -11,34 +11,34 @@ use hearth_base::jid::{Domain, Jid, Localpart};
 use serde::{Deserialize, Serialize};
 
 use super::backfill::Summary;
-use super::groupchat::{address, marks};
+use super::groupchat::{address, index_keys};
 use super::skipped::{ArchiveOwner, GAPS_MAX, Gap, OwnerKey, Skipped};
-use super::{Message, Messages, TOGETHER_MAX, WAITING_MAX};
+use super::{MAX_MESSAGES_PER_COMMAND, MAX_OFFLINE_MESSAGES, Message, Messages};
 use crate::audit::ImportId;
 use crate::rooms::GroupchatMessage;
-use crate::{Context, Effect, Facts, Mark, Output, Question, Refusal, Reply};
+use crate::{Context, Effect, IndexKey, Lookup, Output, ReadSet, Refusal, Reply};
 
 /// A batch of messages from another server.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Restoration {
+pub struct MessageImportBatch {
     /// A digest of all messages of the import.
     pub source: ImportId,
     /// The number of the import's messages that precede these.
-    pub before: u64,
-    pub messages: Vec<Restored>,
+    pub offset: u64,
+    pub messages: Vec<ImportedMessage>,
     /// The number of messages that a room's history keeps.
     pub history: u32,
 }
 
 /// A message from another server.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Restored {
+pub struct ImportedMessage {
     pub at: Timestamp,
     pub message: Message,
     /// Whether it has not been delivered yet.
-    pub waits: bool,
+    pub is_offline: bool,
     /// For a groupchat message: the sender's real JID and the body.
-    pub said: Option<(Jid, Box<str>)>,
+    pub groupchat: Option<(Jid, Box<str>)>,
 }
 
 /// The import whose messages are in the archive, and how many of them have been processed.
@@ -52,7 +52,7 @@ pub(super) enum Record {
     BackfilledRange(u64, u64),
 }
 
-/// What a [`Restoration`] will do.
+/// What a [`MessageImportBatch`] will do.
 pub struct RestorePlan {
     /// How many messages earlier commands have handled.
     pub known: u64,
@@ -63,43 +63,43 @@ pub struct RestorePlan {
     skipped: Skipped,
 }
 
-impl Restored {
+impl ImportedMessage {
     /// The local accounts, or the room, that keep this message if they exist.
     pub fn owners(&self, domain: &Domain) -> Vec<ArchiveOwner> {
         let Message { from, to, .. } = &self.message;
-        if self.said.is_some() {
+        if self.groupchat.is_some() {
             let room = address(to).filter(|_| from.resource.is_some());
             return room.map(ArchiveOwner::Room).into_iter().collect();
         }
         let is_listed = !self.message.handling.is_transient;
         let sender = (is_listed && from.bare != to.bare).then_some(from);
-        let recipient = (is_listed || self.waits).then_some(to);
-        let people = sender.into_iter().chain(recipient);
-        let users = people.filter_map(|jid| jid.bare.local_user(domain));
+        let recipient = (is_listed || self.is_offline).then_some(to);
+        let parties = sender.into_iter().chain(recipient);
+        let users = parties.filter_map(|jid| jid.bare.local_user(domain));
         users.map(ArchiveOwner::User).collect()
     }
 
     /// The localparts of its sender and recipient, which may be local accounts.
     fn users(&self) -> impl Iterator<Item = Localpart> {
-        let people = [&self.message.from, &self.message.to];
-        people.into_iter().filter_map(|jid| jid.bare.localpart())
+        let parties = [&self.message.from, &self.message.to];
+        parties.into_iter().filter_map(|jid| jid.bare.localpart())
     }
 
-    fn questions(&self) -> Vec<Question> {
-        match &self.said {
+    fn lookups(&self) -> Vec<Lookup> {
+        match &self.groupchat {
             Some((speaker, _)) => {
-                let room = address(&self.message.to).map(Question::Room);
-                let speaker = speaker.bare.localpart().map(Question::User);
+                let room = address(&self.message.to).map(Lookup::Room);
+                let speaker = speaker.bare.localpart().map(Lookup::User);
                 room.into_iter().chain(speaker).collect()
             }
-            None => self.users().map(Question::User).collect(),
+            None => self.users().map(Lookup::User).collect(),
         }
     }
 }
 
-pub(super) fn questions(restoration: &Restoration) -> Vec<Question> {
-    let messages = restoration.messages.iter();
-    messages.flat_map(Restored::questions).collect()
+pub(super) fn lookups(batch: &MessageImportBatch) -> Vec<Lookup> {
+    let messages = batch.messages.iter();
+    messages.flat_map(ImportedMessage::lookups).collect()
 }
 
 impl Messages {
@@ -130,23 +130,23 @@ impl Messages {
     /// The archive has other messages, or earlier messages of this import were not sent.
     pub fn plan_restore(
         &self,
-        restoration: &Restoration,
+        batch: &MessageImportBatch,
         domain: &Domain,
         format: u8,
         exists: impl Fn(&ArchiveOwner) -> bool,
     ) -> Result<RestorePlan, Refusal> {
-        let (source, before) = (&restoration.source, restoration.before);
+        let (source, offset) = (&batch.source, batch.offset);
         if !self.can_restore(source) {
             return Err(Refusal::ArchiveInUse);
         }
-        if restoration.messages.len() > TOGETHER_MAX {
+        if batch.messages.len() > MAX_MESSAGES_PER_COMMAND {
             return Err(Refusal::TooMany("messages in one command".into()));
         }
-        let known = match before {
+        let known = match offset {
             0 => self.resume_position(source, format),
             _ => self.restored(source),
         };
-        if before > known {
+        if offset > known {
             return Err(Refusal::MessagesMissing);
         }
         let mut skipped = match known {
@@ -154,7 +154,7 @@ impl Messages {
             _ => self.skipped.clone(),
         };
         let mut all = Vec::new();
-        for (position, restored) in (before..).zip(&restoration.messages) {
+        for (position, restored) in (offset..).zip(&batch.messages) {
             let mut owners = restored.owners(domain);
             owners.retain(|owner| match (format >= 3, position >= known) {
                 (true, true) => skipped.admit_new(owner, position, exists(owner)),
@@ -167,7 +167,7 @@ impl Messages {
             let what = "missing accounts and rooms in the messages of an import";
             return Err(Refusal::TooMany(what.into()));
         }
-        let position = known.max(before + all.len() as u64);
+        let position = known.max(offset + all.len() as u64);
         Ok(RestorePlan {
             known,
             owners: all,
@@ -181,27 +181,27 @@ impl Messages {
     pub(super) fn restore(
         &mut self,
         cx: &Context,
-        restoration: Restoration,
-        facts: &Facts,
+        batch: MessageImportBatch,
+        reads: &ReadSet,
     ) -> Result<Output, Refusal> {
         let exists = |owner: &ArchiveOwner| match owner {
-            ArchiveOwner::User(name) => facts.user(name).is_some(),
-            ArchiveOwner::Room(address) => facts.room(address).is_some(),
+            ArchiveOwner::User(name) => reads.user(name).is_some(),
+            ArchiveOwner::Room(address) => reads.room(address).is_some(),
         };
-        let plan = self.plan_restore(&restoration, &cx.domain, cx.format, exists)?;
-        let history = restoration.history;
+        let plan = self.plan_restore(&batch, &cx.domain, cx.format, exists)?;
+        let history = batch.history;
         let mut output = Output::default();
-        for (restored, owners) in restoration.messages.into_iter().zip(&plan.owners) {
+        for (restored, owners) in batch.messages.into_iter().zip(&plan.owners) {
             if owners.is_empty() {
                 continue;
             }
-            output.append(match restored.said.clone() {
-                Some(said) => self.restore_room(cx, restored, said, history, facts),
+            output.append(match restored.groupchat.clone() {
+                Some(groupchat) => self.restore_room(cx, restored, groupchat, history, reads),
                 None => self.restore_user(cx, restored, owners),
             });
         }
         self.skipped = plan.skipped;
-        self.restored = Some((restoration.source, plan.position));
+        self.restored = Some((batch.source, plan.position));
         output.reply = Some(Reply::Count(plan.position));
         Ok(output)
     }
@@ -210,55 +210,59 @@ impl Messages {
     fn restore_user(
         &mut self,
         cx: &Context,
-        restored: Restored,
+        restored: ImportedMessage,
         owners: &[ArchiveOwner],
     ) -> Output {
-        let Restored {
-            at, message, waits, ..
+        let ImportedMessage {
+            at,
+            message,
+            is_offline,
+            ..
         } = restored;
         let id = self.last + 1;
         let is_owner = |user: &Localpart| owners.contains(&ArchiveOwner::User(user.clone()));
-        let marks = match message.handling.is_transient {
+        let index_keys = match message.handling.is_transient {
             true => Vec::new(),
             false => {
                 let archives = &mut self.archives;
-                archives.marks_for(&cx.domain, id, &message, is_owner)
+                archives.assign_index_keys_for(&cx.domain, id, &message, is_owner)
             }
         };
         let recipient = message.to.bare.local_user(&cx.domain);
-        let recipient = recipient.filter(|user| waits && is_owner(user));
+        let recipient = recipient.filter(|user| is_offline && is_owner(user));
         if let Some(user) = recipient {
-            let waiting = self.waiting.entry(user).or_default();
-            waiting.push_back(id);
-            if waiting.len() > WAITING_MAX {
-                waiting.pop_front();
+            let offline = self.offline.entry(user).or_default();
+            offline.push_back(id);
+            if offline.len() > MAX_OFFLINE_MESSAGES {
+                offline.pop_front();
             }
         }
-        self.put_back(cx, at, message, None, marks).1
+        self.archive_imported(cx, at, message, None, index_keys).1
     }
 
     fn restore_room(
         &mut self,
         cx: &Context,
-        restored: Restored,
+        restored: ImportedMessage,
         (speaker, text): (Jid, Box<str>),
         history: u32,
-        facts: &Facts,
+        reads: &ReadSet,
     ) -> Output {
-        let Restored { at, message, .. } = restored;
+        let ImportedMessage { at, message, .. } = restored;
         let address = address(&message.to);
-        let room = address.as_ref().and_then(|address| facts.room(address));
+        let room = address.as_ref().and_then(|address| reads.room(address));
         let (Some(address), Some(room), Some(nick)) =
             (&address, room, message.from.resource.clone())
         else {
             return Output::default();
         };
-        let mut marks = marks(room, &message, &speaker.bare);
+        let mut index_keys = index_keys(room, &message, &speaker.bare);
         let author = speaker.bare.local_user(&cx.domain);
-        if let Some(author) = author.filter(|user| facts.user(user).is_some()) {
-            marks.push(self.archives.sign(&author, self.last + 1));
+        if let Some(author) = author.filter(|user| reads.user(user).is_some()) {
+            index_keys.push(self.archives.assign_author_key(&author, self.last + 1));
         }
-        let (id, mut output) = self.put_back(cx, at, message, Some(speaker.clone()), marks);
+        let (id, mut output) =
+            self.archive_imported(cx, at, message, Some(speaker.clone()), index_keys);
         let message = GroupchatMessage {
             id,
             nick,
@@ -269,32 +273,32 @@ impl Messages {
         output.effects.push(Effect::RoomMessageRestored {
             address: address.clone(),
             message: Arc::new(message),
-            keep: history,
+            history_size: history,
         });
         output
     }
 
     /// Appends an imported message to the archive and returns its number.
-    fn put_back(
+    fn archive_imported(
         &mut self,
         cx: &Context,
         at: Timestamp,
         message: Message,
         publisher: Option<Jid>,
-        marks: Vec<Mark>,
+        index_keys: Vec<IndexKey>,
     ) -> (u64, Output) {
         let backfilled = match cx.format >= 3 {
-            true => self.backfill.place(self.last + 1, at, self.times.last),
+            true => self.backfill.register(self.last + 1, at, self.times.last),
             false => None,
         };
         if backfilled.is_none() {
-            self.times.vouch(at);
+            self.times.force_trust(at);
         }
         let at = backfilled.unwrap_or(at);
         let cx = Context { at, ..cx.clone() };
-        let (id, _, put) = self.archive(&cx, message, publisher, marks);
+        let (id, _, put) = self.archive(&cx, message, publisher, index_keys);
         let output = Output {
-            ledger: vec![put],
+            table: vec![put],
             ..Output::default()
         };
         (id, output)

@@ -9,10 +9,12 @@ use std::sync::Arc;
 use hearth_base::jid::Jid;
 use serde::{Deserialize, Serialize};
 
-use super::{Archived, Handling, Message, Messages, room_mark};
+use super::{Archived, Handling, Message, Messages, room_index_key};
 use crate::quotas::{Quota, message_cost};
 use crate::rooms::{Address, GroupchatMessage};
-use crate::{Context, Effect, Facts, Ledger, LedgerPut, Mark, Output, Question, Refusal, encoding};
+use crate::{
+    Context, Effect, IndexKey, Lookup, Output, ReadSet, Refusal, Table, TablePut, encoding,
+};
 
 /// The maximum number of tombstones that one command can write.
 pub const TOMBSTONES_MAX: usize = 64;
@@ -34,7 +36,7 @@ pub struct Tombstone {
     /// The archived message with its stanza replaced.
     pub archived: Archived,
     /// The message's index keys, which stay the same.
-    pub marks: Vec<Mark>,
+    pub index_keys: Vec<IndexKey>,
     /// Whether the message set the subject of its room.
     pub was_subject: bool,
 }
@@ -60,10 +62,10 @@ pub struct ModerationNotice {
 }
 
 impl Retraction {
-    pub(super) fn questions(&self) -> Vec<Question> {
+    pub(super) fn lookups(&self) -> Vec<Lookup> {
         let room = self.room.iter();
-        let room = room.map(|room| Question::Room(room.address.clone()));
-        room.chain([Question::Session(self.by.clone())]).collect()
+        let room = room.map(|room| Lookup::Room(room.address.clone()));
+        room.chain([Lookup::Session(self.by.clone())]).collect()
     }
 }
 
@@ -83,7 +85,7 @@ impl Messages {
         &mut self,
         cx: &Context,
         retraction: Retraction,
-        facts: &Facts,
+        reads: &ReadSet,
     ) -> Result<Output, Refusal> {
         let Retraction {
             by,
@@ -91,7 +93,7 @@ impl Messages {
             mut tombstones,
             room,
         } = retraction;
-        if facts.session(&by).is_none_or(|one| one.serial != serial) {
+        if reads.session(&by).is_none_or(|one| one.serial != serial) {
             return Err(Refusal::SessionNotFound(by.to_string()));
         }
         if tombstones.len() > TOMBSTONES_MAX {
@@ -112,16 +114,16 @@ impl Messages {
                 placeholder: room.placeholder,
             });
             if let Some(notice) = room.notice {
-                output.append(self.announce_moderation(cx, facts, room.address, serial, notice)?);
+                output.append(self.announce_moderation(cx, reads, room.address, serial, notice)?);
             }
         }
         for tombstone in tombstones {
             if tombstone.message > self.purged && self.retracted.insert(tombstone.message) {
-                output.ledger.push(LedgerPut {
-                    ledger: Ledger::Archive,
+                output.table.push(TablePut {
+                    table: Table::Archive,
                     key: tombstone.message,
                     value: encoding::record(&tombstone.archived),
-                    marks: tombstone.marks,
+                    index_keys: tombstone.index_keys,
                 });
             }
         }
@@ -133,13 +135,13 @@ impl Messages {
     fn announce_moderation(
         &mut self,
         cx: &Context,
-        facts: &Facts,
+        reads: &ReadSet,
         address: Address,
         serial: u64,
         notice: ModerationNotice,
     ) -> Result<Output, Refusal> {
         let jid = address.jid();
-        let room = facts.room(&address);
+        let room = reads.room(&address);
         let room = room.ok_or_else(|| Refusal::RoomNotFound(jid.to_string()))?;
         let moderator = room.moderator(serial)?;
         let message = Message {
@@ -148,19 +150,19 @@ impl Messages {
             stanza: Arc::clone(&notice.stanza),
             handling: Handling::default(),
         };
-        let mut marks = Vec::new();
+        let mut index_keys = Vec::new();
         if room.settings.log_enabled {
-            marks.push(room_mark(&jid, room.since, None));
+            index_keys.push(room_index_key(&jid, room.since, None));
         }
         if let Some(user) = moderator.session.bare.local_user(&cx.domain) {
             let cost = message_cost(&message);
             let before = self.daily_usage(&user).bytes_at(cx.at);
             let after = before.saturating_add(cost);
-            facts.quotas.check(Quota::MessageBytes, before, after)?;
-            marks.push(self.archives.sign(&user, self.last + 1));
+            reads.quotas.check(Quota::MessageBytes, before, after)?;
+            index_keys.push(self.archives.assign_author_key(&user, self.last + 1));
             self.charge(cx, user, cost);
         }
-        let (id, at, put) = self.archive(cx, message, None, marks);
+        let (id, at, put) = self.archive(cx, message, None, index_keys);
         let entry = GroupchatMessage {
             id,
             nick: moderator.nick.clone(),
@@ -169,12 +171,12 @@ impl Messages {
             at,
         };
         Ok(Output {
-            ledger: vec![put],
+            table: vec![put],
             ..Output::with_effect(Effect::RoomMessageModerated {
                 address,
                 notice: Arc::new(entry),
                 stanza: notice.stanza,
-                keep: notice.history,
+                history_size: notice.history,
             })
         })
     }

@@ -13,56 +13,56 @@ use hearth_base::clock::Timestamp;
 
 /// Messages that nodes propose concurrently may arrive in any order. A timestamp that goes back by
 /// more than this many milliseconds means that a clock was wrong.
-const TOGETHER: i64 = 60_000;
+const MAX_REORDER_MS: i64 = 60_000;
 
 /// A forward jump of more than this many milliseconds may be a wrong clock.
-pub const JUMP: i64 = 24 * 3600 * 1000;
+pub const MAX_CLOCK_JUMP_MS: i64 = 24 * 3600 * 1000;
 
 /// How often timestamps can go back. Beyond that, new messages get the latest timestamp so far.
-const TURNS_MAX: usize = 256;
+const MAX_RUNS: usize = 256;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Times {
+pub struct ArchiveClock {
     pub(super) last: Timestamp,
     /// The numbers of the messages at which the timestamps go back.
-    pub(super) turns: VecDeque<u64>,
+    pub(super) run_starts: VecDeque<u64>,
     /// The newest timestamp that is known not to be in the future.
     pub(super) trusted: Timestamp,
     /// The timestamp after the last forward jump, while that jump is not yet trusted.
-    pub(super) doubted: Option<Timestamp>,
+    pub(super) suspect: Option<Timestamp>,
 }
 
-impl Times {
+impl ArchiveClock {
     /// The newest timestamp that is known not to be in the future.
     pub fn trusted(&self) -> Timestamp {
         self.trusted
     }
 
-    fn trust(&mut self, at: Timestamp) {
-        let jumps = |from: Timestamp| at.0.saturating_sub(from.0) > JUMP;
-        let is_trusted = match self.doubted {
+    fn update_trusted(&mut self, at: Timestamp) {
+        let jumps = |from: Timestamp| at.0.saturating_sub(from.0) > MAX_CLOCK_JUMP_MS;
+        let is_trusted = match self.suspect {
             _ if self.trusted == Timestamp::default() => true,
-            Some(doubted) => jumps(doubted) || !jumps(self.trusted),
+            Some(suspect) => jumps(suspect) || !jumps(self.trusted),
             None => !jumps(self.trusted),
         };
         if is_trusted {
-            (self.trusted, self.doubted) = (self.trusted.max(at), None);
-        } else if self.doubted.is_none_or(|doubted| at < doubted) {
-            self.doubted = Some(at);
+            (self.trusted, self.suspect) = (self.trusted.max(at), None);
+        } else if self.suspect.is_none_or(|suspect| at < suspect) {
+            self.suspect = Some(at);
         }
     }
 
     /// Trusts `at` unconditionally, because the caller knows that it is correct.
-    pub(super) fn vouch(&mut self, at: Timestamp) {
-        (self.trusted, self.doubted) = (self.trusted.max(at), None);
+    pub(super) fn force_trust(&mut self, at: Timestamp) {
+        (self.trusted, self.suspect) = (self.trusted.max(at), None);
     }
 
     /// Assigns the timestamp of the next message, which has this number.
     pub(super) fn next(&mut self, number: u64, at: Timestamp) -> Timestamp {
-        self.trust(at);
-        let goes_back = at.0.saturating_add(TOGETHER) < self.last.0;
-        if goes_back && self.turns.len() < TURNS_MAX {
-            self.turns.push_back(number);
+        self.update_trusted(at);
+        let goes_back = at.0.saturating_add(MAX_REORDER_MS) < self.last.0;
+        if goes_back && self.run_starts.len() < MAX_RUNS {
+            self.run_starts.push_back(number);
             self.last = at;
         } else {
             self.last = self.last.max(at);
@@ -78,16 +78,20 @@ impl Times {
     }
 
     /// Drops the data about messages before this number.
-    pub(super) fn forget(&mut self, before: u64) {
-        while self.turns.front().is_some_and(|turn| *turn <= before) {
-            self.turns.pop_front();
+    pub(super) fn forget_before(&mut self, before: u64) {
+        while self
+            .run_starts
+            .front()
+            .is_some_and(|run_start| *run_start <= before)
+        {
+            self.run_starts.pop_front();
         }
     }
 
     /// Splits a range of message numbers into runs whose timestamps never go back.
     pub fn runs(&self, Range { start, end }: Range<u64>) -> Vec<Range<u64>> {
-        let turns = self.turns.iter().copied();
-        let inside = turns.filter(|turn| (start + 1..end).contains(turn));
+        let run_starts = self.run_starts.iter().copied();
+        let inside = run_starts.filter(|run_start| (start + 1..end).contains(run_start));
         let ends = inside.clone().chain([end]);
         [start]
             .into_iter()
@@ -104,8 +108,8 @@ mod tests {
 
     const YEAR: i64 = 365 * 24 * 3600 * 1000;
 
-    fn times(sent: &[i64]) -> (Times, Vec<i64>) {
-        let mut times = Times::default();
+    fn times(sent: &[i64]) -> (ArchiveClock, Vec<i64>) {
+        let mut times = ArchiveClock::default();
         let numbered = (1..).zip(sent);
         let got = numbered.map(|(number, at)| times.next(number, Timestamp(*at)).0);
         let got = got.collect();
@@ -113,23 +117,23 @@ mod tests {
     }
 
     #[test]
-    fn messages_of_the_same_moment_stay_in_order() {
+    fn concurrent_messages_get_monotonic_timestamps() {
         let (times, got) = times(&[5, 3, 8]);
         assert_eq!(got, [5, 5, 8]);
         assert_eq!(times.runs(1..4), vec![1..4]);
     }
 
     #[test]
-    fn a_clock_that_was_wrong_dates_no_later_message() {
+    fn a_wrong_clock_does_not_affect_later_timestamps() {
         let sent = [10, YEAR, YEAR + 5, 20, 30];
         let (mut all, got) = times(&sent);
         assert_eq!(got, sent);
         assert_eq!(all.runs(1..6), [1..4, 4..6]);
         assert_eq!(all.runs(4..6), vec![4..6]);
-        all.forget(4);
+        all.forget_before(4);
         assert_eq!(all.runs(4..6), vec![4..6]);
-        assert!(all.turns.is_empty());
-        let mut old = Times::default();
+        assert!(all.run_starts.is_empty());
+        let mut old = ArchiveClock::default();
         let in_format_1 = sent.map(|at| old.next_in_order(Timestamp(at)).0);
         assert_eq!(in_format_1, [10, YEAR, YEAR + 5, YEAR + 5, YEAR + 5]);
     }
@@ -137,10 +141,16 @@ mod tests {
     #[test]
     fn a_jump_is_trusted_after_a_day() {
         let trusted = |sent: &[i64]| times(sent).0.trusted.0;
-        assert_eq!(trusted(&[10, JUMP, 2 * JUMP]), 2 * JUMP);
+        assert_eq!(
+            trusted(&[10, MAX_CLOCK_JUMP_MS, 2 * MAX_CLOCK_JUMP_MS]),
+            2 * MAX_CLOCK_JUMP_MS
+        );
         assert_eq!(trusted(&[10, YEAR]), 10);
-        assert_eq!(trusted(&[10, YEAR, YEAR + JUMP]), 10);
-        assert_eq!(trusted(&[10, YEAR, YEAR + JUMP + 1]), YEAR + JUMP + 1);
-        assert_eq!(trusted(&[10, YEAR, 20, YEAR + JUMP + 1]), 20);
+        assert_eq!(trusted(&[10, YEAR, YEAR + MAX_CLOCK_JUMP_MS]), 10);
+        assert_eq!(
+            trusted(&[10, YEAR, YEAR + MAX_CLOCK_JUMP_MS + 1]),
+            YEAR + MAX_CLOCK_JUMP_MS + 1
+        );
+        assert_eq!(trusted(&[10, YEAR, 20, YEAR + MAX_CLOCK_JUMP_MS + 1]), 20);
     }
 }

@@ -19,7 +19,7 @@ impl Properties {
         let becomes_admin_group = self.value(ADMIN_GROUP) == Some(to);
         let mut output = self.replace_group(cx, from, Some(to));
         if becomes_admin_group {
-            output.append(self.regroup(cx, |group| group.extend(members)));
+            output.append(self.update_admin_group(cx, |group| group.extend(members)));
         }
         output
     }

@@ -17,11 +17,11 @@ use hearth_base::jid::{BareJid, Domain};
 use imbl::OrdSet;
 use serde::{Deserialize, Serialize};
 
-use super::changes::{Kind, Touch, TrackedMap, touches};
+use super::changes::{ItemChange, Kind, TrackedMap, item_changes};
 use super::encoding::{self, DecodeError};
 use super::{
-    Answer, Collection, Context, Effect, Event, Facts, Item, Output, Question, Records, Refusal,
-    Reply,
+    Collection, Context, Effect, Event, Item, Lookup, LookupResult, Output, ReadSet, Records,
+    Refusal, Reply,
 };
 
 /// The bare JIDs of the administrators, comma-separated. If it is empty, the account `admin` is the
@@ -55,17 +55,17 @@ pub const WELCOME_ENABLED: &str = "registration.welcome.enabled";
 pub const WELCOME: &str = "registration.welcome.message";
 
 /// The longest key, in characters.
-pub const KEY_MAX: usize = 255;
+pub const MAX_KEY_CHARS: usize = 255;
 /// The longest value, in characters.
-pub const VALUE_MAX: usize = 16_384;
+pub const MAX_VALUE_CHARS: usize = 16_384;
 /// How many properties can be stored.
-pub const PROPERTIES_MAX: usize = 10_000;
+pub const MAX_PROPERTIES: usize = 10_000;
 /// The longest value in the audit log, in characters. A longer one is truncated.
-const NOTED_MAX: usize = 1000;
+const MAX_AUDITED_CHARS: usize = 1000;
 
 /// A stored property.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Stored {
+pub struct StoredProperty {
     pub value: String,
     /// Whether Openfire would encrypt it. Such values are masked when read.
     pub encrypted: bool,
@@ -75,7 +75,7 @@ pub struct Stored {
     hidden: bool,
 }
 
-impl Stored {
+impl StoredProperty {
     pub fn new(value: String, encrypted: bool) -> Self {
         Self {
             value,
@@ -110,11 +110,11 @@ pub enum Command {
     Seed(Vec<(String, String)>),
     /// Grants or revokes the administrator role.
     #[serde(serialize_with = "Since::<2>::variant")]
-    Appoint(Appointment),
+    Appoint(AdminRoleChange),
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Appointment {
+pub struct AdminRoleChange {
     pub jid: BareJid,
     pub is_admin: bool,
 }
@@ -135,7 +135,7 @@ pub fn is_secret(key: &str) -> bool {
 /// All stored properties.
 #[derive(Clone, Debug, Default)]
 pub struct Properties {
-    stored: TrackedMap<String, Stored>,
+    stored: TrackedMap<String, StoredProperty>,
     /// See [`Properties::cluster_key`]. In format 1 it is a property that can be deleted.
     key: Option<Arc<str>>,
     /// The members of the group that [`ADMIN_GROUP`] names.
@@ -143,7 +143,7 @@ pub struct Properties {
 }
 
 impl Properties {
-    pub fn get(&self, key: &str) -> Option<&Stored> {
+    pub fn get(&self, key: &str) -> Option<&StoredProperty> {
         self.stored.get(key)
     }
 
@@ -177,7 +177,8 @@ impl Properties {
     /// The server's administrators: those listed (or else the account `admin`), plus the members of
     /// the admin group.
     pub fn admins<'a>(&'a self, domain: &Domain) -> impl Iterator<Item = BareJid> + 'a {
-        self.appointed(domain).chain(self.group.iter().cloned())
+        self.configured_admins(domain)
+            .chain(self.group.iter().cloned())
     }
 
     /// [`Properties::admins`] for display: a user who is both listed and in the group appears once.
@@ -206,8 +207,8 @@ impl Properties {
         self.value(ADMIN_GROUP).filter(|_| self.group.contains(jid))
     }
 
-    fn appointed<'a>(&'a self, domain: &Domain) -> impl Iterator<Item = BareJid> + 'a {
-        appointed(self.value(ADMINS), domain)
+    fn configured_admins<'a>(&'a self, domain: &Domain) -> impl Iterator<Item = BareJid> + 'a {
+        configured_admins(self.value(ADMINS), domain)
     }
 
     /// The account that is the only administrator because no list names any.
@@ -226,21 +227,21 @@ impl Properties {
     }
 
     /// All stored properties, by key.
-    pub fn iter(&self) -> impl Iterator<Item = (&String, &Stored)> {
+    pub fn iter(&self) -> impl Iterator<Item = (&String, &StoredProperty)> {
         self.stored.iter()
     }
 
     fn set(&mut self, key: String, value: String) -> Event {
         let encrypted = self.stored.get(&key).is_some_and(|old| old.encrypted);
         self.stored
-            .insert(key.clone(), Stored::new(value, encrypted));
+            .insert(key.clone(), StoredProperty::new(value, encrypted));
         Event::PropertyChanged(key)
     }
 
     /// Sets a property, and notes its old value for the audit log.
     fn change(&mut self, key: String, value: String) -> Result<Output, Refusal> {
         let old = self.stored.get(&key);
-        if old.is_none() && self.stored.len() >= PROPERTIES_MAX {
+        if old.is_none() && self.stored.len() >= MAX_PROPERTIES {
             return Err(Refusal::TooManyProperties);
         }
         let masked = is_secret(&key) || old.is_some_and(|old| old.encrypted);
@@ -254,32 +255,33 @@ impl Properties {
     }
 
     fn delete(&mut self, key: &str, refill: Vec<(String, String)>) -> Output {
-        let gone = self.with_below(key);
-        for key in &gone {
+        let deleted = self.subtree(key);
+        for key in &deleted {
             self.stored.remove(key);
         }
-        let below: Vec<&str> = gone
+        let below: Vec<&str> = deleted
             .iter()
             .map(String::as_str)
             .filter(|other| *other != key)
             .collect();
-        let note = (!below.is_empty()).then(|| format!("also deleted: {}", cut(&below.join(", "))));
-        let reply = Some(Reply::Count(gone.len() as u64));
+        let note =
+            (!below.is_empty()).then(|| format!("also deleted: {}", truncate(&below.join(", "))));
+        let reply = Some(Reply::Count(deleted.len() as u64));
         for (key, value) in refill {
-            if gone.contains(&key) {
+            if deleted.contains(&key) {
                 self.set(key, value);
             }
         }
         Output {
             reply,
             note,
-            events: gone.into_iter().map(Event::PropertyChanged).collect(),
+            events: deleted.into_iter().map(Event::PropertyChanged).collect(),
             ..Output::default()
         }
     }
 
     /// The key, if it is stored, and every stored key below it.
-    fn with_below(&self, key: &str) -> Vec<String> {
+    fn subtree(&self, key: &str) -> Vec<String> {
         let below = format!("{key}.");
         let from = (std::ops::Bound::Included(key), std::ops::Bound::Unbounded);
         let near = self
@@ -314,13 +316,17 @@ impl Properties {
 
     /// Grants or revokes the administrator role. Other administrators are unaffected, including an
     /// implied `admin`.
-    fn appoint(&mut self, cx: &Context, appointment: &Appointment) -> Result<Output, Refusal> {
-        let Appointment { jid, is_admin } = appointment;
+    fn set_admin_role(
+        &mut self,
+        cx: &Context,
+        role_change: &AdminRoleChange,
+    ) -> Result<Output, Refusal> {
+        let AdminRoleChange { jid, is_admin } = role_change;
         if !is_admin && self.group.contains(jid) {
             let group = self.value(ADMIN_GROUP).unwrap_or_default();
             return Err(Refusal::AdministratorByGroup(group.to_owned()));
         }
-        let mut admins: Vec<BareJid> = self.appointed(&cx.domain).collect();
+        let mut admins: Vec<BareJid> = self.configured_admins(&cx.domain).collect();
         admins.retain(|admin| admin != jid);
         if *is_admin {
             admins.push(jid.clone());
@@ -331,7 +337,7 @@ impl Properties {
 
     /// Returns whether `key` is the cluster key's property, and adopts the value if there is no
     /// cluster key yet.
-    fn take_key(&mut self, key: &str, value: &str) -> bool {
+    fn adopt_cluster_key(&mut self, key: &str, value: &str) -> bool {
         if key == CLUSTER_KEY && self.key.is_none() {
             self.key = Some(value.into());
         }
@@ -339,7 +345,11 @@ impl Properties {
     }
 
     /// Updates the admin group's members, and emits an effect if the administrators changed.
-    fn regroup(&mut self, cx: &Context, change: impl FnOnce(&mut OrdSet<BareJid>)) -> Output {
+    fn update_admin_group(
+        &mut self,
+        cx: &Context,
+        change: impl FnOnce(&mut OrdSet<BareJid>),
+    ) -> Output {
         let before: Vec<BareJid> = self.admins(&cx.domain).collect();
         change(&mut self.group);
         let after: Vec<BareJid> = self.admins(&cx.domain).collect();
@@ -349,7 +359,7 @@ impl Properties {
         }
     }
 
-    fn carry_out(&mut self, cx: &Context, command: Command) -> Result<Output, Refusal> {
+    fn apply_command(&mut self, cx: &Context, command: Command) -> Result<Output, Refusal> {
         match command {
             Command::Set { key, value } => self.change(canonical_key(&key).into(), value),
             Command::Update {
@@ -362,10 +372,10 @@ impl Properties {
                 Err(Refusal::PropertyNotFound(key))
             }
             Command::Delete { key, refill, .. } => Ok(self.delete(&key, refill)),
-            Command::Appoint(appointment) => self.appoint(cx, &appointment),
+            Command::Appoint(role_change) => self.set_admin_role(cx, &role_change),
             Command::Seed(mut defaults) => {
                 if cx.format >= 2 {
-                    defaults.retain(|(key, value)| !self.take_key(key, value));
+                    defaults.retain(|(key, value)| !self.adopt_cluster_key(key, value));
                 }
                 let absent: Vec<_> = defaults
                     .into_iter()
@@ -384,7 +394,10 @@ impl Properties {
 }
 
 /// The administrators that the value of [`ADMINS`] names, else the one that is implied.
-fn appointed<'a>(list: Option<&'a str>, domain: &Domain) -> impl Iterator<Item = BareJid> + 'a {
+fn configured_admins<'a>(
+    list: Option<&'a str>,
+    domain: &Domain,
+) -> impl Iterator<Item = BareJid> + 'a {
     let readable = listed_admins(list).filter_map(|jid| BareJid::parse(jid).ok());
     readable.chain(implied_admin(list, domain))
 }
@@ -404,24 +417,24 @@ fn listed_admins(list: Option<&str>) -> impl Iterator<Item = &str> {
 impl Collection for Properties {
     type Command = Command;
 
-    fn questions(command: &Command) -> Vec<Question> {
+    fn lookups(command: &Command) -> Vec<Lookup> {
         match command {
             Command::Set { key, value } | Command::Update { key, value, .. }
                 if canonical_key(key) == ADMIN_GROUP =>
             {
-                vec![Question::Group(value.clone())]
+                vec![Lookup::Group(value.clone())]
             }
             _ => Vec::new(),
         }
     }
 
-    fn answer(&self, question: &Question) -> Answer {
-        match question {
-            Question::IsAdmin(jid) => Answer::Is(self.is_admin(jid)),
-            Question::Welcome => Answer::Text(self.welcome().map(str::to_owned)),
-            Question::HasDirectory => Answer::Is(self.has_directory()),
-            Question::IsAdminGroup(name) => Answer::Is(self.value(ADMIN_GROUP) == Some(name)),
-            _ => Answer::Unknown,
+    fn lookup(&self, lookup: &Lookup) -> LookupResult {
+        match lookup {
+            Lookup::IsAdmin(jid) => LookupResult::Is(self.is_admin(jid)),
+            Lookup::Welcome => LookupResult::Text(self.welcome().map(str::to_owned)),
+            Lookup::HasDirectory => LookupResult::Is(self.has_directory()),
+            Lookup::IsAdminGroup(name) => LookupResult::Is(self.value(ADMIN_GROUP) == Some(name)),
+            _ => LookupResult::Unknown,
         }
     }
 
@@ -437,25 +450,25 @@ impl Collection for Properties {
         &mut self,
         cx: &Context,
         command: Command,
-        facts: &Facts,
+        reads: &ReadSet,
     ) -> Result<Output, Refusal> {
         let list = self.value(ADMINS).map(str::to_owned);
         let group = self.value(ADMIN_GROUP).map(str::to_owned);
-        let mut output = self.carry_out(cx, command)?;
+        let mut output = self.apply_command(cx, command)?;
         if cx.format >= 3 {
             self.normalize_welcome();
         }
         if self.value(ADMINS) != list.as_deref() {
-            let before = appointed(list.as_deref(), &cx.domain);
+            let before = configured_admins(list.as_deref(), &cx.domain);
             let before = before.chain(self.group.iter().cloned()).collect();
             let after = self.admins(&cx.domain).collect();
             output.effects.push(Effect::AdminsChanged { before, after });
         }
         if cx.format >= 2 && self.value(ADMIN_GROUP) != group.as_deref() {
-            let group = self.value(ADMIN_GROUP).and_then(|name| facts.group(name));
-            let people = group.into_iter().flat_map(|group| group.people().cloned());
-            let people: OrdSet<BareJid> = people.collect();
-            output.append(self.regroup(cx, |group| *group = people));
+            let group = self.value(ADMIN_GROUP).and_then(|name| reads.group(name));
+            let members = group.into_iter().flat_map(|group| group.members().cloned());
+            let members: OrdSet<BareJid> = members.collect();
+            output.append(self.update_admin_group(cx, |group| *group = members));
         }
         Ok(output)
     }
@@ -469,15 +482,15 @@ impl Collection for Properties {
                 if format >= 3 {
                     self.normalize_welcome();
                 }
-                if let Some(Stored { value, .. }) = self.stored.remove(CLUSTER_KEY) {
-                    self.take_key(CLUSTER_KEY, &value);
+                if let Some(StoredProperty { value, .. }) = self.stored.remove(CLUSTER_KEY) {
+                    self.adopt_cluster_key(CLUSTER_KEY, &value);
                 }
                 Output::default()
             }
             Effect::GroupChanged { name, joined, left }
                 if cx.format >= 2 && self.value(ADMIN_GROUP) == Some(&*name) =>
             {
-                self.regroup(cx, |group| {
+                self.update_admin_group(cx, |group| {
                     for jid in &left {
                         group.remove(jid);
                     }
@@ -502,33 +515,33 @@ impl Collection for Properties {
         self.stored.track();
     }
 
-    fn touched(&mut self, _: &Context) -> Vec<Touch> {
-        let before = self.stored.tracked();
+    fn touched(&mut self, _: &Context) -> Vec<ItemChange> {
+        let before = self.stored.finish_tracking();
         let changed = self.stored.since(&before);
-        touches(Kind::Properties, changed, |key, _| key.clone(), Some)
+        item_changes(Kind::Properties, changed, |key, _| key.clone(), Some)
     }
 
     fn records(&self) -> Records<'_> {
         let hidden = |key: &str, value| {
-            let hidden = Stored {
+            let hidden = StoredProperty {
                 hidden: true,
-                ..Stored::new(value, true)
+                ..StoredProperty::new(value, true)
             };
             encoding::record(&(key, hidden))
         };
         let key = self.key.as_ref();
         let key = key.map(|key| hidden(CLUSTER_KEY, key.to_string()));
-        let people: Vec<&str> = self.group.iter().map(BareJid::as_str).collect();
-        let group = (!people.is_empty()).then(|| hidden(ADMIN_GROUP, people.join("\n")));
+        let members: Vec<&str> = self.group.iter().map(BareJid::as_str).collect();
+        let group = (!members.is_empty()).then(|| hidden(ADMIN_GROUP, members.join("\n")));
         let stored = self.stored.iter().map(|entry| encoding::record(&entry));
         Box::new(key.into_iter().chain(group).chain(stored))
     }
 
     fn restore(&mut self, record: &[u8]) -> Result<(), DecodeError> {
-        let (key, stored): (String, Stored) = encoding::decode(record)?;
+        let (key, stored): (String, StoredProperty) = encoding::decode(record)?;
         if stored.hidden && key == ADMIN_GROUP {
-            let people = stored.value.lines();
-            self.group = people.filter_map(|jid| BareJid::parse(jid).ok()).collect();
+            let members = stored.value.lines();
+            self.group = members.filter_map(|jid| BareJid::parse(jid).ok()).collect();
         } else if stored.hidden {
             self.key = Some(stored.value.into());
         } else {
@@ -543,12 +556,12 @@ fn quoted(value: &str, masked: bool) -> String {
     if masked {
         "(hidden)".into()
     } else {
-        format!("'{}'", cut(value))
+        format!("'{}'", truncate(value))
     }
 }
 
-fn cut(text: &str) -> String {
-    match text.char_indices().nth(NOTED_MAX) {
+fn truncate(text: &str) -> String {
+    match text.char_indices().nth(MAX_AUDITED_CHARS) {
         Some((end, _)) => format!("{}...", &text[..end]),
         None => text.into(),
     }

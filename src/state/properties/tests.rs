@@ -17,7 +17,7 @@ fn cx() -> Context {
 }
 
 fn execute(properties: &mut Properties, command: Command) -> Result<Output, Refusal> {
-    properties.execute(&cx(), command, &Facts::default())
+    properties.execute(&cx(), command, &ReadSet::default())
 }
 
 fn set(properties: &mut Properties, key: &str, value: &str) -> Output {
@@ -48,22 +48,22 @@ fn keys(properties: &Properties) -> Vec<&str> {
 }
 
 #[test]
-fn keys_lose_one_dot_and_the_space_around_them() {
+fn keys_are_stripped_of_one_trailing_dot_and_surrounding_whitespace() {
     let mut properties = Properties::default();
-    for (given, stored) in [
+    for (raw_key, stored) in [
         ("a.", "a"),
         ("b..", "b."),
         (" c .", "c"),
         ("d. ", "d."),
         ("e", "e"),
     ] {
-        set(&mut properties, given, "1");
-        assert_eq!(properties.value(stored), Some("1"), "{given}");
+        set(&mut properties, raw_key, "1");
+        assert_eq!(properties.value(stored), Some("1"), "{raw_key}");
     }
 }
 
 #[test]
-fn what_is_below_goes_too_and_what_is_beside_stays() {
+fn deleting_a_key_deletes_its_children_but_not_its_siblings() {
     let mut properties = Properties::default();
     for key in ["a", "a.b", "a.b.c", "a.secret", "a-b", "ab", "b.a"] {
         set(&mut properties, key, "1");
@@ -79,7 +79,7 @@ fn what_is_below_goes_too_and_what_is_beside_stays() {
 }
 
 #[test]
-fn a_parent_without_a_value_is_not_there() {
+fn a_parent_key_without_a_value_is_not_found() {
     let mut properties = Properties::default();
     set(&mut properties, "a.b", "1");
     assert_eq!(
@@ -98,7 +98,7 @@ fn a_parent_without_a_value_is_not_there() {
 }
 
 #[test]
-fn what_is_not_stored_is_updated_only_when_registered() {
+fn an_unset_property_can_only_be_updated_if_it_is_registered() {
     let mut properties = Properties::default();
     let update = |registered| Command::Update {
         key: "a".into(),
@@ -115,7 +115,7 @@ fn what_is_not_stored_is_updated_only_when_registered() {
 }
 
 #[test]
-fn the_note_tells_values_but_no_secrets() {
+fn the_audit_note_shows_values_but_hides_secrets() {
     let mut properties = Properties::default();
     assert_eq!(
         set(&mut properties, "a", "1").note.as_deref(),
@@ -144,7 +144,7 @@ fn the_note_tells_values_but_no_secrets() {
 #[test]
 fn the_number_of_properties_is_limited() {
     let mut properties = Properties::default();
-    for n in 0..PROPERTIES_MAX {
+    for n in 0..MAX_PROPERTIES {
         set(&mut properties, &format!("k{n}"), "");
     }
     let one_more = Command::Set {
@@ -198,7 +198,7 @@ fn the_list_of_administrators_follows_accounts() {
 }
 
 #[test]
-fn the_account_admin_administers_a_server_that_lists_nobody() {
+fn admin_is_the_default_administrator() {
     let mut properties = Properties::default();
     let admins = |properties: &Properties| -> Vec<String> {
         let all = properties.admins(&cx().domain);
@@ -216,7 +216,7 @@ fn the_account_admin_administers_a_server_that_lists_nobody() {
 }
 
 #[test]
-fn secrets_are_known_by_their_names() {
+fn secrets_are_recognized_by_their_keys() {
     for key in [
         "plugin.restapi.secret",
         "passwordKey",
@@ -234,25 +234,25 @@ fn secrets_are_known_by_their_names() {
 }
 
 #[test]
-fn a_second_administrator_leaves_the_first_one() {
+fn adding_an_administrator_keeps_the_default_one() {
     let mut properties = Properties::default();
-    let mut appoint = |name: &str, is_admin| {
+    let mut set_admin = |name: &str, is_admin| {
         let jid = BareJid::parse(&format!("{name}@example.org")).unwrap();
-        let command = Command::Appoint(Appointment { jid, is_admin });
+        let command = Command::Appoint(AdminRoleChange { jid, is_admin });
         execute(&mut properties, command).unwrap();
         properties.value(ADMINS).unwrap_or_default().to_owned()
     };
-    assert_eq!(appoint("ann", true), "admin@example.org,ann@example.org");
-    assert_eq!(appoint("ann", true), "admin@example.org,ann@example.org");
-    assert_eq!(appoint("admin", false), "ann@example.org");
+    assert_eq!(set_admin("ann", true), "admin@example.org,ann@example.org");
+    assert_eq!(set_admin("ann", true), "admin@example.org,ann@example.org");
+    assert_eq!(set_admin("admin", false), "ann@example.org");
 }
 
 #[test]
-fn no_interface_reaches_the_key_of_the_cluster() {
+fn the_cluster_key_cannot_be_read_or_changed_as_a_property() {
     let seed = |value: &str| Command::Seed(vec![(CLUSTER_KEY.into(), value.into())]);
     let in_format = |format| Context { format, ..cx() };
     let mut properties = Properties::default();
-    let done = properties.execute(&in_format(1), seed("old"), &Facts::default());
+    let done = properties.execute(&in_format(1), seed("old"), &ReadSet::default());
     assert_eq!(done.unwrap().events.len(), 1);
     assert_eq!(properties.value(CLUSTER_KEY), Some("old"));
     properties.on_effect(&in_format(2), Effect::FormatRaised(2));

@@ -116,10 +116,10 @@ fn affiliation() -> impl Strategy<Value = Option<Affiliation>> {
 
 pub fn revision() -> impl Strategy<Value = Revision> {
     let change = (node(), id(), option::of(0..5_u64), option::of(payload())).prop_map(
-        |(node, id, was, payload)| Change {
+        |(node, id, expected, payload)| Change {
             node,
             id,
-            was,
+            expected,
             payload,
         },
     );
@@ -133,10 +133,10 @@ pub fn revision() -> impl Strategy<Value = Revision> {
 
 /// For the commands of other collections that store part of their data in PEP nodes.
 pub fn split() -> impl Strategy<Value = Split> {
-    let was = prop_oneof![3 => Just(None), 1 => Just(Some(digest("A")))];
-    (option::of("[A-C]"), was, revision()).prop_map(|(rest, was, revision)| Split {
+    let expected = prop_oneof![3 => Just(None), 1 => Just(Some(digest("A")))];
+    (option::of("[A-C]"), expected, revision()).prop_map(|(rest, expected, revision)| Split {
         rest: rest.map(Into::into),
-        was,
+        expected,
         revision: revision.into(),
     })
 }
@@ -159,7 +159,7 @@ fn publication() -> impl Strategy<Value = Command> {
 
 fn restoration() -> impl Strategy<Value = Command> {
     let item = (id(), payload(), 0..5_i64, option::of(jid()));
-    let item = item.prop_map(|(id, payload, at, publisher)| Restored {
+    let item = item.prop_map(|(id, payload, at, publisher)| ImportedItem {
         id,
         payload,
         at: Timestamp(at),
@@ -180,7 +180,7 @@ fn restoration() -> impl Strategy<Value = Command> {
             |(address, settings, (affiliations, subscriptions), items, replaces)| {
                 let affiliations = affiliations.into_iter();
                 let subscriptions = subscriptions.into_iter();
-                Command::Restore(Restoration {
+                Command::Restore(NodeImport {
                     address,
                     created: Timestamp(1),
                     settings,
@@ -200,7 +200,7 @@ fn restoration() -> impl Strategy<Value = Command> {
 
 pub fn command() -> BoxedStrategy<Command> {
     let by = || option::weighted(0.7, actor());
-    let order = || (address(), by()).prop_map(|(address, by)| Order { address, by });
+    let order = || (address(), by()).prop_map(|(address, by)| OwnerRequest { address, by });
     prop_oneof![
         6 => publication(),
         2 => (address(), actor(), settings()).prop_map(|(address, by, settings)| Command::Create(Creation {
@@ -214,8 +214,8 @@ pub fn command() -> BoxedStrategy<Command> {
         2 => (address(), by(), settings()).prop_map(|(address, by, settings)| Command::Configure(Configuration {
             address, by, settings,
         })),
-        3 => (address(), actor(), jid(), any::<bool>()).prop_map(|(address, by, jid, is_close)| Command::Subscribe(SubscriptionRequest {
-            address, by, jid, is_close, question: "<message/>".into(), limits: LIMITS,
+        3 => (address(), actor(), jid(), any::<bool>()).prop_map(|(address, by, jid, has_roster_access)| Command::Subscribe(SubscriptionRequest {
+            address, by, jid, has_roster_access, approval_request: "<message/>".into(), limits: LIMITS,
         })),
         1 => (address(), actor(), jid()).prop_map(|(address, by, jid)| Command::Unsubscribe(Unsubscription { address, by, jid })),
         2 => (address(), by(), vec((jid(), subscription()), 0..3)).prop_map(|(address, by, changes)| Command::SetSubscriptions(SubscriptionChanges {

@@ -11,10 +11,10 @@ use super::config::{AVATAR_DATA, AVATAR_METADATA, ROOM_VCARD};
 use super::node::StoredNode;
 use super::subscribers::check_account;
 use super::{Address, Command, Host, Node, PubSub};
-use crate::changes::{Kind, Touch, touches};
+use crate::changes::{ItemChange, Kind, item_changes};
 use crate::encoding::{self, DecodeError};
 use crate::quotas;
-use crate::{Collection, Context, Effect, Facts, Output, Question, Records, Refusal};
+use crate::{Collection, Context, Effect, Lookup, Output, ReadSet, Records, Refusal};
 
 #[derive(Serialize, Deserialize)]
 enum Record {
@@ -26,11 +26,11 @@ enum Record {
 }
 
 impl PubSub {
-    pub(super) fn carry_out(
+    pub(super) fn dispatch(
         &mut self,
         cx: &Context,
         command: Command,
-        facts: &Facts,
+        reads: &ReadSet,
     ) -> Result<Output, Refusal> {
         match command {
             Command::Create(new) => self.create(cx, new),
@@ -43,26 +43,26 @@ impl PubSub {
             Command::Unsubscribe(request) => self.unsubscribe(request),
             Command::SetSubscriptions(new) => self.set_subscriptions(cx, new),
             Command::SetAffiliations(new) => self.set_affiliations(cx, new),
-            Command::Restore(new) => self.take_in(cx, &new, facts),
+            Command::Restore(new) => self.import_node(cx, &new, reads),
         }
     }
 
     /// Runs `change` on the nodes of an account or a room, and returns an effect if that changes
     /// its avatar.
-    fn watching_picture<T>(
+    fn tracking_avatar<T>(
         &mut self,
         host: &Host,
         change: impl FnOnce(&mut Self) -> T,
     ) -> (T, Option<Effect>) {
-        let picture = |all: &Self| all.picture(host).map(|item| Arc::clone(&item.id));
-        let before = picture(self);
+        let avatar_id = |all: &Self| all.avatar_of_host(host).map(|item| Arc::clone(&item.id));
+        let before = avatar_id(self);
         let changed = change(self);
-        let avatar = picture(self);
+        let avatar = avatar_id(self);
         let effect = match host.clone() {
             _ if avatar == before => None,
             Host::Service => None,
             Host::Account(user) => Some(Effect::AvatarChanged { user, avatar }),
-            Host::Room(room) => Some(Effect::RoomPictureChanged(room)),
+            Host::Room(room) => Some(Effect::RoomAvatarChanged(room)),
         };
         (changed, effect)
     }
@@ -71,12 +71,12 @@ impl PubSub {
 impl Collection for PubSub {
     type Command = Command;
 
-    fn questions(command: &Command) -> Vec<Question> {
+    fn lookups(command: &Command) -> Vec<Lookup> {
         if let Command::Restore(new) = command {
-            return new.questions();
+            return new.lookups();
         }
         let user = command.by().and_then(|by| by.user.localpart());
-        let user = user.map(Question::User).into_iter();
+        let user = user.map(Lookup::User).into_iter();
         user.chain(command.quota_question()).collect()
     }
 
@@ -84,16 +84,16 @@ impl Collection for PubSub {
         &mut self,
         cx: &Context,
         command: Command,
-        facts: &Facts,
+        reads: &ReadSet,
     ) -> Result<Output, Refusal> {
-        let has_account = |name: &Localpart| facts.user(name).is_some();
+        let has_account = |name: &Localpart| reads.user(name).is_some();
         check_account(cx, command.by(), has_account)?;
         let Address { host, node } = command.address().clone();
-        let carry_out = |all: &mut Self| all.execute_metered(cx, command, facts);
+        let dispatch = |all: &mut Self| all.execute_metered(cx, command, reads);
         if ![AVATAR_DATA, AVATAR_METADATA, ROOM_VCARD].contains(&&*node) {
-            return carry_out(self);
+            return dispatch(self);
         }
-        let (output, effect) = self.watching_picture(&host, carry_out);
+        let (output, effect) = self.tracking_avatar(&host, dispatch);
         let mut output = output?;
         output.effects.extend(effect);
         Ok(output)
@@ -104,7 +104,7 @@ impl Collection for PubSub {
         let jid = |name| BareJid::new(Some(name), &cx.domain);
         match effect {
             Effect::UserDeleted(name) | Effect::CleanupContinued(name) => {
-                self.forget(cx, &name, &jid(&name))
+                self.remove_account(cx, &name, &jid(&name))
             }
             Effect::UserRenamed { from, to } => self.rename((&from, &jid(&from)), (&to, &jid(&to))),
             Effect::RoomEnded(room) => {
@@ -117,7 +117,7 @@ impl Collection for PubSub {
                 overrules,
             } => {
                 let revise = |all: &mut Self| all.revise(cx, &host, &revision, overrules);
-                let (mut output, effect) = self.watching_picture(&host, revise);
+                let (mut output, effect) = self.tracking_avatar(&host, revise);
                 output.effects.extend(effect);
                 output
             }
@@ -130,15 +130,15 @@ impl Collection for PubSub {
     }
 
     /// Published items are left out of the feed, because they change too often.
-    fn touched(&mut self, cx: &Context) -> Vec<Touch> {
-        let before = self.nodes.tracked();
+    fn touched(&mut self, cx: &Context) -> Vec<ItemChange> {
+        let before = self.nodes.finish_tracking();
         let changed = self.nodes.since(&before);
         let name = |at: &Address, _: &_| {
             let host = at.host.jid(&cx.domain);
             let host = host.as_ref().map_or("", BareJid::as_str);
             format!("{host}/{}", at.node)
         };
-        touches(Kind::PubSub, changed, name, |node| {
+        item_changes(Kind::PubSub, changed, name, |node| {
             Some((&node.config, &node.affiliations))
         })
     }
@@ -162,7 +162,7 @@ impl Collection for PubSub {
             Record::Last(last) => self.last = last,
             Record::Node(address, node) => {
                 let node = Node::from(*node);
-                let named: Vec<BareJid> = node.named().cloned().collect();
+                let named: Vec<BareJid> = node.referenced_jids().cloned().collect();
                 self.put(&address, Some(node), &named);
             }
         }

@@ -7,7 +7,7 @@ use hearth_base::jid::{BareJid, Jid, Localpart};
 use serde::{Deserialize, Serialize};
 
 use super::config::{AVATAR_DATA, AVATAR_METADATA};
-use super::{Address, Affiliation, Host, Restoration, Setting, Subscription};
+use super::{Address, Affiliation, Host, NodeImport, Setting, Subscription};
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Command {
@@ -21,9 +21,9 @@ pub enum Command {
     Retract(Retraction),
     /// Removes all items.
     #[serde(serialize_with = "Since::<2>::variant")]
-    Purge(Order),
+    Purge(OwnerRequest),
     #[serde(serialize_with = "Since::<2>::variant")]
-    Delete(Order),
+    Delete(OwnerRequest),
     #[serde(serialize_with = "Since::<2>::variant")]
     Configure(Configuration),
     #[serde(serialize_with = "Since::<2>::variant")]
@@ -39,7 +39,7 @@ pub enum Command {
     SetAffiliations(AffiliationChanges),
     /// Imports a node from another server, or more of its items.
     #[serde(serialize_with = "Since::<2>::variant")]
-    Restore(Restoration),
+    Restore(NodeImport),
 }
 
 /// The client that makes a request. A command without one comes from an administrator.
@@ -104,7 +104,7 @@ pub struct Retraction {
 
 /// An owner's request that takes no arguments besides the node.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Order {
+pub struct OwnerRequest {
     pub address: Address,
     pub by: Option<Actor>,
 }
@@ -123,9 +123,9 @@ pub struct SubscriptionRequest {
     /// The user's bare JID or one of their full JIDs.
     pub jid: Jid,
     /// See [`Node::admit`](super::Node::admit).
-    pub is_close: bool,
+    pub has_roster_access: bool,
     /// The approval request that is sent to the owners if the subscription needs approval.
-    pub question: Arc<str>,
+    pub approval_request: Arc<str>,
     pub limits: Limits,
 }
 
@@ -158,20 +158,20 @@ impl Command {
             Self::Create(Creation { address, .. })
             | Self::Publish(Publication { address, .. })
             | Self::Retract(Retraction { address, .. })
-            | Self::Purge(Order { address, .. })
-            | Self::Delete(Order { address, .. })
+            | Self::Purge(OwnerRequest { address, .. })
+            | Self::Delete(OwnerRequest { address, .. })
             | Self::Configure(Configuration { address, .. })
             | Self::Subscribe(SubscriptionRequest { address, .. })
             | Self::Unsubscribe(Unsubscription { address, .. })
             | Self::SetSubscriptions(SubscriptionChanges { address, .. })
             | Self::SetAffiliations(AffiliationChanges { address, .. })
-            | Self::Restore(Restoration { address, .. }) => address,
+            | Self::Restore(NodeImport { address, .. }) => address,
         }
     }
 
     /// The user whose avatar this command may change.
-    pub fn portrayed(&self) -> Option<&Localpart> {
-        let is_about_people = matches!(
+    pub fn avatar_owner(&self) -> Option<&Localpart> {
+        let changes_access = matches!(
             self,
             Self::Subscribe(_)
                 | Self::Unsubscribe(_)
@@ -182,8 +182,8 @@ impl Command {
         let Host::Account(user) = host else {
             return None;
         };
-        let has_picture = [AVATAR_DATA, AVATAR_METADATA].contains(&&**node);
-        (has_picture && !is_about_people).then_some(user)
+        let is_avatar_node = [AVATAR_DATA, AVATAR_METADATA].contains(&&**node);
+        (is_avatar_node && !changes_access).then_some(user)
     }
 
     pub(super) fn by(&self) -> Option<&Actor> {
@@ -193,8 +193,8 @@ impl Command {
             | Self::Subscribe(SubscriptionRequest { by, .. })
             | Self::Unsubscribe(Unsubscription { by, .. }) => Some(by),
             Self::Retract(Retraction { by, .. })
-            | Self::Purge(Order { by, .. })
-            | Self::Delete(Order { by, .. })
+            | Self::Purge(OwnerRequest { by, .. })
+            | Self::Delete(OwnerRequest { by, .. })
             | Self::Configure(Configuration { by, .. })
             | Self::SetSubscriptions(SubscriptionChanges { by, .. })
             | Self::SetAffiliations(AffiliationChanges { by, .. }) => by.as_ref(),

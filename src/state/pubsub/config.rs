@@ -15,12 +15,12 @@ pub const AVATAR_METADATA: &str = "urn:xmpp:avatar:metadata";
 pub const ROOM_VCARD: &str = "vcard-temp";
 
 /// Prefixes of the nodes that only the account itself may read.
-const PRIVATE: [&str; 3] = [BOOKMARKS, "urn:xmpp:mds:displayed:", "storage:"];
+const PRIVATE_PREFIXES: [&str; 3] = [BOOKMARKS, "urn:xmpp:mds:displayed:", "storage:"];
 /// Prefixes of the OMEMO key nodes (XEP-0384), which anyone who writes to the account must be able
 /// to read.
-const KEYS: [&str; 2] = ["urn:xmpp:omemo:", "eu.siacs.conversations.axolotl."];
+const OMEMO_PREFIXES: [&str; 2] = ["urn:xmpp:omemo:", "eu.siacs.conversations.axolotl."];
 /// Since OMEMO 2, the key bundles of all devices are in one node.
-const BUNDLES: &str = "urn:xmpp:omemo:2:bundles";
+const OMEMO_BUNDLES: &str = "urn:xmpp:omemo:2:bundles";
 
 /// As many items as the server allows.
 pub const UNLIMITED: u32 = u32::MAX;
@@ -41,7 +41,7 @@ pub enum AccessModel {
 
 impl AccessModel {
     /// Whether it depends on the roster of the owner.
-    pub fn is_about_contacts(self) -> bool {
+    pub fn depends_on_roster(self) -> bool {
         matches!(self, Self::Presence | Self::Roster)
     }
 }
@@ -131,16 +131,20 @@ pub enum Setting {
 impl Config {
     /// The default configuration of a new node. It depends on the node's name, so that private data
     /// stays private even if the client does not request that.
-    pub fn of(address: &Address) -> Self {
+    pub fn default_for(address: &Address) -> Self {
         let name = &*address.node;
         let is_one_of = |names: &[&str]| names.iter().any(|one| name.starts_with(one));
         let (access, send_last, max_items) = match address.host {
             Host::Service => (AccessModel::Open, SendLast::OnSubscription, UNLIMITED),
-            Host::Account(_) if is_one_of(&PRIVATE) => {
+            Host::Account(_) if is_one_of(&PRIVATE_PREFIXES) => {
                 (AccessModel::Whitelist, SendLast::Never, UNLIMITED)
             }
-            Host::Account(_) if name == BUNDLES => (AccessModel::Open, SendLast::Never, UNLIMITED),
-            Host::Account(_) if is_one_of(&KEYS) => (AccessModel::Open, SendLast::OnPresence, 1),
+            Host::Account(_) if name == OMEMO_BUNDLES => {
+                (AccessModel::Open, SendLast::Never, UNLIMITED)
+            }
+            Host::Account(_) if is_one_of(&OMEMO_PREFIXES) => {
+                (AccessModel::Open, SendLast::OnPresence, 1)
+            }
             Host::Account(_) => (AccessModel::Presence, SendLast::OnPresence, 1),
             Host::Room(_) => (AccessModel::Open, SendLast::Never, 1),
         };
@@ -181,20 +185,20 @@ impl Config {
             Setting::Description(text) => self.change_texts(|texts| texts.description = text),
             Setting::PayloadType(text) => self.change_texts(|texts| texts.payload_type = text),
             Setting::Groups(groups) => self.change_texts(|texts| texts.groups = groups),
-            Setting::MaxItems(most) => self.max_items = most.max(1),
-            Setting::MaxPayload(most) => self.max_payload = most,
+            Setting::MaxItems(max) => self.max_items = max.max(1),
+            Setting::MaxPayload(max) => self.max_payload = max,
             Setting::Access(model) => self.access = model,
             Setting::Publish(model) => self.publish = model,
             Setting::SendLast(when) => self.send_last = when,
-            Setting::Persists(yes) => self.persists = yes,
-            Setting::Notifies(yes) => self.notifies = yes,
-            Setting::IncludesPayloads(yes) => self.includes_payloads = yes,
-            Setting::NotifiesConfig(yes) => self.notifies_config = yes,
-            Setting::NotifiesDelete(yes) => self.notifies_delete = yes,
-            Setting::NotifiesRetract(yes) => self.notifies_retract = yes,
-            Setting::IsHeadline(yes) => self.is_headline = yes,
-            Setting::HasSubscribers(yes) => self.has_subscribers = yes,
-            Setting::NamesPublisher(yes) => self.names_publisher = yes,
+            Setting::Persists(value) => self.persists = value,
+            Setting::Notifies(value) => self.notifies = value,
+            Setting::IncludesPayloads(value) => self.includes_payloads = value,
+            Setting::NotifiesConfig(value) => self.notifies_config = value,
+            Setting::NotifiesDelete(value) => self.notifies_delete = value,
+            Setting::NotifiesRetract(value) => self.notifies_retract = value,
+            Setting::IsHeadline(value) => self.is_headline = value,
+            Setting::HasSubscribers(value) => self.has_subscribers = value,
+            Setting::NamesPublisher(value) => self.names_publisher = value,
         }
     }
 

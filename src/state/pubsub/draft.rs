@@ -4,9 +4,9 @@ use std::sync::Arc;
 
 use hearth_base::jid::BareJid;
 
-use super::publish::stored;
-use super::{Address, Item, KEPT_MAX, Limits, NewItem, News, Node, PubSub};
-use crate::{Context, LedgerPut, Output, Refusal};
+use super::publish::payload_put;
+use super::{Address, Item, Limits, MAX_CACHED_PAYLOAD, NewItem, Node, NodeChange, PubSub};
+use crate::{Context, Output, Refusal, TablePut};
 
 /// Changes to the items of one node that have not been stored.
 pub(super) struct Draft {
@@ -18,9 +18,9 @@ pub(super) struct Draft {
     last: u64,
     /// The publishers of added and evicted items.
     publishers: Vec<BareJid>,
-    payloads: Vec<LedgerPut>,
+    payloads: Vec<TablePut>,
     /// One for each change.
-    news: Vec<News>,
+    changes: Vec<NodeChange>,
 }
 
 impl PubSub {
@@ -33,21 +33,21 @@ impl PubSub {
             last: self.last,
             publishers: Vec::new(),
             payloads: Vec::new(),
-            news: Vec::new(),
+            changes: Vec::new(),
         }
     }
 
     /// Stores the node and emits its events. A draft without changes does not create the node.
     pub(super) fn store_draft(&mut self, draft: Draft, output: &mut Output) {
-        if draft.news.is_empty() {
+        if draft.changes.is_empty() {
             return;
         }
         self.last = draft.last;
-        output.ledger.extend(draft.payloads);
+        output.table.extend(draft.payloads);
         let node = self.put(&draft.address, Some(draft.node), &draft.publishers);
         if let Some(node) = node.filter(|node| node.config.notifies) {
-            for news in draft.news {
-                output.tell(&draft.address, &node, news);
+            for change in draft.changes {
+                output.push_node_event(&draft.address, &node, change);
             }
         }
     }
@@ -61,7 +61,7 @@ impl Draft {
 
     /// A publication without an item.
     pub(super) fn notify(&mut self) {
-        self.news.push(News::Published(None));
+        self.changes.push(NodeChange::Published(None));
     }
 
     /// Adds an item, in place of one with the same id. An error leaves the draft unchanged.
@@ -80,21 +80,23 @@ impl Draft {
             at: cx.at,
             publisher: publisher.cloned(),
             session,
-            payload: (payload.len() <= KEPT_MAX).then(|| Arc::clone(&payload)),
+            payload: (payload.len() <= MAX_CACHED_PAYLOAD).then(|| Arc::clone(&payload)),
         });
         if persists {
             self.push(Arc::clone(&item), limits)?;
             self.last = item.number;
-            self.payloads.push(stored(item.number, &payload));
+            self.payloads.push(payload_put(item.number, &payload));
         }
         self.publishers.extend(publisher.cloned());
-        self.news.push(News::Published(Some((item, payload))));
+        self.changes
+            .push(NodeChange::Published(Some((item, payload))));
         Ok(())
     }
 
     pub(super) fn remove(&mut self, id: &Arc<str>) {
         self.node.items.retain(|item| item.id != *id);
-        self.news.push(News::Retracted(vec![Arc::clone(id)]));
+        self.changes
+            .push(NodeChange::Retracted(vec![Arc::clone(id)]));
     }
 
     /// Appends an item, and evicts the oldest ones beyond the node's limit.

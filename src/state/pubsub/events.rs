@@ -8,15 +8,15 @@ use super::{Address, Item, Node, Subscription};
 use crate::{Event, Output};
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Notice {
+pub struct NodeEvent {
     pub address: Address,
     /// The node after the change, or before its deletion.
     pub node: Arc<Node>,
-    pub news: News,
+    pub change: NodeChange,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum News {
+pub enum NodeChange {
     /// An item with its payload, or `None` for a publication without an item.
     Published(Option<(Arc<Item>, Arc<str>)>),
     Retracted(Vec<Arc<str>>),
@@ -28,17 +28,22 @@ pub enum News {
         jid: Jid,
         subscription: Option<Subscription>,
         /// Whether the subscriber made the change.
-        is_own: bool,
+        by_subscriber: bool,
     },
 }
 
 impl Output {
     /// Adds an event for a node.
-    pub(super) fn tell(&mut self, address: &Address, node: &Arc<Node>, news: News) {
-        self.events.push(Event::PubSub(Arc::new(Notice {
+    pub(super) fn push_node_event(
+        &mut self,
+        address: &Address,
+        node: &Arc<Node>,
+        change: NodeChange,
+    ) {
+        self.events.push(Event::PubSub(Arc::new(NodeEvent {
             address: address.clone(),
             node: Arc::clone(node),
-            news,
+            change,
         })));
     }
 }

@@ -7,9 +7,9 @@
 use hearth_base::jid::{BareJid, Localpart};
 
 use super::{Address, Affiliation, Command, Host, Item, Node, PubSub, Revision};
-use crate::changes::differing;
+use crate::changes::diff_maps;
 use crate::quotas::{self, Charges, Part, Quota, RECORD_OVERHEAD, Tally, list_bytes, text_bytes};
-use crate::{Context, Effect, Facts, Output, Question, Refusal};
+use crate::{Context, Effect, Lookup, Output, ReadSet, Refusal};
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct Meter {
@@ -26,7 +26,7 @@ impl Meter {
         self.count_items(&address.host, old, new);
         let has_same_owners = old.zip(new).is_some_and(|(old, new)| {
             let owns = |what: Option<&Affiliation>| what == Some(&Affiliation::Owner);
-            let mut changed = differing(&old.affiliations, &new.affiliations);
+            let mut changed = diff_maps(&old.affiliations, &new.affiliations);
             changed.all(|(_, old, new)| owns(old) == owns(new))
         });
         if !has_same_owners {
@@ -89,7 +89,7 @@ impl Meter {
 
 fn first_owner(node: &Node) -> Option<&BareJid> {
     let mut affiliations = node.affiliations();
-    affiliations.find_map(|(who, what)| (what == Affiliation::Owner).then_some(who))
+    affiliations.find_map(|(entity, what)| (what == Affiliation::Owner).then_some(entity))
 }
 
 fn publisher<'i>(host: &'i Host, item: &'i Item) -> Option<&'i str> {
@@ -113,16 +113,16 @@ fn config_cost(node: &Node) -> u64 {
 
 /// The parts whose cost differs between two versions of a node, with the old and the new cost.
 fn resized<'n>(old: &'n Node, new: &'n Node) -> impl Iterator<Item = (Part, u64, u64)> + 'n {
-    let affiliations = differing(&old.affiliations, &new.affiliations).map(|(who, old, new)| {
-        let cost = RECORD_OVERHEAD + who.len() as u64;
-        let part = Part::Affiliation(who.clone());
+    let affiliations = diff_maps(&old.affiliations, &new.affiliations).map(|(entity, old, new)| {
+        let cost = RECORD_OVERHEAD + entity.len() as u64;
+        let part = Part::Affiliation(entity.clone());
         (part, old.map_or(0, |_| cost), new.map_or(0, |_| cost))
     });
-    let subscriptions = differing(&old.subscriptions, &new.subscriptions);
-    let subscriptions = subscriptions.map(|((who, resource), old, new)| {
-        let jid = [who.as_str(), resource.as_deref().unwrap_or_default()];
-        let cost = RECORD_OVERHEAD + text_bytes(jid);
-        let part = Part::Subscription(who.clone(), resource.clone());
+    let subscriptions = diff_maps(&old.subscriptions, &new.subscriptions);
+    let subscriptions = subscriptions.map(|((entity, resource), old, new)| {
+        let jid_parts = [entity.as_str(), resource.as_deref().unwrap_or_default()];
+        let cost = RECORD_OVERHEAD + text_bytes(jid_parts);
+        let part = Part::Subscription(entity.clone(), resource.clone());
         (part, old.map_or(0, |_| cost), new.map_or(0, |_| cost))
     });
     let config = (Part::Settings, config_cost(old), config_cost(new));
@@ -151,10 +151,10 @@ impl Command {
     }
 
     /// See [`quotas::charge_notifications`].
-    pub(super) fn quota_question(&self) -> Option<Question> {
+    pub(super) fn quota_question(&self) -> Option<Lookup> {
         let (user, quotas) = self.payer()?;
         let sends_messages = quotas.contains(&Quota::MessageBytes);
-        sends_messages.then(|| user.localpart().map(Question::DailyUsage))?
+        sends_messages.then(|| user.localpart().map(Lookup::DailyUsage))?
     }
 }
 
@@ -184,23 +184,23 @@ impl PubSub {
         &mut self,
         cx: &Context,
         command: Command,
-        facts: &Facts,
+        reads: &ReadSet,
     ) -> Result<Output, Refusal> {
         let payer = command.payer().filter(|_| cx.format >= quotas::FORMAT);
         let payer = payer.and_then(|(user, _)| Some((user.local_user(&cx.domain)?, user.clone())));
         let Some((name, user)) = payer else {
-            return self.carry_out(cx, command, facts);
+            return self.dispatch(cx, command, reads);
         };
         let address = command.address().clone();
         let old = self.get(&address).cloned();
         let usage = |pubsub: &Self, quota| pubsub.quota_usage(&user, quota);
-        facts.quotas.enforce(self, usage, |pubsub| {
+        reads.quotas.enforce(self, usage, |pubsub| {
             if let (Some(old), Command::SetAffiliations(_)) = (&old, &command) {
                 pubsub.meter.pin(cx, &address, old);
             }
-            let mut output = pubsub.carry_out(cx, command, facts)?;
+            let mut output = pubsub.dispatch(cx, command, reads)?;
             pubsub.charge(cx, &name, &address, old.as_deref());
-            quotas::charge_notifications(cx, facts, &name, &mut output)?;
+            quotas::charge_notifications(cx, reads, &name, &mut output)?;
             Ok(output)
         })
     }

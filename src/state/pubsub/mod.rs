@@ -27,16 +27,16 @@ use std::ops::Range;
 use std::sync::Arc;
 
 pub use command::{
-    Actor, AffiliationChanges, Command, Configuration, Creation, Limits, NewItem, Order,
+    Actor, AffiliationChanges, Command, Configuration, Creation, Limits, NewItem, OwnerRequest,
     Publication, Retraction, SubscriptionChanges, SubscriptionRequest, Unsubscription,
 };
 pub use config::{AccessModel, Config, PublishModel, SendLast, Setting, UNLIMITED};
 pub use error::Fault;
-pub use events::{News, Notice};
+pub use events::{NodeChange, NodeEvent};
 use hearth_base::jid::{BareJid, Domain, Localpart};
 use imbl::OrdMap;
 pub use node::{Affiliation, Item, Node, Subscription};
-pub use restore::{Restoration, Restored};
+pub use restore::{ImportedItem, NodeImport};
 pub use revision::{Change, Revision, Split, digest};
 use serde::{Deserialize, Serialize};
 
@@ -45,7 +45,7 @@ use super::rooms;
 use super::util::multimap::MultiMap;
 
 /// The largest payload, in bytes, that is cached in memory while it is the newest of its node.
-pub const KEPT_MAX: usize = 1024;
+pub const MAX_CACHED_PAYLOAD: usize = 1024;
 
 /// The entity that hosts a node.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -60,11 +60,11 @@ pub enum Host {
 
 impl Host {
     /// Whether this is the PEP service of `jid`.
-    pub fn is_account_of(&self, who: &BareJid, domain: &Domain) -> bool {
+    pub fn is_account_of(&self, jid: &BareJid, domain: &Domain) -> bool {
         match self {
             Self::Service | Self::Room(_) => false,
             Self::Account(name) => {
-                who.node() == Some(name.as_str()) && who.domain() == domain.as_str()
+                jid.node() == Some(name.as_str()) && jid.domain() == domain.as_str()
             }
         }
     }
@@ -120,7 +120,7 @@ pub struct PubSub {
     /// Derived from `nodes`.
     usage: OrdMap<Host, Usage>,
     /// The nodes that refer to each JID. Derived from `nodes`.
-    named: MultiMap<BareJid, Address>,
+    by_jid: MultiMap<BareJid, Address>,
     meter: metering::Meter,
 }
 
@@ -156,26 +156,27 @@ impl PubSub {
 
     /// The nodes in which `jid` has an affiliation or a subscription, or has published an item. The
     /// user's own PEP nodes are included only if they refer to the user in one of these ways.
-    pub fn naming<'s>(
+    pub fn referring_to<'s>(
         &'s self,
-        who: &'s BareJid,
+        jid: &'s BareJid,
     ) -> impl Iterator<Item = (&'s Address, &'s Arc<Node>)> {
-        let addresses = self.named.get(who);
+        let addresses = self.by_jid.get(jid);
         addresses.filter_map(|address| Some((address, self.nodes.get(address)?)))
     }
 
     /// The item with a user's avatar. Its ID is the SHA-1 of the image (XEP-0084 §3.1).
     pub fn avatar(&self, user: &Localpart) -> Option<&Arc<Item>> {
         let node = |name| self.get(&Address::of_account(user, name));
-        let shown = node(config::AVATAR_METADATA)?.items().last()?;
+        let metadata = node(config::AVATAR_METADATA)?.items().last()?;
         // A user disables the avatar by publishing empty metadata.
-        let is_none = shown
+        let is_disabled = metadata
             .payload
             .as_deref()
             .is_some_and(|text| !text.contains("<info"));
-        let is_digest = shown.id.len() == 40 && shown.id.bytes().all(|c| c.is_ascii_hexdigit());
-        let data = node(config::AVATAR_DATA)?.item(&shown.id);
-        data.filter(|_| is_digest && !is_none)
+        let is_digest =
+            metadata.id.len() == 40 && metadata.id.bytes().all(|c| c.is_ascii_hexdigit());
+        let data = node(config::AVATAR_DATA)?.item(&metadata.id);
+        data.filter(|_| is_digest && !is_disabled)
     }
 
     /// The vCard of a room. Its ID contains the SHA-1 of each photo in it.
@@ -185,7 +186,7 @@ impl PubSub {
     }
 
     /// The item with the avatar of an account or a room.
-    fn picture(&self, host: &Host) -> Option<&Arc<Item>> {
+    fn avatar_of_host(&self, host: &Host) -> Option<&Arc<Item>> {
         match host {
             Host::Service => None,
             Host::Account(user) => self.avatar(user),
@@ -231,10 +232,10 @@ impl PubSub {
             0 => drop(self.usage.remove(&address.host)),
             _ => drop(self.usage.insert(address.host.clone(), usage)),
         }
-        for who in touched {
-            match new.as_ref().is_some_and(|node| node.names(who)) {
-                true => self.named.insert(who.clone(), address.clone()),
-                false => self.named.remove(who, address),
+        for jid in touched {
+            match new.as_ref().is_some_and(|node| node.refers_to(jid)) {
+                true => self.by_jid.insert(jid.clone(), address.clone()),
+                false => self.by_jid.remove(jid, address),
             }
         }
         new
@@ -242,7 +243,7 @@ impl PubSub {
 
     fn remove(&mut self, address: &Address) -> Option<Arc<Node>> {
         let node = self.nodes.get(address).cloned()?;
-        self.put(address, None, node.named());
+        self.put(address, None, node.referenced_jids());
         Some(node)
     }
 }

@@ -96,7 +96,9 @@ impl Node {
 
     /// Excludes the account that hosts the node.
     pub fn affiliations(&self) -> impl Iterator<Item = (&BareJid, Affiliation)> {
-        self.affiliations.iter().map(|(who, what)| (who, *what))
+        self.affiliations
+            .iter()
+            .map(|(entity, what)| (entity, *what))
     }
 
     pub fn affiliation_count(&self) -> usize {
@@ -104,22 +106,27 @@ impl Node {
     }
 
     /// An entity's affiliation with the node. An account owns its PEP nodes.
-    pub fn affiliation(&self, host: &Host, who: &BareJid, domain: &Domain) -> Option<Affiliation> {
-        match host.is_account_of(who, domain) {
+    pub fn affiliation(
+        &self,
+        host: &Host,
+        entity: &BareJid,
+        domain: &Domain,
+    ) -> Option<Affiliation> {
+        match host.is_account_of(entity, domain) {
             true => Some(Affiliation::Owner),
-            false => self.affiliations.get(who).copied(),
+            false => self.affiliations.get(entity).copied(),
         }
     }
 
     pub fn subscriptions(&self) -> impl Iterator<Item = (Jid, Subscription)> {
         let subscriptions = self.subscriptions.iter();
-        subscriptions.map(|((bare, resource), how)| {
+        subscriptions.map(|((bare, resource), subscription)| {
             let jid = Jid::new(bare.clone(), resource.clone());
-            (jid, *how)
+            (jid, *subscription)
         })
     }
 
-    pub fn subscribers(&self) -> usize {
+    pub fn subscriber_count(&self) -> usize {
         self.subscriptions.len()
     }
 
@@ -131,16 +138,18 @@ impl Node {
     /// The subscriptions of a user's bare JID and full JIDs.
     pub fn subscriptions_of<'n>(
         &'n self,
-        who: &'n BareJid,
+        entity: &'n BareJid,
     ) -> impl Iterator<Item = (Jid, Subscription)> + 'n {
-        let subscriptions = self.subscriptions.range((who.clone(), None)..);
-        let own = subscriptions.take_while(move |((bare, _), _)| bare == who);
-        own.map(|((bare, resource), how)| (Jid::new(bare.clone(), resource.clone()), *how))
+        let subscriptions = self.subscriptions.range((entity.clone(), None)..);
+        let own = subscriptions.take_while(move |((bare, _), _)| bare == entity);
+        own.map(|((bare, resource), subscription)| {
+            (Jid::new(bare.clone(), resource.clone()), *subscription)
+        })
     }
 
-    fn is_subscribed(&self, who: &BareJid) -> bool {
-        let mut own = self.subscriptions_of(who);
-        own.any(|(_, how)| how == Subscription::Subscribed)
+    fn is_subscribed(&self, entity: &BareJid) -> bool {
+        let mut own = self.subscriptions_of(entity);
+        own.any(|(_, subscription)| subscription == Subscription::Subscribed)
     }
 
     /// Checks whether an entity with this affiliation may subscribe and read. `has_roster_access`
@@ -150,11 +159,11 @@ impl Node {
     /// # Errors
     /// Access is denied. With [`Fault::SubscribersOnly`], the entity may request an owner's
     /// approval.
-    pub fn admit(
+    pub fn check_access(
         &self,
-        who: &BareJid,
+        entity: &BareJid,
         affiliation: Option<Affiliation>,
-        is_close: impl FnOnce() -> bool,
+        has_roster_access: impl FnOnce() -> bool,
     ) -> Result<(), Fault> {
         match affiliation {
             Some(Affiliation::Outcast | Affiliation::PublishOnly) => {
@@ -163,45 +172,45 @@ impl Node {
             Some(_) => return Ok(()),
             None => {}
         }
-        let (may, fault) = match self.config.access {
+        let (is_allowed, fault) = match self.config.access {
             AccessModel::Open => return Ok(()),
-            AccessModel::Presence => (is_close(), Fault::PresenceRequired),
-            AccessModel::Roster => (is_close(), Fault::NotInGroup),
-            AccessModel::Authorize => (self.is_subscribed(who), Fault::SubscribersOnly),
+            AccessModel::Presence => (has_roster_access(), Fault::PresenceRequired),
+            AccessModel::Roster => (has_roster_access(), Fault::NotInGroup),
+            AccessModel::Authorize => (self.is_subscribed(entity), Fault::SubscribersOnly),
             AccessModel::Whitelist => (false, Fault::Closed),
         };
-        may.then_some(()).ok_or(fault)
+        is_allowed.then_some(()).ok_or(fault)
     }
 
-    pub(super) fn may_publish(&self, who: &BareJid, affiliation: Option<Affiliation>) -> bool {
+    pub(super) fn may_publish(&self, entity: &BareJid, affiliation: Option<Affiliation>) -> bool {
         match affiliation {
             Some(Affiliation::Owner | Affiliation::Publisher | Affiliation::PublishOnly) => true,
             Some(Affiliation::Outcast) => false,
             Some(Affiliation::Member) | None => match self.config.publish {
                 PublishModel::Publishers => false,
-                PublishModel::Subscribers => self.is_subscribed(who),
+                PublishModel::Subscribers => self.is_subscribed(entity),
                 PublishModel::Open => true,
             },
         }
     }
 
     /// Whether the node refers to `entity` as an affiliate, subscriber or publisher.
-    pub(super) fn names(&self, who: &BareJid) -> bool {
-        self.affiliations.contains_key(who)
-            || self.subscriptions_of(who).next().is_some()
+    pub(super) fn refers_to(&self, entity: &BareJid) -> bool {
+        self.affiliations.contains_key(entity)
+            || self.subscriptions_of(entity).next().is_some()
             || self
                 .items
                 .iter()
-                .any(|item| item.publisher.as_ref() == Some(who))
+                .any(|item| item.publisher.as_ref() == Some(entity))
     }
 
     /// All JIDs that the node refers to, possibly with duplicates.
-    pub(super) fn named(&self) -> impl Iterator<Item = &BareJid> {
-        let subscribers = self.subscriptions.keys().map(|(who, _)| who);
+    pub(super) fn referenced_jids(&self) -> impl Iterator<Item = &BareJid> {
+        let subscriber_jids = self.subscriptions.keys().map(|(entity, _)| entity);
         let publishers = self.items.iter().filter_map(|item| item.publisher.as_ref());
         self.affiliations
             .keys()
-            .chain(subscribers)
+            .chain(subscriber_jids)
             .chain(publishers)
     }
 
@@ -213,10 +222,11 @@ impl Node {
             self.affiliations.insert(to.clone(), affiliation);
         }
         let own: Vec<_> = self.subscriptions_of(from).collect();
-        for (jid, how) in own {
+        for (jid, subscription) in own {
             self.subscriptions.remove(&(jid.bare, jid.resource.clone()));
             if let Some(to) = to {
-                self.subscriptions.insert((to.clone(), jid.resource), how);
+                self.subscriptions
+                    .insert((to.clone(), jid.resource), subscription);
             }
         }
         for item in &mut self.items {
@@ -251,10 +261,10 @@ impl From<&Node> for StoredNode {
             config: node.config.clone(),
             created: node.created,
             affiliations: affiliations
-                .map(|(who, what)| (who.clone(), *what))
+                .map(|(entity, what)| (entity.clone(), *what))
                 .collect(),
             subscriptions: subscriptions
-                .map(|(who, how)| (who.clone(), *how))
+                .map(|(entity, subscription)| (entity.clone(), *subscription))
                 .collect(),
             items: node.items.clone(),
         }

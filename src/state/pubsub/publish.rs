@@ -6,9 +6,9 @@ use hearth_base::jid::BareJid;
 
 use super::{
     Actor, Address, Affiliation, Config, Configuration, Creation, Fault, Host, Item, Limits,
-    NewItem, News, Node, Order, PubSub, Publication, Retraction, Setting,
+    NewItem, Node, NodeChange, OwnerRequest, PubSub, Publication, Retraction, Setting,
 };
-use crate::{Context, Ledger, LedgerPut, Output, Refusal, encoding};
+use crate::{Context, Output, Refusal, Table, TablePut, encoding};
 
 impl PubSub {
     pub(super) fn find(&self, address: &Address) -> Result<Node, Fault> {
@@ -17,14 +17,14 @@ impl PubSub {
     }
 
     /// Returns a copy of the node if the actor is an owner or an administrator.
-    pub(super) fn owned(
+    pub(super) fn find_as_owner(
         &self,
         cx: &Context,
         address: &Address,
         by: Option<&Actor>,
     ) -> Result<Node, Fault> {
         let node = self.find(address)?;
-        match rank(cx, address, &node, by) {
+        match actor_affiliation(cx, address, &node, by) {
             Some(Affiliation::Owner) => Ok(node),
             _ => Err(Fault::NotPrivileged),
         }
@@ -40,13 +40,13 @@ impl PubSub {
         if self.nodes.contains_key(&address) {
             return Err(Fault::NodeExists.into());
         }
-        let node = self.begin(cx, &address, &by.user, &settings, &limits)?;
+        let node = self.new_node(cx, &address, &by.user, &settings, &limits)?;
         self.put(&address, Some(node), [&by.user]);
         Ok(Output::default())
     }
 
     /// A new node, which is not stored yet.
-    fn begin(
+    fn new_node(
         &self,
         cx: &Context,
         address: &Address,
@@ -57,7 +57,7 @@ impl PubSub {
         if self.usage(&address.host).nodes >= u64::from(limits.nodes) {
             return Err(Refusal::TooMany("nodes".into()));
         }
-        let mut node = Node::new(Config::of(address).with(settings), cx.at);
+        let mut node = Node::new(Config::default_for(address).with(settings), cx.at);
         if address.host == Host::Service {
             node.affiliations
                 .insert(creator.clone(), Affiliation::Owner);
@@ -77,16 +77,16 @@ impl PubSub {
         } = new;
         let is_own = address.host.is_account_of(&by.user, &cx.domain);
         let node = match self.find(&address) {
-            Err(_) if is_own => self.begin(cx, &address, &by.user, &options, &limits)?,
+            Err(_) if is_own => self.new_node(cx, &address, &by.user, &options, &limits)?,
             found => found?,
         };
-        if !node.may_publish(&by.user, rank(cx, &address, &node, Some(&by))) {
+        if !node.may_publish(&by.user, actor_affiliation(cx, &address, &node, Some(&by))) {
             return Err(Fault::NotPublisher.into());
         }
         if !node.config.meets(&options) {
             return Err(Fault::PreconditionNotMet.into());
         }
-        let item = check(&node.config, item, &limits)?;
+        let item = check_item(&node.config, item, &limits)?;
         let mut draft = self.draft(address, node);
         match item {
             Some(item) => {
@@ -111,8 +111,11 @@ impl PubSub {
         }: Retraction,
     ) -> Result<Output, Refusal> {
         let mut node = self.find(&address)?;
-        let rank = rank(cx, &address, &node, by.as_ref());
-        let may_all = matches!(rank, Some(Affiliation::Owner | Affiliation::Publisher));
+        let affiliation = actor_affiliation(cx, &address, &node, by.as_ref());
+        let may_retract_any = matches!(
+            affiliation,
+            Some(Affiliation::Owner | Affiliation::Publisher)
+        );
         let is_own = |item: &Item| item.publisher.as_ref() == by.as_ref().map(|by| &by.user);
         if !node.config.persists {
             return Err(Fault::NotPersistent.into());
@@ -122,8 +125,11 @@ impl PubSub {
             match node.item(id) {
                 // Others get the same error for a missing item, so that they cannot probe which
                 // items exist.
-                None if may_all => return Err(Fault::NoItem.into()),
-                Some(item) if may_all || is_own(item) && rank != Some(Affiliation::Outcast) => {
+                None if may_retract_any => return Err(Fault::NoItem.into()),
+                Some(item)
+                    if may_retract_any
+                        || is_own(item) && affiliation != Some(Affiliation::Outcast) =>
+                {
                     touched.extend(item.publisher.clone());
                 }
                 _ => return Err(Fault::NotPrivileged.into()),
@@ -135,43 +141,47 @@ impl PubSub {
             && node.config.notifies
             && (notifies || node.config.notifies_retract)
         {
-            output.tell(&address, &node, News::Retracted(ids));
+            output.push_node_event(&address, &node, NodeChange::Retracted(ids));
         }
         Ok(output)
     }
 
-    pub(super) fn purge(&mut self, cx: &Context, order: Order) -> Result<Output, Refusal> {
-        let Order { address, by } = order;
-        let mut node = self.owned(cx, &address, by.as_ref())?;
+    pub(super) fn purge(&mut self, cx: &Context, request: OwnerRequest) -> Result<Output, Refusal> {
+        let OwnerRequest { address, by } = request;
+        let mut node = self.find_as_owner(cx, &address, by.as_ref())?;
         if !node.config.persists {
             return Err(Fault::NotPersistent.into());
         }
-        let gone = std::mem::take(&mut node.items);
-        let touched = gone.iter().filter_map(|item| item.publisher.as_ref());
+        let removed = std::mem::take(&mut node.items);
+        let touched = removed.iter().filter_map(|item| item.publisher.as_ref());
         let mut output = Output::default();
         if let Some(node) = self.put(&address, Some(node), touched)
             && node.config.notifies
             && node.config.notifies_retract
         {
-            output.tell(&address, &node, News::Purged);
+            output.push_node_event(&address, &node, NodeChange::Purged);
         }
         Ok(output)
     }
 
-    pub(super) fn delete(&mut self, cx: &Context, order: Order) -> Result<Output, Refusal> {
-        let Order { address, by } = order;
-        self.owned(cx, &address, by.as_ref())?;
+    pub(super) fn delete(
+        &mut self,
+        cx: &Context,
+        request: OwnerRequest,
+    ) -> Result<Output, Refusal> {
+        let OwnerRequest { address, by } = request;
+        self.find_as_owner(cx, &address, by.as_ref())?;
         let mut output = Output::default();
-        self.end(&address, &mut output);
+        self.remove_and_notify(&address, &mut output);
         Ok(output)
     }
 
     /// Removes a node and notifies its subscribers.
-    pub(super) fn end(&mut self, address: &Address, output: &mut Output) {
+    pub(super) fn remove_and_notify(&mut self, address: &Address, output: &mut Output) {
         if let Some(node) = self.remove(address)
             && node.config.notifies_delete
         {
-            output.tell(address, &node, News::Deleted);
+            output.push_node_event(address, &node, NodeChange::Deleted);
         }
     }
 
@@ -185,20 +195,20 @@ impl PubSub {
             by,
             settings,
         } = new;
-        let mut node = self.owned(cx, &address, by.as_ref())?;
+        let mut node = self.find_as_owner(cx, &address, by.as_ref())?;
         node.config = node.config.with(&settings);
-        let most = match node.config.persists {
+        let max = match node.config.persists {
             true => node.config.max_items,
             false => 0,
         };
-        let gone = node.trim(most);
-        let touched = gone.iter().filter_map(|item| item.publisher.as_ref());
+        let removed = node.trim(max);
+        let touched = removed.iter().filter_map(|item| item.publisher.as_ref());
         let mut output = Output::default();
         if let Some(node) = self.put(&address, Some(node), touched)
             && node.config.notifies
             && node.config.notifies_config
         {
-            output.tell(&address, &node, News::Configured);
+            output.push_node_event(&address, &node, NodeChange::Configured);
         }
         Ok(output)
     }
@@ -206,25 +216,25 @@ impl PubSub {
 
 impl Node {
     /// Removes and returns the oldest items beyond `max`.
-    pub(super) fn trim(&mut self, most: u32) -> Vec<Arc<Item>> {
-        let most = usize::try_from(most).unwrap_or(usize::MAX);
-        let beyond = self.items.len().saturating_sub(most);
-        self.items.drain(..beyond).collect()
+    pub(super) fn trim(&mut self, max: u32) -> Vec<Arc<Item>> {
+        let max = usize::try_from(max).unwrap_or(usize::MAX);
+        let excess = self.items.len().saturating_sub(max);
+        self.items.drain(..excess).collect()
     }
 }
 
 /// The write that stores a payload on disk.
-pub(super) fn stored(number: u64, payload: &Arc<str>) -> LedgerPut {
-    LedgerPut {
-        ledger: Ledger::Payloads,
+pub(super) fn payload_put(number: u64, payload: &Arc<str>) -> TablePut {
+    TablePut {
+        table: Table::Payloads,
         key: number,
         value: encoding::record(payload),
-        marks: Vec::new(),
+        index_keys: Vec::new(),
     }
 }
 
 /// The actor's affiliation with a node. An administrator counts as an owner.
-pub(super) fn rank(
+pub(super) fn actor_affiliation(
     cx: &Context,
     address: &Address,
     node: &Node,
@@ -237,26 +247,26 @@ pub(super) fn rank(
 }
 
 /// Checks that a node accepts an item (XEP-0060 §4.3, §7.1.3).
-fn check(
+fn check_item(
     config: &Config,
     item: Option<NewItem>,
     limits: &Limits,
 ) -> Result<Option<NewItem>, Fault> {
-    let wants_none = !config.persists && !config.includes_payloads;
+    let forbids_items = !config.persists && !config.includes_payloads;
     let Some(item) = item else {
-        return match wants_none {
+        return match forbids_items {
             true => Ok(None),
             false => Err(Fault::ItemRequired),
         };
     };
-    let most = limits.payload.min(config.max_payload);
-    if wants_none {
+    let max = limits.payload.min(config.max_payload);
+    if forbids_items {
         return Err(Fault::ItemForbidden);
     }
     if item.payload.is_empty() && config.includes_payloads {
         return Err(Fault::PayloadRequired);
     }
-    if item.payload.len() > usize::try_from(most).unwrap_or(usize::MAX) {
+    if item.payload.len() > usize::try_from(max).unwrap_or(usize::MAX) {
         return Err(Fault::PayloadTooBig);
     }
     Ok(Some(item))

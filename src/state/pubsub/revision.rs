@@ -28,7 +28,7 @@ pub struct Change {
     pub id: Arc<str>,
     /// The payload number of the item that is being replaced, if there was one. If the item has
     /// changed concurrently, this change is skipped.
-    pub was: Option<u64>,
+    pub expected: Option<u64>,
     /// `None` removes the item.
     pub payload: Option<Arc<str>>,
 }
@@ -40,7 +40,7 @@ pub struct Split {
     pub rest: Option<Arc<str>>,
     /// The digest that the stored value must have. Set if the server itself initiated the change,
     /// which must not overwrite a concurrent write.
-    pub was: Option<[u8; 32]>,
+    pub expected: Option<[u8; 32]>,
     pub revision: Arc<Revision>,
 }
 
@@ -48,17 +48,17 @@ impl Split {
     /// Whether only items change and the remainder equals the stored value.
     pub fn keeps_rest(&self) -> bool {
         let rest = self.rest.as_deref().map(digest);
-        rest.is_some() && rest == self.was
+        rest.is_some() && rest == self.expected
     }
 
     /// Whether the stored value is still the one that the change is based on.
     pub fn is_current(&self, stored: Option<&Arc<str>>) -> bool {
-        let is_it = |was| stored.is_some_and(|text| digest(text) == was);
-        self.was.is_none_or(is_it)
+        let matches_digest = |expected| stored.is_some_and(|text| digest(text) == expected);
+        self.expected.is_none_or(matches_digest)
     }
 }
 
-/// See [`Split::was`].
+/// See [`Split::expected`].
 pub fn digest(text: &str) -> [u8; 32] {
     Sha256::digest(text).into()
 }
@@ -84,7 +84,7 @@ impl PubSub {
         let mut output = Output::default();
         for changes in new.changes.chunk_by(|one, next| one.node == next.node) {
             let address = Address::new(host.clone(), &changes[0].node);
-            let config = || Config::of(&address).with(&new.settings);
+            let config = || Config::default_for(&address).with(&new.settings);
             let found = self.find(&address);
             let mut node = found.unwrap_or_else(|_| Node::new(config(), cx.at));
             if overrules {
@@ -92,7 +92,7 @@ impl PubSub {
             }
             let mut draft = self.draft(address, node);
             for change in changes {
-                if draft.number_of(&change.id) != change.was && !overrules {
+                if draft.number_of(&change.id) != change.expected && !overrules {
                     continue;
                 }
                 match &change.payload {

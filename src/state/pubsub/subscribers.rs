@@ -4,19 +4,19 @@ use std::sync::Arc;
 
 use hearth_base::jid::{BareJid, Jid, Localpart};
 
-use super::publish::rank;
+use super::publish::actor_affiliation;
 use super::{
-    Actor, Address, Affiliation, AffiliationChanges, Fault, Host, News, Node, PubSub, Subscription,
-    SubscriptionChanges, SubscriptionRequest, Unsubscription,
+    Actor, Address, Affiliation, AffiliationChanges, Fault, Host, Node, NodeChange, PubSub,
+    Subscription, SubscriptionChanges, SubscriptionRequest, Unsubscription,
 };
 use crate::cleanups::Slice;
 use crate::messages::{Handling, Message};
 use crate::{Context, Effect, Output, Refusal, Reply};
 
 /// The maximum number of owners that are asked to approve a subscription.
-const OWNERS_MAX: usize = 100;
+const MAX_APPROVERS: usize = 100;
 /// The maximum size of an approval request, in bytes.
-const QUESTION_MAX: usize = 8192;
+const MAX_APPROVAL_REQUEST_BYTES: usize = 8192;
 /// From format 3 on, the maximum number of affiliations that XMPP clients can give one node.
 const AFFILIATIONS_MAX: usize = 10_000;
 /// The same limit for administrators.
@@ -32,16 +32,16 @@ impl PubSub {
             address,
             by,
             jid,
-            is_close,
-            question,
+            has_roster_access,
+            approval_request,
             limits,
         } = request;
         let mut node = self.find(&address)?;
         if jid.bare != by.user {
             return Err(Fault::NotPrivileged.into());
         }
-        let affiliation = rank(cx, &address, &node, Some(&by));
-        let subscription = match node.admit(&by.user, affiliation, || is_close) {
+        let affiliation = actor_affiliation(cx, &address, &node, Some(&by));
+        let subscription = match node.check_access(&by.user, affiliation, || has_roster_access) {
             Ok(()) => Subscription::Subscribed,
             Err(Fault::SubscribersOnly) => Subscription::Pending,
             Err(fault) => return Err(fault.into()),
@@ -54,9 +54,9 @@ impl PubSub {
         if !node.config.has_subscribers {
             return Err(Fault::NoSubscriptions.into());
         }
-        node.check_room(&limits)?;
+        node.check_subscriber_limit(&limits)?;
         let mut output = match subscription {
-            Subscription::Pending => ask(cx, &address, &node, &question)?,
+            Subscription::Pending => request_approval(cx, &address, &node, &approval_request)?,
             Subscription::Subscribed => Output::default(),
         };
         node.set_subscription(&jid, Some(subscription));
@@ -91,7 +91,7 @@ impl PubSub {
             changes,
             limits,
         } = new;
-        let mut node = self.owned(cx, &address, by.as_ref())?;
+        let mut node = self.find_as_owner(cx, &address, by.as_ref())?;
         let mut changed = Vec::new();
         for (jid, subscription) in changes {
             let old = node.subscription(&jid);
@@ -99,7 +99,7 @@ impl PubSub {
                 continue;
             }
             if old.is_none() {
-                node.check_room(&limits)?;
+                node.check_subscriber_limit(&limits)?;
             }
             node.set_subscription(&jid, subscription);
             changed.push((jid, subscription, false));
@@ -119,7 +119,7 @@ impl PubSub {
             by,
             changes,
         } = new;
-        let mut node = self.owned(cx, &address, by.as_ref())?;
+        let mut node = self.find_as_owner(cx, &address, by.as_ref())?;
         let (mut refused, mut changed, mut touched) = (Vec::new(), Vec::new(), Vec::new());
         let before = node.affiliation_count();
         let is_owner = |what| usize::from(what == Some(Affiliation::Owner));
@@ -127,19 +127,19 @@ impl PubSub {
             .affiliations()
             .map(|(_, what)| is_owner(Some(what)))
             .sum();
-        for (who, affiliation) in changes {
-            let old = node.affiliations.get(&who).copied();
+        for (entity, affiliation) in changes {
+            let old = node.affiliations.get(&entity).copied();
             let owners_after = owners - is_owner(old) + is_owner(affiliation);
             let is_orphaned = address.host == Host::Service && owners_after == 0;
-            if is_orphaned || address.host.is_account_of(&who, &cx.domain) {
+            if is_orphaned || address.host.is_account_of(&entity, &cx.domain) {
                 refused.push(Some(Fault::LastOwner.into()));
                 continue;
             }
-            node.set_affiliation(&who, affiliation);
+            node.set_affiliation(&entity, affiliation);
             owners = owners_after;
             refused.push(None);
-            changed.extend(node.review(&who, affiliation));
-            touched.push(who);
+            changed.extend(node.reconcile_subscriptions(&entity, affiliation));
+            touched.push(entity);
         }
         let max = match by {
             Some(_) => AFFILIATIONS_MAX,
@@ -172,31 +172,37 @@ impl PubSub {
         let Some(node) = self.put(address, Some(node), touched) else {
             return;
         };
-        for (jid, subscription, is_own) in changes {
-            let news = News::Subscription {
+        for (jid, subscription, by_subscriber) in changes {
+            let change = NodeChange::Subscription {
                 jid,
                 subscription,
-                is_own,
+                by_subscriber,
             };
-            output.tell(address, &node, news);
+            output.push_node_event(address, &node, change);
         }
     }
 
     /// Removes the nodes of a deleted account and all references to it, one slice at a time.
-    pub(super) fn forget(&mut self, cx: &Context, name: &Localpart, jid: &BareJid) -> Output {
+    pub(super) fn remove_account(
+        &mut self,
+        cx: &Context,
+        name: &Localpart,
+        jid: &BareJid,
+    ) -> Output {
         let mut slice = Slice::new(cx);
         let own = self.all_of(&Host::Account(name.clone()));
         for address in slice.take(own, |address| self.weight(address)) {
             self.remove(&address);
         }
-        let output = self.rename_person(jid, None, &mut slice);
+        let output = self.replace_references(jid, None, &mut slice);
         slice.finish(name, output)
     }
 
     /// The cost of removing a node, in references of a [`Slice`].
     fn weight(&self, address: &Address) -> usize {
-        let size =
-            |node: &Arc<Node>| node.affiliation_count() + node.subscribers() + node.items().len();
+        let size = |node: &Arc<Node>| {
+            node.affiliation_count() + node.subscriber_count() + node.items().len()
+        };
         self.get(address).map_or(0, size) / 10
     }
 
@@ -218,10 +224,10 @@ impl PubSub {
                     host: Host::Account(to.clone()),
                     node: address.node,
                 };
-                self.put(&moved, Some(Node::clone(&node)), node.named());
+                self.put(&moved, Some(Node::clone(&node)), node.referenced_jids());
             }
         }
-        self.rename_person(old, Some(new), &mut Slice::unlimited())
+        self.replace_references(old, Some(new), &mut Slice::unlimited())
     }
 
     fn all_of(&self, host: &Host) -> Vec<Address> {
@@ -234,12 +240,17 @@ impl PubSub {
 
     /// Renames or removes the references to a user. A node of the service is deleted with its last
     /// owner.
-    fn rename_person(&mut self, from: &BareJid, to: Option<&BareJid>, slice: &mut Slice) -> Output {
-        let naming = slice.take(self.named.get(from).cloned(), |address| {
+    fn replace_references(
+        &mut self,
+        from: &BareJid,
+        to: Option<&BareJid>,
+        slice: &mut Slice,
+    ) -> Output {
+        let referring = slice.take(self.by_jid.get(from).cloned(), |address| {
             self.weight(address)
         });
         let mut output = Output::default();
-        for address in naming {
+        for address in referring {
             let Ok(mut node) = self.find(&address) else {
                 continue;
             };
@@ -247,7 +258,7 @@ impl PubSub {
             let is_orphaned = address.host == Host::Service && !node.has_owner();
             self.put(&address, Some(node), to.into_iter().chain([from]));
             if is_orphaned {
-                self.end(&address, &mut output);
+                self.remove_and_notify(&address, &mut output);
             }
         }
         output
@@ -255,9 +266,9 @@ impl PubSub {
 }
 
 impl Node {
-    fn check_room(&self, limits: &super::Limits) -> Result<(), Fault> {
-        let most = usize::try_from(limits.subscribers).unwrap_or(usize::MAX);
-        match self.subscribers() < most {
+    fn check_subscriber_limit(&self, limits: &super::Limits) -> Result<(), Fault> {
+        let max = usize::try_from(limits.subscribers).unwrap_or(usize::MAX);
+        match self.subscriber_count() < max {
             true => Ok(()),
             false => Err(Fault::TooManySubscribers),
         }
@@ -271,17 +282,17 @@ impl Node {
         }
     }
 
-    fn set_affiliation(&mut self, who: &BareJid, affiliation: Option<Affiliation>) {
+    fn set_affiliation(&mut self, entity: &BareJid, affiliation: Option<Affiliation>) {
         match affiliation {
-            Some(affiliation) => drop(self.affiliations.insert(who.clone(), affiliation)),
-            None => drop(self.affiliations.remove(who)),
+            Some(affiliation) => drop(self.affiliations.insert(entity.clone(), affiliation)),
+            None => drop(self.affiliations.remove(entity)),
         }
     }
 
     /// Updates an entity's subscriptions to match its new affiliation (XEP-0060 §8.7.4).
-    fn review(
+    fn reconcile_subscriptions(
         &mut self,
-        who: &BareJid,
+        entity: &BareJid,
         affiliation: Option<Affiliation>,
     ) -> Vec<(Jid, Option<Subscription>, bool)> {
         let subscription = match affiliation {
@@ -289,7 +300,7 @@ impl Node {
             Some(Affiliation::Outcast | Affiliation::PublishOnly) => None,
             Some(_) => Some(Subscription::Subscribed),
         };
-        let own = self.subscriptions_of(who);
+        let own = self.subscriptions_of(entity);
         let others = own.filter(|(_, how)| Some(*how) != subscription);
         let others: Vec<_> = others.map(|(jid, _)| (jid, subscription, false)).collect();
         for (jid, ..) in &others {
@@ -300,13 +311,13 @@ impl Node {
 }
 
 /// Asks the owners to approve a subscription. Offline owners get the request as an offline message.
-fn ask(
+fn request_approval(
     cx: &Context,
     address: &Address,
     node: &Node,
-    question: &Arc<str>,
+    approval_request: &Arc<str>,
 ) -> Result<Output, Refusal> {
-    if question.len() > QUESTION_MAX {
+    if approval_request.len() > MAX_APPROVAL_REQUEST_BYTES {
         return Err(Refusal::TooMany("bytes in one message".into()));
     }
     let Some(from) = address.host.jid(&cx.domain) else {
@@ -315,22 +326,22 @@ fn ask(
     let owners = node
         .affiliations()
         .filter(|(_, what)| *what == Affiliation::Owner);
-    let owners = owners.map(|(who, _)| who.clone());
+    let owners = owners.map(|(entity, _)| entity.clone());
     let account = Some(&from)
         .filter(|_| address.host != Host::Service)
         .cloned();
-    let here = account.into_iter().chain(owners);
-    let here = here.filter(|owner| owner.local_user(&cx.domain).is_some());
+    let local_owners = account.into_iter().chain(owners);
+    let local_owners = local_owners.filter(|owner| owner.local_user(&cx.domain).is_some());
     let message = |owner: BareJid| Message {
         from: from.clone().into(),
         to: owner.into(),
-        stanza: Arc::clone(question),
+        stanza: Arc::clone(approval_request),
         handling: Handling {
             is_transient: true,
             ..Handling::default()
         },
     };
-    let messages = here.take(OWNERS_MAX).map(message).map(Arc::new);
+    let messages = local_owners.take(MAX_APPROVERS).map(message).map(Arc::new);
     Ok(Output {
         effects: messages.map(Effect::MessageOffered).collect(),
         ..Output::default()

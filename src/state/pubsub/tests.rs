@@ -8,7 +8,7 @@ use proptest::prelude::*;
 
 use super::*;
 use crate::testing::{World, arbitrary as any_proposal, name};
-use crate::{Applied, Collection, Event, Ledger, Refusal, Reply, users};
+use crate::{Applied, Collection, Event, Refusal, Reply, Table, users};
 
 const LIMITS: Limits = Limits {
     payload: 2000,
@@ -55,9 +55,9 @@ fn ids(world: &World, address: &Address) -> Vec<String> {
     items.map(|item| item.id.to_string()).collect()
 }
 
-fn news(applied: &Applied) -> Vec<&News> {
+fn node_changes(applied: &Applied) -> Vec<&NodeChange> {
     let notices = applied.events.iter().filter_map(|event| match event {
-        Event::PubSub(notice) => Some(&notice.news),
+        Event::PubSub(notice) => Some(&notice.change),
         _ => None,
     });
     notices.collect()
@@ -82,16 +82,16 @@ fn subscribe(world: &mut World, address: &Address, user: &str) -> Applied {
         address: address.clone(),
         jid: Jid::from(by.user.clone()),
         by,
-        is_close: false,
-        question: "<message/>".into(),
+        has_roster_access: false,
+        approval_request: "<message/>".into(),
         limits: LIMITS,
     }))
 }
 
 #[test]
-fn the_first_publication_makes_a_node_that_fits_its_name() {
+fn the_first_publication_creates_a_node_with_the_defaults_for_its_name() {
     let mut world = World::with_users(&["ann", "bob"]);
-    for (node, access, keeps) in [
+    for (node, access, kept_items) in [
         (config::BOOKMARKS, AccessModel::Whitelist, 2),
         ("urn:xmpp:omemo:2:bundles", AccessModel::Open, 2),
         (
@@ -106,7 +106,7 @@ fn the_first_publication_makes_a_node_that_fits_its_name() {
             let publication = publish(&address, "ann", id, "<a/>");
             world.apply(Command::Publish(publication)).outcome.unwrap();
         }
-        assert_eq!(ids(&world, &address).len(), keeps, "{node}");
+        assert_eq!(ids(&world, &address).len(), kept_items, "{node}");
         let config = &world.state.pubsub.get(&address).unwrap().config;
         assert_eq!(config.access, access, "{node}");
         let foreign = publish(&own("ann", "other"), "bob", "one", "<a/>");
@@ -115,7 +115,7 @@ fn the_first_publication_makes_a_node_that_fits_its_name() {
 }
 
 #[test]
-fn who_expects_another_configuration_publishes_nothing() {
+fn mismatched_publish_options_are_refused() {
     let mut world = World::with_users(&["ann"]);
     let address = own("ann", "notes");
     let with = |access| Publication {
@@ -135,7 +135,7 @@ fn who_expects_another_configuration_publishes_nothing() {
 }
 
 #[test]
-fn limits_are_kept() {
+fn limits_are_enforced() {
     let mut world = World::with_users(&["ann"]);
     let address = own("ann", config::BOOKMARKS);
     let mut publish = |id: &str, bytes: usize| {
@@ -152,7 +152,7 @@ fn limits_are_kept() {
 }
 
 #[test]
-fn an_owner_decides_who_reads_a_node_for_subscribers() {
+fn an_owner_approves_subscriptions_under_the_authorize_model() {
     let mut world = World::with_users(&["ann", "bob", "cid", "dee"]);
     let address = service_node(&mut world, vec![Setting::Access(AccessModel::Authorize)]);
     let asked = subscribe(&mut world, &address, "bob");
@@ -164,7 +164,7 @@ fn an_owner_decides_who_reads_a_node_for_subscribers() {
     );
     let may_read = |world: &World| {
         let node = world.state.pubsub.get(&address).unwrap();
-        node.admit(&actor("bob").user, None, || true)
+        node.check_access(&actor("bob").user, None, || true)
     };
     assert_eq!(may_read(&world), Err(Fault::SubscribersOnly));
     let decide = |by: &str, how| {
@@ -177,10 +177,13 @@ fn an_owner_decides_who_reads_a_node_for_subscribers() {
     };
     let yes = Some(Subscription::Subscribed);
     assert_eq!(fault(world.apply(decide("cid", yes))), Fault::NotPrivileged);
-    let told = world.apply(decide("ann", yes));
+    let applied = world.apply(decide("ann", yes));
     assert!(matches!(
-        news(&told)[..],
-        [News::Subscription { is_own: false, .. }]
+        node_changes(&applied)[..],
+        [NodeChange::Subscription {
+            by_subscriber: false,
+            ..
+        }]
     ));
     assert_eq!(may_read(&world), Ok(()));
     subscribe(&mut world, &address, "cid").outcome.unwrap();
@@ -191,7 +194,7 @@ fn an_owner_decides_who_reads_a_node_for_subscribers() {
 }
 
 #[test]
-fn a_node_of_the_service_ends_with_its_last_owner() {
+fn a_node_of_the_service_is_deleted_with_its_last_owner() {
     let mut world = World::with_users(&["ann", "bob"]);
     let address = service_node(&mut world, Vec::new());
     subscribe(&mut world, &address, "bob").outcome.unwrap();
@@ -205,12 +208,12 @@ fn a_node_of_the_service_ends_with_its_last_owner() {
     world.rename("ann", "anna");
     assert!(world.state.pubsub.get(&address).is_some());
     let gone = world.apply(users::Command::Delete(name("anna")));
-    assert_eq!(news(&gone), [&News::Deleted]);
+    assert_eq!(node_changes(&gone), [&NodeChange::Deleted]);
     assert_eq!(world.state.pubsub.iter().count(), 0);
 }
 
 #[test]
-fn a_picture_counts_once_it_is_shown() {
+fn an_avatar_takes_effect_once_its_metadata_is_published() {
     const ID: &str = "111f4b3c50d7b0df729d299bc6f8e9ef9066971f";
     let mut world = World::with_users(&["ann"]);
     let photo = |world: &World| world.state.vcards.photo("ann").map(ToString::to_string);
@@ -230,17 +233,17 @@ fn a_picture_counts_once_it_is_shown() {
 }
 
 #[test]
-fn an_older_protocol_undoes_nothing_that_it_has_not_seen() {
+fn a_legacy_protocol_does_not_overwrite_concurrent_changes() {
     let mut world = World::with_users(&["ann"]);
     let address = own("ann", config::BOOKMARKS);
     for id in ["one", "two", "two"] {
         let publication = publish(&address, "ann", id, "<a/>");
         world.apply(Command::Publish(publication)).outcome.unwrap();
     }
-    let change = |id: &str, was, payload: Option<&str>| Change {
+    let change = |id: &str, expected, payload: Option<&str>| Change {
         node: Arc::clone(&address.node),
         id: id.into(),
-        was,
+        expected,
         payload: payload.map(Into::into),
     };
     let revision = Revision {
@@ -258,27 +261,27 @@ fn an_older_protocol_undoes_nothing_that_it_has_not_seen() {
         key: "storage:bookmarks storage".into(),
         element: Split {
             rest: None,
-            was: None,
+            expected: None,
             revision: revision.into(),
         },
     };
     let applied = world.apply(crate::private::Command::Split(element));
-    assert_eq!(news(&applied).len(), 2);
+    assert_eq!(node_changes(&applied).len(), 2);
     assert_eq!(ids(&world, &address), ["two", "three"]);
 }
 
 #[test]
-fn a_node_of_another_server_comes_with_its_past_and_only_once() {
+fn an_imported_node_keeps_its_timestamps_and_is_not_duplicated() {
     let mut world = World::with_users(&["ann", "bob"]);
     let address = Address::new(Host::Service, "news");
     let jid = |user: &str| BareJid::parse(&format!("{user}@example.org")).unwrap();
-    let item = |id: &str, at| Restored {
+    let item = |id: &str, at| ImportedItem {
         id: id.into(),
         payload: format!("<{id}/>").into(),
         at: Timestamp(at),
         publisher: Some(jid("ann")),
     };
-    let restoration = |items| Restoration {
+    let restoration = |items| NodeImport {
         address: address.clone(),
         created: Timestamp(1),
         settings: vec![Setting::MaxItems(3)],
@@ -293,14 +296,16 @@ fn a_node_of_another_server_comes_with_its_past_and_only_once() {
     };
     let mut restore = |items| world.apply(Command::Restore(restoration(items)));
     let first = restore(vec![item("b", 20), item("c", 30)]);
-    assert!(matches!(news(&first)[..], [News::Published(Some((item, _)))] if &*item.id == "c"));
+    assert!(
+        matches!(node_changes(&first)[..], [NodeChange::Published(Some((item, _)))] if &*item.id == "c")
+    );
     let all = vec![item("c", 30), item("a", 10), item("b", 20)];
     assert_eq!(
-        news(&restore(all.clone())),
-        [] as [&News; 0],
+        node_changes(&restore(all.clone())),
+        [] as [&NodeChange; 0],
         "they are old"
     );
-    assert!(restore(all).ledger.is_empty(), "all of them are there");
+    assert!(restore(all).table.is_empty(), "all of them are there");
     restore(vec![item("d", 40)]).outcome.unwrap();
     assert_eq!(ids(&world, &address), ["b", "c", "d"]);
     let node = world.state.pubsub.get(&address).unwrap();
@@ -313,7 +318,7 @@ fn a_node_of_another_server_comes_with_its_past_and_only_once() {
         1,
         "a JID without an account gets no affiliation"
     );
-    assert_eq!(node.subscribers(), 1);
+    assert_eq!(node.subscriber_count(), 1);
 }
 
 type Named = Vec<(BareJid, Vec<Address>)>;
@@ -321,10 +326,14 @@ type Named = Vec<(BareJid, Vec<Address>)>;
 /// The derived indexes, which must be the same after restoring a snapshot.
 fn derived(all: &PubSub) -> (Vec<(Host, Usage)>, Named) {
     let usage = all.usage.iter().map(|(host, usage)| (host.clone(), *usage));
-    let names: BTreeSet<_> = all.nodes.values().flat_map(|node| node.named()).collect();
-    let named = names.into_iter().map(|who| {
-        let nodes = all.naming(who).map(|(address, _)| address.clone());
-        (who.clone(), nodes.collect())
+    let names: BTreeSet<_> = all
+        .nodes
+        .values()
+        .flat_map(|node| node.referenced_jids())
+        .collect();
+    let named = names.into_iter().map(|entity| {
+        let nodes = all.referring_to(entity).map(|(address, _)| address.clone());
+        (entity.clone(), nodes.collect())
     });
     (usage.collect(), named.collect())
 }
@@ -333,12 +342,12 @@ proptest! {
     #![proptest_config(any_proposal::config(128))]
 
     #[test]
-    fn numbers_and_indexes_stay_true(commands in prop::collection::vec(arbitrary::command(), 0..60)) {
+    fn payload_numbers_and_indexes_stay_consistent(commands in prop::collection::vec(arbitrary::command(), 0..60)) {
         let mut world = World::with_users(&["ann", "bob"]);
         for command in commands {
             let before = world.state.pubsub.payloads().end;
             let applied = world.apply(command);
-            let numbers: Vec<u64> = applied.ledger.iter().filter(|put| put.ledger == Ledger::Payloads).map(|put| put.key).collect();
+            let numbers: Vec<u64> = applied.table.iter().filter(|put| put.table == Table::Payloads).map(|put| put.key).collect();
             let new: Vec<u64> = (before..world.state.pubsub.payloads().end).collect();
             prop_assert_eq!(numbers, new, "each payload gets the next number");
         }

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{Quota, text_bytes};
 use crate::messages::Message;
-use crate::{Context, Effect, Facts, Output, Refusal};
+use crate::{Context, Effect, Output, ReadSet, Refusal};
 
 const DAY_MILLIS: i64 = 24 * 60 * 60 * 1000;
 
@@ -54,7 +54,7 @@ pub fn message_cost(message: &Message) -> u64 {
 /// [`Question::DailyUsage`](crate::state::Question::DailyUsage).
 pub fn charge_notifications(
     cx: &Context,
-    facts: &Facts,
+    reads: &ReadSet,
     user: &Localpart,
     output: &mut Output,
 ) -> Result<(), Refusal> {
@@ -64,8 +64,8 @@ pub fn charge_notifications(
     };
     let bytes: u64 = output.effects.iter().map(cost).sum();
     if bytes > 0 {
-        let used = facts.daily_usage(user).bytes_at(cx.at);
-        let limits = &facts.quotas;
+        let used = reads.daily_usage(user).bytes_at(cx.at);
+        let limits = &reads.quotas;
         limits.check(Quota::MessageBytes, used, used.saturating_add(bytes))?;
         let user = user.clone();
         output.effects.push(Effect::MessagesCharged { user, bytes });

@@ -6,7 +6,7 @@ use uuid::Uuid;
 
 use super::*;
 use crate::affiliations::Affiliation;
-use crate::testing::{World, arbitrary, empty, name, writing};
+use crate::testing::{World, arbitrary, empty, empty_with_format, name};
 use crate::{LogEntry, Outcome, Proposal, RequestId, pubsub, rooms, rosters, users};
 
 const PUBSUB_LIMITS: pubsub::Limits = pubsub::Limits {
@@ -94,16 +94,16 @@ fn define_tea(owner: &str) -> rooms::Command {
         affiliations: vec![rooms::AffiliationEntry {
             affiliation: Affiliation::Owner,
             name: rooms::UserOrGroup::Jid(jid(owner).into()),
-            once: true,
+            must_be_unique: true,
         }],
         invite: false,
-        past: None,
+        imported: None,
     }))
 }
 
 fn moderate(by: &str, changes: &[(&str, Option<Affiliation>)]) -> rooms::Command {
     let change = |(who, to): &(&str, Option<Affiliation>)| rooms::Change {
-        what: rooms::NewRank::Affiliation(jid(who), *to),
+        action: rooms::ModerationAction::Affiliation(jid(who), *to),
         reason: None,
     };
     rooms::Command::Moderate {
@@ -189,7 +189,7 @@ fn charges_follow_a_renamed_account_and_end_with_a_deleted_one() {
 
 #[test]
 fn a_room_of_an_older_format_counts_for_its_first_owner_even_after_a_handover() {
-    let mut old = writing(2);
+    let mut old = empty_with_format(2);
     let commands = [arbitrary::create("ann"), define_tea("ann").into()];
     for (index, command) in (1..).zip(commands) {
         let entry = LogEntry {

@@ -36,7 +36,7 @@ fn affiliation() -> impl Strategy<Value = Affiliation> {
     prop::sample::select(Affiliation::ALL.to_vec())
 }
 
-fn named() -> impl Strategy<Value = UserOrGroup> {
+fn user_or_group() -> impl Strategy<Value = UserOrGroup> {
     let group = || prop::sample::select(vec!["crew", "Night Shift"]).prop_map(str::to_owned);
     prop_oneof![
         4 => user().prop_map(|jid| UserOrGroup::Jid(jid.into())),
@@ -65,13 +65,14 @@ fn settings() -> impl Strategy<Value = Settings> {
 }
 
 fn definition() -> impl Strategy<Value = Definition> {
-    let entry = (affiliation(), named(), any::<bool>()).prop_map(|(affiliation, name, once)| {
-        AffiliationEntry {
-            affiliation,
-            name,
-            once,
-        }
-    });
+    let entry =
+        (affiliation(), user_or_group(), any::<bool>()).prop_map(|(affiliation, name, once)| {
+            AffiliationEntry {
+                affiliation,
+                name,
+                must_be_unique: once,
+            }
+        });
     let subject = option::of("[a-z]{1,3}").prop_map(|text| text.map(Into::into));
     (
         address(),
@@ -91,7 +92,7 @@ fn definition() -> impl Strategy<Value = Definition> {
                 modified: None,
                 affiliations,
                 invite,
-                past: None,
+                imported: None,
             },
         )
 }
@@ -99,12 +100,16 @@ fn definition() -> impl Strategy<Value = Definition> {
 fn change() -> impl Strategy<Value = Change> {
     let role = option::of(prop::sample::select(Role::ALL.to_vec()));
     let what = prop_oneof![
-        (nick(), role).prop_map(|(nick, role)| NewRank::Role(nick, role)),
+        (nick(), role).prop_map(|(nick, role)| ModerationAction::Role(nick, role)),
         (user(), option::of(affiliation()))
-            .prop_map(|(user, affiliation)| NewRank::Affiliation(user, affiliation)),
-        (user(), option::of(nick())).prop_map(|(user, nick)| NewRank::Nickname(user, nick)),
+            .prop_map(|(user, affiliation)| ModerationAction::Affiliation(user, affiliation)),
+        (user(), option::of(nick()))
+            .prop_map(|(user, nick)| ModerationAction::Nickname(user, nick)),
     ];
-    what.prop_map(|what| Change { what, reason: None })
+    what.prop_map(|what| Change {
+        action: what,
+        reason: None,
+    })
 }
 
 pub fn command() -> BoxedStrategy<Command> {
@@ -112,15 +117,15 @@ pub fn command() -> BoxedStrategy<Command> {
         3 => definition().prop_map(|definition| Command::Define(Box::new(definition))),
         1 => prop::collection::vec(definition(), 0..3).prop_map(Command::DefineEach),
         1 => (address(), prop::bool::weighted(0.1)).prop_map(|(address, retire)| Command::Destroy { address, retire, by: None, reason: None, alternative: None, password: None }),
-        3 => (address(), affiliation(), prop::collection::vec(named(), 0..3), any::<[bool; 2]>()).prop_map(
+        3 => (address(), affiliation(), prop::collection::vec(user_or_group(), 0..3), any::<[bool; 2]>()).prop_map(
             |(address, affiliation, names, [replace, invite])| Command::Grant(Grant { address, affiliation, names, replace, invite })
         ),
-        2 => (address(), affiliation(), named()).prop_map(|(address, affiliation, name)| Command::Revoke { address, affiliation, name }),
-        1 => (address(), prop::collection::vec(named(), 0..3)).prop_map(|(address, names)| Command::Invite { address, names, reason: None, by: None }),
-        4 => (address(), jid(), serial(), nick(), prop::bool::weighted(0.1)).prop_map(|(address, session, serial, nick, is_update)| Command::Enter { address, entrant: Entrant { session, serial, nick, presence: "".into(), password: None, create: None, history: HistoryRequest::default(), is_update } }),
-        1 => (address(), serial()).prop_map(|(address, serial)| Command::Leave { address, serial, farewell: "".into() }),
+        2 => (address(), affiliation(), user_or_group()).prop_map(|(address, affiliation, name)| Command::Revoke { address, affiliation, name }),
+        1 => (address(), prop::collection::vec(user_or_group(), 0..3)).prop_map(|(address, names)| Command::Invite { address, names, reason: None, by: None }),
+        4 => (address(), jid(), serial(), nick(), prop::bool::weighted(0.1)).prop_map(|(address, session, serial, nick, is_update)| Command::Enter { address, entrant: JoinRequest { session, serial, nick, presence: "".into(), password: None, create: None, history: HistoryRequest::default(), is_update } }),
+        1 => (address(), serial()).prop_map(|(address, serial)| Command::Leave { address, serial, presence: "".into() }),
         2 => (address(), user(), option::of(nick())).prop_map(|(address, user, nick)| Command::Register(Registration {
-            address, user, nick, question: "<message/>".into(),
+            address, user, nick, approval_request: "<message/>".into(),
         })),
         2 => (address(), jid(), serial(), change()).prop_map(|(address, by, serial, change)| Command::Moderate {
             address, by, serial, changes: vec![change],
@@ -135,8 +140,8 @@ pub fn command() -> BoxedStrategy<Command> {
         1 => (0..2_000_000_000_000_i64).prop_map(|before| Command::GiveUp(Timestamp(before))),
         1 => (definition(), user(), nick()).prop_map(|(definition, user, nick)| {
             let subject = Some((Timestamp(7), Some(nick.clone())));
-            let past = Some(Past { subject, nicks: vec![(user, nick)] });
-            Command::Define(Box::new(Definition { past, ..definition }))
+            let past = Some(ImportedRoomState { subject, nicks: vec![(user, nick)] });
+            Command::Define(Box::new(Definition { imported: past, ..definition }))
         }),
         1 => address().prop_map(|address| Command::Retire(vec![address])),
         2 => (address(), user(), pubsub::arbitrary::revision()).prop_map(|(address, by, revision)| {

@@ -11,24 +11,26 @@ use serde::{Deserialize, Serialize};
 use super::definition::Definition;
 use super::entity::UserOrGroup;
 use super::event::{Cause, RoomEvent};
-use super::lost::Lost;
-use super::occupants::remember;
+use super::lost::LostOccupant;
+use super::occupants::push_history;
 use super::registration::Registration;
 use super::room::{Address, Room, StoredRoom};
 use super::{Command, NewVcard, Rooms};
 use crate::affiliations::Affiliate;
-use crate::changes::{Kind, Touch, differing, touches};
+use crate::changes::{ItemChange, Kind, diff_maps, item_changes};
 use crate::cleanups::Slice;
 use crate::encoding::{self, DecodeError};
 use crate::quotas;
-use crate::{Answer, Collection, Context, Effect, Facts, Item, Output, Question, Records, Refusal};
+use crate::{
+    Collection, Context, Effect, Item, Lookup, LookupResult, Output, ReadSet, Records, Refusal,
+};
 
 #[derive(Serialize, Deserialize)]
 enum Record {
     Room(Address, Box<StoredRoom>),
     Retired(Address),
     #[serde(serialize_with = "Since::<2>::variant")]
-    Lost(Arc<Lost>),
+    Lost(Arc<LostOccupant>),
     #[serde(serialize_with = "Since::<3>::variant")]
     Charge(quotas::Record<Address>),
 }
@@ -38,11 +40,11 @@ impl Rooms {
         &mut self,
         cx: &Context,
         command: Command,
-        facts: &Facts,
+        reads: &ReadSet,
     ) -> Result<Output, Refusal> {
         match command {
-            Command::Define(definition) => self.define(cx, *definition, facts),
-            Command::DefineEach(definitions) => Ok(self.define_each(cx, definitions, facts)),
+            Command::Define(definition) => self.define(cx, *definition, reads),
+            Command::DefineEach(definitions) => Ok(self.define_each(cx, definitions, reads)),
             Command::Destroy {
                 address,
                 retire,
@@ -57,48 +59,48 @@ impl Rooms {
                     alternative,
                     password,
                 };
-                self.destroy(facts, address, retire, by.as_ref(), cause)
+                self.destroy(reads, address, retire, by.as_ref(), cause)
             }
-            Command::Grant(grant) => self.grant(cx, facts, grant),
+            Command::Grant(grant) => self.grant(cx, reads, grant),
             Command::Revoke {
                 address,
                 affiliation,
                 name,
-            } => self.revoke(facts, &address, affiliation, &name),
+            } => self.revoke(reads, &address, affiliation, &name),
             Command::Invite {
                 address,
                 names,
                 reason,
                 by,
-            } => self.invite(cx, facts, &address, &names, reason.as_deref(), by),
-            Command::Enter { address, entrant } => self.enter(cx, facts, &address, entrant),
+            } => self.invite(cx, reads, &address, &names, reason.as_deref(), by),
+            Command::Enter { address, entrant } => self.enter(cx, reads, &address, entrant),
             Command::Leave {
                 address,
                 serial,
-                farewell,
-            } => self.leave(cx, facts, &address, serial, farewell),
-            Command::Register(registration) => self.register(cx, facts, registration),
+                presence: farewell,
+            } => self.leave(cx, reads, &address, serial, farewell),
+            Command::Register(registration) => self.register(cx, reads, registration),
             Command::Moderate {
                 address,
                 by,
                 serial,
                 changes,
-            } => self.moderate(cx, facts, &address, (&by, serial), changes),
+            } => self.moderate(cx, reads, &address, (&by, serial), changes),
             Command::Configure {
                 address,
                 by,
                 settings,
-            } => self.configure(cx, facts, &address, by.as_ref(), *settings),
+            } => self.configure(cx, reads, &address, by.as_ref(), *settings),
             Command::Expire(before) => Ok(self.expire(before)),
             Command::SetRole {
                 address,
                 nicks,
                 role,
                 reason,
-            } => self.set_roles(cx, facts, &address, &nicks, (role, reason)),
+            } => self.set_roles(cx, reads, &address, &nicks, (role, reason)),
             Command::Retire(addresses) => self.retire(addresses),
-            Command::GiveUp(before) => Ok(self.give_up(before)),
-            Command::SetVcard(new) => self.set_vcard(facts, new),
+            Command::GiveUp(before) => Ok(self.expire_lost(before)),
+            Command::SetVcard(new) => self.set_vcard(reads, new),
         }
     }
 }
@@ -106,38 +108,38 @@ impl Rooms {
 impl Collection for Rooms {
     type Command = Command;
 
-    fn questions(command: &Command) -> Vec<Question> {
-        let service = |address: &Address| Question::HasService(address.service.clone());
+    fn lookups(command: &Command) -> Vec<Lookup> {
+        let service = |address: &Address| Lookup::HasService(address.service.clone());
         let about = |address, names: &[UserOrGroup]| {
-            let groups = names.iter().filter_map(UserOrGroup::question);
+            let groups = names.iter().filter_map(UserOrGroup::lookup);
             groups.chain([service(address)]).collect()
         };
-        let mut questions: Vec<Question> = match command {
-            Command::Define(definition) => definition.questions().collect(),
+        let mut lookups: Vec<Lookup> = match command {
+            Command::Define(definition) => definition.lookups().collect(),
             Command::DefineEach(definitions) => {
-                definitions.iter().flat_map(Definition::questions).collect()
+                definitions.iter().flat_map(Definition::lookups).collect()
             }
             Command::Grant(grant) => about(&grant.address, &grant.names),
             Command::Revoke { address, name, .. } => about(address, std::slice::from_ref(name)),
             Command::Invite {
                 address, names, by, ..
             } => {
-                let mut questions: Vec<_> = about(address, names);
+                let mut lookups: Vec<_> = about(address, names);
                 if let Some((by, _)) = by {
-                    questions.extend(names.iter().filter_map(|name| name.blocks(by)));
+                    lookups.extend(names.iter().filter_map(|name| name.privacy_lookup(by)));
                 }
-                questions
+                lookups
             }
             Command::Enter { address, entrant } => vec![
                 service(address),
-                Question::GroupsOf(entrant.session.bare.clone()),
-                Question::Session(entrant.session.clone()),
+                Lookup::GroupsOf(entrant.session.bare.clone()),
+                Lookup::Session(entrant.session.clone()),
             ],
             Command::Register(Registration { address, user, .. }) => {
-                vec![service(address), Question::GroupsOf(user.clone())]
+                vec![service(address), Lookup::GroupsOf(user.clone())]
             }
             Command::Moderate { address, by, .. } => {
-                vec![service(address), Question::GroupsOf(by.bare.clone())]
+                vec![service(address), Lookup::GroupsOf(by.bare.clone())]
             }
             Command::Configure {
                 address,
@@ -150,7 +152,7 @@ impl Collection for Rooms {
                 ..
             }
             | Command::SetVcard(NewVcard { address, by, .. }) => {
-                vec![service(address), Question::GroupsOf(by.clone())]
+                vec![service(address), Lookup::GroupsOf(by.clone())]
             }
             Command::Destroy { address, .. }
             | Command::Configure { address, .. }
@@ -158,16 +160,16 @@ impl Collection for Rooms {
             | Command::Leave { address, .. } => vec![service(address)],
             Command::Expire(_) | Command::Retire(_) | Command::GiveUp(_) => Vec::new(),
         };
-        questions.extend(command.quota_question());
-        questions
+        lookups.extend(command.quota_question());
+        lookups
     }
 
-    fn answer(&self, question: &Question) -> Answer {
-        match question {
-            Question::Room(address) => {
-                Answer::Room(self.get(&address.service, &address.room).cloned())
+    fn lookup(&self, lookup: &Lookup) -> LookupResult {
+        match lookup {
+            Lookup::Room(address) => {
+                LookupResult::Room(self.get(&address.service, &address.room).cloned())
             }
-            _ => Answer::Unknown,
+            _ => LookupResult::Unknown,
         }
     }
 
@@ -182,9 +184,9 @@ impl Collection for Rooms {
         &mut self,
         cx: &Context,
         command: Command,
-        facts: &Facts,
+        reads: &ReadSet,
     ) -> Result<Output, Refusal> {
-        self.execute_metered(cx, command, facts)
+        self.execute_metered(cx, command, reads)
     }
 
     fn on_effect(&mut self, cx: &Context, effect: Effect) -> Output {
@@ -207,8 +209,10 @@ impl Collection for Rooms {
                 group,
                 joined,
                 left,
-            } => self.regroup(&group, &joined, &left),
-            Effect::RoomsInherited { rooms, owner } => self.inherit(rooms, &Affiliate::User(owner)),
+            } => self.update_group_membership(&group, &joined, &left),
+            Effect::RoomsInherited { rooms, owner } => {
+                self.assign_owner(rooms, &Affiliate::User(owner))
+            }
             Effect::SessionsEnded {
                 sessions, reason, ..
             } => self.leave_all(cx, &sessions, reason),
@@ -219,18 +223,16 @@ impl Collection for Rooms {
                 stanza,
                 is_subject,
                 is_transient,
-                keep,
+                history_size: keep,
             } => {
                 let event = RoomEvent::Message {
                     message,
                     stanza,
                     is_transient,
                 };
-                self.said(&address, event, is_subject, keep)
+                self.record_message(&address, event, is_subject, keep)
             }
-            Effect::RoomPictureChanged(address) => {
-                self.events(&address, [RoomEvent::PictureChanged])
-            }
+            Effect::RoomAvatarChanged(address) => self.events(&address, [RoomEvent::AvatarChanged]),
             Effect::RoomMessagesRetracted {
                 address,
                 messages,
@@ -241,13 +243,13 @@ impl Collection for Rooms {
                 address,
                 notice,
                 stanza,
-                keep,
-            } => self.moderated(&address, &notice, stanza, keep),
-            Effect::RoomMessageErased { message, place } => self.forget(message, &place),
+                history_size: keep,
+            } => self.record_moderation(&address, &notice, stanza, keep),
+            Effect::RoomMessageErased { message, place } => self.erase_message(message, &place),
             Effect::RoomMessageRestored {
                 address,
                 message,
-                keep,
+                history_size: keep,
             } => {
                 if let Some(mut room) = self.copy(&address) {
                     // From format 3 on, an imported message can be older than the history, which
@@ -257,9 +259,9 @@ impl Collection for Rooms {
                         .take_while(|at| cx.format >= 3 && *at > message.at)
                         .count();
                     let newer = room.history.split_off(room.history.len() - count);
-                    remember(&mut room, Some(&message), keep);
+                    push_history(&mut room, Some(&message), keep);
                     for other in &newer {
-                        remember(&mut room, Some(other), keep);
+                        push_history(&mut room, Some(other), keep);
                     }
                     self.insert(&address, room);
                 }
@@ -273,15 +275,15 @@ impl Collection for Rooms {
         self.services.track();
     }
 
-    fn touched(&mut self, _: &Context) -> Vec<Touch> {
-        let before = self.services.tracked();
+    fn touched(&mut self, _: &Context) -> Vec<ItemChange> {
+        let before = self.services.finish_tracking();
         let none = OrdMap::new();
         let services = self.services.since(&before);
         let of_service = |(service, old, new): (&Domain, Option<_>, Option<_>)| {
-            let changed = differing(old.unwrap_or(&none), new.unwrap_or(&none));
+            let changed = diff_maps(old.unwrap_or(&none), new.unwrap_or(&none));
             let name = |room: &Localpart, _: &_| format!("{room}@{service}");
-            touches(Kind::Rooms, changed, name, |room: &Arc<Room>| {
-                Some(room.shown())
+            item_changes(Kind::Rooms, changed, name, |room: &Arc<Room>| {
+                Some(room.visible_fields())
             })
         };
         services.flat_map(of_service).collect()
@@ -305,7 +307,7 @@ impl Collection for Rooms {
         match encoding::decode(record)? {
             Record::Retired(address) => drop(self.retired.insert(address)),
             Record::Charge(charge) => self.meter.charges.restore(charge),
-            Record::Lost(lost) => self.lose(Lost::clone(&lost)),
+            Record::Lost(lost) => self.add_lost(LostOccupant::clone(&lost)),
             Record::Room(address, stored) => {
                 let room = Room::from(*stored);
                 for affiliate in room.affiliations.affiliates() {

@@ -13,9 +13,9 @@ use super::event::{Cause, RoomEvent};
 use super::room::{Address, Room, Subject};
 use super::settings::Settings;
 use super::{ROOMS_MAX, Rooms, invite};
-use crate::affiliations::{AFFILIATES_MAX, Affiliate, Affiliation};
+use crate::affiliations::{Affiliate, Affiliation, MAX_AFFILIATES};
 use crate::diff::difference;
-use crate::{Context, Effect, Facts, Output, Question, Refusal};
+use crate::{Context, Effect, Lookup, Output, ReadSet, Refusal};
 
 /// One entry in the affiliations of a [`Definition`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -24,7 +24,7 @@ pub struct AffiliationEntry {
     pub name: UserOrGroup,
     /// Whether a duplicate of this entry is an error. That is the case in lists of users, but not
     /// in lists of groups.
-    pub once: bool,
+    pub must_be_unique: bool,
 }
 
 /// A room as a client defines it.
@@ -48,12 +48,12 @@ pub struct Definition {
     pub invite: bool,
     /// Only set for a room that is imported from another server.
     #[serde(with = "Since::<2>")]
-    pub past: Option<Past>,
+    pub imported: Option<ImportedRoomState>,
 }
 
 /// State that an imported room brings from its previous server.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Past {
+pub struct ImportedRoomState {
     /// When the subject was set, and by whom.
     pub subject: Option<(Timestamp, Option<Resource>)>,
     /// Reserved nicknames, of users with an affiliation.
@@ -61,42 +61,42 @@ pub struct Past {
 }
 
 impl Definition {
-    pub(super) fn questions(&self) -> impl Iterator<Item = Question> {
+    pub(super) fn lookups(&self) -> impl Iterator<Item = Lookup> {
         let names = self.affiliations.iter().map(|entry| &entry.name);
-        let service = Question::HasService(self.address.service.clone());
+        let service = Lookup::HasService(self.address.service.clone());
         names
-            .filter_map(UserOrGroup::question)
-            .chain([service, Question::ServicesFull])
+            .filter_map(UserOrGroup::lookup)
+            .chain([service, Lookup::ServicesFull])
     }
 
     /// All affiliations, in order.
-    fn affiliates(&self, facts: &Facts) -> Result<Vec<(Affiliate, Affiliation)>, Refusal> {
-        let (mut seen, mut twice) = (BTreeSet::new(), BTreeSet::new());
+    fn affiliates(&self, reads: &ReadSet) -> Result<Vec<(Affiliate, Affiliation)>, Refusal> {
+        let (mut seen, mut duplicates) = (BTreeSet::new(), BTreeSet::new());
         let mut all = Vec::with_capacity(self.affiliations.len());
         for entry in &self.affiliations {
-            let affiliate = entry.name.affiliate(facts)?;
-            if entry.once && !seen.insert(affiliate.clone()) {
-                twice.insert(match &affiliate {
+            let affiliate = entry.name.affiliate(reads)?;
+            if entry.must_be_unique && !seen.insert(affiliate.clone()) {
+                duplicates.insert(match &affiliate {
                     Affiliate::User(jid) => jid.to_string(),
                     Affiliate::Group(name) => name.clone(),
                 });
             }
             all.push((affiliate, entry.affiliation));
         }
-        if twice.is_empty() {
+        if duplicates.is_empty() {
             Ok(all)
         } else {
-            Err(Refusal::AffiliatesTwice(twice.into_iter().collect()))
+            Err(Refusal::AffiliatesTwice(duplicates.into_iter().collect()))
         }
     }
 
     /// Returns the effect that creates the service, if it is missing and may be created.
-    fn service(&self, facts: &Facts) -> Result<Option<Effect>, Refusal> {
+    fn service(&self, reads: &ReadSet) -> Result<Option<Effect>, Refusal> {
         let service = &self.address.service;
         match &self.service {
-            _ if facts.has_service(service) => Ok(None),
+            _ if reads.has_service(service) => Ok(None),
             None => Err(Refusal::ServiceNotFound(service.to_string())),
-            Some(_) if facts.services_full() => Err(Refusal::TooMany("chat services".into())),
+            Some(_) if reads.services_full() => Err(Refusal::TooMany("chat services".into())),
             Some(name) => Ok(Some(Effect::ServiceNeeded {
                 service: service.clone(),
                 name: name.clone(),
@@ -106,18 +106,18 @@ impl Definition {
 }
 
 /// The affiliations before a change, for everyone who has one before or after it.
-type Before = BTreeMap<Affiliate, Option<Affiliation>>;
+type PreviousAffiliations = BTreeMap<Affiliate, Option<Affiliation>>;
 
 impl Rooms {
     pub(super) fn define(
         &mut self,
         cx: &Context,
         definition: Definition,
-        facts: &Facts,
+        reads: &ReadSet,
     ) -> Result<Output, Refusal> {
-        let affiliates = definition.affiliates(facts)?;
+        let affiliates = definition.affiliates(reads)?;
         let mut output = Output {
-            effects: definition.service(facts)?.into_iter().collect(),
+            effects: definition.service(reads)?.into_iter().collect(),
             ..Output::default()
         };
         let old = self.get(&definition.address.service, &definition.address.room);
@@ -128,7 +128,10 @@ impl Rooms {
         };
         let before = replace_affiliations(&mut room, affiliates)?;
         if exists {
-            let (old, new) = (room.settings.values(), definition.settings.values());
+            let (old, new) = (
+                room.settings.audit_values(),
+                definition.settings.audit_values(),
+            );
             output.changes = difference(cx.format, &old, &new);
         }
         room.settings = Arc::new(definition.settings);
@@ -136,13 +139,13 @@ impl Rooms {
         room.modified = definition.modified.unwrap_or(cx.at);
         let address = definition.address;
         if definition.invite {
-            output.append(invitations(cx, &address, &room, facts, &before, exists)?);
+            output.append(invitations(cx, &address, &room, reads, &before, exists)?);
         }
         let created = (!exists).then_some(RoomEvent::Created);
-        let past = definition.past.unwrap_or_default();
-        let subject = set_subject(cx, &mut room, definition.subject, past.subject);
-        for (user, nick) in past.nicks {
-            if !room.is_taken(&nick, &user) {
+        let imported = definition.imported.unwrap_or_default();
+        let subject = set_subject(cx, &mut room, definition.subject, imported.subject);
+        for (user, nick) in imported.nicks {
+            if !room.is_nick_taken(&nick, &user) {
                 room.affiliations.reserve(&user, Some(nick));
             }
         }
@@ -170,12 +173,12 @@ fn set_subject(
     cx: &Context,
     room: &mut Room,
     new: Option<Box<str>>,
-    past: Option<(Timestamp, Option<Resource>)>,
+    imported: Option<(Timestamp, Option<Resource>)>,
 ) -> Option<RoomEvent> {
     if room.subject.as_ref().map(|subject| &subject.text) == new.as_ref() {
         return None;
     }
-    let (at, by) = past.unwrap_or((cx.at, None));
+    let (at, by) = imported.unwrap_or((cx.at, None));
     let subject = |text| Subject { text, at, by };
     room.subject = new.clone().map(subject).map(Arc::new);
     Some(RoomEvent::SubjectChanged(new))
@@ -184,25 +187,30 @@ fn set_subject(
 fn replace_affiliations(
     room: &mut Room,
     affiliates: Vec<(Affiliate, Affiliation)>,
-) -> Result<Before, Refusal> {
+) -> Result<PreviousAffiliations, Refusal> {
     let old = room.affiliations.in_order().into_iter();
-    let mut before: Before = old.map(|(who, what)| (who.clone(), Some(what))).collect();
+    let mut before: PreviousAffiliations = old
+        .map(|(affiliate, affiliation)| (affiliate.clone(), Some(affiliation)))
+        .collect();
     // Only the last entry counts. Otherwise a user who is listed twice would lose their position in
     // the list.
     let last: BTreeMap<Affiliate, Affiliation> = affiliates.iter().cloned().collect();
-    for who in before.keys().filter(|who| !last.contains_key(*who)) {
-        room.affiliations.revoke(who);
+    for affiliate in before
+        .keys()
+        .filter(|affiliate| !last.contains_key(*affiliate))
+    {
+        room.affiliations.revoke(affiliate);
     }
-    for (who, what) in affiliates {
-        if last.get(&who) == Some(&what) {
-            before.entry(who.clone()).or_insert(None);
-            room.affiliations.grant(who, what);
+    for (affiliate, affiliation) in affiliates {
+        if last.get(&affiliate) == Some(&affiliation) {
+            before.entry(affiliate.clone()).or_insert(None);
+            room.affiliations.grant(affiliate, affiliation);
         }
     }
     if room.affiliations.owners() == 0 {
         return Err(Refusal::LastOwner);
     }
-    if room.affiliations.len() > AFFILIATES_MAX {
+    if room.affiliations.len() > MAX_AFFILIATES {
         return Err(Refusal::TooMany("affiliations".into()));
     }
     Ok(before)
@@ -214,14 +222,15 @@ fn invitations(
     cx: &Context,
     address: &Address,
     room: &Room,
-    facts: &Facts,
-    before: &Before,
+    reads: &ReadSet,
+    before: &PreviousAffiliations,
     exists: bool,
 ) -> Result<Output, Refusal> {
     let owners = room.affiliations.list(Affiliation::Owner);
     let creator = owners.first().filter(|_| !exists);
-    let is_new = |who: &&Affiliate| {
-        before.get(*who).copied().flatten() != room.affiliations.of(who) && creator != Some(who)
+    let is_new = |affiliate: &&Affiliate| {
+        before.get(*affiliate).copied().flatten() != room.affiliations.of(affiliate)
+            && creator != Some(affiliate)
     };
     let mut output = Output::default();
     for affiliation in [Affiliation::Admin, Affiliation::Owner, Affiliation::Member] {
@@ -230,11 +239,11 @@ fn invitations(
             .list(affiliation)
             .into_iter()
             .filter(is_new);
-        output.append(invite::affiliated(
+        output.append(invite::new_affiliates(
             cx,
             address,
             room,
-            facts,
+            reads,
             affiliation,
             new,
         )?);

@@ -7,7 +7,7 @@ use hearth_base::jid::{BareJid, Jid};
 use serde::{Deserialize, Serialize};
 
 use crate::affiliations::Affiliate;
-use crate::{Facts, Question, Refusal};
+use crate::{Lookup, ReadSet, Refusal};
 
 /// A user or group, parsed as far as possible without knowing which groups exist.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -27,27 +27,27 @@ pub(super) enum Entity {
 }
 
 impl UserOrGroup {
-    pub(super) fn question(&self) -> Option<Question> {
+    pub(super) fn lookup(&self) -> Option<Lookup> {
         match self {
             Self::Jid(_) => None,
-            Self::Group(name) | Self::Either(name, _) => Some(Question::Group(name.clone())),
+            Self::Group(name) | Self::Either(name, _) => Some(Lookup::Group(name.clone())),
         }
     }
 
     /// For a user, the lookup of their privacy lists as they apply to `sender`.
-    pub(super) fn blocks(&self, who: &Jid) -> Option<Question> {
+    pub(super) fn privacy_lookup(&self, sender: &Jid) -> Option<Lookup> {
         let by = match self {
             Self::Jid(jid) => &jid.bare,
             Self::Either(_, Some(user)) => user,
             Self::Either(_, None) | Self::Group(_) => return None,
         };
-        Some(Question::privacy(by, &who.bare))
+        Some(Lookup::privacy(by, &sender.bare))
     }
 
-    pub(super) fn resolve(&self, facts: &Facts) -> Result<Entity, Refusal> {
+    pub(super) fn resolve(&self, reads: &ReadSet) -> Result<Entity, Refusal> {
         match self {
             Self::Jid(jid) => Ok(Entity::Jid(jid.clone())),
-            Self::Group(name) | Self::Either(name, _) if facts.group(name).is_some() => {
+            Self::Group(name) | Self::Either(name, _) if reads.group(name).is_some() => {
                 Ok(Entity::Group(name.clone()))
             }
             Self::Group(name) => Err(Refusal::GroupNotFound(name.clone())),
@@ -57,8 +57,8 @@ impl UserOrGroup {
     }
 
     /// Resolves it to an entry for an affiliation list.
-    pub(super) fn affiliate(&self, facts: &Facts) -> Result<Affiliate, Refusal> {
-        Ok(match self.resolve(facts)? {
+    pub(super) fn affiliate(&self, reads: &ReadSet) -> Result<Affiliate, Refusal> {
+        Ok(match self.resolve(reads)? {
             Entity::Jid(jid) => Affiliate::User(jid.into_bare()),
             Entity::Group(name) => Affiliate::Group(name),
         })
@@ -66,10 +66,10 @@ impl UserOrGroup {
 }
 
 /// The JIDs of a group's members and admins.
-pub(super) fn people(facts: &Facts, group: &str) -> impl Iterator<Item = Jid> {
-    let people = facts
+pub(super) fn group_members(reads: &ReadSet, group: &str) -> impl Iterator<Item = Jid> {
+    let group_members = reads
         .group(group)
         .into_iter()
-        .flat_map(|group| group.people());
-    people.cloned().map(Jid::from)
+        .flat_map(|group| group.members());
+    group_members.cloned().map(Jid::from)
 }

@@ -2,19 +2,20 @@
 
 use super::{RoomEvent, Rooms};
 use crate::Output;
-use crate::messages::Place;
+use crate::messages::MessageLocation;
 
 impl Rooms {
     /// Removes a message from the history or the subject of its room.
-    pub(super) fn forget(&mut self, message: u64, place: &Place) -> Output {
-        let (Place::History(address) | Place::Subject(address, _)) = place else {
+    pub(super) fn erase_message(&mut self, message: u64, location: &MessageLocation) -> Output {
+        let (MessageLocation::History(address) | MessageLocation::Subject(address, _)) = location
+        else {
             return Output::default();
         };
         let Some(mut room) = self.copy(address) else {
             return Output::default();
         };
         let mut events = Vec::new();
-        if let Place::Subject(_, since) = place {
+        if let MessageLocation::Subject(_, since) = location {
             if room
                 .subject
                 .take_if(|subject| subject.at == *since)

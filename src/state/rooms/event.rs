@@ -44,7 +44,7 @@ pub struct Cause {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct HistoryRequest {
     /// The maximum number of messages.
-    pub most: u32,
+    pub max_messages: u32,
     /// No messages older than this.
     pub since: Timestamp,
 }
@@ -52,7 +52,7 @@ pub struct HistoryRequest {
 impl Default for HistoryRequest {
     fn default() -> Self {
         Self {
-            most: u32::MAX,
+            max_messages: u32::MAX,
             since: Timestamp(0),
         }
     }
@@ -67,7 +67,7 @@ pub enum RoomEvent {
     SubjectChanged(Option<Box<str>>),
     /// The settings changed. Holds the previous ones.
     Configured(Arc<Settings>),
-    PictureChanged,
+    AvatarChanged,
     /// An occupant joined, or rejoined and must be sent the room's full state again.
     Entered {
         occupant: Arc<Occupant>,

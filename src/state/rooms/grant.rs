@@ -8,8 +8,8 @@ use super::entity::UserOrGroup;
 use super::event::Cause;
 use super::room::{Address, Room};
 use super::{Rooms, invite};
-use crate::affiliations::{AFFILIATES_MAX, Affiliate, Affiliation};
-use crate::{Context, Facts, Output, Refusal};
+use crate::affiliations::{Affiliate, Affiliation, MAX_AFFILIATES};
+use crate::{Context, Output, ReadSet, Refusal};
 
 /// Grants an affiliation to several users and groups atomically.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -27,25 +27,28 @@ impl Rooms {
     pub(super) fn grant(
         &mut self,
         cx: &Context,
-        facts: &Facts,
+        reads: &ReadSet,
         grant: Grant,
     ) -> Result<Output, Refusal> {
-        let named = grant.names.iter().map(|name| name.affiliate(facts));
+        let named = grant.names.iter().map(|name| name.affiliate(reads));
         let named: Vec<Affiliate> = named.collect::<Result<_, _>>()?;
-        let mut room = self.find(facts, &grant.address)?;
+        let mut room = self.find(reads, &grant.address)?;
         let owners = room.affiliations.owners();
         let mut changed = if grant.replace {
             revoke_others(&mut room, grant.affiliation, &named)
         } else {
             Vec::new()
         };
-        let is_new = |who: &Affiliate| room.affiliations.grant(who.clone(), grant.affiliation);
+        let is_new = |affiliate: &Affiliate| {
+            room.affiliations
+                .grant(affiliate.clone(), grant.affiliation)
+        };
         let new: Vec<Affiliate> = named.into_iter().filter(is_new).collect();
-        check(&room, owners)?;
+        check_affiliations(&room, owners)?;
         let mut output = Output::default();
         if grant.invite && grant.affiliation != Affiliation::Outcast {
             let address = &grant.address;
-            output = invite::affiliated(cx, address, &room, facts, grant.affiliation, &new)?;
+            output = invite::new_affiliates(cx, address, &room, reads, grant.affiliation, &new)?;
         }
         changed.extend(new);
         let cause = Cause::default();
@@ -62,22 +65,29 @@ impl Rooms {
 
     pub(super) fn revoke(
         &mut self,
-        facts: &Facts,
+        reads: &ReadSet,
         address: &Address,
         affiliation: Affiliation,
         name: &UserOrGroup,
     ) -> Result<Output, Refusal> {
-        let who = name.affiliate(facts)?;
-        let mut room = self.find(facts, address)?;
+        let affiliate = name.affiliate(reads)?;
+        let mut room = self.find(reads, address)?;
         let owners = room.affiliations.owners();
-        if room.affiliations.of(&who) != Some(affiliation) {
+        if room.affiliations.of(&affiliate) != Some(affiliation) {
             return Err(Refusal::NotAffiliated(affiliation.as_str().into()));
         }
-        room.affiliations.revoke(&who);
-        check(&room, owners)?;
+        room.affiliations.revoke(&affiliate);
+        check_affiliations(&room, owners)?;
         let mut output = Output::default();
         let cause = Cause::default();
-        self.commit(address, room, vec![who], Vec::new(), &cause, &mut output);
+        self.commit(
+            address,
+            room,
+            vec![affiliate],
+            Vec::new(),
+            &cause,
+            &mut output,
+        );
         Ok(output)
     }
 }
@@ -86,20 +96,23 @@ impl Rooms {
 fn revoke_others(room: &mut Room, affiliation: Affiliation, kept: &[Affiliate]) -> Vec<Affiliate> {
     let kept: BTreeSet<&Affiliate> = kept.iter().collect();
     let all = room.affiliations.list(affiliation).into_iter();
-    let others: Vec<Affiliate> = all.filter(|who| !kept.contains(who)).cloned().collect();
-    for who in &others {
-        room.affiliations.revoke(who);
+    let others: Vec<Affiliate> = all
+        .filter(|affiliate| !kept.contains(affiliate))
+        .cloned()
+        .collect();
+    for affiliate in &others {
+        room.affiliations.revoke(affiliate);
     }
     others
 }
 
 /// Checks that a room that had an owner still has one, and that it does not have too many
 /// affiliations.
-pub(super) fn check(room: &Room, owners_before: usize) -> Result<(), Refusal> {
+pub(super) fn check_affiliations(room: &Room, owners_before: usize) -> Result<(), Refusal> {
     if owners_before > 0 && room.affiliations.owners() == 0 {
         return Err(Refusal::LastOwner);
     }
-    if room.affiliations.len() > AFFILIATES_MAX {
+    if room.affiliations.len() > MAX_AFFILIATES {
         return Err(Refusal::TooMany("affiliations".into()));
     }
     Ok(())

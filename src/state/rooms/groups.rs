@@ -14,7 +14,7 @@ impl Rooms {
     /// Renames a group in the occupants of all rooms, and then in affiliations. In this order no
     /// occupant's effective affiliation changes.
     pub(super) fn rename_group(&mut self, from: &Arc<str>, to: &Arc<str>) -> Output {
-        let members_inside = |(address, room): (Address, &Arc<Room>)| {
+        let affected_occupants = |(address, room): (Address, &Arc<Room>)| {
             let members = room
                 .occupants
                 .values()
@@ -22,7 +22,7 @@ impl Rooms {
             let serials: Vec<u64> = members.map(|one| one.serial).collect();
             (!serials.is_empty()).then_some((address, serials))
         };
-        let rooms: Vec<_> = self.iter().filter_map(members_inside).collect();
+        let rooms: Vec<_> = self.iter().filter_map(affected_occupants).collect();
         for (address, serials) in rooms {
             let Some(mut room) = self.copy(&address) else {
                 continue;
@@ -38,7 +38,12 @@ impl Rooms {
     }
 
     /// Updates the occupants whose users joined or left a group. They are given by session serial.
-    pub(super) fn regroup(&mut self, group: &Arc<str>, joined: &[u64], left: &[u64]) -> Output {
+    pub(super) fn update_group_membership(
+        &mut self,
+        group: &Arc<str>,
+        joined: &[u64],
+        left: &[u64],
+    ) -> Output {
         let joined = joined.iter().map(|serial| (*serial, true));
         let left = left.iter().map(|serial| (*serial, false));
         let mut rooms = BTreeMap::<Address, Vec<(u64, bool)>>::new();
@@ -52,8 +57,8 @@ impl Rooms {
             let Some(mut room) = self.copy(&address) else {
                 continue;
             };
-            for (serial, is_in) in changes {
-                change(&mut room, serial, group, is_in);
+            for (serial, is_member) in changes {
+                change(&mut room, serial, group, is_member);
             }
             let affiliate = Affiliate::Group(group.to_string());
             if room.affiliations.of(&affiliate).is_none() {
@@ -67,12 +72,12 @@ impl Rooms {
     }
 }
 
-fn change(room: &mut Room, serial: u64, group: &Arc<str>, is_in: bool) {
+fn change(room: &mut Room, serial: u64, group: &Arc<str>, is_member: bool) {
     let Some(occupant) = room.occupants.get(&serial) else {
         return;
     };
     let others = occupant.groups.iter().filter(|name| *name != group);
-    let groups = others.chain(is_in.then_some(group)).cloned().collect();
+    let groups = others.chain(is_member.then_some(group)).cloned().collect();
     let occupant = Occupant {
         groups,
         ..Occupant::clone(occupant)

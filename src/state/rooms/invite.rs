@@ -7,14 +7,14 @@ use hearth_base::jid::Jid;
 use hearth_base::stanza;
 
 use super::Rooms;
-use super::entity::{Entity, UserOrGroup, people};
+use super::entity::{Entity, UserOrGroup, group_members};
 use super::event::Cause;
-use super::grant::check;
+use super::grant::check_affiliations;
 use super::room::{Address, Room};
 use super::settings::Password;
 use crate::affiliations::{Affiliate, Affiliation};
 use crate::messages::{Handling, Message};
-use crate::{Context, Effect, Facts, Output, Refusal};
+use crate::{Context, Effect, Output, ReadSet, Refusal};
 
 /// The maximum number of users that can be invited at once.
 pub const INVITATIONS_MAX: usize = 10_000;
@@ -30,7 +30,7 @@ impl Rooms {
     pub(super) fn invite(
         &mut self,
         cx: &Context,
-        facts: &Facts,
+        reads: &ReadSet,
         address: &Address,
         names: &[UserOrGroup],
         reason: Option<&str>,
@@ -38,17 +38,17 @@ impl Rooms {
     ) -> Result<Output, Refusal> {
         let is_blocked = |jid: &Jid| {
             let by = by.as_ref();
-            by.is_some_and(|(by, _)| facts.rejects_invitations(&jid.bare, by))
+            by.is_some_and(|(by, _)| reads.rejects_invitations(&jid.bare, by))
         };
         let mut to = BTreeSet::new();
         for name in names {
-            match name.resolve(facts)? {
+            match name.resolve(reads)? {
                 Entity::Jid(jid) if is_blocked(&jid) => {}
                 Entity::Jid(jid) => drop(to.insert(jid)),
-                Entity::Group(group) => to.extend(people(facts, &group)),
+                Entity::Group(group) => to.extend(group_members(reads, &group)),
             }
         }
-        let mut room = self.find(facts, address)?;
+        let mut room = self.find(reads, address)?;
         if let Some((_, serial)) = &by {
             check_inviter(&room, *serial)?;
         }
@@ -56,8 +56,8 @@ impl Rooms {
         let by = by.map(|(jid, _)| jid);
         let mut output = invitations(cx, address, &room, to.clone(), reason, by.as_ref())?;
         if is_by_occupant && room.settings.members_only {
-            let new = admit(&mut room, to);
-            check(&room, room.affiliations.owners())?;
+            let new = grant_membership(&mut room, to);
+            check_affiliations(&room, room.affiliations.owners())?;
             let cause = Cause::default();
             self.commit(address, room, new, Vec::new(), &cause, &mut output);
         }
@@ -66,12 +66,13 @@ impl Rooms {
 }
 
 /// Makes the invitees of a members-only room members (XEP-0045 §9.5).
-fn admit(room: &mut Room, invited: BTreeSet<Jid>) -> Vec<Affiliate> {
+fn grant_membership(room: &mut Room, invited: BTreeSet<Jid>) -> Vec<Affiliate> {
     let invited = invited.into_iter().map(|jid| Affiliate::User(jid.bare));
-    let new = invited.filter(|who| room.affiliations.of(who).is_none());
+    let new = invited.filter(|affiliate| room.affiliations.of(affiliate).is_none());
     let new: Vec<Affiliate> = new.collect();
-    for who in &new {
-        room.affiliations.grant(who.clone(), Affiliation::Member);
+    for affiliate in &new {
+        room.affiliations
+            .grant(affiliate.clone(), Affiliation::Member);
     }
     new
 }
@@ -92,11 +93,11 @@ fn check_inviter(room: &Room, serial: u64) -> Result<(), Refusal> {
 }
 
 /// Invites those who were granted an affiliation, naming it in the reason.
-pub(super) fn affiliated<'a>(
+pub(super) fn new_affiliates<'a>(
     cx: &Context,
     address: &Address,
     room: &Room,
-    facts: &Facts,
+    reads: &ReadSet,
     affiliation: Affiliation,
     affiliates: impl IntoIterator<Item = &'a Affiliate>,
 ) -> Result<Output, Refusal> {
@@ -104,7 +105,7 @@ pub(super) fn affiliated<'a>(
     for affiliate in affiliates {
         match affiliate {
             Affiliate::User(jid) => to.push(Jid::from(jid.clone())),
-            Affiliate::Group(group) => to.extend(people(facts, group)),
+            Affiliate::Group(group) => to.extend(group_members(reads, group)),
         }
     }
     let reason = format!("You are {} of room {}", affiliation.as_str(), address.room);
@@ -131,7 +132,7 @@ fn invitations(
 ) -> Result<Output, Refusal> {
     let mut output = Output::default();
     let reason = reason.filter(|reason| !reason.is_empty());
-    let password = room.settings.needed_password().map(Password::expose);
+    let password = room.settings.required_password().map(Password::expose);
     let stanza: Arc<str> = stanza::invitation(&address.jid(), by, reason, password).into();
     for to in to {
         let count = output.effects.len();

@@ -16,25 +16,25 @@ use super::room::{Address, Occupant, Room};
 use crate::{Output, Refusal};
 
 /// The maximum number of departures announced in one log entry.
-const TOGETHER: usize = 1000;
+const MAX_DEPARTURES_PER_ENTRY: usize = 1000;
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Lost {
+pub struct LostOccupant {
     pub address: Address,
     pub since: Timestamp,
     pub occupant: Arc<Occupant>,
 }
 
 /// By room and nickname.
-pub type AllLost = OrdMap<Address, OrdMap<Resource, Arc<Lost>>>;
+pub type LostOccupants = OrdMap<Address, OrdMap<Resource, Arc<LostOccupant>>>;
 
 impl Rooms {
     /// Whether other occupants would notice that this one has left.
-    pub(super) fn is_missed(room: &Room, occupant: &Occupant) -> bool {
-        !room.occupants.is_empty() && room.named(&occupant.nick).next().is_none()
+    pub(super) fn is_departure_visible(room: &Room, occupant: &Occupant) -> bool {
+        !room.occupants.is_empty() && room.with_nick(&occupant.nick).next().is_none()
     }
 
-    pub(super) fn lose(&mut self, lost: Lost) {
+    pub(super) fn add_lost(&mut self, lost: LostOccupant) {
         let nick = lost.occupant.nick.clone();
         let in_room = self.lost.entry(lost.address.clone()).or_default();
         in_room.insert(nick, Arc::new(lost));
@@ -53,7 +53,7 @@ impl Rooms {
     }
 
     /// Drops a lost occupant who has rejoined, or whose departure needs no further announcement.
-    pub(super) fn forget_lost(&mut self, address: &Address, nick: &Resource) {
+    pub(super) fn remove_lost(&mut self, address: &Address, nick: &Resource) {
         if let Some(in_room) = self.lost.get_mut(address) {
             in_room.remove(nick);
             if in_room.is_empty() {
@@ -69,23 +69,27 @@ impl Rooms {
     }
 
     /// Announces the departure of a batch of occupants that were lost before this time.
-    pub(super) fn give_up(&mut self, before: Timestamp) -> Output {
-        self.say_left(TOGETHER, |lost| lost.since < before)
+    pub(super) fn expire_lost(&mut self, before: Timestamp) -> Output {
+        self.announce_departures(MAX_DEPARTURES_PER_ENTRY, |lost| lost.since < before)
     }
 
     /// Announces the departure of the lost occupants of a deleted or renamed account.
-    pub(super) fn give_up_user(&mut self, user: &BareJid) -> Output {
-        self.say_left(usize::MAX, |lost| lost.occupant.session.bare == *user)
+    pub(super) fn expire_lost_of(&mut self, user: &BareJid) -> Output {
+        self.announce_departures(usize::MAX, |lost| lost.occupant.session.bare == *user)
     }
 
-    fn say_left(&mut self, most: usize, is_over: impl Fn(&Lost) -> bool) -> Output {
+    fn announce_departures(
+        &mut self,
+        max: usize,
+        is_expired: impl Fn(&LostOccupant) -> bool,
+    ) -> Output {
         let all = self.lost.values().flat_map(OrdMap::values);
-        let over = all.filter(|lost| is_over(lost)).take(most);
-        let over: Vec<Arc<Lost>> = over.cloned().collect();
+        let expired = all.filter(|lost| is_expired(lost)).take(max);
+        let expired: Vec<Arc<LostOccupant>> = expired.cloned().collect();
         let mut output = Output::default();
-        for lost in over {
+        for lost in expired {
             let occupant = Arc::clone(&lost.occupant);
-            self.forget_lost(&lost.address, &occupant.nick);
+            self.remove_lost(&lost.address, &occupant.nick);
             let left = RoomEvent::Left(occupant, LeaveReason::NodeGone);
             output.append(self.events(&lost.address, [left]));
         }

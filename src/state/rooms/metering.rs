@@ -5,11 +5,11 @@
 
 use hearth_base::jid::{BareJid, Localpart};
 
-use super::moderation::NewRank;
+use super::moderation::ModerationAction;
 use super::{Address, Command, Room, Rooms, UserOrGroup};
 use crate::affiliations::{Affiliate, Affiliation};
 use crate::quotas::{self, Charges, Part, Quota, RECORD_OVERHEAD, Tally, text_bytes};
-use crate::{Context, Facts, Output, Question, Refusal};
+use crate::{Context, Lookup, Output, ReadSet, Refusal};
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct Meter {
@@ -35,10 +35,11 @@ impl Meter {
         (old, new): (&Room, &Room),
         affiliates: &[Affiliate],
     ) {
-        let owns = |room: &Room, who| room.affiliations.of(who) == Some(Affiliation::Owner);
+        let owns =
+            |room: &Room, affiliate| room.affiliations.of(affiliate) == Some(Affiliation::Owner);
         if affiliates
             .iter()
-            .any(|who| owns(old, who) != owns(new, who))
+            .any(|affiliate| owns(old, affiliate) != owns(new, affiliate))
         {
             self.count_for_owner(address, old, 1, 0);
             self.count_for_owner(address, new, 0, 1);
@@ -130,17 +131,19 @@ impl Command {
     }
 
     /// See [`quotas::charge_notifications`].
-    pub(super) fn quota_question(&self) -> Option<Question> {
+    pub(super) fn quota_question(&self) -> Option<Lookup> {
         let (user, quotas) = self.payer()?;
         let sends_messages = quotas.contains(&Quota::MessageBytes);
-        sends_messages.then(|| user.localpart().map(Question::DailyUsage))?
+        sends_messages.then(|| user.localpart().map(Lookup::DailyUsage))?
     }
 
     /// The parts of its room that a user's command can write.
     fn parts(&self) -> Vec<Part> {
-        let ranked = |rank: &NewRank| match rank {
-            NewRank::Affiliation(user, _) | NewRank::Nickname(user, _) => Some(user.clone()),
-            NewRank::Role(..) => None,
+        let ranked = |rank: &ModerationAction| match rank {
+            ModerationAction::Affiliation(user, _) | ModerationAction::Nickname(user, _) => {
+                Some(user.clone())
+            }
+            ModerationAction::Role(..) => None,
         };
         let invited = |name: &UserOrGroup| match name {
             UserOrGroup::Jid(jid) => Some(jid.bare.clone()),
@@ -149,9 +152,10 @@ impl Command {
         let users: Vec<BareJid> = match self {
             Self::Configure { .. } => return vec![Part::Settings],
             Self::Register(registration) => vec![registration.user.clone()],
-            Self::Moderate { changes, .. } => {
-                changes.iter().filter_map(|one| ranked(&one.what)).collect()
-            }
+            Self::Moderate { changes, .. } => changes
+                .iter()
+                .filter_map(|one| ranked(&one.action))
+                .collect(),
             Self::Invite { names, .. } => names.iter().filter_map(invited).collect(),
             _ => Vec::new(),
         };
@@ -174,28 +178,28 @@ impl Rooms {
         &mut self,
         cx: &Context,
         command: Command,
-        facts: &Facts,
+        reads: &ReadSet,
     ) -> Result<Output, Refusal> {
         let writer = command.writer().filter(|_| cx.format >= quotas::FORMAT);
         let writer = writer.and_then(|(user, address)| {
             Some((user.local_user(&cx.domain)?, user.clone(), address.clone()))
         });
         let Some((name, user, address)) = writer else {
-            return self.dispatch(cx, command, facts);
+            return self.dispatch(cx, command, reads);
         };
         let old = self.get(&address.service, &address.room).cloned();
         if old.is_some() && matches!(command, Command::Enter { .. }) {
-            return self.dispatch(cx, command, facts);
+            return self.dispatch(cx, command, reads);
         }
         let usage = |rooms: &Self, quota| rooms.quota_usage(&user, quota);
-        facts.quotas.enforce(self, usage, |rooms| {
+        reads.quotas.enforce(self, usage, |rooms| {
             if let (Some(old), Command::Moderate { .. }) = (&old, &command) {
                 rooms.meter.pin(cx, &address, old);
             }
             let parts = command.parts();
-            let mut output = rooms.dispatch(cx, command, facts)?;
+            let mut output = rooms.dispatch(cx, command, reads)?;
             rooms.charge(cx, &name, &address, old.as_deref(), parts);
-            quotas::charge_notifications(cx, facts, &name, &mut output)?;
+            quotas::charge_notifications(cx, reads, &name, &mut output)?;
             Ok(output)
         })
     }

@@ -30,7 +30,7 @@ use std::collections::BTreeSet;
 use std::ops::Bound;
 use std::sync::Arc;
 
-pub use definition::{AffiliationEntry, Definition, Past};
+pub use definition::{AffiliationEntry, Definition, ImportedRoomState};
 pub use entity::UserOrGroup;
 pub use event::{Cause, HistoryRequest, LeaveReason, RoomEvent};
 pub use grant::Grant;
@@ -38,8 +38,8 @@ use hearth_base::clock::Timestamp;
 use hearth_base::formats::Since;
 use hearth_base::jid::{BareJid, Domain, Jid, Localpart, Resource};
 use imbl::{OrdMap, OrdSet};
-pub use moderation::{Change, NewRank};
-pub use occupants::{BODY_MAX, Entrant, PRESENCE_MAX};
+pub use moderation::{Change, ModerationAction};
+pub use occupants::{BODY_MAX, JoinRequest, PRESENCE_MAX};
 pub use registration::Registration;
 pub use room::{Address, GroupchatMessage, Occupant, Room};
 use serde::{Deserialize, Serialize};
@@ -50,14 +50,14 @@ use super::changes::TrackedMap;
 use super::cleanups::Slice;
 use super::pubsub::{Host, Revision};
 use super::util::multimap::MultiMap;
-use super::util::prefix_scan::beginning;
-use super::{Context, Effect, Event, Facts, Output, Refusal, Reply};
+use super::util::prefix_scan::prefix_scan;
+use super::{Context, Effect, Event, Output, ReadSet, Refusal, Reply};
 
 /// The maximum number of rooms.
 pub const ROOMS_MAX: usize = 1_000_000;
 /// The maximum number of affiliation changes of non-occupants that one command announces to the
 /// occupants.
-pub const OUTSIDERS_TOLD: usize = 100;
+pub const MAX_AFFILIATION_NOTICES: usize = 100;
 /// The maximum number of retired room names.
 pub const RETIRED_MAX: usize = 100_000;
 
@@ -99,7 +99,7 @@ pub enum Command {
     },
     Enter {
         address: Address,
-        entrant: Entrant,
+        entrant: JoinRequest,
     },
     Leave {
         address: Address,
@@ -107,7 +107,7 @@ pub enum Command {
         serial: u64,
         /// The content of the client's unavailable presence. See [`Occupant::presence`].
         #[serde(with = "Since::<2>")]
-        farewell: Arc<str>,
+        presence: Arc<str>,
     },
     Register(Registration),
     /// An occupant or an owner changes roles and affiliations.
@@ -159,7 +159,7 @@ pub struct Rooms {
     services: TrackedMap<Domain, OrdMap<Localpart, Arc<Room>>>,
     /// Addresses of destroyed rooms that cannot be used again.
     retired: OrdSet<Address>,
-    lost: lost::AllLost,
+    lost: lost::LostOccupants,
     /// The number of rooms. Derived, like the indexes below.
     count: usize,
     /// The number of rooms with occupants.
@@ -200,7 +200,7 @@ impl Rooms {
     }
 
     /// The rooms of a service whose names start with `prefix` and sort after `after`.
-    pub fn beginning<'s>(
+    pub fn with_prefix<'s>(
         &'s self,
         service: &str,
         prefix: &'s str,
@@ -208,7 +208,7 @@ impl Rooms {
     ) -> impl Iterator<Item = (&'s Localpart, &'s Arc<Room>)> + use<'s> {
         let rooms = self.services.get(service).into_iter();
         let after = after.to_owned();
-        rooms.flat_map(move |rooms| beginning(rooms, prefix, &after))
+        rooms.flat_map(move |rooms| prefix_scan(rooms, prefix, &after))
     }
 
     pub fn len(&self) -> usize {
@@ -218,17 +218,17 @@ impl Rooms {
     /// The rooms in which a user or group has an affiliation.
     pub fn of<'a>(
         &'a self,
-        who: &'a Affiliate,
+        affiliate: &'a Affiliate,
     ) -> impl Iterator<Item = (&'a Address, Affiliation)> + 'a {
-        let rooms = self.by_affiliate.get(who);
+        let rooms = self.by_affiliate.get(affiliate);
         rooms.filter_map(|address| {
             let room = self.get(&address.service, &address.room)?;
-            Some((address, room.affiliations.of(who)?))
+            Some((address, room.affiliations.of(affiliate)?))
         })
     }
 
     /// The rooms that a session has entered.
-    pub fn with<'a>(&'a self, serial: &'a u64) -> impl Iterator<Item = &'a Address> + 'a {
+    pub fn entered_by<'a>(&'a self, serial: &'a u64) -> impl Iterator<Item = &'a Address> + 'a {
         self.by_session.get(serial)
     }
 
@@ -244,8 +244,8 @@ impl Rooms {
     }
 
     /// Like [`Rooms::copy`], but fails if the service or the room is missing.
-    fn find(&self, facts: &Facts, address: &Address) -> Result<Room, Refusal> {
-        if !facts.has_service(&address.service) {
+    fn find(&self, reads: &ReadSet, address: &Address) -> Result<Room, Refusal> {
+        if !reads.has_service(&address.service) {
             return Err(Refusal::ServiceNotFound(address.service.to_string()));
         }
         self.copy(address)
@@ -304,7 +304,7 @@ impl Rooms {
     }
 
     /// Removes a room and its occupants.
-    fn end(&mut self, address: &Address, cause: Cause) -> Output {
+    fn remove_and_notify(&mut self, address: &Address, cause: Cause) -> Output {
         let Some(room) = self.remove(address) else {
             return Output::default();
         };
@@ -321,8 +321,8 @@ impl Rooms {
         }
     }
 
-    fn set_vcard(&self, facts: &Facts, new: NewVcard) -> Result<Output, Refusal> {
-        self.owned(facts, &new.address, &new.by)?;
+    fn set_vcard(&self, reads: &ReadSet, new: NewVcard) -> Result<Output, Refusal> {
+        self.find_as_owner(reads, &new.address, &new.by)?;
         Ok(Output::with_effect(Effect::ItemsRevised {
             host: Host::Room(new.address),
             revision: new.revision,
@@ -333,11 +333,11 @@ impl Rooms {
     /// Emits events with the current state of a room.
     fn events(&self, address: &Address, events: impl IntoIterator<Item = RoomEvent>) -> Output {
         let mut output = Output::default();
-        self.tell(address, events, &Cause::default(), &mut output);
+        self.push_events(address, events, &Cause::default(), &mut output);
         output
     }
 
-    fn tell(
+    fn push_events(
         &self,
         address: &Address,
         events: impl IntoIterator<Item = RoomEvent>,
@@ -373,7 +373,7 @@ impl Rooms {
             if old.settings != room.settings {
                 events.push(RoomEvent::Configured(Arc::clone(&old.settings)));
             }
-            events.extend(outsiders(&old, &room, &affiliates));
+            events.extend(non_occupant_events(&old, &room, &affiliates));
         }
         for affiliate in affiliates {
             if room.affiliations.of(&affiliate).is_some() {
@@ -385,17 +385,22 @@ impl Rooms {
         if room.settings.persistent {
             self.set_abandoned(address, &mut room, None);
         }
-        events.extend(occupants::refresh(&mut room));
+        events.extend(occupants::refresh_occupants(&mut room));
         for event in &events {
             if let RoomEvent::Left(occupant, _) = event {
                 self.by_session.remove(&occupant.serial, address);
             }
         }
         self.insert(address, room);
-        self.tell(address, events, cause, output);
+        self.push_events(address, events, cause, output);
     }
 
-    fn define_each(&mut self, cx: &Context, definitions: Vec<Definition>, facts: &Facts) -> Output {
+    fn define_each(
+        &mut self,
+        cx: &Context,
+        definitions: Vec<Definition>,
+        reads: &ReadSet,
+    ) -> Output {
         let mut all = Output::default();
         let mut define = |definition: Definition| {
             if cx.format >= 3
@@ -404,7 +409,7 @@ impl Rooms {
             {
                 return Some(Refusal::TooMany("invitations".into()));
             }
-            let defined = self.define(cx, definition, facts);
+            let defined = self.define(cx, definition, reads);
             defined.map(|output| all.append(output)).err()
         };
         let each = definitions.into_iter().map(&mut define).collect();
@@ -434,20 +439,20 @@ impl Rooms {
 
     fn destroy(
         &mut self,
-        facts: &Facts,
+        reads: &ReadSet,
         address: Address,
         retire: bool,
         by: Option<&BareJid>,
         cause: Cause,
     ) -> Result<Output, Refusal> {
         match by {
-            Some(by) => drop(self.owned(facts, &address, by)?),
-            None => drop(self.find(facts, &address)?),
+            Some(by) => drop(self.find_as_owner(reads, &address, by)?),
+            None => drop(self.find(reads, &address)?),
         }
         if retire && self.retired.len() >= RETIRED_MAX {
             return Err(Refusal::TooMany("retired names of rooms".into()));
         }
-        let output = self.end(&address, cause);
+        let output = self.remove_and_notify(&address, cause);
         if retire {
             self.retired.insert(address);
         }
@@ -458,7 +463,7 @@ impl Rooms {
     /// a new one.
     fn rename(&mut self, from: &Affiliate, to: Option<&Affiliate>, slice: &mut Slice) -> Output {
         let mut output = match from {
-            Affiliate::User(user) => self.give_up_user(user),
+            Affiliate::User(user) => self.expire_lost_of(user),
             Affiliate::Group(_) => Output::default(),
         };
         let rooms = slice.take(self.by_affiliate.get(from).cloned(), |address| {
@@ -494,7 +499,7 @@ impl Rooms {
         output
     }
 
-    fn inherit(&mut self, rooms: Vec<Address>, owner: &Affiliate) -> Output {
+    fn assign_owner(&mut self, rooms: Vec<Address>, owner: &Affiliate) -> Output {
         let mut output = Output::default();
         for address in rooms {
             if let Some(mut room) = self.copy(&address) {
@@ -515,20 +520,20 @@ impl Rooms {
 }
 
 /// Events for the changed affiliations of users who are not in the room (XEP-0045 §9, §10).
-fn outsiders(old: &Room, new: &Room, changed: &[Affiliate]) -> Vec<RoomEvent> {
+fn non_occupant_events(old: &Room, new: &Room, changed: &[Affiliate]) -> Vec<RoomEvent> {
     if old.iter().next().is_none() {
         return Vec::new(); // no occupants to notify
     }
     let inside: BTreeSet<&BareJid> = old.iter().map(|one| &one.session.bare).collect();
     let changed: BTreeSet<&Affiliate> = changed.iter().collect();
-    let event = |who: &Affiliate| match who {
+    let event = |affiliate: &Affiliate| match affiliate {
         Affiliate::User(user) if !inside.contains(user) => {
-            let affiliation = new.affiliations.of(who);
-            let is_new = affiliation != old.affiliations.of(who);
+            let affiliation = new.affiliations.of(affiliate);
+            let is_new = affiliation != old.affiliations.of(affiliate);
             is_new.then(|| RoomEvent::AffiliationChanged(user.clone(), affiliation))
         }
         _ => None,
     };
     let events = changed.into_iter().filter_map(event);
-    events.take(OUTSIDERS_TOLD).collect()
+    events.take(MAX_AFFILIATION_NOTICES).collect()
 }

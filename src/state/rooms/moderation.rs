@@ -7,24 +7,24 @@ use hearth_base::jid::{BareJid, Jid, Resource};
 use serde::{Deserialize, Serialize};
 
 use super::event::{Cause, LeaveReason, RoomEvent};
-use super::grant::check;
+use super::grant::check_affiliations;
 use super::occupants::affiliation_of;
 use super::room::{Address, Occupant, Room};
 use super::settings::{Role, Settings};
 use super::{Rooms, invite};
 use crate::affiliations::{Affiliate, Affiliation};
 use crate::diff::difference;
-use crate::{Context, Facts, Output, Refusal};
+use crate::{Context, Output, ReadSet, Refusal};
 
 /// One change that an occupant requests.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Change {
-    pub what: NewRank,
+    pub action: ModerationAction,
     pub reason: Option<Box<str>>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum NewRank {
+pub enum ModerationAction {
     /// `None` removes the occupant from the room.
     Role(Resource, Option<Role>),
     Affiliation(BareJid, Option<Affiliation>),
@@ -47,14 +47,14 @@ impl Rooms {
     pub(super) fn moderate(
         &mut self,
         cx: &Context,
-        facts: &Facts,
+        reads: &ReadSet,
         address: &Address,
         (by, serial): (&Jid, u64),
         changes: Vec<Change>,
     ) -> Result<Output, Refusal> {
-        let mut room = self.find(facts, address)?;
+        let mut room = self.find(reads, address)?;
         let actor = room.occupant(serial).cloned();
-        let own = affiliation_of(&room, &by.bare, facts);
+        let own = affiliation_of(&room, &by.bare, reads);
         let owners = room.affiliations.owners();
         let (mut affiliates, mut events) = (Vec::new(), Vec::new());
         let mut invited = Vec::new();
@@ -64,12 +64,12 @@ impl Rooms {
         };
         for change in changes {
             cause.reason = change.reason.map(Into::into).or(cause.reason);
-            match change.what {
-                NewRank::Role(nick, role) => {
+            match change.action {
+                ModerationAction::Role(nick, role) => {
                     let actor = actor.as_ref().ok_or(Refusal::NotPrivileged)?;
                     events.extend(set_role(cx, &mut room, actor, &nick, role)?);
                 }
-                NewRank::Affiliation(user, affiliation) => {
+                ModerationAction::Affiliation(user, affiliation) => {
                     check_affiliation(cx, &room, (&by.bare, own), &user, affiliation)?;
                     let user = Affiliate::User(user);
                     if room.affiliations.of(&user).is_none() && room.settings.members_only {
@@ -85,18 +85,19 @@ impl Rooms {
                     }
                     affiliates.push(user);
                 }
-                NewRank::Nickname(user, nick) => {
+                ModerationAction::Nickname(user, nick) => {
                     let old = room.affiliations.of(&Affiliate::User(user.clone()));
                     check_affiliation(cx, &room, (&by.bare, own), &user, old)?;
-                    if let Some(nick) = nick.as_ref().filter(|nick| room.is_taken(nick, &user)) {
+                    if let Some(nick) = nick.as_ref().filter(|nick| room.is_nick_taken(nick, &user))
+                    {
                         return Err(Refusal::NicknameTaken(nick.to_string()));
                     }
                     room.affiliations.reserve(&user, nick);
                 }
             }
         }
-        check(&room, owners)?;
-        let mut output = welcome(cx, address, &room, facts, &invited)?;
+        check_affiliations(&room, owners)?;
+        let mut output = invite_new_members(cx, address, &room, reads, &invited)?;
         self.commit(address, room, affiliates, events, &cause, &mut output);
         Ok(output)
     }
@@ -105,16 +106,20 @@ impl Rooms {
     pub(super) fn configure(
         &mut self,
         cx: &Context,
-        facts: &Facts,
+        reads: &ReadSet,
         address: &Address,
         by: Option<&BareJid>,
         settings: Settings,
     ) -> Result<Output, Refusal> {
         let mut room = match by {
-            Some(by) => self.owned(facts, address, by)?,
-            None => self.find(facts, address)?,
+            Some(by) => self.find_as_owner(reads, address, by)?,
+            None => self.find(reads, address)?,
         };
-        let changes = difference(cx.format, &room.settings.values(), &settings.values());
+        let changes = difference(
+            cx.format,
+            &room.settings.audit_values(),
+            &settings.audit_values(),
+        );
         room.settings = Arc::new(settings);
         room.modified = cx.at;
         room.is_locked = false;
@@ -137,15 +142,15 @@ impl Rooms {
     pub(super) fn set_roles(
         &mut self,
         cx: &Context,
-        facts: &Facts,
+        reads: &ReadSet,
         address: &Address,
         nicks: &[Resource],
         (role, reason): (Option<Role>, Option<Box<str>>),
     ) -> Result<Output, Refusal> {
-        let mut room = self.find(facts, address)?;
+        let mut room = self.find(reads, address)?;
         let mut events = Vec::new();
         for nick in nicks {
-            let named: Vec<_> = room.named(nick).cloned().collect();
+            let named: Vec<_> = room.with_nick(nick).cloned().collect();
             let first = named.first().ok_or(Refusal::NotAnOccupant)?;
             if has_role(cx, first, role) {
                 continue;
@@ -165,14 +170,14 @@ impl Rooms {
     }
 
     /// Returns a copy of the room if this user owns it.
-    pub(super) fn owned(
+    pub(super) fn find_as_owner(
         &self,
-        facts: &Facts,
+        reads: &ReadSet,
         address: &Address,
         by: &BareJid,
     ) -> Result<Room, Refusal> {
-        let room = self.find(facts, address)?;
-        match affiliation_of(&room, by, facts) {
+        let room = self.find(reads, address)?;
+        match affiliation_of(&room, by, reads) {
             Some(Affiliation::Owner) => Ok(room),
             _ => Err(Refusal::NotPrivileged),
         }
@@ -180,25 +185,25 @@ impl Rooms {
 }
 
 /// Invites the users who gained access to a members-only room (§9.5).
-fn welcome(
+fn invite_new_members(
     cx: &Context,
     address: &Address,
     room: &Room,
-    facts: &Facts,
+    reads: &ReadSet,
     new: &[Affiliate],
 ) -> Result<Output, Refusal> {
     let mut output = Output::default();
-    for who in new {
-        if let Some(affiliation) = room.affiliations.of(who)
+    for affiliate in new {
+        if let Some(affiliation) = room.affiliations.of(affiliate)
             && affiliation != Affiliation::Outcast
         {
-            output.append(invite::affiliated(
+            output.append(invite::new_affiliates(
                 cx,
                 address,
                 room,
-                facts,
+                reads,
                 affiliation,
-                [who],
+                [affiliate],
             )?);
         }
     }
@@ -222,7 +227,7 @@ fn set_role(
     if actor.role != Role::Moderator {
         return Err(Refusal::NotPrivileged);
     }
-    let named: Vec<_> = room.named(nick).cloned().collect();
+    let named: Vec<_> = room.with_nick(nick).cloned().collect();
     let first = named.first().ok_or(Refusal::NotAnOccupant)?;
     if has_role(cx, first, role) {
         return Ok(Vec::new());
@@ -266,19 +271,19 @@ fn check_affiliation(
 ) -> Result<(), Refusal> {
     let old = room.affiliations.of(&Affiliate::User(user.clone()));
     // Admins can only manage members and outcasts (XEP-0045 §9).
-    let is_high = |affiliation| rank(affiliation) >= 2;
-    let may = match own {
+    let is_admin_or_owner = |affiliation| rank(affiliation) >= 2;
+    let is_allowed = match own {
         Some(Affiliation::Owner) => true,
-        Some(Affiliation::Admin) => !is_high(old) && !is_high(new),
+        Some(Affiliation::Admin) => !is_admin_or_owner(old) && !is_admin_or_owner(new),
         _ => false,
     };
     let bans = new == Some(Affiliation::Outcast);
     // In format 1, admins get only the generic refusal for missing privileges.
     let is_admin = cx.format >= 2 && own == Some(Affiliation::Admin);
     match () {
-        () if bans && user == by && (may || is_admin) => Err(Refusal::OwnBan),
-        () if bans && is_admin && !may => Err(Refusal::NotAllowed),
-        () if !may => Err(Refusal::NotPrivileged),
+        () if bans && user == by && (is_allowed || is_admin) => Err(Refusal::OwnBan),
+        () if bans && is_admin && !is_allowed => Err(Refusal::NotAllowed),
+        () if !is_allowed => Err(Refusal::NotPrivileged),
         () => Ok(()),
     }
 }

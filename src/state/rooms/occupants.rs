@@ -7,13 +7,13 @@ use hearth_base::jid::{BareJid, Jid, Resource};
 use serde::{Deserialize, Serialize};
 
 use super::event::{Cause, HistoryRequest, LeaveReason, RoomEvent};
-use super::lost::Lost;
+use super::lost::LostOccupant;
 use super::room::{Address, GroupchatMessage, Occupant, Room, Subject};
 use super::settings::{Password, Role, Settings};
 use super::{ROOMS_MAX, Rooms};
 use crate::affiliations::{Affiliate, Affiliation};
 use crate::sessions::{EndReason, Session};
-use crate::{Context, Facts, Output, Refusal};
+use crate::{Context, Output, ReadSet, Refusal};
 
 /// The maximum number of sessions in a room, regardless of its settings.
 pub const OCCUPANTS_MAX: usize = 10_000;
@@ -27,7 +27,7 @@ pub const BODY_MAX: usize = 32 * 1024;
 pub const PRESENCE_MAX: usize = 4096;
 
 /// The default role for an affiliation, or `None` if the user may not be in the room.
-fn role(affiliation: Option<Affiliation>, room: &Room) -> Option<Role> {
+fn default_role(affiliation: Option<Affiliation>, room: &Room) -> Option<Role> {
     match affiliation {
         Some(Affiliation::Owner | Affiliation::Admin) => Some(Role::Moderator),
         Some(Affiliation::Member) => Some(Role::Participant),
@@ -39,7 +39,7 @@ fn role(affiliation: Option<Affiliation>, room: &Room) -> Option<Role> {
 }
 
 /// Applies new affiliations and settings to the occupants.
-pub(super) fn refresh(room: &mut Room) -> Vec<RoomEvent> {
+pub(super) fn refresh_occupants(room: &mut Room) -> Vec<RoomEvent> {
     let occupants: Vec<_> = room.occupants().into_iter().cloned().collect();
     let events = occupants.iter().filter_map(|old| refresh_one(room, old));
     events.collect()
@@ -48,16 +48,16 @@ pub(super) fn refresh(room: &mut Room) -> Vec<RoomEvent> {
 fn refresh_one(room: &mut Room, old: &Occupant) -> Option<RoomEvent> {
     let user = &old.session.bare;
     let affiliation = room.affiliations.effective(user, &*old.groups);
-    let role = role(affiliation, room);
-    if role.is_some() && affiliation == old.affiliation {
+    let new_role = default_role(affiliation, room);
+    if new_role.is_some() && affiliation == old.affiliation {
         return None;
     }
     let occupant = Arc::new(Occupant {
         affiliation,
-        role: role.unwrap_or(old.role),
+        role: new_role.unwrap_or(old.role),
         ..Occupant::clone(old)
     });
-    if role.is_some() {
+    if new_role.is_some() {
         room.occupants.insert(old.serial, Arc::clone(&occupant));
         return Some(RoomEvent::Changed(occupant));
     }
@@ -75,24 +75,24 @@ fn nickname(
     room: &Room,
     user: &BareJid,
     wanted: Resource,
-    inside: Option<&Arc<Occupant>>,
+    existing: Option<&Arc<Occupant>>,
 ) -> Result<Resource, Refusal> {
     let settings = &room.settings;
-    if inside.is_some_and(|old| old.nick == wanted) {
+    if existing.is_some_and(|old| old.nick == wanted) {
         return Ok(wanted);
     }
     let reserved = room.affiliations.nick(user);
     let reserved = reserved.filter(|_| settings.login_restricted_to_nickname);
     let is_wrong = reserved.is_some_and(|own| *own != wanted);
-    if inside.is_some() && (!settings.can_change_nickname || is_wrong) {
+    if existing.is_some() && (!settings.can_change_nickname || is_wrong) {
         return Err(Refusal::NicknameFixed);
     }
     // A user who joins with another nickname than their reserved one gets the reserved one.
-    let nick = match (inside, reserved) {
+    let nick = match (existing, reserved) {
         (None, Some(reserved)) => reserved.clone(),
         _ => wanted,
     };
-    match room.is_taken(&nick, user) {
+    match room.is_nick_taken(&nick, user) {
         true => Err(Refusal::NicknameTaken(nick.to_string())),
         false => Ok(nick),
     }
@@ -106,7 +106,7 @@ fn is_full(room: &Room, affiliation: Option<Affiliation>) -> bool {
 
 /// A session's request to join a room, or to change its nickname or presence there.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Entrant {
+pub struct JoinRequest {
     pub session: Jid,
     /// The serial of the session.
     pub serial: u64,
@@ -127,37 +127,37 @@ impl Rooms {
     pub(super) fn enter(
         &mut self,
         cx: &Context,
-        facts: &Facts,
+        reads: &ReadSet,
         address: &Address,
-        mut entrant: Entrant,
+        mut request: JoinRequest,
     ) -> Result<Output, Refusal> {
-        let session = facts.session(&entrant.session);
-        let session = session.filter(|session| session.serial == entrant.serial);
+        let session = reads.session(&request.session);
+        let session = session.filter(|session| session.serial == request.serial);
         let session =
-            session.ok_or_else(|| Refusal::SessionNotFound(entrant.session.to_string()))?;
-        if entrant.presence.len() > PRESENCE_MAX {
+            session.ok_or_else(|| Refusal::SessionNotFound(request.session.to_string()))?;
+        if request.presence.len() > PRESENCE_MAX {
             return Err(Refusal::TooMany("bytes in one presence".into()));
         }
-        if entrant.is_update && !self.is_inside(address, entrant.serial) {
+        if request.is_update && !self.is_inside(address, request.serial) {
             return Err(Refusal::NotAnOccupant);
         }
-        let (create, history) = (entrant.create.take(), entrant.history);
-        let is_update = entrant.is_update;
-        let wanted = entrant.nick.clone();
+        let (create, history) = (request.create.take(), request.history);
+        let is_update = request.is_update;
+        let wanted = request.nick.clone();
         let mut created = Vec::new();
-        let mut room = match (self.find(facts, address), create) {
+        let mut room = match (self.find(reads, address), create) {
             (Err(Refusal::RoomNotFound(_)), Some(settings)) => {
-                created.push(Affiliate::User(entrant.session.bare.clone()));
+                created.push(Affiliate::User(request.session.bare.clone()));
                 self.create(cx, address, *settings, &created[0])?
             }
             (found, _) => found?,
         };
-        let groups = facts.groups_of(&entrant.session.bare).iter();
+        let groups = reads.groups_of(&request.session.bare).iter();
         let groups = groups.map(|(name, _)| Arc::clone(name)).collect();
-        let before = room.occupants.get(&entrant.serial).cloned();
-        let occupant = Arc::new(self.admit(cx, &room, session, entrant, groups)?);
+        let before = room.occupants.get(&request.serial).cloned();
+        let occupant = Arc::new(self.admit(cx, &room, session, request, groups)?);
         self.check_lost(address, &occupant)?;
-        self.forget_lost(address, &occupant.nick);
+        self.remove_lost(address, &occupant.nick);
         room.occupants
             .insert(occupant.serial, Arc::clone(&occupant));
         self.by_session.insert(occupant.serial, address.clone());
@@ -217,32 +217,32 @@ impl Rooms {
         cx: &Context,
         room: &Room,
         session: &Session,
-        entrant: Entrant,
+        request: JoinRequest,
         groups: Box<[Arc<str>]>,
     ) -> Result<Occupant, Refusal> {
-        let user = &entrant.session.bare;
+        let user = &request.session.bare;
         let affiliation = room.affiliations.effective(user, &*groups);
-        let by_affiliation = role(affiliation, room).ok_or(if affiliation.is_some() {
+        let by_affiliation = default_role(affiliation, room).ok_or(if affiliation.is_some() {
             Refusal::Banned
         } else {
             Refusal::MembersOnly
         })?;
-        let inside = room.occupants.get(&entrant.serial);
-        if inside.is_none() {
-            self.check_entry(room, &entrant, affiliation)?;
+        let existing = room.occupants.get(&request.serial);
+        if existing.is_none() {
+            self.check_entry(room, &request, affiliation)?;
         }
-        let nick = nickname(room, user, entrant.nick, inside)?;
+        let nick = nickname(room, user, request.nick, existing)?;
         Ok(Occupant {
-            session: entrant.session,
-            serial: entrant.serial,
+            session: request.session,
+            serial: request.serial,
             node: session.node,
             stream: session.stream,
             nick,
             affiliation,
-            role: inside.map_or(by_affiliation, |occupant| occupant.role),
+            role: existing.map_or(by_affiliation, |occupant| occupant.role),
             groups,
-            entered: inside.map_or(cx.index, |occupant| occupant.entered),
-            presence: entrant.presence,
+            entered: existing.map_or(cx.index, |occupant| occupant.entered),
+            presence: request.presence,
         })
     }
 
@@ -250,20 +250,20 @@ impl Rooms {
     fn check_entry(
         &self,
         room: &Room,
-        entrant: &Entrant,
+        request: &JoinRequest,
         affiliation: Option<Affiliation>,
     ) -> Result<(), Refusal> {
         if room.is_locked && affiliation != Some(Affiliation::Owner) {
             return Err(Refusal::RoomNotFound("it is not configured yet".into()));
         }
-        let password = room.settings.needed_password();
-        if password.is_some() && password != entrant.password.as_ref() {
+        let password = room.settings.required_password();
+        if password.is_some() && password != request.password.as_ref() {
             return Err(Refusal::WrongPassword);
         }
         if is_full(room, affiliation) {
             return Err(Refusal::RoomFull);
         }
-        if self.by_session.get(&entrant.serial).count() >= ROOMS_PER_SESSION_MAX {
+        if self.by_session.get(&request.serial).count() >= ROOMS_PER_SESSION_MAX {
             return Err(Refusal::TooMany("rooms of one session".into()));
         }
         Ok(())
@@ -272,13 +272,13 @@ impl Rooms {
     pub(super) fn leave(
         &mut self,
         cx: &Context,
-        facts: &Facts,
+        reads: &ReadSet,
         address: &Address,
         serial: u64,
-        farewell: Arc<str>,
+        presence: Arc<str>,
     ) -> Result<Output, Refusal> {
-        let room = self.find(facts, address)?;
-        let leaving = (serial, farewell);
+        let room = self.find(reads, address)?;
+        let leaving = (serial, presence);
         self.remove_occupant(cx, address, room, leaving, LeaveReason::Left)
     }
 
@@ -335,7 +335,7 @@ impl Rooms {
         cx: &Context,
         address: &Address,
         mut room: Room,
-        (serial, farewell): (u64, Arc<str>),
+        (serial, presence): (u64, Arc<str>),
         reason: LeaveReason,
     ) -> Result<Output, Refusal> {
         let occupant = room
@@ -343,20 +343,20 @@ impl Rooms {
             .remove(&serial)
             .ok_or(Refusal::NotAnOccupant)?;
         let occupant = Arc::new(Occupant {
-            presence: farewell,
+            presence,
             ..Occupant::clone(&occupant)
         });
         self.by_session.remove(&serial, address);
-        let is_over = room.occupants.is_empty() && !room.settings.persistent;
-        if is_over && reason == LeaveReason::NodeGone {
+        let should_destroy = room.occupants.is_empty() && !room.settings.persistent;
+        if should_destroy && reason == LeaveReason::NodeGone {
             self.set_abandoned(address, &mut room, Some(cx.at));
         }
-        let is_over = is_over && room.abandoned.is_none();
+        let should_destroy = should_destroy && room.abandoned.is_none();
         let may_return = cx.format >= 2 && reason == LeaveReason::NodeGone;
-        let may_return = may_return && Self::is_missed(&room, &occupant);
+        let may_return = may_return && Self::is_departure_visible(&room, &occupant);
         self.insert(address, room);
         if may_return {
-            self.lose(Lost {
+            self.add_lost(LostOccupant {
                 address: address.clone(),
                 since: cx.at,
                 occupant,
@@ -364,19 +364,19 @@ impl Rooms {
             return Ok(Output::default());
         }
         let mut output = self.events(address, [RoomEvent::Left(occupant, reason)]);
-        if is_over {
-            output.append(self.end(address, Cause::default()));
+        if should_destroy {
+            output.append(self.remove_and_notify(address, Cause::default()));
         }
         Ok(output)
     }
 
     /// Records a groupchat message or a subject change, which is already archived.
-    pub(super) fn said(
+    pub(super) fn record_message(
         &mut self,
         address: &Address,
         event: RoomEvent,
         is_subject: bool,
-        keep: u32,
+        history_limit: u32,
     ) -> Output {
         let (Some(mut room), RoomEvent::Message { message, .. }) = (self.copy(address), &event)
         else {
@@ -391,7 +391,7 @@ impl Rooms {
             room.subject = (!subject.text.is_empty()).then(|| Arc::new(subject));
         }
         let message = Some(message).filter(|_| !is_subject);
-        remember(&mut room, message, keep);
+        push_history(&mut room, message, history_limit);
         self.insert(address, room);
         self.events(address, [event])
     }
@@ -403,26 +403,30 @@ impl Rooms {
         let old: Vec<Address> = old.map(|(_, address)| address.clone()).collect();
         let mut output = Output::default();
         for address in old {
-            output.append(self.end(&address, Cause::default()));
+            output.append(self.remove_and_notify(&address, Cause::default()));
         }
         output
     }
 }
 
 /// Appends a message to the history, and trims it to `history_limit` messages.
-pub(super) fn remember(room: &mut Room, message: Option<&Arc<GroupchatMessage>>, keep: u32) {
+pub(super) fn push_history(
+    room: &mut Room,
+    message: Option<&Arc<GroupchatMessage>>,
+    history_limit: u32,
+) {
     // Blank messages are delivered to occupants, but not kept in the history.
     let message = message.filter(|message| !message.body.trim().is_empty());
     room.history.extend(message.cloned());
-    let keep = (keep as usize).min(HISTORY_MAX);
-    while room.history.len() > keep {
+    let history_limit = (history_limit as usize).min(HISTORY_MAX);
+    while room.history.len() > history_limit {
         room.history.pop_front();
     }
 }
 
 /// A user's effective affiliation, including those of their groups.
-pub(super) fn affiliation_of(room: &Room, user: &BareJid, facts: &Facts) -> Option<Affiliation> {
-    let groups = facts.groups_of(user).iter();
+pub(super) fn affiliation_of(room: &Room, user: &BareJid, reads: &ReadSet) -> Option<Affiliation> {
+    let groups = reads.groups_of(user).iter();
     let groups: Vec<Arc<str>> = groups.map(|(name, _)| Arc::clone(name)).collect();
     room.affiliations.effective(user, &groups)
 }

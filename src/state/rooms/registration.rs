@@ -11,18 +11,18 @@ use serde::{Deserialize, Serialize};
 
 use super::Rooms;
 use super::event::Cause;
-use super::grant::check;
+use super::grant::check_affiliations;
 use super::invite::offer;
 use super::occupants::affiliation_of;
 use super::room::{Address, Room};
 use crate::affiliations::{Affiliate, Affiliation};
 use crate::messages::{Handling, Message};
-use crate::{Context, Facts, Output, Refusal};
+use crate::{Context, Output, ReadSet, Refusal};
 
 /// The maximum number of admins that are asked to approve a registration.
-const ADMINS_MAX: usize = 100;
+const MAX_APPROVERS: usize = 100;
 /// The maximum size of an approval request, in bytes.
-const QUESTION_MAX: usize = 8192;
+const MAX_APPROVAL_REQUEST_BYTES: usize = 8192;
 
 /// A user's request to register with a room, or to cancel the registration.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -32,36 +32,36 @@ pub struct Registration {
     /// `None` cancels the registration.
     pub nick: Option<Resource>,
     /// The approval request that is sent to the admins if the registration needs approval.
-    pub question: Arc<str>,
+    pub approval_request: Arc<str>,
 }
 
 impl Rooms {
     pub(super) fn register(
         &mut self,
         cx: &Context,
-        facts: &Facts,
+        reads: &ReadSet,
         registration: Registration,
     ) -> Result<Output, Refusal> {
         let Registration {
             address,
             user,
             nick,
-            question,
+            approval_request,
         } = registration;
-        let mut room = self.find(facts, &address)?;
-        let affiliation = affiliation_of(&room, &user, facts);
-        let may = room.settings.registration_enabled && !room.is_locked;
-        if !may || affiliation == Some(Affiliation::Outcast) {
+        let mut room = self.find(reads, &address)?;
+        let affiliation = affiliation_of(&room, &user, reads);
+        let is_allowed = room.settings.registration_enabled && !room.is_locked;
+        if !is_allowed || affiliation == Some(Affiliation::Outcast) {
             return Err(Refusal::NotAllowed);
         }
         let affiliate = Affiliate::User(user.clone());
         let own = room.affiliations.of(&affiliate);
         match nick {
-            Some(nick) if room.is_taken(&nick, &user) => {
+            Some(nick) if room.is_nick_taken(&nick, &user) => {
                 return Err(Refusal::NicknameTaken(nick.to_string()));
             }
             Some(_) if affiliation.is_none() && room.settings.members_only => {
-                return ask(cx, &address, &room, &question);
+                return request_approval(cx, &address, &room, &approval_request);
             }
             Some(nick) => {
                 if own.is_none() {
@@ -75,7 +75,7 @@ impl Rooms {
             }
             None => room.affiliations.reserve(&user, None),
         }
-        check(&room, room.affiliations.owners())?;
+        check_affiliations(&room, room.affiliations.owners())?;
         let (changed, cause) = (vec![affiliate], Cause::default());
         let mut output = Output::default();
         self.commit(&address, room, changed, Vec::new(), &cause, &mut output);
@@ -85,13 +85,13 @@ impl Rooms {
 
 /// Asks the room's admins to approve a registration. Offline admins get the request as an offline
 /// message.
-fn ask(
+fn request_approval(
     cx: &Context,
     address: &Address,
     room: &Room,
-    question: &Arc<str>,
+    approval_request: &Arc<str>,
 ) -> Result<Output, Refusal> {
-    if question.len() > QUESTION_MAX {
+    if approval_request.len() > MAX_APPROVAL_REQUEST_BYTES {
         return Err(Refusal::TooMany("bytes in one message".into()));
     }
     let is_admin = |what| matches!(what, Some(Affiliation::Owner | Affiliation::Admin));
@@ -104,17 +104,17 @@ fn ask(
     });
     let admins: BTreeSet<&BareJid> = inside.chain(listed).collect();
     let admins = admins.into_iter();
-    let here = admins.filter(|admin| admin.local_user(&cx.domain).is_some());
+    let local_admins = admins.filter(|admin| admin.local_user(&cx.domain).is_some());
     let message = |admin: &BareJid| Message {
         from: address.jid().into(),
         to: Jid::from(admin.clone()),
-        stanza: Arc::clone(question),
+        stanza: Arc::clone(approval_request),
         handling: Handling {
             is_transient: true,
             ..Handling::default()
         },
     };
-    let messages = here.take(ADMINS_MAX).map(message);
+    let messages = local_admins.take(MAX_APPROVERS).map(message);
     Ok(Output {
         effects: messages.map(|message| offer(cx, message)).collect(),
         ..Output::default()

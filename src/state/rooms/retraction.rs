@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use hearth_base::clock::Timestamp;
 
-use super::occupants::remember;
+use super::occupants::push_history;
 use super::{Address, GroupchatMessage, Occupant, Role, Room, RoomEvent, Rooms};
 use crate::{Output, Refusal};
 
@@ -45,17 +45,17 @@ impl Rooms {
 
     /// Sends a moderation notice to the occupants, and keeps it in the history for users who join
     /// later.
-    pub(super) fn moderated(
+    pub(super) fn record_moderation(
         &mut self,
         address: &Address,
         notice: &Arc<GroupchatMessage>,
         stanza: Arc<str>,
-        keep: u32,
+        history_limit: u32,
     ) -> Output {
         let Some(mut room) = self.copy(address) else {
             return Output::default();
         };
-        remember(&mut room, Some(notice), keep);
+        push_history(&mut room, Some(notice), history_limit);
         self.insert(address, room);
         let message = notice.id;
         self.events(address, [RoomEvent::Moderated { message, stanza }])

@@ -123,7 +123,7 @@ impl Room {
     }
 
     /// The fields of [`Room::content`], for comparison without encoding them.
-    pub(super) fn shown(&self) -> impl PartialEq {
+    pub(super) fn visible_fields(&self) -> impl PartialEq {
         let times = (self.created, self.modified, self.since);
         (&self.settings, &self.subject, times, &self.affiliations)
     }
@@ -155,15 +155,17 @@ impl Room {
     }
 
     /// The sessions with this nickname: a user may have several in the room.
-    pub fn named(&self, nick: &str) -> impl Iterator<Item = &Arc<Occupant>> {
+    pub fn with_nick(&self, nick: &str) -> impl Iterator<Item = &Arc<Occupant>> {
         self.iter().filter(move |one| one.nick == nick)
     }
 
     /// Whether a nickname is reserved or in use by another user.
-    pub fn is_taken(&self, nick: &str, user: &BareJid) -> bool {
+    pub fn is_nick_taken(&self, nick: &str, user: &BareJid) -> bool {
         let holder = self.affiliations.holder(nick);
         holder.is_some_and(|holder| holder != user)
-            || self.named(nick).any(|other| other.session.bare != *user)
+            || self
+                .with_nick(nick)
+                .any(|other| other.session.bare != *user)
     }
 
     /// The occupant, if it may send groupchat messages (XEP-0045 §7.4).
@@ -184,12 +186,12 @@ impl Room {
     /// [`Refusal::NotAnOccupant`] or [`Refusal::NotPrivileged`].
     pub fn subject_setter(&self, serial: u64) -> Result<&Arc<Occupant>, Refusal> {
         let occupant = self.occupant(serial).ok_or(Refusal::NotAnOccupant)?;
-        let may = match occupant.role {
+        let is_allowed = match occupant.role {
             Role::Moderator => true,
             Role::Participant => self.settings.can_occupants_change_subject,
             Role::Visitor => false,
         };
-        may.then_some(occupant).ok_or(Refusal::NotPrivileged)
+        is_allowed.then_some(occupant).ok_or(Refusal::NotPrivileged)
     }
 
     /// The occupant, if it may send private messages.
@@ -198,13 +200,13 @@ impl Room {
     /// [`Refusal::NotAnOccupant`] or [`Refusal::NotPrivileged`].
     pub fn private_sender(&self, serial: u64) -> Result<&Arc<Occupant>, Refusal> {
         let occupant = self.occupant(serial).ok_or(Refusal::NotAnOccupant)?;
-        let may = match self.settings.allow_pm {
+        let is_allowed = match self.settings.allow_pm {
             AllowPm::Anyone => true,
             AllowPm::Participants => occupant.role != Role::Visitor,
             AllowPm::Moderators => occupant.role == Role::Moderator,
             AllowPm::None => false,
         };
-        may.then_some(occupant).ok_or(Refusal::NotPrivileged)
+        is_allowed.then_some(occupant).ok_or(Refusal::NotPrivileged)
     }
 
     /// All occupants, in the order in which they entered.

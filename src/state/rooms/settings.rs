@@ -131,7 +131,7 @@ pub struct Settings {
 
 impl Settings {
     /// The password that is required to join, if any.
-    pub fn needed_password(&self) -> Option<&Password> {
+    pub fn required_password(&self) -> Option<&Password> {
         let is_blank = |password: &&Password| password.expose().trim().is_empty();
         self.password
             .as_ref()
@@ -139,7 +139,7 @@ impl Settings {
     }
 
     /// The values for the audit log. For the password, only whether one is set.
-    pub fn values(&self) -> Values {
+    pub fn audit_values(&self) -> Values {
         let text = |text: &Option<Box<str>>| text.as_deref().unwrap_or_default().to_owned();
         let broadcast: Vec<&str> = self.broadcast.iter().map(|role| role.as_str()).collect();
         let switches = [

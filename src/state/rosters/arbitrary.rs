@@ -5,7 +5,7 @@ use proptest::collection::vec;
 use proptest::option;
 use proptest::prelude::*;
 
-use super::{Command, Contact, List, Subscription, SubscriptionStanza};
+use super::{Command, Contact, ImportedRoster, Subscription, SubscriptionStanza};
 
 fn jid(jids: &[&'static str]) -> impl Strategy<Value = BareJid> + use<> {
     prop::sample::select(jids.to_vec()).prop_filter_map("a JID", |text| BareJid::parse(text).ok())
@@ -36,7 +36,7 @@ fn groups() -> impl Strategy<Value = Vec<Box<str>>> {
 }
 
 fn subscription() -> impl Strategy<Value = Subscription> {
-    (any::<bool>(), any::<bool>()).prop_map(|(sees, is_seen)| Subscription::of(sees, is_seen))
+    (any::<bool>(), any::<bool>()).prop_map(|(has_to, has_from)| Subscription::of(has_to, has_from))
 }
 
 pub fn stanza() -> impl Strategy<Value = SubscriptionStanza> {
@@ -63,7 +63,7 @@ pub fn command() -> BoxedStrategy<Command> {
     let list =
         (owner(), contacts, requests).prop_filter_map("a name", |(owner, contacts, requests)| {
             let owner = owner.localpart()?;
-            Some(List {
+            Some(ImportedRoster {
                 owner,
                 contacts,
                 requests,

@@ -8,11 +8,11 @@ use imbl::OrdMap;
 use super::exchange::Party;
 use super::index::RosterNumber;
 use super::{
-    CONTACTS_MAX, Command, Contact, Known, List, REQUESTS_MAX, Roster, Rosters, Subscription,
-    SubscriptionStanza,
+    CONTACTS_MAX, Command, Contact, ContactContext, ImportedRoster, REQUESTS_MAX, Roster, Rosters,
+    Subscription, SubscriptionStanza,
 };
 use crate::cleanups::Slice;
-use crate::{Context, Event, Facts, Output, Refusal, Reply};
+use crate::{Context, Event, Output, ReadSet, Refusal, Reply};
 
 /// See [`super::Command::Update`].
 pub(super) struct Change {
@@ -28,20 +28,20 @@ impl Rosters {
         owner: Localpart,
         contact: BareJid,
         mut entry: Contact,
-        known: &Known,
+        context: &ContactContext,
     ) -> Result<Output, Refusal> {
-        if !known.through.is_empty() || self.contact(&owner, &contact).is_some() {
+        if !context.shared_groups.is_empty() || self.contact(&owner, &contact).is_some() {
             return Err(Refusal::ContactExists(contact));
         }
-        if let Some(group) = known.clashing.first() {
+        if let Some(group) = context.clashing.first() {
             return Err(Refusal::SharedGroup(group.clone()));
         }
         self.check_size(&owner)?;
         entry.nickname = entry
             .nickname
-            .map(|nickname| named(nickname, entry.subscription, known));
+            .map(|nickname| resolve_nickname(nickname, entry.subscription, context));
         self.put(&owner, &contact, entry);
-        Ok(changed(owner, contact, Subscription::None))
+        Ok(roster_changed(owner, contact, Subscription::None))
     }
 
     /// Applies a client's roster set, which cannot change the subscription.
@@ -51,7 +51,7 @@ impl Rosters {
         contact: BareJid,
         nickname: Option<Box<str>>,
         groups: Vec<Box<str>>,
-        known: &Known,
+        context: &ContactContext,
     ) -> Result<Output, Refusal> {
         let stored = self.contact(&owner, &contact);
         if stored.is_none() {
@@ -59,14 +59,14 @@ impl Rosters {
         }
         let entry = Contact {
             nickname,
-            groups: own_groups(groups, known),
+            groups: own_groups(groups, context),
             ..stored
                 .map(|entry| Contact::clone(entry))
                 .unwrap_or_default()
         };
-        let had = entry.subscription;
+        let old_subscription = entry.subscription;
         self.put(&owner, &contact, entry);
-        Ok(changed(owner, contact, had))
+        Ok(roster_changed(owner, contact, old_subscription))
     }
 
     pub(super) fn update(
@@ -74,12 +74,12 @@ impl Rosters {
         owner: Localpart,
         contact: BareJid,
         change: Change,
-        known: &Known,
+        context: &ContactContext,
     ) -> Result<Output, Refusal> {
         let stored = self
             .contact(&owner, &contact)
             .map(|entry| Contact::clone(entry));
-        if stored.is_none() && known.through.is_empty() {
+        if stored.is_none() && context.shared_groups.is_empty() {
             return Err(Refusal::ContactNotFound(contact));
         }
         let Change {
@@ -90,8 +90,8 @@ impl Rosters {
         } = change;
         let groups = groups.or_else(|| replace.then(Vec::new));
         if let Some(groups) = &groups
-            && let Some(dropped) = known
-                .through
+            && let Some(dropped) = context
+                .shared_groups
                 .iter()
                 .find(|shared| !groups.iter().any(|group| **group == ***shared))
         {
@@ -101,16 +101,16 @@ impl Rosters {
             self.check_size(&owner)?;
         }
         let old = stored.unwrap_or_default();
-        let nickname = nickname.map(|nickname| named(nickname, subscription, known));
-        let had = old.subscription;
+        let nickname = nickname.map(|nickname| resolve_nickname(nickname, subscription, context));
+        let old_subscription = old.subscription;
         let entry = Contact {
             nickname: nickname.or(if replace { None } else { old.nickname }),
-            groups: groups.map_or(old.groups, |groups| own_groups(groups, known)),
+            groups: groups.map_or(old.groups, |groups| own_groups(groups, context)),
             subscription,
             ..old
         };
         self.put(&owner, &contact, entry);
-        Ok(changed(owner, contact, had))
+        Ok(roster_changed(owner, contact, old_subscription))
     }
 
     pub(super) fn remove(
@@ -118,9 +118,9 @@ impl Rosters {
         owner_jid: &BareJid,
         owner: Localpart,
         contact: BareJid,
-        known: &Known,
+        context: &ContactContext,
     ) -> Result<Output, Refusal> {
-        if let Some(group) = known.through.first() {
+        if let Some(group) = context.shared_groups.first() {
             return Err(Refusal::SharedGroup(group.clone()));
         }
         // A pending request from the contact is kept.
@@ -129,33 +129,33 @@ impl Rosters {
             return Err(Refusal::ContactNotFound(contact));
         };
         let mut output = Output::default();
-        if let Some(name) = &known.user {
+        if let Some(name) = &context.user {
             let recipient = Party {
                 name,
                 jid: &contact,
             };
-            let sight = (entry.subscription.sees() || entry.asked)
+            let unsubscribe = (entry.subscription.has_to() || entry.pending_out)
                 .then_some(SubscriptionStanza::Unsubscribe);
-            let consent = entry.subscription.is_seen();
-            let consent = consent.then_some(SubscriptionStanza::Unsubscribed);
-            for stanza in sight.into_iter().chain(consent) {
+            let unsubscribed = entry.subscription.has_from();
+            let unsubscribed = unsubscribed.then_some(SubscriptionStanza::Unsubscribed);
+            for stanza in unsubscribe.into_iter().chain(unsubscribed) {
                 output.append(self.deliver(owner_jid, recipient, stanza, None));
             }
         }
-        output.append(changed(owner, contact, entry.subscription));
+        output.append(roster_changed(owner, contact, entry.subscription));
         Ok(output)
     }
 
     /// See [`Command::Replace`].
-    pub(super) fn replace(&mut self, command: Command, facts: &Facts) -> Output {
+    pub(super) fn replace(&mut self, command: Command, reads: &ReadSet) -> Output {
         let Command::Replace(lists) = command else {
             return Output::default();
         };
         let mut output = Output::default();
-        let mut put = |list: List| {
-            let refusal = refusal(&list, facts);
+        let mut put = |list: ImportedRoster| {
+            let refusal = refusal(&list, reads);
             if refusal.is_none() {
-                output.append(self.put_list(list));
+                output.append(self.replace_roster(list));
             }
             refusal
         };
@@ -164,15 +164,15 @@ impl Rosters {
         output
     }
 
-    fn put_list(&mut self, list: List) -> Output {
-        let List {
+    fn replace_roster(&mut self, list: ImportedRoster) -> Output {
+        let ImportedRoster {
             owner,
             contacts,
             requests,
         } = list;
         let mut output = Output::default();
         let mut before = OrdMap::new();
-        for jid in self.known_to(&owner) {
+        for jid in self.referenced_jids(&owner) {
             if let Some(old) = self.take(&owner, &jid) {
                 before.insert(jid, old);
             }
@@ -181,36 +181,41 @@ impl Rosters {
             self.put(&owner, &jid, entry);
             let old = before.remove(&jid);
             if old.as_ref() != self.contact(&owner, &jid) {
-                let had = old.map(|old| old.subscription).unwrap_or_default();
-                output.append(changed(owner.clone(), jid, had));
+                let old_subscription = old.map(|old| old.subscription).unwrap_or_default();
+                output.append(roster_changed(owner.clone(), jid, old_subscription));
             }
         }
         for (jid, request) in requests {
             let entry = self.contact(&owner, &jid);
-            if !entry.is_some_and(|entry| entry.subscription.is_seen()) {
+            if !entry.is_some_and(|entry| entry.subscription.has_from()) {
                 self.set_request(&owner, &jid, Some(request));
             }
         }
         for (jid, old) in before {
-            output.append(changed(owner.clone(), jid, old.subscription));
+            output.append(roster_changed(owner.clone(), jid, old.subscription));
         }
         output
     }
 
     /// Deletes a user's roster and removes the user from all other rosters, one slice at a time.
-    pub(super) fn forget(&mut self, cx: &Context, name: &Localpart, jid: &BareJid) -> Output {
+    pub(super) fn remove_account(
+        &mut self,
+        cx: &Context,
+        name: &Localpart,
+        jid: &BareJid,
+    ) -> Output {
         let (mut output, mut slice) = (Output::default(), Slice::new(cx));
-        for contact in slice.take(self.known_to(name), |_| 0) {
+        for contact in slice.take(self.referenced_jids(name), |_| 0) {
             if let Some(entry) = self.take(name, &contact)
-                && entry.subscription.is_seen()
+                && entry.subscription.has_from()
             {
-                output.append(changed(name.clone(), contact, entry.subscription));
+                output.append(roster_changed(name.clone(), contact, entry.subscription));
             }
         }
         let owners = self.index.owners_with(jid, slice.lookahead());
         for owner in slice.take(owners, |_| 0) {
             if let Some(entry) = self.take(&owner, jid) {
-                output.append(changed(owner, jid.clone(), entry.subscription));
+                output.append(roster_changed(owner, jid.clone(), entry.subscription));
             }
         }
         slice.finish(name, output)
@@ -222,14 +227,18 @@ impl Rosters {
         (from, from_jid): (&Localpart, &BareJid),
         (to, to_jid): (&Localpart, &BareJid),
     ) -> Output {
-        for jid in self.known_to(from) {
+        for jid in self.referenced_jids(from) {
             self.transfer((from, &jid), (to, &jid));
         }
         let mut output = Output::default();
         for owner in self.index.owners_with(from_jid, usize::MAX) {
-            if let Some(had) = self.transfer((&owner, from_jid), (&owner, to_jid)) {
-                output.append(changed(owner.clone(), from_jid.clone(), had));
-                output.append(changed(owner, to_jid.clone(), Subscription::None));
+            if let Some(old_subscription) = self.transfer((&owner, from_jid), (&owner, to_jid)) {
+                output.append(roster_changed(
+                    owner.clone(),
+                    from_jid.clone(),
+                    old_subscription,
+                ));
+                output.append(roster_changed(owner, to_jid.clone(), Subscription::None));
             }
         }
         output
@@ -254,7 +263,7 @@ impl Rosters {
     }
 
     /// The JIDs of a user's contacts and of the senders of pending requests.
-    fn known_to(&self, owner: &str) -> Vec<BareJid> {
+    fn referenced_jids(&self, owner: &str) -> Vec<BareJid> {
         let contacts = self.of(owner).map(|(jid, _)| jid);
         let requests = self.requests(owner).map(|(jid, _)| jid);
         contacts.chain(requests).cloned().collect()
@@ -275,9 +284,9 @@ impl Rosters {
     /// Stores a contact, and clears the requests and pre-approval that its subscription makes
     /// obsolete.
     pub(super) fn put(&mut self, owner: &Localpart, contact: &BareJid, mut entry: Contact) {
-        let is_seen = entry.subscription.is_seen();
-        entry.asked &= !entry.subscription.sees();
-        entry.approved &= !is_seen;
+        let is_seen = entry.subscription.has_from();
+        entry.pending_out &= !entry.subscription.has_to();
+        entry.pre_approved &= !is_seen;
         self.edit(owner, contact, |roster| {
             roster.contacts.insert(contact.clone(), Arc::new(entry));
             if is_seen {
@@ -317,13 +326,13 @@ impl Rosters {
         let index = &mut self.index;
         let new = || Roster::new(index.add_roster(owner));
         let roster = self.by_owner.get_or_insert_with(owner.clone(), new);
-        let was_known = roster.knows(contact);
+        let was_referenced = roster.refers_to(contact);
         let (old_contact, old_request) = roster.costs(contact);
         let result = change(roster);
         let (new_contact, new_request) = roster.costs(contact);
         roster.bytes = roster.bytes + new_contact - old_contact;
         self.request_bytes.update(contact, old_request, new_request);
-        match (was_known, roster.knows(contact)) {
+        match (was_referenced, roster.refers_to(contact)) {
             (false, true) => self.index.insert(contact, roster.number),
             (true, false) => self.index.remove(contact, roster.number),
             _ => {}
@@ -346,7 +355,7 @@ impl Roster {
         }
     }
 
-    fn knows(&self, contact: &BareJid) -> bool {
+    fn refers_to(&self, contact: &BareJid) -> bool {
         self.contacts.contains_key(contact) || self.requests.contains_key(contact)
     }
 }
@@ -361,8 +370,8 @@ pub(super) fn owners(command: &Command) -> impl Iterator<Item = Localpart> {
 }
 
 /// Why an imported roster must be refused, if it must.
-fn refusal(list: &List, facts: &Facts) -> Option<Refusal> {
-    if facts.user(&list.owner).is_none() {
+fn refusal(list: &ImportedRoster, reads: &ReadSet) -> Option<Refusal> {
+    if reads.user(&list.owner).is_none() {
         return Some(Refusal::UserNotFound(list.owner.to_string()));
     }
     if list.contacts.len() > CONTACTS_MAX {
@@ -372,26 +381,30 @@ fn refusal(list: &List, facts: &Facts) -> Option<Refusal> {
     has_too_many.then(|| Refusal::TooMany("subscription requests".into()))
 }
 
-fn changed(owner: Localpart, contact: BareJid, had: Subscription) -> Output {
+fn roster_changed(owner: Localpart, contact: BareJid, old_subscription: Subscription) -> Output {
     Output::with_event(Event::RosterChanged {
         owner,
         contact,
-        had,
+        previous: old_subscription,
     })
 }
 
 /// The groups of a contact without those that are shared.
-fn own_groups(groups: Vec<Box<str>>, known: &Known) -> Box<[Box<str>]> {
-    let is_shared = |group: &str| known.clashing.iter().any(|shared| shared == group);
+fn own_groups(groups: Vec<Box<str>>, context: &ContactContext) -> Box<[Box<str>]> {
+    let is_shared = |group: &str| context.clashing.iter().any(|shared| shared == group);
     let own = groups.into_iter().filter(|group| !is_shared(group));
     own.collect()
 }
 
 /// COMPAT(openfire): an empty nickname becomes the contact's own name if the user is subscribed to
 /// the contact.
-fn named(nickname: Box<str>, subscription: Subscription, known: &Known) -> Box<str> {
-    if nickname.is_empty() && subscription.sees() {
-        known.contact_name.clone()
+fn resolve_nickname(
+    nickname: Box<str>,
+    subscription: Subscription,
+    context: &ContactContext,
+) -> Box<str> {
+    if nickname.is_empty() && subscription.has_to() {
+        context.contact_name.clone()
     } else {
         nickname
     }

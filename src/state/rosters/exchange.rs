@@ -7,7 +7,7 @@ use std::sync::Arc;
 use hearth_base::jid::{BareJid, Localpart};
 
 use super::subscription::{SubscriptionStanza, SubscriptionState};
-use super::{Contact, Known, REQUEST_SIZE_MAX, REQUESTS_MAX, Rosters};
+use super::{Contact, ContactContext, REQUEST_SIZE_MAX, REQUESTS_MAX, Rosters};
 use crate::{Event, Output, Refusal};
 
 /// One side of an exchange.
@@ -25,7 +25,7 @@ impl Rosters {
         contact: &BareJid,
         stanza: SubscriptionStanza,
         children: Option<Arc<str>>,
-        known: &Known,
+        context: &ContactContext,
     ) -> Result<Output, Refusal> {
         if children
             .as_ref()
@@ -33,25 +33,28 @@ impl Rosters {
         {
             return Err(Refusal::TooMany("bytes in one presence".into()));
         }
-        let is_decided = match stanza {
+        let is_set_by_group = match stanza {
             SubscriptionStanza::Subscribe | SubscriptionStanza::Unsubscribe => {
-                !known.through.is_empty()
+                !context.shared_groups.is_empty()
             }
-            SubscriptionStanza::Subscribed | SubscriptionStanza::Unsubscribed => known.is_seen,
+            SubscriptionStanza::Subscribed | SubscriptionStanza::Unsubscribed => context.is_seen,
         };
-        if is_decided {
+        if is_set_by_group {
             return Ok(Output::default()); // a shared group determines the subscription
         }
-        let (state, goes_on) = self.state(sender.name, contact).after_sending(stanza);
-        let is_asked = false;
-        let is_stranger = SubscriptionState { is_asked, ..state } == SubscriptionState::default();
-        if !is_stranger && self.contact(sender.name, contact).is_none() {
+        let (state, is_routed) = self.state(sender.name, contact).after_sending(stanza);
+        let pending_in = false;
+        let needs_no_item = SubscriptionState {
+            pending_in,
+            ..state
+        } == SubscriptionState::default();
+        if !needs_no_item && self.contact(sender.name, contact).is_none() {
             self.check_size(sender.name)?;
         }
-        let recipient = known.user.as_ref().filter(|_| goes_on);
+        let recipient = context.user.as_ref().filter(|_| is_routed);
         let recipient = recipient.map(|name| Party { name, jid: contact });
         let is_request = stanza == SubscriptionStanza::Subscribe;
-        let recipient = recipient.filter(|_| !(is_request && known.is_blocked));
+        let recipient = recipient.filter(|_| !(is_request && context.is_blocked));
         if let Some(recipient) = recipient.filter(|_| is_request) {
             self.check_requests(recipient.name, sender.jid)?;
         }
@@ -61,7 +64,7 @@ impl Rosters {
         }
         output.append(self.set_state(sender.name, contact, state, None));
         if let Some(recipient) = recipient.filter(|_| is_request) {
-            output.append(self.answer_request(sender, recipient));
+            output.append(self.auto_approve(sender, recipient));
         }
         Ok(output)
     }
@@ -75,9 +78,9 @@ impl Rosters {
         children: Option<Arc<str>>,
     ) -> Output {
         let old = self.state(recipient.name, sender);
-        let (state, is_told) = old.after_receiving(stanza);
+        let (state, is_delivered) = old.after_receiving(stanza);
         let mut output = Output::default();
-        if is_told {
+        if is_delivered {
             output.events.push(Event::Subscription {
                 from: sender.clone(),
                 to: recipient.name.clone(),
@@ -90,9 +93,9 @@ impl Rosters {
     }
 
     /// Approves a request automatically if the recipient has already approved it (RFC 6121 §3.1.3).
-    fn answer_request(&mut self, sender: Party<'_>, recipient: Party<'_>) -> Output {
+    fn auto_approve(&mut self, sender: Party<'_>, recipient: Party<'_>) -> Output {
         let state = self.state(recipient.name, sender.jid);
-        if !state.subscription.is_seen() {
+        if !state.subscription.has_from() {
             return Output::default();
         }
         let granted = SubscriptionStanza::Subscribed;
@@ -103,9 +106,9 @@ impl Rosters {
         let entry = self.contact(owner, contact);
         SubscriptionState {
             subscription: entry.map(|entry| entry.subscription).unwrap_or_default(),
-            asked: entry.is_some_and(|entry| entry.asked),
-            is_asked: self.request(owner, contact).is_some(),
-            approved: entry.is_some_and(|entry| entry.approved),
+            pending_out: entry.is_some_and(|entry| entry.pending_out),
+            pending_in: self.request(owner, contact).is_some(),
+            pre_approved: entry.is_some_and(|entry| entry.pre_approved),
         }
     }
 
@@ -118,26 +121,30 @@ impl Rosters {
         request: Option<Arc<str>>,
     ) -> Output {
         let old = self.state(owner, contact);
-        if state.is_asked != old.is_asked {
-            let request = state.is_asked.then(|| request.unwrap_or_default());
+        if state.pending_in != old.pending_in {
+            let request = state.pending_in.then(|| request.unwrap_or_default());
             self.set_request(owner, contact, request);
         }
-        let is_asked = old.is_asked;
-        if (SubscriptionState { is_asked, ..state }) == old {
+        let pending_in = old.pending_in;
+        if (SubscriptionState {
+            pending_in,
+            ..state
+        }) == old
+        {
             return Output::default();
         }
         let entry = self.contact(owner, contact);
         let entry = Contact {
             subscription: state.subscription,
-            asked: state.asked,
-            approved: state.approved,
+            pending_out: state.pending_out,
+            pre_approved: state.pre_approved,
             ..entry.map(|entry| Contact::clone(entry)).unwrap_or_default()
         };
         self.put(owner, contact, entry);
         Output::with_event(Event::RosterChanged {
             owner: owner.clone(),
             contact: contact.clone(),
-            had: old.subscription,
+            previous: old.subscription,
         })
     }
 

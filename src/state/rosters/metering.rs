@@ -7,7 +7,7 @@ use hearth_base::jid::BareJid;
 
 use super::{Command, Roster, Rosters};
 use crate::quotas::{self, RECORD_OVERHEAD, list_bytes, text_bytes};
-use crate::{Context, Facts, Output, Refusal};
+use crate::{Context, Output, ReadSet, Refusal};
 
 impl Roster {
     /// The cost of the contact with this JID, and that of its pending request; 0 if there is none.
@@ -41,14 +41,14 @@ impl Rosters {
         &mut self,
         cx: &Context,
         command: Command,
-        facts: &Facts,
+        reads: &ReadSet,
     ) -> Result<Output, Refusal> {
         let payer = command.payer().filter(|_| cx.format >= quotas::FORMAT);
         let Some(user) = payer.cloned() else {
-            return self.dispatch(command, facts);
+            return self.dispatch(command, reads);
         };
         let usage = |rosters: &Self, _| rosters.quota_usage(&user);
-        let change = |rosters: &mut Self| rosters.dispatch(command, facts);
-        facts.quotas.enforce(self, usage, change)
+        let change = |rosters: &mut Self| rosters.dispatch(command, reads);
+        reads.quotas.enforce(self, usage, change)
     }
 }

@@ -24,10 +24,14 @@ use index::{ContactIndex, RosterNumber};
 use serde::{Deserialize, Serialize};
 pub use subscription::{Subscription, SubscriptionStanza};
 
-use super::changes::{AffectedRosters, Kind, NAMED_ROSTERS_MAX, Touch, TrackedMap, touches};
+use super::changes::{
+    AffectedRosters, ItemChange, Kind, NAMED_ROSTERS_MAX, TrackedMap, item_changes,
+};
 use super::encoding::{self, DecodeError};
 use super::quotas::Tally;
-use super::{Answer, Collection, Context, Effect, Facts, Item, Output, Question, Records, Refusal};
+use super::{
+    Collection, Context, Effect, Item, Lookup, LookupResult, Output, ReadSet, Records, Refusal,
+};
 
 /// The maximum number of contacts in a roster.
 pub const CONTACTS_MAX: usize = 10_000;
@@ -44,9 +48,9 @@ pub struct Contact {
     pub groups: Box<[Box<str>]>,
     pub subscription: Subscription,
     /// Whether the user's subscription request to the contact is pending ("pending out").
-    pub asked: bool,
+    pub pending_out: bool,
     /// Whether the user has pre-approved a subscription request from the contact (RFC 6121 §3.4).
-    pub approved: bool,
+    pub pre_approved: bool,
 }
 
 /// Roster commands. `owner` is the bare JID of a local user.
@@ -92,13 +96,13 @@ pub enum Command {
     },
     /// Replaces whole rosters with those from another server. Each may be refused individually.
     #[serde(serialize_with = "Since::<2>::variant")]
-    Replace(Vec<List>),
+    Replace(Vec<ImportedRoster>),
 }
 
 /// The complete roster of a user. It is stored as given, without updating the rosters of its
 /// contacts.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct List {
+pub struct ImportedRoster {
     pub owner: Localpart,
     pub contacts: Vec<(BareJid, Contact)>,
     /// Pending inbound subscription requests, each with its sender and content.
@@ -129,9 +133,9 @@ impl Command {
 }
 
 /// The data from other collections that a command needs.
-struct Known {
+struct ContactContext {
     /// The display names of the shared groups through which the owner sees the contact.
-    through: Vec<String>,
+    shared_groups: Vec<String>,
     /// Whether the contact sees the owner through a shared group.
     is_seen: bool,
     /// The groups in the command that have the name of a shared group.
@@ -144,24 +148,24 @@ struct Known {
     is_blocked: bool,
 }
 
-impl Known {
-    fn of(command: &Command, (owner, contact): (&BareJid, &BareJid), facts: &Facts) -> Self {
+impl ContactContext {
+    fn of(command: &Command, (owner, contact): (&BareJid, &BareJid), reads: &ReadSet) -> Self {
         let local = contact.local_user(&owner.to_domain());
-        let user = local.as_ref().and_then(|name| facts.user(name));
+        let user = local.as_ref().and_then(|name| reads.user(name));
         let has_account = user.is_some();
         let name = user.and_then(|user| user.name.as_deref());
         // Group members without an account are not listed, so they are not contacts.
-        let is_nobody = local.is_some() && user.is_none();
-        let ties = facts.ties(owner, contact).filter(|_| !is_nobody);
-        let through = ties.into_iter().flat_map(|ties| &ties.through);
+        let lacks_account = local.is_some() && user.is_none();
+        let links = reads.ties(owner, contact).filter(|_| !lacks_account);
+        let shared_groups = links.into_iter().flat_map(|links| &links.group_names);
         let names = command.groups().iter().map(|name| &**name);
-        let clashing = names.filter(|name| facts.has_title(name));
+        let clashing = names.filter(|name| reads.has_title(name));
         Self {
-            through: through.map(ToString::to_string).collect(),
-            is_seen: ties.is_some_and(|ties| ties.is_seen),
+            shared_groups: shared_groups.map(ToString::to_string).collect(),
+            is_seen: links.is_some_and(|links| links.is_seen),
             clashing: clashing.map(str::to_owned).collect(),
             contact_name: name.or(local.as_deref()).unwrap_or(contact).into(),
-            is_blocked: has_account && facts.rejects_requests(contact, &owner.clone().into()),
+            is_blocked: has_account && reads.rejects_requests(contact, &owner.clone().into()),
             user: local.filter(|_| has_account),
         }
     }
@@ -210,18 +214,18 @@ impl Rosters {
 }
 
 impl Rosters {
-    fn dispatch(&mut self, command: Command, facts: &Facts) -> Result<Output, Refusal> {
+    fn dispatch(&mut self, command: Command, reads: &ReadSet) -> Result<Output, Refusal> {
         let Some((owner, contact)) = command.parties() else {
-            return Ok(self.replace(command, facts));
+            return Ok(self.replace(command, reads));
         };
-        let exists = |name: &Localpart| facts.user(name).is_some();
+        let exists = |name: &Localpart| reads.user(name).is_some();
         let Some(name) = owner.localpart().filter(exists) else {
             let name = owner.node().unwrap_or(owner);
             return Err(Refusal::UserNotFound(name.to_owned()));
         };
-        let known = Known::of(&command, (owner, contact), facts);
+        let context = ContactContext::of(&command, (owner, contact), reads);
         match command {
-            Command::Add { contact, entry, .. } => self.add(name, contact, entry, &known),
+            Command::Add { contact, entry, .. } => self.add(name, contact, entry, &context),
             Command::Update {
                 contact,
                 nickname,
@@ -236,15 +240,15 @@ impl Rosters {
                     subscription,
                     replace,
                 };
-                self.update(name, contact, change, &known)
+                self.update(name, contact, change, &context)
             }
-            Command::Remove { owner, contact } => self.remove(&owner, name, contact, &known),
+            Command::Remove { owner, contact } => self.remove(&owner, name, contact, &context),
             Command::Set {
                 contact,
                 nickname,
                 groups,
                 ..
-            } => self.set(name, contact, nickname, groups, &known),
+            } => self.set(name, contact, nickname, groups, &context),
             Command::Send {
                 owner,
                 contact,
@@ -252,7 +256,7 @@ impl Rosters {
                 children,
             } => {
                 let (name, jid) = (&name, &owner);
-                self.exchange(Party { name, jid }, &contact, stanza, children, &known)
+                self.exchange(Party { name, jid }, &contact, stanza, children, &context)
             }
             Command::Replace(_) => Ok(Output::default()),
         }
@@ -262,32 +266,32 @@ impl Rosters {
 impl Collection for Rosters {
     type Command = Command;
 
-    fn questions(command: &Command) -> Vec<Question> {
+    fn lookups(command: &Command) -> Vec<Lookup> {
         let Some((owner, contact)) = command.parties() else {
-            return change::owners(command).map(Question::User).collect();
+            return change::owners(command).map(Lookup::User).collect();
         };
         let groups = command.groups().iter();
-        let mut questions: Vec<_> = groups
-            .map(|name| Question::HasTitle(name.to_string()))
+        let mut lookups: Vec<_> = groups
+            .map(|name| Lookup::HasTitle(name.to_string()))
             .collect();
-        questions.push(Question::Shared {
+        lookups.push(Lookup::Shared {
             user: owner.clone(),
             other: contact.clone(),
         });
-        questions.extend(owner.localpart().map(Question::User));
+        lookups.extend(owner.localpart().map(Lookup::User));
         if let Some(name) = contact.local_user(&owner.to_domain()) {
-            questions.extend([Question::User(name), Question::privacy(contact, owner)]);
+            lookups.extend([Lookup::User(name), Lookup::privacy(contact, owner)]);
         }
-        questions
+        lookups
     }
 
-    fn answer(&self, question: &Question) -> Answer {
-        match question {
-            Question::Contact { owner, contact } => Answer::Contact(
+    fn lookup(&self, lookup: &Lookup) -> LookupResult {
+        match lookup {
+            Lookup::Contact { owner, contact } => LookupResult::Contact(
                 self.contact(owner.node().unwrap_or_default(), contact)
                     .cloned(),
             ),
-            _ => Answer::Unknown,
+            _ => LookupResult::Unknown,
         }
     }
 
@@ -302,16 +306,16 @@ impl Collection for Rosters {
         &mut self,
         cx: &Context,
         command: Command,
-        facts: &Facts,
+        reads: &ReadSet,
     ) -> Result<Output, Refusal> {
-        self.execute_metered(cx, command, facts)
+        self.execute_metered(cx, command, reads)
     }
 
     fn on_effect(&mut self, cx: &Context, effect: Effect) -> Output {
         let jid = |name| BareJid::new(Some(name), &cx.domain);
         match effect {
             Effect::UserDeleted(name) | Effect::CleanupContinued(name) => {
-                self.forget(cx, &name, &jid(&name))
+                self.remove_account(cx, &name, &jid(&name))
             }
             Effect::FilterNeedsContact(filtering) => filtering.add_contact(self),
             Effect::UserRenamed { from, to } => self.rename((&from, &jid(&from)), (&to, &jid(&to))),
@@ -332,11 +336,11 @@ impl Collection for Rosters {
         self.by_owner.track();
     }
 
-    fn touched(&mut self, _: &Context) -> Vec<Touch> {
-        let before = self.by_owner.tracked();
+    fn touched(&mut self, _: &Context) -> Vec<ItemChange> {
+        let before = self.by_owner.finish_tracking();
         let changed = self.by_owner.since(&before);
         let name = |owner: &Localpart, _: &_| owner.to_string();
-        touches(Kind::Rosters, changed, name, |roster| {
+        item_changes(Kind::Rosters, changed, name, |roster| {
             Some(&roster.contacts).filter(|all| !all.is_empty())
         })
     }

@@ -32,17 +32,17 @@ impl Subscription {
     }
 
     /// Whether the user is subscribed to the contact's presence: `to` or `both`.
-    pub fn sees(self) -> bool {
+    pub fn has_to(self) -> bool {
         matches!(self, Self::To | Self::Both)
     }
 
     /// Whether the contact is subscribed to the user's presence: `from` or `both`.
-    pub fn is_seen(self) -> bool {
+    pub fn has_from(self) -> bool {
         matches!(self, Self::From | Self::Both)
     }
 
-    pub fn of(sees: bool, is_seen: bool) -> Self {
-        match (sees, is_seen) {
+    pub fn of(has_to: bool, has_from: bool) -> Self {
+        match (has_to, has_from) {
             (false, false) => Self::None,
             (true, false) => Self::To,
             (false, true) => Self::From,
@@ -70,33 +70,51 @@ pub enum SubscriptionStanza {
 pub struct SubscriptionState {
     pub subscription: Subscription,
     /// The owner has requested a subscription to the contact.
-    pub asked: bool,
+    pub pending_out: bool,
     /// The contact has requested a subscription to the owner.
-    pub is_asked: bool,
+    pub pending_in: bool,
     /// The owner has approved the contact's subscription before it was requested (RFC 6121 §3.4).
-    pub approved: bool,
+    pub pre_approved: bool,
 }
 
 impl SubscriptionState {
     /// The state after the owner has sent a stanza, and whether the stanza is routed to the contact
     /// (RFC 6121 §A.2).
     pub fn after_sending(self, stanza: SubscriptionStanza) -> (Self, bool) {
-        let (sees, is_seen) = (self.subscription.sees(), self.subscription.is_seen());
+        let (has_to, has_from) = (self.subscription.has_to(), self.subscription.has_from());
         match stanza {
             SubscriptionStanza::Subscribe => {
-                let asked = !sees;
-                (Self { asked, ..self }, true)
+                let pending_out = !has_to;
+                (
+                    Self {
+                        pending_out,
+                        ..self
+                    },
+                    true,
+                )
             }
-            SubscriptionStanza::Unsubscribe => (self.without_sight(), true),
-            SubscriptionStanza::Subscribed if self.is_asked => (self.seen(), true),
+            SubscriptionStanza::Unsubscribe => (self.without_to(), true),
+            SubscriptionStanza::Subscribed if self.pending_in => (self.with_from(), true),
             SubscriptionStanza::Subscribed => {
-                let approved = !is_seen;
-                (Self { approved, ..self }, false)
+                let pre_approved = !has_from;
+                (
+                    Self {
+                        pre_approved,
+                        ..self
+                    },
+                    false,
+                )
             }
             SubscriptionStanza::Unsubscribed => {
-                let approved = false;
-                let state = self.unseen();
-                (Self { approved, ..state }, is_seen || self.is_asked)
+                let pre_approved = false;
+                let state = self.without_from();
+                (
+                    Self {
+                        pre_approved,
+                        ..state
+                    },
+                    has_from || self.pending_in,
+                )
             }
         }
     }
@@ -104,54 +122,54 @@ impl SubscriptionState {
     /// The state after a stanza from the contact, and whether the stanza is delivered to the
     /// owner's clients (RFC 6121 §A.3).
     pub fn after_receiving(self, stanza: SubscriptionStanza) -> (Self, bool) {
-        let (sees, is_seen) = (self.subscription.sees(), self.subscription.is_seen());
+        let (has_to, has_from) = (self.subscription.has_to(), self.subscription.has_from());
         match stanza {
-            SubscriptionStanza::Subscribe if is_seen => (self, false),
-            SubscriptionStanza::Subscribe if self.approved => (self.seen(), false),
+            SubscriptionStanza::Subscribe if has_from => (self, false),
+            SubscriptionStanza::Subscribe if self.pre_approved => (self.with_from(), false),
             SubscriptionStanza::Subscribe => {
-                let is_asked = true;
-                (Self { is_asked, ..self }, !self.is_asked)
+                let pending_in = true;
+                (Self { pending_in, ..self }, !self.pending_in)
             }
-            SubscriptionStanza::Unsubscribe => (self.unseen(), is_seen || self.is_asked),
-            SubscriptionStanza::Subscribed if self.asked => {
-                let subscription = Subscription::of(true, is_seen);
-                let asked = false;
+            SubscriptionStanza::Unsubscribe => (self.without_from(), has_from || self.pending_in),
+            SubscriptionStanza::Subscribed if self.pending_out => {
+                let subscription = Subscription::of(true, has_from);
+                let pending_out = false;
                 let state = Self {
                     subscription,
-                    asked,
+                    pending_out,
                     ..self
                 };
                 (state, true)
             }
             SubscriptionStanza::Subscribed => (self, false),
-            SubscriptionStanza::Unsubscribed => (self.without_sight(), sees || self.asked),
+            SubscriptionStanza::Unsubscribed => (self.without_to(), has_to || self.pending_out),
         }
     }
 
     /// Removes the owner's subscription to the contact, and any pending request for it.
-    fn without_sight(self) -> Self {
+    fn without_to(self) -> Self {
         Self {
-            subscription: Subscription::of(false, self.subscription.is_seen()),
-            asked: false,
+            subscription: Subscription::of(false, self.subscription.has_from()),
+            pending_out: false,
             ..self
         }
     }
 
     /// Adds the contact's subscription to the owner, which settles a pending request.
-    fn seen(self) -> Self {
+    fn with_from(self) -> Self {
         Self {
-            subscription: Subscription::of(self.subscription.sees(), true),
-            is_asked: false,
-            approved: false,
+            subscription: Subscription::of(self.subscription.has_to(), true),
+            pending_in: false,
+            pre_approved: false,
             ..self
         }
     }
 
     /// Removes the contact's subscription to the owner, and any pending request for it.
-    fn unseen(self) -> Self {
+    fn without_from(self) -> Self {
         Self {
-            subscription: Subscription::of(self.subscription.sees(), false),
-            is_asked: false,
+            subscription: Subscription::of(self.subscription.has_to(), false),
+            pending_in: false,
             ..self
         }
     }
@@ -193,21 +211,23 @@ mod tests {
     ];
 
     fn states() -> impl Iterator<Item = SubscriptionState> {
-        let state = |(_, subscription, asked, is_asked)| SubscriptionState {
+        let state = |(_, subscription, pending_out, pending_in)| SubscriptionState {
             subscription,
-            asked,
-            is_asked,
-            approved: false,
+            pending_out,
+            pending_in,
+            pre_approved: false,
         };
         STATES.into_iter().map(state)
     }
 
-    fn name((state, goes_on): (SubscriptionState, bool)) -> String {
-        let now = (state.subscription, state.asked, state.is_asked);
-        let is_it = |(_, one, asked, is_asked): &(&str, _, _, _)| (*one, *asked, *is_asked) == now;
-        let found = STATES.into_iter().find(is_it);
+    fn name((state, is_routed): (SubscriptionState, bool)) -> String {
+        let now = (state.subscription, state.pending_out, state.pending_in);
+        let is_match = |(_, one, pending_out, pending_in): &(&str, _, _, _)| {
+            (*one, *pending_out, *pending_in) == now
+        };
+        let found = STATES.into_iter().find(is_match);
         let name = found.map_or("impossible", |(name, ..)| name);
-        format!("{name}{}", if goes_on { "!" } else { "" })
+        format!("{name}{}", if is_routed { "!" } else { "" })
     }
 
     #[test]
@@ -223,16 +243,16 @@ mod tests {
     }
 
     #[test]
-    fn an_approval_waits_for_the_request() {
+    fn a_pre_approval_takes_effect_when_the_request_arrives() {
         for state in states() {
-            let (early, goes_on) = state.after_sending(Subscribed);
-            let is_early = !state.is_asked && !state.subscription.is_seen();
-            assert_eq!(early.approved, is_early, "{state:?}");
+            let (early, is_routed) = state.after_sending(Subscribed);
+            let is_early = !state.pending_in && !state.subscription.has_from();
+            assert_eq!(early.pre_approved, is_early, "{state:?}");
             if is_early {
-                assert!(!goes_on);
-                let (granted, is_told) = early.after_receiving(Subscribe);
-                assert!(granted.subscription.is_seen() && !granted.approved && !is_told);
-                assert!(!early.after_sending(Unsubscribed).0.approved);
+                assert!(!is_routed);
+                let (granted, is_delivered) = early.after_receiving(Subscribe);
+                assert!(granted.subscription.has_from() && !granted.pre_approved && !is_delivered);
+                assert!(!early.after_sending(Unsubscribed).0.pre_approved);
             }
         }
     }

@@ -22,10 +22,10 @@ fn world() -> World {
     World::with_users(&["ann", "bob", "cyd"])
 }
 
-fn share(world: &mut World, group: &str, people: &[&str]) {
+fn share(world: &mut World, group: &str, members: &[&str]) {
     let definition = groups::Definition {
         shared: true,
-        members: Some(people.iter().map(|name| user(name)).collect()),
+        members: Some(members.iter().map(|name| user(name)).collect()),
         ..groups::Definition::default()
     };
     let create = groups::Command::Create {
@@ -137,7 +137,7 @@ fn a_group_of_a_contact_cannot_have_the_name_of_a_shared_group() {
 }
 
 #[test]
-fn an_empty_nickname_becomes_the_contacts_own_if_the_user_sees_it() {
+fn an_empty_nickname_becomes_the_contacts_name_if_the_user_is_subscribed() {
     use Subscription::{Both, From, To};
     let cases = [
         ("bob", Some(""), Both, Some("Bob Holt")),
@@ -146,7 +146,7 @@ fn an_empty_nickname_becomes_the_contacts_own_if_the_user_sees_it() {
         ("cyd", Some(""), To, Some("cyd")),
         ("bob@elsewhere.org", Some(""), To, Some("bob@elsewhere.org")),
     ];
-    for (whom, nickname, subscription, expected) in cases {
+    for (peer, nickname, subscription, expected) in cases {
         let mut world = world();
         let named = users::Command::Update {
             username: name("bob"),
@@ -156,12 +156,12 @@ fn an_empty_nickname_becomes_the_contacts_own_if_the_user_sees_it() {
             },
         };
         world.apply(named).outcome.unwrap();
-        add(&mut world, "ann", whom, entry(nickname, &[], subscription)).unwrap();
-        let stored = contact(&world, "ann", whom).unwrap();
+        add(&mut world, "ann", peer, entry(nickname, &[], subscription)).unwrap();
+        let stored = contact(&world, "ann", peer).unwrap();
         assert_eq!(
             stored.nickname.as_deref(),
             expected,
-            "{whom} {subscription:?}"
+            "{peer} {subscription:?}"
         );
     }
 }
@@ -232,16 +232,19 @@ fn removing_a_contact_ends_the_subscriptions_on_both_sides() {
         let own = Event::RosterChanged {
             owner: name("ann"),
             contact: user("bob"),
-            had,
+            previous: had,
         };
         assert_eq!(events.last(), Some(&own));
-        let is_told = |event: &&Event| matches!(event, Event::RosterChanged { owner, .. } if **owner == *"bob");
-        assert_eq!(events.iter().any(|event| is_told(&event)), left != theirs);
+        let is_notified = |event: &&Event| matches!(event, Event::RosterChanged { owner, .. } if **owner == *"bob");
+        assert_eq!(
+            events.iter().any(|event| is_notified(&event)),
+            left != theirs
+        );
     }
 }
 
 #[test]
-fn a_full_list_refuses() {
+fn a_full_roster_refuses_new_contacts() {
     let mut world = world();
     for n in 0..CONTACTS_MAX {
         let contact = user(&format!("u{n}"));
@@ -257,7 +260,7 @@ fn a_full_list_refuses() {
 }
 
 #[test]
-fn a_renamed_user_is_renamed_in_every_list() {
+fn a_renamed_user_is_renamed_in_every_roster() {
     let mut world = ann_knows_bob();
     for contact in ["bob", "cyd"] {
         add(&mut world, "bob", contact, Contact::default()).unwrap();
@@ -273,7 +276,7 @@ fn a_renamed_user_is_renamed_in_every_list() {
 }
 
 #[test]
-fn a_deleted_user_is_removed_from_every_list() {
+fn a_deleted_user_is_removed_from_every_roster() {
     let mut world = ann_knows_bob();
     let seen = entry(None, &[], Subscription::To);
     add(&mut world, "bob", "cyd@elsewhere.org", seen).unwrap();
@@ -282,7 +285,7 @@ fn a_deleted_user_is_removed_from_every_list() {
     let changed = Event::RosterChanged {
         owner: name("ann"),
         contact: user("bob"),
-        had: Subscription::Both,
+        previous: Subscription::Both,
     };
     assert!(events.contains(&changed));
 }
@@ -297,27 +300,30 @@ fn send(world: &mut World, from: &str, to: &str, stanza: SubscriptionStanza) -> 
     apply(world, send).unwrap()
 }
 
-fn subscription(world: &World, owner: &str, whom: &str) -> Option<Subscription> {
-    contact(world, owner, whom).map(|entry| entry.subscription)
+fn subscription(world: &World, owner: &str, peer: &str) -> Option<Subscription> {
+    contact(world, owner, peer).map(|entry| entry.subscription)
 }
 
 /// Describes the delivered stanzas and the roster changes, in order.
-fn told(events: &[Event]) -> Vec<String> {
-    let tell = |event: &Event| match event {
+fn describe_events(events: &[Event]) -> Vec<String> {
+    let describe = |event: &Event| match event {
         Event::Subscription { to, stanza, .. } => format!("{stanza:?} to {to}"),
         Event::RosterChanged { owner, .. } => format!("list of {owner}"),
         other => format!("{other:?}"),
     };
-    events.iter().map(tell).collect()
+    events.iter().map(describe).collect()
 }
 
 #[test]
-fn two_users_agree_who_sees_whom() {
+fn a_subscription_handshake_updates_both_rosters() {
     use SubscriptionStanza::{Subscribe, Subscribed, Unsubscribe};
     let mut world = world();
     let events = send(&mut world, "ann", "bob", Subscribe);
-    assert_eq!(told(&events), ["Subscribe to bob", "list of ann"]);
-    assert!(contact(&world, "ann", "bob").unwrap().asked);
+    assert_eq!(
+        describe_events(&events),
+        ["Subscribe to bob", "list of ann"]
+    );
+    assert!(contact(&world, "ann", "bob").unwrap().pending_out);
     assert_eq!(
         contact(&world, "bob", "ann"),
         None,
@@ -325,11 +331,11 @@ fn two_users_agree_who_sees_whom() {
     );
     assert_eq!(world.state.rosters.requests("bob").count(), 1);
     let again = send(&mut world, "ann", "bob", Subscribe);
-    assert_eq!(told(&again), [""; 0]);
+    assert_eq!(describe_events(&again), [""; 0]);
 
     let events = send(&mut world, "bob", "ann", Subscribed);
     let expected = ["Subscribed to ann", "list of ann", "list of bob"];
-    assert_eq!(told(&events), expected);
+    assert_eq!(describe_events(&events), expected);
     assert_eq!(subscription(&world, "ann", "bob"), Some(Subscription::To));
     assert_eq!(subscription(&world, "bob", "ann"), Some(Subscription::From));
     assert_eq!(world.state.rosters.requests("bob").count(), 0);
@@ -340,11 +346,11 @@ fn two_users_agree_who_sees_whom() {
 }
 
 #[test]
-fn an_early_approval_answers_the_request() {
+fn a_pre_approval_approves_the_request_automatically() {
     use SubscriptionStanza::{Subscribe, Subscribed};
     let mut world = world();
     let events = send(&mut world, "bob", "ann", Subscribed);
-    assert_eq!(told(&events), ["list of bob"]);
+    assert_eq!(describe_events(&events), ["list of bob"]);
     let events = send(&mut world, "ann", "bob", Subscribe);
     let expected = [
         "list of bob",
@@ -352,22 +358,25 @@ fn an_early_approval_answers_the_request() {
         "Subscribed to ann",
         "list of ann",
     ];
-    assert_eq!(told(&events), expected);
+    assert_eq!(describe_events(&events), expected);
     assert_eq!(subscription(&world, "ann", "bob"), Some(Subscription::To));
-    assert!(!contact(&world, "bob", "ann").unwrap().approved);
+    assert!(!contact(&world, "bob", "ann").unwrap().pre_approved);
 }
 
 #[test]
-fn removing_a_contact_takes_back_the_request() {
+fn removing_a_contact_withdraws_the_pending_request() {
     let mut world = world();
     send(&mut world, "ann", "bob", SubscriptionStanza::Subscribe);
     let events = remove(&mut world, "ann", "bob").unwrap();
-    assert_eq!(told(&events), ["Unsubscribe to bob", "list of ann"]);
+    assert_eq!(
+        describe_events(&events),
+        ["Unsubscribe to bob", "list of ann"]
+    );
     assert_eq!(world.state.rosters.records().count(), 0);
 }
 
 #[test]
-fn whoever_is_seen_through_a_group_can_ask_for_the_other() {
+fn a_user_who_is_seen_through_a_group_can_request_the_reverse_subscription() {
     use SubscriptionStanza::{Subscribe, Subscribed};
     let mut world = world();
     // Everybody sees Ann, who does not see Bob.
@@ -384,7 +393,10 @@ fn whoever_is_seen_through_a_group_can_ask_for_the_other() {
     let name = "Board".into();
     let create = groups::Command::Create { name, definition };
     world.apply(create).outcome.unwrap();
-    assert_eq!(told(&send(&mut world, "bob", "ann", Subscribe)), [""; 0]);
+    assert_eq!(
+        describe_events(&send(&mut world, "bob", "ann", Subscribe)),
+        [""; 0]
+    );
     send(&mut world, "ann", "bob", Subscribe);
     assert_eq!(world.state.rosters.requests("bob").count(), 1);
     send(&mut world, "bob", "ann", Subscribed);
@@ -401,7 +413,7 @@ fn whoever_is_seen_through_a_group_can_ask_for_the_other() {
 }
 
 #[test]
-fn a_blocked_user_cannot_ask() {
+fn a_blocked_users_subscription_request_is_dropped() {
     let mut world = world();
     let block = crate::blocks::Command::Block {
         username: name("bob"),
@@ -409,12 +421,12 @@ fn a_blocked_user_cannot_ask() {
     };
     world.apply(block).outcome.unwrap();
     let events = send(&mut world, "ann", "bob", SubscriptionStanza::Subscribe);
-    assert_eq!(told(&events), ["list of ann"]);
+    assert_eq!(describe_events(&events), ["list of ann"]);
     assert_eq!(world.state.rosters.requests("bob").count(), 0);
 }
 
 #[test]
-fn requests_have_a_bound() {
+fn pending_requests_are_limited() {
     let mut world = world();
     for n in 0..REQUESTS_MAX {
         let stranger = user(&format!("u{n}"));
@@ -457,16 +469,16 @@ proptest! {
                 let entry = contact(&world, one, other).unwrap_or_default();
                 let theirs = contact(&world, other, one).unwrap_or_default();
                 let asked = world.state.rosters.request(other, &user(one)).is_some();
-                prop_assert_eq!(entry.subscription.sees(), theirs.subscription.is_seen());
-                prop_assert_eq!(entry.asked, asked);
-                prop_assert!(!(entry.asked && entry.subscription.sees()));
-                prop_assert!(!(entry.approved && entry.subscription.is_seen()));
+                prop_assert_eq!(entry.subscription.has_to(), theirs.subscription.has_from());
+                prop_assert_eq!(entry.pending_out, asked);
+                prop_assert!(!(entry.pending_out && entry.subscription.has_to()));
+                prop_assert!(!(entry.pre_approved && entry.subscription.has_from()));
             }
         }
     }
 
     #[test]
-    fn the_index_agrees_with_the_lists(commands in proptest::collection::vec(arbitrary::command(), 0..40)) {
+    fn the_index_matches_the_rosters(commands in proptest::collection::vec(arbitrary::command(), 0..40)) {
         let mut world = world();
         for command in commands {
             world.apply(command);
@@ -477,23 +489,23 @@ proptest! {
         for record in rosters.records() {
             restored.restore(&record).unwrap();
         }
-        for whom in ["ann", "bob", "cyd", "dan", "ann@elsewhere.org"] {
+        for peer in ["ann", "bob", "cyd", "dan", "ann@elsewhere.org"] {
             let has = |owner: &&str| {
-                let is_contact = rosters.contact(owner, &user(whom)).is_some();
-                is_contact || rosters.request(owner, &user(whom)).is_some()
+                let is_contact = rosters.contact(owner, &user(peer)).is_some();
+                is_contact || rosters.request(owner, &user(peer)).is_some()
             };
             let scanned: Vec<_> = ["bob", "cyd", "dan"].into_iter().filter(has).collect();
-            prop_assert_eq!(owners(rosters, whom), &*scanned);
-            prop_assert_eq!(owners(&restored, whom), scanned);
+            prop_assert_eq!(owners(rosters, peer), &*scanned);
+            prop_assert_eq!(owners(&restored, peer), scanned);
         }
         prop_assert!(rosters.records().eq(restored.records()));
     }
 }
 
 #[test]
-fn a_list_of_another_server_takes_the_place_of_one_list_alone() {
+fn an_imported_roster_replaces_only_its_owners_roster() {
     let mut world = world();
-    let list = |contact: &str, subscription| List {
+    let list = |contact: &str, subscription| ImportedRoster {
         owner: name("ann"),
         contacts: vec![(user(contact), entry(None, &["Work"], subscription))],
         requests: vec![(user("cyd"), "".into())],

@@ -90,18 +90,18 @@ fn received() -> impl Strategy<Value = Received> {
 fn relocation() -> impl Strategy<Value = Move> {
     let parts = (jid(), serial(), 1..12_u64, 0..2_u128, 1..12_u64);
     parts.prop_map(|(jid, serial, from, node, incarnation)| Move {
-        session: Named { jid, serial },
+        session: SessionRef { jid, serial },
         from,
         node: Uuid::from_u128(node),
         incarnation,
     })
 }
 
-fn seen() -> impl Strategy<Value = Seen> {
+fn seen() -> impl Strategy<Value = LastSeen> {
     (jid(), 0..9_i64).prop_filter_map("a name", |(jid, at)| {
         let user = jid.bare.localpart()?;
         let at = Timestamp(at);
-        Some(Seen { user, at })
+        Some(LastSeen { user, at })
     })
 }
 
@@ -114,14 +114,14 @@ pub fn command() -> BoxedStrategy<Command> {
         1 => (jid(), serial(), 0..4_u64).prop_map(|(jid, serial, confirmed)| Command::Close { jid, serial, confirmed }),
         1 => (jid(), serial(), any::<bool>()).prop_map(|(jid, serial, wanted)| Command::Carbons { jid, serial, wanted }),
         1 => kick(),
-        1 => (jid(), serial()).prop_map(|(jid, serial)| Command::Replace(Named { jid, serial })),
+        1 => (jid(), serial()).prop_map(|(jid, serial)| Command::Replace(SessionRef { jid, serial })),
         1 => activity().prop_map(Command::Replaced),
         1 => vec(activity(), 0..4).prop_map(Command::Touch),
         1 => "[a-z]{0,8}".prop_map(|body| Command::Broadcast(body.into())),
         1 => received().prop_map(Command::Received),
         3 => relocation().prop_map(Command::Move),
         1 => vec(seen(), 0..4).prop_map(Command::TakeOver),
-        1 => (jid(), serial()).prop_map(|(jid, serial)| Command::Lost(Named { jid, serial })),
+        1 => (jid(), serial()).prop_map(|(jid, serial)| Command::Lost(SessionRef { jid, serial })),
         1 => "[a-z]{0,8}".prop_map(|text| Command::Announce(Announcement { subject: "news".into(), text: text.into() })),
     ]
     .boxed()

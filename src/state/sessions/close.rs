@@ -32,24 +32,24 @@ pub struct Departure {
 
 impl Sessions {
     pub(super) fn end(&mut self, sessions: Vec<Arc<Session>>, reason: EndReason) -> Output {
-        self.end_with_heirs(sessions, reason, |_| true)
+        self.end_with_fallback(sessions, reason, |_| true)
     }
 
     /// Ends detached sessions to make room for a new one. The other detached sessions are probably
     /// abandoned too, so unacknowledged messages go to connected clients, or are queued for the new
     /// session.
     pub(super) fn evict(&mut self, sessions: Vec<Arc<Session>>) -> Output {
-        self.end_with_heirs(sessions, EndReason::Closed, |other| {
+        self.end_with_fallback(sessions, EndReason::Closed, |other| {
             other.detached.is_none()
         })
     }
 
     /// `is_fallback` selects the remaining sessions that can take over unacknowledged messages.
-    fn end_with_heirs(
+    fn end_with_fallback(
         &mut self,
         sessions: Vec<Arc<Session>>,
         reason: EndReason,
-        is_heir: fn(&Session) -> bool,
+        is_fallback: fn(&Session) -> bool,
     ) -> Output {
         if sessions.is_empty() {
             return Output::default();
@@ -61,7 +61,7 @@ impl Sessions {
         let ended = |session| Event::SessionEnded { session, reason };
         let events = sessions.iter().cloned().map(ended).collect();
         let effect = Effect::SessionsEnded {
-            departures: self.departures(&sessions, reason, is_heir),
+            departures: self.departures(&sessions, reason, is_fallback),
             sessions,
             reason,
         };
@@ -86,7 +86,7 @@ impl Sessions {
         &self,
         ended: &[Arc<Session>],
         reason: EndReason,
-        is_heir: fn(&Session) -> bool,
+        is_fallback: fn(&Session) -> bool,
     ) -> Vec<Departure> {
         let mut unconfirmed = BTreeMap::<Localpart, Vec<u64>>::new();
         for session in ended {
@@ -96,13 +96,15 @@ impl Sessions {
             }
         }
         let departure = |(user, mut unconfirmed): (Localpart, Vec<u64>)| {
-            let heirs: Vec<_> = self.of(&user).filter(|one| is_heir(one)).collect();
+            let fallbacks: Vec<_> = self.of(&user).filter(|one| is_fallback(one)).collect();
             // Another client may still acknowledge them.
-            let others = heirs.iter().flat_map(|one| one.deliveries.unconfirmed());
+            let others = fallbacks
+                .iter()
+                .flat_map(|one| one.deliveries.unconfirmed());
             let others: BTreeSet<u64> = others.collect();
             unconfirmed.retain(|message| !others.contains(message));
             let is_offline = self.of(&user).next().is_none();
-            let available = heirs.into_iter().filter(|one| one.accepts_messages());
+            let available = fallbacks.into_iter().filter(|one| one.accepts_messages());
             let available = available.filter(|_| reason != EndReason::Conflict);
             Departure {
                 is_offline,
@@ -121,7 +123,7 @@ impl Sessions {
 
     /// Ends the sessions of a deleted or renamed account. Its unacknowledged messages follow the
     /// account, and never go to a later owner of the old name.
-    pub(super) fn end_all_under(
+    pub(super) fn end_for_account(
         &mut self,
         cx: &Context,
         old: &str,
@@ -142,22 +144,22 @@ impl Sessions {
     }
 
     /// Hides all sessions of an incarnation, and removes one slice of them.
-    pub(super) fn end_some_on(&mut self, node: Uuid, incarnation: u64) -> Output {
+    pub(super) fn end_slice_on(&mut self, node: Uuid, incarnation: u64) -> Output {
         let on_node = self.by_incarnation.get(&incarnation);
         let Some(on_node) = on_node.filter(|on_node| on_node.node == node) else {
             return Output::default();
         };
         let jids = on_node.jids.values().take(SLICE);
         let slice = jids.filter_map(|jid| self.stored(jid)).cloned().collect();
-        self.over.insert(incarnation);
+        self.dead_incarnations.insert(incarnation);
         self.end(slice, EndReason::NodeGone)
     }
 
     pub(super) fn kick(&mut self, username: &Localpart, resource: Option<&Resource>) -> Output {
-        let is_meant = |session: &&Arc<Session>| {
+        let is_selected = |session: &&Arc<Session>| {
             resource.is_none_or(|resource| session.jid.resource.as_ref() == Some(resource))
         };
-        let sessions: Vec<_> = self.of(username).filter(is_meant).cloned().collect();
+        let sessions: Vec<_> = self.of(username).filter(is_selected).cloned().collect();
         let count = sessions.len() as u64;
         let output = self.end(sessions, EndReason::NotAuthorized);
         Output {
@@ -167,12 +169,12 @@ impl Sessions {
     }
 
     /// Ends the sessions of a user that have these serials.
-    pub(super) fn end_numbered(&mut self, username: &str, serials: &[u64]) -> Output {
-        let meant = self
+    pub(super) fn end_by_serial(&mut self, username: &str, serials: &[u64]) -> Output {
+        let selected = self
             .of(username)
             .filter(|one| serials.contains(&one.serial));
-        let meant = meant.cloned().collect();
-        self.end(meant, EndReason::NotAuthorized)
+        let selected = selected.cloned().collect();
+        self.end(selected, EndReason::NotAuthorized)
     }
 
     /// Marks messages as received: removes them from the unacknowledged messages of all the user's

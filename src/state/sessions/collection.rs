@@ -8,43 +8,44 @@ use hearth_base::jid::{BareJid, Localpart, Resource};
 use imbl::OrdMap;
 use serde::{Deserialize, Serialize};
 
-use super::{Activity, Announcement, Command, EndReason, Named, Seen, Session, Sessions};
+use super::{Activity, Announcement, Command, EndReason, LastSeen, Session, SessionRef, Sessions};
 use crate::blocks::Filter;
-use crate::changes::{Kind, Touch, differing, touches};
+use crate::changes::{ItemChange, Kind, diff_maps, item_changes};
 use crate::encoding::{self, DecodeError};
 use crate::{
-    Answer, Collection, Context, Effect, Event, Facts, Output, Question, Records, Refusal, Reply,
+    Collection, Context, Effect, Event, Lookup, LookupResult, Output, ReadSet, Records, Refusal,
+    Reply,
 };
 
 #[derive(Serialize, Deserialize)]
 enum Record {
     Session(Arc<Session>),
-    Over(u64),
+    DeadIncarnation(u64),
     Ended(u64, u64),
     #[serde(serialize_with = "Since::<2>::variant")]
-    Seen(Seen),
+    Seen(LastSeen),
 }
 
 impl Collection for Sessions {
     type Command = Command;
 
-    fn questions(command: &Command) -> Vec<Question> {
+    fn lookups(command: &Command) -> Vec<Lookup> {
         match command {
-            Command::Open(new) => new.questions(),
-            Command::Move(to) => vec![Question::IsUp(to.node, to.incarnation)],
+            Command::Open(new) => new.lookups(),
+            Command::Move(to) => vec![Lookup::IsUp(to.node, to.incarnation)],
             Command::TakeOver(others) => {
-                let user = |one: &Seen| Question::User(one.user.clone());
+                let user = |one: &LastSeen| Lookup::User(one.user.clone());
                 others.iter().map(user).collect()
             }
             _ => Vec::new(),
         }
     }
 
-    fn answer(&self, question: &Question) -> Answer {
-        match question {
-            Question::Session(jid) => Answer::Session(self.get(jid).cloned()),
-            Question::SessionsOf(user) => Answer::Sessions(self.of(user).cloned().collect()),
-            _ => Answer::Unknown,
+    fn lookup(&self, lookup: &Lookup) -> LookupResult {
+        match lookup {
+            Lookup::Session(jid) => LookupResult::Session(self.get(jid).cloned()),
+            Lookup::SessionsOf(user) => LookupResult::Sessions(self.of(user).cloned().collect()),
+            _ => LookupResult::Unknown,
         }
     }
 
@@ -52,16 +53,16 @@ impl Collection for Sessions {
         &mut self,
         cx: &Context,
         command: Command,
-        facts: &Facts,
+        reads: &ReadSet,
     ) -> Result<Output, Refusal> {
-        let output = self.carry_out(cx, command, facts)?;
-        self.note_ends(cx, &output);
+        let output = self.dispatch(cx, command, reads)?;
+        self.record_logouts(cx, &output);
         Ok(output)
     }
 
     fn on_effect(&mut self, cx: &Context, effect: Effect) -> Output {
-        let output = self.follow(cx, effect);
-        self.note_ends(cx, &output);
+        let output = self.apply_effect(cx, effect);
+        self.record_logouts(cx, &output);
         output
     }
 
@@ -70,15 +71,15 @@ impl Collection for Sessions {
         self.by_user.track();
     }
 
-    fn touched(&mut self, _: &Context) -> Vec<Touch> {
-        let before = self.by_user.tracked();
+    fn touched(&mut self, _: &Context) -> Vec<ItemChange> {
+        let before = self.by_user.finish_tracking();
         let none = OrdMap::new();
         let name = |_: &Resource, session: &Arc<Session>| session.jid.to_string();
         let serial = |session: &Arc<Session>| Some(session.serial);
         let users = self.by_user.since(&before);
         let of_user = |(_, old, new): (&Localpart, Option<_>, Option<_>)| {
-            let changed = differing(old.unwrap_or(&none), new.unwrap_or(&none));
-            touches(Kind::Sessions, changed, name, serial)
+            let changed = diff_maps(old.unwrap_or(&none), new.unwrap_or(&none));
+            item_changes(Kind::Sessions, changed, name, serial)
         };
         users.flat_map(of_user).collect()
     }
@@ -86,39 +87,45 @@ impl Collection for Sessions {
     fn records(&self) -> Records<'_> {
         let sessions = self.by_user.values().flat_map(OrdMap::values);
         let sessions = sessions.cloned().map(Record::Session);
-        let over = self.over.iter().copied().map(Record::Over);
+        let dead = self
+            .dead_incarnations
+            .iter()
+            .copied()
+            .map(Record::DeadIncarnation);
         let ended = self.ended.iter();
         let ended = ended.map(|(serial, last)| Record::Ended(*serial, *last));
-        let seen = self.seen.iter().map(|(user, at)| {
-            Record::Seen(Seen {
+        let seen = self.last_seen_at.iter().map(|(user, at)| {
+            Record::Seen(LastSeen {
                 user: user.clone(),
                 at: *at,
             })
         });
-        let records = sessions.chain(over).chain(ended).chain(seen);
+        let records = sessions.chain(dead).chain(ended).chain(seen);
         Box::new(records.map(|record| encoding::record(&record)))
     }
 
     fn restore(&mut self, record: &[u8]) -> Result<(), DecodeError> {
         match encoding::decode(record)? {
             Record::Session(session) => self.put(session),
-            Record::Over(incarnation) => drop(self.over.insert(incarnation)),
+            Record::DeadIncarnation(incarnation) => {
+                self.dead_incarnations.insert(incarnation);
+            }
             Record::Ended(serial, last) => self.ended.push_back((serial, last)),
-            Record::Seen(Seen { user, at }) => drop(self.seen.insert(user, at)),
+            Record::Seen(LastSeen { user, at }) => drop(self.last_seen_at.insert(user, at)),
         }
         Ok(())
     }
 }
 
 impl Sessions {
-    fn carry_out(
+    fn dispatch(
         &mut self,
         cx: &Context,
         command: Command,
-        facts: &Facts,
+        reads: &ReadSet,
     ) -> Result<Output, Refusal> {
         match command {
-            Command::Open(new) => return self.open(cx, new, facts),
+            Command::Open(new) => return self.open(cx, new, reads),
             Command::Presence {
                 jid,
                 serial,
@@ -154,7 +161,7 @@ impl Sessions {
                 };
                 return Ok(self.close(cx, &last, EndReason::Closed));
             }
-            Command::Replace(Named { jid, serial }) => {
+            Command::Replace(SessionRef { jid, serial }) => {
                 let session = self.current(&jid, serial)?;
                 let replaced = Event::SessionReplaced(Arc::clone(session));
                 return Ok(Output::with_event(replaced));
@@ -184,26 +191,26 @@ impl Sessions {
                 return Ok(self.broadcast(Some(subject), text));
             }
             Command::Received(received) => return Ok(self.received(received)),
-            Command::Move(to) => return self.relocate(cx, &to, facts),
-            Command::Lost(Named { jid, serial }) => {
+            Command::Move(to) => return self.relocate(cx, &to, reads),
+            Command::Lost(SessionRef { jid, serial }) => {
                 let lost = Arc::clone(self.current(&jid, serial)?);
                 return Ok(self.end(vec![lost], EndReason::NodeGone));
             }
-            Command::TakeOver(others) => self.take_over(others, facts),
+            Command::TakeOver(others) => self.import_last_seen(others, reads),
         }
         Ok(Output::default())
     }
 
-    fn follow(&mut self, cx: &Context, effect: Effect) -> Output {
+    fn apply_effect(&mut self, cx: &Context, effect: Effect) -> Output {
         match effect {
-            Effect::UserLocked(name) | Effect::Expelled(name) => self.end_all_of(&name),
+            Effect::UserLocked(name) | Effect::UserLoggedOut(name) => self.end_all_of(&name),
             Effect::UserDeleted(name) => {
-                self.seen.remove(&name);
-                self.end_all_under(cx, &name, None)
+                self.last_seen_at.remove(&name);
+                self.end_for_account(cx, &name, None)
             }
             Effect::UserRenamed { from, to } => {
                 self.follow_rename(&from, &to);
-                self.end_all_under(cx, &from, Some(&to))
+                self.end_for_account(cx, &from, Some(&to))
             }
             Effect::MessageArrived(message) => self.route(message, &Filter::default()),
             Effect::FilterReady(filtering) => self.route(filtering.message, &filtering.filter),
@@ -225,9 +232,11 @@ impl Sessions {
                 }
                 Output::default()
             }
-            Effect::GroupChanged { name, joined, left } => self.regrouped(name, &joined, &left),
-            Effect::DevicesEnded { user, sessions } => self.end_numbered(&user, &sessions),
-            Effect::NodeGone { node, incarnation } => self.end_some_on(node, incarnation),
+            Effect::GroupChanged { name, joined, left } => {
+                self.on_group_changed(name, &joined, &left)
+            }
+            Effect::DevicesRevoked { user, sessions } => self.end_by_serial(&user, &sessions),
+            Effect::NodeGone { node, incarnation } => self.end_slice_on(node, incarnation),
             _ => Output::default(),
         }
     }
@@ -240,7 +249,7 @@ impl Sessions {
     }
 
     /// Maps the users who joined or left a group to the serials of their sessions.
-    fn regrouped(&self, group: Arc<str>, joined: &[BareJid], left: &[BareJid]) -> Output {
+    fn on_group_changed(&self, group: Arc<str>, joined: &[BareJid], left: &[BareJid]) -> Output {
         let of = |users: &[BareJid]| -> Vec<u64> {
             // A user of another server may have the same name.
             let sessions = users.iter().flat_map(|user| {

@@ -8,7 +8,7 @@ use hearth_base::formats::Since;
 use hearth_base::jid::{Jid, Localpart, Resource};
 use serde::{Deserialize, Serialize};
 
-use super::{Move, NewSession, Presence, Seen};
+use super::{LastSeen, Move, NewSession, Presence};
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub enum Command {
@@ -50,7 +50,7 @@ pub enum Command {
     /// Asks a session's node to close it, because its client is starting a new session. Only that
     /// node knows the client's latest acknowledgements.
     #[serde(serialize_with = "Since::<2>::variant")]
-    Replace(Named),
+    Replace(SessionRef),
     /// Closes a session that is replaced by a new one, and records its final activity.
     #[serde(serialize_with = "Since::<2>::variant")]
     Replaced(Activity),
@@ -66,10 +66,10 @@ pub enum Command {
     Move(Move),
     /// The session's node does not respond. The session ends as if the node were down.
     #[serde(serialize_with = "Since::<2>::variant")]
-    Lost(Named),
+    Lost(SessionRef),
     /// Imports last-seen times from another server.
     #[serde(serialize_with = "Since::<2>::variant")]
-    TakeOver(Vec<Seen>),
+    TakeOver(Vec<LastSeen>),
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -86,7 +86,7 @@ pub struct Announcement {
 
 /// Identifies a session.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Named {
+pub struct SessionRef {
     pub jid: Jid,
     pub serial: u64,
 }

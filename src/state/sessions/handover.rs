@@ -8,12 +8,12 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
-use super::{Named, Session, Sessions};
-use crate::{Context, Effect, Event, Facts, Output, Refusal};
+use super::{Session, SessionRef, Sessions};
+use crate::{Context, Effect, Event, Output, ReadSet, Refusal};
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Move {
-    pub session: Named,
+    pub session: SessionRef,
     /// The incarnation that currently holds the session. If the session has moved since, the
     /// command is refused.
     pub from: u64,
@@ -29,14 +29,14 @@ impl Sessions {
         &mut self,
         cx: &Context,
         to: &Move,
-        facts: &Facts,
+        reads: &ReadSet,
     ) -> Result<Output, Refusal> {
-        let Named { jid, serial } = &to.session;
+        let SessionRef { jid, serial } = &to.session;
         let before = Arc::clone(self.current(jid, *serial)?);
         if before.incarnation != to.from || to.from == to.incarnation {
             return Err(Refusal::SessionNotFound(jid.to_string()));
         }
-        if !facts.is_up(to.node, to.incarnation) {
+        if !reads.is_up(to.node, to.incarnation) {
             return Err(Refusal::NodeNotUp(to.node.to_string()));
         }
         let session = Arc::new(Session {

@@ -5,11 +5,11 @@ use hearth_base::jid::Localpart;
 use serde::{Deserialize, Serialize};
 
 use super::Sessions;
-use crate::{Context, Effect, Facts, Output};
+use crate::{Context, Effect, Output, ReadSet};
 
 /// When a user was last online, here or on another server.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Seen {
+pub struct LastSeen {
     pub user: Localpart,
     pub at: Timestamp,
 }
@@ -17,41 +17,41 @@ pub struct Seen {
 impl Sessions {
     /// When a user last opened or ended a session. A user with an open session is still online.
     pub fn last_seen(&self, username: &str) -> Option<Timestamp> {
-        self.seen.get(username).copied()
+        self.last_seen_at.get(username).copied()
     }
 
-    pub(super) fn note_begin(&mut self, cx: &Context, user: &Localpart) {
+    pub(super) fn record_login(&mut self, cx: &Context, user: &Localpart) {
         if cx.format >= 2 {
-            self.seen.insert(user.clone(), cx.at);
+            self.last_seen_at.insert(user.clone(), cx.at);
         }
     }
 
     /// Updates the last-seen times for the sessions that a change has ended. Users without an entry
     /// no longer have an account.
-    pub(super) fn note_ends(&mut self, cx: &Context, output: &Output) {
+    pub(super) fn record_logouts(&mut self, cx: &Context, output: &Output) {
         let departures = output.effects.iter().filter_map(|effect| match effect {
             Effect::SessionsEnded { departures, .. } => Some(departures),
             _ => None,
         });
         for one in departures.flatten() {
-            if let Some(at) = self.seen.get_mut(&one.user) {
+            if let Some(at) = self.last_seen_at.get_mut(&one.user) {
                 *at = cx.at;
             }
         }
     }
 
     /// Imports last-seen times from another server. A later local time is kept.
-    pub(super) fn take_over(&mut self, others: Vec<Seen>, facts: &Facts) {
-        for Seen { user, at } in others {
-            if facts.user(&user).is_some() && self.last_seen(&user).is_none_or(|own| own < at) {
-                self.seen.insert(user, at);
+    pub(super) fn import_last_seen(&mut self, others: Vec<LastSeen>, reads: &ReadSet) {
+        for LastSeen { user, at } in others {
+            if reads.user(&user).is_some() && self.last_seen(&user).is_none_or(|own| own < at) {
+                self.last_seen_at.insert(user, at);
             }
         }
     }
 
     pub(super) fn follow_rename(&mut self, from: &Localpart, to: &Localpart) {
-        if let Some(at) = self.seen.remove(from) {
-            self.seen.insert(to.clone(), at);
+        if let Some(at) = self.last_seen_at.remove(from) {
+            self.last_seen_at.insert(to.clone(), at);
         }
     }
 }

@@ -7,7 +7,7 @@ use imbl::OrdMap;
 use uuid::Uuid;
 
 use super::{Session, Sessions};
-use crate::util::prefix_scan::beginning;
+use crate::util::prefix_scan::prefix_scan;
 
 impl Sessions {
     /// All sessions, including those of dead nodes.
@@ -63,7 +63,7 @@ impl Sessions {
         let same = self.by_user.get(user).into_iter();
         let same = same.flat_map(OrdMap::values);
         let same = same.filter(move |session| session.jid.resource > resource);
-        let others = beginning(&self.by_user, "", user);
+        let others = prefix_scan(&self.by_user, "", user);
         let others = others.flat_map(|(_, sessions)| sessions.values());
         let sessions = same.chain(others);
         sessions.filter(|session| self.is_visible(session))
@@ -76,7 +76,7 @@ impl Sessions {
 
     fn counts(&self) -> impl Iterator<Item = (Uuid, usize)> {
         let up = self.by_incarnation.iter();
-        let up = up.filter(|(incarnation, _)| !self.over.contains(*incarnation));
+        let up = up.filter(|(incarnation, _)| !self.dead_incarnations.contains(*incarnation));
         up.map(|(_, on_node)| (on_node.node, on_node.jids.len()))
     }
 
@@ -93,7 +93,7 @@ impl Sessions {
     /// An ended incarnation that still has sessions. The leader keeps declaring it down until none
     /// are left.
     pub fn orphaned(&self) -> Option<(Uuid, u64)> {
-        let incarnation = self.over.get_min()?;
+        let incarnation = self.dead_incarnations.get_min()?;
         let on_node = self.by_incarnation.get(incarnation)?;
         Some((on_node.node, *incarnation))
     }

@@ -23,15 +23,15 @@ mod updates;
 use std::sync::Arc;
 
 pub use close::Departure;
-pub use command::{Activity, Announcement, Command, Named, Received};
+pub use command::{Activity, Announcement, Command, Received, SessionRef};
 pub use deliveries::Deliveries;
 pub use handover::Move;
 use hearth_base::clock::Timestamp;
 use hearth_base::jid::{Jid, Localpart, Resource};
 use imbl::{OrdMap, OrdSet, Vector};
-pub use last_activity::Seen;
+pub use last_activity::LastSeen;
 pub use open::NewSession;
-pub use recipients::{copied, permitted, recipients};
+pub use recipients::{carbon_recipients, permitted, recipients};
 pub use session::{EndReason, Presence, Session, Show};
 use uuid::Uuid;
 
@@ -40,7 +40,7 @@ use super::changes::TrackedMap;
 
 /// The sessions of one incarnation of a node.
 #[derive(Clone, Debug)]
-struct OnNode {
+struct IncarnationSessions {
     node: Uuid,
     /// JIDs by serial.
     jids: OrdMap<u64, Jid>,
@@ -50,18 +50,18 @@ struct OnNode {
 pub struct Sessions {
     by_user: TrackedMap<Localpart, OrdMap<Resource, Arc<Session>>>,
     /// Derived from `by_user`.
-    by_incarnation: OrdMap<u64, OnNode>,
+    by_incarnation: OrdMap<u64, IncarnationSessions>,
     /// Ended incarnations that still have sessions. Those sessions are hidden from readers.
-    over: OrdSet<u64>,
+    dead_incarnations: OrdSet<u64>,
     /// The serial and the last message number of recently ended sessions, oldest first.
     ended: Vector<(u64, u64)>,
     /// When each user was last online. Users who never were have no entry.
-    seen: OrdMap<Localpart, Timestamp>,
+    last_seen_at: OrdMap<Localpart, Timestamp>,
 }
 
 impl Sessions {
     fn is_visible(&self, session: &Arc<Session>) -> bool {
-        self.over.is_empty() || !self.over.contains(&session.incarnation)
+        self.dead_incarnations.is_empty() || !self.dead_incarnations.contains(&session.incarnation)
     }
 
     /// The session of a full JID, even if its node is down.
@@ -75,7 +75,7 @@ impl Sessions {
         let (Some(name), Some(resource)) = (jid.bare.localpart(), jid.resource.clone()) else {
             return;
         };
-        let new = || OnNode {
+        let new = || IncarnationSessions {
             node: session.node,
             jids: OrdMap::new(),
         };
@@ -102,7 +102,7 @@ impl Sessions {
             on_node.jids.remove(&session.serial);
             if on_node.jids.is_empty() {
                 self.by_incarnation.remove(&session.incarnation);
-                self.over.remove(&session.incarnation);
+                self.dead_incarnations.remove(&session.incarnation);
             }
         }
     }

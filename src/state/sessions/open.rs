@@ -10,7 +10,7 @@ use uuid::Uuid;
 
 use super::{Deliveries, EndReason, Presence, Session, Sessions};
 use crate::devices::DeviceLogin;
-use crate::{Context, Effect, Event, Facts, Output, Question, Refusal, Reply};
+use crate::{Context, Effect, Event, Lookup, Output, ReadSet, Refusal, Reply};
 
 /// The hard limit on sessions per user, regardless of the limit in the command.
 pub const PER_USER_MAX: usize = 100;
@@ -47,38 +47,41 @@ pub struct NewSession {
 }
 
 impl NewSession {
-    pub(super) fn questions(&self) -> Vec<Question> {
-        let mut questions = vec![Question::IsUp(self.node, self.incarnation)];
+    pub(super) fn lookups(&self) -> Vec<Lookup> {
+        let mut lookups = vec![Lookup::IsUp(self.node, self.incarnation)];
         if let (false, Some(name)) = (self.anonymous, self.jid.bare.localpart()) {
-            questions.extend([Question::User(name.clone()), Question::IsLocked(name)]);
+            lookups.extend([Lookup::User(name.clone()), Lookup::IsLocked(name)]);
         }
-        questions.extend(self.token());
-        questions
+        lookups.extend(self.token_lookup());
+        lookups
     }
 
     /// The lookup that validates the token that the client presented instead of a password.
-    fn token(&self) -> Option<Question> {
+    fn token_lookup(&self) -> Option<Lookup> {
         let (name, login) = (self.jid.bare.localpart()?, self.device.as_ref()?);
-        let shown = login.shown.clone()?;
-        Some(Question::TokenCounts(name, login.id, shown))
+        let presented = login.presented.clone()?;
+        Some(Lookup::IsTokenValid(name, login.id, presented))
     }
 
     /// Checks that the user may log in, and returns the username.
-    fn user(&self, cx: &Context, facts: &Facts) -> Result<Localpart, Refusal> {
+    fn user(&self, cx: &Context, reads: &ReadSet) -> Result<Localpart, Refusal> {
         let name = self.jid.bare.local_user(&cx.domain);
         let Some(name) = name.filter(|_| self.jid.resource.is_some()) else {
             return Err(Refusal::NotASession(self.jid.to_string()));
         };
-        if !facts.is_up(self.node, self.incarnation) {
+        if !reads.is_up(self.node, self.incarnation) {
             return Err(Refusal::NodeNotUp(self.node.to_string()));
         }
-        if !self.anonymous && facts.user(&name).is_none() {
+        if !self.anonymous && reads.user(&name).is_none() {
             return Err(Refusal::UserNotFound(name.to_string()));
         }
-        if !self.anonymous && facts.is_locked(&name) {
+        if !self.anonymous && reads.is_locked(&name) {
             return Err(Refusal::UserLocked(name.to_string()));
         }
-        if self.token().is_some_and(|token| !facts.is(&token)) {
+        if self
+            .token_lookup()
+            .is_some_and(|token_lookup| !reads.is(&token_lookup))
+        {
             return Err(Refusal::TokenEnded);
         }
         Ok(name)
@@ -110,9 +113,9 @@ impl Sessions {
         &mut self,
         cx: &Context,
         new: NewSession,
-        facts: &Facts,
+        reads: &ReadSet,
     ) -> Result<Output, Refusal> {
-        let name = new.user(cx, facts)?;
+        let name = new.user(cx, reads)?;
         let exists = self.get(&new.jid).is_some();
         if exists && !new.replace {
             return Err(Refusal::SessionExists(new.jid.to_string()));
@@ -153,14 +156,14 @@ impl Sessions {
         });
         self.put(Arc::clone(&session));
         if !new.anonymous {
-            self.note_begin(cx, &name);
+            self.record_login(cx, &name);
         }
-        let known = new.device.map(|login| Effect::DeviceLoggedIn {
+        let device_login = new.device.map(|login| Effect::DeviceLoggedIn {
             user: name,
             login,
             session: cx.index,
         });
-        output.effects.extend(known);
+        output.effects.extend(device_login);
         output.events.push(Event::SessionOpened(session));
         output.reply = Some(Reply::Number(cx.index));
         Ok(output)

@@ -8,7 +8,7 @@ use hearth_base::jid::Jid;
 use super::{Session, Sessions};
 use crate::blocks::{Filter, StanzaKind};
 use crate::messages::Message;
-use crate::{Effect, Mark, Output};
+use crate::{Effect, IndexKey, Output};
 
 /// The user's `sessions` that receive a message addressed to `to`. If there are none, it becomes an
 /// offline message. `None` if it was only for one resource, which is not connected.
@@ -28,7 +28,7 @@ pub fn recipients(sessions: &[Arc<Session>], to: &Jid, is_chat: bool) -> Option<
 
 /// The user's `sessions` that get a carbon copy of a message to `recipients`. An offline message is
 /// not copied to sessions that are not available yet, because they will receive the message itself.
-pub fn copied(
+pub fn carbon_recipients(
     sessions: &[Arc<Session>],
     from: &Jid,
     recipients: &[Arc<Session>],
@@ -49,14 +49,14 @@ type Targets = (Vec<Arc<Session>>, Vec<Arc<Session>>);
 pub fn permitted(
     filter: &Filter,
     mut recipients: Vec<Arc<Session>>,
-    mut copied: Vec<Arc<Session>>,
+    mut carbons: Vec<Arc<Session>>,
 ) -> Option<Targets> {
     if !filter.any_allows(&recipients, StanzaKind::Message) {
         return None;
     }
     filter.retain(&mut recipients, StanzaKind::Message);
-    filter.retain(&mut copied, StanzaKind::Message);
-    Some((recipients, copied))
+    filter.retain(&mut carbons, StanzaKind::Message);
+    Some((recipients, carbons))
 }
 
 impl Sessions {
@@ -65,7 +65,7 @@ impl Sessions {
         &self,
         message: Arc<Message>,
         clients: &[Jid],
-        author: Option<Mark>,
+        author: Option<IndexKey>,
     ) -> Output {
         let Some(user) = message.to.bare.localpart() else {
             return Output::default();
@@ -89,13 +89,13 @@ impl Sessions {
         let handling = message.handling;
         let recipients = recipients(&sessions, &message.to, handling.is_chat);
         let recipients = recipients.unwrap_or_default();
-        let copied = copied(&sessions, &message.from, &recipients);
-        let Some((recipients, copied)) = permitted(filter, recipients, copied) else {
+        let carbons = carbon_recipients(&sessions, &message.from, &recipients);
+        let Some((recipients, carbons)) = permitted(filter, recipients, carbons) else {
             return Output::default();
         };
         Output::with_effect(Effect::MessageRouted {
             user,
-            copied,
+            copied: carbons,
             recipients,
             message,
             author: None,

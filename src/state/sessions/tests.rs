@@ -188,7 +188,7 @@ fn a_user_has_a_limited_number_of_sessions() {
 }
 
 #[test]
-fn presence_is_limited_and_tells_what_was_before() {
+fn presence_is_size_limited_and_its_event_has_the_previous_presence() {
     let mut world = world();
     let serial = open(&mut world, "ann/phone");
     let send = |children: usize| Command::Presence {
@@ -251,7 +251,7 @@ fn a_session_moves_once_and_stays_the_same() {
     world.start_node(other);
     let incarnation = world.state.nodes.get(other).unwrap().incarnation;
     let to = Move {
-        session: Named {
+        session: SessionRef {
             jid: jid("ann/phone"),
             serial,
         },
@@ -283,7 +283,7 @@ fn a_session_moves_once_and_stays_the_same() {
 }
 
 #[test]
-fn the_time_of_the_last_stanza_only_goes_forward() {
+fn the_last_activity_time_is_monotonic() {
     let mut world = world();
     let serial = open(&mut world, "ann/phone");
     let phone = jid("ann/phone");
@@ -327,7 +327,7 @@ fn sessions_end_with_their_account() {
     let rename = users::Command::Rename {
         from: name("ann"),
         to: name("anna"),
-        given: "anna".into(),
+        raw_username: "anna".into(),
         changes: users::Changes::default(),
     };
     let commands: [Any; 3] = [
@@ -365,7 +365,7 @@ fn orphans() -> (World, nodes::Command) {
 }
 
 #[test]
-fn nobody_sees_the_sessions_of_a_node_that_is_gone() {
+fn orphaned_sessions_are_invisible() {
     let (world, _) = orphans();
     let sessions = &world.state.sessions;
     assert_eq!(all(&world), [""; 0]);
@@ -375,7 +375,7 @@ fn nobody_sees_the_sessions_of_a_node_that_is_gone() {
 }
 
 #[test]
-fn the_sessions_of_a_node_that_is_gone_end_in_slices() {
+fn orphaned_sessions_end_in_batches() {
     let (mut world, down) = orphans();
     open(&mut world, "bob/pad");
     let mut left = 5 - SLICE;
@@ -413,7 +413,7 @@ fn an_evicted_session_ends_before_the_orphan_that_the_same_login_replaces() {
 }
 
 #[test]
-fn a_client_can_come_back_before_its_old_session_is_removed() {
+fn a_client_can_reconnect_before_its_old_session_is_removed() {
     let (mut world, down) = orphans();
     let new = new_session(&world, "ann/4");
     let opened = world.apply(Command::Open(new));
@@ -455,7 +455,7 @@ fn records_restore_everything() {
 }
 
 #[test]
-fn a_list_can_go_on_after_any_session() {
+fn a_listing_can_resume_after_any_session() {
     let mut world = world();
     for text in ["bob/pad", "ann/pad", "ann/phone"] {
         open(&mut world, text);
@@ -467,20 +467,20 @@ fn a_list_can_go_on_after_any_session() {
 }
 
 #[test]
-fn a_user_was_here_last_when_his_last_client_left() {
+fn last_seen_is_when_the_last_client_disconnected() {
     let mut world = world();
     let seen = |world: &World, user| world.state.sessions.last_seen(user).map(|at| at.0);
-    let take_over = |at| {
+    let import_last_seen = |at| {
         let (user, at) = (name("ann"), Timestamp(at));
-        Command::TakeOver(vec![Seen { user, at }])
+        Command::TakeOver(vec![LastSeen { user, at }])
     };
     assert_eq!(seen(&world, "ann"), None);
-    world.apply(take_over(5));
+    world.apply(import_last_seen(5));
     assert_eq!(seen(&world, "ann"), Some(5), "imported from another server");
     open(&mut world, "ann/phone");
     world.apply(kick("ann", None));
     let left = i64::try_from(world.state.index).unwrap() * 1000;
-    world.apply(take_over(6));
+    world.apply(import_last_seen(6));
     assert_eq!(seen(&world, "ann"), Some(left));
     world.rename("ann", "anna");
     assert_eq!(

@@ -10,7 +10,7 @@ use uuid::Uuid;
 
 use super::name;
 use crate::audit::NewEntry;
-use crate::permissions::arbitrary::rights;
+use crate::permissions::arbitrary::permissions;
 use crate::quotas::{Quota, QuotaLimits};
 use crate::{
     Authority, Command, Effect, Item, Precondition, Proposal, RequestId, TagKey, Tags, audit,
@@ -126,17 +126,19 @@ pub fn effect() -> impl Strategy<Value = Effect> {
         names().prop_map(Effect::CleanupPending),
         names().prop_map(Effect::CleanupContinued),
         names().prop_map(Effect::UserLocked),
-        names().prop_map(Effect::Expelled),
-        (names(), any::<bool>())
-            .prop_map(|(user, is_closed)| Effect::ClosedByDirectory { user, is_closed }),
+        names().prop_map(Effect::UserLoggedOut),
+        (names(), any::<bool>()).prop_map(|(user, is_closed)| Effect::DirectoryLockChanged {
+            user,
+            is_locked: is_closed
+        }),
         (names(), pubsub::arbitrary::split()).prop_map(|(user, vcard)| {
             let vcard = Arc::new(vcard);
-            Effect::VcardRenewed { user, vcard }
+            Effect::VcardSynced { user, vcard }
         }),
         names().prop_map(Effect::PasswordChanged),
         names().prop_map(Effect::UserUnlocked),
-        names().prop_map(Effect::Dismissed),
-        (names(), rights()).prop_map(|(user, rights)| Effect::Entrusted {
+        names().prop_map(Effect::DelegationRevoked),
+        (names(), permissions()).prop_map(|(user, rights)| Effect::PermissionsGranted {
             user,
             rights: Arc::new(rights),
         }),
@@ -203,7 +205,7 @@ pub fn effect() -> impl Strategy<Value = Effect> {
             copied: Vec::new(),
             author: None,
         }),
-        (1..20_u64, messages::arbitrary::place())
+        (1..20_u64, messages::arbitrary::location())
             .prop_map(|(message, place)| Effect::RoomMessageErased { message, place }),
         (sessions::arbitrary::jid(), 1..20_u64)
             .prop_map(|(from, last)| Effect::MessagesAccepted { from, last }),
@@ -234,7 +236,7 @@ pub fn effect() -> impl Strategy<Value = Effect> {
                 session,
             }
         }),
-        (names(), 1..20_u64).prop_map(|(user, serial)| Effect::DevicesEnded {
+        (names(), 1..20_u64).prop_map(|(user, serial)| Effect::DevicesRevoked {
             user,
             sessions: vec![serial],
         }),
@@ -279,13 +281,13 @@ fn no_such_group() -> Box<Precondition> {
     Box::new(Precondition {
         item: Some(Item::Group("none".into())),
         key: TagKey::new("secret"),
-        matches: None,
-        none_matches: Some(Tags::Any),
+        if_match: None,
+        if_none_match: Some(Tags::Any),
     })
 }
 
-pub fn proposals(most: usize) -> impl Strategy<Value = Vec<Proposal>> {
-    prop::collection::vec(proposal(), 0..most)
+pub fn proposals(max_len: usize) -> impl Strategy<Value = Vec<Proposal>> {
+    prop::collection::vec(proposal(), 0..max_len)
 }
 
 fn text() -> impl Strategy<Value = Option<Box<str>>> {
@@ -299,17 +301,17 @@ fn some_properties() -> impl Strategy<Value = Vec<users::Property>> {
 /// Native SCRAM credentials, or a weak hash imported from another server.
 fn verifier() -> impl Strategy<Value = Verifier> {
     let weak = Credential::new(&[7; 24], 4096, &[1; 20], &[2; 20]).unwrap();
-    let keys = vec![Verifier::nobody(4096), Verifier::new(weak, None)];
+    let keys = vec![Verifier::dummy(4096), Verifier::new(weak, None)];
     prop::sample::select(keys)
 }
 
 pub fn create(username: &str) -> Command {
     let new = users::NewUser {
         username: name(username),
-        given: username.into(),
+        raw_username: username.into(),
         name: None,
         email: None,
-        verifier: Verifier::nobody(4096),
+        verifier: Verifier::dummy(4096),
         properties: Vec::new(),
     };
     Command::Users(users::Command::Create(vec![new]))
@@ -318,7 +320,7 @@ pub fn create(username: &str) -> Command {
 fn new_user() -> impl Strategy<Value = users::NewUser> {
     (names(), text(), text(), verifier(), some_properties()).prop_map(
         |(username, name, email, verifier, properties)| users::NewUser {
-            given: username.to_string(),
+            raw_username: username.to_string(),
             username,
             name,
             email,
@@ -351,37 +353,37 @@ fn user() -> impl Strategy<Value = users::Command> {
         }),
         1 => (names(), changes()).prop_map(|(username, changes)| users::Command::Update { username, changes }),
         1 => (names(), names(), changes())
-            .prop_map(|(from, to, changes)| users::Command::Rename { given: to.to_string(), from, to, changes }),
+            .prop_map(|(from, to, changes)| users::Command::Rename { raw_username: to.to_string(), from, to, changes }),
         1 => names().prop_map(users::Command::Delete),
         1 => (names(), verifier(), verifier()).prop_map(|(username, old, new)| {
-            users::Command::Strengthen(users::Strengthening { username, old, new })
+            users::Command::Strengthen(users::HashUpgrade { username, old, new })
         }),
         1 => (prop::collection::vec(account(), 1..3), any::<bool>())
-            .prop_map(|(accounts, replaces)| users::Command::Put(users::Transfer { accounts, replaces })),
-        1 => (names(), prop::option::of(rights())).prop_map(|(username, rights)| {
+            .prop_map(|(accounts, replaces)| users::Command::Put(users::AccountImport { accounts, replaces })),
+        1 => (names(), prop::option::of(permissions())).prop_map(|(username, rights)| {
             let jid = BareJid::new(Some(&username), &Domain::parse("example.org").unwrap());
-            users::Command::Entrust(users::Trust { jid, rights })
+            users::Command::Entrust(users::Delegation { jid, permissions: rights })
         }),
-        1 => (prop::collection::vec(person(), 1..3), any::<bool>())
-            .prop_map(|(people, adopts)| users::Command::Renew(users::Renewal { people, adopts })),
+        1 => (prop::collection::vec(directory_user(), 1..3), any::<bool>())
+            .prop_map(|(people, adopts)| users::Command::Renew(users::SyncBatch { users: people, adopts_local: adopts })),
         1 => (names(), names(), 0..2_u8)
             .prop_map(|(from, to, id)| users::Command::RenameEntry(users::EntryRename { id: [id; 16], from, to })),
         1 => prop::collection::vec(names(), 1..3).prop_map(users::Command::Miss),
         1 => (names(), prop::option::of(verifier())).prop_map(|(username, verifier)| {
-            users::Command::Remember(users::Verified { username, password: "1".into(), verifier, outdated: None })
+            users::Command::Remember(users::VerifiedPassword { username, password_changed: "1".into(), verifier, outdated: None })
         }),
     ]
 }
 
-fn person() -> impl Strategy<Value = users::Person> {
+fn directory_user() -> impl Strategy<Value = users::DirectoryUser> {
     let vcard = prop::option::of(pubsub::arbitrary::split().prop_map(Arc::new));
     let photo = prop::option::of(Just("two").prop_map(Into::into));
     (names(), text(), "[12]?", any::<bool>(), vcard, photo).prop_map(
-        |(username, name, password, disabled, vcard, photo)| users::Person {
+        |(username, name, password, disabled, vcard, photo)| users::DirectoryUser {
             entry: users::Entry {
                 dn: format!("uid={username}").into(),
                 id: name.as_ref().map(|_| [u8::from(disabled); 16]),
-                password: password.into(),
+                password_changed: password.into(),
                 disabled,
                 has_vcard: vcard.is_some(),
                 photo: photo.filter(|_| vcard.is_some()),
@@ -416,25 +418,25 @@ fn job() -> impl Strategy<Value = jobs::Command> {
         }]),
     });
     let add = (1..9_u64, prop::collection::vec(line, 1..3)).prop_map(|(job, lines)| {
-        let piece = jobs::Piece {
+        let piece = jobs::Chunk {
             count: lines.len() as u64,
             lines: encoding::encode(2, &lines).unwrap().into(),
         };
-        jobs::Command::Add(jobs::Addition {
+        jobs::Command::Add(jobs::NewChunks {
             job,
-            before: 0,
-            pieces: vec![piece],
+            offset: 0,
+            chunks: vec![piece],
         })
     });
     let begin = any::<bool>().prop_map(|stops_at_failure| {
-        jobs::Command::Begin(jobs::Beginning {
+        jobs::Command::Begin(jobs::NewJob {
             by: "ann".into(),
             authority: Authority::Full,
             stops_at_failure,
         })
     });
     let expect = (1..9_u64, 1..4_u64).prop_map(|(job, line)| {
-        let error = jobs::Flaw {
+        let error = jobs::LineError {
             status: 404,
             exception: "UserNotFoundException".into(),
             message: "no such user".into(),
@@ -464,7 +466,7 @@ fn account() -> impl Strategy<Value = (Localpart, users::User)> {
             created: Timestamp(5),
             modified: Timestamp(6),
             properties: Box::default(),
-            rights: None,
+            permissions: None,
             entry: None,
         };
         (username, user)

@@ -4,4 +4,4 @@
 pub mod arbitrary;
 pub(crate) mod world;
 
-pub use world::{World, empty, name, writing};
+pub use world::{World, empty, empty_with_format, name};

@@ -30,16 +30,16 @@ impl Default for World {
 }
 
 /// The initial state of a cluster that writes `format`.
-pub fn writing(format: u8) -> State {
+pub fn empty_with_format(format: u8) -> State {
     State {
-        nodes: nodes::Nodes::writing(format),
+        nodes: nodes::Nodes::with_format(format),
         ..State::default()
     }
 }
 
 /// The initial state of a cluster that writes the newest format.
 pub fn empty() -> State {
-    writing(formats::NEWEST)
+    empty_with_format(formats::NEWEST)
 }
 
 impl World {
@@ -83,7 +83,7 @@ impl World {
         let rename = users::Command::Rename {
             from: name(from),
             to: name(to),
-            given: to.into(),
+            raw_username: to.into(),
             changes: users::Changes::default(),
         };
         self.apply(rename).outcome.unwrap();

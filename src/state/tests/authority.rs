@@ -9,10 +9,10 @@ use hearth_base::secrets::Verifier;
 use crate::groups::Command as Groups;
 use crate::keys::{Command as Keys, Digest};
 use crate::lockouts::Command as Lockouts;
-use crate::permissions::Rights;
-use crate::properties::{ADMIN_GROUP, ADMINS, Appointment, Command as Properties};
+use crate::permissions::Permissions;
+use crate::properties::{ADMIN_GROUP, ADMINS, AdminRoleChange, Command as Properties};
 use crate::testing::{World, arbitrary, name};
-use crate::users::{Changes, Command as Users, Trust};
+use crate::users::{Changes, Command as Users, Delegation};
 use crate::{Authority, Command, Outcome, Proposal, Refusal, Reply};
 
 fn apply(world: &mut World, authority: Authority, command: impl Into<Command>) -> Outcome {
@@ -25,18 +25,18 @@ fn apply(world: &mut World, authority: Authority, command: impl Into<Command>) -
     world.state.apply(index, proposal.into()).outcome
 }
 
-fn rights(areas: &[Area]) -> Rights {
+fn rights(areas: &[Area]) -> Permissions {
     let scope = |area: &Area| Scope {
         area: *area,
         writes: true,
     };
-    Rights {
+    Permissions {
         scopes: areas.iter().map(scope).collect(),
-        ..Rights::default()
+        ..Permissions::default()
     }
 }
 
-fn create(name: &str, rights: Rights) -> Keys {
+fn create(name: &str, rights: Permissions) -> Keys {
     Keys::Create {
         name: name.into(),
         rights,
@@ -45,9 +45,12 @@ fn create(name: &str, rights: Rights) -> Keys {
     }
 }
 
-fn entrust(username: &str, rights: Option<Rights>) -> Users {
+fn delegate(username: &str, rights: Option<Permissions>) -> Users {
     let jid = BareJid::parse(&format!("{username}@example.org")).unwrap();
-    Users::Entrust(Trust { jid, rights })
+    Users::Entrust(Delegation {
+        jid,
+        permissions: rights,
+    })
 }
 
 /// Ann is an administrator and Bob is not. The key `root` and the delegated administrator Zed have
@@ -64,16 +67,16 @@ fn world() -> World {
     let few = rights(&[Area::Keys, Area::Users]);
     world.apply(create("few", few.clone())).outcome.unwrap();
     for (name, rights) in [("zed", rights(&all)), ("kim", few)] {
-        world.apply(entrust(name, Some(rights))).outcome.unwrap();
+        world.apply(delegate(name, Some(rights))).outcome.unwrap();
     }
     world
 }
 
 /// An API key and a delegated administrator with the same permissions.
-fn callers(key: &str, assistant: &str) -> [Authority; 2] {
+fn callers(key: &str, delegated_admin: &str) -> [Authority; 2] {
     [
         Authority::Key(key.into()),
-        Authority::Assistant(name(assistant)),
+        Authority::DelegatedAdmin(name(delegated_admin)),
     ]
 }
 
@@ -94,7 +97,7 @@ fn delete(key: &str) -> Command {
 
 fn new_password(username: &str) -> Command {
     let changes = Changes {
-        verifier: Some(Verifier::nobody(4096)),
+        verifier: Some(Verifier::dummy(4096)),
         ..Changes::default()
     };
     let username = name(username);
@@ -105,29 +108,29 @@ fn rename(from: &str, to: &str) -> Command {
     Users::Rename {
         from: name(from),
         to: name(to),
-        given: to.into(),
+        raw_username: to.into(),
         changes: Changes::default(),
     }
     .into()
 }
 
-fn appoint(username: &str) -> Command {
+fn grant_admin(username: &str) -> Command {
     let jid = BareJid::parse(&format!("{username}@example.org")).unwrap();
     let is_admin = true;
-    Properties::Appoint(Appointment { jid, is_admin }).into()
+    Properties::Appoint(AdminRoleChange { jid, is_admin }).into()
 }
 
 #[test]
 fn only_administrators_change_who_can_call_the_api() {
     for caller in callers("root", "zed") {
-        changes_nothing_of_administrators(&caller);
+        assert_cannot_change_administrators(&caller);
     }
 }
 
-fn changes_nothing_of_administrators(caller: &Authority) {
+fn assert_cannot_change_administrators(caller: &Authority) {
     let mut world = world();
-    for way in [
-        appoint("bob"),
+    for attempt in [
+        grant_admin("bob"),
         set(ADMINS),
         set(" admin.authorizedJIDs."),
         delete("admin"),
@@ -143,8 +146,8 @@ fn changes_nothing_of_administrators(caller: &Authority) {
         Users::Delete(name("ann")).into(),
         Lockouts::Unlock(name("ann")).into(),
     ] {
-        let outcome = apply(&mut world, caller.clone(), way.clone());
-        assert_eq!(outcome, Err(Refusal::AdministratorsOnly), "{way:?}");
+        let outcome = apply(&mut world, caller.clone(), attempt.clone());
+        assert_eq!(outcome, Err(Refusal::AdministratorsOnly), "{attempt:?}");
     }
     for harmless in [
         set("plugin.other"),
@@ -160,22 +163,22 @@ fn changes_nothing_of_administrators(caller: &Authority) {
 }
 
 #[test]
-fn nobody_registers_the_account_of_an_administrator() {
+fn self_registration_cannot_claim_an_administrator_account() {
     let mut world = world();
-    let outcome = apply(&mut world, Authority::Stranger, arbitrary::create("eve"));
+    let outcome = apply(&mut world, Authority::Anonymous, arbitrary::create("eve"));
     assert_eq!(outcome, Err(Refusal::AdministratorsOnly));
-    let outcome = apply(&mut world, Authority::Stranger, arbitrary::create("cyd"));
+    let outcome = apply(&mut world, Authority::Anonymous, arbitrary::create("cyd"));
     assert_eq!(outcome, Ok(Reply::Done));
 }
 
 #[test]
-fn nobody_gives_more_than_he_has() {
+fn callers_cannot_grant_more_than_their_own_permissions() {
     for caller in callers("few", "kim") {
-        gives_no_more_than_it_has(&caller);
+        assert_cannot_escalate(&caller);
     }
 }
 
-fn gives_no_more_than_it_has(caller: &Authority) {
+fn assert_cannot_escalate(caller: &Authority) {
     let mut world = world();
     let update = |name: &str, rights| Keys::Update {
         name: name.into(),
@@ -189,24 +192,24 @@ fn gives_no_more_than_it_has(caller: &Authority) {
         by: None,
     };
     let more = || rights(&[Area::Users, Area::Rooms]);
-    for way in [
+    for attempt in [
         create("new", more()).into(),
         update("few", more()).into(),
         rotate("root").into(),
-        entrust("bob", Some(more())).into(),
+        delegate("bob", Some(more())).into(),
         // Setting Zed's password would give access to Zed's permissions.
         new_password("zed"),
         rename("zed", "zoe"),
     ] {
-        let outcome = apply(&mut world, caller.clone(), way.clone());
-        assert_eq!(outcome, Err(Refusal::BeyondRights), "{way:?}");
+        let outcome = apply(&mut world, caller.clone(), attempt.clone());
+        assert_eq!(outcome, Err(Refusal::BeyondRights), "{attempt:?}");
     }
     for harmless in [
         create("new", rights(&[Area::Users])).into(),
         rotate("few").into(),
         update("root", rights(&[Area::Users])).into(),
         Keys::Delete("root".into()).into(),
-        entrust("bob", Some(rights(&[Area::Users]))).into(),
+        delegate("bob", Some(rights(&[Area::Users]))).into(),
         new_password("kim"),
     ] {
         let outcome = apply(&mut world, caller.clone(), harmless.clone());
@@ -215,18 +218,18 @@ fn gives_no_more_than_it_has(caller: &Authority) {
 }
 
 #[test]
-fn a_limited_key_gives_limited_keys() {
-    let limited = Rights {
+fn a_restricted_key_can_only_create_restricted_keys() {
+    let limited = Permissions {
         expires: Some(Timestamp(100)),
         addresses: "10.0.0.0/8, ::1".into(),
         ..rights(&[Area::Keys])
     };
-    let with = |expires: Option<i64>, addresses: &str| Rights {
+    let with = |expires: Option<i64>, addresses: &str| Permissions {
         expires: expires.map(Timestamp),
         addresses: addresses.into(),
         ..rights(&[Area::Keys])
     };
-    assert!(limited.cover(&with(Some(100), "10.1.0.0/16")));
+    assert!(limited.covers(&with(Some(100), "10.1.0.0/16")));
     for more in [
         with(Some(101), "::1"),
         with(None, "::1"),
@@ -234,17 +237,17 @@ fn a_limited_key_gives_limited_keys() {
         with(Some(1), "10.0.0.0/7"),
         with(Some(1), "10.0.0.1, 11.0.0.1"),
     ] {
-        assert!(!limited.cover(&more), "{more:?}");
+        assert!(!limited.covers(&more), "{more:?}");
     }
 }
 
 #[test]
-fn a_key_that_is_gone_does_nothing_more() {
+fn an_expired_or_deleted_key_is_refused() {
     let mut world = world();
     let write = || set("harmless");
     let at = 1_700_000_000_000; // as in `arbitrary::command`
     for (name, expires) in [("old", at), ("new", at + 1)] {
-        let rights = Rights {
+        let rights = Permissions {
             expires: Some(Timestamp(expires)),
             ..rights(&[Area::Properties])
         };
@@ -257,7 +260,7 @@ fn a_key_that_is_gone_does_nothing_more() {
 }
 
 #[test]
-fn the_log_checks_scopes() {
+fn the_state_machine_checks_scopes() {
     let mut world = world();
     for caller in callers("few", "kim") {
         let refused = apply(&mut world, caller.clone(), set("harmless"));
@@ -270,14 +273,14 @@ fn the_log_checks_scopes() {
 }
 
 #[test]
-fn an_assistant_has_no_power_once_he_is_none() {
+fn a_former_delegated_admin_is_refused() {
     let ends: [Command; 4] = [
-        entrust("kim", None).into(),
+        delegate("kim", None).into(),
         Lockouts::Lock(name("kim")).into(),
         Users::Delete(name("kim")).into(),
-        entrust(
+        delegate(
             "kim",
-            Some(Rights {
+            Some(Permissions {
                 expires: Some(Timestamp(1)),
                 ..rights(&[Area::Users])
             }),
@@ -286,7 +289,7 @@ fn an_assistant_has_no_power_once_he_is_none() {
     ];
     for end in ends {
         let mut world = world();
-        let kim = || Authority::Assistant(name("kim"));
+        let kim = || Authority::DelegatedAdmin(name("kim"));
         let done = apply(&mut world, kim(), arbitrary::create("cyd"));
         assert_eq!(done, Ok(Reply::Done));
         world.apply(end.clone()).outcome.unwrap();
@@ -296,7 +299,7 @@ fn an_assistant_has_no_power_once_he_is_none() {
 }
 
 #[test]
-fn a_key_loses_what_the_assistant_loses_who_has_made_it() {
+fn a_key_loses_the_permissions_that_its_delegated_creator_loses() {
     let [lock, unlock]: [Command; 2] =
         [Lockouts::Lock, Lockouts::Unlock].map(|to| to(name("kim")).into());
     let lacks = Refusal::LacksScope(Scope {
@@ -305,19 +308,22 @@ fn a_key_loses_what_the_assistant_loses_who_has_made_it() {
     });
     let ends: [(Vec<Command>, _); 7] = [
         (
-            vec![entrust("kim", Some(rights(&[Area::Keys]))).into()],
+            vec![delegate("kim", Some(rights(&[Area::Keys]))).into()],
             Some(lacks),
         ),
-        (vec![entrust("kim", None).into()], Some(Refusal::KeyRevoked)),
+        (
+            vec![delegate("kim", None).into()],
+            Some(Refusal::KeyRevoked),
+        ),
         (
             vec![Users::Delete(name("kim")).into()],
             Some(Refusal::KeyRevoked),
         ),
         (vec![lock.clone()], Some(Refusal::KeyRevoked)),
         (vec![lock, unlock], None),
-        (vec![appoint("kim")], None),
+        (vec![grant_admin("kim")], None),
         (
-            vec![rename("kim", "kit"), entrust("kit", None).into()],
+            vec![rename("kim", "kit"), delegate("kit", None).into()],
             Some(Refusal::KeyRevoked),
         ),
     ];
@@ -349,7 +355,7 @@ fn a_key_loses_what_the_assistant_loses_who_has_made_it() {
 }
 
 #[test]
-fn a_key_of_administrators_stays_whoever_has_changed_it() {
+fn an_administrator_key_outlives_a_delegated_admin_who_updated_it() {
     let mut world = world();
     let update = Keys::Update {
         name: "few".into(),
@@ -357,25 +363,29 @@ fn a_key_of_administrators_stays_whoever_has_changed_it() {
         by: Some(name("kim")),
     };
     world.apply(update).outcome.unwrap();
-    world.apply(entrust("kim", None)).outcome.unwrap();
+    world.apply(delegate("kim", None)).outcome.unwrap();
     let few = Authority::Key("few".into());
     let done = apply(&mut world, few, arbitrary::create("cyd"));
     assert_eq!(done, Ok(Reply::Done));
 }
 
 #[test]
-fn an_administrator_is_no_assistant() {
+fn an_administrator_cannot_be_a_delegated_admin() {
     let mut world = world();
-    let refused = world.apply(entrust("ann", Some(rights(&[Area::Users]))));
+    let refused = world.apply(delegate("ann", Some(rights(&[Area::Users]))));
     let is_one = Refusal::IsAdministrator("ann".into());
     assert_eq!(refused.outcome, Err(is_one));
-    world.apply(appoint("kim")).outcome.unwrap();
-    let names = world.state.users.assistants().map(|(name, _)| name.clone());
+    world.apply(grant_admin("kim")).outcome.unwrap();
+    let names = world
+        .state
+        .users
+        .delegated_admins()
+        .map(|(name, _)| name.clone());
     assert_eq!(names.collect::<Vec<_>>(), [name("zed")]);
 }
 
 #[test]
-fn the_people_of_a_group_can_be_administrators_and_no_key_adds_some() {
+fn admin_group_members_are_administrators_and_keys_cannot_add_any() {
     let mut world = world();
     let jid = |name: &str| BareJid::parse(&format!("{name}@example.org")).unwrap();
     let groups = || vec!["Bosses".to_owned()];
@@ -403,7 +413,7 @@ fn the_people_of_a_group_can_be_administrators_and_no_key_adds_some() {
     world.apply(Groups::Leave { jid, groups }).outcome.unwrap();
     world.apply(join("kim")).outcome.unwrap();
     assert!(!is_admin(&world, "bob") && is_admin(&world, "kim"));
-    let refused = world.apply(Properties::Appoint(Appointment {
+    let refused = world.apply(Properties::Appoint(AdminRoleChange {
         jid: BareJid::parse("kim@example.org").unwrap(),
         is_admin: false,
     }));

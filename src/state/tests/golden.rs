@@ -14,10 +14,8 @@ use uuid::Uuid;
 
 use crate::affiliations::Affiliation;
 use crate::audit::Entry;
-use crate::testing::{arbitrary, name, writing};
-use crate::{
-    Applied, Command, Ledger, LogEntry, Proposal, State, messages, nodes, rooms, sessions,
-};
+use crate::testing::{arbitrary, empty_with_format, name};
+use crate::{Applied, Command, LogEntry, Proposal, State, Table, messages, nodes, rooms, sessions};
 
 /// The golden files of one format.
 struct Golden {
@@ -55,12 +53,12 @@ fn line(bytes: &[u8], text: &str) -> String {
 
 /// Applies a log, and returns the state and the entries of its audit log.
 fn replay(format: u8, log: &[Vec<u8>]) -> (State, Vec<Vec<u8>>) {
-    let (mut state, mut audit) = (writing(format), Vec::new());
+    let (mut state, mut audit) = (empty_with_format(format), Vec::new());
     for (index, bytes) in (1..).zip(log) {
         let entry = LogEntry::decode(bytes).unwrap();
         assert_eq!(&entry.encode().unwrap(), bytes);
-        let Applied { ledger, .. } = state.apply(index, entry);
-        let puts = ledger.into_iter().filter(|put| put.ledger == Ledger::Audit);
+        let Applied { table, .. } = state.apply(index, entry);
+        let puts = table.into_iter().filter(|put| put.table == Table::Audit);
         audit.extend(puts.map(|put| put.value));
     }
     (state, audit)
@@ -72,21 +70,21 @@ fn records(format: u8, state: &State) -> Vec<Vec<u8>> {
 }
 
 /// Reports only the first difference.
-fn same(now: &[Vec<u8>], then: &[Vec<u8>]) {
-    for (line, (now, then)) in now.iter().zip(then).enumerate() {
-        assert_eq!(now, then, "line {}", line + 1);
+fn assert_same(actual: &[Vec<u8>], expected: &[Vec<u8>]) {
+    for (line, (actual, expected)) in actual.iter().zip(expected).enumerate() {
+        assert_eq!(actual, expected, "line {}", line + 1);
     }
-    assert_eq!(now.len(), then.len());
+    assert_eq!(actual.len(), expected.len());
 }
 
 #[test]
-fn a_stored_log_gives_the_state_that_it_gave() {
+fn replaying_a_golden_log_gives_the_golden_state() {
     for golden in ALL {
         let log = bytes(golden.log);
         assert!(log.len() >= 100, "only {} entries", log.len());
         let (state, audit) = replay(golden.format, &log);
-        same(&records(golden.format, &state), &bytes(golden.records));
-        same(&audit, &bytes(golden.audit));
+        assert_same(&records(golden.format, &state), &bytes(golden.records));
+        assert_same(&audit, &bytes(golden.audit));
     }
 }
 
@@ -97,7 +95,7 @@ fn stored_records_can_be_restored() {
         for record in bytes(golden.records) {
             state.restore(record[0], &record[1..]).unwrap();
         }
-        same(&records(golden.format, &state), &bytes(golden.records));
+        assert_same(&records(golden.format, &state), &bytes(golden.records));
     }
 }
 
@@ -162,7 +160,7 @@ fn first_commands() -> Vec<Command> {
     let owner = rooms::AffiliationEntry {
         affiliation: Affiliation::Owner,
         name: rooms::UserOrGroup::Jid(ann.clone()),
-        once: true,
+        must_be_unique: true,
     };
     let define = rooms::Command::Define(Box::new(rooms::Definition {
         address: address.clone(),
@@ -174,11 +172,11 @@ fn first_commands() -> Vec<Command> {
         modified: None,
         affiliations: vec![owner],
         invite: false,
-        past: None,
+        imported: None,
     }));
     let enter = |session: &Jid, serial| rooms::Command::Enter {
         address: address.clone(),
-        entrant: rooms::Entrant {
+        entrant: rooms::JoinRequest {
             session: session.clone(),
             serial,
             nick: Resource::parse(session.node().unwrap()).unwrap(),
@@ -197,14 +195,14 @@ fn first_commands() -> Vec<Command> {
             to: address.jid().into(),
             stanza: "<message type='groupchat'><body>hi</body></message>".into(),
             handling: messages::Handling::default(),
-            room: Some(messages::RoomText::Body("hi".into())),
+            room: Some(messages::RoomMessageKind::Body("hi".into())),
         }],
         history: 3,
     };
     let leave = rooms::Command::Leave {
         address: address.clone(),
         serial: 3,
-        farewell: "".into(),
+        presence: "".into(),
     };
     vec![
         up.into(),
@@ -229,7 +227,7 @@ fn proposals() -> Vec<Proposal> {
             .unwrap()
             .current()
     };
-    let (mut state, mut log) = (writing(UNRELEASED), Vec::new());
+    let (mut state, mut log) = (empty_with_format(UNRELEASED), Vec::new());
     for (index, command) in (1..).zip(first_commands()) {
         let proposal = Proposal {
             command,

@@ -36,7 +36,7 @@ proptest! {
     #![proptest_config(arbitrary::config(256))]
 
     #[test]
-    fn a_proposal_survives_the_log(proposal in arbitrary::proposal(), proposed_after in any::<u64>()) {
+    fn a_proposal_round_trips_through_the_log_encoding(proposal in arbitrary::proposal(), proposed_after in any::<u64>()) {
         let entry = LogEntry { format: formats::NEWEST, proposed_after, proposal };
         prop_assert_eq!(&LogEntry::decode(&entry.encode().unwrap()).unwrap(), &entry);
     }
@@ -69,7 +69,7 @@ proptest! {
         let before = records(&state);
         let retried = state.apply(1000, proposals[again].clone().into());
         prop_assert_eq!(&retried.outcome, &outcomes[again]);
-        prop_assert!(retried.events.is_empty() && retried.ledger.is_empty());
+        prop_assert!(retried.events.is_empty() && retried.table.is_empty());
         prop_assert_eq!(before, records(&state));
     }
 
@@ -90,7 +90,7 @@ proptest! {
             let applied = state.apply(index, proposal.clone().into());
             if applied.outcome.is_err() {
                 prop_assert_eq!(records(&before), records(&state));
-                prop_assert!(applied.events.is_empty() && applied.ledger.is_empty());
+                prop_assert!(applied.events.is_empty() && applied.table.is_empty());
             } else if proposal.audit.is_some() {
                 prop_assert_eq!(state.audit.last(), before.audit.last() + 1);
             }
@@ -132,7 +132,7 @@ proptest! {
     }
 
     #[test]
-    fn random_bytes_do_no_harm(bytes in proptest::collection::vec(any::<u8>(), 0..200)) {
+    fn random_bytes_do_not_panic_the_decoders(bytes in proptest::collection::vec(any::<u8>(), 0..200)) {
         let _ = LogEntry::decode(&bytes);
         let mut state = empty();
         for collection in 0..20 {
@@ -152,7 +152,7 @@ fn a_retry_that_comes_too_late_is_refused() {
             ..arbitrary::command(arbitrary::create("ann"))
         },
     };
-    let kept = requests::OWN_MAX as u64;
+    let kept = requests::MAX_INTERNAL_OUTCOMES as u64;
     let outcomes = (2..2 + kept).map(|index| state.apply(index, entry(index)).outcome);
     assert_eq!(outcomes.filter(Result::is_ok).count(), 1);
     let first = state.apply(2 + kept, entry(2)).outcome;
@@ -164,11 +164,11 @@ fn a_retry_that_comes_too_late_is_refused() {
 }
 
 #[test]
-fn damaged_bytes_are_refused() {
+fn corrupt_bytes_are_rejected() {
     use encoding::DecodeError;
     let decode = encoding::decode::<u64>;
     assert_eq!(decode(&[1, 7]), Ok(7));
     assert_eq!(decode(&[99, 7]), Err(DecodeError::Format(99)));
-    assert!(matches!(decode(&[1, 7, 0]), Err(DecodeError::Damaged(_))));
-    assert!(matches!(decode(&[]), Err(DecodeError::Damaged(_))));
+    assert!(matches!(decode(&[1, 7, 0]), Err(DecodeError::Corrupt(_))));
+    assert!(matches!(decode(&[]), Err(DecodeError::Corrupt(_))));
 }

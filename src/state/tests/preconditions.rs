@@ -20,8 +20,8 @@ fn precondition(item: Item, matches: Option<Tags>, none_matches: Option<Tags>) -
     Precondition {
         item: Some(item),
         key: TagKey::new("secret"),
-        matches,
-        none_matches,
+        if_match: matches,
+        if_none_match: none_matches,
     }
 }
 
@@ -68,7 +68,7 @@ fn of_two_writers_with_the_same_tag_one_wins() {
 }
 
 #[test]
-fn a_star_means_that_there_is_something() {
+fn a_wildcard_tests_for_existence() {
     let mut world = World::default();
     let item = || Item::Group("Crew".into());
     let create = || groups::Command::Join {
@@ -85,7 +85,7 @@ fn a_star_means_that_there_is_something() {
 }
 
 #[test]
-fn what_happens_inside_a_room_does_not_change_its_tag() {
+fn room_activity_does_not_change_the_room_etag() {
     let room = rooms::Room::new(hearth_base::clock::Timestamp(1), 1);
     let tag = |room: &rooms::Room| -> Tag { TagKey::new("").tag(&room.content()) };
     let (mut busy, mut other) = (room.clone(), room.clone());

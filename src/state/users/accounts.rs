@@ -7,15 +7,15 @@ use hearth_base::jid::Localpart;
 use imbl::OrdSet;
 
 use super::User;
-use crate::changes::{Before, TrackedMap};
+use crate::changes::{PreviousValues, TrackedMap};
 
 #[derive(Clone, Debug, Default)]
 pub struct Accounts {
     by_name: TrackedMap<Localpart, Arc<User>>,
     without_sha256: usize,
     /// The accounts that have delegated permissions.
-    assistants: OrdSet<Localpart>,
-    of_directory: usize,
+    delegated_admins: OrdSet<Localpart>,
+    directory_count: usize,
 }
 
 impl Accounts {
@@ -25,8 +25,8 @@ impl Accounts {
     }
 
     /// See [`TrackedMap::tracked`].
-    pub fn tracked(&mut self) -> Before<Localpart, Arc<User>> {
-        self.by_name.tracked()
+    pub fn tracked(&mut self) -> PreviousValues<Localpart, Arc<User>> {
+        self.by_name.finish_tracking()
     }
 
     /// How many accounts [lack](User::lacks_sha256) SCRAM-SHA-256 credentials.
@@ -35,37 +35,37 @@ impl Accounts {
     }
 
     /// How many accounts come from the directory.
-    pub fn of_directory(&self) -> usize {
-        self.of_directory
+    pub fn directory_count(&self) -> usize {
+        self.directory_count
     }
 
     /// The usernames of all delegated administrators, in order.
-    pub fn assistants(&self) -> impl Iterator<Item = &Localpart> {
-        self.assistants.iter()
+    pub fn delegated_admins(&self) -> impl Iterator<Item = &Localpart> {
+        self.delegated_admins.iter()
     }
 
     /// Adds an account, or replaces it.
     pub fn insert(&mut self, name: Localpart, user: Arc<User>) {
         self.without_sha256 += usize::from(user.lacks_sha256());
-        self.of_directory += usize::from(user.entry.is_some());
-        match user.rights {
-            Some(_) => drop(self.assistants.insert(name.clone())),
-            None => drop(self.assistants.remove(&name)),
+        self.directory_count += usize::from(user.entry.is_some());
+        match user.permissions {
+            Some(_) => drop(self.delegated_admins.insert(name.clone())),
+            None => drop(self.delegated_admins.remove(&name)),
         }
         let old = self.by_name.insert(name, user);
-        self.forget(old.as_deref());
+        self.decrement_counts(old.as_deref());
     }
 
     pub fn remove(&mut self, name: &Localpart) -> Option<Arc<User>> {
-        self.assistants.remove(name);
+        self.delegated_admins.remove(name);
         let old = self.by_name.remove(name);
-        self.forget(old.as_deref());
+        self.decrement_counts(old.as_deref());
         old
     }
 
-    fn forget(&mut self, old: Option<&User>) {
+    fn decrement_counts(&mut self, old: Option<&User>) {
         self.without_sha256 -= usize::from(old.is_some_and(User::lacks_sha256));
-        self.of_directory -= usize::from(old.is_some_and(|old| old.entry.is_some()));
+        self.directory_count -= usize::from(old.is_some_and(|old| old.entry.is_some()));
     }
 }
 

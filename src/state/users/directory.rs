@@ -25,13 +25,13 @@ pub struct Entry {
     /// A digest of all synced attributes.
     pub digest: [u8; 16],
     /// The password change timestamp, in the directory's own format. Empty if it provides none.
-    pub password: Box<str>,
+    pub password_changed: Box<str>,
     /// Whether the account is disabled in the directory.
     pub disabled: bool,
     /// Whether the vCard is mapped from the directory too.
     pub has_vcard: bool,
     /// Since when the entry has been missing from the directory.
-    pub gone: Option<Timestamp>,
+    pub missing_since: Option<Timestamp>,
     /// When the directory last accepted a password. The account has cached its credentials since.
     pub verified: Option<Timestamp>,
     /// The SHA-1 of the directory's photo. If there is none, users publish their own avatar.
@@ -54,7 +54,7 @@ pub struct Entry {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct OwnPhoto {
     /// The media type.
-    pub kind: String,
+    pub media_type: String,
     /// In Base64.
     pub data: String,
     /// The access model it was published with.
@@ -63,11 +63,13 @@ pub struct OwnPhoto {
 
 impl Entry {
     /// Whether `found`, which has the username of this account, is a different person.
-    pub fn is_other_than(&self, found: &Self) -> bool {
+    pub fn is_different_user(&self, found: &Self) -> bool {
         match (self.id, found.id) {
             (Some(own), Some(other)) => own != other,
             // The user left before the account was bound, so the DN is the only evidence.
-            (None, Some(_)) => self.gone.is_some() && !self.dn.eq_ignore_ascii_case(&found.dn),
+            (None, Some(_)) => {
+                self.missing_since.is_some() && !self.dn.eq_ignore_ascii_case(&found.dn)
+            }
             (_, None) => false,
         }
     }
@@ -75,13 +77,13 @@ impl Entry {
     /// Whether `found` shows no password change since this entry was stored.
     pub fn has_same_password(&self, found: &Self) -> bool {
         let fingerprints = self.password_fingerprint.zip(found.password_fingerprint);
-        (found.password.is_empty() || self.password == found.password)
+        (found.password_changed.is_empty() || self.password_changed == found.password_changed)
             && fingerprints.is_none_or(|(own, other)| own == other)
     }
 
     /// Whether a sync can detect a password change.
     pub fn shows_password_changes(&self) -> bool {
-        !self.password.is_empty() || self.password_fingerprint.is_some()
+        !self.password_changed.is_empty() || self.password_fingerprint.is_some()
     }
 
     /// Carries over the user's own vCard and avatar for as long as the directory replaces them.
@@ -95,14 +97,14 @@ impl Entry {
     }
 
     /// Whether the directory keeps the account locked.
-    pub fn is_closed(&self) -> bool {
-        self.disabled || self.gone.is_some()
+    pub fn is_locked(&self) -> bool {
+        self.disabled || self.missing_since.is_some()
     }
 }
 
 /// A user as currently found in the directory.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct Person {
+pub struct DirectoryUser {
     pub username: Localpart,
     pub name: Option<Box<str>>,
     pub email: Option<Box<str>>,
@@ -112,19 +114,19 @@ pub struct Person {
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct Renewal {
-    pub people: Vec<Person>,
+pub struct SyncBatch {
+    pub users: Vec<DirectoryUser>,
     /// Whether local accounts with the same usernames become directory accounts. Otherwise they are
     /// left unchanged.
-    pub adopts: bool,
+    pub adopts_local: bool,
 }
 
 /// A password that the directory has accepted.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct Verified {
+pub struct VerifiedPassword {
     pub username: Localpart,
-    /// See [`Entry::password`]. If that has changed since, the verified password is out of date.
-    pub password: Box<str>,
+    /// See [`Entry::password_changed`]. If that has changed since, the verified password is out of date.
+    pub password_changed: Box<str>,
     /// SCRAM credentials for the password. `None` keeps the cached ones.
     pub verifier: Option<Verifier>,
     /// The cached credentials, if the password did not match them: it has been changed.
@@ -141,23 +143,23 @@ pub struct EntryRename {
 }
 
 /// Credentials that match no password.
-fn no_keys() -> Verifier {
-    Verifier::nobody(DEFAULT_ITERATIONS)
+fn no_credentials() -> Verifier {
+    Verifier::dummy(DEFAULT_ITERATIONS)
 }
 
 impl User {
     /// Whether the account has a locally stored password. A directory sync can adopt any other
     /// account, such as one imported from another server without its password.
     pub fn is_local(&self) -> bool {
-        self.entry.is_none() && self.verifier != no_keys()
+        self.entry.is_none() && self.verifier != no_credentials()
     }
 
     /// The value that the ETag is computed from. It omits what a directory login changes.
-    pub(super) fn lasting(&self) -> Self {
+    pub(super) fn etag_content(&self) -> Self {
         let mut user = self.clone();
         if let Some(entry) = &mut user.entry {
             Arc::make_mut(entry).verified = None;
-            user.verifier = no_keys();
+            user.verifier = no_credentials();
         }
         user
     }
@@ -165,24 +167,27 @@ impl User {
 
 impl Users {
     /// How many accounts come from the directory.
-    pub fn of_directory(&self) -> usize {
-        self.by_name.of_directory()
+    pub fn directory_count(&self) -> usize {
+        self.by_name.directory_count()
     }
 
-    pub(super) fn renew(&mut self, cx: &Context, renewal: Renewal) -> Output {
-        let Renewal { people, adopts } = renewal;
+    pub(super) fn sync(&mut self, cx: &Context, batch: SyncBatch) -> Output {
+        let SyncBatch {
+            users,
+            adopts_local,
+        } = batch;
         let (mut output, mut changes) = (Output::default(), Vec::new());
-        for person in people {
-            let username = person.username.clone();
+        for synced in users {
+            let username = synced.username.clone();
             let old = self.get(&username).cloned();
             let is_local = old.as_ref().is_some_and(|old| old.is_local());
             let former = old.as_ref().and_then(|old| old.entry.as_ref());
             // Entries of older formats have no id, so this never applies to them.
-            let is_other = former.is_some_and(|former| former.is_other_than(&person.entry));
-            if is_other || (is_local && !adopts) {
+            let is_other = former.is_some_and(|former| former.is_different_user(&synced.entry));
+            if is_other || (is_local && !adopts_local) {
                 continue;
             }
-            output.append(self.renew_one(cx, old.clone(), person));
+            output.append(self.sync_one(cx, old.clone(), synced));
             let both = old.zip(self.get(&username));
             let changed =
                 both.and_then(|(old, new)| difference(cx.format, &old.values(), &new.values()));
@@ -193,46 +198,48 @@ impl Users {
         output
     }
 
-    fn renew_one(&mut self, cx: &Context, old: Option<Arc<User>>, person: Person) -> Output {
-        let Person {
+    fn sync_one(&mut self, cx: &Context, old: Option<Arc<User>>, synced: DirectoryUser) -> Output {
+        let DirectoryUser {
             username,
             name,
             email,
             mut entry,
             vcard,
-        } = person;
+        } = synced;
         let mut output = Output::default();
         let former = old.as_ref().and_then(|old| old.entry.clone());
         if let Some(former) = &former {
             entry.keep_own_profile(former);
         }
         let is_same_password = |former: &Arc<Entry>| former.has_same_password(&entry);
-        let keeps_keys = former.as_ref().is_some_and(is_same_password);
+        let keeps_credentials = former.as_ref().is_some_and(is_same_password);
         if old.is_none() {
             output.events.push(Event::UserCreated(username.clone()));
-        } else if !keeps_keys {
-            output.effects = expelled(&username);
+        } else if !keeps_credentials {
+            output.effects = logout_effects(&username);
         }
-        let was_closed = former.as_ref().is_some_and(|former| former.is_closed());
-        if entry.is_closed() != was_closed {
-            output.effects.push(closed(&username, entry.is_closed()));
+        let was_locked = former.as_ref().is_some_and(|former| former.is_locked());
+        if entry.is_locked() != was_locked {
+            output
+                .effects
+                .push(lock_effect(&username, entry.is_locked()));
         }
         if let Some(vcard) = vcard {
             let user = username.clone();
-            output.effects.push(Effect::VcardRenewed { user, vcard });
+            output.effects.push(Effect::VcardSynced { user, vcard });
         }
-        let former = former.filter(|_| keeps_keys);
-        let keys = old.as_ref().filter(|_| keeps_keys);
+        let former = former.filter(|_| keeps_credentials);
+        let credentials = old.as_ref().filter(|_| keeps_credentials);
         let user = User {
             name,
             email,
-            verifier: keys.map_or_else(no_keys, |old| old.verifier.clone()),
+            verifier: credentials.map_or_else(no_credentials, |old| old.verifier.clone()),
             created: old.as_ref().map_or(cx.at, |old| old.created),
             modified: cx.at,
             properties: old
                 .as_ref()
                 .map_or_else(Box::default, |old| old.properties.clone()),
-            rights: old.and_then(|old| old.rights.clone()),
+            permissions: old.and_then(|old| old.permissions.clone()),
             entry: Some(Arc::new(Entry {
                 verified: former.and_then(|former| former.verified),
                 ..entry
@@ -258,25 +265,29 @@ impl Users {
     }
 
     /// Marks these users as missing from the directory.
-    pub(super) fn miss(&mut self, cx: &Context, people: Vec<Localpart>) -> Output {
+    pub(super) fn mark_missing(&mut self, cx: &Context, usernames: Vec<Localpart>) -> Output {
         let mut output = Output::default();
         let mut count = 0;
-        for username in people {
+        for username in usernames {
             let Some(mut user) = self.get(&username).map(|user| User::clone(user)) else {
                 continue;
             };
-            let Some(entry) = user.entry.as_mut().filter(|entry| entry.gone.is_none()) else {
+            let Some(entry) = user
+                .entry
+                .as_mut()
+                .filter(|entry| entry.missing_since.is_none())
+            else {
                 continue;
             };
-            let was_closed = entry.is_closed();
+            let was_locked = entry.is_locked();
             let entry = Arc::make_mut(entry);
-            (entry.gone, entry.verified) = (Some(cx.at), None);
+            (entry.missing_since, entry.verified) = (Some(cx.at), None);
             // Clearing the digest forces a sync if the entry reappears.
             entry.digest = [0; 16];
-            user.verifier = no_keys();
-            output.effects.extend(expelled(&username));
-            if !was_closed {
-                output.effects.push(closed(&username, true));
+            user.verifier = no_credentials();
+            output.effects.extend(logout_effects(&username));
+            if !was_locked {
+                output.effects.push(lock_effect(&username, true));
             }
             self.by_name.insert(username, Arc::new(user));
             count += 1;
@@ -287,10 +298,10 @@ impl Users {
 
     /// Caches a password's SCRAM credentials for directory outages. If they replace those of
     /// another password, its sessions and tokens are revoked.
-    pub(super) fn remember(&mut self, cx: &Context, verified: Verified) -> Output {
-        let Verified {
+    pub(super) fn cache_credentials(&mut self, cx: &Context, verified: VerifiedPassword) -> Output {
+        let VerifiedPassword {
             username,
-            password,
+            password_changed,
             verifier,
             outdated,
         } = verified;
@@ -299,7 +310,8 @@ impl Users {
             return output;
         };
         let entry = user.entry.as_ref();
-        let Some(entry) = entry.filter(|entry| entry.password == password && !entry.is_closed())
+        let Some(entry) =
+            entry.filter(|entry| entry.password_changed == password_changed && !entry.is_locked())
         else {
             return output;
         };
@@ -308,7 +320,7 @@ impl Users {
             if outdated != user.verifier {
                 return output;
             }
-            output.effects = expelled(&username);
+            output.effects = logout_effects(&username);
         }
         let user = User {
             verifier: verifier.unwrap_or_else(|| user.verifier.clone()),
@@ -324,14 +336,14 @@ impl Users {
 }
 
 /// Effects that force clients authenticated with the old password to log in again.
-fn expelled(username: &Localpart) -> Vec<Effect> {
+fn logout_effects(username: &Localpart) -> Vec<Effect> {
     vec![
         Effect::PasswordChanged(username.clone()),
-        Effect::Expelled(username.clone()),
+        Effect::UserLoggedOut(username.clone()),
     ]
 }
 
-fn closed(username: &Localpart, is_closed: bool) -> Effect {
+fn lock_effect(username: &Localpart, is_locked: bool) -> Effect {
     let user = username.clone();
-    Effect::ClosedByDirectory { user, is_closed }
+    Effect::DirectoryLockChanged { user, is_locked }
 }

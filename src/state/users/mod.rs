@@ -12,8 +12,10 @@ use std::ops::Bound;
 use std::sync::Arc;
 
 use accounts::Accounts;
-pub use delegated_admins::Trust;
-pub use directory::{Entry, EntryId, EntryRename, OwnPhoto, Person, Renewal, Verified};
+pub use delegated_admins::Delegation;
+pub use directory::{
+    DirectoryUser, Entry, EntryId, EntryRename, OwnPhoto, SyncBatch, VerifiedPassword,
+};
 use hearth_base::clock::Timestamp;
 use hearth_base::formats::Since;
 use hearth_base::jid::{BareJid, Localpart};
@@ -21,15 +23,15 @@ use hearth_base::secrets::{ScramHash, Verifier};
 use hearth_base::stanza;
 use serde::{Deserialize, Serialize};
 
-use super::changes::{Kind, Touch, touches};
+use super::changes::{ItemChange, Kind, item_changes};
 use super::diff::{Values, difference};
 use super::encoding::{self, DecodeError};
 use super::messages::{Handling, Message};
-use super::permissions::Rights;
-use super::util::prefix_scan::beginning;
+use super::permissions::Permissions;
+use super::util::prefix_scan::prefix_scan;
 use super::{
-    Answer, Collection, Context, Effect, Event, Facts, Item, Output, Question, Records, Refusal,
-    Reply,
+    Collection, Context, Effect, Event, Item, Lookup, LookupResult, Output, ReadSet, Records,
+    Refusal, Reply,
 };
 
 /// A property of an account: key and value.
@@ -51,7 +53,7 @@ pub struct User {
     pub properties: Box<[Property]>,
     /// The user's permissions as a delegated administrator.
     #[serde(with = "Since::<2>")]
-    pub rights: Option<Arc<Rights>>,
+    pub permissions: Option<Arc<Permissions>>,
     /// The LDAP entry, if the account comes from the directory.
     #[serde(with = "Since::<2>")]
     pub entry: Option<Arc<Entry>>,
@@ -81,7 +83,7 @@ impl User {
 pub struct NewUser {
     pub username: Localpart,
     /// The name as the client sent it, for error messages.
-    pub given: String,
+    pub raw_username: String,
     /// Display name.
     pub name: Option<Box<str>>,
     pub email: Option<Box<str>>,
@@ -117,7 +119,7 @@ pub enum Command {
         from: Localpart,
         to: Localpart,
         /// The new name as the client sent it, for error messages.
-        given: String,
+        raw_username: String,
         changes: Changes,
     },
     /// Deletes an account and everything that belongs to it.
@@ -125,23 +127,23 @@ pub enum Command {
     /// Hash upgrade: replaces the credentials with stronger ones for the same password. Does
     /// nothing if they have changed in the meantime.
     #[serde(serialize_with = "Since::<2>::variant")]
-    Strengthen(Strengthening),
+    Strengthen(HashUpgrade),
     /// Imports accounts from another server, with their credentials and timestamps. Each may be
     /// refused individually.
     #[serde(serialize_with = "Since::<2>::variant")]
-    Put(Transfer),
+    Put(AccountImport),
     /// Grants or revokes the permissions of a delegated administrator.
     #[serde(serialize_with = "Since::<2>::variant")]
-    Entrust(Trust),
+    Entrust(Delegation),
     /// Syncs users from the LDAP directory.
     #[serde(serialize_with = "Since::<2>::variant")]
-    Renew(Renewal),
+    Renew(SyncBatch),
     /// Marks users as missing from the directory. Replies with how many of them this locks.
     #[serde(serialize_with = "Since::<2>::variant")]
     Miss(Vec<Localpart>),
     /// Records a password that the directory has verified.
     #[serde(serialize_with = "Since::<2>::variant")]
-    Remember(Verified),
+    Remember(VerifiedPassword),
     /// Renames an account because its directory entry has a new username.
     #[serde(serialize_with = "Since::<3>::variant")]
     RenameEntry(EntryRename),
@@ -149,7 +151,7 @@ pub enum Command {
 
 /// Accounts imported from another server.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct Transfer {
+pub struct AccountImport {
     /// Each with its name.
     pub accounts: Vec<(Localpart, User)>,
     /// Whether they replace existing accounts of the same name. Otherwise they are refused.
@@ -158,7 +160,7 @@ pub struct Transfer {
 
 /// Stronger credentials for an account.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct Strengthening {
+pub struct HashUpgrade {
     pub username: Localpart,
     /// The credentials that the password was verified against.
     pub old: Verifier,
@@ -194,7 +196,7 @@ impl Users {
 
     /// Picks an account deterministically. The same seed gives the same account until accounts with
     /// nearby names are created or deleted.
-    pub fn any(&self, seed: &[u8]) -> Option<&Arc<User>> {
+    pub fn pick(&self, seed: &[u8]) -> Option<&Arc<User>> {
         let letter = |byte: &u8| char::from(b'a' + byte % 26);
         let near: String = seed.iter().take(8).map(letter).collect();
         let from = (Bound::Included(near.as_str()), Bound::Unbounded);
@@ -213,25 +215,25 @@ impl Users {
     }
 
     /// The accounts whose names begin with `prefix`, after the name `after`.
-    pub fn beginning<'s>(
+    pub fn with_prefix<'s>(
         &'s self,
         prefix: &'s str,
         after: &str,
     ) -> impl Iterator<Item = (&'s Localpart, &'s Arc<User>)> + use<'s> {
-        beginning(&self.by_name, prefix, after)
+        prefix_scan(&self.by_name, prefix, after)
     }
 
     fn create(
         &mut self,
         cx: &Context,
         new: Vec<NewUser>,
-        facts: &Facts,
+        reads: &ReadSet,
     ) -> Result<Output, Refusal> {
         if let Some(taken) = new.iter().find(|user| self.contains(&user.username)) {
-            return Err(Refusal::UserExists(taken.given.clone()));
+            return Err(Refusal::UserExists(taken.raw_username.clone()));
         }
-        let welcome = facts.welcome().filter(|_| cx.format >= 2);
-        let welcome: Option<Arc<str>> = welcome.map(|text| stanza::note(text).into());
+        let welcome = reads.welcome().filter(|_| cx.format >= 2);
+        let welcome: Option<Arc<str>> = welcome.map(|text| stanza::server_message(text).into());
         let mut output = Output::default();
         for user in new {
             let account = User {
@@ -241,20 +243,20 @@ impl Users {
                 created: cx.at,
                 modified: cx.at,
                 properties: sorted(user.properties),
-                rights: None,
+                permissions: None,
                 entry: None,
             };
             self.by_name
                 .insert(user.username.clone(), Arc::new(account));
             let welcome = welcome.clone();
-            let welcome = welcome.map(|stanza| greet(cx, &user.username, stanza));
+            let welcome = welcome.map(|stanza| welcome_message(cx, &user.username, stanza));
             output.effects.extend(welcome);
             output.events.push(Event::UserCreated(user.username));
         }
         Ok(output)
     }
 
-    fn transfer(&mut self, Transfer { accounts, replaces }: Transfer) -> Output {
+    fn import(&mut self, AccountImport { accounts, replaces }: AccountImport) -> Output {
         let mut output = Output::default();
         let mut put = |(name, user): (Localpart, User)| {
             let old = self.by_name.get(&name);
@@ -271,8 +273,11 @@ impl Users {
                 output.effects.push(changed);
             }
             // Imported accounts carry no permissions, so the existing ones are kept.
-            let rights = old.and_then(|old| old.rights.clone());
-            let user = User { rights, ..user };
+            let permissions = old.and_then(|old| old.permissions.clone());
+            let user = User {
+                permissions,
+                ..user
+            };
             self.by_name.insert(name, Arc::new(user));
             None
         };
@@ -309,12 +314,12 @@ impl Users {
         cx: &Context,
         from: Localpart,
         to: Localpart,
-        given: String,
+        raw_username: String,
         changes: Changes,
     ) -> Result<Output, Refusal> {
         let user = self.changed(cx, &from, changes)?;
         if self.contains(&to) {
-            return Err(Refusal::UserExists(given));
+            return Err(Refusal::UserExists(raw_username));
         }
         self.by_name.remove(&from);
         self.by_name.insert(to.clone(), Arc::new(user));
@@ -322,8 +327,8 @@ impl Users {
     }
 
     /// The password itself is unchanged, so this has no effects.
-    fn strengthen(&mut self, better: Strengthening) {
-        let Strengthening { username, old, new } = better;
+    fn upgrade_hash(&mut self, upgrade: HashUpgrade) {
+        let HashUpgrade { username, old, new } = upgrade;
         if let Some(user) = self.get(&username).filter(|user| user.verifier == old) {
             let user = User {
                 verifier: new,
@@ -345,7 +350,7 @@ impl Users {
 }
 
 /// The welcome message from the server to a new user.
-fn greet(cx: &Context, username: &Localpart, stanza: Arc<str>) -> Effect {
+fn welcome_message(cx: &Context, username: &Localpart, stanza: Arc<str>) -> Effect {
     Effect::MessageOffered(Arc::new(Message {
         from: BareJid::new(None, &cx.domain).into(),
         to: BareJid::new(Some(username), &cx.domain).into(),
@@ -366,25 +371,25 @@ fn sorted(properties: Vec<Property>) -> Box<[Property]> {
 impl Collection for Users {
     type Command = Command;
 
-    fn questions(command: &Command) -> Vec<Question> {
+    fn lookups(command: &Command) -> Vec<Lookup> {
         match command {
-            Command::Entrust(trust) => vec![Question::IsAdmin(trust.jid.clone())],
-            Command::Create(_) => vec![Question::Welcome],
+            Command::Entrust(trust) => vec![Lookup::IsAdmin(trust.jid.clone())],
+            Command::Create(_) => vec![Lookup::Welcome],
             _ => Vec::new(),
         }
     }
 
-    fn answer(&self, question: &Question) -> Answer {
-        match question {
-            Question::User(name) => Answer::User(self.get(name).cloned()),
-            _ => Answer::Unknown,
+    fn lookup(&self, lookup: &Lookup) -> LookupResult {
+        match lookup {
+            Lookup::User(name) => LookupResult::User(self.get(name).cloned()),
+            _ => LookupResult::Unknown,
         }
     }
 
     fn content(&self, item: &Item) -> Option<Vec<u8>> {
         match item {
             Item::User(name) => self.get(name).map(|user| match user.entry {
-                Some(_) => encoding::record(&user.lasting()),
+                Some(_) => encoding::record(&user.etag_content()),
                 None => encoding::record(user),
             }),
             _ => None,
@@ -395,10 +400,10 @@ impl Collection for Users {
         &mut self,
         cx: &Context,
         command: Command,
-        facts: &Facts,
+        reads: &ReadSet,
     ) -> Result<Output, Refusal> {
         match command {
-            Command::Create(new) => self.create(cx, new, facts),
+            Command::Create(new) => self.create(cx, new, reads),
             Command::Update { username, changes } => {
                 let new_password = changes.verifier.is_some();
                 let user = self.changed(cx, &username, changes)?;
@@ -415,19 +420,19 @@ impl Collection for Users {
             Command::Rename {
                 from,
                 to,
-                given,
+                raw_username,
                 changes,
-            } => self.rename(cx, from, to, given, changes),
+            } => self.rename(cx, from, to, raw_username, changes),
             Command::Delete(username) => self.delete(username),
-            Command::Strengthen(better) => {
-                self.strengthen(better);
+            Command::Strengthen(upgrade) => {
+                self.upgrade_hash(upgrade);
                 Ok(Output::default())
             }
-            Command::Put(transfer) => Ok(self.transfer(transfer)),
-            Command::Entrust(trust) => self.entrust(cx, trust, facts),
-            Command::Renew(renewal) => Ok(self.renew(cx, renewal)),
-            Command::Miss(people) => Ok(self.miss(cx, people)),
-            Command::Remember(verified) => Ok(self.remember(cx, verified)),
+            Command::Put(import) => Ok(self.import(import)),
+            Command::Entrust(trust) => self.delegate(cx, trust, reads),
+            Command::Renew(user_sync) => Ok(self.sync(cx, user_sync)),
+            Command::Miss(usernames) => Ok(self.mark_missing(cx, usernames)),
+            Command::Remember(verified) => Ok(self.cache_credentials(cx, verified)),
             Command::RenameEntry(rename) => self.rename_entry(cx, rename),
         }
     }
@@ -457,11 +462,11 @@ impl Collection for Users {
         self.roster_effects()
     }
 
-    fn touched(&mut self, _: &Context) -> Vec<Touch> {
+    fn touched(&mut self, _: &Context) -> Vec<ItemChange> {
         let before = self.by_name.tracked();
         let changed = self.by_name.since(&before);
-        let shown = |user: &Arc<User>| Some(user.lasting());
-        touches(Kind::Users, changed, |name, _| name.to_string(), shown)
+        let shown = |user: &Arc<User>| Some(user.etag_content());
+        item_changes(Kind::Users, changed, |name, _| name.to_string(), shown)
     }
 
     fn records(&self) -> Records<'_> {

@@ -4,7 +4,7 @@ use hearth_base::secrets::Credential;
 use proptest::prelude::*;
 
 use super::*;
-use crate::Ledger;
+use crate::Table;
 use crate::testing::{World, arbitrary, name};
 
 /// SCRAM-SHA-1 credentials only, as imported from other servers.
@@ -15,46 +15,46 @@ fn weak(byte: u8) -> Verifier {
     )
 }
 
-fn strengthen(old: Verifier, new: Verifier) -> Command {
+fn upgrade_hash(old: Verifier, new: Verifier) -> Command {
     let username = name("ann");
-    Command::Strengthen(Strengthening { username, old, new })
+    Command::Strengthen(HashUpgrade { username, old, new })
 }
 
 #[test]
-fn better_keys_come_only_in_the_place_of_those_that_were_checked() {
+fn a_hash_upgrade_only_replaces_the_credentials_that_were_verified() {
     let mut world = World::with_users(&["ann"]);
-    let keys = |world: &World| world.state.users.get("ann").unwrap().verifier.clone();
-    let set = |world: &mut World, keys| {
+    let verifier = |world: &World| world.state.users.get("ann").unwrap().verifier.clone();
+    let set = |world: &mut World, verifier| {
         let changes = Changes {
-            verifier: Some(keys),
+            verifier: Some(verifier),
             ..Changes::default()
         };
         let username = name("ann");
         world.apply(Command::Update { username, changes });
     };
-    let better = Verifier::nobody(5000);
+    let upgraded = Verifier::dummy(5000);
     set(&mut world, weak(1));
     assert_eq!(world.state.users.without_sha256(), 1);
     let modified = world.state.users.get("ann").unwrap().modified;
-    world.apply(strengthen(weak(2), better.clone()));
-    assert_eq!(keys(&world), weak(1));
-    let applied = world.apply(strengthen(weak(1), better.clone()));
-    let is_audited = applied.ledger.iter().any(|put| put.ledger == Ledger::Audit);
+    world.apply(upgrade_hash(weak(2), upgraded.clone()));
+    assert_eq!(verifier(&world), weak(1));
+    let applied = world.apply(upgrade_hash(weak(1), upgraded.clone()));
+    let is_audited = applied.table.iter().any(|put| put.table == Table::Audit);
     assert!(applied.events.is_empty() && !is_audited);
-    assert_eq!(keys(&world), better);
+    assert_eq!(verifier(&world), upgraded);
     assert_eq!(world.state.users.get("ann").unwrap().modified, modified);
     assert_eq!(world.state.users.without_sha256(), 0);
     // The password was changed in the meantime.
     set(&mut world, weak(3));
-    world.apply(strengthen(weak(1), better));
-    assert_eq!(keys(&world), weak(3));
+    world.apply(upgrade_hash(weak(1), upgraded));
+    assert_eq!(verifier(&world), weak(3));
 }
 
 #[test]
 fn every_seed_gives_an_account() {
-    assert!(Users::default().any(b"seed").is_none());
+    assert!(Users::default().pick(b"seed").is_none());
     let world = World::with_users(&["ann", "zoe"]);
-    let created = |seed: &[u8]| world.state.users.any(seed).unwrap().created;
+    let created = |seed: &[u8]| world.state.users.pick(seed).unwrap().created;
     let [ann, zoe] = ["ann", "zoe"].map(|name| world.state.users.get(name).unwrap().created);
     assert_eq!(created(&[0; 32]), ann);
     assert_eq!(created(&[1; 32]), zoe);
@@ -65,7 +65,7 @@ proptest! {
     #![proptest_config(arbitrary::config(256))]
 
     #[test]
-    fn accounts_without_the_better_keys_are_counted(proposals in arbitrary::proposals(60)) {
+    fn accounts_without_sha256_credentials_are_counted(proposals in arbitrary::proposals(60)) {
         let mut world = World::default();
         for (index, proposal) in (1..).zip(proposals) {
             world.state.apply(index, proposal.into());

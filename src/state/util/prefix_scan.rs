@@ -6,7 +6,7 @@ use std::ops::Bound;
 use imbl::OrdMap;
 
 /// The entries whose names begin with `prefix` and come after the name `after`, in order.
-pub fn beginning<'m, K: Ord + Borrow<str>, V>(
+pub fn prefix_scan<'m, K: Ord + Borrow<str>, V>(
     map: &'m OrdMap<K, V>,
     prefix: &'m str,
     after: &str,
@@ -31,7 +31,7 @@ mod tests {
             .into_iter()
             .collect();
         let found = |prefix, after| -> Vec<&str> {
-            let found = beginning(&map, prefix, after);
+            let found = prefix_scan(&map, prefix, after);
             found.map(|(name, ())| name.as_str()).collect()
         };
         assert_eq!(found("", ""), names);

@@ -7,9 +7,9 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use bytes::Bytes;
 
-use super::{Batch, LedgerReader, LogEngine, Op, Order, Space, closed, first_in_order};
+use super::{Batch, Keyspace, LogEngine, Op, Order, TableReader, closed, first_in_order};
 
-type Records = BTreeMap<(Space, u64), Bytes>;
+type Records = BTreeMap<(Keyspace, u64), Bytes>;
 
 /// A simulated disk. It outlives an engine as a real disk outlives a process.
 #[derive(Clone, Debug, Default)]
@@ -156,7 +156,7 @@ impl LogEngine for MemoryEngine {
         Ok(())
     }
 
-    fn reader(&self) -> Arc<dyn LedgerReader> {
+    fn reader(&self) -> Arc<dyn TableReader> {
         Arc::new(MemoryReader {
             disk: self.disk.clone(),
             generation: self.generation,
@@ -178,8 +178,8 @@ impl Drop for MemoryEngine {
     }
 }
 
-impl LedgerReader for MemoryReader {
-    fn get(&self, space: Space, key: u64) -> io::Result<Option<Bytes>> {
+impl TableReader for MemoryReader {
+    fn get(&self, space: Keyspace, key: u64) -> io::Result<Option<Bytes>> {
         let inner = self.disk.lock();
         inner.check(self.generation)?;
         Ok(inner.visible.get(&(space, key)).cloned())
@@ -187,7 +187,7 @@ impl LedgerReader for MemoryReader {
 
     fn range(
         &self,
-        space: Space,
+        space: Keyspace,
         keys: Range<u64>,
         order: Order,
         limit: usize,

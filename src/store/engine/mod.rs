@@ -52,11 +52,11 @@ impl Engine {
 
 /// A keyspace. All keyspaces share the batches and the sync of one store.
 ///
-/// Except in [`Space::Meta`], new keys usually follow the last one. An engine may therefore pack
+/// Except in [`Keyspace::Meta`], new keys usually follow the last one. An engine may therefore pack
 /// adjacent keys into one record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 #[repr(u8)]
-pub enum Space {
+pub enum Keyspace {
     /// Raft log entries by index.
     Log = 1,
     /// Small records under fixed keys, such as the vote. At most 4 KiB in total.
@@ -71,7 +71,7 @@ pub enum Space {
     Changes = 6,
 }
 
-impl Space {
+impl Keyspace {
     pub const ALL: [Self; 6] = [
         Self::Log,
         Self::Meta,
@@ -87,14 +87,14 @@ impl Space {
 pub enum Op {
     /// Stores `value` under `key`, replacing any older value.
     Put {
-        space: Space,
+        space: Keyspace,
         key: u64,
         value: Bytes,
     },
     /// Deletes `key`.
-    Delete { space: Space, key: u64 },
+    Delete { space: Keyspace, key: u64 },
     /// Deletes every key of `keys`.
-    DeleteRange { space: Space, keys: Range<u64> },
+    DeleteRange { space: Keyspace, keys: Range<u64> },
 }
 
 /// The memory that an operation takes besides its value, in bytes.
@@ -144,12 +144,12 @@ pub trait LogEngine: Send + 'static {
     fn sync(&mut self) -> io::Result<()>;
 
     /// How many bytes the next batch can have without needing a sync of its own.
-    fn room(&self) -> usize {
+    fn bytes_until_sync(&self) -> usize {
         usize::MAX
     }
 
     /// A reader for any thread.
-    fn reader(&self) -> Arc<dyn LedgerReader>;
+    fn reader(&self) -> Arc<dyn TableReader>;
 
     /// Releases the files. Readers get errors afterwards.
     fn close(&mut self);
@@ -164,11 +164,11 @@ impl LogEngine for Box<dyn LogEngine> {
         (**self).sync()
     }
 
-    fn room(&self) -> usize {
-        (**self).room()
+    fn bytes_until_sync(&self) -> usize {
+        (**self).bytes_until_sync()
     }
 
-    fn reader(&self) -> Arc<dyn LedgerReader> {
+    fn reader(&self) -> Arc<dyn TableReader> {
         (**self).reader()
     }
 
@@ -178,12 +178,12 @@ impl LogEngine for Box<dyn LogEngine> {
 }
 
 /// Reads records from any thread, concurrently with the writer.
-pub trait LedgerReader: Send + Sync {
+pub trait TableReader: Send + Sync {
     /// The value of `key`.
     ///
     /// # Errors
     /// The disk failed or the record is corrupt.
-    fn get(&self, space: Space, key: u64) -> io::Result<Option<Bytes>>;
+    fn get(&self, space: Keyspace, key: u64) -> io::Result<Option<Bytes>>;
 
     /// The first `limit` records of `keys` in the given order.
     ///
@@ -191,7 +191,7 @@ pub trait LedgerReader: Send + Sync {
     /// The disk failed or a record is corrupt.
     fn range(
         &self,
-        space: Space,
+        space: Keyspace,
         keys: Range<u64>,
         order: Order,
         limit: usize,

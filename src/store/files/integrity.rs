@@ -17,7 +17,7 @@ use ring::digest::{self, SHA256};
 use rustix::fs::{Advice, fadvise};
 use rustix::io::Errno;
 
-use super::{FileStore, PIECE, blocking};
+use super::{CHUNK_SIZE, FileStore, blocking};
 
 /// The name prefix of quarantined copies.
 const QUARANTINE_PREFIX: &str = "corrupt-";
@@ -142,7 +142,7 @@ impl FileStore {
     }
 
     fn quarantine(&self, hash: &FileHash, corrupt: &Metadata, reason: &str) {
-        let (mut index, path) = (self.there(), self.path(hash));
+        let (mut index, path) = (self.stored(), self.path(hash));
         // Another reader may have quarantined it, and a good copy may have arrived since.
         if !fs::metadata(&path).is_ok_and(|current| current.ino() == corrupt.ino()) {
             return;
@@ -181,7 +181,7 @@ impl FileStore {
         let store = self.clone();
         blocking(move || {
             let on_disk = store.list("")?;
-            let indexed: HashSet<FileHash> = store.there().keys().copied().collect();
+            let indexed: HashSet<FileHash> = store.stored().keys().copied().collect();
             for hash in on_disk.symmetric_difference(&indexed) {
                 store.sync_index_entry(hash);
             }
@@ -192,7 +192,7 @@ impl FileStore {
 
     /// Looks at the disk under the lock of the index, so it cannot race with a write or a deletion.
     fn sync_index_entry(&self, hash: &FileHash) {
-        let mut index = self.there();
+        let mut index = self.stored();
         if self.path(hash).is_file() {
             index.entry(*hash).or_insert_with(Instant::now);
         } else if index.remove(hash).is_some() {
@@ -213,7 +213,7 @@ impl FileStore {
 }
 
 fn sha256(file: &mut File) -> io::Result<digest::Digest> {
-    let (mut context, mut buffer) = (digest::Context::new(&SHA256), vec![0; PIECE]);
+    let (mut context, mut buffer) = (digest::Context::new(&SHA256), vec![0; CHUNK_SIZE]);
     loop {
         match file.read(&mut buffer)? {
             0 => return Ok(context.finish()),

@@ -24,29 +24,29 @@ use self::integrity::{Verification, VerifiedCache};
 use super::engine::damaged;
 
 /// The subdirectory of the data directory.
-pub const FILES: &str = "files";
+pub const FILES_DIR: &str = "files";
 /// The name prefix of a file that is still being written.
-const UNFINISHED: &str = "new-";
+const TEMP_PREFIX: &str = "new-";
 /// How much is read or written at a time, in bytes.
-const PIECE: usize = 128 * 1024;
+const CHUNK_SIZE: usize = 128 * 1024;
 /// How many bytes may be written between syncs. A large sync would stall the Raft log.
 const UNSYNCED_MAX: u64 = 8 * 1024 * 1024;
 /// Disk space that uploads leave free for the log, in bytes. At most a quarter of the disk.
-const RESERVE: u64 = 2 * 1024 * 1024 * 1024;
+const RESERVED_SPACE: u64 = 2 * 1024 * 1024 * 1024;
 /// How long an unreferenced file is kept, because the state may be about to refer to it.
-const GRACE: Duration = Duration::from_secs(600);
+const GRACE_PERIOD: Duration = Duration::from_secs(600);
 
 /// Why receiving a file failed. No partial file is left behind.
 #[derive(Debug, thiserror::Error)]
-pub enum NotReceived<E> {
+pub enum ReceiveError<E> {
     #[error("not enough disk space")]
-    NoRoom,
+    NoSpace,
     #[error("the file is longer than announced")]
     TooLong,
     #[error("the file is shorter than announced")]
-    Cut,
+    Truncated,
     #[error("{0}")]
-    Broken(E),
+    Stream(E),
     #[error("the disk failed: {0}")]
     Disk(#[from] io::Error),
 }
@@ -59,30 +59,30 @@ pub struct FileStore(Arc<Inner>);
 struct Inner {
     dir: PathBuf,
     /// The stored files, each with the time at which this process last found, stored or needed it.
-    there: Mutex<HashMap<FileHash, Instant>>,
+    stored: Mutex<HashMap<FileHash, Instant>>,
     /// The files that other nodes are currently sending.
-    coming: Mutex<Vec<FileHash>>,
+    incoming: Mutex<Vec<FileHash>>,
     verified: VerifiedCache,
     losses: AtomicU64,
     corrupt_copies: AtomicU64,
-    next: AtomicU64,
+    next_temp_id: AtomicU64,
 }
 
 /// Marks a file as being received from another node, until dropped.
 #[derive(Debug)]
-pub struct Coming(FileStore, FileHash);
+pub struct IncomingGuard(FileStore, FileHash);
 
-impl Drop for Coming {
+impl Drop for IncomingGuard {
     fn drop(&mut self) {
-        let mut coming = self.0.coming();
-        if let Some(at) = coming.iter().position(|hash| *hash == self.1) {
-            coming.swap_remove(at);
+        let mut incoming = self.0.incoming();
+        if let Some(at) = incoming.iter().position(|hash| *hash == self.1) {
+            incoming.swap_remove(at);
         }
     }
 }
 
 /// A file that is being written. It is deleted on drop unless it was persisted.
-struct Draft {
+struct TempFile {
     store: FileStore,
     path: PathBuf,
     file: File,
@@ -90,7 +90,7 @@ struct Draft {
     unsynced: u64,
 }
 
-impl Drop for Draft {
+impl Drop for TempFile {
     fn drop(&mut self) {
         let _ = fs::remove_file(&self.path); // already renamed, or cleaned up at the next start
     }
@@ -102,45 +102,48 @@ impl FileStore {
     /// # Errors
     /// The disk failed.
     pub fn open(data_dir: &Path) -> io::Result<Self> {
-        let dir = data_dir.join(FILES);
-        let mut there = HashMap::new();
+        let dir = data_dir.join(FILES_DIR);
+        let mut stored = HashMap::new();
         for entry in fs::read_dir(&dir)? {
             let entry = entry?;
             let name = entry.file_name();
             let name = name.to_str().unwrap_or_default();
             if let Ok(hash) = name.parse() {
-                there.insert(hash, Instant::now());
-            } else if name.starts_with(UNFINISHED) {
+                stored.insert(hash, Instant::now());
+            } else if name.starts_with(TEMP_PREFIX) {
                 fs::remove_file(entry.path())?;
             }
         }
         Ok(Self(Arc::new(Inner {
             dir,
-            there: Mutex::new(there),
-            coming: Mutex::default(),
+            stored: Mutex::new(stored),
+            incoming: Mutex::default(),
             verified: VerifiedCache::default(),
             losses: AtomicU64::new(0),
             corrupt_copies: AtomicU64::new(0),
-            next: AtomicU64::new(0),
+            next_temp_id: AtomicU64::new(0),
         })))
     }
 
-    fn there(&self) -> MutexGuard<'_, HashMap<FileHash, Instant>> {
-        self.0.there.lock().unwrap_or_else(PoisonError::into_inner)
+    fn stored(&self) -> MutexGuard<'_, HashMap<FileHash, Instant>> {
+        self.0.stored.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn coming(&self) -> MutexGuard<'_, Vec<FileHash>> {
-        self.0.coming.lock().unwrap_or_else(PoisonError::into_inner)
+    fn incoming(&self) -> MutexGuard<'_, Vec<FileHash>> {
+        self.0
+            .incoming
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Marks a file as being received until the returned guard is dropped.
-    pub fn announce(&self, hash: FileHash) -> Coming {
-        self.coming().push(hash);
-        Coming(self.clone(), hash)
+    pub fn mark_incoming(&self, hash: FileHash) -> IncomingGuard {
+        self.incoming().push(hash);
+        IncomingGuard(self.clone(), hash)
     }
 
-    pub fn is_coming(&self, hash: &FileHash) -> bool {
-        self.coming().contains(hash)
+    pub fn is_incoming(&self, hash: &FileHash) -> bool {
+        self.incoming().contains(hash)
     }
 
     fn path(&self, hash: &FileHash) -> PathBuf {
@@ -148,59 +151,59 @@ impl FileStore {
     }
 
     pub fn has(&self, hash: &FileHash) -> bool {
-        self.there().contains_key(hash)
+        self.stored().contains_key(hash)
     }
 
     /// Like [`FileStore::has`], but also restarts the file's grace period.
-    pub fn need(&self, hash: &FileHash) -> bool {
-        let mut there = self.there();
-        let known = there.get_mut(hash);
+    pub fn touch(&self, hash: &FileHash) -> bool {
+        let mut stored = self.stored();
+        let known = stored.get_mut(hash);
         known.map(|since| *since = Instant::now()).is_some()
     }
 
     /// Whether there is disk space for `size` more bytes.
-    pub fn has_room(&self, size: u64) -> bool {
+    pub fn has_space(&self, size: u64) -> bool {
         let disk = process::disk(&self.0.dir);
-        disk.is_none_or(|[free, all]| free >= size.saturating_add(RESERVE.min(all / 4)))
+        disk.is_none_or(|[free, all]| free >= size.saturating_add(RESERVED_SPACE.min(all / 4)))
     }
 
     /// Writes a file of this size. It is durable when this returns.
     ///
     /// # Errors
-    /// See [`NotReceived`].
+    /// See [`ReceiveError`].
     pub async fn receive<E>(
         &self,
         size: u64,
-        mut pieces: impl Stream<Item = Result<Bytes, E>> + Unpin,
-    ) -> Result<FileHash, NotReceived<E>> {
-        if !self.has_room(size) {
-            return Err(NotReceived::NoRoom);
+        mut chunks: impl Stream<Item = Result<Bytes, E>> + Unpin,
+    ) -> Result<FileHash, ReceiveError<E>> {
+        if !self.has_space(size) {
+            return Err(ReceiveError::NoSpace);
         }
         let store = self.clone();
-        let mut draft = blocking(move || store.begin()).await?;
-        let (mut left, mut waiting) = (size, BytesMut::with_capacity(PIECE));
-        while let Some(piece) = pieces.next().await {
-            let piece = piece.map_err(NotReceived::Broken)?;
-            let rest = left.checked_sub(piece.len() as u64);
-            left = rest.ok_or(NotReceived::TooLong)?;
-            waiting.extend_from_slice(&piece);
-            if waiting.len() >= PIECE {
-                let bytes = waiting.split();
-                draft = blocking(move || draft.write(&bytes)).await?;
+        let mut temp = blocking(move || store.begin()).await?;
+        let (mut left, mut buffer) = (size, BytesMut::with_capacity(CHUNK_SIZE));
+        while let Some(chunk) = chunks.next().await {
+            let chunk = chunk.map_err(ReceiveError::Stream)?;
+            let rest = left.checked_sub(chunk.len() as u64);
+            left = rest.ok_or(ReceiveError::TooLong)?;
+            buffer.extend_from_slice(&chunk);
+            if buffer.len() >= CHUNK_SIZE {
+                let bytes = buffer.split();
+                temp = blocking(move || temp.write(&bytes)).await?;
             }
         }
         match left {
-            0 => Ok(blocking(move || draft.write(&waiting)?.keep()).await?),
-            _ => Err(NotReceived::Cut),
+            0 => Ok(blocking(move || temp.write(&buffer)?.persist()).await?),
+            _ => Err(ReceiveError::Truncated),
         }
     }
 
-    fn begin(&self) -> io::Result<Draft> {
-        let number = self.0.next.fetch_add(1, Ordering::Relaxed);
-        let path = self.0.dir.join(format!("{UNFINISHED}{number}"));
+    fn begin(&self) -> io::Result<TempFile> {
+        let number = self.0.next_temp_id.fetch_add(1, Ordering::Relaxed);
+        let path = self.0.dir.join(format!("{TEMP_PREFIX}{number}"));
         let mut options = OpenOptions::new();
         let file = options.write(true).create_new(true).mode(0o600);
-        Ok(Draft {
+        Ok(TempFile {
             file: file.open(&path)?,
             store: self.clone(),
             path,
@@ -227,15 +230,15 @@ impl FileStore {
             if left == 0 {
                 return Ok(None);
             }
-            let length = usize::try_from(left).map_or(PIECE, |left| left.min(PIECE));
+            let length = usize::try_from(left).map_or(CHUNK_SIZE, |left| left.min(CHUNK_SIZE));
             let source = Arc::clone(&file);
             let read = move || {
-                let mut piece = vec![0; length];
-                source.read_exact_at(&mut piece, at).map(|()| piece)
+                let mut chunk = vec![0; length];
+                source.read_exact_at(&mut chunk, at).map(|()| chunk)
             };
-            let piece = Bytes::from(blocking(read).await?);
-            let read = piece.len() as u64;
-            Ok::<_, io::Error>(Some((piece, (file, at + read, left - read))))
+            let chunk = Bytes::from(blocking(read).await?);
+            let read = chunk.len() as u64;
+            Ok::<_, io::Error>(Some((chunk, (file, at + read, left - read))))
         }))
     }
 
@@ -247,19 +250,19 @@ impl FileStore {
     pub fn copy(
         &self,
         hash: &FileHash,
-        mut take: impl FnMut(&[u8]) -> io::Result<()>,
+        mut sink: impl FnMut(&[u8]) -> io::Result<()>,
     ) -> io::Result<bool> {
         let file = match self.open_verified(hash, Verification::Fresh) {
             Ok(file) => file,
             Err(_) if !self.has(hash) => return Ok(false),
             Err(error) => return Err(error),
         };
-        let (mut piece, mut offset) = (vec![0; PIECE], 0);
+        let (mut chunk, mut offset) = (vec![0; CHUNK_SIZE], 0);
         loop {
-            match file.read_at(&mut piece, offset)? {
+            match file.read_at(&mut chunk, offset)? {
                 0 => return Ok(true),
                 length => {
-                    take(&piece[..length])?;
+                    sink(&chunk[..length])?;
                     offset += length as u64;
                 }
             }
@@ -271,17 +274,17 @@ impl FileStore {
     /// # Errors
     /// The disk failed.
     pub fn delete_unused(&self, is_used: impl Fn(&FileHash) -> bool) -> io::Result<()> {
-        let is_old = |since: &Instant| since.elapsed() > GRACE;
+        let is_old = |since: &Instant| since.elapsed() > GRACE_PERIOD;
         let unused = |(hash, since): (&FileHash, &Instant)| {
             (!is_used(hash) && is_old(since)).then_some(*hash)
         };
-        let unused: Vec<FileHash> = self.there().iter().filter_map(unused).collect();
+        let unused: Vec<FileHash> = self.stored().iter().filter_map(unused).collect();
         for hash in unused {
-            let mut there = self.there();
-            if there.get(&hash).is_some_and(is_old) {
+            let mut stored = self.stored();
+            if stored.get(&hash).is_some_and(is_old) {
                 match fs::remove_file(self.path(&hash)) {
                     Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
-                    _ => there.remove(&hash),
+                    _ => stored.remove(&hash),
                 };
             }
         }
@@ -290,47 +293,47 @@ impl FileStore {
 }
 
 /// Restores files from a sequence of chunks, one file after another. Blocks.
-pub struct Restoring {
+pub struct FileRestorer {
     store: FileStore,
-    draft: Option<(FileHash, Draft)>,
+    temp: Option<(FileHash, TempFile)>,
 }
 
-impl Restoring {
+impl FileRestorer {
     pub fn new(store: FileStore) -> Self {
-        Self { store, draft: None }
+        Self { store, temp: None }
     }
 
     /// # Errors
     /// The disk failed, or the previous file is corrupt.
-    pub fn add(&mut self, hash: FileHash, piece: &[u8]) -> io::Result<()> {
-        let draft = match self.draft.take() {
-            Some((same, draft)) if same == hash => draft,
+    pub fn add(&mut self, hash: FileHash, chunk: &[u8]) -> io::Result<()> {
+        let temp = match self.temp.take() {
+            Some((same, temp)) if same == hash => temp,
             other => {
-                self.draft = other;
+                self.temp = other;
                 self.finish()?;
                 self.store.begin()?
             }
         };
-        self.draft = Some((hash, draft.write(piece)?));
+        self.temp = Some((hash, temp.write(chunk)?));
         Ok(())
     }
 
     /// Completes the last file.
     ///
     /// # Errors
-    /// As [`Restoring::add`].
+    /// As [`FileRestorer::add`].
     pub fn finish(&mut self) -> io::Result<()> {
-        let Some((hash, draft)) = self.draft.take() else {
+        let Some((hash, temp)) = self.temp.take() else {
             return Ok(());
         };
-        match draft.keep()? == hash {
+        match temp.persist()? == hash {
             true => Ok(()),
             false => Err(damaged("a file's content does not match its hash")),
         }
     }
 }
 
-impl Draft {
+impl TempFile {
     fn write(mut self, bytes: &[u8]) -> io::Result<Self> {
         self.file.write_all(bytes)?;
         self.hash.update(bytes);
@@ -343,14 +346,14 @@ impl Draft {
     }
 
     /// Syncs the file and durably renames it to its hash.
-    fn keep(self) -> io::Result<FileHash> {
+    fn persist(self) -> io::Result<FileHash> {
         self.file.sync_all()?;
         let hash = self.hash.clone().finish();
         let hash = FileHash(hash.as_ref().try_into().map_err(io::Error::other)?);
         self.store.0.verified.insert(hash, &self.file.metadata()?);
         {
             // Replace any existing copy, which may have undetected corruption.
-            let mut index = self.store.there();
+            let mut index = self.store.stored();
             fs::rename(&self.path, self.store.path(&hash))?;
             index.insert(hash, Instant::now());
         }
@@ -373,31 +376,31 @@ mod tests {
 
     fn store() -> (tempfile::TempDir, FileStore) {
         let dir = tempfile::tempdir().unwrap();
-        fs::create_dir(dir.path().join(FILES)).unwrap();
+        fs::create_dir(dir.path().join(FILES_DIR)).unwrap();
         let store = FileStore::open(dir.path()).unwrap();
         (dir, store)
     }
 
-    fn pieces(bytes: &[u8]) -> impl Stream<Item = io::Result<Bytes>> + Unpin {
-        let pieces = bytes.chunks(50_000).map(Bytes::copy_from_slice).map(Ok);
-        stream::iter(pieces.collect::<Vec<_>>())
+    fn chunks(bytes: &[u8]) -> impl Stream<Item = io::Result<Bytes>> + Unpin {
+        let chunks = bytes.chunks(50_000).map(Bytes::copy_from_slice).map(Ok);
+        stream::iter(chunks.collect::<Vec<_>>())
     }
 
-    fn names(dir: &Path) -> usize {
-        fs::read_dir(dir.join(FILES)).unwrap().count()
+    fn file_count(dir: &Path) -> usize {
+        fs::read_dir(dir.join(FILES_DIR)).unwrap().count()
     }
 
     #[tokio::test]
-    async fn a_file_is_read_as_it_was_written_from_any_byte_on() {
+    async fn a_stored_file_can_be_read_from_any_offset() {
         let (dir, store) = store();
         let bytes: Vec<u8> = (0..300_000_u32).map(|n| n.to_le_bytes()[0]).collect();
-        let hash = store.receive(300_000, pieces(&bytes)).await.unwrap();
+        let hash = store.receive(300_000, chunks(&bytes)).await.unwrap();
         assert_eq!(
-            store.receive(300_000, pieces(&bytes)).await.unwrap(),
+            store.receive(300_000, chunks(&bytes)).await.unwrap(),
             hash,
             "identical content is stored once"
         );
-        assert_eq!(names(dir.path()), 1);
+        assert_eq!(file_count(dir.path()), 1);
         for store in [store, FileStore::open(dir.path()).unwrap()] {
             assert!(store.has(&hash));
             for (from, length) in [(0, 300_000), (131_073, 140_000), (299_999, 1), (7, 0)] {
@@ -412,7 +415,7 @@ mod tests {
     #[tokio::test]
     async fn a_corrupt_copy_is_quarantined_until_a_good_one_arrives() {
         let (dir, store) = store();
-        let hash = store.receive(3, pieces(b"abc")).await.unwrap();
+        let hash = store.receive(3, chunks(b"abc")).await.unwrap();
         fs::write(store.path(&hash), "abd").unwrap();
         let error = store.verify(hash).await.unwrap_err();
         assert_eq!(error.kind(), io::ErrorKind::InvalidData);
@@ -420,42 +423,42 @@ mod tests {
         store.delete_unused(|_| true).unwrap();
         assert!(!store.has(&hash));
         assert_eq!(fs::read(store.quarantine_path(&hash)).unwrap(), b"abd");
-        store.receive(3, pieces(b"abc")).await.unwrap();
+        store.receive(3, chunks(b"abc")).await.unwrap();
         store.scrub(hash).await.unwrap();
-        assert_eq!(names(dir.path()), 1);
+        assert_eq!(file_count(dir.path()), 1);
     }
 
     #[tokio::test]
-    async fn nothing_is_left_of_what_is_cut_or_too_long() {
+    async fn a_truncated_or_oversized_upload_leaves_no_file() {
         let (dir, store) = store();
-        let received = store.receive(100_001, pieces(&[1; 100_000])).await;
-        assert!(matches!(received, Err(NotReceived::Cut)));
-        let received = store.receive(99_999, pieces(&[1; 100_000])).await;
-        assert!(matches!(received, Err(NotReceived::TooLong)));
-        let received = store.receive(u64::MAX / 2, pieces(&[1; 100_000])).await;
-        assert!(matches!(received, Err(NotReceived::NoRoom)));
-        assert_eq!(names(dir.path()), 0);
-        fs::write(dir.path().join(FILES).join("new-7"), "half").unwrap();
+        let received = store.receive(100_001, chunks(&[1; 100_000])).await;
+        assert!(matches!(received, Err(ReceiveError::Truncated)));
+        let received = store.receive(99_999, chunks(&[1; 100_000])).await;
+        assert!(matches!(received, Err(ReceiveError::TooLong)));
+        let received = store.receive(u64::MAX / 2, chunks(&[1; 100_000])).await;
+        assert!(matches!(received, Err(ReceiveError::NoSpace)));
+        assert_eq!(file_count(dir.path()), 0);
+        fs::write(dir.path().join(FILES_DIR).join("new-7"), "half").unwrap();
         FileStore::open(dir.path()).unwrap();
         assert_eq!(
-            names(dir.path()),
+            file_count(dir.path()),
             0,
             "leftovers of a killed process are deleted"
         );
     }
 
     #[tokio::test]
-    async fn what_the_state_does_not_know_stays_for_a_while() {
+    async fn an_unreferenced_file_is_kept_for_the_grace_period() {
         let (dir, store) = store();
-        let hash = store.receive(3, pieces(b"abc")).await.unwrap();
+        let hash = store.receive(3, chunks(b"abc")).await.unwrap();
         store.delete_unused(|_| false).unwrap();
-        let Some(long_ago) = Instant::now().checked_sub(GRACE * 2) else {
+        let Some(long_ago) = Instant::now().checked_sub(GRACE_PERIOD * 2) else {
             return; // the machine has just booted
         };
-        store.there().insert(hash, long_ago);
+        store.stored().insert(hash, long_ago);
         store.delete_unused(|used| *used == hash).unwrap();
         assert!(store.has(&hash));
         store.delete_unused(|_| false).unwrap();
-        assert_eq!((names(dir.path()), store.has(&hash)), (0, false));
+        assert_eq!((file_count(dir.path()), store.has(&hash)), (0, false));
     }
 }

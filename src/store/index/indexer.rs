@@ -9,16 +9,16 @@ use hearth_base::worker::{self, Next, RunResult, Task};
 use tokio::sync::watch;
 
 use super::ArchiveIndex;
-use super::store::Position;
-use crate::engine::{LedgerReader, Order, Space};
+use super::store::IndexPosition;
+use crate::engine::{Keyspace, Order, TableReader};
 use crate::index_keys;
 use crate::writer::Writer;
 
 /// How many unindexed messages accumulate before they are indexed.
-pub(super) const GROUP: u64 = 256;
+pub(super) const BATCH_MIN: u64 = 256;
 
 /// The maximum number of messages indexed in one step.
-const STEP: usize = 1024;
+const BATCH_MAX: usize = 1024;
 
 /// The background task that updates the index.
 pub struct Indexer {
@@ -64,7 +64,7 @@ impl ArchiveIndex {
         durable: &mut u64,
     ) -> io::Result<bool> {
         let next = self.indexed().next.max(archived.start);
-        if archived.end.saturating_sub(next) < GROUP {
+        if archived.end.saturating_sub(next) < BATCH_MIN {
             return Ok(false);
         }
         if *durable < archived.end {
@@ -80,7 +80,7 @@ impl ArchiveIndex {
     fn extend_once(&self, archived: &Range<u64>) -> io::Result<bool> {
         let before = self.indexed();
         let position = self.with_store(|store| {
-            store.forget_before(archived.start);
+            store.purge_before(archived.start);
             store.position()
         })?;
         if position.next > archived.end {
@@ -88,12 +88,12 @@ impl ArchiveIndex {
         }
         if before.next == 0 && !self.belongs_to_archive(position, archived)? {
             tracing::warn!("the index belongs to another archive and is being rebuilt");
-            self.make_again()?;
+            self.rebuild()?;
             return Ok(true);
         }
         let position = self.add_messages(position, archived)?;
         self.inner.indexed.send_if_modified(|indexed| {
-            let is_valid = indexed.doubts == before.doubts;
+            let is_valid = indexed.generation == before.generation;
             if is_valid {
                 indexed.next = position.next;
             }
@@ -103,17 +103,21 @@ impl ArchiveIndex {
     }
 
     /// Adds the next messages to the store and returns its new position.
-    fn add_messages(&self, position: Position, archived: &Range<u64>) -> io::Result<Position> {
+    fn add_messages(
+        &self,
+        position: IndexPosition,
+        archived: &Range<u64>,
+    ) -> io::Result<IndexPosition> {
         let ids = position.next.max(archived.start)..archived.end;
-        let ledgers = &self.inner.ledgers;
-        let messages = ledgers.range(Space::Archive, ids, Order::Ascending, STEP)?;
+        let tables = &self.inner.tables;
+        let messages = tables.range(Keyspace::Archive, ids, Order::Ascending, BATCH_MAX)?;
         let position = match messages.last() {
-            Some((last, stored)) => Position {
+            Some((last, stored)) => IndexPosition {
                 next: last + 1,
                 checksum: crc32fast::hash(stored),
             },
             // All remaining messages are erased.
-            None => Position {
+            None => IndexPosition {
                 next: archived.end,
                 ..position
             },
@@ -121,7 +125,7 @@ impl ArchiveIndex {
         let mut entries = Vec::new();
         for (id, stored) in messages {
             let (_, marks) = index_keys::split(stored)?;
-            entries.extend(marks.into_iter().map(|mark| (mark, id)));
+            entries.extend(marks.into_iter().map(|index_key| (index_key, id)));
         }
         // Sorted keys follow the same search path, which is still in the CPU cache.
         entries.sort_unstable();
@@ -130,11 +134,18 @@ impl ArchiveIndex {
     }
 
     /// Whether the newest indexed message matches the archive's.
-    fn belongs_to_archive(&self, position: Position, archived: &Range<u64>) -> io::Result<bool> {
+    fn belongs_to_archive(
+        &self,
+        position: IndexPosition,
+        archived: &Range<u64>,
+    ) -> io::Result<bool> {
         if position.next <= archived.start {
             return Ok(true); // that message is purged, or there was none
         }
-        let newest = self.inner.ledgers.get(Space::Archive, position.next - 1)?;
+        let newest = self
+            .inner
+            .tables
+            .get(Keyspace::Archive, position.next - 1)?;
         Ok(newest.is_some_and(|stored| crc32fast::hash(&stored) == position.checksum))
     }
 }

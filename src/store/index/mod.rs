@@ -21,36 +21,41 @@ use std::sync::{Arc, PoisonError, RwLock, RwLockWriteGuard};
 use std::time::Duration;
 
 use bytes::Bytes;
-use hearth_state::Mark;
+use hearth_state::IndexKey;
 use tokio::sync::watch;
 
 pub use self::indexer::Indexer;
 use self::store::IndexStore;
-use super::engine::{LedgerReader, Order, Space};
+use super::engine::{Keyspace, Order, TableReader};
 use super::index_keys;
-use super::tables::Ledgers;
+use super::tables::Tables;
 
 /// The maximum number of unindexed messages that a reader scans. The index rarely lags further.
 const UNINDEXED_MAX: u64 = 8192;
 
 /// How long a reader waits for an index that lags further.
-const PATIENCE: Duration = Duration::from_secs(5);
+const READY_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Finds archived messages by index key.
-pub trait FindByMark: Send + Sync {
+pub trait FindByIndexKey: Send + Sync {
     /// The first `limit` messages in `ids` that have this index key, in the given order. Blocks on
     /// the disk.
     ///
     /// # Errors
     /// The disk failed, or the index is not ready.
-    fn find(&self, mark: Mark, ids: Range<u64>, order: Order, limit: usize)
-    -> io::Result<Vec<u64>>;
+    fn find(
+        &self,
+        index_key: IndexKey,
+        ids: Range<u64>,
+        order: Order,
+        limit: usize,
+    ) -> io::Result<Vec<u64>>;
 
     /// A stored message with all its index keys.
     ///
     /// # Errors
     /// The disk failed, or the message is corrupt.
-    fn read(&self, id: u64) -> io::Result<Option<(Bytes, Vec<Mark>)>>;
+    fn read(&self, id: u64) -> io::Result<Option<(Bytes, Vec<IndexKey>)>>;
 }
 
 /// A handle to the archive index. Clones share it.
@@ -60,21 +65,21 @@ pub struct ArchiveIndex {
 }
 
 struct Inner {
-    ledgers: Ledgers,
+    tables: Tables,
     dir: PathBuf,
     store: RwLock<Slot>,
     /// The messages that the state refers to.
     archived: watch::Sender<Range<u64>>,
-    indexed: watch::Sender<Indexed>,
+    indexed: watch::Sender<IndexProgress>,
 }
 
 /// How far readers can use the store.
 #[derive(Clone, Copy, Debug, Default)]
-struct Indexed {
+struct IndexProgress {
     /// The first message that is not in the store, or 0 if the store may be stale.
     next: u64,
     /// Incremented on each invalidation, when the archive's history may have changed.
-    doubts: u64,
+    generation: u64,
 }
 
 enum Slot {
@@ -86,9 +91,9 @@ enum Slot {
 
 impl ArchiveIndex {
     /// An index in `dir`.
-    pub fn new(dir: &Path, ledgers: Ledgers) -> Self {
+    pub fn new(dir: &Path, tables: Tables) -> Self {
         let inner = Inner {
-            ledgers,
+            tables,
             dir: dir.to_owned(),
             store: RwLock::new(Slot::NotOpen),
             archived: watch::Sender::new(0..0),
@@ -110,14 +115,14 @@ impl ArchiveIndex {
 
     /// Call before the archive's history may change. The index is checked against the archive
     /// before it is used again.
-    pub fn distrust(&self) {
+    pub fn invalidate(&self) {
         self.inner.indexed.send_modify(|indexed| {
             indexed.next = 0;
-            indexed.doubts += 1;
+            indexed.generation += 1;
         });
     }
 
-    fn indexed(&self) -> Indexed {
+    fn indexed(&self) -> IndexProgress {
         *self.inner.indexed.borrow()
     }
 
@@ -130,7 +135,7 @@ impl ArchiveIndex {
     ///
     /// # Errors
     /// The disk failed.
-    pub fn forget(&self, entries: &[(Mark, u64)]) -> io::Result<()> {
+    pub fn remove(&self, entries: &[(IndexKey, u64)]) -> io::Result<()> {
         self.with_store(|store| store.remove(entries))
     }
 
@@ -143,13 +148,13 @@ impl ArchiveIndex {
             let next = indexed.next.max(archived.start);
             archived.end.saturating_sub(next) <= UNINDEXED_MAX
         });
-        tokio::time::timeout(PATIENCE, near).await.is_ok()
+        tokio::time::timeout(READY_TIMEOUT, near).await.is_ok()
     }
 
     /// Finds messages by scanning the archive instead of using the store.
-    fn look_through(
+    fn scan(
         &self,
-        mark: Mark,
+        index_key: IndexKey,
         ids: Range<u64>,
         order: Order,
         limit: usize,
@@ -160,10 +165,10 @@ impl ArchiveIndex {
         if ids.end - ids.start > UNINDEXED_MAX {
             return Err(io::ErrorKind::WouldBlock.into());
         }
-        let ledgers = &self.inner.ledgers;
+        let tables = &self.inner.tables;
         let mut found = Vec::new();
-        for (id, stored) in ledgers.range(Space::Archive, ids, order, usize::MAX)? {
-            if found.len() < limit && index_keys::split(stored)?.1.contains(&mark) {
+        for (id, stored) in tables.range(Keyspace::Archive, ids, order, usize::MAX)? {
+            if found.len() < limit && index_keys::split(stored)?.1.contains(&index_key) {
                 found.push(id);
             }
         }
@@ -186,8 +191,8 @@ impl ArchiveIndex {
         drop(slot);
         match &done {
             Ok(_) => {}
-            Err(error) if store::will_pass(error) => self.open_again(),
-            Err(_) => self.make_again()?,
+            Err(error) if store::is_transient(error) => self.reopen(),
+            Err(_) => self.rebuild()?,
         }
         done
     }
@@ -207,20 +212,20 @@ impl ArchiveIndex {
 
     /// Closes the store so that its next use reopens it: fjall accepts no writes after a failed
     /// one.
-    fn open_again(&self) {
+    fn reopen(&self) {
         let mut slot = self.slot();
         if matches!(*slot, Slot::Open(_)) {
             *slot = Slot::NotOpen;
-            self.distrust();
+            self.invalidate();
         }
     }
 
     /// Deletes the store. The indexer then starts from the first message.
-    fn make_again(&self) -> io::Result<()> {
+    fn rebuild(&self) -> io::Result<()> {
         let mut slot = self.slot();
         if matches!(*slot, Slot::Open(_)) {
             *slot = Slot::NotOpen;
-            self.distrust();
+            self.invalidate();
             IndexStore::delete(&self.inner.dir)?;
         }
         Ok(())
@@ -232,31 +237,31 @@ impl ArchiveIndex {
     }
 }
 
-impl FindByMark for ArchiveIndex {
-    fn read(&self, id: u64) -> io::Result<Option<(Bytes, Vec<Mark>)>> {
-        let stored = self.inner.ledgers.get(Space::Archive, id)?;
+impl FindByIndexKey for ArchiveIndex {
+    fn read(&self, id: u64) -> io::Result<Option<(Bytes, Vec<IndexKey>)>> {
+        let stored = self.inner.tables.get(Keyspace::Archive, id)?;
         stored.map(index_keys::split).transpose()
     }
 
     fn find(
         &self,
-        mark: Mark,
+        index_key: IndexKey,
         ids: Range<u64>,
         order: Order,
         limit: usize,
     ) -> io::Result<Vec<u64>> {
-        let border = self.indexed().next.clamp(ids.start, ids.end.max(ids.start));
-        let (old, new) = (ids.start..border, border..ids.end);
+        let boundary = self.indexed().next.clamp(ids.start, ids.end.max(ids.start));
+        let (old, new) = (ids.start..boundary, boundary..ids.end);
         let newest_first = order == Order::Descending;
         let mut found = Vec::new();
         for is_new in [newest_first, !newest_first] {
             let left = limit - found.len();
             found.extend(if is_new {
-                self.look_through(mark, new.clone(), order, left)?
+                self.scan(index_key, new.clone(), order, left)?
             } else if old.is_empty() {
                 Vec::new()
             } else {
-                self.with_store(|store| store.find(mark, old.clone(), order, left))?
+                self.with_store(|store| store.find(index_key, old.clone(), order, left))?
             });
         }
         Ok(found)

@@ -16,20 +16,20 @@ use fjall::compaction::filter::{
 };
 use fjall::config::FilterPolicy;
 use fjall::{Database, Keyspace, KeyspaceCreateOptions};
-use hearth_state::Mark;
+use hearth_state::IndexKey;
 use rustix::io::Errno;
 
 use crate::engine::{Order, damaged};
 
-const STORE: &str = "marks";
+const STORE_DIR: &str = "marks";
 
 /// The block cache size, in bytes.
-const CACHE: u64 = 16 << 20;
+const CACHE_BYTES: u64 = 16 << 20;
 /// The memtable size, in bytes. There can be five memtables. With smaller ones, fjall spends most
 /// of its time on compaction.
-const BUFFER: u64 = 16 << 20;
+const MEMTABLE_BYTES: u64 = 16 << 20;
 /// The minimum that fjall accepts, in bytes.
-const JOURNALS: u64 = 64 << 20;
+const JOURNAL_BYTES_MAX: u64 = 64 << 20;
 const OPEN_FILES: usize = 100;
 /// One thread compacts while the other flushes memtables. With a single thread, memtables would
 /// grow for as long as a compaction runs.
@@ -37,15 +37,15 @@ const WORKERS: usize = 2;
 
 /// The store is deleted after this many unfinished attempts to open it, because fjall may panic on
 /// a corrupt one.
-const ATTEMPTS: u64 = 3;
+const OPEN_ATTEMPTS_MAX: u64 = 3;
 
-/// The key of the [`Position`]. All other keys are an index key followed by a message number.
-const POSITION: [u8; 1] = [0xFF];
-const MARK: usize = size_of::<Mark>();
+/// The key of the [`IndexPosition`]. All other keys are an index key followed by a message number.
+const POSITION_KEY: [u8; 1] = [0xFF];
+const INDEX_KEY_LEN: usize = size_of::<IndexKey>();
 
 /// How far the archive is indexed.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Position {
+pub struct IndexPosition {
     /// The number of the first message that is not in the index.
     pub next: u64,
     /// The checksum of the message before it. It differs if the archive has a different history.
@@ -55,7 +55,7 @@ pub struct Position {
 /// The fjall database that holds the index.
 pub struct IndexStore {
     db: Database,
-    marks: Keyspace,
+    entries_by_key: Keyspace,
     first: Arc<AtomicU64>,
 }
 
@@ -79,11 +79,11 @@ impl IndexStore {
             .append(true)
             .open(&attempts)?;
         file.write_all(b".")?;
-        if file.metadata()?.len() > ATTEMPTS {
+        if file.metadata()?.len() > OPEN_ATTEMPTS_MAX {
             Self::delete(dir)?;
         }
         let opened = match open_store(dir) {
-            Err(error) if !will_pass(&error) => {
+            Err(error) if !is_transient(&error) => {
                 tracing::warn!(%error, "the archive index is damaged and is being rebuilt");
                 Self::delete(dir)?;
                 open_store(dir)
@@ -99,7 +99,7 @@ impl IndexStore {
     /// # Errors
     /// The disk failed.
     pub fn delete(dir: &Path) -> io::Result<()> {
-        match fs::remove_dir_all(dir.join(STORE)) {
+        match fs::remove_dir_all(dir.join(STORE_DIR)) {
             Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error),
             _ => Ok(()),
         }
@@ -109,13 +109,13 @@ impl IndexStore {
     ///
     /// # Errors
     /// The disk failed, or the index is corrupt.
-    pub fn position(&self) -> io::Result<Position> {
-        let Some(stored) = self.marks.get(POSITION).map_err(failed)? else {
-            return Ok(Position::default());
+    pub fn position(&self) -> io::Result<IndexPosition> {
+        let Some(stored) = self.entries_by_key.get(POSITION_KEY).map_err(to_io_error)? else {
+            return Ok(IndexPosition::default());
         };
         let wrong = || damaged("the position of the index");
         let (next, checksum) = stored.split_first_chunk().ok_or_else(wrong)?;
-        Ok(Position {
+        Ok(IndexPosition {
             next: u64::from_be_bytes(*next),
             checksum: u32::from_be_bytes(checksum.try_into().map_err(|_| wrong())?),
         })
@@ -125,27 +125,27 @@ impl IndexStore {
     ///
     /// # Errors
     /// The disk failed.
-    pub fn add(&self, entries: &[(Mark, u64)], position: Position) -> io::Result<()> {
+    pub fn add(&self, entries: &[(IndexKey, u64)], position: IndexPosition) -> io::Result<()> {
         let mut batch = self.db.batch();
-        for (mark, id) in entries {
-            batch.insert(&self.marks, key(*mark, *id), []);
+        for (index_key, id) in entries {
+            batch.insert(&self.entries_by_key, key(*index_key, *id), []);
         }
         let mut value = position.next.to_be_bytes().to_vec();
         value.extend(position.checksum.to_be_bytes());
-        batch.insert(&self.marks, POSITION, value);
-        batch.commit().map_err(failed)
+        batch.insert(&self.entries_by_key, POSITION_KEY, value);
+        batch.commit().map_err(to_io_error)
     }
 
     /// Removes messages.
     ///
     /// # Errors
     /// The disk failed.
-    pub fn remove(&self, entries: &[(Mark, u64)]) -> io::Result<()> {
+    pub fn remove(&self, entries: &[(IndexKey, u64)]) -> io::Result<()> {
         let mut batch = self.db.batch();
-        for (mark, id) in entries {
-            batch.remove(&self.marks, key(*mark, *id));
+        for (index_key, id) in entries {
+            batch.remove(&self.entries_by_key, key(*index_key, *id));
         }
-        batch.commit().map_err(failed)
+        batch.commit().map_err(to_io_error)
     }
 
     /// The first `limit` messages in `ids` that have this index key, in the given order.
@@ -154,7 +154,7 @@ impl IndexStore {
     /// The disk failed, or the index is corrupt.
     pub fn find(
         &self,
-        mark: Mark,
+        index_key: IndexKey,
         ids: Range<u64>,
         order: Order,
         limit: usize,
@@ -162,8 +162,10 @@ impl IndexStore {
         if ids.is_empty() {
             return Ok(Vec::new());
         }
-        let found = self.marks.range(key(mark, ids.start)..key(mark, ids.end));
-        let id = |found: fjall::Guard| id_of(&found.key().map_err(failed)?);
+        let found = self
+            .entries_by_key
+            .range(key(index_key, ids.start)..key(index_key, ids.end));
+        let id = |found: fjall::Guard| id_of(&found.key().map_err(to_io_error)?);
         match order {
             Order::Ascending => found.take(limit).map(id).collect(),
             Order::Descending => found.rev().take(limit).map(id).collect(),
@@ -171,7 +173,7 @@ impl IndexStore {
     }
 
     /// Lets compaction drop the entries of all messages before `first`.
-    pub fn forget_before(&self, first: u64) {
+    pub fn purge_before(&self, first: u64) {
         self.first.store(first, Ordering::Relaxed);
     }
 }
@@ -179,38 +181,42 @@ impl IndexStore {
 fn open_store(dir: &Path) -> io::Result<IndexStore> {
     let first = Arc::new(AtomicU64::new(0));
     let purge = Arc::new(Purge(Arc::clone(&first)));
-    let db = Database::builder(dir.join(STORE))
-        .cache_size(CACHE)
-        .max_journaling_size(JOURNALS)
+    let db = Database::builder(dir.join(STORE_DIR))
+        .cache_size(CACHE_BYTES)
+        .max_journaling_size(JOURNAL_BYTES_MAX)
         .max_cached_files(Some(OPEN_FILES))
         .worker_threads(WORKERS)
         .with_compaction_filter_factories(Arc::new(move |_| Some(Arc::clone(&purge) as _)))
         .open()
-        .map_err(failed)?;
+        .map_err(to_io_error)?;
     // Bloom filters only help point lookups.
     let options = || {
         KeyspaceCreateOptions::default()
-            .max_memtable_size(BUFFER)
+            .max_memtable_size(MEMTABLE_BYTES)
             .filter_policy(FilterPolicy::disabled())
     };
-    let marks = db.keyspace("marks", options).map_err(failed)?;
-    Ok(IndexStore { db, marks, first })
+    let entries_by_key = db.keyspace("marks", options).map_err(to_io_error)?;
+    Ok(IndexStore {
+        db,
+        entries_by_key,
+        first,
+    })
 }
 
-fn key(mark: Mark, id: u64) -> [u8; MARK + 8] {
-    let mut key = [0; MARK + 8];
-    key[..MARK].copy_from_slice(&mark.0);
-    key[MARK..].copy_from_slice(&id.to_be_bytes());
+fn key(index_key: IndexKey, id: u64) -> [u8; INDEX_KEY_LEN + 8] {
+    let mut key = [0; INDEX_KEY_LEN + 8];
+    key[..INDEX_KEY_LEN].copy_from_slice(&index_key.0);
+    key[INDEX_KEY_LEN..].copy_from_slice(&id.to_be_bytes());
     key
 }
 
 fn id_of(key: &[u8]) -> io::Result<u64> {
-    let id = key.get(MARK..).and_then(|id| id.try_into().ok());
+    let id = key.get(INDEX_KEY_LEN..).and_then(|id| id.try_into().ok());
     id.map(u64::from_be_bytes)
         .ok_or_else(|| damaged("a key of the index"))
 }
 
-fn failed(error: fjall::Error) -> io::Error {
+fn to_io_error(error: fjall::Error) -> io::Error {
     match error {
         fjall::Error::Io(error) => error,
         fjall::Error::Locked => io::ErrorKind::ResourceBusy.into(),
@@ -228,9 +234,9 @@ fn failed(error: fjall::Error) -> io::Error {
 
 /// Whether an error is caused by the machine's state, such as a full disk. The index is then intact
 /// and is reopened later.
-pub(super) fn will_pass(error: &io::Error) -> bool {
+pub(super) fn is_transient(error: &io::Error) -> bool {
     let too_many_files = [Errno::MFILE, Errno::NFILE].map(Errno::raw_os_error);
-    let is_passing = matches!(
+    let has_transient_kind = matches!(
         error.kind(),
         io::ErrorKind::StorageFull
             | io::ErrorKind::QuotaExceeded
@@ -241,7 +247,7 @@ pub(super) fn will_pass(error: &io::Error) -> bool {
             | io::ErrorKind::Interrupted
     );
     let code = error.raw_os_error();
-    is_passing || code.is_some_and(|code| too_many_files.contains(&code))
+    has_transient_kind || code.is_some_and(|code| too_many_files.contains(&code))
 }
 
 /// A compaction filter that drops the entries of purged messages.

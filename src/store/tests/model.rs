@@ -5,81 +5,81 @@ use std::ops::Range;
 
 use bytes::Bytes;
 
-use crate::engine::{Batch, LedgerReader, LogEngine, MemoryDisk, Op, Order, SledEngine, Space};
-use crate::testing::Dice;
+use crate::engine::{Batch, Keyspace, LogEngine, MemoryDisk, Op, Order, SledEngine, TableReader};
+use crate::testing::SeededRng;
 
 const CACHE: u64 = 8 << 20;
 
 /// Few keys, so that operations often collide.
 const KEYS: u64 = 120;
 
-type Model = BTreeMap<(Space, u64), Bytes>;
+type Model = BTreeMap<(Keyspace, u64), Bytes>;
 
-fn keys(dice: &mut Dice) -> Range<u64> {
-    let start = dice.roll(KEYS);
-    start..start + dice.roll(30)
+fn keys(rng: &mut SeededRng) -> Range<u64> {
+    let start = rng.below(KEYS);
+    start..start + rng.below(30)
 }
 
-fn value(dice: &mut Dice) -> Bytes {
-    let length = match dice.roll(8) {
+fn value(rng: &mut SeededRng) -> Bytes {
+    let length = match rng.below(8) {
         0 => 0,
-        1 => dice.roll(9000),
-        2 => dice.roll(1500),
-        _ => dice.roll(60),
+        1 => rng.below(9000),
+        2 => rng.below(1500),
+        _ => rng.below(60),
     };
-    vec![u8::try_from(dice.roll(256)).unwrap(); usize::try_from(length).unwrap()].into()
+    vec![u8::try_from(rng.below(256)).unwrap(); usize::try_from(length).unwrap()].into()
 }
 
 /// Typical log operations (append, truncate, purge) mixed with arbitrary ones.
-fn ops(dice: &mut Dice, space: Space, model: &Model) -> Vec<Op> {
-    if space == Space::Meta {
-        return meta_ops(dice);
+fn ops(rng: &mut SeededRng, space: Keyspace, model: &Model) -> Vec<Op> {
+    if space == Keyspace::Meta {
+        return meta_ops(rng);
     }
     let all = model.range((space, 0)..(space, u64::MAX));
     let end = all.last().map_or(0, |((_, key), _)| key + 1);
-    match dice.roll(10) {
+    match rng.below(10) {
         0 => vec![Op::Delete {
             space,
-            key: dice.roll(KEYS),
+            key: rng.below(KEYS),
         }],
         1 => vec![Op::DeleteRange {
             space,
-            keys: keys(dice),
+            keys: keys(rng),
         }],
         2 => vec![Op::DeleteRange {
             space,
-            keys: 0..dice.roll(KEYS),
+            keys: 0..rng.below(KEYS),
         }],
         3 => vec![Op::DeleteRange {
             space,
-            keys: end.saturating_sub(dice.roll(20))..u64::MAX,
+            keys: end.saturating_sub(rng.below(20))..u64::MAX,
         }],
         4 => vec![Op::Put {
             space,
-            key: dice.roll(KEYS),
-            value: value(dice),
+            key: rng.below(KEYS),
+            value: value(rng),
         }],
-        5 => keys(dice)
+        5 => keys(rng)
             .map(|key| Op::Put {
                 space,
                 key,
-                value: value(dice),
+                value: value(rng),
             })
             .collect(),
         // The same values again, as after a restart.
         6 => model
-            .range((space, dice.roll(KEYS))..(space, u64::MAX))
+            .range((space, rng.below(KEYS))..(space, u64::MAX))
             .map(|(at, value)| Op::Put {
                 space,
                 key: at.1,
                 value: value.clone(),
             })
             .collect(),
-        _ if end < 2 * KEYS => (end..end + dice.roll(30))
+        _ if end < 2 * KEYS => (end..end + rng.below(30))
             .map(|key| Op::Put {
                 space,
                 key,
-                value: value(dice),
+                value: value(rng),
             })
             .collect(),
         _ => vec![Op::DeleteRange {
@@ -90,18 +90,18 @@ fn ops(dice: &mut Dice, space: Space, model: &Model) -> Vec<Op> {
 }
 
 /// Operations on the metadata keyspace.
-fn meta_ops(dice: &mut Dice) -> Vec<Op> {
-    let (space, key) = (Space::Meta, dice.roll(8));
-    match dice.roll(4) {
+fn meta_ops(rng: &mut SeededRng) -> Vec<Op> {
+    let (space, key) = (Keyspace::Meta, rng.below(8));
+    match rng.below(4) {
         0 => vec![Op::Delete { space, key }],
         1 => vec![Op::DeleteRange {
             space,
-            keys: key..key + dice.roll(4),
+            keys: key..key + rng.below(4),
         }],
         _ => vec![Op::Put {
             space,
             key,
-            value: vec![1; usize::try_from(dice.roll(60)).unwrap()].into(),
+            value: vec![1; usize::try_from(rng.below(60)).unwrap()].into(),
         }],
     }
 }
@@ -116,9 +116,9 @@ fn apply(model: &mut Model, op: &Op) {
     }
 }
 
-fn compare(reader: &dyn LedgerReader, model: &Model, dice: &mut Dice) {
-    for space in Space::ALL {
-        let some = keys(dice);
+fn compare(reader: &dyn TableReader, model: &Model, rng: &mut SeededRng) {
+    for space in Keyspace::ALL {
+        let some = keys(rng);
         for keys in [0..u64::MAX, some] {
             let expected: Vec<(u64, Bytes)> = model
                 .range((space, keys.start)..(space, keys.end))
@@ -152,25 +152,25 @@ fn compare(reader: &dyn LedgerReader, model: &Model, dice: &mut Dice) {
 }
 
 fn reads_like_a_map<E: LogEngine>(seed: u64, rounds: u64, open: impl Fn() -> E) {
-    let (mut dice, mut model) = (Dice(seed), Model::new());
+    let (mut rng, mut model) = (SeededRng(seed), Model::new());
     let mut engine = open();
     for _ in 0..rounds {
         let mut batch = Batch::default();
-        for _ in 0..=dice.roll(3) {
-            let space = Space::ALL[usize::try_from(dice.roll(4)).unwrap()];
-            for op in ops(&mut dice, space, &model) {
+        for _ in 0..=rng.below(3) {
+            let space = Keyspace::ALL[usize::try_from(rng.below(4)).unwrap()];
+            for op in ops(&mut rng, space, &model) {
                 apply(&mut model, &op);
                 batch.ops.push(op);
             }
         }
         engine.write(batch).unwrap();
-        if dice.roll(12) == 0 {
+        if rng.below(12) == 0 {
             engine.sync().unwrap();
             engine.close();
             drop(engine);
             engine = open();
         }
-        compare(&*engine.reader(), &model, &mut dice);
+        compare(&*engine.reader(), &model, &mut rng);
     }
 }
 

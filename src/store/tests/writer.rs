@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex, mpsc};
 
 use bytes::Bytes;
 
-use crate::engine::{Batch, LedgerReader, LogEngine, MemoryDisk, Op, Space};
+use crate::engine::{Batch, Keyspace, LogEngine, MemoryDisk, Op, TableReader};
 use crate::writer::{Job, Writer};
 
 /// An engine whose sync signals that it has started, and then waits for permission.
@@ -27,11 +27,11 @@ impl<E: LogEngine> LogEngine for Gated<E> {
         self.engine.sync()
     }
 
-    fn room(&self) -> usize {
-        self.engine.room()
+    fn bytes_until_sync(&self) -> usize {
+        self.engine.bytes_until_sync()
     }
 
-    fn reader(&self) -> Arc<dyn LedgerReader> {
+    fn reader(&self) -> Arc<dyn TableReader> {
         self.engine.reader()
     }
 
@@ -65,11 +65,11 @@ impl<E: LogEngine> LogEngine for Bounded<E> {
         self.engine.sync()
     }
 
-    fn room(&self) -> usize {
+    fn bytes_until_sync(&self) -> usize {
         BOUND.saturating_sub(self.unsynced)
     }
 
-    fn reader(&self) -> Arc<dyn LedgerReader> {
+    fn reader(&self) -> Arc<dyn TableReader> {
         self.engine.reader()
     }
 
@@ -80,7 +80,7 @@ impl<E: LogEngine> LogEngine for Bounded<E> {
 
 fn put(key: u64) -> Op {
     Op::Put {
-        space: Space::Log,
+        space: Keyspace::Log,
         key,
         value: Bytes::from_static(b"x"),
     }
@@ -156,7 +156,7 @@ async fn only_a_durable_job_causes_a_sync() {
 }
 
 #[tokio::test]
-async fn a_batch_fits_into_the_room_of_the_engine() {
+async fn a_batch_fits_into_the_unsynced_budget_of_the_engine() {
     let (disk, largest) = (MemoryDisk::new(), Arc::<AtomicUsize>::default());
     let bounded = Bounded {
         engine: disk.open().unwrap(),
@@ -172,7 +172,7 @@ async fn a_batch_fits_into_the_room_of_the_engine() {
     })
     .unwrap();
     let large = |key| Op::Put {
-        space: Space::Log,
+        space: Keyspace::Log,
         key,
         value: vec![1; 1000].into(),
     };
@@ -226,7 +226,7 @@ async fn stop_syncs_jobs_that_were_only_written() {
         disk.open()
             .unwrap()
             .reader()
-            .get(Space::Log, 1)
+            .get(Keyspace::Log, 1)
             .unwrap()
             .is_some()
     );
@@ -256,7 +256,7 @@ async fn no_job_succeeds_after_the_first_error() {
             let reader = disk.open().unwrap();
             for (key, _) in &results[..good] {
                 assert!(
-                    reader.reader().get(Space::Log, *key).unwrap().is_some(),
+                    reader.reader().get(Keyspace::Log, *key).unwrap().is_some(),
                     "{key} was reported as durable"
                 );
             }

@@ -80,7 +80,7 @@ impl Writer {
     pub fn start(engine: impl LogEngine) -> io::Result<Self> {
         let queue = Arc::new(ClosingQueue::default());
         let failure = Arc::new(OnceLock::new());
-        let thread = Thread {
+        let thread = WriterThread {
             engine,
             queue: Arc::clone(&queue.0),
             failure: Arc::clone(&failure),
@@ -115,7 +115,7 @@ impl Writer {
         let permits = Arc::clone(&self.capacity)
             .acquire_many_owned(permits)
             .await
-            .map_err(|_| self.why_stopped())?;
+            .map_err(|_| self.stopped_error())?;
         self.check()?;
         if self.queue.0.push(QueuedJob {
             job,
@@ -124,7 +124,7 @@ impl Writer {
         }) {
             Ok(())
         } else {
-            Err(self.why_stopped())
+            Err(self.stopped_error())
         }
     }
 
@@ -163,7 +163,7 @@ impl Writer {
             ..job
         })
         .await?;
-        receiver.await.map_err(|_| self.why_stopped())?
+        receiver.await.map_err(|_| self.stopped_error())?
     }
 
     /// Waits until all previously queued jobs are durable.
@@ -199,13 +199,13 @@ impl Writer {
         self.check()
     }
 
-    fn why_stopped(&self) -> io::Error {
+    fn stopped_error(&self) -> io::Error {
         let stopped = || io::Error::new(io::ErrorKind::NotConnected, "the log writer is stopped");
         self.failure.get().map_or_else(stopped, Failure::error)
     }
 }
 
-struct Thread<E> {
+struct WriterThread<E> {
     engine: E,
     queue: Arc<Queue>,
     failure: Arc<OnceLock<Failure>>,
@@ -213,9 +213,9 @@ struct Thread<E> {
     is_dirty: bool,
 }
 
-impl<E: LogEngine> Thread<E> {
+impl<E: LogEngine> WriterThread<E> {
     fn run(mut self) {
-        while let Some(jobs) = self.queue.take(self.engine.room()) {
+        while let Some(jobs) = self.queue.take(self.engine.bytes_until_sync()) {
             self.commit(jobs);
         }
         self.sync();
@@ -228,7 +228,7 @@ impl<E: LogEngine> Thread<E> {
             .iter_mut()
             .flat_map(|queued| std::mem::take(&mut queued.job.ops))
             .collect();
-        let since = Instant::now();
+        let started = Instant::now();
         self.write(ops);
         if self.failure.get().is_none() {
             jobs.iter_mut()
@@ -239,7 +239,7 @@ impl<E: LogEngine> Thread<E> {
             self.sync();
         }
         if durable {
-            FLUSH_TIME.took(since.elapsed());
+            FLUSH_TIME.record_duration(started.elapsed());
             FLUSH_JOBS.record(jobs.len() as u64);
         }
         for queued in jobs {
@@ -257,7 +257,7 @@ impl<E: LogEngine> Thread<E> {
         if self.failure.get().is_none() && !ops.is_empty() {
             self.is_dirty = true;
             let result = self.engine.write(Batch { ops });
-            self.note_failure(result);
+            self.record_failure(result);
         }
     }
 
@@ -265,11 +265,11 @@ impl<E: LogEngine> Thread<E> {
         if self.failure.get().is_none() && self.is_dirty {
             let result = self.engine.sync();
             self.is_dirty = false;
-            self.note_failure(result);
+            self.record_failure(result);
         }
     }
 
-    fn note_failure(&self, result: io::Result<()>) {
+    fn record_failure(&self, result: io::Result<()>) {
         if let Err(error) = result {
             tracing::error!(%error, "the log disk failed; stopping this node");
             let _ = self.failure.set(Failure {

@@ -30,7 +30,7 @@ pub struct QueuedJob {
 
 /// What the writer's thread is doing.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-enum Thread {
+enum ThreadState {
     /// It will check the queue before it waits.
     #[default]
     Running,
@@ -46,7 +46,7 @@ struct State {
     bytes: usize,
     durable_jobs: usize,
     closed: bool,
-    thread: Thread,
+    thread: ThreadState,
 }
 
 impl State {
@@ -93,9 +93,9 @@ impl Queue {
         state.durable_jobs += usize::from(queued.job.durable);
         state.jobs.push_back(queued);
         let wake = match state.thread {
-            Thread::Running => false,
-            Thread::Lingering => state.is_due(),
-            Thread::Idle => true,
+            ThreadState::Running => false,
+            ThreadState::Lingering => state.is_due(),
+            ThreadState::Idle => true,
         };
         self.release(state, wake);
         true
@@ -120,14 +120,14 @@ impl Queue {
             }
             let left = until.saturating_duration_since(Instant::now());
             if !left.is_zero() {
-                state.thread = Thread::Lingering;
+                state.thread = ThreadState::Lingering;
                 state = self
                     .arrived
                     .wait_timeout(state, left)
                     .unwrap_or_else(PoisonError::into_inner)
                     .0;
             } else if state.jobs.is_empty() {
-                state.thread = Thread::Idle;
+                state.thread = ThreadState::Idle;
                 state = self
                     .arrived
                     .wait(state)
@@ -136,14 +136,14 @@ impl Queue {
             } else {
                 return Some(state.take(max_bytes));
             }
-            state.thread = Thread::Running;
+            state.thread = ThreadState::Running;
         }
     }
 
     fn release(&self, mut state: MutexGuard<'_, State>, wake: bool) {
         if wake {
             // One wakeup is enough: the thread checks all jobs.
-            state.thread = Thread::Running;
+            state.thread = ThreadState::Running;
         }
         drop(state);
         if wake {
@@ -170,11 +170,11 @@ mod tests {
     use tokio::sync::Semaphore;
 
     use super::*;
-    use crate::engine::{Op, Space};
+    use crate::engine::{Keyspace, Op};
 
     fn queued(durable: bool, bytes: usize) -> QueuedJob {
         let ops = vec![Op::Delete {
-            space: Space::Log,
+            space: Keyspace::Log,
             key: 1,
         }];
         let _permits = Arc::new(Semaphore::new(1)).try_acquire_owned().unwrap();
@@ -189,7 +189,7 @@ mod tests {
         }
     }
 
-    fn woken_by(thread: Thread, queued: QueuedJob) -> bool {
+    fn woken_by(thread: ThreadState, queued: QueuedJob) -> bool {
         let queue = Queue::default();
         queue.state().thread = thread;
         assert!(queue.push(queued));
@@ -199,22 +199,25 @@ mod tests {
 
     #[test]
     fn only_a_durable_job_or_many_bytes_end_the_lingering() {
-        assert!(!woken_by(Thread::Lingering, queued(false, 10)));
-        assert!(woken_by(Thread::Lingering, queued(true, 10)));
-        assert!(woken_by(Thread::Lingering, queued(false, LINGER_BYTES)));
-        assert!(woken_by(Thread::Idle, queued(false, 10)));
+        assert!(!woken_by(ThreadState::Lingering, queued(false, 10)));
+        assert!(woken_by(ThreadState::Lingering, queued(true, 10)));
+        assert!(woken_by(
+            ThreadState::Lingering,
+            queued(false, LINGER_BYTES)
+        ));
+        assert!(woken_by(ThreadState::Idle, queued(false, 10)));
     }
 
     #[test]
     fn a_batch_keeps_the_order_and_its_bound() {
-        for (most, bound) in [(usize::MAX, BATCH_BYTES), (1000, 1000)] {
+        for (max_bytes, bound) in [(usize::MAX, BATCH_BYTES), (1000, 1000)] {
             let queue = Queue::default();
             let size = |n: usize| bound / 2 - 1 + n;
             (0..4).for_each(|n| assert!(queue.push(queued(n == 3, size(n)))));
             assert!(queue.push(queued(true, 2 * bound)));
             let batch = || {
                 queue
-                    .take(most)
+                    .take(max_bytes)
                     .map(|batch| batch.iter().map(|queued| queued.bytes).collect())
             };
             let sizes: Vec<Vec<usize>> = std::iter::from_fn(batch).take(4).collect();

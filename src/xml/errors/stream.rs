@@ -112,10 +112,10 @@ impl StreamError {
                 error.with_child(condition.with_text(host.as_ref()))
             }
             (Some(text), _) => {
-                let about = Element::new("text", ns::STREAM_ERRORS).with_lang(LANGUAGE);
+                let description = Element::new("text", ns::STREAM_ERRORS).with_lang(LANGUAGE);
                 error
                     .with_child(condition)
-                    .with_child(about.with_text(text.as_ref()))
+                    .with_child(description.with_text(text.as_ref()))
             }
         };
         error.with_children(self.detail.as_deref().cloned())

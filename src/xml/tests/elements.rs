@@ -5,7 +5,7 @@ use proptest::prelude::*;
 use super::*;
 
 #[test]
-fn a_stanza_is_handed_on_as_it_came() {
+fn a_stanza_is_forwarded_unchanged() {
     for text in [
         "<message to='b' unknown='1' xml:lang='en'><body>a</body></message>",
         "<message><x xmlns='jabber:x:oob'><url>http://a/?b&amp;c</url></x></message>",
@@ -49,10 +49,10 @@ fn the_prefix_of_streams_is_declared_once() {
 fn prefixes_of_the_stream_are_declared_again() {
     let header = HEADER.replace("xmlns=", "xmlns:my='urn:my' xmlns:ns1='urn:1' xmlns=");
     let text = "<message my:a='1' ns1:a='2'><b xmlns:ns3='u' my:a='3'/></message>";
-    let (heard, error) = hear([header.as_bytes(), text.as_bytes()], &Limits::AFTER_LOGIN);
+    let (parsed, error) = parse_chunks([header.as_bytes(), text.as_bytes()], &Limits::AFTER_LOGIN);
     assert_eq!(error, None);
-    let Received::Stanza(message) = &heard[1] else {
-        panic!("{heard:?}")
+    let Received::Stanza(message) = &parsed[1] else {
+        panic!("{parsed:?}")
     };
     let again = written(message, Transport::Tcp);
     assert_eq!(
@@ -64,7 +64,7 @@ fn prefixes_of_the_stream_are_declared_again() {
 }
 
 #[test]
-fn a_hidden_prefix_is_not_used() {
+fn a_shadowed_prefix_is_not_used() {
     let text = "<a xmlns:p='u'><b xmlns:p='v' xmlns:q='u' q:c='1'/></a>";
     assert_eq!(written(&element(text), Transport::Tcp), text);
     let mut read = element("<a xmlns:p='u'><b xmlns:p='v' xmlns:q='u' q:c='1'/></a>");
@@ -103,7 +103,7 @@ fn elements_are_built_read_and_changed() {
 }
 
 #[test]
-fn what_the_api_has_stored_can_be_longer_than_clients_may_send_and_have_comments() {
+fn stored_xml_may_exceed_client_limits_and_have_comments() {
     let photo = "A".repeat(300 * 1024);
     let stored = format!("<vCard xmlns='v'><!-- of a script --><PHOTO>{photo}</PHOTO></vCard>");
     let read = Element::parse(stored.as_bytes(), &Limits::stored(&stored)).unwrap();
@@ -124,7 +124,7 @@ fn text_cannot_become_markup() {
 }
 
 #[test]
-fn one_text_goes_to_many() {
+fn a_serialised_stanza_is_addressed_per_recipient() {
     let stanza =
         element("<message type='chat' to='old@a' from='ann@a/b'><body>hi</body></message>");
     let text = StanzaText::new(stanza);
@@ -201,7 +201,7 @@ proptest! {
     #![proptest_config(ProptestConfig { failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
-    fn what_is_written_can_be_read(one in any_element()) {
+    fn elements_round_trip(one in any_element()) {
         let text = written(&one, Transport::Tcp);
         let read = element(&text);
         prop_assert_eq!(plain(read.clone()), one.clone(), "{}", &text);

@@ -8,9 +8,9 @@ const STREAM: &str = "http://etherx.jabber.org/streams";
 
 fn header(attributes: &str) -> Result<ClientHeader, StreamCondition> {
     let text = format!("<stream:stream {attributes}>");
-    match hear([text.as_bytes()], &Limits::BEFORE_LOGIN) {
+    match parse_chunks([text.as_bytes()], &Limits::BEFORE_LOGIN) {
         (_, Some(condition)) => Err(condition),
-        (heard, None) => match heard.into_iter().next() {
+        (parsed, None) => match parsed.into_iter().next() {
             Some(Received::Header(header)) => Ok(header),
             other => panic!("{other:?}"),
         },
@@ -24,7 +24,7 @@ fn good(attributes: &str) -> Result<ClientHeader, StreamCondition> {
 }
 
 #[test]
-fn a_header_says_who_wants_what() {
+fn header_attributes_are_parsed() {
     let header =
         good("to='Example.org' from='Ann@example.org/x' version='1.0' xml:lang='de'").unwrap();
     assert_eq!(header.to.as_deref(), Some("example.org"));
@@ -79,7 +79,7 @@ fn a_wrong_header_gets_its_condition() {
         ("<html>", InvalidNamespace),
     ] {
         assert_eq!(
-            hear([text.as_bytes()], &Limits::BEFORE_LOGIN).1,
+            parse_chunks([text.as_bytes()], &Limits::BEFORE_LOGIN).1,
             Some(condition),
             "{text}"
         );
@@ -90,13 +90,13 @@ fn a_wrong_header_gets_its_condition() {
 #[test]
 fn the_namespace_of_streams_can_be_the_default() {
     let text = format!("<stream xmlns='{STREAM}' version='1.0'><message xmlns='jabber:client'/>");
-    let (heard, error) = hear([text.as_bytes()], &Limits::AFTER_LOGIN);
+    let (parsed, error) = parse_chunks([text.as_bytes()], &Limits::AFTER_LOGIN);
     assert_eq!(error, None);
-    assert!(matches!(&heard[1], Received::Stanza(message) if message.is("message", ns::CLIENT)));
+    assert!(matches!(&parsed[1], Received::Stanza(message) if message.is("message", ns::CLIENT)));
 }
 
 #[test]
-fn the_server_answers_with_its_header() {
+fn the_server_responds_with_its_header() {
     let (from, to) = (
         Domain::parse("example.org").unwrap(),
         BareJid::parse("a'b@example.org"),
@@ -126,7 +126,7 @@ fn the_server_answers_with_its_header() {
 }
 
 #[test]
-fn each_step_offers_the_next() {
+fn each_negotiation_step_advertises_its_features() {
     assert_eq!(
         written(&before_tls(), Transport::Tcp),
         "<stream:features><starttls xmlns='urn:ietf:params:xml:ns:xmpp-tls'><required/></starttls></stream:features>"

@@ -7,7 +7,7 @@ use super::*;
 /// The error that a stanza gets, which must be the same over both transports.
 fn refused(stanza: impl AsRef<[u8]>) -> StreamCondition {
     let stanza = stanza.as_ref();
-    let (_, over_tcp) = hear([HEADER.as_bytes(), stanza], &Limits::AFTER_LOGIN);
+    let (_, over_tcp) = parse_chunks([HEADER.as_bytes(), stanza], &Limits::AFTER_LOGIN);
     let over_websocket = websocket::read(stanza, &Limits::AFTER_LOGIN);
     assert_eq!(
         over_websocket.map_err(|error| error.condition),
@@ -92,7 +92,7 @@ fn declarations_cannot_be_smuggled() {
 }
 
 #[test]
-fn what_is_not_utf_8_is_refused() {
+fn invalid_utf_8_is_refused() {
     let bad: [&[u8]; 5] = [
         b"\xff",
         b"\xc0\xaf",
@@ -128,7 +128,7 @@ fn what_is_not_utf_8_is_refused() {
         ),
     ] {
         assert_eq!(
-            hear([declaration.as_bytes()], &Limits::BEFORE_LOGIN).1,
+            parse_chunks([declaration.as_bytes()], &Limits::BEFORE_LOGIN).1,
             Some(condition)
         );
     }
@@ -137,7 +137,7 @@ fn what_is_not_utf_8_is_refused() {
 #[test]
 fn text_between_stanzas_is_refused() {
     for text in ["a", "<a/>b", "&#32;", "<![CDATA[a]]><a/>", " b"] {
-        assert_eq!(hear_stanzas(text).1, Some(BadFormat), "{text}");
+        assert_eq!(parse_stanzas(text).1, Some(BadFormat), "{text}");
     }
 }
 
@@ -150,7 +150,7 @@ fn another_protocol_is_refused_at_its_first_byte() {
         "{}",
     ] {
         assert_eq!(
-            hear([text.as_bytes()], &Limits::BEFORE_LOGIN),
+            parse_chunks([text.as_bytes()], &Limits::BEFORE_LOGIN),
             (vec![], Some(NotWellFormed))
         );
     }
@@ -181,7 +181,7 @@ fn nothing_is_amplified() {
         long_name,
     ] {
         assert_eq!(refused(&stanza), PolicyViolation, "{}", &stanza[..20]);
-        let (_, error) = hear(
+        let (_, error) = parse_chunks(
             [HEADER.as_bytes(), stanza.as_bytes()],
             &Limits::BEFORE_LOGIN,
         );
@@ -190,27 +190,27 @@ fn nothing_is_amplified() {
 }
 
 #[test]
-fn limits_are_reached_and_not_passed() {
+fn limits_are_inclusive() {
     let limits = Limits {
         stanza_bytes: HEADER.len(),
         ..Limits::AFTER_LOGIN
     };
     let stanza = |size: usize| format!("<a>{}</a>", "b".repeat(size - 7));
-    let heard = |size| hear([HEADER.as_bytes(), stanza(size).as_bytes()], &limits).1;
+    let error_for = |size| parse_chunks([HEADER.as_bytes(), stanza(size).as_bytes()], &limits).1;
     assert_eq!(
-        (heard(HEADER.len()), heard(HEADER.len() + 1)),
+        (error_for(HEADER.len()), error_for(HEADER.len() + 1)),
         (None, Some(PolicyViolation))
     );
     let nested = |depth| "<a>".repeat(depth) + &"</a>".repeat(depth);
-    assert_eq!(hear_stanzas(&nested(64)).1, None);
-    assert_eq!(hear_stanzas(&nested(65)).1, Some(PolicyViolation));
+    assert_eq!(parse_stanzas(&nested(64)).1, None);
+    assert_eq!(parse_stanzas(&nested(65)).1, Some(PolicyViolation));
 }
 
 #[test]
-fn who_has_not_logged_in_cannot_go_on_for_ever() {
-    for piece in [" ", "<a/>"] {
-        let endless = std::iter::repeat_n(piece.as_bytes(), 70_000);
-        let (_, error) = hear(
+fn an_unauthenticated_stream_is_limited_in_size() {
+    for chunk in [" ", "<a/>"] {
+        let endless = std::iter::repeat_n(chunk.as_bytes(), 70_000);
+        let (_, error) = parse_chunks(
             std::iter::once(HEADER.as_bytes()).chain(endless),
             &Limits::BEFORE_LOGIN,
         );

@@ -14,37 +14,38 @@ const HEADER: &str = "<?xml version='1.0'?><stream:stream to='example.org' versi
 
 /// Everything parsed from a client, and the error that ended the stream, if any. Consecutive
 /// keepalives are merged.
-type Heard = (Vec<Received>, Option<StreamCondition>);
+type Parsed = (Vec<Received>, Option<StreamCondition>);
 
 /// Feeds chunks to a reader, one after the other.
-fn hear<'p>(pieces: impl IntoIterator<Item = &'p [u8]>, limits: &Limits) -> Heard {
+fn parse_chunks<'p>(chunks: impl IntoIterator<Item = &'p [u8]>, limits: &Limits) -> Parsed {
     let mut reader = Reader::new(limits);
-    let mut heard = Vec::new();
-    for mut piece in pieces {
+    let mut parsed = Vec::new();
+    for mut chunk in chunks {
         loop {
-            match reader.read(&mut piece) {
-                Ok(Some(Received::KeepAlive)) if heard.last() == Some(&Received::KeepAlive) => {}
-                Ok(Some(received)) => heard.push(received),
+            match reader.read(&mut chunk) {
+                Ok(Some(Received::KeepAlive)) if parsed.last() == Some(&Received::KeepAlive) => {}
+                Ok(Some(received)) => parsed.push(received),
                 Ok(None) => break,
-                Err(error) => return (heard, Some(error.condition)),
+                Err(error) => return (parsed, Some(error.condition)),
             }
         }
-        assert!(piece.is_empty(), "{} bytes were not read", piece.len());
+        assert!(chunk.is_empty(), "{} bytes were not read", chunk.len());
     }
-    (heard, None)
+    (parsed, None)
 }
 
 /// Parses `text` after a valid header.
-fn hear_stanzas(text: &str) -> Heard {
-    let (mut heard, error) = hear([HEADER.as_bytes(), text.as_bytes()], &Limits::AFTER_LOGIN);
-    assert!(matches!(heard.remove(0), Received::Header(_)));
-    (heard, error)
+fn parse_stanzas(text: &str) -> Parsed {
+    let (mut parsed, error) =
+        parse_chunks([HEADER.as_bytes(), text.as_bytes()], &Limits::AFTER_LOGIN);
+    assert!(matches!(parsed.remove(0), Received::Header(_)));
+    (parsed, error)
 }
 
 /// Parses `text` as a single stanza.
 fn element(text: &str) -> Element {
-    match hear_stanzas(text) {
-        (heard, None) if heard.len() == 1 => match heard.into_iter().next() {
+    match parse_stanzas(text) {
+        (parsed, None) if parsed.len() == 1 => match parsed.into_iter().next() {
             Some(Received::Stanza(element)) => element,
             other => panic!("{other:?}"),
         },

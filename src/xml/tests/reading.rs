@@ -14,16 +14,16 @@ fn session() -> String {
 
 #[test]
 fn a_stream_is_header_stanzas_and_end() {
-    let (heard, error) = hear([session().as_bytes()], &Limits::AFTER_LOGIN);
+    let (parsed, error) = parse_chunks([session().as_bytes()], &Limits::AFTER_LOGIN);
     assert_eq!(error, None);
-    let [header, first, message, white, iq, other, end] = &heard[..] else {
-        panic!("{heard:?}")
+    let [header, first, message, keepalive, iq, other, end] = &parsed[..] else {
+        panic!("{parsed:?}")
     };
     assert!(
         matches!(header, Received::Header(header) if header.to.as_deref() == Some("example.org"))
     );
     assert_eq!(
-        [first, white, end],
+        [first, keepalive, end],
         [&Received::KeepAlive, &Received::KeepAlive, &Received::End]
     );
     let Received::Stanza(message) = message else {
@@ -40,19 +40,19 @@ fn a_stream_is_header_stanzas_and_end() {
 }
 
 #[test]
-fn a_cut_at_any_byte_changes_nothing() {
+fn a_split_at_any_byte_changes_nothing() {
     let session = session();
-    let whole = hear([session.as_bytes()], &Limits::AFTER_LOGIN);
+    let whole = parse_chunks([session.as_bytes()], &Limits::AFTER_LOGIN);
     for at in 0..session.len() {
         let (before, after) = session.as_bytes().split_at(at);
         assert_eq!(
-            hear([before, after], &Limits::AFTER_LOGIN),
+            parse_chunks([before, after], &Limits::AFTER_LOGIN),
             whole,
             "cut at {at}"
         );
     }
     assert_eq!(
-        hear(session.as_bytes().chunks(1), &Limits::AFTER_LOGIN),
+        parse_chunks(session.as_bytes().chunks(1), &Limits::AFTER_LOGIN),
         whole
     );
 }
@@ -69,12 +69,12 @@ fn what_follows_a_stanza_stays_unread() {
 }
 
 #[test]
-fn white_space_is_heard_between_stanzas_alone() {
-    assert_eq!(hear_stanzas("   "), (vec![Received::KeepAlive], None));
+fn white_space_is_a_keepalive_only_between_stanzas() {
+    assert_eq!(parse_stanzas("   "), (vec![Received::KeepAlive], None));
     assert_eq!(element("<a> </a>").text(), " ");
     let before_header = format!("\r\n {HEADER}");
     assert_eq!(
-        hear([before_header.as_bytes()], &Limits::BEFORE_LOGIN)
+        parse_chunks([before_header.as_bytes()], &Limits::BEFORE_LOGIN)
             .0
             .len(),
         1
@@ -82,13 +82,13 @@ fn white_space_is_heard_between_stanzas_alone() {
 }
 
 #[test]
-fn nothing_is_read_behind_the_end() {
-    let (heard, error) = hear_stanzas("</stream:stream><a/>garbage");
-    assert_eq!((heard, error), (vec![Received::End], None));
+fn nothing_is_read_after_the_end() {
+    let (parsed, error) = parse_stanzas("</stream:stream><a/>garbage");
+    assert_eq!((parsed, error), (vec![Received::End], None));
 }
 
 #[test]
-fn a_stream_can_go_on_with_other_limits() {
+fn limits_can_change_mid_stream() {
     let mut reader = Reader::new(&Limits::BEFORE_LOGIN);
     assert!(reader.read(&mut HEADER.as_bytes()).unwrap().is_some());
     reader.relax(&Limits::AFTER_LOGIN);
@@ -138,7 +138,7 @@ fn a_websocket_message_is_one_element() {
 
 /// Valid and invalid XML fragments in random order.
 fn soup() -> impl Strategy<Value = Vec<u8>> {
-    let pieces = [
+    let chunks = [
         "<a>",
         "</a>",
         "<a/>",
@@ -170,11 +170,11 @@ fn soup() -> impl Strategy<Value = Vec<u8>> {
         "</stream:stream>",
         " xmlns='v'",
     ];
-    let piece = prop_oneof![
-        20 => prop::sample::select(pieces.to_vec()).prop_map(|piece| piece.as_bytes().to_vec()),
+    let chunk = prop_oneof![
+        20 => prop::sample::select(chunks.to_vec()).prop_map(|chunk| chunk.as_bytes().to_vec()),
         1 => prop::collection::vec(any::<u8>(), 1..3),
     ];
-    prop::collection::vec(piece, 0..12).prop_map(|pieces| pieces.concat())
+    prop::collection::vec(chunk, 0..12).prop_map(|chunks| chunks.concat())
 }
 
 /// Limits that a few bytes are enough to reach.
@@ -193,17 +193,17 @@ proptest! {
     #![proptest_config(ProptestConfig { failure_persistence: None, ..ProptestConfig::with_cases(2000) })]
 
     #[test]
-    fn any_cuts_change_nothing(soup in soup(), cuts in prop::collection::vec(1..20_usize, 1..8), tight: bool) {
+    fn arbitrary_splits_change_nothing(soup in soup(), cuts in prop::collection::vec(1..20_usize, 1..8), tight: bool) {
         let text = [HEADER.as_bytes(), &soup].concat();
         let limits = if tight { TIGHT } else { Limits::AFTER_LOGIN };
         let mut rest = &text[..];
         let mut sizes = cuts.iter().cycle();
-        let pieces = std::iter::from_fn(|| {
+        let chunks = std::iter::from_fn(|| {
             let size = rest.len().min(*sizes.next()?);
-            let (piece, later) = rest.split_at(size);
+            let (chunk, later) = rest.split_at(size);
             rest = later;
-            (size > 0).then_some(piece)
+            (size > 0).then_some(chunk)
         });
-        prop_assert_eq!(hear(pieces.collect::<Vec<_>>(), &limits), hear([&text[..]], &limits));
+        prop_assert_eq!(parse_chunks(chunks.collect::<Vec<_>>(), &limits), parse_chunks([&text[..]], &limits));
     }
 }

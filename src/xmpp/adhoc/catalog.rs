@@ -14,20 +14,20 @@ pub enum Action {
     Roster,
     LastLogin,
     Statistics,
-    List(People),
-    Count(People),
+    List(UserCategory),
+    Count(UserCategory),
     Announce,
     EditAdmins,
     /// Sets a greeting.
-    Greet(Greeting),
+    SetGreeting(Greeting),
     /// Sets the message of the day, and sends it to all online users.
-    GreetNow,
+    SetAndSendMotd,
     DeleteGreeting(Greeting),
 }
 
 /// A category of users that can be listed and counted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum People {
+pub enum UserCategory {
     Registered,
     Disabled,
     /// Has a session.
@@ -78,7 +78,7 @@ const ACCOUNT: Field = field("accountjid", "jid-single", "Address of the user");
 const PASSWORD: Field = field("password", "text-private", "Password");
 const ACCOUNTS: &[Field] = &[field("accountjids", "jid-multi", "Addresses of the users")];
 const MESSAGE_OF_DAY: &[Field] = &[field("motd", "text-multi", "Message of the day")];
-const LISTED: &[Field] = &[optional("max_items", "text-single", "How many at most")];
+const LIST_FIELDS: &[Field] = &[optional("max_items", "text-single", "How many at most")];
 
 pub const ALL: &[Command] = &[
     command!(
@@ -138,61 +138,61 @@ pub const ALL: &[Command] = &[
         ACCOUNTS
     ),
     command!(
-        Action::List(People::Registered),
+        Action::List(UserCategory::Registered),
         "get-registered-users-list",
         "List registered users",
-        LISTED
+        LIST_FIELDS
     ),
     command!(
-        Action::List(People::Disabled),
+        Action::List(UserCategory::Disabled),
         "get-disabled-users-list",
         "List users who are locked out",
-        LISTED
+        LIST_FIELDS
     ),
     command!(
-        Action::List(People::Online),
+        Action::List(UserCategory::Online),
         "get-online-users-list",
         "List users who are online",
-        LISTED
+        LIST_FIELDS
     ),
     command!(
-        Action::List(People::Active),
+        Action::List(UserCategory::Active),
         "get-active-users",
         "List active users",
-        LISTED
+        LIST_FIELDS
     ),
     command!(
-        Action::List(People::Idle),
+        Action::List(UserCategory::Idle),
         "get-idle-users",
         "List idle users",
-        LISTED
+        LIST_FIELDS
     ),
     command!(
-        Action::Count(People::Registered),
+        Action::Count(UserCategory::Registered),
         "get-registered-users-num",
         "Count registered users",
         &[]
     ),
     command!(
-        Action::Count(People::Disabled),
+        Action::Count(UserCategory::Disabled),
         "get-disabled-users-num",
         "Count users who are locked out",
         &[]
     ),
     command!(
-        Action::Count(People::Online),
+        Action::Count(UserCategory::Online),
         "get-online-users-num",
         "Count users who are online",
         &[]
     ),
     command!(
-        Action::Count(People::Active),
+        Action::Count(UserCategory::Active),
         "get-active-users-num",
         "Count active users",
         &[]
     ),
     command!(
-        Action::Count(People::Idle),
+        Action::Count(UserCategory::Idle),
         "get-idle-users-num",
         "Count idle users",
         &[]
@@ -207,25 +207,25 @@ pub const ALL: &[Command] = &[
         ]
     ),
     command!(
-        Action::GreetNow,
+        Action::SetAndSendMotd,
         "set-motd",
         "Set the message of the day",
         MESSAGE_OF_DAY
     ),
     command!(
-        Action::Greet(Greeting::OfTheDay),
+        Action::SetGreeting(Greeting::Motd),
         "edit-motd",
         "Edit the message of the day",
         MESSAGE_OF_DAY
     ),
     command!(
-        Action::DeleteGreeting(Greeting::OfTheDay),
+        Action::DeleteGreeting(Greeting::Motd),
         "delete-motd",
         "Delete the message of the day",
         &[]
     ),
     command!(
-        Action::Greet(Greeting::Welcome),
+        Action::SetGreeting(Greeting::Welcome),
         "set-welcome",
         "Set the welcome message",
         &[field("welcome", "text-multi", "Message to new users")]

@@ -7,25 +7,30 @@ use hearth_service::users::Account;
 use hearth_state::properties::ADMINS;
 use hearth_xml::forms::Submitted;
 
-use super::{Answer, Request, missing};
+use super::{IqRequest, IqResult, missing};
 use crate::stanza_error::{StanzaCondition, StanzaError};
 
-impl Request<'_> {
-    pub(super) async fn add_user(&self, given: Submitted<'_>) -> Answer {
-        let jid = given.first("accountjid");
+impl IqRequest<'_> {
+    pub(super) async fn add_user(&self, submitted: Submitted<'_>) -> IqResult {
+        let jid = submitted.first("accountjid");
         let jid = jid.ok_or_else(|| missing("the address and the password"))?;
-        let (password, again) = (given.first("password"), given.first("password-verify"));
-        if password.is_none() || again.is_some_and(|again| Some(again) != password) {
+        let (password, confirmation) = (
+            submitted.first("password"),
+            submitted.first("password-verify"),
+        );
+        if password.is_none()
+            || confirmation.is_some_and(|confirmation| Some(confirmation) != password)
+        {
             let error = StanzaError::new(StanzaCondition::NotAcceptable);
             return Err(error.with_text("the two passwords are not the same"));
         }
-        let names = ["given_name", "surname"].map(|name| given.first(name));
+        let names = ["given_name", "surname"].map(|name| submitted.first(name));
         let name = names.into_iter().flatten().collect::<Vec<_>>().join(" ");
         let account = Account {
             username: Some(self.user(&jid)?.to_string()),
             password: password.map(Secret::new),
             name: Some(name),
-            email: given.first("email"),
+            email: submitted.first("email"),
             properties: None,
         };
         let (service, caller) = (self.session.service(), self.session.caller());
@@ -33,38 +38,38 @@ impl Request<'_> {
         Ok(None)
     }
 
-    pub(super) async fn delete_users(&self, given: Submitted<'_>) -> Answer {
+    pub(super) async fn delete_users(&self, submitted: Submitted<'_>) -> IqResult {
         let (service, caller) = (self.session.service(), self.session.caller());
-        for user in self.users(given)? {
+        for user in self.users(submitted)? {
             service.delete_user(&caller, user).await?;
         }
         Ok(None)
     }
 
-    pub(super) async fn disable_users(&self, given: Submitted<'_>) -> Answer {
+    pub(super) async fn disable_users(&self, submitted: Submitted<'_>) -> IqResult {
         let (service, caller) = (self.session.service(), self.session.caller());
-        for user in self.users(given)? {
+        for user in self.users(submitted)? {
             service.lock_user(&caller, user).await?;
         }
         Ok(None)
     }
 
-    pub(super) async fn enable_users(&self, given: Submitted<'_>) -> Answer {
+    pub(super) async fn enable_users(&self, submitted: Submitted<'_>) -> IqResult {
         let (service, caller) = (self.session.service(), self.session.caller());
-        for user in self.users(given)? {
+        for user in self.users(submitted)? {
             service.unlock_user(&caller, user).await?;
         }
         Ok(None)
     }
 
     /// A full JID ends one session, a bare JID all sessions of the user.
-    pub(super) async fn end_sessions(&self, given: Submitted<'_>) -> Answer {
+    pub(super) async fn end_sessions(&self, submitted: Submitted<'_>) -> IqResult {
         let (service, caller) = (self.session.service(), self.session.caller());
-        self.users(given)?; // validates all JIDs before ending any session
-        for address in given.all("accountjids") {
+        self.users(submitted)?; // validates all JIDs before ending any session
+        for address in submitted.all("accountjids") {
             let jid = Jid::parse(&address).map_err(|_| StanzaCondition::JidMalformed)?;
             if jid.resource.is_some() {
-                service.end_session(&caller, jid).await?;
+                service.kick_session(&caller, jid).await?;
             } else {
                 service.kick_user(&caller, self.user(&address)?).await?;
             }
@@ -72,8 +77,8 @@ impl Request<'_> {
         Ok(None)
     }
 
-    pub(super) async fn change_password_of(&self, given: Submitted<'_>) -> Answer {
-        let (jid, password) = (given.first("accountjid"), given.first("password"));
+    pub(super) async fn change_password_of(&self, submitted: Submitted<'_>) -> IqResult {
+        let (jid, password) = (submitted.first("accountjid"), submitted.first("password"));
         let Some((jid, password)) = jid.zip(password) else {
             return Err(missing("the address and the password"));
         };
@@ -87,10 +92,10 @@ impl Request<'_> {
         Ok(None)
     }
 
-    pub(super) async fn announce(&self, given: Submitted<'_>) -> Answer {
-        let text = given.all("announcement").join("\n");
+    pub(super) async fn announce(&self, submitted: Submitted<'_>) -> IqResult {
+        let text = submitted.all("announcement").join("\n");
         let (service, caller) = (self.session.service(), self.session.caller());
-        let subject = given.first("subject");
+        let subject = submitted.first("subject");
         service.announce(&caller, subject, &text).await?;
         Ok(None)
     }
@@ -102,10 +107,14 @@ impl Request<'_> {
         text.lines().map(str::to_owned).collect()
     }
 
-    pub(super) async fn greet(&self, greeting: Greeting, given: Submitted<'_>) -> Answer {
+    pub(super) async fn set_greeting(
+        &self,
+        greeting: Greeting,
+        submitted: Submitted<'_>,
+    ) -> IqResult {
         let lines = match greeting {
-            Greeting::OfTheDay => given.all("motd"),
-            Greeting::Welcome => given.all("welcome"),
+            Greeting::Motd => submitted.all("motd"),
+            Greeting::Welcome => submitted.all("welcome"),
         };
         if lines.is_empty() {
             return Err(missing("the words of the message"));
@@ -117,16 +126,16 @@ impl Request<'_> {
     }
 
     /// Online users receive the message of the day immediately, all others when they log in.
-    pub(super) async fn greet_now(&self, given: Submitted<'_>) -> Answer {
-        self.greet(Greeting::OfTheDay, given).await?;
+    pub(super) async fn set_and_send_motd(&self, submitted: Submitted<'_>) -> IqResult {
+        self.set_greeting(Greeting::Motd, submitted).await?;
         let (service, caller) = (self.session.service(), self.session.caller());
-        let title = greetings::title(&service.local());
-        let text = given.all("motd").join("\n");
+        let title = greetings::motd_subject(&service.local());
+        let text = submitted.all("motd").join("\n");
         service.announce(&caller, title, &text).await?;
         Ok(None)
     }
 
-    pub(super) async fn delete_greeting(&self, greeting: Greeting) -> Answer {
+    pub(super) async fn delete_greeting(&self, greeting: Greeting) -> IqResult {
         let (service, caller) = (self.session.service(), self.session.caller());
         service.delete_greeting(&caller, greeting).await?;
         Ok(None)
@@ -140,8 +149,8 @@ impl Request<'_> {
         admins.map(|admin| admin.to_string()).collect()
     }
 
-    pub(super) async fn edit_admins(&self, given: Submitted<'_>) -> Answer {
-        let addresses = given.all("adminjids");
+    pub(super) async fn edit_admins(&self, submitted: Submitted<'_>) -> IqResult {
+        let addresses = submitted.all("adminjids");
         if addresses.is_empty() {
             return Err(missing("the administrators"));
         }

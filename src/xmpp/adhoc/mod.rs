@@ -16,21 +16,21 @@ use hearth_xml::Element;
 use hearth_xml::forms::{Submitted, form};
 use hearth_xml::ns;
 
-use super::iq::{Answer, Request, To};
+use super::iq::{IqRequest, IqResult, IqTarget};
 use crate::caps;
 use crate::stanza_error::{StanzaCondition, StanzaError};
 
 /// The `FORM_TYPE` of all forms.
-const ADMIN: &str = "http://jabber.org/protocol/admin";
+const ADMIN_FORM_TYPE: &str = "http://jabber.org/protocol/admin";
 
-fn named(node: Option<&str>) -> Result<Command, StanzaError> {
+fn find_command(node: Option<&str>) -> Result<Command, StanzaError> {
     let command = ALL.iter().find(|command| Some(command.node) == node);
     Ok(*command.ok_or(StanzaCondition::ItemNotFound)?)
 }
 
 /// The `disco#info` result for a command.
 pub fn info(node: &str) -> Result<Element, StanzaError> {
-    let command = named(Some(node))?;
+    let command = find_command(Some(node))?;
     let identity = caps::identity("automation", "command-node").with_attr("name", command.title);
     Ok(caps::info([identity], &[ns::COMMANDS, ns::DATA]).with_attr("node", node))
 }
@@ -45,13 +45,13 @@ pub fn items(address: &BareJid) -> impl Iterator<Item = Element> {
     })
 }
 
-impl Request<'_> {
-    pub async fn command(&self) -> Answer {
-        self.only_to(&[To::Server, To::Account])?;
+impl IqRequest<'_> {
+    pub async fn command(&self) -> IqResult {
+        self.require_target(&[IqTarget::Server, IqTarget::Account])?;
         if !self.is_by_admin() {
             return Err(StanzaCondition::Forbidden.into());
         }
-        let command = named(self.payload.attr("node"))?;
+        let command = find_command(self.payload.attr("node"))?;
         if !self.is_set {
             return Err(StanzaCondition::BadRequest.into());
         }
@@ -71,11 +71,11 @@ impl Request<'_> {
                 let status = self.status(command, "executing")?.with_child(actions);
                 let values = match command.action {
                     Action::EditAdmins => self.admins(),
-                    Action::Greet(greeting) => self.greeting(greeting),
-                    Action::GreetNow => self.greeting(Greeting::OfTheDay),
+                    Action::SetGreeting(greeting) => self.greeting(greeting),
+                    Action::SetAndSendMotd => self.greeting(Greeting::Motd),
                     _ => Vec::new(),
                 };
-                let form = form(ADMIN, command.title, command.fields, values);
+                let form = form(ADMIN_FORM_TYPE, command.title, command.fields, values);
                 Ok(Some(status.with_child(form)))
             }
             _ => Err(StanzaCondition::BadRequest.into()),
@@ -84,9 +84,9 @@ impl Request<'_> {
 
     /// Executes a command. A failure is reported to the administrator as an error note (XEP-0050
     /// §3.3).
-    async fn complete(&self, command: Command, given: Option<Submitted<'_>>) -> Answer {
+    async fn complete(&self, command: Command, submitted: Option<Submitted<'_>>) -> IqResult {
         let completed = self.status(command, "completed")?;
-        let result = match self.carry_out(command.action, given).await {
+        let result = match self.execute_action(command.action, submitted).await {
             Ok(report) => report,
             Err(error) => {
                 let text = error.text.as_deref();
@@ -109,30 +109,30 @@ impl Request<'_> {
             .with_attr("status", status))
     }
 
-    async fn carry_out(&self, action: Action, given: Option<Submitted<'_>>) -> Answer {
-        let given = given.ok_or(StanzaCondition::BadRequest);
+    async fn execute_action(&self, action: Action, submitted: Option<Submitted<'_>>) -> IqResult {
+        let submitted = submitted.ok_or(StanzaCondition::BadRequest);
         match action {
-            Action::AddUser => self.add_user(given?).await,
-            Action::DeleteUsers => self.delete_users(given?).await,
-            Action::DisableUsers => self.disable_users(given?).await,
-            Action::EnableUsers => self.enable_users(given?).await,
-            Action::EndSessions => self.end_sessions(given?).await,
-            Action::ChangePassword => self.change_password_of(given?).await,
-            Action::Announce => self.announce(given?).await,
-            Action::EditAdmins => self.edit_admins(given?).await,
-            Action::Greet(greeting) => self.greet(greeting, given?).await,
-            Action::GreetNow => self.greet_now(given?).await,
+            Action::AddUser => self.add_user(submitted?).await,
+            Action::DeleteUsers => self.delete_users(submitted?).await,
+            Action::DisableUsers => self.disable_users(submitted?).await,
+            Action::EnableUsers => self.enable_users(submitted?).await,
+            Action::EndSessions => self.end_sessions(submitted?).await,
+            Action::ChangePassword => self.change_password_of(submitted?).await,
+            Action::Announce => self.announce(submitted?).await,
+            Action::EditAdmins => self.edit_admins(submitted?).await,
+            Action::SetGreeting(greeting) => self.set_greeting(greeting, submitted?).await,
+            Action::SetAndSendMotd => self.set_and_send_motd(submitted?).await,
             Action::DeleteGreeting(greeting) => self.delete_greeting(greeting).await,
-            Action::Roster => self.roster_of(given?),
-            Action::LastLogin => self.last_login(given?),
-            Action::Statistics => self.statistics(given?),
-            Action::List(people) => Ok(Some(self.list(people, given?))),
-            Action::Count(people) => Ok(Some(self.count(people))),
+            Action::Roster => self.roster_of(submitted?),
+            Action::LastLogin => self.last_login(submitted?),
+            Action::Statistics => self.statistics(submitted?),
+            Action::List(category) => Ok(Some(self.list(category, submitted?))),
+            Action::Count(category) => Ok(Some(self.count(category))),
         }
     }
 
-    fn users(&self, given: Submitted<'_>) -> Result<Vec<Localpart>, StanzaError> {
-        let addresses = given.all("accountjids");
+    fn users(&self, submitted: Submitted<'_>) -> Result<Vec<Localpart>, StanzaError> {
+        let addresses = submitted.all("accountjids");
         if addresses.is_empty() {
             return Err(missing("the addresses of the users"));
         }

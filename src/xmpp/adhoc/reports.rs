@@ -8,17 +8,17 @@ use hearth_service::ServiceError;
 use hearth_state::sessions::{Session, Show};
 use hearth_state::{Refusal, State};
 use hearth_xml::Element;
-use hearth_xml::forms::{Submitted, report};
+use hearth_xml::forms::{Submitted, result_form};
 
-use super::catalog::People;
-use super::{ADMIN, Answer, Request, missing};
+use super::catalog::UserCategory;
+use super::{ADMIN_FORM_TYPE, IqRequest, IqResult, missing};
 use crate::roster;
 use crate::stanza_error::StanzaError;
 
 /// The maximum number of users in one response.
 const LISTED_MAX: usize = 10_000;
 
-impl People {
+impl UserCategory {
     fn list(self) -> &'static str {
         match self {
             Self::Registered => "registereduserjids",
@@ -29,7 +29,7 @@ impl People {
         }
     }
 
-    fn number(self) -> &'static str {
+    fn count_field(self) -> &'static str {
         match self {
             Self::Registered => "registeredusersnum",
             Self::Disabled => "disabledusersnum",
@@ -47,8 +47,9 @@ impl People {
             Self::Disabled => Box::new(registered.filter(|name| state.lockouts.contains(name))),
             Self::Online => Box::new(online(state).map(|(name, _)| name)),
             Self::Active | Self::Idle => {
-                let is_meant = move |is_active: bool| is_active == (self == Self::Active);
-                let online = online(state).filter(move |(_, is_active)| is_meant(*is_active));
+                let matches_category = move |is_active: bool| is_active == (self == Self::Active);
+                let online =
+                    online(state).filter(move |(_, is_active)| matches_category(*is_active));
                 Box::new(online.map(|(name, _)| name))
             }
         }
@@ -73,39 +74,47 @@ fn online(state: &State) -> impl Iterator<Item = (Localpart, bool)> {
     })
 }
 
-impl Request<'_> {
-    pub(super) fn list(&self, people: People, given: Submitted<'_>) -> Element {
-        let most = given.first("max_items").and_then(|most| most.parse().ok());
+impl IqRequest<'_> {
+    pub(super) fn list(&self, category: UserCategory, submitted: Submitted<'_>) -> Element {
+        let max_items = submitted
+            .first("max_items")
+            .and_then(|max_items| max_items.parse().ok());
         let state = self.session.service().local();
-        let names = people
+        let names = category
             .of(&state)
-            .take(LISTED_MAX.min(most.unwrap_or(LISTED_MAX)));
+            .take(LISTED_MAX.min(max_items.unwrap_or(LISTED_MAX)));
         let addresses = names.map(|name| self.session.account(&name).to_string());
-        report(ADMIN, [(people.list(), "jid-multi", addresses.collect())])
+        result_form(
+            ADMIN_FORM_TYPE,
+            [(category.list(), "jid-multi", addresses.collect())],
+        )
     }
 
-    pub(super) fn count(&self, people: People) -> Element {
+    pub(super) fn count(&self, category: UserCategory) -> Element {
         let state = self.session.service().local();
-        let count = match people {
-            People::Registered => state.users.len(),
-            _ => people.of(&state).count(),
+        let count = match category {
+            UserCategory::Registered => state.users.len(),
+            _ => category.of(&state).count(),
         };
         let count = vec![count.to_string()];
-        report(ADMIN, [(people.number(), "text-single", count)])
+        result_form(
+            ADMIN_FORM_TYPE,
+            [(category.count_field(), "text-single", count)],
+        )
     }
 
-    pub(super) fn roster_of(&self, given: Submitted<'_>) -> Answer {
-        let (user, state) = (self.first_user(given)?, self.session.service().local());
+    pub(super) fn roster_of(&self, submitted: Submitted<'_>) -> IqResult {
+        let (user, state) = (self.first_user(submitted)?, self.session.service().local());
         let address = self.session.account(&user);
         let shown = vec![address.to_string()];
-        let report = report(ADMIN, [("accountjids", "jid-multi", shown)]);
+        let report = result_form(ADMIN_FORM_TYPE, [("accountjids", "jid-multi", shown)]);
         Ok(Some(report.with_child(roster::list(&state, &address))))
     }
 
     /// When the newest session started, or else when the last one ended. Empty for a user who has
     /// never logged in.
-    pub(super) fn last_login(&self, given: Submitted<'_>) -> Answer {
-        let (user, state) = (self.first_user(given)?, self.session.service().local());
+    pub(super) fn last_login(&self, submitted: Submitted<'_>) -> IqResult {
+        let (user, state) = (self.first_user(submitted)?, self.session.service().local());
         let open = state.sessions.of(&user).map(|session| session.opened).max();
         let last = open.or_else(|| state.sessions.last_seen(&user));
         let last = last.map(Timestamp::to_stamp);
@@ -114,11 +123,11 @@ impl Request<'_> {
             ("accountjids", "jid-multi", vec![address]),
             ("lastlogin", "text-single", last.into_iter().collect()),
         ];
-        Ok(Some(report(ADMIN, fields)))
+        Ok(Some(result_form(ADMIN_FORM_TYPE, fields)))
     }
 
-    pub(super) fn statistics(&self, given: Submitted<'_>) -> Answer {
-        let (user, state) = (self.first_user(given)?, self.session.service().local());
+    pub(super) fn statistics(&self, submitted: Submitted<'_>) -> IqResult {
+        let (user, state) = (self.first_user(submitted)?, self.session.service().local());
         let sessions: Vec<_> = state.sessions.of(&user).collect();
         let addresses = sessions.iter().filter_map(|one| one.address);
         let resources = sessions.iter().filter_map(|one| one.jid.resource.as_ref());
@@ -145,12 +154,12 @@ impl Request<'_> {
                 resources.map(ToString::to_string).collect(),
             ),
         ];
-        Ok(Some(report(ADMIN, fields)))
+        Ok(Some(result_form(ADMIN_FORM_TYPE, fields)))
     }
 
     /// The account that a report is about, which must exist.
-    fn first_user(&self, given: Submitted<'_>) -> Result<Localpart, StanzaError> {
-        let user = self.users(given)?.into_iter().next();
+    fn first_user(&self, submitted: Submitted<'_>) -> Result<Localpart, StanzaError> {
+        let user = self.users(submitted)?.into_iter().next();
         let user = user.ok_or_else(|| missing("the addresses"))?;
         match self.session.service().local().users.contains(&user) {
             true => Ok(user),

@@ -15,10 +15,10 @@ use hearth_xml::{ClientHeader, Element, StreamCondition, StreamError, before_log
 use tokio::time::Instant;
 use uuid::Uuid;
 
-use super::bind2::{Entered, Entry};
-use super::{Login, Next, Offer, Request, Upgrade};
-use crate::connection::channel::Stop;
-use crate::connection::negotiation::{BIND_TIME, LOGIN_TIME, Negotiation, within};
+use super::bind2::{PostAuth, PostAuthResult};
+use super::{HashUpgrade, InlineRequest, Login, SaslAction, SaslOffer};
+use crate::connection::channel::StreamEnd;
+use crate::connection::negotiation::{BIND_TIMEOUT, LOGIN_TIMEOUT, Negotiation, with_deadline};
 use crate::csi;
 use crate::register;
 use crate::session::VIA;
@@ -26,29 +26,29 @@ use crate::sm::failed;
 
 /// Idle timeout after a premature stream management request, since the client may just wait for the
 /// stream to close.
-const AFTER_REFUSAL: Duration = Duration::from_secs(3);
+const IDLE_TIMEOUT_AFTER_REFUSAL: Duration = Duration::from_secs(3);
 
 impl Negotiation<'_> {
-    pub(crate) async fn authenticate(&mut self) -> Result<Entry, Stop> {
-        let mut login = within(self.begun + LOGIN_TIME, self.offer()).await?;
+    pub(crate) async fn authenticate(&mut self) -> Result<PostAuth, StreamEnd> {
+        let mut login = with_deadline(self.accepted_at + LOGIN_TIMEOUT, self.offer()).await?;
         let mut name = String::new();
-        let (mut registers, mut deadline) = (false, None);
+        let (mut is_registering, mut deadline) = (false, None);
         loop {
-            let element = self.element_of_stranger(registers);
+            let element = self.pre_auth_element(is_registering);
             let element = match deadline.take() {
-                Some(deadline) => within(deadline, element).await?,
+                Some(deadline) => with_deadline(deadline, element).await?,
                 None => element.await?,
             };
             let (service, address) = (&self.server.service, self.address);
-            if let Some(answer) = register::answer_stranger(service, address, &element).await {
-                registers = true;
-                self.channel.send(&answer).await?;
+            if let Some(response) = register::handle_pre_auth(service, address, &element).await {
+                is_registering = true;
+                self.channel.send(&response).await?;
                 continue;
             }
             // The client can still log in (XEP-0198 §3).
             if element.namespace() == ns::SM {
                 self.channel.send(&failed("unexpected-request")).await?;
-                deadline = Some(Instant::now() + AFTER_REFUSAL);
+                deadline = Some(Instant::now() + IDLE_TIMEOUT_AFTER_REFUSAL);
                 continue;
             }
             if !matches!(element.namespace(), ns::SASL | ns::SASL2) {
@@ -56,34 +56,37 @@ impl Negotiation<'_> {
                 return Err(error.with_text("log in first").into());
             }
             let mut next = login.receive(&element);
-            while let Some(asked) = self.look_up(&mut login, &mut name, &mut next).await {
-                next = asked;
+            while let Some(step) = self.look_up(&mut login, &mut name, &mut next).await {
+                next = step;
             }
-            if let Next::Done(user, success) = next {
-                match self.enter(user, success, login.request.take()).await? {
+            if let SaslAction::Done(user, success) = next {
+                match self
+                    .complete_login(user, success, login.request.take())
+                    .await?
+                {
                     Ok(entry) => return Ok(entry),
                     Err(failure) => next = login.fail(failure),
                 }
             }
-            self.tell(next, &name).await?;
+            self.send_step(next, &name).await?;
         }
     }
 
     /// Sends the SASL success, with the results of any inline requests.
-    async fn enter(
+    async fn complete_login(
         &mut self,
         user: Localpart,
         success: Element,
-        request: Option<Box<Request>>,
-    ) -> Result<Entered, Stop> {
+        request: Option<Box<InlineRequest>>,
+    ) -> Result<PostAuthResult, StreamEnd> {
         let entry = match request {
             Some(request) => {
-                let deadline = self.begun + BIND_TIME;
-                within(deadline, self.begin(user, success, *request)).await?
+                let deadline = self.accepted_at + BIND_TIMEOUT;
+                with_deadline(deadline, self.run_inline_requests(user, success, *request)).await?
             }
             None => {
                 self.channel.send(&success).await?;
-                Ok(Entry::Restarts(user))
+                Ok(PostAuth::Restart(user))
             }
         };
         if entry.is_ok() {
@@ -93,70 +96,84 @@ impl Negotiation<'_> {
     }
 
     /// Opens the stream and offers the mechanisms available to the account in the header's `from`.
-    async fn offer(&mut self) -> Result<Login, Stop> {
-        let header = self.answer_header().await?;
+    async fn offer(&mut self) -> Result<Login, StreamEnd> {
+        let header = self.exchange_headers().await?;
         let service = &self.server.service;
         let name = |header: &ClientHeader| header.from.as_ref()?.local_user(service.domain());
         let name = name(&header);
         let hashes = service.scram_hashes(name.as_deref()).await;
-        let bindings = match service.binds_channels() {
+        let bindings = match service.channel_binding_enabled() {
             true => std::mem::take(&mut self.bindings),
             false => Vec::new(),
         };
-        let offer = Offer::new(&hashes, bindings, self.is_secure);
+        let offer = SaslOffer::new(&hashes, bindings, self.is_secure);
         // Nodes before format 2 cannot apply the commands that SASL2 logins propose.
         let offer = match service.local().nodes.format() {
             ..2 => offer,
-            _ => offer.extended(name.is_some(), service.token_lifetime().is_some()),
+            _ => offer.with_sasl2(name.is_some(), service.token_lifetime().is_some()),
         };
         let features = before_login(offer.mechanisms(), offer.bindings());
-        let mut in_bind = vec![ns::CARBONS, ns::SM];
-        in_bind.extend(csi::feature(&service.local()).map(|_| ns::CLIENT_STATE));
-        let features = features.with_children(offer.feature(&in_bind));
-        let register = register::offer(&service.local());
+        let mut bind_features = vec![ns::CARBONS, ns::SM];
+        bind_features.extend(csi::feature(&service.local()).map(|_| ns::CLIENT_STATE));
+        let features = features.with_children(offer.feature(&bind_features));
+        let register = register::stream_feature(&service.local());
         self.channel.send(&features.with_children(register)).await?;
         Ok(Login::new(service.domain().clone(), offer).from(header.from))
     }
 
     /// Performs the lookup that the state machine requests. `None` if it requests none.
-    async fn look_up(&self, login: &mut Login, name: &mut String, next: &mut Next) -> Option<Next> {
+    async fn look_up(
+        &self,
+        login: &mut Login,
+        name: &mut String,
+        next: &mut SaslAction,
+    ) -> Option<SaslAction> {
         match next {
-            Next::Credential { name: asked, hash } => {
-                name.clone_from(asked);
+            SaslAction::Credential {
+                name: username,
+                hash,
+            } => {
+                name.clone_from(username);
                 Some(self.credential(login, name, *hash).await)
             }
-            Next::Password {
-                name: asked,
+            SaslAction::Password {
+                name: username,
                 password,
             } => {
-                name.clone_from(asked);
+                name.clone_from(username);
                 let password = std::mem::take(password);
                 Some(self.password(login, name, password).await)
             }
-            Next::Tokens {
-                name: asked,
+            SaslAction::Tokens {
+                name: username,
                 device,
             } => {
-                name.clone_from(asked);
+                name.clone_from(username);
                 Some(self.tokens(login, name, *device).await)
             }
-            Next::Locked(user) => Some(login.locked(self.server.service.is_locked(user))),
-            Next::Salt => Some(match ids::random_bytes() {
+            SaslAction::Locked(user) => Some(login.locked(self.server.service.is_locked(user))),
+            SaslAction::Salt => Some(match ids::random_bytes() {
                 Ok(salt) => login.salt(salt, self.server.service.scram_iterations()),
                 Err(_) => login.unavailable(),
             }),
-            Next::Upgrade(upgrade) => {
-                let Upgrade { user, weak, better } = &**upgrade;
+            SaslAction::Upgrade(upgrade) => {
+                let HashUpgrade {
+                    user,
+                    weak,
+                    upgraded: better,
+                } = &**upgrade;
                 let service = &self.server.service;
-                service.add_keys(user, weak, better.clone()).await;
+                service
+                    .add_scram_credential(user, weak, better.clone())
+                    .await;
                 Some(login.upgraded())
             }
-            Next::Send(_) | Next::Done(..) | Next::End(..) => None,
+            SaslAction::Send(_) | SaslAction::Done(..) | SaslAction::End(..) => None,
         }
     }
 
-    async fn credential(&self, login: &mut Login, name: &str, hash: ScramHash) -> Next {
-        if self.has_to_wait(name) {
+    async fn credential(&self, login: &mut Login, name: &str, hash: ScramHash) -> SaslAction {
+        if self.is_throttled(name) {
             return login.throttled();
         }
         let credential = self.server.service.credential(name, hash).await;
@@ -166,8 +183,8 @@ impl Negotiation<'_> {
         }
     }
 
-    async fn password(&self, login: &mut Login, name: &str, password: Secret) -> Next {
-        if self.has_to_wait(name) {
+    async fn password(&self, login: &mut Login, name: &str, password: Secret) -> SaslAction {
+        if self.is_throttled(name) {
             return login.throttled();
         }
         match self.server.service.verify_user(name, password).await {
@@ -179,8 +196,8 @@ impl Negotiation<'_> {
         }
     }
 
-    async fn tokens(&self, login: &mut Login, name: &str, device: Uuid) -> Next {
-        if self.has_to_wait(name) {
+    async fn tokens(&self, login: &mut Login, name: &str, device: Uuid) -> SaslAction {
+        if self.is_throttled(name) {
             return login.throttled();
         }
         match self.server.service.tokens(name, device).await {
@@ -190,34 +207,37 @@ impl Negotiation<'_> {
     }
 
     /// Whether logins are throttled after recent failures for this username or address.
-    fn has_to_wait(&self, name: &str) -> bool {
-        let wait = self.server.service.login_wait(self.address, Some(name));
-        let has_to_wait = wait.is_some();
-        if has_to_wait {
+    fn is_throttled(&self, name: &str) -> bool {
+        let wait = self
+            .server
+            .service
+            .login_retry_after(self.address, Some(name));
+        let is_throttled = wait.is_some();
+        if is_throttled {
             Bound::Logins.hit();
         }
-        has_to_wait
+        is_throttled
     }
 
-    async fn tell(&mut self, next: Next, name: &str) -> Result<(), Stop> {
+    async fn send_step(&mut self, next: SaslAction, name: &str) -> Result<(), StreamEnd> {
         match next {
-            Next::End(failure, error) => {
-                self.note_failure(&failure, name).await;
+            SaslAction::End(failure, error) => {
+                self.record_failure(&failure, name).await;
                 self.channel.put(&failure);
                 Err(error.into())
             }
-            Next::Send(answer) => {
-                self.note_failure(&answer, name).await;
-                self.channel.send(&answer).await
+            SaslAction::Send(response) => {
+                self.record_failure(&response, name).await;
+                self.channel.send(&response).await
             }
             _ => Err(StreamCondition::InternalServerError.into()),
         }
     }
 
     /// Records a failed login, to throttle password guessing.
-    async fn note_failure(&self, answer: &Element, name: &str) {
-        let condition = answer.children().next().map_or("", Element::name);
-        if answer.name() != "failure" {
+    async fn record_failure(&self, response: &Element, name: &str) {
+        let condition = response.children().next().map_or("", Element::name);
+        if response.name() != "failure" {
             return;
         }
         LOGINS.count(condition);

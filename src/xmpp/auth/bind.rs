@@ -8,9 +8,9 @@ use hearth_state::devices::DeviceLogin;
 use hearth_xml::ns;
 use hearth_xml::{Element, StreamCondition, StreamError, result};
 
-use crate::connection::channel::Stop;
+use crate::connection::channel::StreamEnd;
 use crate::connection::negotiation::Negotiation;
-use crate::session::clients::Bound;
+use crate::session::clients::BoundClient;
 use crate::stanza_error::{StanzaCondition, StanzaError, StanzaErrorType};
 
 impl Negotiation<'_> {
@@ -20,28 +20,28 @@ impl Negotiation<'_> {
         &mut self,
         user: &Localpart,
         request: &Element,
-    ) -> Result<Result<Bound, Element>, Stop> {
-        let asked = request.child("bind", ns::BIND);
+    ) -> Result<Result<BoundClient, Element>, StreamEnd> {
+        let payload = request.child("bind", ns::BIND);
         let is_request = request.is("iq", ns::CLIENT) && request.attr("type") == Some("set");
-        let Some(asked) = asked.filter(|_| is_request) else {
+        let Some(payload) = payload.filter(|_| is_request) else {
             let error = StreamError::new(StreamCondition::NotAuthorized);
             return Err(error.with_text("bind a resource first").into());
         };
         let refuse = |error: StanzaError| {
             Ok(Err(error
-                .answer(request)
+                .reply_to(request)
                 .unwrap_or_else(|| result(request))))
         };
-        let resource = match resource(asked) {
+        let resource = match resource(payload) {
             Ok(resource) => resource,
             Err(error) => return refuse(error),
         };
         let bare = BareJid::new(Some(user), self.server.service.domain());
-        let wanted = Wanted {
+        let options = SessionOptions {
             carbons: false,
             device: self.device.clone(),
         };
-        match open(self, Jid::new(bare, Some(resource)), wanted).await {
+        match open(self, Jid::new(bare, Some(resource)), options).await {
             Ok(bound) => {
                 let jid = Element::new("jid", ns::BIND).with_text(bound.jid.to_string());
                 let bind = Element::new("bind", ns::BIND).with_child(jid);
@@ -50,15 +50,15 @@ impl Negotiation<'_> {
             }
             Err(error) => {
                 let limit = self.server.service.config().xmpp.sessions_per_user;
-                refuse(refusal(&error, limit)?)
+                refuse(bind_error(&error, limit)?)
             }
         }
     }
 }
 
 /// The requested resource, or a random one.
-fn resource(asked: &Element) -> Result<Resource, StanzaError> {
-    let text = asked.child("resource", ns::BIND).map(Element::text);
+fn resource(payload: &Element) -> Result<Resource, StanzaError> {
+    let text = payload.child("resource", ns::BIND).map(Element::text);
     let text = match text.filter(|text| !text.is_empty()) {
         Some(text) => text.into_owned(),
         None => ids::random_secret().map_err(|_| StanzaCondition::InternalServerError)?,
@@ -67,7 +67,7 @@ fn resource(asked: &Element) -> Result<Resource, StanzaError> {
 }
 
 /// The properties of a new session that are replicated along with its JID.
-pub struct Wanted {
+pub struct SessionOptions {
     /// Whether the client has enabled message carbons.
     pub carbons: bool,
     /// The client's device, if it has identified one.
@@ -77,22 +77,22 @@ pub struct Wanted {
 pub async fn open(
     negotiation: &Negotiation<'_>,
     jid: Jid,
-    wanted: Wanted,
-) -> Result<Bound, ServiceError> {
+    options: SessionOptions,
+) -> Result<BoundClient, ServiceError> {
     let server = negotiation.server;
     let client = server.clients.add();
     let connection = Connection {
         stream: client.stream,
         address: negotiation.address,
         is_secure: negotiation.is_secure,
-        carbons: wanted.carbons,
-        device: wanted.device,
+        carbons: options.carbons,
+        device: options.device,
     };
     match server.service.open_session(jid.clone(), &connection).await {
         Ok(serial) => {
             // Cannot fail: this is the only place that sets it.
             let _ = client.session.set((jid.clone(), serial));
-            Ok(Bound {
+            Ok(BoundClient {
                 client,
                 jid,
                 serial,
@@ -110,7 +110,7 @@ pub async fn open(
 
 /// Maps a failure to its stanza error (RFC 6120 §7.6.2, §7.7.2). An account that has just been
 /// locked or deleted gets a stream error instead.
-fn refusal(error: &ServiceError, session_limit: usize) -> Result<StanzaError, StreamError> {
+fn bind_error(error: &ServiceError, session_limit: usize) -> Result<StanzaError, StreamError> {
     Ok(match error {
         ServiceError::Refused(Refusal::UserLocked(_) | Refusal::UserNotFound(_)) => {
             return Err(StreamCondition::NotAuthorized.into());

@@ -12,38 +12,38 @@ use hearth_state::devices::DeviceLogin;
 use hearth_xml::ns;
 use hearth_xml::{Element, Limits, after_binding, after_login};
 
-use super::bind::{Wanted, open};
-use super::{Bind, Request, SaslFailure};
-use crate::connection::channel::Stop;
-use crate::connection::negotiation::{Negotiation, Start, features};
-use crate::csi::Held;
+use super::bind::{SessionOptions, open};
+use super::{BindRequest, InlineRequest, SaslFailure};
+use crate::connection::channel::StreamEnd;
+use crate::connection::negotiation::{Negotiation, SessionStart, features};
+use crate::csi::CsiQueue;
 use crate::mam::metadata;
-use crate::session::clients::Bound;
-use crate::session::progress::Progress;
-use crate::sm::resumption::sleep_time;
+use crate::session::clients::BoundClient;
+use crate::session::progress::InFlight;
+use crate::sm::resumption::detach_timeout;
 
 /// What follows a successful authentication.
-pub enum Entry {
+pub enum PostAuth {
     /// The client restarts the stream.
-    Restarts(Localpart),
+    Restart(Localpart),
     /// The client binds a resource on the same stream.
-    GoesOn(Localpart),
+    AwaitBind(Localpart),
     /// The client already has its session.
-    Begins(Start),
+    SessionReady(SessionStart),
 }
 
 /// Authentication can still fail while the inline requests are processed.
-pub type Entered = Result<Entry, SaslFailure>;
+pub type PostAuthResult = Result<PostAuth, SaslFailure>;
 
 impl Negotiation<'_> {
     /// Executes the inline requests and sends the SASL2 success. `success` contains the mechanism's
     /// final data.
-    pub(crate) async fn begin(
+    pub(crate) async fn run_inline_requests(
         &mut self,
         user: Localpart,
         mut success: Element,
-        mut request: Request,
-    ) -> Result<Entered, Stop> {
+        mut request: InlineRequest,
+    ) -> Result<PostAuthResult, StreamEnd> {
         let token = self.new_token(&user, &mut request);
         success = success.with_children(token.map(|token| token_element(&token)));
         let device = request.device.take();
@@ -51,13 +51,16 @@ impl Negotiation<'_> {
             match self.find_session(&user, resume).await? {
                 Ok((client, received)) => {
                     let (jid, serial) = client.session.get().cloned().unzip();
-                    if let Err(error) = self.note(&user, device, serial).await {
-                        return Ok(Err(refused(&error)));
+                    if let Err(error) = self.record_device(&user, device, serial).await {
+                        return Ok(Err(sasl_failure(&error)));
                     }
-                    let jid = jid.map_or_else(|| self.address_of(&user), |jid| jid.to_string());
-                    self.channel.relax(&Limits::AFTER_LOGIN);
-                    self.channel.answer_within(identified(success, jid));
-                    return Ok(Ok(Entry::Begins(Start::Resumed(client, received))));
+                    let jid = jid.map_or_else(|| self.bare_jid_of(&user), |jid| jid.to_string());
+                    self.channel.set_limits(&Limits::AFTER_LOGIN);
+                    self.channel
+                        .wrap_next_element(with_authorization_identifier(success, jid));
+                    return Ok(Ok(PostAuth::SessionReady(SessionStart::Resumed(
+                        client, received,
+                    ))));
                 }
                 Err(failed) => success.push(failed),
             }
@@ -67,28 +70,30 @@ impl Negotiation<'_> {
         }
         // Kept, so that the session that is bound next is associated with the device.
         self.device = device.clone().map(|login| DeviceLogin {
-            shown: None,
-            given: None,
+            presented: None,
+            issued: None,
             ..login
         });
-        if let Err(error) = self.note(&user, device, None).await {
-            return Ok(Err(refused(&error)));
+        if let Err(error) = self.record_device(&user, device, None).await {
+            return Ok(Err(sasl_failure(&error)));
         }
-        self.channel.relax(&Limits::AFTER_LOGIN);
-        self.channel
-            .put(&identified(success, self.address_of(&user)));
+        self.channel.set_limits(&Limits::AFTER_LOGIN);
+        self.channel.put(&with_authorization_identifier(
+            success,
+            self.bare_jid_of(&user),
+        ));
         let features = after_login(features(&self.server.service));
         self.channel.send(&features).await?;
-        Ok(Ok(Entry::GoesOn(user)))
+        Ok(Ok(PostAuth::AwaitBind(user)))
     }
 
     async fn begin_session(
         &mut self,
         user: Localpart,
         success: Element,
-        bind: Bind,
+        bind: BindRequest,
         device: Option<DeviceLogin>,
-    ) -> Result<Entered, Stop> {
+    ) -> Result<PostAuthResult, StreamEnd> {
         let service = &self.server.service;
         let own = device.as_ref().map(|login| login.id);
         let Some(resource) = self.resource(&user, &bind, own) else {
@@ -101,47 +106,50 @@ impl Negotiation<'_> {
         if let Some(earlier) = earlier.filter(|earlier| earlier.jid != jid) {
             service.replace_session(&earlier).await;
         }
-        let wanted = Wanted {
+        let options = SessionOptions {
             carbons: bind.carbons,
             device,
         };
-        let bound = match open(self, jid, wanted).await {
-            Ok(bound) => bound,
-            Err(error) => return Ok(Err(refused(&error))),
+        let bound_element = match open(self, jid, options).await {
+            Ok(bound_element) => bound_element,
+            Err(error) => return Ok(Err(sasl_failure(&error))),
         };
-        let mut progress = Progress::default();
-        let answer = self.bound(&user, &bound, &bind, &mut progress).await;
-        let success = identified(success, bound.jid.to_string()).with_child(answer);
-        self.channel.relax(&Limits::AFTER_LOGIN);
+        let mut progress = InFlight::default();
+        let answer = self
+            .bound_element(&user, &bound_element, &bind, &mut progress)
+            .await;
+        let success = with_authorization_identifier(success, bound_element.jid.to_string())
+            .with_child(answer);
+        self.channel.set_limits(&Limits::AFTER_LOGIN);
         self.channel.put(&success);
         // A client that is offered stream management again enables it twice, which fails.
         let is_managed = progress.management.is_some();
         let features = features(&self.server.service);
         let features = features.filter(|feature| !(is_managed && feature.is("sm", ns::SM)));
         self.channel.put(&after_binding(features));
-        Ok(Ok(Entry::Begins(Start::New(
+        Ok(Ok(PostAuth::SessionReady(SessionStart::New(
             user,
-            bound,
+            bound_element,
             Box::new(progress),
         ))))
     }
 
     /// The `<bound/>` element: the results of the inline session features, and the archive's
     /// metadata. Later messages are delivered live.
-    async fn bound(
+    async fn bound_element(
         &self,
         user: &Localpart,
-        bound: &Bound,
-        bind: &Bind,
-        progress: &mut Progress,
+        bound_element: &BoundClient,
+        bind: &BindRequest,
+        progress: &mut InFlight,
     ) -> Element {
         let service = &self.server.service;
         let state = service.local();
         let enable = bind.enable.as_ref();
-        let enabled =
-            enable.map(|enable| progress.enable(enable, bound.serial, sleep_time(&state)));
+        let enabled = enable
+            .map(|enable| progress.enable(enable, bound_element.serial, detach_timeout(&state)));
         if bind.is_inactive {
-            progress.held = Some(Held::new(&state).into());
+            progress.deferred = Some(CsiQueue::new(&state).into());
         }
         let archive = metadata(service, Owner::User(user.clone())).await;
         Element::new("bound", ns::BIND2)
@@ -154,7 +162,7 @@ impl Negotiation<'_> {
     fn resource(
         &self,
         user: &Localpart,
-        bind: &Bind,
+        bind: &BindRequest,
         device: Option<uuid::Uuid>,
     ) -> Option<Resource> {
         let own = match device {
@@ -173,15 +181,16 @@ impl Negotiation<'_> {
     }
 
     /// Issues a new FAST token and adds it to the device login that will be replicated.
-    fn new_token(&self, user: &Localpart, request: &mut Request) -> Option<KnownToken> {
+    fn new_token(&self, user: &Localpart, request: &mut InlineRequest) -> Option<KnownToken> {
         let login = request.device.as_mut()?;
         let service = &self.server.service;
-        let token = service.new_token(user, login.id, request.token, request.used.as_ref())?;
-        login.given = Some(token.0);
+        let token =
+            service.new_token(user, login.id, request.token, request.used_token.as_ref())?;
+        login.issued = Some(token.0);
         Some(token)
     }
 
-    async fn note(
+    async fn record_device(
         &self,
         user: &Localpart,
         device: Option<DeviceLogin>,
@@ -190,29 +199,29 @@ impl Negotiation<'_> {
         match device {
             Some(login) => {
                 let service = &self.server.service;
-                service.note_device(user, login, session).await
+                service.record_device_login(user, login, session).await
             }
             None => Ok(()),
         }
     }
 
-    fn address_of(&self, user: &Localpart) -> String {
+    fn bare_jid_of(&self, user: &Localpart) -> String {
         self.server.service.jid(user).to_string()
     }
 }
 
-fn identified(success: Element, jid: String) -> Element {
+fn with_authorization_identifier(success: Element, jid: String) -> Element {
     success.with_child(Element::new("authorization-identifier", ns::SASL2).with_text(jid))
 }
 
 fn token_element((token, text): &KnownToken) -> Element {
     Element::new("token", ns::FAST)
-        .with_attr("expiry", token.ends.to_stamp())
+        .with_attr("expiry", token.expires_at.to_stamp())
         .with_attr("token", text.expose())
 }
 
 /// An account may have been locked or deleted, or a token revoked, since it was looked up.
-fn refused(error: &ServiceError) -> SaslFailure {
+fn sasl_failure(error: &ServiceError) -> SaslFailure {
     match error {
         ServiceError::Refused(Refusal::UserLocked(_)) => SaslFailure::AccountDisabled,
         ServiceError::Refused(Refusal::UserNotFound(_)) => SaslFailure::NotAuthorized,

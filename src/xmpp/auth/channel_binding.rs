@@ -32,21 +32,21 @@ impl std::fmt::Debug for ChannelBinding {
 
 /// The channel binding flag of the client's GS2 header.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) enum Flag {
+pub(super) enum Gs2Flag {
     /// `n`: the client does not support channel binding.
-    Unable,
+    Unsupported,
     /// `y`: the client supports it, but believes that the server does not.
     NotOffered,
     /// `p`: the client uses this channel binding type.
-    Signs(String),
+    Binds(String),
 }
 
-impl Flag {
+impl Gs2Flag {
     pub(super) fn parse(text: &str) -> Result<Self, SaslFailure> {
         match (text, text.strip_prefix("p=")) {
-            ("n", _) => Ok(Self::Unable),
+            ("n", _) => Ok(Self::Unsupported),
             ("y", _) => Ok(Self::NotOffered),
-            (_, Some(kind)) => Ok(Self::Signs(kind.to_owned())),
+            (_, Some(kind)) => Ok(Self::Binds(kind.to_owned())),
             _ => Err(SaslFailure::MalformedRequest),
         }
     }
@@ -61,8 +61,8 @@ impl Flag {
         match (self, binds) {
             // A downgrade attack: the `-PLUS` mechanisms were stripped from our list.
             (Self::NotOffered, _) if !offered.is_empty() => Err(SaslFailure::Downgraded),
-            (Self::Unable | Self::NotOffered, false) => Ok(Vec::new()),
-            (Self::Signs(kind), true) => {
+            (Self::Unsupported | Self::NotOffered, false) => Ok(Vec::new()),
+            (Self::Binds(kind), true) => {
                 let found = offered.iter().find(|one| one.kind.name() == kind);
                 let found = found.ok_or(SaslFailure::UnknownBinding)?;
                 Ok(found.data.clone())

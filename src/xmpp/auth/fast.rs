@@ -3,43 +3,45 @@
 
 use hearth_base::clock::Timestamp;
 use hearth_base::secrets::{ScramHash, Secret};
-use hearth_state::devices::{Shown, Signed, Token};
+use hearth_state::devices::{PresentedToken, Token, TokenBinding};
 use subtle::ConstantTimeEq;
 
-use super::{Account, Login, Next, Offer, SaslFailure, Step};
+use super::{ClaimedAccount, Login, SaslAction, SaslFailure, SaslOffer, SaslState};
 use crate::auth::BindingType;
 
 /// The token mechanisms, strongest first.
-const MECHANISMS: [(Signed, &str); 3] = [
-    (Signed::Exporter, "HT-SHA-256-EXPR"),
-    (Signed::ServerEndPoint, "HT-SHA-256-ENDP"),
-    (Signed::Nothing, "HT-SHA-256-NONE"),
+const MECHANISMS: [(TokenBinding, &str); 3] = [
+    (TokenBinding::Exporter, "HT-SHA-256-EXPR"),
+    (TokenBinding::ServerEndPoint, "HT-SHA-256-ENDP"),
+    (TokenBinding::Nothing, "HT-SHA-256-NONE"),
 ];
 
 /// The channel binding of the mechanism with this name.
-pub(super) fn mechanism(name: &str) -> Option<Signed> {
+pub(super) fn mechanism(name: &str) -> Option<TokenBinding> {
     let mut all = MECHANISMS.into_iter();
     all.find_map(|(signed, own)| (own == name).then_some(signed))
 }
 
-impl Offer {
+impl SaslOffer {
     /// Whether tokens with this channel binding can be used on this connection.
-    pub(super) fn takes(&self, signed: Signed) -> bool {
-        self.has_tokens && self.signed(signed).is_some()
+    pub(super) fn supports_token(&self, binding_data: TokenBinding) -> bool {
+        self.has_tokens && self.binding_data(binding_data).is_some()
     }
 
     /// The names of the available token mechanisms.
     pub(super) fn token_mechanisms(&self) -> impl Iterator<Item = &'static str> {
-        let known = MECHANISMS.iter().filter(|(signed, _)| self.takes(*signed));
+        let known = MECHANISMS
+            .iter()
+            .filter(|(binding_data, _)| self.supports_token(*binding_data));
         known.map(|(_, name)| *name)
     }
 
     /// This connection's data for the channel binding, or `None` if it is unavailable.
-    fn signed(&self, signed: Signed) -> Option<&[u8]> {
-        let kind = match signed {
-            Signed::Exporter => BindingType::Exporter,
-            Signed::ServerEndPoint => BindingType::ServerEndPoint,
-            Signed::Nothing => return Some(&[]),
+    fn binding_data(&self, binding_data: TokenBinding) -> Option<&[u8]> {
+        let kind = match binding_data {
+            TokenBinding::Exporter => BindingType::Exporter,
+            TokenBinding::ServerEndPoint => BindingType::ServerEndPoint,
+            TokenBinding::Nothing => return Some(&[]),
         };
         let found = self.bindings.iter().find(|one| one.kind == kind);
         found.map(|one| &one.data[..])
@@ -48,21 +50,21 @@ impl Offer {
 
 /// The client's proof that it holds a token.
 #[derive(Debug)]
-pub(super) struct Proof {
-    signed: Signed,
+pub(super) struct TokenProof {
+    signed: TokenBinding,
     channel: Vec<u8>,
     signature: Vec<u8>,
 }
 
-impl Proof {
+impl TokenProof {
     /// If the proof was made with this token, returns the server's proof for the client.
-    fn answer(&self, token: &Secret) -> Option<Vec<u8>> {
-        let sign = |who: &[u8]| {
-            let text = [who, &self.channel].concat();
+    fn verify(&self, token: &Secret) -> Option<Vec<u8>> {
+        let sign = |role: &[u8]| {
+            let text = [role, &self.channel].concat();
             ScramHash::Sha256.hmac(token.expose().as_bytes(), &text)
         };
-        let is_right: bool = sign(b"Initiator").ct_eq(&self.signature).into();
-        is_right.then(|| sign(b"Responder"))
+        let is_valid: bool = sign(b"Initiator").ct_eq(&self.signature).into();
+        is_valid.then(|| sign(b"Responder"))
     }
 }
 
@@ -72,18 +74,18 @@ impl Login {
         &mut self,
         name: &str,
         message: &[u8],
-    ) -> Option<Result<Next, SaslFailure>> {
+    ) -> Option<Result<SaslAction, SaslFailure>> {
         let signed = mechanism(name).filter(|_| self.offer.has_tokens)?;
-        let channel = self.offer.signed(signed)?.to_vec();
-        Some(self.show(signed, channel, message))
+        let channel = self.offer.binding_data(signed)?.to_vec();
+        Some(self.parse_token_proof(signed, channel, message))
     }
 
-    fn show(
+    fn parse_token_proof(
         &mut self,
-        signed: Signed,
+        signed: TokenBinding,
         channel: Vec<u8>,
         message: &[u8],
-    ) -> Result<Next, SaslFailure> {
+    ) -> Result<SaslAction, SaslFailure> {
         let malformed = SaslFailure::MalformedRequest;
         let end = message
             .iter()
@@ -93,56 +95,56 @@ impl Login {
         let device = self.request.as_ref().and_then(|one| one.device.as_ref());
         let device = device.ok_or(malformed)?.id;
         let (account, name) = self.account(name, None)?;
-        let proof = Proof {
+        let proof = TokenProof {
             signed,
             channel,
             signature: message[end + 1..].into(),
         };
-        self.step = Step::Token(proof, account);
-        Ok(Next::Tokens { name, device })
+        self.step = SaslState::Token(proof, account);
+        Ok(SaslAction::Tokens { name, device })
     }
 
     /// Supplies the device's tokens, with their secrets.
-    pub fn tokens(&mut self, tokens: &[(Token, Secret)], now: Timestamp) -> Next {
-        let Step::Token(proof, account) = std::mem::take(&mut self.step) else {
+    pub fn tokens(&mut self, tokens: &[(Token, Secret)], now: Timestamp) -> SaslAction {
+        let SaslState::Token(proof, account) = std::mem::take(&mut self.step) else {
             return self.unavailable();
         };
-        match self.check(&proof, account, tokens, now) {
+        match self.check_tokens(&proof, account, tokens, now) {
             Ok(next) => next,
             Err(failure) => self.fail(failure),
         }
     }
 
-    fn check(
+    fn check_tokens(
         &mut self,
-        proof: &Proof,
-        account: Account,
+        proof: &TokenProof,
+        account: ClaimedAccount,
         tokens: &[(Token, Secret)],
         now: Timestamp,
-    ) -> Result<Next, SaslFailure> {
+    ) -> Result<SaslAction, SaslFailure> {
         // A client cannot know that its token was revoked, so this does not count as a failed
         // guess.
         if tokens.is_empty() {
             return Err(SaslFailure::CredentialsExpired);
         }
-        let own = tokens.iter().filter(|(one, _)| one.signed == proof.signed);
-        let mut fitting = own.filter_map(|(one, text)| Some((*one, proof.answer(text)?)));
-        let (token, answer) = fitting.next().ok_or(SaslFailure::NotAuthorized)?;
-        if token.ends <= now {
+        let own = tokens.iter().filter(|(one, _)| one.binding == proof.signed);
+        let mut matching = own.filter_map(|(one, text)| Some((*one, proof.verify(text)?)));
+        let (token, answer) = matching.next().ok_or(SaslFailure::NotAuthorized)?;
+        if token.expires_at <= now {
             return Err(SaslFailure::CredentialsExpired);
         }
         let (Some(user), Some(request)) = (account, &mut self.request) else {
             return Err(SaslFailure::NotAuthorized);
         };
-        let shown = Shown {
+        let shown = PresentedToken {
             number: token.number,
             count: None,
-            is_last: request.is_last,
+            invalidate: request.invalidates_token,
         };
-        request.used = Some(token).filter(|_| !shown.is_last);
+        request.used_token = Some(token).filter(|_| !shown.invalidate);
         if let Some(device) = &mut request.device {
-            device.shown = Some(shown);
+            device.presented = Some(shown);
         }
-        Ok(self.proven(user, answer, None))
+        Ok(self.authenticated(user, answer, None))
     }
 }

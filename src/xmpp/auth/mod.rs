@@ -23,19 +23,19 @@ use hearth_base::jid::{BareJid, Domain, Jid, Localpart};
 use hearth_base::secrets::{Credential, ScramHash, Secret};
 use hearth_base::userref;
 use hearth_xml::{Element, StreamCondition, StreamError};
-pub use offer::Offer;
-pub use request::{Bind, Request};
+pub use offer::SaslOffer;
+pub use request::{BindRequest, InlineRequest};
 pub use sasl::{Mechanism, Profile, SaslFailure};
-use scram::{ClientFirst, Exchange};
-pub use scram_upgrade::Upgrade;
+use scram::{ClientFirst, ScramExchange};
+pub use scram_upgrade::HashUpgrade;
 use uuid::Uuid;
 
 /// The maximum number of failed attempts on one stream (RFC 6120 §6.4.5 recommends 2 to 5).
-const FAILURES: u8 = 3;
+const MAX_FAILURES: u8 = 3;
 
 /// What the caller must do next.
 #[derive(Debug)]
-pub enum Next {
+pub enum SaslAction {
     /// Send the element, and wait for the client.
     Send(Element),
     /// Look up the credential of the account `name`, and call [`Login::credential`].
@@ -64,9 +64,9 @@ pub enum Next {
     /// Generate a salt for new SCRAM credentials, and call [`Login::salt`].
     Salt,
     /// Store the upgraded SCRAM credentials, and call [`Login::upgraded`].
-    Upgrade(Box<Upgrade>),
+    Upgrade(Box<HashUpgrade>),
     /// The client has authenticated as this user. Send the element and restart the stream. If there
-    /// is a [`Request`], the stream continues instead, and the request's results must be added to
+    /// is a [`InlineRequest`], the stream continues instead, and the request's results must be added to
     /// the element.
     Done(Localpart, Element),
     /// The client has failed too often. Send the element, and close the stream with the error.
@@ -77,42 +77,42 @@ pub enum Next {
 #[derive(Debug)]
 pub struct Login {
     domain: Domain,
-    offer: Offer,
+    offer: SaslOffer,
     /// The `from` of the client's stream header.
     from: Option<BareJid>,
     failures: u8,
     profile: Profile,
     /// The client's inline requests. SASL2 only.
-    pub request: Option<Box<Request>>,
-    step: Step,
+    pub request: Option<Box<InlineRequest>>,
+    step: SaslState,
 }
 
 /// What the state machine is waiting for.
 #[derive(Debug, Default)]
-enum Step {
+enum SaslState {
     #[default]
     Auth,
     /// The first message of a mechanism that the client chose without an initial response.
     First(Mechanism),
-    Credential(ClientFirst, Account),
-    Proof(Exchange, Account),
-    Password(Account),
-    Token(fast::Proof, Account),
+    Credential(ClientFirst, ClaimedAccount),
+    Proof(ScramExchange, ClaimedAccount),
+    Password(ClaimedAccount),
+    Token(fast::TokenProof, ClaimedAccount),
     /// The lockout check. Holds the mechanism's final data for the client, and the account's weak
     /// credential if the client is to be asked for a hash upgrade.
     Locked(Localpart, Vec<u8>, Option<Credential>),
-    Task(scram_upgrade::Weak),
-    Salt(scram_upgrade::Weak),
-    Keys(scram_upgrade::Weak, [u8; 16], u32),
+    Task(scram_upgrade::PendingUpgrade),
+    Salt(scram_upgrade::PendingUpgrade),
+    Keys(scram_upgrade::PendingUpgrade, [u8; 16], u32),
     Upgraded(Localpart),
 }
 
 /// The account that a client claims. `None` if the name is not a valid username.
-type Account = Option<Localpart>;
+type ClaimedAccount = Option<Localpart>;
 
 impl Login {
     /// Creates the state machine for a stream on which `offer` was advertised.
-    pub fn new(domain: Domain, offer: Offer) -> Self {
+    pub fn new(domain: Domain, offer: SaslOffer) -> Self {
         Self {
             domain,
             offer,
@@ -120,7 +120,7 @@ impl Login {
             failures: 0,
             profile: Profile::Core,
             request: None,
-            step: Step::Auth,
+            step: SaslState::Auth,
         }
     }
 
@@ -131,101 +131,110 @@ impl Login {
     }
 
     /// Handles a SASL element from the client.
-    pub fn receive(&mut self, element: &Element) -> Next {
+    pub fn receive(&mut self, element: &Element) -> SaslAction {
         let (step, profile) = (std::mem::take(&mut self.step), Profile::of(element));
-        if matches!(step, Step::Auth) {
+        if matches!(step, SaslState::Auth) {
             (self.profile, self.request) = (profile, None);
         }
         let is_same = profile == self.profile;
         let next = match (element.name(), step) {
             ("abort", _) => Err(SaslFailure::Aborted),
             _ if !is_same => Err(SaslFailure::MalformedRequest),
-            ("auth", Step::Auth) if profile == Profile::Core => self.auth(element),
-            ("authenticate", Step::Auth) if profile == Profile::Extensible => {
+            ("auth", SaslState::Auth) if profile == Profile::Core => self.auth(element),
+            ("authenticate", SaslState::Auth) if profile == Profile::Extensible => {
                 self.authenticate(element)
             }
-            ("response", Step::First(mechanism)) => self.first(mechanism, element),
-            ("response", Step::Proof(exchange, account)) => self.proof(&exchange, account, element),
-            ("next", Step::Task(weak)) => self.begin_task(weak, element),
-            ("task-data", Step::Keys(weak, salt, rounds)) => {
-                self.take_keys(weak, (salt, rounds), element)
+            ("response", SaslState::First(mechanism)) => self.first(mechanism, element),
+            ("response", SaslState::Proof(exchange, account)) => {
+                self.proof(&exchange, account, element)
+            }
+            ("next", SaslState::Task(weak)) => self.begin_task(weak, element),
+            ("task-data", SaslState::Keys(weak, salt, rounds)) => {
+                self.receive_salted_password(weak, (salt, rounds), element)
             }
             _ => Err(SaslFailure::MalformedRequest),
         };
         next.unwrap_or_else(|failure| self.fail(failure))
     }
 
-    /// Supplies the requested credential, or [`Credential::of_nobody`] if there is none. `nonce`
+    /// Supplies the requested credential, or [`Credential::decoy`] if there is none. `nonce`
     /// must be random.
-    pub fn credential(&mut self, credential: Credential, nonce: [u8; 18]) -> Next {
-        let Step::Credential(first, account) = std::mem::take(&mut self.step) else {
+    pub fn credential(&mut self, credential: Credential, nonce: [u8; 18]) -> SaslAction {
+        let SaslState::Credential(first, account) = std::mem::take(&mut self.step) else {
             return self.unavailable();
         };
-        let (exchange, challenge) = Exchange::begin(first, credential, &STANDARD.encode(nonce));
-        self.step = Step::Proof(exchange, account);
-        Next::Send(self.profile.challenge(&challenge))
+        let (exchange, challenge) =
+            ScramExchange::begin(first, credential, &STANDARD.encode(nonce));
+        self.step = SaslState::Proof(exchange, account);
+        SaslAction::Send(self.profile.challenge(&challenge))
     }
 
     /// Supplies the result of the password check.
-    pub fn password(&mut self, is_right: bool) -> Next {
+    pub fn password(&mut self, is_correct: bool) -> SaslAction {
         match std::mem::take(&mut self.step) {
-            Step::Password(Some(user)) if is_right => self.proven(user, Vec::new(), None),
-            Step::Password(_) => self.fail(SaslFailure::NotAuthorized),
+            SaslState::Password(Some(user)) if is_correct => {
+                self.authenticated(user, Vec::new(), None)
+            }
+            SaslState::Password(_) => self.fail(SaslFailure::NotAuthorized),
             _ => self.unavailable(),
         }
     }
 
     /// Supplies the result of the lockout check. Only an authenticated user learns of a lockout.
-    pub fn locked(&mut self, is_locked: bool) -> Next {
+    pub fn locked(&mut self, is_locked: bool) -> SaslAction {
         match std::mem::take(&mut self.step) {
-            Step::Locked(..) if is_locked => self.fail(SaslFailure::AccountDisabled),
-            Step::Locked(user, data, Some(weak)) => self.ask_for_keys(user, &data, weak),
-            Step::Locked(user, data, None) => Next::Done(user, self.profile.success(&data)),
+            SaslState::Locked(..) if is_locked => self.fail(SaslFailure::AccountDisabled),
+            SaslState::Locked(user, data, Some(weak)) => self.request_upgrade(user, &data, weak),
+            SaslState::Locked(user, data, None) => {
+                SaslAction::Done(user, self.profile.success(&data))
+            }
             _ => self.unavailable(),
         }
     }
 
     /// The password is correct, but the directory requires a new one.
-    pub fn password_expired(&mut self) -> Next {
+    pub fn password_expired(&mut self) -> SaslAction {
         self.fail(SaslFailure::CredentialsExpired)
     }
 
     /// The password is correct, but the directory has disabled the account.
-    pub fn account_disabled(&mut self) -> Next {
+    pub fn account_disabled(&mut self) -> SaslAction {
         self.fail(SaslFailure::AccountDisabled)
     }
 
     /// Rejects the attempt unchecked, because too many logins have failed.
-    pub fn throttled(&mut self) -> Next {
+    pub fn throttled(&mut self) -> SaslAction {
         self.fail(SaslFailure::Throttled)
     }
 
     /// The requested lookup is temporarily unavailable.
-    pub fn unavailable(&mut self) -> Next {
+    pub fn unavailable(&mut self) -> SaslAction {
         self.fail(SaslFailure::TemporaryAuthFailure)
     }
 
-    fn auth(&mut self, element: &Element) -> Result<Next, SaslFailure> {
+    fn auth(&mut self, element: &Element) -> Result<SaslAction, SaslFailure> {
         let mechanism = element.attr("mechanism");
         let mechanism = mechanism.and_then(|name| self.offer.mechanism(name));
         let mechanism = mechanism.ok_or(SaslFailure::InvalidMechanism)?;
-        let Some(first) = self.profile.first(element) else {
-            self.step = Step::First(mechanism);
-            return Ok(Next::Send(self.profile.challenge("")));
+        let Some(first) = self.profile.initial_response(element) else {
+            self.step = SaslState::First(mechanism);
+            return Ok(SaslAction::Send(self.profile.challenge("")));
         };
         self.first(mechanism, first)
     }
 
     /// Handles the `<authenticate/>` of SASL2, which also supports FAST tokens.
-    fn authenticate(&mut self, element: &Element) -> Result<Next, SaslFailure> {
-        if !self.offer.is_extended {
+    fn authenticate(&mut self, element: &Element) -> Result<SaslAction, SaslFailure> {
+        if !self.offer.has_sasl2 {
             return Err(SaslFailure::InvalidMechanism);
         }
-        let mut request = Request::parse(element)?;
-        request.token = request.token.filter(|signed| self.offer.takes(*signed));
+        let mut request = InlineRequest::parse(element)?;
+        request.token = request
+            .token
+            .filter(|signed| self.offer.supports_token(*signed));
         self.request = Some(Box::new(request));
         let name = element.attr("mechanism").unwrap_or_default();
-        if let Some(first) = self.profile.first(element) {
+        if let Some(first) = self.profile.initial_response(element) {
             let message = self.profile.payload(first)?;
             if let Some(next) = self.token(name, &message) {
                 return next;
@@ -234,7 +243,11 @@ impl Login {
         self.auth(element)
     }
 
-    fn first(&mut self, mechanism: Mechanism, element: &Element) -> Result<Next, SaslFailure> {
+    fn first(
+        &mut self,
+        mechanism: Mechanism,
+        element: &Element,
+    ) -> Result<SaslAction, SaslFailure> {
         let message = sasl::text(self.profile.payload(element)?)?;
         match mechanism.scram() {
             Some((hash, binds)) => self.scram(hash, binds, &message),
@@ -242,28 +255,37 @@ impl Login {
         }
     }
 
-    fn scram(&mut self, hash: ScramHash, binds: bool, message: &str) -> Result<Next, SaslFailure> {
+    fn scram(
+        &mut self,
+        hash: ScramHash,
+        binds: bool,
+        message: &str,
+    ) -> Result<SaslAction, SaslFailure> {
         let mut first = ClientFirst::parse(message)?;
         let signed = first.flag.expected(binds, &self.offer.bindings)?;
         first.channel.extend(signed);
         let (account, name) = self.account(&first.name, first.authzid.as_deref())?;
-        self.step = Step::Credential(first, account);
-        Ok(Next::Credential { name, hash })
+        self.step = SaslState::Credential(first, account);
+        Ok(SaslAction::Credential { name, hash })
     }
 
-    fn plain(&mut self, message: &str) -> Result<Next, SaslFailure> {
+    fn plain(&mut self, message: &str) -> Result<SaslAction, SaslFailure> {
         let [authzid, name, password] = plain::parse(message)?;
         let authzid = Some(authzid).filter(|authzid| !authzid.is_empty());
         let (account, name) = self.account(name, authzid)?;
-        self.step = Step::Password(account);
-        Ok(Next::Password {
+        self.step = SaslState::Password(account);
+        Ok(SaslAction::Password {
             name,
             password: Secret::new(password),
         })
     }
 
     /// The account for a name, and the normalized name. An authzid must name the same account.
-    fn account(&self, name: &str, authzid: Option<&str>) -> Result<(Account, String), SaslFailure> {
+    fn account(
+        &self,
+        name: &str,
+        authzid: Option<&str>,
+    ) -> Result<(ClaimedAccount, String), SaslFailure> {
         let account = userref::path_user(name, &self.domain).local().cloned();
         if let Some(authzid) = authzid {
             let own = account
@@ -282,31 +304,39 @@ impl Login {
 
     fn proof(
         &mut self,
-        exchange: &Exchange,
-        account: Account,
+        exchange: &ScramExchange,
+        account: ClaimedAccount,
         element: &Element,
-    ) -> Result<Next, SaslFailure> {
+    ) -> Result<SaslAction, SaslFailure> {
         let signature = exchange.finish(&sasl::text(self.profile.payload(element)?)?)?;
         let user = account.ok_or(SaslFailure::NotAuthorized)?;
-        let adds_keys = self.request.as_ref().is_some_and(|one| one.adds_keys);
-        let is_asked = adds_keys && self.offer.adds_keys;
-        let weak = is_asked.then(|| exchange.credential.clone());
-        Ok(self.proven(user, signature.into_bytes(), weak))
+        let supports_upgrade = self
+            .request
+            .as_ref()
+            .is_some_and(|one| one.supports_upgrade);
+        let wants_upgrade = supports_upgrade && self.offer.offers_upgrade;
+        let weak = wants_upgrade.then(|| exchange.credential.clone());
+        Ok(self.authenticated(user, signature.into_bytes(), weak))
     }
 
-    fn proven(&mut self, user: Localpart, data: Vec<u8>, weak: Option<Credential>) -> Next {
-        self.step = Step::Locked(user.clone(), data, weak);
-        Next::Locked(user)
+    fn authenticated(
+        &mut self,
+        user: Localpart,
+        data: Vec<u8>,
+        weak: Option<Credential>,
+    ) -> SaslAction {
+        self.step = SaslState::Locked(user.clone(), data, weak);
+        SaslAction::Locked(user)
     }
 
     /// Fails the current attempt.
-    pub fn fail(&mut self, failure: SaslFailure) -> Next {
+    pub fn fail(&mut self, failure: SaslFailure) -> SaslAction {
         self.failures += 1;
         let element = failure.to_element(self.profile);
-        if self.failures < FAILURES {
-            return Next::Send(element);
+        if self.failures < MAX_FAILURES {
+            return SaslAction::Send(element);
         }
         let error = StreamError::new(StreamCondition::PolicyViolation);
-        Next::End(element, error.with_text("too many logins have failed"))
+        SaslAction::End(element, error.with_text("too many logins have failed"))
     }
 }

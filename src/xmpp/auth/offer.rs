@@ -7,20 +7,20 @@ use hearth_xml::ns;
 use super::{ChannelBinding, Mechanism, scram_upgrade};
 
 #[derive(Clone, Debug)]
-pub struct Offer {
+pub struct SaslOffer {
     mechanisms: Vec<Mechanism>,
     pub(super) bindings: Vec<ChannelBinding>,
     /// Whether the connection is encrypted.
     is_secure: bool,
     /// Whether SASL2 (XEP-0388) is offered.
-    pub(super) is_extended: bool,
+    pub(super) has_sasl2: bool,
     /// Whether FAST token authentication is offered.
     pub(super) has_tokens: bool,
     /// Whether the account only has weak SCRAM credentials, so that a hash upgrade is offered.
-    pub(super) adds_keys: bool,
+    pub(super) offers_upgrade: bool,
 }
 
-impl Offer {
+impl SaslOffer {
     /// The offer for an account that has SCRAM credentials for these hashes. `bindings` are the
     /// connection's channel bindings. PLAIN is only offered on encrypted connections.
     pub fn new(hashes: &[ScramHash], bindings: Vec<ChannelBinding>, is_secure: bool) -> Self {
@@ -33,21 +33,21 @@ impl Offer {
             mechanisms: all.filter(is_offered).collect(),
             bindings,
             is_secure,
-            is_extended: false,
+            has_sasl2: false,
             has_tokens: false,
-            adds_keys: false,
+            offers_upgrade: false,
         }
     }
 
     /// Adds SASL2, if the connection is encrypted. `names_account` is whether the client has named
     /// its account, and `has_tokens` whether FAST tokens are enabled.
     #[must_use]
-    pub fn extended(self, names_account: bool, has_tokens: bool) -> Self {
+    pub fn with_sasl2(self, names_account: bool, has_tokens: bool) -> Self {
         let hashes = self.mechanisms.iter().filter_map(|one| one.scram());
         let strongest = hashes.map(|(hash, _)| hash).max();
         Self {
-            adds_keys: names_account && strongest == Some(ScramHash::Sha1),
-            is_extended: self.is_secure,
+            offers_upgrade: names_account && strongest == Some(ScramHash::Sha1),
+            has_sasl2: self.is_secure,
             has_tokens: has_tokens && self.is_secure,
             ..self
         }
@@ -55,16 +55,16 @@ impl Offer {
 
     /// The SASL2 stream feature: the same mechanisms, and the inline features. `bind_features` can
     /// be enabled inline with Bind 2.
-    pub fn feature(&self, in_bind: &[&'static str]) -> Option<Element> {
+    pub fn feature(&self, bind_features: &[&'static str]) -> Option<Element> {
         let mechanism =
             |namespace| move |name| Element::new("mechanism", namespace).with_text(name);
         let feature = |name: &&'static str| {
             let name = *name;
             Element::new("feature", ns::BIND2).with_attr("var", name)
         };
-        let in_bind = in_bind.iter().map(feature);
-        let in_bind = Element::new("inline", ns::BIND2).with_children(in_bind);
-        let bind = Element::new("bind", ns::BIND2).with_child(in_bind);
+        let bind_features = bind_features.iter().map(feature);
+        let bind_features = Element::new("inline", ns::BIND2).with_children(bind_features);
+        let bind = Element::new("bind", ns::BIND2).with_child(bind_features);
         let tokens = self.token_mechanisms().map(mechanism(ns::FAST));
         let fast = Element::new("fast", ns::FAST).with_children(tokens);
         let inline = Element::new("inline", ns::SASL2)
@@ -74,8 +74,8 @@ impl Offer {
         let authentication = Element::new("authentication", ns::SASL2)
             .with_children(self.mechanisms().map(mechanism(ns::SASL2)))
             .with_child(inline)
-            .with_children(self.adds_keys.then_some(upgrade));
-        self.is_extended.then_some(authentication)
+            .with_children(self.offers_upgrade.then_some(upgrade));
+        self.has_sasl2.then_some(authentication)
     }
 
     /// The names of the mechanisms, strongest first.

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use hearth_base::jid::Resource;
 use hearth_base::single_line::one_line;
-use hearth_state::devices::{DeviceLogin, Signed, Token};
+use hearth_state::devices::{DeviceLogin, Token, TokenBinding};
 use hearth_xml::Element;
 use hearth_xml::ns;
 use uuid::Uuid;
@@ -18,25 +18,25 @@ use super::scram_upgrade::TASK;
 const NAME_MAX: usize = 100;
 
 #[derive(Debug, Default)]
-pub struct Request {
+pub struct InlineRequest {
     /// The client's device, if it identifies one.
     pub device: Option<DeviceLogin>,
     /// The `<resume/>` of the session to resume (XEP-0198).
     pub resume: Option<Element>,
-    pub bind: Option<Bind>,
+    pub bind: Option<BindRequest>,
     /// The channel binding of the FAST token that the client requests.
-    pub token: Option<Signed>,
+    pub token: Option<TokenBinding>,
     /// The token that the client has authenticated with.
-    pub used: Option<Token>,
+    pub used_token: Option<Token>,
     /// Whether the client asks to invalidate that token.
-    pub(super) is_last: bool,
+    pub(super) invalidates_token: bool,
     /// Whether the client supports the SCRAM hash upgrade (XEP-0480).
-    pub(super) adds_keys: bool,
+    pub(super) supports_upgrade: bool,
 }
 
 /// A Bind 2 request for a new session (XEP-0386).
 #[derive(Debug, Default)]
-pub struct Bind {
+pub struct BindRequest {
     /// The client's software tag, which prefixes the resource.
     pub tag: Option<String>,
     /// Whether to enable message carbons (XEP-0280).
@@ -47,7 +47,7 @@ pub struct Bind {
     pub is_inactive: bool,
 }
 
-impl Request {
+impl InlineRequest {
     pub(super) fn parse(authenticate: &Element) -> Result<Self, SaslFailure> {
         let agent = authenticate.child("user-agent", ns::SASL2);
         let fast = authenticate.child("fast", ns::FAST);
@@ -62,21 +62,22 @@ impl Request {
             device: agent.map_or(Ok(None), device)?,
             resume: authenticate.child("resume", ns::SM).cloned(),
             bind: match authenticate.child("bind", ns::BIND2) {
-                Some(bind) => Some(Bind::parse(bind)?),
+                Some(bind) => Some(BindRequest::parse(bind)?),
                 None => None,
             },
             token: token.and_then(|token| mechanism(token.attr("mechanism")?)),
-            used: None,
-            is_last: matches!(
+            used_token: None,
+            invalidates_token: matches!(
                 fast.and_then(|fast| fast.attr("invalidate")),
                 Some("true" | "1")
             ),
-            adds_keys: upgrades.any(|one| one.is("upgrade", ns::UPGRADE) && one.text() == TASK),
+            supports_upgrade: upgrades
+                .any(|one| one.is("upgrade", ns::UPGRADE) && one.text() == TASK),
         })
     }
 }
 
-impl Bind {
+impl BindRequest {
     fn parse(bind: &Element) -> Result<Self, SaslFailure> {
         let tag = bind.child("tag", ns::BIND2).map(Element::text);
         let tag = tag.filter(|tag| !tag.is_empty());
@@ -109,7 +110,7 @@ fn device(agent: &Element) -> Result<Option<DeviceLogin>, SaslFailure> {
         id: Uuid::try_parse(id).map_err(|_| SaslFailure::MalformedRequest)?,
         software: text("software"),
         name: text("device"),
-        shown: None,
-        given: None,
+        presented: None,
+        issued: None,
     }))
 }

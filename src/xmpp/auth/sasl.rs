@@ -125,7 +125,7 @@ impl Profile {
     }
 
     /// The element that holds the initial response, if the client sends one.
-    pub(super) fn first(self, element: &Element) -> Option<&Element> {
+    pub(super) fn initial_response(self, element: &Element) -> Option<&Element> {
         match self {
             Self::Core => Some(element).filter(|element| !element.text().is_empty()),
             Self::Extensible => element.child("initial-response", ns::SASL2),

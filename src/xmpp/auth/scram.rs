@@ -6,7 +6,7 @@ use hearth_base::secrets::Credential;
 use subtle::ConstantTimeEq;
 
 use super::SaslFailure;
-use super::channel_binding::Flag;
+use super::channel_binding::Gs2Flag;
 
 /// The `client-first-message`.
 #[derive(Debug, PartialEq, Eq)]
@@ -16,7 +16,7 @@ pub(super) struct ClientFirst {
     /// The username.
     pub(super) name: String,
     /// The channel binding flag.
-    pub(super) flag: Flag,
+    pub(super) flag: Gs2Flag,
     nonce: String,
     /// The expected `c=` value, before base64: the GS2 header and the channel binding data.
     pub(super) channel: Vec<u8>,
@@ -45,7 +45,7 @@ impl ClientFirst {
         Ok(Self {
             authzid,
             name,
-            flag: Flag::parse(flag)?,
+            flag: Gs2Flag::parse(flag)?,
             nonce: nonce.to_owned(),
             channel: message[..message.len() - bare.len()].into(),
             bare: bare.to_owned(),
@@ -55,29 +55,29 @@ impl ClientFirst {
 
 /// A SCRAM exchange that is waiting for the client's proof.
 #[derive(Debug)]
-pub(super) struct Exchange {
+pub(super) struct ScramExchange {
     pub(super) credential: Credential,
     /// The combined client and server nonce.
     nonce: String,
     channel: Vec<u8>,
     /// The `AuthMessage` so far, which both sides sign.
-    said: String,
+    auth_message: String,
 }
 
-impl Exchange {
+impl ScramExchange {
     /// Starts the exchange, and returns it with the `server-first-message`. `nonce` is the server's
     /// part of the nonce.
     pub(super) fn begin(first: ClientFirst, credential: Credential, nonce: &str) -> (Self, String) {
         let nonce = first.nonce + nonce;
         let salt = STANDARD.encode(credential.salt());
         let challenge = format!("r={nonce},s={salt},i={}", credential.iterations());
-        let said = format!("{},{challenge}", first.bare);
+        let auth_message = format!("{},{challenge}", first.bare);
         (
             Self {
                 credential,
                 nonce,
                 channel: first.channel,
-                said,
+                auth_message,
             },
             challenge,
         )
@@ -95,25 +95,25 @@ impl Exchange {
         let proof = STANDARD
             .decode(proof)
             .map_err(|_| SaslFailure::MalformedRequest)?;
-        let said = format!("{},{rest}", self.said);
-        if nonce != self.nonce || !self.is_proof(&proof, &said) {
+        let auth_message = format!("{},{rest}", self.auth_message);
+        if nonce != self.nonce || !self.is_valid_proof(&proof, &auth_message) {
             return Err(SaslFailure::NotAuthorized);
         }
         if channel != STANDARD.encode(&self.channel) {
             return Err(SaslFailure::OtherChannel);
         }
         let hash = self.credential.hash();
-        let signature = hash.hmac(self.credential.server_key(), said.as_bytes());
+        let signature = hash.hmac(self.credential.server_key(), auth_message.as_bytes());
         Ok(format!("v={}", STANDARD.encode(signature)))
     }
 
     /// Whether the proof was made with the `ClientKey` whose hash is the `StoredKey`.
-    fn is_proof(&self, proof: &[u8], said: &str) -> bool {
+    fn is_valid_proof(&self, proof: &[u8], auth_message: &str) -> bool {
         let (hash, stored_key) = (self.credential.hash(), self.credential.stored_key());
-        let signature = hash.hmac(stored_key, said.as_bytes());
+        let signature = hash.hmac(stored_key, auth_message.as_bytes());
         let client_key: Vec<u8> = signature.iter().zip(proof).map(|(a, b)| a ^ b).collect();
-        let fits = hash.digest(&client_key).ct_eq(stored_key);
-        proof.len() == signature.len() && fits.into()
+        let key_matches = hash.digest(&client_key).ct_eq(stored_key);
+        proof.len() == signature.len() && key_matches.into()
     }
 }
 

@@ -8,83 +8,97 @@ use hearth_base::secrets::{Credential, ScramHash};
 use hearth_xml::Element;
 use hearth_xml::ns;
 
-use super::{Login, Next, SaslFailure, Step, sasl};
+use super::{Login, SaslAction, SaslFailure, SaslState, sasl};
 
 /// The name of the SASL2 task.
 pub(super) const TASK: &str = "UPGR-SCRAM-SHA-256";
 /// The length of a salted password, in bytes.
-const SALTED: usize = 32;
+const SALTED_PASSWORD_BYTES: usize = 32;
 
 /// A user who has authenticated with a weak hash.
 #[derive(Debug)]
-pub(super) struct Weak {
+pub(super) struct PendingUpgrade {
     user: Localpart,
-    keys: Credential,
+    credential: Credential,
 }
 
 /// A user's upgraded SCRAM credentials.
 #[derive(Debug)]
-pub struct Upgrade {
+pub struct HashUpgrade {
     pub user: Localpart,
     /// The credential that the user authenticated with.
     pub weak: Credential,
-    pub better: Credential,
+    pub upgraded: Credential,
 }
 
 impl Login {
     /// Offers the upgrade task to an authenticated client. `data` is the mechanism's final data.
-    pub(super) fn ask_for_keys(&mut self, user: Localpart, data: &[u8], keys: Credential) -> Next {
+    pub(super) fn request_upgrade(
+        &mut self,
+        user: Localpart,
+        data: &[u8],
+        credential: Credential,
+    ) -> SaslAction {
         let task = Element::new("task", ns::SASL2).with_text(TASK);
         let tasks = Element::new("tasks", ns::SASL2).with_child(task);
-        self.step = Step::Task(Weak { user, keys });
-        Next::Send(sasl::with_data("continue", data).with_child(tasks))
+        self.step = SaslState::Task(PendingUpgrade { user, credential });
+        SaslAction::Send(sasl::with_data("continue", data).with_child(tasks))
     }
 
-    pub(super) fn begin_task(&mut self, weak: Weak, next: &Element) -> Result<Next, SaslFailure> {
+    pub(super) fn begin_task(
+        &mut self,
+        weak: PendingUpgrade,
+        next: &Element,
+    ) -> Result<SaslAction, SaslFailure> {
         if next.attr("task") != Some(TASK) {
             return Err(SaslFailure::MalformedRequest);
         }
-        self.step = Step::Salt(weak);
-        Ok(Next::Salt)
+        self.step = SaslState::Salt(weak);
+        Ok(SaslAction::Salt)
     }
 
     /// Supplies a random salt and the iteration count for the new credentials.
-    pub fn salt(&mut self, salt: [u8; 16], iterations: u32) -> Next {
-        let Step::Salt(weak) = std::mem::take(&mut self.step) else {
+    pub fn salt(&mut self, salt: [u8; 16], iterations: u32) -> SaslAction {
+        let SaslState::Salt(weak) = std::mem::take(&mut self.step) else {
             return self.unavailable();
         };
         let data = Element::new("salt", ns::SCRAM_UPGRADE)
             .with_attr("iterations", iterations.to_string())
             .with_text(STANDARD.encode(salt));
-        self.step = Step::Keys(weak, salt, iterations);
-        Next::Send(Element::new("task-data", ns::SASL2).with_child(data))
+        self.step = SaslState::Keys(weak, salt, iterations);
+        SaslAction::Send(Element::new("task-data", ns::SASL2).with_child(data))
     }
 
-    pub(super) fn take_keys(
+    pub(super) fn receive_salted_password(
         &mut self,
-        Weak { user, keys }: Weak,
+        PendingUpgrade { user, credential }: PendingUpgrade,
         (salt, iterations): ([u8; 16], u32),
         data: &Element,
-    ) -> Result<Next, SaslFailure> {
+    ) -> Result<SaslAction, SaslFailure> {
         let hash = data.child("hash", ns::SCRAM_UPGRADE);
         let hash = hash.ok_or(SaslFailure::MalformedRequest)?.text();
         let salted = STANDARD.decode(hash.trim());
         let salted = salted.map_err(|_| SaslFailure::IncorrectEncoding)?;
-        if salted.len() != SALTED {
+        if salted.len() != SALTED_PASSWORD_BYTES {
             return Err(SaslFailure::MalformedRequest);
         }
-        self.step = Step::Upgraded(user.clone());
-        Ok(Next::Upgrade(Box::new(Upgrade {
+        self.step = SaslState::Upgraded(user.clone());
+        Ok(SaslAction::Upgrade(Box::new(HashUpgrade {
             user,
-            weak: keys,
-            better: Credential::of_salted(ScramHash::Sha256, &salted, salt, iterations),
+            weak: credential,
+            upgraded: Credential::from_salted_password(
+                ScramHash::Sha256,
+                &salted,
+                salt,
+                iterations,
+            ),
         })))
     }
 
     /// Completes the login, whether or not the new credentials could be stored.
-    pub fn upgraded(&mut self) -> Next {
+    pub fn upgraded(&mut self) -> SaslAction {
         match std::mem::take(&mut self.step) {
-            Step::Upgraded(user) => Next::Done(user, sasl::with_data("success", &[])),
+            SaslState::Upgraded(user) => SaslAction::Done(user, sasl::with_data("success", &[])),
             _ => self.unavailable(),
         }
     }

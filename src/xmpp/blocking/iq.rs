@@ -7,22 +7,22 @@ use hearth_xml::Element;
 use hearth_xml::ns;
 
 use crate::blocking::list;
-use crate::iq::{Answer, Request, To};
+use crate::iq::{IqRequest, IqResult, IqTarget};
 use crate::stanza_error::{StanzaCondition, StanzaError};
 
-impl Request<'_> {
-    pub fn blocklist(&self) -> Answer {
-        self.only_to(&[To::Account])?;
-        self.only_get()?;
+impl IqRequest<'_> {
+    pub fn blocklist(&self) -> IqResult {
+        self.require_target(&[IqTarget::Account])?;
+        self.require_get()?;
         let session = self.session;
         // Enable pushes before reading the list, so that no change is missed.
-        session.client.has_blocks.store(true, Ordering::SeqCst);
+        session.client.has_blocklist.store(true, Ordering::SeqCst);
         let state = session.service().local();
         Ok(Some(list("blocklist", state.blocks.of(&session.user))))
     }
 
-    pub async fn block(&self) -> Answer {
-        let jids = self.blocked()?;
+    pub async fn block(&self) -> IqResult {
+        let jids = self.requested_jids()?;
         if jids.is_empty() {
             return Err(StanzaCondition::BadRequest.into());
         }
@@ -32,15 +32,15 @@ impl Request<'_> {
     }
 
     /// A request without items unblocks everyone.
-    pub async fn unblock(&self) -> Answer {
-        let jids = self.blocked()?;
+    pub async fn unblock(&self) -> IqResult {
+        let jids = self.requested_jids()?;
         let (session, service) = (self.session, self.session.service());
         service.unblock(session.user.clone(), jids).await?;
         Ok(None)
     }
 
-    fn blocked(&self) -> Result<Vec<Jid>, StanzaError> {
-        self.only_to(&[To::Account])?;
+    fn requested_jids(&self) -> Result<Vec<Jid>, StanzaError> {
+        self.require_target(&[IqTarget::Account])?;
         if !self.is_set {
             return Err(StanzaCondition::BadRequest.into());
         }

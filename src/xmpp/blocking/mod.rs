@@ -36,7 +36,7 @@ pub fn check_recipient(session: &Session, to: &Jid) -> Result<(), StanzaError> {
 
 impl Server {
     /// Pushes a change of the blocklist to the user's clients that have requested it.
-    pub fn tell_blocks(
+    pub fn push_blocklist_changes(
         &self,
         state: &State,
         owner: &Localpart,
@@ -48,7 +48,7 @@ impl Server {
         for (name, jids) in pushes.into_iter().filter(|(_, jids)| !jids.is_empty()) {
             let push = push(format!("{id}-{name}"), list(name, jids));
             for (_, client) in self.clients_of(state, &owner) {
-                if client.has_blocks.load(Ordering::SeqCst) {
+                if client.has_blocklist.load(Ordering::SeqCst) {
                     client.outbox.push(push.clone());
                 }
             }

@@ -6,118 +6,134 @@ use std::time::Duration;
 
 use hearth_base::telemetry::LogRateLimit;
 use hearth_base::telemetry::metrics::xmpp as metrics;
-use hearth_base::telemetry::metrics::xmpp::Way;
+use hearth_base::telemetry::metrics::xmpp::ClientTransport;
 use hearth_xml::StreamCondition;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::time::{Instant, sleep, timeout};
 
-use super::admission::{Place, Stranger};
-use super::channel::{Channel, Stop};
-use super::negotiation::{Negotiation, Start};
+use super::admission::{ConnectionPermit, PreAuthPermit};
+use super::channel::{Channel, StreamEnd};
+use super::negotiation::{Negotiation, SessionStart};
 use super::proxy_protocol;
-use super::rate_limit::Pace;
-use super::transport::Wire;
+use super::rate_limit::ClientRateLimiter;
+use super::transport::ClientSocket;
 use super::{Connection, Resumption};
 use crate::server::Server;
 use crate::session::Session;
-use crate::sm::resumption::hand_over;
+use crate::sm::resumption::attach_connection;
 
 /// Delay after a failed `accept`, typically because the process is out of file descriptors.
-const NO_FILES: Duration = Duration::from_millis(100);
+const ACCEPT_RETRY_DELAY: Duration = Duration::from_millis(100);
 /// How long to wait for the first bytes, which may be a PROXY protocol header.
-const FIRST_BYTE: Duration = Duration::from_secs(10);
+const FIRST_BYTE_TIMEOUT: Duration = Duration::from_secs(10);
 
 impl Server {
     /// Runs the accept loop. Never returns.
-    pub async fn accept(self: Arc<Self>, listener: TcpListener, way: Way) {
+    pub async fn accept(self: Arc<Self>, listener: TcpListener, transport_kind: ClientTransport) {
         static LIMIT: LogRateLimit = LogRateLimit::new();
         loop {
             match listener.accept().await {
-                Ok((socket, peer)) => self.begin(socket, peer.ip().to_canonical(), way),
+                Ok((socket, peer)) => {
+                    self.serve_tcp(socket, peer.ip().to_canonical(), transport_kind)
+                }
                 Err(error) => {
-                    if let Some(left_out) = LIMIT.due() {
-                        tracing::warn!(%error, left_out, "cannot accept an XMPP connection");
+                    if let Some(suppressed) = LIMIT.due() {
+                        tracing::warn!(%error, suppressed, "cannot accept an XMPP connection");
                     }
-                    sleep(NO_FILES).await;
+                    sleep(ACCEPT_RETRY_DELAY).await;
                 }
             }
         }
     }
 
-    fn begin(self: &Arc<Self>, socket: TcpStream, address: IpAddr, way: Way) {
+    fn serve_tcp(
+        self: &Arc<Self>,
+        socket: TcpStream,
+        address: IpAddr,
+        transport_kind: ClientTransport,
+    ) {
         let _ = socket.set_nodelay(true); // only affects latency
-        let client = Arrival {
-            wire: Wire::Tcp(socket),
+        let client = IncomingConnection {
+            wire: ClientSocket::Tcp(socket),
             is_proxy: self.service.forwarding.trusts(address),
             address,
-            way,
+            transport_kind,
             is_secure: false,
         };
         self.serve(client);
     }
 
     /// Serves a client, unless a connection limit is reached.
-    pub fn serve(self: &Arc<Self>, client: Arrival) {
+    pub fn serve(self: &Arc<Self>, client: IncomingConnection) {
         let address = (!client.is_proxy).then_some(client.address);
-        let Some((place, stranger)) = self.admission.admit(address) else {
-            return refuse(client.address);
+        let Some((permit, pre_auth)) = self.admission.admit(address) else {
+            return record_rejection(client.address);
         };
         let server = Arc::clone(self);
         self.runtime.spawn(async move {
-            server.attend(client, place, stranger).await;
+            server.handle_connection(client, permit, pre_auth).await;
         });
     }
 
-    async fn attend(self: Arc<Self>, mut client: Arrival, place: Place, mut stranger: Stranger) {
+    async fn handle_connection(
+        self: Arc<Self>,
+        mut client: IncomingConnection,
+        permit: ConnectionPermit,
+        mut pre_auth: PreAuthPermit,
+    ) {
         let started = Instant::now();
-        if !Box::pin(self.identify(&mut client, &mut stranger)).await {
+        if !Box::pin(self.read_proxy_header(&mut client, &mut pre_auth)).await {
             return;
         }
-        let (mut channel, begun) =
-            client.into_channel(started, Pace::new(&self.service.config().xmpp));
+        let (mut channel, meta) =
+            client.into_channel(started, ClientRateLimiter::new(&self.service.config().xmpp));
         // Boxed, so that the memory of the negotiation is freed before the session starts.
-        let start = Box::pin(self.negotiate(&mut channel, &begun)).await;
+        let start = Box::pin(self.negotiate(&mut channel, &meta)).await;
         let start = match start {
             Ok(start) => start,
             Err(stop) => {
                 let is_ended = channel.end(&stop).await;
-                drop(stranger); // shutdown need not wait for the drain
+                drop(pre_auth); // shutdown need not wait for the drain
                 if is_ended {
                     channel.drain().await;
                 }
                 return;
             }
         };
-        drop(stranger);
+        drop(pre_auth);
         let connection = Connection {
             channel,
-            address: begun.address,
-            is_secure: begun.way != Way::WebSocket || begun.is_secure,
-            _place: place,
-            _counted: begun.way.count(),
+            address: meta.address,
+            is_secure: meta.transport_kind != ClientTransport::WebSocket || meta.is_secure,
+            _permit: permit,
+            _counted: meta.transport_kind.count(),
         };
         match start {
-            Start::New(user, bound, progress) => {
-                let session = Session::new(self, user, begun.address, bound);
+            SessionStart::New(user, bound, progress) => {
+                let session = Session::new(self, user, meta.address, bound);
                 session.run(Some(connection), *progress).await;
             }
-            Start::Resumed(client, received) => {
+            SessionStart::Resumed(client, received) => {
                 let resumption = Resumption {
                     connection,
                     received,
                 };
-                Box::pin(hand_over(&client, Box::new(resumption))).await;
+                Box::pin(attach_connection(&client, Box::new(resumption))).await;
             }
         }
     }
 
     /// Reads the client's address from the PROXY protocol header, if there is one. Returns false if
     /// the connection must be closed.
-    async fn identify(&self, client: &mut Arrival, stranger: &mut Stranger) -> bool {
-        let Wire::Tcp(socket) = &mut client.wire else {
+    async fn read_proxy_header(
+        &self,
+        client: &mut IncomingConnection,
+        pre_auth: &mut PreAuthPermit,
+    ) -> bool {
+        let ClientSocket::Tcp(socket) = &mut client.wire else {
             return true;
         };
-        let header = timeout(FIRST_BYTE, proxy_protocol::read(socket));
+        let header = timeout(FIRST_BYTE_TIMEOUT, proxy_protocol::read(socket));
         let source = tokio::select! {
             biased;
             () = self.stopped() => None,
@@ -131,9 +147,9 @@ impl Server {
             return true;
         }
         client.address = source.unwrap_or(client.address);
-        let is_admitted = stranger.set_address(client.address);
+        let is_admitted = pre_auth.set_address(client.address);
         if !is_admitted {
-            refuse(client.address);
+            record_rejection(client.address);
         }
         is_admitted
     }
@@ -141,22 +157,22 @@ impl Server {
     async fn negotiate(
         self: &Arc<Self>,
         channel: &mut Channel,
-        begun: &Begun,
-    ) -> Result<Start, Stop> {
+        meta: &ConnectionMeta,
+    ) -> Result<SessionStart, StreamEnd> {
         let mut negotiation = Negotiation {
             server: self,
             channel,
-            address: begun.address,
-            is_secure: begun.is_secure,
+            address: meta.address,
+            is_secure: meta.is_secure,
             bindings: Vec::new(),
-            begun: begun.at,
+            accepted_at: meta.accepted_at,
             device: None,
         };
         let bound = async {
-            match begun.way {
-                Way::StartTls => negotiation.start_tls().await?,
-                Way::Tls => negotiation.accept_tls().await?,
-                Way::WebSocket => {}
+            match meta.transport_kind {
+                ClientTransport::StartTls => negotiation.start_tls().await?,
+                ClientTransport::Tls => negotiation.accept_tls().await?,
+                ClientTransport::WebSocket => {}
             }
             negotiation.log_in().await
         };
@@ -173,48 +189,52 @@ impl Server {
 }
 
 /// Counts and logs a connection that is rejected because of a limit.
-fn refuse(address: IpAddr) {
+fn record_rejection(address: IpAddr) {
     static LIMIT: LogRateLimit = LogRateLimit::new();
     metrics::REFUSED.add(1);
-    if let Some(left_out) = LIMIT.due() {
-        tracing::warn!(%address, left_out, "too many XMPP connections: closed a new one");
+    if let Some(suppressed) = LIMIT.due() {
+        tracing::warn!(%address, suppressed, "too many XMPP connections: closed a new one");
     }
 }
 
 /// A client that has just connected.
-pub struct Arrival {
-    pub wire: Wire,
+pub struct IncomingConnection {
+    pub wire: ClientSocket,
     pub address: IpAddr,
     /// Whether the address is that of a trusted proxy.
     pub is_proxy: bool,
-    pub way: Way,
+    pub transport_kind: ClientTransport,
     /// Whether the connection is already encrypted.
     pub is_secure: bool,
 }
 
-/// An [`Arrival`] without its transport.
-struct Begun {
-    at: Instant,
+/// An [`IncomingConnection`] without its transport.
+struct ConnectionMeta {
+    accepted_at: Instant,
     address: IpAddr,
-    way: Way,
+    transport_kind: ClientTransport,
     is_secure: bool,
 }
 
-impl Arrival {
-    fn into_channel(self, at: Instant, pace: Pace) -> (Channel, Begun) {
+impl IncomingConnection {
+    fn into_channel(
+        self,
+        accepted_at: Instant,
+        pace: ClientRateLimiter,
+    ) -> (Channel, ConnectionMeta) {
         let Self {
             wire,
             address,
-            way,
+            transport_kind,
             is_secure,
             is_proxy: _,
         } = self;
-        let begun = Begun {
-            at,
+        let meta = ConnectionMeta {
+            accepted_at,
             address,
-            way,
+            transport_kind,
             is_secure,
         };
-        (Channel::new(wire, pace), begun)
+        (Channel::new(wire, pace), meta)
     }
 }

@@ -14,60 +14,60 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 pub struct Admission {
     connections: Arc<Semaphore>,
     /// Permits for connections that have no session yet.
-    strangers: Arc<Semaphore>,
-    most_strangers: u32,
+    pre_auth: Arc<Semaphore>,
+    max_pre_auth: u32,
     per_address: usize,
     by_address: Arc<Mutex<HashMap<IpAddr, usize>>>,
 }
 
 /// A permit that counts towards the total connection limit.
-pub type Place = OwnedSemaphorePermit;
+pub type ConnectionPermit = OwnedSemaphorePermit;
 
 /// A permit for a connection that has no session yet. Dropping it releases it.
 #[derive(Debug)]
-pub struct Stranger {
+pub struct PreAuthPermit {
     /// `None` until the proxy has sent the client's address.
     address: Option<IpAddr>,
     per_address: usize,
     by_address: Arc<Mutex<HashMap<IpAddr, usize>>>,
-    _place: OwnedSemaphorePermit,
+    _permit: OwnedSemaphorePermit,
 }
 
 impl Admission {
     pub fn new(config: &Xmpp) -> Self {
-        let places = |count: usize| Arc::new(Semaphore::new(count.min(Semaphore::MAX_PERMITS)));
-        let strangers = places(config.logins);
+        let semaphore = |count: usize| Arc::new(Semaphore::new(count.min(Semaphore::MAX_PERMITS)));
+        let pre_auth = semaphore(config.logins);
         Self {
-            connections: places(config.connections),
-            most_strangers: u32::try_from(strangers.available_permits()).unwrap_or(u32::MAX),
-            strangers,
+            connections: semaphore(config.connections),
+            max_pre_auth: u32::try_from(pre_auth.available_permits()).unwrap_or(u32::MAX),
+            pre_auth,
             per_address: config.logins_per_address,
             by_address: Arc::default(),
         }
     }
 
     /// Acquires the permits for a new connection, or returns `None` if a limit is reached. Without
-    /// an address, the caller must call [`Stranger::set_address`] later.
-    pub fn admit(&self, address: Option<IpAddr>) -> Option<(Place, Stranger)> {
-        let place = Arc::clone(&self.connections).try_acquire_owned().ok()?;
-        let mut stranger = Stranger {
-            _place: Arc::clone(&self.strangers).try_acquire_owned().ok()?,
+    /// an address, the caller must call [`PreAuthPermit::set_address`] later.
+    pub fn admit(&self, address: Option<IpAddr>) -> Option<(ConnectionPermit, PreAuthPermit)> {
+        let permit = Arc::clone(&self.connections).try_acquire_owned().ok()?;
+        let mut pre_auth_permit = PreAuthPermit {
+            _permit: Arc::clone(&self.pre_auth).try_acquire_owned().ok()?,
             address: None,
             per_address: self.per_address,
             by_address: Arc::clone(&self.by_address),
         };
-        let is_admitted = address.is_none_or(|address| stranger.set_address(address));
-        is_admitted.then_some((place, stranger))
+        let is_admitted = address.is_none_or(|address| pre_auth_permit.set_address(address));
+        is_admitted.then_some((permit, pre_auth_permit))
     }
 
     /// Waits until no client is logging in. No new connection is admitted while it waits.
-    pub async fn strangers_gone(&self) {
-        let all = self.strangers.acquire_many(self.most_strangers);
+    pub async fn wait_for_logins(&self) {
+        let all = self.pre_auth.acquire_many(self.max_pre_auth);
         let _ = all.await; // the semaphore is never closed
     }
 }
 
-impl Stranger {
+impl PreAuthPermit {
     /// Counts the connection against this address. Returns false if the address has reached its
     /// limit.
     #[must_use]
@@ -83,7 +83,7 @@ impl Stranger {
     }
 }
 
-impl Drop for Stranger {
+impl Drop for PreAuthPermit {
     fn drop(&mut self) {
         let Some(address) = self.address else { return };
         let mut by_address = lock(&self.by_address);
@@ -106,7 +106,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_client_behind_a_proxy_counts_for_its_own_address() {
+    fn a_proxied_client_counts_against_its_own_address() {
         let admission = Admission::new(&Xmpp {
             logins_per_address: 1,
             ..Xmpp::default()
@@ -121,18 +121,18 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn the_end_of_all_logins_can_be_awaited() {
+    async fn pending_logins_can_be_awaited() {
         let admission = Admission::new(&Xmpp::default());
-        let (_place, stranger) = admission.admit(None).unwrap();
-        let mut gone = Box::pin(admission.strangers_gone());
+        let (_permit, pre_auth_permit) = admission.admit(None).unwrap();
+        let mut gone = Box::pin(admission.wait_for_logins());
         assert!(gone.as_mut().now_or_never().is_none());
-        drop(stranger);
+        drop(pre_auth_permit);
         gone.await;
         assert!(admission.admit(None).is_some());
     }
 
     #[test]
-    fn an_address_and_all_together_have_bounds() {
+    fn per_address_and_total_limits_are_enforced() {
         let admission = Admission::new(&Xmpp {
             connections: 4,
             logins: 3,
@@ -140,7 +140,7 @@ mod tests {
             ..Xmpp::default()
         });
         let [here, there] = [1, 2].map(|last| IpAddr::from([127, 0, 0, last]));
-        let (place, one) = admission.admit(Some(here)).unwrap();
+        let (permit, one) = admission.admit(Some(here)).unwrap();
         let two = admission.admit(Some(here)).unwrap();
         assert!(admission.admit(Some(here)).is_none());
         let three = admission.admit(Some(there)).unwrap();
@@ -152,7 +152,7 @@ mod tests {
             admission.admit(Some(there)).is_none(),
             "all connections are taken"
         );
-        drop((place, two, four, three.0));
+        drop((permit, two, four, three.0));
         assert!(admission.admit(Some(there)).is_some());
         assert!(lock(&admission.by_address).is_empty());
     }

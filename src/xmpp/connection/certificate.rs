@@ -33,15 +33,15 @@ pub enum CertificateError {
     #[error("there is no key in {}: it needs one in PEM, without a password", .0.display())]
     NoKey(PathBuf),
     #[error("the key in {} does not match the first certificate in {}: {why}; use the key that the certificate was issued for, and put the server's certificate before its chain", key.display(), cert.display())]
-    Apart {
+    KeyMismatch {
         cert: PathBuf,
         key: PathBuf,
         why: rustls::Error,
     },
     #[error("cannot generate a certificate for XMPP clients: {0}")]
-    NotMade(#[from] rcgen::Error),
+    GenerationFailed(#[from] rcgen::Error),
     #[error("cannot store the certificate for XMPP clients in {}: {error}", file.display())]
-    NotKept { file: PathBuf, error: io::Error },
+    WriteFailed { file: PathBuf, error: io::Error },
     #[error("cannot offer TLS to XMPP clients: {0}")]
     Tls(#[from] rustls::Error),
 }
@@ -65,23 +65,23 @@ pub struct Certificate {
 
 /// Why clients reject a certificate, or soon will.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum Trouble {
+pub enum CertificateProblem {
     #[error("the XMPP certificate expired on {}, so clients reject it; replace {}", day(*.0), .1.display())]
-    Ended(Timestamp, PathBuf),
+    Expired(Timestamp, PathBuf),
     #[error("the XMPP certificate expires on {}; replace {} before then", day(*.0), .1.display())]
-    EndsSoon(Timestamp, PathBuf),
+    ExpiresSoon(Timestamp, PathBuf),
     #[error("the XMPP certificate in {} is not valid yet, so clients reject it; check the system clock", .0.display())]
-    TooEarly(PathBuf),
+    NotYetValid(PathBuf),
     #[error("the XMPP certificate in {} does not match the domain {}, so clients reject it", .1.display(), .0)]
-    OtherDomain(Domain, PathBuf),
+    DomainMismatch(Domain, PathBuf),
 }
 
-impl Trouble {
+impl CertificateProblem {
     pub fn severity(&self) -> Severity {
         match self {
-            Self::Ended(..) | Self::TooEarly(_) => Severity::Critical,
+            Self::Expired(..) | Self::NotYetValid(_) => Severity::Critical,
             // Clients may have pinned the certificate, or reach the node through a TLS proxy.
-            Self::EndsSoon(..) | Self::OtherDomain(..) => Severity::Warning,
+            Self::ExpiresSoon(..) | Self::DomainMismatch(..) => Severity::Warning,
         }
     }
 }
@@ -110,21 +110,22 @@ impl Certificate {
         let private = PrivateKeyDer::from_pem_slice(&private)
             .map_err(|_| CertificateError::NoKey(key.to_owned()))?;
         let provider: CryptoProvider = provider::default_provider();
-        let both = CertifiedKey::from_der(chain, private, &provider);
-        both.map(|both| Self {
-            key: Arc::new(both),
-            file: cert.to_owned(),
-        })
-        .map_err(|why| CertificateError::Apart {
-            cert: cert.to_owned(),
-            key: key.to_owned(),
-            why,
-        })
+        let certified = CertifiedKey::from_der(chain, private, &provider);
+        certified
+            .map(|certified| Self {
+                key: Arc::new(certified),
+                file: cert.to_owned(),
+            })
+            .map_err(|why| CertificateError::KeyMismatch {
+                cert: cert.to_owned(),
+                key: key.to_owned(),
+                why,
+            })
     }
 
     /// The start of the validity period.
-    fn start(&self) -> Option<Timestamp> {
-        match self.judged_at(Duration::ZERO)? {
+    fn not_before(&self) -> Option<Timestamp> {
+        match self.verify_at(Duration::ZERO)? {
             webpki::Error::CertNotValidYet { not_before, .. } => {
                 Some(Timestamp(0).later(Duration::from_secs(not_before.as_secs())))
             }
@@ -133,9 +134,9 @@ impl Certificate {
     }
 
     /// The end of the validity period.
-    pub fn end(&self) -> Option<Timestamp> {
+    pub fn not_after(&self) -> Option<Timestamp> {
         let never = Duration::from_secs(u32::MAX.into()) * 100;
-        match self.judged_at(never)? {
+        match self.verify_at(never)? {
             webpki::Error::CertExpired { not_after, .. } => {
                 let seconds = i64::try_from(not_after.as_secs()).ok()?;
                 Some(Timestamp(seconds.saturating_mul(1000)))
@@ -145,35 +146,36 @@ impl Certificate {
     }
 
     /// The most severe problem to report to the operator, if any.
-    pub fn trouble(&self, domain: Option<&Domain>, now: Timestamp) -> Option<Trouble> {
+    pub fn problem(&self, domain: Option<&Domain>, now: Timestamp) -> Option<CertificateProblem> {
         let file = || self.file.clone();
-        let end = self.end();
+        let not_after = self.not_after();
         let since_epoch = now.since_epoch();
-        if let Some(end) = end.filter(|end| *end <= now) {
-            return Some(Trouble::Ended(end, file()));
+        if let Some(not_after) = not_after.filter(|not_after| *not_after <= now) {
+            return Some(CertificateProblem::Expired(not_after, file()));
         }
-        if let Some(webpki::Error::CertNotValidYet { .. }) = self.judged_at(since_epoch) {
-            return Some(Trouble::TooEarly(file()));
+        if let Some(webpki::Error::CertNotValidYet { .. }) = self.verify_at(since_epoch) {
+            return Some(CertificateProblem::NotYetValid(file()));
         }
-        if let Some(domain) = domain.filter(|domain| !self.is_for(domain)) {
-            return Some(Trouble::OtherDomain(domain.clone(), file()));
+        if let Some(domain) = domain.filter(|domain| !self.matches_domain(domain)) {
+            return Some(CertificateProblem::DomainMismatch(domain.clone(), file()));
         }
-        let end = end.filter(|end| expires_soon(self.start(), *end, now))?;
-        Some(Trouble::EndsSoon(end, file()))
+        let not_after =
+            not_after.filter(|not_after| expires_soon(self.not_before(), *not_after, now))?;
+        Some(CertificateProblem::ExpiresSoon(not_after, file()))
     }
 
     /// The verification error that `webpki` reports at the given time. It checks the validity
     /// period first. With no trust anchors, verification always fails.
-    fn judged_at(&self, since_epoch: Duration) -> Option<webpki::Error> {
+    fn verify_at(&self, since_epoch: Duration) -> Option<webpki::Error> {
         let certificate = EndEntityCert::try_from(self.key.cert.first()?).ok()?;
         let time = UnixTime::since_unix_epoch(since_epoch);
         let usage = KeyUsage::server_auth();
-        let judged = certificate.verify_for_usage(&[], &[], &[], time, usage, None, None);
-        judged.err()
+        let result = certificate.verify_for_usage(&[], &[], &[], time, usage, None, None);
+        result.err()
     }
 
     /// Whether the certificate is valid for the domain. True if either cannot be parsed.
-    fn is_for(&self, domain: &Domain) -> bool {
+    fn matches_domain(&self, domain: &Domain) -> bool {
         let certificate = self.key.cert.first().map(EndEntityCert::try_from);
         let name = idna::domain_to_ascii(domain.as_str()).ok();
         let name = name.and_then(|name| ServerName::try_from(name).ok());
@@ -208,30 +210,36 @@ mod tests {
     }
 
     #[test]
-    fn a_certificate_is_warned_of_before_clients_refuse_it() {
+    fn problems_are_reported_before_clients_reject_the_certificate() {
         let dir = tempfile::tempdir().unwrap();
         let [cert, key] = files(dir.path());
         let certificate = Certificate::read(&cert, &key).unwrap();
         let end = Timestamp(1_767_225_600_000); // 2026-01-01
-        assert_eq!(certificate.end(), Some(end));
-        assert_eq!(certificate.start(), Some(end.earlier(DAY * 731)));
+        assert_eq!(certificate.not_after(), Some(end));
+        assert_eq!(certificate.not_before(), Some(end.earlier(DAY * 731)));
         let [right, wrong] =
             ["example.org", "example.com"].map(|name| Domain::parse(name).unwrap());
         let trouble =
-            |domain, days: u32| certificate.trouble(Some(domain), end.earlier(DAY * days));
-        assert_eq!(trouble(&right, 0), Some(Trouble::Ended(end, cert.clone())));
+            |domain, days: u32| certificate.problem(Some(domain), end.earlier(DAY * days));
+        assert_eq!(
+            trouble(&right, 0),
+            Some(CertificateProblem::Expired(end, cert.clone()))
+        );
         assert_eq!(
             trouble(&right, 29),
-            Some(Trouble::EndsSoon(end, cert.clone()))
+            Some(CertificateProblem::ExpiresSoon(end, cert.clone()))
         );
         assert_eq!(trouble(&right, 31), None);
-        assert_eq!(trouble(&right, 800), Some(Trouble::TooEarly(cert.clone())));
-        let other = Trouble::OtherDomain(wrong.clone(), cert.clone());
+        assert_eq!(
+            trouble(&right, 800),
+            Some(CertificateProblem::NotYetValid(cert.clone()))
+        );
+        let other = CertificateProblem::DomainMismatch(wrong.clone(), cert.clone());
         assert_eq!(trouble(&wrong, 31), Some(other));
-        let said = Trouble::Ended(end, cert).to_string();
+        let message = CertificateProblem::Expired(end, cert).to_string();
         assert!(
-            said.contains("expired on 2026-01-01") && said.contains("cert.pem"),
-            "{said}"
+            message.contains("expired on 2026-01-01") && message.contains("cert.pem"),
+            "{message}"
         );
     }
 
@@ -260,11 +268,14 @@ mod tests {
             (&cert, &cert, ["no key", "cert.pem"]),
             (&cert, &other_key, ["does not match", "cert.pem"]),
         ] {
-            let said = Certificate::read(cert_file, key_file)
+            let message = Certificate::read(cert_file, key_file)
                 .unwrap_err()
                 .to_string();
-            assert!(words.iter().all(|words| said.contains(words)), "{said}");
-            assert!(!said.contains('\n'), "{said}");
+            assert!(
+                words.iter().all(|words| message.contains(words)),
+                "{message}"
+            );
+            assert!(!message.contains('\n'), "{message}");
         }
     }
 }

@@ -14,72 +14,72 @@ use hearth_xml::{
 use tokio::io::AsyncReadExt;
 use tokio::time::timeout;
 
-use super::rate_limit::Pace;
+use super::rate_limit::ClientRateLimiter;
 use super::tls::Acceptor;
-use super::transport::Wire;
+use super::transport::ClientSocket;
 use crate::auth::ChannelBinding;
 use crate::stanza_error::{StanzaCondition, StanzaError};
 
 /// Timeout of one flush. A client that takes longer is gone or has stopped reading.
-const WRITE_TIME: Duration = Duration::from_secs(30);
+const WRITE_TIMEOUT: Duration = Duration::from_secs(30);
 /// Timeout of each step in closing a stream.
-const CLOSE_TIME: Duration = Duration::from_secs(2);
+const CLOSE_TIMEOUT: Duration = Duration::from_secs(2);
 /// The most whitespace to skip before a TLS handshake, in bytes.
 const WHITESPACE_MAX: usize = 64;
 
 /// Why a stream ends.
 #[derive(Debug)]
-pub enum Stop {
+pub enum StreamEnd {
     /// The client closed the stream.
-    Ended,
+    ClosedByClient,
     /// The connection is broken.
-    Lost,
+    ConnectionLost,
     /// The session was resumed on another node.
     Moved,
     /// The node is shutting down. The client can resume its session on another node.
-    Leaving,
+    ShuttingDown,
     /// The server closes the stream with a stream error.
     Error(StreamError),
 }
 
-impl<E: Into<StreamError>> From<E> for Stop {
+impl<E: Into<StreamError>> From<E> for StreamEnd {
     fn from(error: E) -> Self {
         Self::Error(error.into())
     }
 }
 
 pub struct Channel {
-    wire: Wire,
-    pace: Pace,
+    wire: ClientSocket,
+    pace: ClientRateLimiter,
     limits: &'static Limits,
     /// The incremental parser. `None` for WebSocket, where each message is its own document.
     reader: Option<Box<Reader>>,
     unread: Bytes,
     /// Pending output: one string per element for WebSocket, a single string for TCP.
-    waiting: VecDeque<String>,
+    pending: VecDeque<String>,
     /// How many bytes of the first pending string have been written.
     written: usize,
     /// Whether our stream header has been sent. A stream error must follow it.
-    pub is_open: bool,
+    pub is_header_sent: bool,
     /// Whether this node has passed a read barrier since the last bytes arrived.
     pub is_caught_up: bool,
     /// An element that wraps the next element sent.
-    around: Option<Box<Element>>,
+    wrapper: Option<Box<Element>>,
 }
 
 impl Channel {
-    pub fn new(wire: Wire, pace: Pace) -> Self {
+    pub fn new(wire: ClientSocket, pace: ClientRateLimiter) -> Self {
         let mut channel = Self {
             wire,
             pace,
             limits: &Limits::BEFORE_LOGIN,
             reader: None,
             unread: Bytes::new(),
-            waiting: VecDeque::new(),
+            pending: VecDeque::new(),
             written: 0,
-            is_open: false,
+            is_header_sent: false,
             is_caught_up: false,
-            around: None,
+            wrapper: None,
         };
         channel.restart(&Limits::BEFORE_LOGIN);
         channel
@@ -94,11 +94,11 @@ impl Channel {
         let is_tcp = self.transport() == Transport::Tcp;
         self.reader = is_tcp.then(|| Box::new(Reader::new(limits)));
         self.limits = limits;
-        self.is_open = false;
+        self.is_header_sent = false;
     }
 
     /// Changes the limits without restarting the stream.
-    pub fn relax(&mut self, limits: &'static Limits) {
+    pub fn set_limits(&mut self, limits: &'static Limits) {
         if let Some(reader) = &mut self.reader {
             reader.relax(limits);
         }
@@ -118,7 +118,7 @@ impl Channel {
     }
 
     /// Receives the next stream event from the client.
-    pub async fn receive(&mut self) -> Result<Received, Stop> {
+    pub async fn receive(&mut self) -> Result<Received, StreamEnd> {
         loop {
             if let Some(received) = self.parse()? {
                 self.pace.count_stanza();
@@ -131,7 +131,7 @@ impl Channel {
                     self.unread = bytes;
                     self.is_caught_up = false;
                 }
-                Ok(None) | Err(_) => return Err(Stop::Lost),
+                Ok(None) | Err(_) => return Err(StreamEnd::ConnectionLost),
             }
         }
     }
@@ -140,8 +140,8 @@ impl Channel {
     fn parse(&mut self) -> Result<Option<Received>, StreamError> {
         let Some(reader) = &mut self.reader else {
             let message = std::mem::take(&mut self.unread);
-            let is_there = !message.is_empty();
-            let received = is_there.then(|| websocket::read(&message, self.limits));
+            let has_message = !message.is_empty();
+            let received = has_message.then(|| websocket::read(&message, self.limits));
             return received.transpose();
         };
         let mut input = &self.unread[..];
@@ -157,27 +157,27 @@ impl Channel {
     /// Appends to the pending output.
     pub fn put_with(&mut self, write: impl FnOnce(Transport, &mut String)) {
         let transport = self.transport();
-        match self.waiting.back_mut() {
+        match self.pending.back_mut() {
             Some(last) if transport == Transport::Tcp => write(transport, last),
             _ => {
                 let mut text = String::new();
                 write(transport, &mut text);
-                self.waiting.push_back(text);
+                self.pending.push_back(text);
             }
         }
     }
 
     pub fn put(&mut self, element: &Element) {
-        let whole = self.around.take();
-        let whole = whole.map(|around| around.with_child(element.clone()));
+        let whole = self.wrapper.take();
+        let whole = whole.map(|wrapper| wrapper.with_child(element.clone()));
         let element = whole.as_ref().unwrap_or(element);
         self.put_with(|transport, text| element.write(transport, text));
     }
 
     /// Sends the next element as the last child of `wrapper`. Only the resumed session knows its
     /// stanza count, which goes inside the SASL2 success (XEP-0198 §10.2).
-    pub fn answer_within(&mut self, around: Element) {
-        self.around = Some(Box::new(around));
+    pub fn wrap_next_element(&mut self, wrapper: Element) {
+        self.wrapper = Some(Box::new(wrapper));
     }
 
     pub fn put_stanza(&mut self, stanza: &StanzaText, to: Option<&str>) {
@@ -185,25 +185,27 @@ impl Channel {
     }
 
     /// Writes all pending output.
-    pub async fn flush(&mut self) -> Result<(), Stop> {
-        if self.waiting.is_empty() {
+    pub async fn flush(&mut self) -> Result<(), StreamEnd> {
+        if self.pending.is_empty() {
             return Ok(());
         }
-        let written = timeout(WRITE_TIME, self.write()).await;
-        written.map_err(|_| Stop::Lost)?.map_err(|_| Stop::Lost)
+        let written = timeout(WRITE_TIMEOUT, self.write()).await;
+        written
+            .map_err(|_| StreamEnd::ConnectionLost)?
+            .map_err(|_| StreamEnd::ConnectionLost)
     }
 
     async fn write(&mut self) -> io::Result<()> {
-        while let Some(text) = self.waiting.front_mut() {
+        while let Some(text) = self.pending.front_mut() {
             self.wire.write(text, &mut self.written).await?;
-            self.waiting.pop_front();
+            self.pending.pop_front();
             self.written = 0;
         }
-        self.waiting.shrink_to_fit();
+        self.pending.shrink_to_fit();
         Ok(())
     }
 
-    pub async fn send(&mut self, element: &Element) -> Result<(), Stop> {
+    pub async fn send(&mut self, element: &Element) -> Result<(), StreamEnd> {
         self.put(element);
         self.flush().await
     }
@@ -216,54 +218,64 @@ impl Channel {
 
     /// Skips whitespace that follows `<starttls/>` in a later TCP segment. A TLS record never starts
     /// with such a byte.
-    pub async fn skip_to_handshake(&mut self) -> Result<(), Stop> {
-        let Wire::Tcp(socket) = &mut self.wire else {
+    pub async fn skip_to_handshake(&mut self) -> Result<(), StreamEnd> {
+        let ClientSocket::Tcp(socket) = &mut self.wire else {
             return Ok(());
         };
         let mut byte = [0];
         for _ in 0..WHITESPACE_MAX {
-            let count = socket.peek(&mut byte).await.map_err(|_| Stop::Lost)?;
+            let count = socket
+                .peek(&mut byte)
+                .await
+                .map_err(|_| StreamEnd::ConnectionLost)?;
             if count == 0 || !byte.iter().all(u8::is_ascii_whitespace) {
                 break;
             }
-            socket.read_u8().await.map_err(|_| Stop::Lost)?;
+            socket
+                .read_u8()
+                .await
+                .map_err(|_| StreamEnd::ConnectionLost)?;
         }
         Ok(())
     }
 
     /// Performs the TLS handshake on a plaintext connection and restarts the stream. Returns the
     /// connection's channel bindings.
-    pub async fn start_tls(&mut self, tls: &Acceptor) -> Result<Vec<ChannelBinding>, Stop> {
-        let Wire::Tcp(socket) = std::mem::replace(&mut self.wire, Wire::Closed) else {
-            return Err(Stop::Lost);
+    pub async fn start_tls(&mut self, tls: &Acceptor) -> Result<Vec<ChannelBinding>, StreamEnd> {
+        let ClientSocket::Tcp(socket) = std::mem::replace(&mut self.wire, ClientSocket::Closed)
+        else {
+            return Err(StreamEnd::ConnectionLost);
         };
-        let (socket, bindings) = tls.accept(socket).await.map_err(|_| Stop::Lost)?;
-        self.wire = Wire::Tls(Box::new(socket));
+        let (socket, bindings) = tls
+            .accept(socket)
+            .await
+            .map_err(|_| StreamEnd::ConnectionLost)?;
+        self.wire = ClientSocket::Tls(Box::new(socket));
         self.restart(&Limits::BEFORE_LOGIN);
         Ok(bindings)
     }
 
     /// Closes the stream and the connection.
-    pub async fn close(&mut self, why: &Stop) {
-        if self.end(why).await {
+    pub async fn close(&mut self, reason: &StreamEnd) {
+        if self.end(reason).await {
             self.drain().await;
         }
     }
 
     /// Closes the stream with the appropriate error. Returns false if there is no need to wait for
     /// the client to close.
-    pub async fn end(&mut self, why: &Stop) -> bool {
-        if matches!(why, Stop::Lost) {
+    pub async fn end(&mut self, reason: &StreamEnd) -> bool {
+        if matches!(reason, StreamEnd::ConnectionLost) {
             return false;
         }
-        self.around = None;
-        match why {
-            Stop::Error(error) => self.put(&error.to_element()),
-            Stop::Moved => self.put(&StreamError::new(StreamCondition::Conflict).to_element()),
+        self.wrapper = None;
+        match reason {
+            StreamEnd::Error(error) => self.put(&error.to_element()),
+            StreamEnd::Moved => self.put(&StreamError::new(StreamCondition::Conflict).to_element()),
             _ => {}
         }
         // A cleanly closed stream cannot be resumed (XEP-0198 §7).
-        if !matches!(why, Stop::Leaving) {
+        if !matches!(reason, StreamEnd::ShuttingDown) {
             self.put_with(|transport, text| text.push_str(transport.end()));
         }
         let end = async {
@@ -271,14 +283,14 @@ impl Channel {
             self.wire.shutdown().await;
             Ok::<_, io::Error>(())
         };
-        let is_ended = matches!(timeout(CLOSE_TIME, end).await, Ok(Ok(())));
-        is_ended && !matches!(why, Stop::Leaving)
+        let is_ended = matches!(timeout(CLOSE_TIMEOUT, end).await, Ok(Ok(())));
+        is_ended && !matches!(reason, StreamEnd::ShuttingDown)
     }
 
     /// Waits until the client closes the connection. Closing with unread bytes would send a TCP
     /// reset, and the client might miss the stream error.
     pub async fn drain(&mut self) {
         let drained = async { while let Ok(Some(_)) = self.wire.read().await {} };
-        let _ = timeout(CLOSE_TIME, drained).await;
+        let _ = timeout(CLOSE_TIMEOUT, drained).await;
     }
 }

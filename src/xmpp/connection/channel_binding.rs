@@ -7,7 +7,7 @@ use rustls::{ProtocolVersion, ServerConnection};
 
 use crate::auth::{BindingType, ChannelBinding};
 
-const LABEL: &[u8] = b"EXPORTER-Channel-Binding";
+const EXPORTER_LABEL: &[u8] = b"EXPORTER-Channel-Binding";
 
 /// The channel bindings available on this connection. `end_point` is the hash of the server's
 /// certificate.
@@ -26,16 +26,16 @@ fn exporter(tls: &ServerConnection) -> Option<Vec<u8>> {
     if tls.protocol_version() != Some(ProtocolVersion::TLSv1_3) {
         return None;
     }
-    let secret = tls.export_keying_material([0; 32], LABEL, Some(&[]));
+    let secret = tls.export_keying_material([0; 32], EXPORTER_LABEL, Some(&[]));
     secret.ok().map(|secret: [u8; 32]| secret.into())
 }
 
 /// `tls-server-end-point` of a certificate (RFC 5929 §4.1): its hash under the hash function of its
 /// signature algorithm. `None` if clients disagree on the function for that algorithm.
 pub fn end_point(certificate: &[u8]) -> Option<Vec<u8>> {
-    let (parts, _) = element(certificate)?;
-    let (_, signature) = element(parts)?;
-    let (algorithm, _) = element(signature)?;
+    let (parts, _) = split_der_element(certificate)?;
+    let (_, signature) = split_der_element(parts)?;
+    let (algorithm, _) = split_der_element(signature)?;
     let hash = hash_of(algorithm)?;
     Some(digest::digest(hash, certificate).as_ref().to_vec())
 }
@@ -63,7 +63,7 @@ fn hash_of(signature: &[u8]) -> Option<&'static Algorithm> {
 }
 
 /// Splits off the first DER element. Returns its content and the remaining input.
-fn element(der: &[u8]) -> Option<(&[u8], &[u8])> {
+fn split_der_element(der: &[u8]) -> Option<(&[u8], &[u8])> {
     let ([_tag, size], rest) = der.split_first_chunk::<2>()?;
     // Long form: from 128 up, the low bits give the number of length bytes.
     let (size, rest) = match usize::from(*size) {
@@ -97,7 +97,7 @@ mod tests {
     }
 
     #[test]
-    fn the_hash_of_a_certificate_is_that_of_its_signature() {
+    fn the_end_point_hash_follows_the_signature_algorithm() {
         for (kind, hash) in [
             (&rcgen::PKCS_ECDSA_P256_SHA256, Some(&SHA256)),
             (&rcgen::PKCS_ECDSA_P384_SHA384, Some(&SHA384)),
@@ -146,7 +146,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn both_sides_know_the_same_of_their_connection() {
+    async fn both_sides_derive_the_same_binding() {
         let (client, server) = connected(&version::TLS13).await;
         let (client, server) = (client.get_ref().1, server.get_ref().1);
         let own = client.export_keying_material([0; 32], b"EXPORTER-Channel-Binding", None);
@@ -161,7 +161,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn older_connections_have_the_certificate_alone() {
+    async fn tls_1_2_only_offers_the_end_point_binding() {
         let (_client, server) = connected(&version::TLS12).await;
         let server = server.get_ref().1;
         let found = of_connection(server, Some(b"hash"));

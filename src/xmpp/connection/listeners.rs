@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use hearth_base::config::{self, Config};
 use hearth_base::system;
-use hearth_base::telemetry::metrics::xmpp::Way;
+use hearth_base::telemetry::metrics::xmpp::ClientTransport;
 use hearth_http::HttpService;
 use hearth_service::{Service, Updates};
 use tokio::runtime::{Builder, Handle, Runtime};
@@ -15,16 +15,16 @@ use tokio::time::timeout;
 
 use super::certificate::CertificateError;
 use super::tls::Tls;
-use super::websocket::OverHttp;
+use super::websocket::WebSocketService;
 use crate::delivery::{dispatcher, routing};
 use crate::files;
 use crate::server::Server;
 use crate::session::maintenance;
 
 /// How long shutdown waits for client streams to close.
-const CLOSING: Duration = Duration::from_secs(3);
+const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(3);
 /// How much longer shutdown waits for other nodes to take over resumable sessions.
-const MOVING: Duration = Duration::from_secs(5);
+const HANDOVER_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// An explicitly configured address cannot be bound.
 #[derive(Debug, thiserror::Error)]
@@ -43,7 +43,7 @@ pub enum XmppError {
 /// The ports for XMPP clients, bound before anything else starts.
 #[derive(Debug, Default)]
 pub struct Listeners {
-    clients: Vec<(TcpListener, Way)>,
+    clients: Vec<(TcpListener, ClientTransport)>,
     files: Option<TcpListener>,
 }
 
@@ -58,17 +58,25 @@ impl Listeners {
             return Ok(Self::default());
         }
         let ports = [
-            (xmpp.listen, config::Xmpp::LISTEN, Way::StartTls),
-            (xmpp.tls_listen, config::Xmpp::TLS_LISTEN, Way::Tls),
+            (
+                xmpp.listen,
+                config::Xmpp::DEFAULT_LISTEN,
+                ClientTransport::StartTls,
+            ),
+            (
+                xmpp.tls_listen,
+                config::Xmpp::DEFAULT_TLS_LISTEN,
+                ClientTransport::Tls,
+            ),
         ];
         let mut clients = Vec::new();
-        for (asked, default, way) in ports {
-            let listener = bind(asked, default, "serve XMPP clients")?;
-            clients.extend(listener.map(|listener| (listener, way)));
+        for (configured, default, transport_kind) in ports {
+            let listener = bind(configured, default, "serve XMPP clients")?;
+            clients.extend(listener.map(|listener| (listener, transport_kind)));
         }
         let files = bind(
             files.listen,
-            config::Files::LISTEN,
+            config::Files::DEFAULT_LISTEN,
             "let clients upload files",
         )?;
         Ok(Self { clients, files })
@@ -76,15 +84,15 @@ impl Listeners {
 }
 
 fn bind(
-    asked: Option<SocketAddr>,
+    configured: Option<SocketAddr>,
     default: SocketAddr,
-    what_for: &str,
+    purpose: &str,
 ) -> Result<Option<TcpListener>, ListenError> {
-    match system::listen(asked.unwrap_or(default)) {
+    match system::listen(configured.unwrap_or(default)) {
         Ok(listener) => Ok(Some(listener)),
-        Err(error) if asked.is_some() => Err(ListenError(error)),
+        Err(error) if configured.is_some() => Err(ListenError(error)),
         Err(error) => {
-            tracing::warn!("{error}: set another port to {what_for}");
+            tracing::warn!("{error}: set another port to {purpose}");
             Ok(None)
         }
     }
@@ -94,17 +102,17 @@ fn bind(
 pub struct Xmpp {
     server: Arc<Server>,
     files: Option<hearth_http::Server>,
-    _threads: Threads,
+    _threads: ClientRuntime,
 }
 
 /// The runtime that serves clients. It is shut down in the background, because tokio forbids
 /// blocking on that from within another runtime, which is where the rest of the node runs.
-struct Threads {
+struct ClientRuntime {
     handle: Handle,
     runtime: Option<Runtime>,
 }
 
-impl Threads {
+impl ClientRuntime {
     fn start(count: usize) -> io::Result<Self> {
         let runtime = Builder::new_multi_thread()
             .worker_threads(count)
@@ -118,7 +126,7 @@ impl Threads {
     }
 }
 
-impl Drop for Threads {
+impl Drop for ClientRuntime {
     fn drop(&mut self) {
         if let Some(runtime) = self.runtime.take() {
             runtime.shutdown_background();
@@ -137,7 +145,7 @@ impl Xmpp {
         updates: Updates,
     ) -> Result<Self, XmppError> {
         let tls = Tls::new(service.config(), service.domain())?;
-        let threads = Threads::start(service.config().xmpp.worker_threads())?;
+        let threads = ClientRuntime::start(service.config().xmpp.worker_threads())?;
         let runtime = threads.handle.clone();
         let service = Arc::clone(service);
         let files = listeners.files.as_ref().map(TcpListener::local_addr);
@@ -147,14 +155,19 @@ impl Xmpp {
         runtime.spawn(dispatcher::run(Arc::clone(&server), updates));
         runtime.spawn(routing::receive(Arc::clone(&server)));
         maintenance::start(&server, &runtime);
-        runtime.spawn(maintenance::leave_when_cut_off(Arc::clone(&server)));
-        for (listener, way) in listeners.clients {
+        runtime.spawn(maintenance::end_sessions_on_quorum_loss(Arc::clone(
+            &server,
+        )));
+        for (listener, transport_kind) in listeners.clients {
             listener.set_nonblocking(true)?;
             let address = listener.local_addr()?;
             let _inside = runtime.enter();
             let listener = tokio::net::TcpListener::from_std(listener)?;
-            runtime.spawn(Arc::clone(&server).accept(listener, way));
-            tracing::info!("serving XMPP clients on {address} ({})", way.name());
+            runtime.spawn(Arc::clone(&server).accept(listener, transport_kind));
+            tracing::info!(
+                "serving XMPP clients on {address} ({})",
+                transport_kind.name()
+            );
         }
         let files_server = listeners
             .files
@@ -170,8 +183,8 @@ impl Xmpp {
     }
 
     /// The HTTP service for XMPP over WebSocket, on the API port.
-    pub fn over_http(&self) -> Arc<dyn HttpService> {
-        Arc::new(OverHttp(Arc::clone(&self.server)))
+    pub fn websocket_service(&self) -> Arc<dyn HttpService> {
+        Arc::new(WebSocketService(Arc::clone(&self.server)))
     }
 
     /// Closes all client streams and stops. Resumable sessions are handed over to other nodes.
@@ -180,9 +193,9 @@ impl Xmpp {
         for client in self.server.clients.all() {
             client.outbox.stop();
         }
-        let time = match self.server.others().is_empty() {
-            true => CLOSING,
-            false => CLOSING + MOVING,
+        let time = match self.server.handover_candidates().is_empty() {
+            true => SHUTDOWN_TIMEOUT,
+            false => SHUTDOWN_TIMEOUT + HANDOVER_TIMEOUT,
         };
         let (clients, admission) = (&self.server.clients, &self.server.admission);
         let files = async {
@@ -190,7 +203,7 @@ impl Xmpp {
                 files.stop().await;
             }
         };
-        let gone = async { tokio::join!(clients.gone(), admission.strangers_gone()) };
+        let gone = async { tokio::join!(clients.wait_until_empty(), admission.wait_for_logins()) };
         let (gone, ()) = tokio::join!(timeout(time, gone), files);
         if gone.is_err() {
             // The remaining clients are not reading, or no node has taken them over.
@@ -201,8 +214,8 @@ impl Xmpp {
             );
         }
         let _ = timeout(
-            CLOSING,
-            maintenance::tell(&self.server, self.server.last_news()),
+            SHUTDOWN_TIMEOUT,
+            maintenance::report_activity(&self.server, self.server.final_activity()),
         )
         .await;
     }
@@ -214,16 +227,16 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_a_port_that_was_asked_for_has_to_be_free() {
+    fn only_an_explicitly_configured_port_must_be_free() {
         // If this fails, another process holds the port, which serves the test equally well.
-        let _taken = TcpListener::bind(config::Xmpp::LISTEN);
+        let _taken = TcpListener::bind(config::Xmpp::DEFAULT_LISTEN);
         let mut config = Config::default();
         config.xmpp.tls_listen = Some("127.0.0.1:0".parse().unwrap());
         config.files.listen = config.xmpp.tls_listen;
         let bound = Listeners::bind(&config).unwrap();
-        assert!(matches!(bound.clients[..], [(_, Way::Tls)]));
+        assert!(matches!(bound.clients[..], [(_, ClientTransport::Tls)]));
         assert!(bound.files.is_some());
-        config.xmpp.listen = Some(config::Xmpp::LISTEN);
+        config.xmpp.listen = Some(config::Xmpp::DEFAULT_LISTEN);
         let error = Listeners::bind(&config).unwrap_err();
         assert!(error.to_string().contains("127.0.0.1:5222"), "{error}");
     }

@@ -15,16 +15,16 @@ mod websocket;
 
 use std::net::IpAddr;
 
-use admission::Place;
+use admission::ConnectionPermit;
 use channel::Channel;
-use hearth_base::telemetry::metrics::xmpp::Counted;
+use hearth_base::telemetry::metrics::xmpp::SessionGaugeGuard;
 
 pub struct Connection {
     pub channel: Channel,
     pub address: IpAddr,
     pub is_secure: bool,
-    pub _place: Place,
-    pub _counted: Counted,
+    pub _permit: ConnectionPermit,
+    pub _counted: SessionGaugeGuard,
 }
 
 /// A connection on which a client resumes an earlier session (XEP-0198 §5).

@@ -18,25 +18,25 @@ use hearth_xml::{
 };
 use tokio::time::{Instant, timeout_at};
 
-use super::channel::{Channel, Stop};
+use super::channel::{Channel, StreamEnd};
 use crate::auth::ChannelBinding;
-use crate::auth::bind2::Entry;
+use crate::auth::bind2::PostAuth;
 use crate::server::Server;
-use crate::session::clients::{Bound, Client};
-use crate::session::progress::Progress;
+use crate::session::clients::{BoundClient, Client};
+use crate::session::progress::InFlight;
 use crate::sm::failed;
 use crate::{caps, csi};
 
 /// Like the other timeouts here, measured from when the connection was accepted.
-const TLS_TIME: Duration = Duration::from_secs(10);
-pub(crate) const LOGIN_TIME: Duration = Duration::from_secs(30);
-pub(crate) const BIND_TIME: Duration = Duration::from_secs(60);
+const TLS_TIMEOUT: Duration = Duration::from_secs(10);
+pub(crate) const LOGIN_TIMEOUT: Duration = Duration::from_secs(30);
+pub(crate) const BIND_TIMEOUT: Duration = Duration::from_secs(60);
 /// The timeout for a client that is filling in the in-band registration form.
-const REGISTRATION_TIME: Duration = Duration::from_secs(300);
+const REGISTRATION_TIMEOUT: Duration = Duration::from_secs(300);
 
 /// The session that the negotiation has produced.
-pub enum Start {
-    New(Localpart, Bound, Box<Progress>),
+pub enum SessionStart {
+    New(Localpart, BoundClient, Box<InFlight>),
     /// A resumed session, and how many of its stanzas the client has received.
     Resumed(Arc<Client>, u32),
 }
@@ -49,15 +49,15 @@ pub struct Negotiation<'c> {
     pub is_secure: bool,
     /// The channel bindings of the TLS connection, if TLS terminates at this node.
     pub bindings: Vec<ChannelBinding>,
-    pub begun: Instant,
+    pub accepted_at: Instant,
     /// The client's device, if it has identified one and has yet to bind a resource.
     pub device: Option<DeviceLogin>,
 }
 
 impl Negotiation<'_> {
     /// Upgrades a plaintext connection with STARTTLS.
-    pub async fn start_tls(&mut self) -> Result<(), Stop> {
-        self.bindings = within(self.begun + TLS_TIME, async {
+    pub async fn start_tls(&mut self) -> Result<(), StreamEnd> {
+        self.bindings = with_deadline(self.accepted_at + TLS_TIMEOUT, async {
             self.open_stream(&before_tls()).await?;
             self.expect_starttls().await?;
             let proceed = Element::new("proceed", ns::TLS);
@@ -73,39 +73,40 @@ impl Negotiation<'_> {
     }
 
     /// Performs the handshake of a direct TLS connection.
-    pub async fn accept_tls(&mut self) -> Result<(), Stop> {
+    pub async fn accept_tls(&mut self) -> Result<(), StreamEnd> {
         let tls = self.server.tls.for_direct();
-        self.bindings = within(self.begun + TLS_TIME, self.channel.start_tls(&tls)).await?;
+        self.bindings =
+            with_deadline(self.accepted_at + TLS_TIMEOUT, self.channel.start_tls(&tls)).await?;
         self.is_secure = true;
         Ok(())
     }
 
     /// Authenticates the client, then binds a new session or resumes an existing one.
-    pub async fn log_in(&mut self) -> Result<Start, Stop> {
-        match within(self.begun + REGISTRATION_TIME, self.authenticate()).await? {
-            Entry::Restarts(user) => {
+    pub async fn log_in(&mut self) -> Result<SessionStart, StreamEnd> {
+        match with_deadline(self.accepted_at + REGISTRATION_TIMEOUT, self.authenticate()).await? {
+            PostAuth::Restart(user) => {
                 self.channel.restart(&Limits::AFTER_LOGIN);
                 let features = after_login(features(&self.server.service));
-                within(self.begun + BIND_TIME, self.open_stream(&features)).await?;
+                with_deadline(self.accepted_at + BIND_TIMEOUT, self.open_stream(&features)).await?;
                 self.bind(user).await
             }
-            Entry::GoesOn(user) => self.bind(user).await,
-            Entry::Begins(start) => Ok(start),
+            PostAuth::AwaitBind(user) => self.bind(user).await,
+            PostAuth::SessionReady(start) => Ok(start),
         }
     }
 
-    async fn bind(&mut self, user: Localpart) -> Result<Start, Stop> {
-        within(self.begun + BIND_TIME, async {
+    async fn bind(&mut self, user: Localpart) -> Result<SessionStart, StreamEnd> {
+        with_deadline(self.accepted_at + BIND_TIMEOUT, async {
             loop {
                 let request = self.element().await?;
                 let start = if request.is("resume", ns::SM) {
                     let found = self.find_session(&user, &request).await?;
-                    found.map(|(client, received)| Start::Resumed(client, received))
+                    found.map(|(client, received)| SessionStart::Resumed(client, received))
                 } else if request.namespace() == ns::SM {
                     Err(failed("unexpected-request"))
                 } else {
                     let bound = self.bind_resource(&user, &request).await?;
-                    bound.map(|bound| Start::New(user.clone(), bound, Box::default()))
+                    bound.map(|bound| SessionStart::New(user.clone(), bound, Box::default()))
                 };
                 match start {
                     Ok(start) => return Ok(start),
@@ -117,26 +118,26 @@ impl Negotiation<'_> {
     }
 
     /// Sends our stream header if it is still missing, because a stream error cannot precede it.
-    pub fn prepare_end(&mut self, why: &Stop) {
-        if matches!(why, Stop::Error(_)) && !self.channel.is_open {
+    pub fn prepare_end(&mut self, reason: &StreamEnd) {
+        if matches!(reason, StreamEnd::Error(_)) && !self.channel.is_header_sent {
             self.put_header(None);
         }
     }
 
     /// Responds to the client's stream header and sends the stream features.
-    async fn open_stream(&mut self, features: &Element) -> Result<(), Stop> {
-        self.answer_header().await?;
+    async fn open_stream(&mut self, features: &Element) -> Result<(), StreamEnd> {
+        self.exchange_headers().await?;
         self.channel.send(features).await
     }
 
     /// Responds to the client's stream header. The caller must send the stream features next.
-    pub(crate) async fn answer_header(&mut self) -> Result<ClientHeader, Stop> {
+    pub(crate) async fn exchange_headers(&mut self) -> Result<ClientHeader, StreamEnd> {
         let header = loop {
             match self.channel.receive().await? {
                 Received::Header(header) => break header,
                 Received::KeepAlive => {}
                 Received::Stanza(_) => return Err(StreamCondition::InvalidXml.into()),
-                Received::End => return Err(Stop::Ended),
+                Received::End => return Err(StreamEnd::ClosedByClient),
             }
         };
         self.put_header(header.from.as_ref());
@@ -150,7 +151,7 @@ impl Negotiation<'_> {
         let header = ServerHeader { from, to, id: &id };
         self.channel
             .put_with(|transport, text| header.write(transport, text));
-        self.channel.is_open = true;
+        self.channel.is_header_sent = true;
     }
 
     async fn check(&self, header: &ClientHeader) -> Result<(), StreamError> {
@@ -160,28 +161,31 @@ impl Negotiation<'_> {
         // A node that has just started may be connected to the cluster without holding a lease yet.
         let service = &self.server.service;
         if !service.lease().is_valid() && service.read().await.is_err() {
-            return Err(cut_off());
+            return Err(no_quorum_error());
         }
         Ok(())
     }
 
     /// The next element from an unauthenticated client, which is logging in or registering first.
-    pub(crate) async fn element_of_stranger(&mut self, registers: bool) -> Result<Element, Stop> {
-        let time = if registers {
-            REGISTRATION_TIME
+    pub(crate) async fn pre_auth_element(
+        &mut self,
+        is_registering: bool,
+    ) -> Result<Element, StreamEnd> {
+        let time = if is_registering {
+            REGISTRATION_TIMEOUT
         } else {
-            LOGIN_TIME
+            LOGIN_TIMEOUT
         };
-        within(self.begun + time, self.element()).await
+        with_deadline(self.accepted_at + time, self.element()).await
     }
 
     /// The next element, skipping whitespace keepalives.
-    pub(crate) async fn element(&mut self) -> Result<Element, Stop> {
+    pub(crate) async fn element(&mut self) -> Result<Element, StreamEnd> {
         loop {
             match self.channel.receive().await? {
                 Received::Stanza(element) => return Ok(element),
                 Received::KeepAlive => {}
-                Received::End => return Err(Stop::Ended),
+                Received::End => return Err(StreamEnd::ClosedByClient),
                 Received::Header(_) => return Err(StreamCondition::InvalidXml.into()),
             }
         }
@@ -189,7 +193,7 @@ impl Negotiation<'_> {
 
     /// Rejects plaintext pipelined after `<starttls/>`, which anyone on the path could have injected
     /// (CVE-2011-0411). Whitespace is dropped, because go-xmpp ends every element with a newline.
-    async fn expect_starttls(&mut self) -> Result<(), Stop> {
+    async fn expect_starttls(&mut self) -> Result<(), StreamEnd> {
         let text = if !self.element().await?.is("starttls", ns::TLS) {
             "the connection has to use TLS first"
         } else if !self.channel.discard_whitespace() {
@@ -212,16 +216,16 @@ pub(crate) fn features(service: &Service) -> impl Iterator<Item = Element> + use
 }
 
 /// The stream error of a node without quorum. It makes the client try another node.
-pub(crate) fn cut_off() -> StreamError {
+pub(crate) fn no_quorum_error() -> StreamError {
     let error = StreamError::new(StreamCondition::ResourceConstraint);
     error.with_text("this node has lost contact with its cluster")
 }
 
 /// Fails a step with `connection-timeout` if it misses the deadline.
-pub(crate) async fn within<T>(
+pub(crate) async fn with_deadline<T>(
     deadline: Instant,
-    step: impl Future<Output = Result<T, Stop>>,
-) -> Result<T, Stop> {
+    step: impl Future<Output = Result<T, StreamEnd>>,
+) -> Result<T, StreamEnd> {
     timeout_at(deadline, step).await.unwrap_or_else(|_| {
         let error = StreamError::new(StreamCondition::ConnectionTimeout);
         Err(error.with_text("the login takes too long").into())

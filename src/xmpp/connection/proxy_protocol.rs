@@ -12,9 +12,9 @@ use tokio::net::TcpStream;
 /// The start of a header of version 2. No client begins like this.
 const SIGNATURE: &[u8; 12] = b"\r\n\r\n\0\r\nQUIT\n";
 /// The maximum length of a version 1 header.
-const LINE: usize = 107;
+const MAX_V1_LENGTH: usize = 107;
 /// The maximum accepted length of the addresses and extensions in version 2.
-const BODY: u16 = 1024;
+const MAX_V2_BODY_LENGTH: u16 = 1024;
 
 /// The address in the header. `None` if there is no header, or none with an address.
 ///
@@ -50,7 +50,7 @@ fn invalid() -> io::Error {
 async fn read_line(socket: &mut (impl AsyncRead + Unpin)) -> io::Result<Option<IpAddr>> {
     let mut line = Vec::new();
     while !line.ends_with(b"\r\n") {
-        if line.len() == LINE {
+        if line.len() == MAX_V1_LENGTH {
             return Err(invalid());
         }
         line.push(socket.read_u8().await?);
@@ -71,7 +71,7 @@ async fn read_binary(socket: &mut (impl AsyncRead + Unpin)) -> io::Result<Option
     socket.read_exact(&mut signature).await?;
     let (command, family) = (socket.read_u8().await?, socket.read_u8().await?);
     let length = socket.read_u16().await?;
-    if signature != *SIGNATURE || !matches!(command, 0x20 | 0x21) || length > BODY {
+    if signature != *SIGNATURE || !matches!(command, 0x20 | 0x21) || length > MAX_V2_BODY_LENGTH {
         return Err(invalid());
     }
     let mut body = vec![0; length.into()];
@@ -98,7 +98,7 @@ mod tests {
     use super::*;
 
     /// The address in the header, and the bytes that follow it.
-    async fn after(bytes: &[u8]) -> io::Result<(Option<IpAddr>, Vec<u8>)> {
+    async fn parse_header(bytes: &[u8]) -> io::Result<(Option<IpAddr>, Vec<u8>)> {
         let listener = TcpListener::bind("127.0.0.1:0").await?;
         let mut client = TcpStream::connect(listener.local_addr()?).await?;
         client.write_all(bytes).await?;
@@ -119,15 +119,21 @@ mod tests {
     async fn both_versions_name_the_client_and_end_before_its_bytes() {
         let client = Some("192.0.2.1".parse().unwrap());
         let line = b"PROXY TCP4 192.0.2.1 192.0.2.9 4711 5222\r\n<";
-        assert_eq!(after(line).await.unwrap(), (client, b"<".to_vec()));
+        assert_eq!(parse_header(line).await.unwrap(), (client, b"<".to_vec()));
         let body = [192, 0, 2, 1, 192, 0, 2, 9, 0, 1, 0, 2, 9, 9, 9];
         let header = binary(0x21, 0x11, &body);
-        assert_eq!(after(&header).await.unwrap(), (client, b"<".to_vec()));
+        assert_eq!(
+            parse_header(&header).await.unwrap(),
+            (client, b"<".to_vec())
+        );
         let mut body = [0; 36];
         body[15] = 1;
         let header = binary(0x21, 0x21, &body);
         let client = Some("::1".parse().unwrap());
-        assert_eq!(after(&header).await.unwrap(), (client, b"<".to_vec()));
+        assert_eq!(
+            parse_header(&header).await.unwrap(),
+            (client, b"<".to_vec())
+        );
     }
 
     #[tokio::test]
@@ -138,10 +144,13 @@ mod tests {
             b"\r\n <",
             b"",
         ] {
-            assert_eq!(after(bytes).await.unwrap(), (None, bytes.to_vec()));
+            assert_eq!(parse_header(bytes).await.unwrap(), (None, bytes.to_vec()));
         }
         let health_check = binary(0x20, 0, &[]);
-        assert_eq!(after(&health_check).await.unwrap(), (None, b"<".to_vec()));
+        assert_eq!(
+            parse_header(&health_check).await.unwrap(),
+            (None, b"<".to_vec())
+        );
     }
 
     #[tokio::test]
@@ -151,7 +160,7 @@ mod tests {
         let short = binary(0x21, 0x11, &[1, 2]);
         let unknown = binary(0x22, 0x11, &[0; 12]);
         for bytes in [&b"POST / HTTP/1.1\r\n"[..], &long, &huge, &short, &unknown] {
-            after(bytes).await.unwrap_err();
+            parse_header(bytes).await.unwrap_err();
         }
     }
 }

@@ -17,16 +17,16 @@ const CREDIT_MAX: usize = 2 * Limits::AFTER_LOGIN.stanza_bytes;
 
 /// A leaky bucket (GCRA): each stanza and each byte costs time.
 #[derive(Clone, Copy, Debug)]
-pub struct Pace {
+pub struct ClientRateLimiter {
     nanos_per_stanza: u32,
     nanos_per_kib: u32,
     /// The theoretical arrival time: when everything received so far is paid for.
-    paid: Instant,
+    paid_until: Instant,
     /// Bytes that were charged on receipt and have not been attributed to a stanza yet.
     credit: usize,
 }
 
-impl Pace {
+impl ClientRateLimiter {
     pub fn new(config: &Xmpp) -> Self {
         let price = |nanos: u64, rate: u64| {
             let price = nanos.checked_div(rate).unwrap_or(0); // no limit
@@ -35,7 +35,7 @@ impl Pace {
         Self {
             nanos_per_stanza: price(1_000_000_000, config.stanzas_per_s),
             nanos_per_kib: price(1_024_000_000_000, config.bytes_per_s),
-            paid: Instant::now(),
+            paid_until: Instant::now(),
             credit: 0,
         }
     }
@@ -64,19 +64,19 @@ impl Pace {
     }
 
     fn pay(&mut self, nanos: u64) {
-        self.paid = self.paid.max(Instant::now()) + Duration::from_nanos(nanos);
+        self.paid_until = self.paid_until.max(Instant::now()) + Duration::from_nanos(nanos);
     }
 
     /// When the client may send again, if it has to wait.
-    fn next(&self) -> Option<Instant> {
-        let next = self.paid.checked_sub(BURST)?;
-        (next > Instant::now()).then_some(next)
+    fn blocked_until(&self) -> Option<Instant> {
+        let blocked_until = self.paid_until.checked_sub(BURST)?;
+        (blocked_until > Instant::now()).then_some(blocked_until)
     }
 
     /// Waits until the client may send again.
     pub async fn wait(&self) {
-        if let Some(next) = self.next() {
-            Box::pin(sleep_until(next)).await; // boxed, because idle sessions must be small
+        if let Some(blocked_until) = self.blocked_until() {
+            Box::pin(sleep_until(blocked_until)).await; // boxed, because idle sessions must be small
         }
     }
 }
@@ -86,8 +86,8 @@ impl Pace {
 mod tests {
     use super::*;
 
-    fn pace(stanzas_per_s: u64, bytes_per_s: u64) -> Pace {
-        Pace::new(&Xmpp {
+    fn pace(stanzas_per_s: u64, bytes_per_s: u64) -> ClientRateLimiter {
+        ClientRateLimiter::new(&Xmpp {
             stanzas_per_s,
             bytes_per_s,
             ..Xmpp::default()
@@ -95,12 +95,12 @@ mod tests {
     }
 
     #[test]
-    fn a_client_waits_only_after_a_burst() {
+    fn a_client_is_throttled_only_after_a_burst() {
         let mut pace = pace(10, 0);
         (0..20).for_each(|_| pace.count_stanza());
-        assert_eq!(pace.next(), None);
+        assert_eq!(pace.blocked_until(), None);
         (0..100).for_each(|_| pace.count_stanza());
-        let wait = pace.next().unwrap() - Instant::now();
+        let wait = pace.blocked_until().unwrap() - Instant::now();
         assert!(wait > Duration::from_secs(8) && wait <= Duration::from_secs(10));
     }
 
@@ -109,20 +109,20 @@ mod tests {
         let mut pace = pace(0, 1024);
         pace.count_bytes(1024);
         pace.count_written(1024);
-        assert_eq!(pace.next(), None);
+        assert_eq!(pace.blocked_until(), None);
         pace.count_bytes(100);
         pace.count_written(10 * 1024);
-        assert!(pace.next().unwrap() - Instant::now() > Duration::from_secs(6));
+        assert!(pace.blocked_until().unwrap() - Instant::now() > Duration::from_secs(6));
     }
 
     #[test]
     fn bytes_count_too_and_a_rate_of_zero_is_no_limit() {
         let mut slow = pace(0, 1024);
         slow.count_bytes(10 * 1024);
-        assert!(slow.next().unwrap() - Instant::now() > Duration::from_secs(6));
+        assert!(slow.blocked_until().unwrap() - Instant::now() > Duration::from_secs(6));
         let mut unlimited = pace(0, 0);
         unlimited.count_bytes(usize::MAX);
         unlimited.count_stanza();
-        assert_eq!(unlimited.next(), None);
+        assert_eq!(unlimited.blocked_until(), None);
     }
 }

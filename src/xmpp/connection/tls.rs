@@ -22,29 +22,29 @@ use tokio::net::TcpStream;
 use tokio_rustls::TlsAcceptor;
 use tokio_rustls::server::TlsStream;
 
-use super::certificate::{Certificate, CertificateError, Trouble};
+use super::certificate::{Certificate, CertificateError, CertificateProblem};
 use super::channel_binding;
 use crate::auth::ChannelBinding;
 
 /// The ALPN protocol of direct TLS (XEP-0368).
 const ALPN: &[u8] = b"xmpp-client";
-const HTTP: &[u8] = b"http/1.1";
+const HTTP_ALPN: &[u8] = b"http/1.1";
 /// The file of the self-signed certificate, in the data directory.
-const CERT: &str = "xmpp-cert.pem";
-const KEY: &str = "xmpp-key.pem";
+const CERT_FILE: &str = "xmpp-cert.pem";
+const KEY_FILE: &str = "xmpp-key.pem";
 /// How often a certificate problem is logged.
-const WARNING: Duration = Duration::from_secs(24 * 3600);
+const WARNING_INTERVAL: Duration = Duration::from_secs(24 * 3600);
 
 pub struct Tls {
-    shown: ArcSwap<Shown>,
+    active: ArcSwap<ActiveCertificate>,
     domain: Domain,
-    seen: Mutex<Seen>,
+    reload_state: Mutex<ReloadState>,
     cert: PathBuf,
     key: PathBuf,
 }
 
 /// The certificate in use, and its acceptors.
-struct Shown {
+struct ActiveCertificate {
     certificate: Certificate,
     starttls: Acceptor,
     direct: Acceptor,
@@ -95,22 +95,22 @@ impl Acceptor {
     }
 }
 
-impl Shown {
+impl ActiveCertificate {
     fn read(cert: &Path, key: &Path) -> Result<Self, CertificateError> {
         let certificate = Certificate::read(cert, key)?;
         Ok(Self {
             starttls: Acceptor::new(&certificate, &[])?,
             direct: Acceptor::new(&certificate, &[ALPN])?,
-            https: Acceptor::new(&certificate, &[HTTP])?,
+            https: Acceptor::new(&certificate, &[HTTP_ALPN])?,
             certificate,
         })
     }
 }
 
 #[derive(Debug)]
-struct Seen {
+struct ReloadState {
     /// The modification times and sizes of the files when they were last loaded.
-    changed: Option<[(SystemTime, u64); 2]>,
+    file_versions: Option<[(SystemTime, u64); 2]>,
     warned: Option<Instant>,
 }
 
@@ -118,13 +118,13 @@ struct Seen {
 ///
 /// # Errors
 /// The certificate or the key cannot be loaded.
-pub fn check(config: &Config) -> Result<Option<Trouble>, CertificateError> {
+pub fn check(config: &Config) -> Result<Option<CertificateProblem>, CertificateError> {
     let (true, Some(cert), Some(key)) = (config.xmpp.enabled, &config.xmpp.cert, &config.xmpp.key)
     else {
         return Ok(None);
     };
     let certificate = Certificate::read(cert, key)?;
-    Ok(certificate.trouble(config.domain.as_ref(), Timestamp::now()))
+    Ok(certificate.problem(config.domain.as_ref(), Timestamp::now()))
 }
 
 impl Tls {
@@ -135,16 +135,16 @@ impl Tls {
     pub fn new(config: &Config, domain: &Domain) -> Result<Self, CertificateError> {
         let (cert, key) = match (&config.xmpp.cert, &config.xmpp.key) {
             (Some(cert), Some(key)) => (cert.clone(), key.clone()),
-            _ => own(&config.data_dir, domain)?,
+            _ => self_signed_files(&config.data_dir, domain)?,
         };
-        let seen = Seen {
-            changed: changed(&cert, &key),
+        let reload_state = ReloadState {
+            file_versions: file_versions(&cert, &key),
             warned: None,
         };
         let tls = Self {
-            shown: ArcSwap::from_pointee(Shown::read(&cert, &key)?),
+            active: ArcSwap::from_pointee(ActiveCertificate::read(&cert, &key)?),
             domain: domain.clone(),
-            seen: Mutex::new(seen),
+            reload_state: Mutex::new(reload_state),
             cert,
             key,
         };
@@ -153,16 +153,16 @@ impl Tls {
     }
 
     pub fn for_starttls(&self) -> Acceptor {
-        self.shown.load().starttls.clone()
+        self.active.load().starttls.clone()
     }
 
     pub fn for_direct(&self) -> Acceptor {
-        self.shown.load().direct.clone()
+        self.active.load().direct.clone()
     }
 
     /// The acceptor for the file upload port.
     pub fn for_https(&self) -> TlsAcceptor {
-        self.shown.load().https.tls.clone()
+        self.active.load().https.tls.clone()
     }
 
     /// Reads the certificate again if its files have changed since they were last read.
@@ -170,35 +170,44 @@ impl Tls {
     /// # Errors
     /// The files cannot be used. Clients keep getting the previous certificate.
     pub fn reload(&self) -> Result<(), CertificateError> {
-        let now = changed(&self.cert, &self.key);
-        let mut seen = self.seen.lock().unwrap_or_else(PoisonError::into_inner);
-        if now.is_none() || now != seen.changed {
-            seen.changed = None; // so that a failed load is retried
-            self.shown
-                .store(Arc::new(Shown::read(&self.cert, &self.key)?));
-            (seen.changed, seen.warned) = (now, None);
+        let now = file_versions(&self.cert, &self.key);
+        let mut reload_state = self
+            .reload_state
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner);
+        if now.is_none() || now != reload_state.file_versions {
+            reload_state.file_versions = None; // so that a failed load is retried
+            self.active
+                .store(Arc::new(ActiveCertificate::read(&self.cert, &self.key)?));
+            (reload_state.file_versions, reload_state.warned) = (now, None);
             tracing::info!(file = %self.cert.display(), "reloaded the certificate for XMPP clients");
         }
         Ok(())
     }
 
     /// Why clients reject the certificate in use, or soon will. Logs the problem once a day.
-    pub fn check_validity(&self) -> Option<Trouble> {
-        let shown = self.shown.load();
-        let certificate = &shown.certificate;
-        metrics::CERTIFICATE_END.set(certificate.end());
-        let trouble = certificate.trouble(Some(&self.domain), Timestamp::now())?;
-        let mut seen = self.seen.lock().unwrap_or_else(PoisonError::into_inner);
-        if seen.warned.is_none_or(|warned| warned.elapsed() >= WARNING) {
-            seen.warned = Some(Instant::now());
-            tracing::warn!("{trouble}");
+    pub fn check_validity(&self) -> Option<CertificateProblem> {
+        let active = self.active.load();
+        let certificate = &active.certificate;
+        metrics::CERTIFICATE_EXPIRY.set(certificate.not_after());
+        let problem = certificate.problem(Some(&self.domain), Timestamp::now())?;
+        let mut reload_state = self
+            .reload_state
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner);
+        if reload_state
+            .warned
+            .is_none_or(|warned| warned.elapsed() >= WARNING_INTERVAL)
+        {
+            reload_state.warned = Some(Instant::now());
+            tracing::warn!("{problem}");
         }
-        Some(trouble)
+        Some(problem)
     }
 }
 
 /// The modification time and size of both files. Two writes in quick succession can have the same time.
-fn changed(cert: &Path, key: &Path) -> Option<[(SystemTime, u64); 2]> {
+fn file_versions(cert: &Path, key: &Path) -> Option<[(SystemTime, u64); 2]> {
     let version = |file: &Path| {
         let metadata = fs::metadata(file).ok()?;
         Some((metadata.modified().ok()?, metadata.len()))
@@ -207,12 +216,15 @@ fn changed(cert: &Path, key: &Path) -> Option<[(SystemTime, u64); 2]> {
 }
 
 /// The files of this node's self-signed certificate, which is generated if it is missing.
-fn own(data_dir: &Path, domain: &Domain) -> Result<(PathBuf, PathBuf), CertificateError> {
-    let (cert, key) = (data_dir.join(CERT), data_dir.join(KEY));
+fn self_signed_files(
+    data_dir: &Path,
+    domain: &Domain,
+) -> Result<(PathBuf, PathBuf), CertificateError> {
+    let (cert, key) = (data_dir.join(CERT_FILE), data_dir.join(KEY_FILE));
     if !cert.exists() {
-        let made = make(domain)?;
+        let made = generate(domain)?;
         for (file, text) in [(&key, &made.1), (&cert, &made.0)] {
-            write(file, text).map_err(|error| CertificateError::NotKept {
+            write_private_file(file, text).map_err(|error| CertificateError::WriteFailed {
                 file: file.clone(),
                 error,
             })?;
@@ -223,7 +235,7 @@ fn own(data_dir: &Path, domain: &Domain) -> Result<(PathBuf, PathBuf), Certifica
 }
 
 /// Generates a certificate and its key, in PEM.
-fn make(domain: &Domain) -> Result<(String, String), rcgen::Error> {
+fn generate(domain: &Domain) -> Result<(String, String), rcgen::Error> {
     let mut params = CertificateParams::new(vec![domain.to_string()])?;
     params
         .distinguished_name
@@ -235,7 +247,7 @@ fn make(domain: &Domain) -> Result<(String, String), rcgen::Error> {
 }
 
 /// Writes the file atomically, readable only by its owner.
-fn write(file: &Path, text: &str) -> io::Result<()> {
+fn write_private_file(file: &Path, text: &str) -> io::Result<()> {
     let new = file.with_extension("new");
     let _ = fs::remove_file(&new); // left over from an interrupted start
     let mut out = OpenOptions::new()
@@ -254,25 +266,25 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_certificate_is_made_once_and_read_again_when_it_changes() {
+    fn a_certificate_is_generated_once_and_reloaded_when_it_changes() {
         let dir = tempfile::tempdir().unwrap();
         let domain = Domain::parse("example.org").unwrap();
         let config = Config {
             data_dir: dir.path().to_owned(),
             ..Config::default()
         };
-        let shown = |tls: &Tls| tls.shown.load().certificate.key.cert[0].clone();
+        let active = |tls: &Tls| tls.active.load().certificate.key.cert[0].clone();
         let tls = Tls::new(&config, &domain).unwrap();
-        let first = shown(&tls);
-        assert_eq!(shown(&Tls::new(&config, &domain).unwrap()), first);
-        let (cert, key) = make(&domain).unwrap();
-        write(&dir.path().join(KEY), &key).unwrap();
-        write(&dir.path().join(CERT), &cert).unwrap();
+        let first = active(&tls);
+        assert_eq!(active(&Tls::new(&config, &domain).unwrap()), first);
+        let (cert, key) = generate(&domain).unwrap();
+        write_private_file(&dir.path().join(KEY_FILE), &key).unwrap();
+        write_private_file(&dir.path().join(CERT_FILE), &cert).unwrap();
         tls.reload().unwrap();
-        assert_ne!(shown(&tls), first);
-        let second = shown(&tls);
-        write(&dir.path().join(CERT), "no certificate").unwrap();
+        assert_ne!(active(&tls), first);
+        let second = active(&tls);
+        write_private_file(&dir.path().join(CERT_FILE), "no certificate").unwrap();
         assert!(tls.reload().is_err() && tls.reload().is_err());
-        assert_eq!(shown(&tls), second);
+        assert_eq!(active(&tls), second);
     }
 }

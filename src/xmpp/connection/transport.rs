@@ -14,24 +14,24 @@ use tokio::sync::mpsc;
 use tokio_rustls::server::TlsStream;
 
 /// The size of the read buffer, in bytes.
-const READ: usize = 4096;
+const READ_BUFFER_SIZE: usize = 4096;
 
 /// The channels of a WebSocket, whose HTTP connection is owned by another thread.
 #[derive(Debug)]
-pub struct Messages {
+pub struct WebSocketChannels {
     pub incoming: mpsc::Receiver<Bytes>,
     pub outgoing: mpsc::Sender<String>,
 }
 
-pub enum Wire {
+pub enum ClientSocket {
     Tcp(TcpStream),
     Tls(Box<TlsStream<TcpStream>>),
-    WebSocket(Messages),
+    WebSocket(WebSocketChannels),
     /// TLS has failed, or is being negotiated.
     Closed,
 }
 
-impl Wire {
+impl ClientSocket {
     pub fn transport(&self) -> Transport {
         match self {
             Self::Tcp(_) | Self::Tls(_) | Self::Closed => Transport::Tcp,
@@ -84,7 +84,7 @@ fn poll_read(
     socket: Pin<&mut impl AsyncRead>,
     cx: &mut Context,
 ) -> Poll<io::Result<Option<Bytes>>> {
-    let mut buffer = [0; READ];
+    let mut buffer = [0; READ_BUFFER_SIZE];
     let mut buffer = ReadBuf::new(&mut buffer);
     ready!(socket.poll_read(cx, &mut buffer))?;
     let read = buffer.filled();

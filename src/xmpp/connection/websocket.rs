@@ -15,13 +15,13 @@ use actix_ws::{AggregatedMessage, AggregatedMessageStream};
 use bytes::Bytes;
 use futures_util::future::LocalBoxFuture;
 use hearth_base::addresses::Forwarding;
-use hearth_base::telemetry::metrics::xmpp::Way;
+use hearth_base::telemetry::metrics::xmpp::ClientTransport;
 use hearth_http::HttpService;
 use hearth_xml::{Element, Limits, websocket};
 use tokio::sync::mpsc;
 
-use super::accept::Arrival;
-use super::transport::{Messages, Wire};
+use super::accept::IncomingConnection;
+use super::transport::{ClientSocket, WebSocketChannels};
 use crate::server::Server;
 
 const PATH: &str = "/ws/";
@@ -32,17 +32,17 @@ const HOST_META: &str = "/.well-known/host-meta";
 const HOST_META_JSON: &str = "/.well-known/host-meta.json";
 
 /// The capacity of the message channel in each direction.
-const WAITING: usize = 4;
+const CHANNEL_CAPACITY: usize = 4;
 
 /// Serves the WebSocket endpoint and host-meta.
-pub struct OverHttp(pub Arc<Server>);
+pub struct WebSocketService(pub Arc<Server>);
 
-impl HttpService for OverHttp {
+impl HttpService for WebSocketService {
     fn serves(&self, path: &str) -> bool {
         matches!(path, PATH | "/ws" | HOST_META | HOST_META_JSON)
     }
 
-    fn answer(&self, request: HttpRequest, payload: Payload) -> LocalBoxFuture<'_, HttpResponse> {
+    fn handle(&self, request: HttpRequest, payload: Payload) -> LocalBoxFuture<'_, HttpResponse> {
         let response = match request.path() {
             HOST_META => host_meta(&self.0, &request, "application/xrd+xml", xml),
             HOST_META_JSON => host_meta(&self.0, &request, "application/json", json),
@@ -68,20 +68,20 @@ fn connect(server: &Arc<Server>, request: &HttpRequest, payload: Payload) -> Htt
     response
         .headers_mut()
         .insert(header::SEC_WEBSOCKET_PROTOCOL, protocol);
-    let most = Limits::AFTER_LOGIN.stanza_bytes;
+    let max_bytes = Limits::AFTER_LOGIN.stanza_bytes;
     let messages = messages
-        .max_frame_size(most)
+        .max_frame_size(max_bytes)
         .aggregate_continuations()
-        .max_continuation_size(most);
-    let (to_server, incoming) = mpsc::channel(WAITING);
-    let (outgoing, to_client) = mpsc::channel(WAITING);
+        .max_continuation_size(max_bytes);
+    let (to_server, incoming) = mpsc::channel(CHANNEL_CAPACITY);
+    let (outgoing, to_client) = mpsc::channel(CHANNEL_CAPACITY);
     actix_web::rt::spawn(receive(messages, session.clone(), to_server));
     actix_web::rt::spawn(send(session, to_client));
-    server.serve(Arrival {
-        wire: Wire::WebSocket(Messages { incoming, outgoing }),
+    server.serve(IncomingConnection {
+        wire: ClientSocket::WebSocket(WebSocketChannels { incoming, outgoing }),
         address: origin.address,
         is_proxy: false, // `X-Forwarded-For` has already been resolved
-        way: Way::WebSocket,
+        transport_kind: ClientTransport::WebSocket,
         is_secure: origin.is_secure,
     });
     response
@@ -141,13 +141,16 @@ fn values(request: &HttpRequest, name: impl AsHeaderName) -> Vec<&str> {
 
 /// Whether the client used HTTPS, and the host that it requested. Forwarding headers count only
 /// from a trusted proxy.
-fn asked(forwarding: &Forwarding, request: &HttpRequest) -> (bool, String) {
+fn requested_origin(forwarding: &Forwarding, request: &HttpRequest) -> (bool, String) {
     let is_proxy = forwarding.trusts(peer(request));
-    let told = |name| values(request, name).last().copied().filter(|_| is_proxy);
+    let forwarded = |name| values(request, name).last().copied().filter(|_| is_proxy);
     let uri = request.uri().host();
-    let host = told("x-forwarded-host").or(values(request, header::HOST).first().copied());
+    let host = forwarded("x-forwarded-host").or(values(request, header::HOST).first().copied());
     let host = host.or(uri).unwrap_or_default();
-    (told("x-forwarded-proto") == Some("https"), host.to_owned())
+    (
+        forwarded("x-forwarded-proto") == Some("https"),
+        host.to_owned(),
+    )
 }
 
 impl Origin {
@@ -156,7 +159,7 @@ impl Origin {
         let forwarding = &server.service.forwarding;
         let hops = values(request, header::X_FORWARDED_FOR);
         let address = forwarding.client(peer(request), hops.into_iter());
-        let (is_secure, _) = asked(forwarding, request);
+        let (is_secure, _) = requested_origin(forwarding, request);
         (is_secure || address.is_loopback()).then_some(Self { address, is_secure })
     }
 }
@@ -174,7 +177,7 @@ fn host_meta(
             .insert_header((header::ALLOW, "GET, HEAD"))
             .finish();
     }
-    let (is_secure, host) = asked(&server.service.forwarding, request);
+    let (is_secure, host) = requested_origin(&server.service.forwarding, request);
     let scheme = if is_secure { "wss" } else { "ws" };
     let url = format!("{scheme}://{host}{PATH}");
     HttpResponse::Ok()
@@ -205,7 +208,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_a_proxy_says_which_host_was_asked() {
+    fn only_a_trusted_proxy_can_override_the_host() {
         let request = TestRequest::get()
             .peer_addr("192.0.2.1:4711".parse().unwrap())
             .insert_header((header::HOST, "chat.example"))
@@ -213,12 +216,18 @@ mod tests {
             .insert_header(("X-Forwarded-Host", "other.example"))
             .insert_header(("X-Forwarded-Proto", "https"))
             .to_http_request();
-        let stranger = Forwarding::default();
-        assert_eq!(asked(&stranger, &request), (false, "chat.example".into()));
+        let untrusted = Forwarding::default();
+        assert_eq!(
+            requested_origin(&untrusted, &request),
+            (false, "chat.example".into())
+        );
         let proxy = Forwarding {
             trust_anyone: true,
             ..Forwarding::default()
         };
-        assert_eq!(asked(&proxy, &request), (true, "other.example".into()));
+        assert_eq!(
+            requested_origin(&proxy, &request),
+            (true, "other.example".into())
+        );
     }
 }

@@ -9,15 +9,15 @@ use super::outbox::{Item, Outgoing};
 use crate::pubsub::Notification;
 
 /// How many archived messages are read at a time.
-const PAGE: usize = 50;
+const ARCHIVE_PAGE_SIZE: usize = 50;
 
 /// The next unit to write.
-pub enum Part {
+pub enum BacklogPart {
     Stanza(Outgoing),
     /// See [`Item::History`].
     History(Vec<u64>),
-    /// See [`Item::Waited`].
-    Waited(Vec<u64>),
+    /// See [`Item::Offline`].
+    Offline(Vec<u64>),
     Notification(Notification),
 }
 
@@ -30,7 +30,7 @@ impl Backlog {
     }
 
     /// Appends items to the queue.
-    pub fn add(&mut self, mut items: VecDeque<Item>) {
+    pub fn push_back(&mut self, mut items: VecDeque<Item>) {
         match self.0.is_empty() {
             true => self.0 = items,
             false => self.0.append(&mut items),
@@ -38,7 +38,7 @@ impl Backlog {
     }
 
     /// Prepends stanzas to the queue.
-    pub fn add_first(&mut self, stanzas: Vec<Outgoing>) {
+    pub fn push_front(&mut self, stanzas: Vec<Outgoing>) {
         if !stanzas.is_empty() {
             self.0.push_front(Item::List(Box::new(stanzas.into_iter())));
         }
@@ -50,7 +50,7 @@ impl Backlog {
     }
 
     /// The next part. Everything but single stanzas waits until the client has room for more.
-    pub fn next(&mut self, has_room: bool) -> Option<Part> {
+    pub fn next(&mut self, has_room: bool) -> Option<BacklogPart> {
         loop {
             let Some(first) = self.0.front_mut() else {
                 self.0 = VecDeque::new(); // frees the buffer of an idle client
@@ -59,17 +59,17 @@ impl Backlog {
             let part = match first {
                 Item::Stanza(_) => None,
                 _ if !has_room => return None,
-                Item::List(list) => list.next().map(Part::Stanza),
-                Item::History(messages) => page(messages).map(Part::History),
-                Item::Waited(messages) => page(messages).map(Part::Waited),
+                Item::List(list) => list.next().map(BacklogPart::Stanza),
+                Item::History(messages) => page(messages).map(BacklogPart::History),
+                Item::Offline(messages) => page(messages).map(BacklogPart::Offline),
                 Item::Notification(_) => None,
             };
             if part.is_some() {
                 return part;
             }
             match self.0.pop_front() {
-                Some(Item::Stanza(one)) => return Some(Part::Stanza(one)),
-                Some(Item::Notification(one)) => return Some(Part::Notification(one)),
+                Some(Item::Stanza(one)) => return Some(BacklogPart::Stanza(one)),
+                Some(Item::Notification(one)) => return Some(BacklogPart::Notification(one)),
                 _ => {} // an exhausted list
             }
         }
@@ -77,7 +77,7 @@ impl Backlog {
 }
 
 fn page(messages: &mut Vec<u64>) -> Option<Vec<u64>> {
-    let rest = messages.split_off(messages.len().min(PAGE));
+    let rest = messages.split_off(messages.len().min(ARCHIVE_PAGE_SIZE));
     Some(std::mem::replace(messages, rest)).filter(|page| !page.is_empty())
 }
 
@@ -100,13 +100,13 @@ mod tests {
         const COUNT: usize = 10_000;
         let mut backlog = Backlog::default();
         let list = Item::List(Box::new((0..COUNT).map(stanza)));
-        backlog.add(VecDeque::from([list, Item::Stanza(stanza(COUNT))]));
+        backlog.push_back(VecDeque::from([list, Item::Stanza(stanza(COUNT))]));
         let enable = Element::new("enable", ns::SM);
         let mut management = StreamManagement::enable(&enable, 0);
         let mut written = Vec::new();
         while !backlog.is_empty() {
             let before = written.len();
-            while let Some(Part::Stanza(one)) = backlog.next(management.has_room()) {
+            while let Some(BacklogPart::Stanza(one)) = backlog.next(management.has_room()) {
                 written.push(one.stanza.as_str().to_owned());
                 management.sent(one).unwrap();
             }
@@ -121,15 +121,15 @@ mod tests {
     #[test]
     fn messages_from_the_archive_are_read_in_pages() {
         let mut backlog = Backlog::default();
-        let all: Vec<u64> = (0..PAGE as u64 + 1).collect();
-        backlog.add(VecDeque::from([
-            Item::Waited(all.clone()),
+        let all: Vec<u64> = (0..ARCHIVE_PAGE_SIZE as u64 + 1).collect();
+        backlog.push_back(VecDeque::from([
+            Item::Offline(all.clone()),
             Item::History(vec![7]),
         ]));
         assert!(backlog.next(false).is_none());
         let mut read = Vec::new();
-        while let Some(Part::Waited(page)) = backlog.next(true) {
-            assert!(page.len() <= PAGE);
+        while let Some(BacklogPart::Offline(page)) = backlog.next(true) {
+            assert!(page.len() <= ARCHIVE_PAGE_SIZE);
             read.extend(page);
         }
         assert_eq!(read, all);

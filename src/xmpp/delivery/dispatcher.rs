@@ -13,7 +13,7 @@ use hearth_xml::ns;
 use hearth_xml::{Element, StanzaText, StreamCondition, StreamError};
 
 use super::outbox::Outgoing;
-use crate::muc::InRoom;
+use crate::muc::RoomEventContext;
 use crate::presence;
 use crate::presence::Transition;
 use crate::roster::PushId;
@@ -26,17 +26,17 @@ pub async fn run(server: Arc<Server>, mut updates: Updates) {
         .interests
         .lock()
         .set_next(state.pubsub.payloads().end);
-    server.set_told(state.index);
+    server.set_dispatched(state.index);
     let mut before = state;
     while let Some(update) = updates.recv().await {
         match update {
             Update::Applied { events, state } => {
-                server.tell_all(&before, &state, &events);
+                server.dispatch_events(&before, &state, &events);
                 server
                     .interests
                     .lock()
                     .set_next(state.pubsub.payloads().end);
-                server.set_told(state.index);
+                server.set_dispatched(state.index);
                 before = state;
             }
             Update::Replaced(state) => {
@@ -48,7 +48,7 @@ pub async fn run(server: Arc<Server>, mut updates: Updates) {
                     .clients
                     .end_all(&error.with_text("the server has missed events"));
                 server.interests.lock().clear();
-                server.set_told(state.index);
+                server.set_dispatched(state.index);
                 before = state;
             }
         }
@@ -56,10 +56,10 @@ pub async fn run(server: Arc<Server>, mut updates: Updates) {
 }
 
 impl Server {
-    fn tell_all(&self, before: &State, state: &State, events: &[(u64, Event)]) {
+    fn dispatch_events(&self, before: &State, state: &State, events: &[(u64, Event)]) {
         for (at, (index, event)) in events.iter().enumerate() {
             let id = PushId { index: *index, at };
-            self.tell(state, event, id, &events[at + 1..]);
+            self.dispatch_event(state, event, id, &events[at + 1..]);
             self.apply_privacy_lists(
                 Transition {
                     before,
@@ -70,22 +70,22 @@ impl Server {
         }
     }
 
-    fn tell(&self, state: &State, event: &Event, id: PushId, later: &[(u64, Event)]) {
+    fn dispatch_event(&self, state: &State, event: &Event, id: PushId, later: &[(u64, Event)]) {
         match event {
             Event::SessionReplaced(session) => {
-                if let Some(client) = self.client_here(session) {
+                if let Some(client) = self.local_client(session) {
                     client.is_replaced.store(true, Ordering::Relaxed);
                     client.outbox.end(StreamCondition::Conflict);
                 }
             }
             Event::SessionMoved { before, session } => self.relocate(before, session),
             Event::SessionEnded { session, reason } => {
-                self.end(session, *reason);
-                self.unlist_client(session);
+                self.end_session(session, *reason);
+                self.unregister_interest(session);
                 let unavailable = presence::unavailable(&session.jid);
-                self.hide(&session.jid, &unavailable);
+                self.end_directed_presence(&session.jid, &unavailable);
                 if session.presence.available {
-                    self.tell_presence(state, session, unavailable);
+                    self.broadcast_presence(state, session, unavailable);
                 }
             }
             Event::PresenceChanged { before, session }
@@ -93,70 +93,72 @@ impl Server {
             {
                 let presence = presence::write(state, session);
                 if !session.presence.available {
-                    self.hide(&session.jid, &presence);
+                    self.end_directed_presence(&session.jid, &presence);
                 }
                 match (before.presence.available, session.presence.available) {
-                    (false, true) => self.list_client(state, session),
-                    (true, false) => self.unlist_client(session),
+                    (false, true) => self.register_interest(state, session),
+                    (true, false) => self.unregister_interest(session),
                     _ => {}
                 }
-                self.tell_presence(state, final_form(state, session, later), presence);
+                self.broadcast_presence(state, final_form(state, session, later), presence);
             }
             Event::RosterChanged {
                 owner,
                 contact,
-                had,
+                previous: had,
             } => {
-                self.push_contact(state, owner, contact, id, later);
-                self.tell_contact(state, owner, contact, *had);
+                self.push_roster_item(state, owner, contact, id, later);
+                self.notify_subscription_change(state, owner, contact, *had);
             }
             Event::Subscription {
                 from,
                 to,
                 stanza,
                 children,
-            } => self.tell_subscription(state, (from, to), *stanza, children.as_deref()),
-            Event::Regrouped(regrouping) => self.tell_regrouping(state, regrouping, id),
+            } => self.deliver_subscription(state, (from, to), *stanza, children.as_deref()),
+            Event::Regrouped(regrouping) => self.notify_group_change(state, regrouping, id),
             Event::BlocksChanged {
                 owner,
                 blocked,
                 unblocked,
-            } => self.tell_blocks(state, owner, (blocked, unblocked), id),
+            } => self.push_blocklist_changes(state, owner, (blocked, unblocked), id),
             Event::PrivacyChanged { owner, edited } => {
                 self.push_privacy_lists(state, owner, edited, id)
             }
             Event::Message(sent) => self.deliver_message(state, sent),
-            Event::MessagesWaited { session, messages } => self.deliver_waited(session, messages),
+            Event::OfflineMessagesReady { session, messages } => {
+                self.deliver_offline_messages(session, messages)
+            }
             Event::MessageRefused {
                 session,
                 message,
                 refusal,
-            } => self.return_message(session, message, refusal),
+            } => self.bounce_message(session, message, refusal),
             Event::Room {
                 address,
                 room,
                 event,
                 cause,
             } => {
-                let at = InRoom {
+                let at = RoomEventContext {
                     state,
                     address,
                     room,
                     cause,
                     later: &later[..later.partition_point(|(index, _)| *index == id.index)],
                 };
-                self.tell_room(&at, event);
+                self.deliver_room_event(&at, event);
             }
-            Event::PubSub(notice) => self.tell_node(state, notice, id, later),
-            Event::VcardChanged(user) => self.tell_vcard(state, user, id, later),
-            Event::AvatarChanged(user) => self.tell_avatar(state, user),
+            Event::PubSub(notice) => self.dispatch_pubsub_event(state, notice, id, later),
+            Event::VcardChanged(user) => self.notify_vcard_change(state, user, id, later),
+            Event::AvatarChanged(user) => self.broadcast_avatar_change(state, user),
             Event::Broadcast { subject, text } => self.broadcast(subject.as_deref(), text),
             _ => {}
         }
     }
 
-    fn end(&self, session: &Arc<Session>, reason: EndReason) {
-        let Some(client) = self.client_here(session) else {
+    fn end_session(&self, session: &Arc<Session>, reason: EndReason) {
+        let Some(client) = self.local_client(session) else {
             return;
         };
         let _ = client.ended.set(Arc::clone(session)); // a session ends only once
@@ -182,7 +184,7 @@ impl Server {
     fn broadcast(&self, subject: Option<&str>, text: &str) {
         let outgoing = self.announcement(subject, text);
         let all = self.clients.all().into_iter();
-        for client in all.filter(|one| one.is_here.load(Ordering::Relaxed)) {
+        for client in all.filter(|one| one.is_local.load(Ordering::Relaxed)) {
             client.outbox.push(outgoing.clone());
         }
     }

@@ -5,7 +5,7 @@
 
 use hearth_base::jid::Jid;
 use hearth_state::messages::{Handling, NewMessage};
-use hearth_state::sessions::{copied, permitted, recipients};
+use hearth_state::sessions::{carbon_recipients, permitted, recipients};
 use hearth_xml::ns;
 use hearth_xml::{Element, StanzaText};
 
@@ -16,7 +16,7 @@ use crate::session::Session;
 use crate::stanza_error::{StanzaCondition, StanzaError};
 
 /// How a message is handled.
-pub enum Fate {
+pub enum MessageOutcome {
     /// It must be proposed to the log.
     Logged(NewMessage),
     /// It has been handled. Holds the response to the client, if any.
@@ -25,7 +25,7 @@ pub enum Fate {
 
 impl Session {
     /// Handles a message, which is the `number`th stanza of the session.
-    pub fn message(&self, mut stanza: Element, to: Option<Jid>, number: u64) -> Fate {
+    pub fn message(&self, mut stanza: Element, to: Option<Jid>, number: u64) -> MessageOutcome {
         let to = match to {
             Some(to) => to,
             None if stanza.attr("to").is_none() => Jid::from(self.jid.bare.clone()),
@@ -37,14 +37,14 @@ impl Session {
         if stanza.attr("type") != Some("error")
             && let Err(error) = check_recipient(self, &to)
         {
-            return Fate::Done(error.answer(&stanza));
+            return MessageOutcome::Done(error.reply_to(&stanza));
         }
         remove_forged(&mut stanza, &self.jid);
-        if has_to_be_stored(&stanza) {
+        if must_be_stored(&stanza) {
             let handling = handling(&stanza);
             stanza.remove_attr("from");
             let stanza = StanzaText::new(stanza);
-            return Fate::Logged(NewMessage {
+            return MessageOutcome::Logged(NewMessage {
                 number,
                 to,
                 stanza: stanza.as_str().into(),
@@ -56,31 +56,31 @@ impl Session {
     }
 
     /// Turns a message that exceeds the budget of a log entry into an error for its sender.
-    pub fn within_budget(&self, fate: Fate) -> Fate {
-        let Fate::Logged(message) = &fate else {
-            return fate;
+    pub fn within_budget(&self, outcome: MessageOutcome) -> MessageOutcome {
+        let MessageOutcome::Logged(message) = &outcome else {
+            return outcome;
         };
         let Err(error) = self.service().check_message(&self.jid, message) else {
-            return fate;
+            return outcome;
         };
         let (from, to) = (self.jid.to_string(), message.to.to_string());
         let text = StanzaText::archived(&message.stanza, &from, Some(&to), &[]).to_document();
         let stanza = Element::stored(&text).ok();
-        Fate::Done(stanza.and_then(|stanza| StanzaError::from(error).answer(&stanza)))
+        MessageOutcome::Done(stanza.and_then(|stanza| StanzaError::from(error).reply_to(&stanza)))
     }
 
     /// Sends a message to the recipient's current sessions, bypassing the log.
-    fn send_directly(&self, stanza: &Element, addressee: Jid) -> Fate {
+    fn send_directly(&self, stanza: &Element, addressee: Jid) -> MessageOutcome {
         let (state, to) = (self.service().local(), &addressee);
         let user = to.node().unwrap_or_default();
         let sessions: Vec<_> = state.sessions.of(user).cloned().collect();
         let kind = stanza.attr("type").unwrap_or_default();
-        let found = recipients(&sessions, to, is_of_conversation(stanza));
+        let found = recipients(&sessions, to, is_conversational(stanza));
         let found =
             found.filter(|_| kind != "groupchat" && kind != "error" || to.resource.is_some());
         let filter = state.privacy_filter(&to.bare, &self.jid);
         let targets = found.filter(|found| !found.is_empty()).and_then(|found| {
-            let copied = copied(&sessions, &self.jid, &found);
+            let copied = carbon_recipients(&sessions, &self.jid, &found);
             permitted(&filter, found, copied)
         });
         let Some((found, copied)) = targets else {
@@ -88,7 +88,7 @@ impl Session {
             // must be bounced.
             return match kind {
                 "groupchat" => refuse(stanza, StanzaCondition::ServiceUnavailable),
-                _ => Fate::Done(None),
+                _ => MessageOutcome::Done(None),
             };
         };
         let stanza = stanza
@@ -97,22 +97,24 @@ impl Session {
             .with_attr("to", to.to_string());
         let outgoing = Outgoing::new(StanzaText::addressed(&stanza).into());
         self.server.deliver(&found, &outgoing);
-        if is_of_conversation(&stanza) && !is_private(&stanza) {
-            let of_sender = self.server.copied_of_sender(&state, &self.jid, &addressee);
+        if is_conversational(&stanza) && !is_private(&stanza) {
+            let sender_sessions = self
+                .server
+                .sender_carbon_sessions(&state, &self.jid, &addressee);
             let direction = Direction::to_recipient(&self.jid, &addressee);
             let kind = stanza.attr("type");
-            for (direction, sessions) in [(direction, copied), (Direction::Sent, of_sender)] {
+            for (direction, sessions) in [(direction, copied), (Direction::Sent, sender_sessions)] {
                 if let Some(copy) = copy(direction, &sessions, kind, &outgoing.stanza) {
                     self.server.deliver(&sessions, &copy);
                 }
             }
         }
-        Fate::Done(None)
+        MessageOutcome::Done(None)
     }
 }
 
-fn refuse(stanza: &Element, condition: StanzaCondition) -> Fate {
-    Fate::Done(StanzaError::new(condition).answer(stanza))
+fn refuse(stanza: &Element, condition: StanzaCondition) -> MessageOutcome {
+    MessageOutcome::Done(StanzaError::new(condition).reply_to(stanza))
 }
 
 /// Removes elements that only the server may add. A client may add a `<delay/>` in its own name.
@@ -129,7 +131,7 @@ pub fn remove_forged(stanza: &mut Element, sender: &Jid) {
         ns::STANZA_ID if child.name() == "stanza-id" => !is_of_server(child.attr("by")),
         ns::DELAY => is_own(child.attr("from")) || !is_of_server(child.attr("from")),
         ns::CARBONS => child.name() == "private",
-        ns::ARCHIVE | ns::OCCUPANT_ID => false,
+        ns::MAM | ns::OCCUPANT_ID => false,
         _ => true,
     });
 }
@@ -141,13 +143,13 @@ pub fn has_hint(stanza: &Element, name: &str) -> bool {
 /// Whether the message goes through the log, to a user or to a room.
 pub fn is_logged(stanza: &Element) -> bool {
     if stanza.attr("type") != Some("groupchat") {
-        return has_to_be_stored(stanza);
+        return must_be_stored(stanza);
     }
     has_body(stanza) || stanza.child("subject", ns::CLIENT).is_some() || is_worth_storing(stanza)
 }
 
 /// Whether a message to a user is stored, and queued while the user is offline.
-fn has_to_be_stored(stanza: &Element) -> bool {
+fn must_be_stored(stanza: &Element) -> bool {
     let kind = stanza.attr("type").unwrap_or("normal");
     let is_for_user = !matches!(kind, "groupchat" | "headline" | "error");
     is_for_user && is_worth_storing(stanza)
@@ -186,7 +188,7 @@ fn accompanies_chat_state(child: &Element) -> bool {
 
 /// Whether the message is part of a conversation. Some clients send receipts, markers and the like
 /// without a type (XEP-0280 §6.1).
-fn is_of_conversation(stanza: &Element) -> bool {
+fn is_conversational(stanza: &Element) -> bool {
     let belongs = |child: &Element| {
         let namespace = child.namespace();
         [ns::CHAT_STATES, ns::RECEIPTS, ns::MARKERS, ns::REACTIONS].contains(&namespace)
@@ -208,7 +210,7 @@ fn is_private(stanza: &Element) -> bool {
 
 pub fn handling(stanza: &Element) -> Handling {
     Handling {
-        is_chat: is_of_conversation(stanza),
+        is_chat: is_conversational(stanza),
         has_body: has_body(stanza),
         is_transient: has_hint(stanza, "no-permanent-store"),
         is_private: is_private(stanza),

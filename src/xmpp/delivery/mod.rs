@@ -67,7 +67,7 @@ pub fn room_message(from: &Jid, stanza: &str, id: Option<String>, more: &[Elemen
 }
 
 /// A message from a room's history. `by` is the sender's occupant id.
-pub fn said(id: String, archived: &Archived, by: Option<Element>) -> StanzaText {
+pub fn room_history_message(id: String, archived: &Archived, by: Option<Element>) -> StanzaText {
     let message = &archived.message;
     let delay = Element::new("delay", ns::DELAY)
         .with_attr("from", message.to.to_string())
@@ -80,19 +80,19 @@ pub fn said(id: String, archived: &Archived, by: Option<Element>) -> StanzaText 
 impl Server {
     /// The client of a session, if this node delivers events to it. The state may be ahead of the
     /// dispatcher and already show the session on another node.
-    pub fn client_here(&self, session: &Session) -> Option<Arc<Client>> {
+    pub fn local_client(&self, session: &Session) -> Option<Arc<Client>> {
         let client = self.clients.get(session.stream)?;
-        let is_it = match client.session.get() {
+        let is_match = match client.session.get() {
             Some((_, serial)) => *serial == session.serial,
             // The client is still binding, so the stream id and the node identify it.
-            None => session.node == self.service.parts.node,
+            None => session.node == self.service.deps.node,
         };
-        (is_it && client.is_here.load(Ordering::Relaxed)).then_some(client)
+        (is_match && client.is_local.load(Ordering::Relaxed)).then_some(client)
     }
 
     /// Sends a carbon to those of the sessions that are on this node.
-    fn give_copy(&self, sessions: &[Arc<Session>], copied: impl FnOnce() -> Option<Outgoing>) {
-        let here = sessions.iter().filter_map(|one| self.client_here(one));
+    fn deliver_carbon(&self, sessions: &[Arc<Session>], copied: impl FnOnce() -> Option<Outgoing>) {
+        let here = sessions.iter().filter_map(|one| self.local_client(one));
         let here: Vec<_> = here.collect();
         if let Some(copy) = (!here.is_empty()).then(copied).flatten() {
             here.iter().for_each(|one| one.outbox.push(copy.clone()));
@@ -108,7 +108,7 @@ impl Server {
         for client in sent
             .recipients
             .iter()
-            .filter_map(|one| self.client_here(one))
+            .filter_map(|one| self.local_client(one))
         {
             client.outbox.push(Outgoing::archived(Arc::clone(&stanza)));
         }
@@ -117,30 +117,30 @@ impl Server {
         }
         let kind = message.handling.is_chat.then_some("chat");
         let direction = Direction::to_recipient(&message.from, &message.to);
-        self.give_copy(&sent.copied, || {
+        self.deliver_carbon(&sent.copied, || {
             let is_archived = sent.confirms_copies;
             copy(direction, &sent.copied, kind, &stanza).map(|copy| Outgoing {
                 is_archived,
                 ..copy
             })
         });
-        let copied = self.copied_of_sender(state, &message.from, &message.to);
-        self.give_copy(&copied, || {
+        let copied = self.sender_carbon_sessions(state, &message.from, &message.to);
+        self.deliver_carbon(&copied, || {
             let stanza = live(sent, &ids, &message.from.bare);
             copy(Direction::Sent, &copied, kind, &stanza)
         });
     }
 
     /// Delivers offline messages to a client.
-    pub fn deliver_waited(&self, session: &Session, messages: &[u64]) {
-        if let Some(client) = self.client_here(session) {
-            client.outbox.push_waited(messages.to_vec());
+    pub fn deliver_offline_messages(&self, session: &Session, messages: &[u64]) {
+        if let Some(client) = self.local_client(session) {
+            client.outbox.push_offline(messages.to_vec());
         }
     }
 
     /// Bounces an undeliverable message to its sender (RFC 6121 §8.5).
-    pub fn return_message(&self, session: &Session, message: &Message, refusal: &Refusal) {
-        let Some(client) = self.client_here(session) else {
+    pub fn bounce_message(&self, session: &Session, message: &Message, refusal: &Refusal) {
+        let Some(client) = self.local_client(session) else {
             return;
         };
         let stanza = text(message, &[]).to_document();
@@ -150,11 +150,11 @@ impl Server {
             }
             refusal => StanzaError::from(ServiceError::Refused(refusal.clone())),
         };
-        let answer = Element::parse(stanza.as_bytes(), &Limits::AFTER_LOGIN).ok();
-        let answer = answer.and_then(|stanza| error.answer(&stanza));
-        if let Some(answer) = answer {
-            let answer = Arc::new(StanzaText::addressed(&answer));
-            client.outbox.push(Outgoing::new(answer));
+        let response = Element::parse(stanza.as_bytes(), &Limits::AFTER_LOGIN).ok();
+        let response = response.and_then(|stanza| error.reply_to(&stanza));
+        if let Some(response) = response {
+            let response = Arc::new(StanzaText::addressed(&response));
+            client.outbox.push(Outgoing::new(response));
         }
     }
 }

@@ -14,21 +14,21 @@ use hearth_xml::{Element, StanzaText, StreamCondition, StreamError};
 use tokio::time::{Instant, sleep_until, timeout_at};
 
 use crate::connection::Resumption;
-use crate::connection::channel::Stop;
+use crate::connection::channel::StreamEnd;
 use crate::pubsub::Notification;
-use crate::session::fairness::Turns;
+use crate::session::fairness::ListScheduler;
 
 /// The limits of one client's queue.
-const STANZAS: usize = 1000;
-const BYTES: usize = 1 << 20;
+const MAX_QUEUED_ITEMS: usize = 1000;
+const MAX_QUEUED_BYTES: usize = 1 << 20;
 /// The maximum number of queued lists.
-const LISTS: usize = 100;
+const MAX_QUEUED_LISTS: usize = 100;
 /// How many stanzas of a list are written at a time.
-const PART: usize = 100;
+const CHUNK_SIZE: usize = 100;
 /// After PubSub events are sent, further ones are coalesced for this long.
-const EVENT_PAUSE: Duration = Duration::from_millis(20);
+const EVENT_COALESCE_WINDOW: Duration = Duration::from_millis(20);
 /// Coalescing ends early once the events fill a TLS record.
-const EVENT_BYTES: usize = 16 << 10;
+const EVENT_COALESCE_BYTES: usize = 16 << 10;
 
 /// An outgoing stanza, serialized once and shared by all its recipients.
 #[derive(Clone, Debug)]
@@ -85,7 +85,7 @@ pub enum Item {
     /// Room history, by archive id.
     History(Vec<u64>),
     /// Offline messages, by archive id.
-    Waited(Vec<u64>),
+    Offline(Vec<u64>),
     Notification(Notification),
 }
 
@@ -94,13 +94,13 @@ type Items = Box<dyn Iterator<Item = Item> + Send>;
 
 #[derive(Debug, Default)]
 pub struct Outbox {
-    waiting: Mutex<Waiting>,
+    queue: Mutex<OutboxQueue>,
     /// Wakes the connection task.
     waker: AtomicWaker,
 }
 
 #[derive(Default)]
-struct Waiting {
+struct OutboxQueue {
     items: VecDeque<Item>,
     bytes: usize,
     /// The size of the largest stanza, in bytes.
@@ -114,9 +114,9 @@ struct Waiting {
     turn: Option<Instant>,
     end: Option<End>,
     /// Whether the node is shutting down and the session has not noticed yet.
-    stops: bool,
+    is_stopping: bool,
     /// Whether the queue has been drained for a handover to another node.
-    is_packed: bool,
+    is_handed_over: bool,
     resumption: Option<Box<Resumption>>,
 }
 
@@ -130,18 +130,18 @@ enum End {
 impl Outbox {
     /// Queues a stanza. If the queue overflows, the session ends.
     pub fn push(&self, outgoing: Outgoing) {
-        self.accept(outgoing);
+        self.try_push(outgoing);
     }
 
     /// Like [`Outbox::push`], but returns false if the session has been handed over to another
     /// node.
-    pub fn accept(&self, outgoing: Outgoing) -> bool {
-        let mut waiting = self.lock();
-        if waiting.is_closed() {
-            return !waiting.is_packed;
+    pub fn try_push(&self, outgoing: Outgoing) -> bool {
+        let mut queue = self.lock();
+        if queue.is_closed() {
+            return !queue.is_handed_over;
         }
-        waiting.add(outgoing);
-        drop(waiting);
+        queue.add(outgoing);
+        drop(queue);
         self.waker.wake();
         true
     }
@@ -149,16 +149,16 @@ impl Outbox {
     /// Queues a PubSub event. Events in quick succession are coalesced, because the socket write is
     /// most of their cost.
     pub fn push_event(&self, outgoing: Outgoing) {
-        let mut waiting = self.lock();
-        if waiting.is_closed() {
+        let mut queue = self.lock();
+        if queue.is_closed() {
             return;
         }
-        waiting.events += 1;
-        waiting.add(outgoing);
+        queue.events += 1;
+        queue.add(outgoing);
         // The first event has already woken the task.
-        let is_known = waiting.events > 1 && waiting.can_pause();
-        drop(waiting);
-        if !is_known {
+        let is_awake = queue.events > 1 && queue.can_coalesce();
+        drop(queue);
+        if !is_awake {
             self.waker.wake();
         }
     }
@@ -174,21 +174,21 @@ impl Outbox {
     }
 
     fn push_items(&self, list: Items) {
-        let mut waiting = self.lock();
-        if waiting.is_closed() {
+        let mut queue = self.lock();
+        if queue.is_closed() {
             return;
         }
-        waiting.lists.push_back(list);
-        if waiting.lists.len() > LISTS {
-            waiting.drop_client();
+        queue.lists.push_back(list);
+        if queue.lists.len() > MAX_QUEUED_LISTS {
+            queue.drop_client();
         }
-        drop(waiting);
+        drop(queue);
         self.waker.wake();
     }
 
     /// Queues offline messages. They are read from the archive when they reach the front.
-    pub fn push_waited(&self, messages: Vec<u64>) {
-        self.push_item(Item::Waited(messages));
+    pub fn push_offline(&self, messages: Vec<u64>) {
+        self.push_item(Item::Offline(messages));
     }
 
     /// Queues room history.
@@ -207,26 +207,26 @@ impl Outbox {
     }
 
     fn push_item(&self, item: Item) {
-        let mut waiting = self.lock();
-        if !waiting.is_closed() {
-            waiting.items.push_back(item);
-            if waiting.items.len() > STANZAS {
-                waiting.drop_client();
+        let mut queue = self.lock();
+        if !queue.is_closed() {
+            queue.items.push_back(item);
+            if queue.items.len() > MAX_QUEUED_ITEMS {
+                queue.drop_client();
             }
         }
-        drop(waiting);
+        drop(queue);
         self.waker.wake();
     }
 
     /// Hands a new connection to a session that is being resumed. Returns it if the session has
     /// ended or another resumption is pending.
     pub fn resume(&self, resumption: Box<Resumption>) -> Result<(), Box<Resumption>> {
-        let mut waiting = self.lock();
-        if waiting.end.is_some() || waiting.resumption.is_some() {
+        let mut queue = self.lock();
+        if queue.end.is_some() || queue.resumption.is_some() {
             return Err(resumption);
         }
-        waiting.resumption = Some(resumption);
-        drop(waiting);
+        queue.resumption = Some(resumption);
+        drop(queue);
         self.waker.wake();
         Ok(())
     }
@@ -244,7 +244,7 @@ impl Outbox {
 
     /// Notifies the session that the node is shutting down.
     pub fn stop(&self) {
-        self.lock().stops = true;
+        self.lock().is_stopping = true;
         self.waker.wake();
     }
 
@@ -255,10 +255,10 @@ impl Outbox {
     }
 
     /// Drains the queue for a handover to another node, and closes it.
-    pub fn pack(&self) -> impl Iterator<Item = Item> + Send + use<> {
-        let mut waiting = self.lock();
-        waiting.is_packed = true;
-        let (items, lists) = waiting.take_all();
+    pub fn drain_for_handover(&self) -> impl Iterator<Item = Item> + Send + use<> {
+        let mut queue = self.lock();
+        queue.is_handed_over = true;
+        let (items, lists) = queue.take_all();
         items.into_iter().chain(lists.into_iter().flatten())
     }
 
@@ -271,40 +271,40 @@ impl Outbox {
     /// Like [`Outbox::items`], but if only events are queued, waits for the coalescing window to
     /// end.
     pub async fn due_items(&self) -> VecDeque<Item> {
-        self.until(|waiting| !waiting.items.is_empty()).await;
-        let pause = self.lock().pause();
+        self.until(|queue| !queue.items.is_empty()).await;
+        let pause = self.lock().coalesce_until();
         if let Some(end) = pause {
-            let others = self.until(|waiting| !waiting.can_pause());
+            let others = self.until(|queue| !queue.can_coalesce());
             let _ = Box::pin(timeout_at(end, others)).await; // both outcomes end the window
         }
         self.items().await
     }
 
-    async fn until(&self, holds: fn(&Waiting) -> bool) {
+    async fn until(&self, holds: fn(&OutboxQueue) -> bool) {
         std::future::poll_fn(|cx| self.poll(cx, || holds(&self.lock()).then_some(()))).await;
     }
 
     /// Waits for the next chunk of a list, and for the client's time slot.
-    pub async fn part(&self, turns: &Turns) -> VecDeque<Item> {
+    pub async fn next_chunk(&self, turns: &ListScheduler) -> VecDeque<Item> {
         let turn = || self.lock().take_turn(turns);
         let turn = std::future::poll_fn(|cx| self.poll(cx, turn)).await;
         if turn > Instant::now() {
             Box::pin(sleep_until(turn)).await; // boxed, because idle sessions must be small
         }
-        let (begun, next) = (Instant::now(), self.lock().next_list());
+        let (started, next) = (Instant::now(), self.lock().next_list());
         let Some(mut list) = next else {
             return VecDeque::new(); // the session has ended
         };
-        let part: VecDeque<_> = list.by_ref().take(PART).collect();
-        if part.len() == PART {
+        let next_chunk: VecDeque<_> = list.by_ref().take(CHUNK_SIZE).collect();
+        if next_chunk.len() == CHUNK_SIZE {
             self.lock().lists.push_front(list);
         }
-        turns.note(begun.elapsed());
-        part
+        turns.record(started.elapsed());
+        next_chunk
     }
 
     /// Waits until the session ends on this node, and returns the reason.
-    pub async fn ended(&self) -> Stop {
+    pub async fn ended(&self) -> StreamEnd {
         std::future::poll_fn(|cx| self.poll(cx, || self.lock().stop())).await
     }
 
@@ -315,44 +315,46 @@ impl Outbox {
     }
 
     /// Ignores poisoning, because the queues are consistent after every step.
-    fn lock(&self) -> MutexGuard<'_, Waiting> {
-        self.waiting.lock().unwrap_or_else(PoisonError::into_inner)
+    fn lock(&self) -> MutexGuard<'_, OutboxQueue> {
+        self.queue.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
-impl std::fmt::Debug for Waiting {
+impl std::fmt::Debug for OutboxQueue {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         let (items, lists) = (self.items.len(), self.lists.len());
         write!(f, "{items} items and {lists} lists")
     }
 }
 
-impl Waiting {
+impl OutboxQueue {
     fn add(&mut self, outgoing: Outgoing) {
         let size = outgoing.stanza.size();
         self.bytes += size;
         self.largest = self.largest.max(size);
         self.items.push_back(Item::Stanza(outgoing));
         // The largest stanza is not counted, so that a single response can have any size.
-        if self.items.len() > STANZAS || self.bytes - self.largest > BYTES {
+        if self.items.len() > MAX_QUEUED_ITEMS || self.bytes - self.largest > MAX_QUEUED_BYTES {
             self.drop_client();
         }
     }
 
     /// Whether the queue holds only a few events.
-    fn can_pause(&self) -> bool {
-        self.events == self.items.len() && self.bytes < EVENT_BYTES && self.lists.is_empty()
+    fn can_coalesce(&self) -> bool {
+        self.events == self.items.len()
+            && self.bytes < EVENT_COALESCE_BYTES
+            && self.lists.is_empty()
     }
 
     /// The end of the coalescing window, if the items must wait for it.
-    fn pause(&self) -> Option<Instant> {
+    fn coalesce_until(&self) -> Option<Instant> {
         let end = self.next_events?;
-        (self.can_pause() && end > Instant::now()).then_some(end)
+        (self.can_coalesce() && end > Instant::now()).then_some(end)
     }
 
     fn take_items(&mut self) -> VecDeque<Item> {
         if self.events > 0 {
-            self.next_events = Some(Instant::now() + EVENT_PAUSE);
+            self.next_events = Some(Instant::now() + EVENT_COALESCE_WINDOW);
         }
         (self.bytes, self.largest, self.events) = (0, 0, 0);
         std::mem::take(&mut self.items)
@@ -360,11 +362,11 @@ impl Waiting {
 
     /// The time slot is kept until it is used, because the future that waits for it may be
     /// cancelled.
-    fn take_turn(&mut self, turns: &Turns) -> Option<Instant> {
+    fn take_turn(&mut self, turns: &ListScheduler) -> Option<Instant> {
         if self.lists.is_empty() {
             return None;
         }
-        Some(*self.turn.get_or_insert_with(|| turns.take()))
+        Some(*self.turn.get_or_insert_with(|| turns.reserve_slot()))
     }
 
     fn next_list(&mut self) -> Option<Items> {
@@ -374,14 +376,14 @@ impl Waiting {
 
     /// Whether the queue rejects new items.
     fn is_closed(&self) -> bool {
-        self.is_packed || matches!(self.end, Some(End::Error(_)))
+        self.is_handed_over || matches!(self.end, Some(End::Error(_)))
     }
 
-    fn stop(&mut self) -> Option<Stop> {
+    fn stop(&mut self) -> Option<StreamEnd> {
         match &self.end {
-            Some(End::Error(error)) => Some(Stop::Error(error.clone())),
-            Some(End::Moved) => Some(Stop::Moved),
-            None => std::mem::take(&mut self.stops).then_some(Stop::Leaving),
+            Some(End::Error(error)) => Some(StreamEnd::Error(error.clone())),
+            Some(End::Moved) => Some(StreamEnd::Moved),
+            None => std::mem::take(&mut self.is_stopping).then_some(StreamEnd::ShuttingDown),
         }
     }
 
@@ -419,7 +421,7 @@ mod tests {
 
     async fn reason(outbox: &Outbox) -> StreamCondition {
         match outbox.ended().await {
-            Stop::Error(error) => error.condition,
+            StreamEnd::Error(error) => error.condition,
             other => panic!("{other:?}"),
         }
     }
@@ -443,7 +445,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn events_wait_for_each_other_and_nothing_else_waits_for_them() {
+    async fn events_are_coalesced_without_delaying_other_stanzas() {
         let outbox = Outbox::default();
         let due = || outbox.due_items().now_or_never().map(|items| items.len());
         outbox.push_event(stanza(1));
@@ -459,7 +461,7 @@ mod tests {
         type Push = fn(&Outbox);
         let ends: [(Push, usize); 3] = [
             (|outbox| outbox.push(stanza(1)), 3),
-            (|outbox| outbox.push_event(stanza(EVENT_BYTES)), 3),
+            (|outbox| outbox.push_event(stanza(EVENT_COALESCE_BYTES)), 3),
             (|outbox| outbox.push_all(Box::new(std::iter::empty())), 2),
         ];
         for (end, items) in ends {
@@ -472,17 +474,21 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_list_comes_in_parts() {
-        let (outbox, turns) = (Outbox::default(), Turns::new(1));
-        outbox.push_all(Box::new((0..PART + 1).map(|_| stanza(1))));
-        assert_eq!(outbox.part(&turns).await.len(), PART);
-        assert_eq!(outbox.part(&turns).await.len(), 1);
+    async fn a_list_is_sent_in_chunks() {
+        let (outbox, turns) = (Outbox::default(), ListScheduler::new(1));
+        outbox.push_all(Box::new((0..CHUNK_SIZE + 1).map(|_| stanza(1))));
+        assert_eq!(outbox.next_chunk(&turns).await.len(), CHUNK_SIZE);
+        assert_eq!(outbox.next_chunk(&turns).await.len(), 1);
         assert!(outbox.lock().lists.is_empty());
     }
 
     #[tokio::test]
     async fn a_client_that_does_not_read_loses_its_session() {
-        for (count, bytes) in [(STANZAS + 1, 1), (10, BYTES / 8), (2, BYTES + 1)] {
+        for (count, bytes) in [
+            (MAX_QUEUED_ITEMS + 1, 1),
+            (10, MAX_QUEUED_BYTES / 8),
+            (2, MAX_QUEUED_BYTES + 1),
+        ] {
             let outbox = Outbox::default();
             (0..count).for_each(|_| outbox.push(stanza(bytes)));
             assert_eq!(reason(&outbox).await, StreamCondition::ResourceConstraint);
@@ -491,7 +497,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn the_first_reason_to_end_counts() {
+    async fn the_first_end_reason_wins() {
         let outbox = Outbox::default();
         outbox.end(StreamCondition::Conflict);
         outbox.end(StreamCondition::Reset);
@@ -499,21 +505,21 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn another_node_gets_everything_once() {
+    async fn a_handover_drains_everything_exactly_once() {
         let outbox = Outbox::default();
         outbox.push(stanza(1));
-        outbox.push_all(Box::new((0..PART + 1).map(|_| stanza(1))));
+        outbox.push_all(Box::new((0..CHUNK_SIZE + 1).map(|_| stanza(1))));
         outbox.stop();
-        assert!(matches!(outbox.ended().await, Stop::Leaving));
+        assert!(matches!(outbox.ended().await, StreamEnd::ShuttingDown));
         outbox.move_away();
         outbox.end(StreamCondition::Reset);
-        assert!(matches!(outbox.ended().await, Stop::Moved));
+        assert!(matches!(outbox.ended().await, StreamEnd::Moved));
         assert!(
-            outbox.accept(stanza(1)),
+            outbox.try_push(stanza(1)),
             "the stanza is still included in the handover"
         );
-        assert_eq!(outbox.pack().count(), 2 + PART + 1);
-        assert!(!outbox.accept(stanza(1)));
-        assert_eq!(outbox.pack().count(), 0);
+        assert_eq!(outbox.drain_for_handover().count(), 2 + CHUNK_SIZE + 1);
+        assert!(!outbox.try_push(stanza(1)));
+        assert_eq!(outbox.drain_for_handover().count(), 0);
     }
 }

@@ -20,36 +20,36 @@ use crate::stanza_error::{StanzaCondition, StanzaError};
 
 /// A stanza that is forwarded to another node.
 #[derive(Debug, Serialize, Deserialize)]
-struct Parcel {
+struct RoutedStanza {
     /// The stream ids of the recipient sessions. Never empty: an empty list would encode as
-    /// [`handover::MARK`].
+    /// [`handover::HANDOVER_PREFIX`].
     streams: Vec<u64>,
     stanza: String,
     /// See [`Outgoing::is_addressed`].
     is_addressed: bool,
-    shown: Option<Shown>,
+    directed: Option<DirectedSender>,
 }
 
 /// The sender of directed presence, and whether it is available or unavailable presence.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct Shown {
+pub struct DirectedSender {
     pub sender: Jid,
     pub is_available: bool,
 }
 
 /// Receives stanzas from other nodes until this node stops.
 pub async fn receive(server: Arc<Server>) {
-    while let Some(delivery) = server.service.receive().await {
+    while let Some(delivery) = server.service.receive_from_nodes().await {
         // This node has applied what the sender had applied. Those events must reach its clients
         // first.
-        server.all_told().await;
+        server.wait_until_dispatched().await;
         for content in &delivery.contents {
-            if let Some(word) = content.strip_prefix(&[handover::MARK]) {
-                server.hear(delivery.from, word);
+            if let Some(message) = content.strip_prefix(&[handover::HANDOVER_PREFIX]) {
+                server.handle_handover_message(delivery.from, message);
                 continue;
             }
             match postcard::from_bytes(content) {
-                Ok(parcel) => server.accept_parcel(parcel),
+                Ok(routed) => server.deliver_routed(routed),
                 Err(error) => {
                     tracing::warn!(from = %delivery.from, %error, "cannot decode a stanza from another node");
                 }
@@ -61,54 +61,60 @@ pub async fn receive(server: Arc<Server>) {
 impl Server {
     /// Sends a stanza to sessions on any node.
     pub fn deliver(&self, sessions: &[Arc<Session>], outgoing: &Outgoing) {
-        self.deliver_shown(sessions, outgoing, None);
+        self.deliver_directed(sessions, outgoing, None);
     }
 
     /// Like [`Server::deliver`], but also tracks the stanza if it is directed presence.
-    pub fn deliver_shown(
+    pub fn deliver_directed(
         &self,
         sessions: &[Arc<Session>],
         outgoing: &Outgoing,
-        shown: Option<&Shown>,
+        directed: Option<&DirectedSender>,
     ) {
-        let mut elsewhere = BTreeMap::<Uuid, Vec<u64>>::new();
+        let mut remote = BTreeMap::<Uuid, Vec<u64>>::new();
         for session in sessions {
-            if session.node == self.service.parts.node {
-                if !self.put(session.stream, outgoing, shown) {
+            if session.node == self.service.deps.node {
+                if !self.enqueue_or_forward(session.stream, outgoing, directed) {
                     self.bounce(&outgoing.stanza);
                 }
             } else {
-                let streams = elsewhere.entry(session.node).or_default();
+                let streams = remote.entry(session.node).or_default();
                 streams.push(session.stream);
             }
         }
-        for (node, streams) in elsewhere {
-            self.send_parcel(node, streams, outgoing, shown);
+        for (node, streams) in remote {
+            self.forward_to_node(node, streams, outgoing, directed);
         }
     }
 
     /// Queues a stanza for a local client, or forwards it if the session has moved to another node.
     /// Returns false if the session is unknown.
-    fn put(&self, stream: u64, outgoing: &Outgoing, shown: Option<&Shown>) -> bool {
+    fn enqueue_or_forward(
+        &self,
+        stream: u64,
+        outgoing: &Outgoing,
+        directed: Option<&DirectedSender>,
+    ) -> bool {
         if let Some(client) = self.clients.get(stream) {
-            let may_get_it = shown.is_none_or(|shown| self.note(shown, stream));
-            if !may_get_it || client.outbox.accept(outgoing.clone()) {
+            let may_get_it =
+                directed.is_none_or(|directed| self.track_directed_presence(directed, stream));
+            if !may_get_it || client.outbox.try_push(outgoing.clone()) {
                 return true;
             }
         }
         let moved = self.clients.moved_to(stream);
         if let Some(node) = moved {
-            self.send_parcel(node, vec![stream], outgoing, shown);
+            self.forward_to_node(node, vec![stream], outgoing, directed);
         }
         moved.is_some()
     }
 
     /// Tracks directed presence to a client. Returns whether the stanza may be delivered.
-    fn note(&self, shown: &Shown, stream: u64) -> bool {
-        let Shown {
+    fn track_directed_presence(&self, directed: &DirectedSender, stream: u64) -> bool {
+        let DirectedSender {
             sender,
             is_available,
-        } = shown;
+        } = directed;
         if !is_available {
             self.directed.remove(sender, stream);
             return true;
@@ -117,40 +123,40 @@ impl Server {
             return false;
         }
         // If the sender's session has already ended, no unavailable presence would ever follow.
-        let is_there = self.service.local().sessions.get(sender).is_some();
-        if !is_there {
+        let is_online = self.service.local().sessions.get(sender).is_some();
+        if !is_online {
             self.directed.remove(sender, stream);
         }
-        is_there
+        is_online
     }
 
-    fn send_parcel(
+    fn forward_to_node(
         &self,
         node: Uuid,
         streams: Vec<u64>,
         outgoing: &Outgoing,
-        shown: Option<&Shown>,
+        directed: Option<&DirectedSender>,
     ) {
-        let parcel = Parcel {
+        let routed = RoutedStanza {
             streams,
             stanza: outgoing.stanza.as_str().to_owned(),
             is_addressed: outgoing.is_addressed,
-            shown: shown.cloned(),
+            directed: directed.cloned(),
         };
-        let content = postcard::to_allocvec(&parcel).map(Bytes::from);
-        let sent = content.map(|content| self.service.send(node, content));
+        let content = postcard::to_allocvec(&routed).map(Bytes::from);
+        let sent = content.map(|content| self.service.send_to_node(node, content));
         if !matches!(sent, Ok(Ok(()))) {
             self.bounce(&outgoing.stanza);
         }
     }
 
-    fn accept_parcel(&self, parcel: Parcel) {
+    fn deliver_routed(&self, routed: RoutedStanza) {
         let outgoing = Outgoing {
-            is_addressed: parcel.is_addressed,
-            ..Outgoing::new(StanzaText::of_node(parcel.stanza).into())
+            is_addressed: routed.is_addressed,
+            ..Outgoing::new(StanzaText::from_serialized(routed.stanza).into())
         };
-        let (streams, shown) = (parcel.streams.iter(), parcel.shown.as_ref());
-        let delivered = streams.filter(|one| self.put(**one, &outgoing, shown));
+        let (streams, directed) = (routed.streams.iter(), routed.directed.as_ref());
+        let delivered = streams.filter(|one| self.enqueue_or_forward(**one, &outgoing, directed));
         if delivered.count() == 0 {
             self.bounce(&outgoing.stanza);
         }
@@ -167,8 +173,8 @@ impl Server {
         };
         let error = StanzaError::new(StanzaCondition::ServiceUnavailable);
         let sender = stanza.attr("from").and_then(|from| Jid::parse(from).ok());
-        if let (Some(answer), Some(sender)) = (error.answer(&stanza), sender) {
-            self.deliver_to(&self.service.local(), &sender, &answer);
+        if let (Some(response), Some(sender)) = (error.reply_to(&stanza), sender) {
+            self.deliver_to(&self.service.local(), &sender, &response);
         }
     }
 

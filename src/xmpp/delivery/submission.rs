@@ -10,43 +10,43 @@ use std::sync::Arc;
 
 use hearth_base::jid::Jid;
 use hearth_service::{Service, ServiceError};
-use hearth_state::messages::{NewMessage, TOGETHER_MAX};
+use hearth_state::messages::{MAX_MESSAGES_PER_COMMAND, NewMessage};
 
 /// The maximum size of a batch, and thus of the queue, in bytes.
 const BYTES_MAX: usize = 512 << 10;
 
-type Work = Pin<Box<dyn Future<Output = Result<(), ServiceError>> + Send>>;
+type PendingProposal = Pin<Box<dyn Future<Output = Result<(), ServiceError>> + Send>>;
 
 #[derive(Default)]
 pub struct Submission {
-    waiting: Vec<NewMessage>,
+    queued: Vec<NewMessage>,
     bytes: usize,
     /// The sequence number of the first in-flight message, and the pending proposal.
-    under_way: Option<(u64, Work)>,
+    in_flight: Option<(u64, PendingProposal)>,
     /// Whether the last message may not have been dispatched to its recipients yet.
-    pub is_untold: bool,
+    pub has_undispatched: bool,
 }
 
 impl Submission {
     /// Whether another message can be queued. Otherwise the client must wait.
     pub fn has_room(&self) -> bool {
-        self.waiting.len() < TOGETHER_MAX && self.bytes < BYTES_MAX
+        self.queued.len() < MAX_MESSAGES_PER_COMMAND && self.bytes < BYTES_MAX
     }
 
     pub fn is_empty(&self) -> bool {
-        self.waiting.is_empty() && self.under_way.is_none()
+        self.queued.is_empty() && self.in_flight.is_none()
     }
 
     /// The sequence number of the first uncommitted message.
     pub fn first(&self) -> Option<u64> {
-        let first = self.under_way.as_ref().map(|(first, _)| *first);
-        first.or_else(|| self.waiting.first().map(|message| message.number))
+        let first = self.in_flight.as_ref().map(|(first, _)| *first);
+        first.or_else(|| self.queued.first().map(|message| message.number))
     }
 
     pub fn push(&mut self, message: NewMessage) {
-        self.is_untold = true;
+        self.has_undispatched = true;
         self.bytes += message.stanza.len();
-        self.waiting.push(message);
+        self.queued.push(message);
     }
 
     /// Proposes the queued messages and returns when a batch is committed. Never returns if there
@@ -57,20 +57,20 @@ impl Submission {
         jid: &Jid,
         serial: u64,
     ) -> Result<(), ServiceError> {
-        if self.under_way.is_none()
-            && let Some(first) = self.waiting.first()
+        if self.in_flight.is_none()
+            && let Some(first) = self.queued.first()
         {
             let first = first.number;
-            let messages = std::mem::take(&mut self.waiting);
+            let messages = std::mem::take(&mut self.queued);
             self.bytes = 0;
-            let work = Arc::clone(service).send_messages(jid.clone(), serial, messages);
-            self.under_way = Some((first, Box::pin(work)));
+            let proposal = Arc::clone(service).send_messages(jid.clone(), serial, messages);
+            self.in_flight = Some((first, Box::pin(proposal)));
         }
-        let Some((_, work)) = &mut self.under_way else {
+        let Some((_, proposal)) = &mut self.in_flight else {
             return std::future::pending().await;
         };
-        let done = poll_fn(|cx| work.as_mut().poll(cx)).await;
-        self.under_way = None;
+        let done = poll_fn(|cx| proposal.as_mut().poll(cx)).await;
+        self.in_flight = None;
         done
     }
 }

@@ -3,7 +3,7 @@
 use hearth_service::properties::catalog;
 use hearth_state::State;
 use hearth_xml::Element;
-use hearth_xml::forms::report;
+use hearth_xml::forms::result_form;
 use hearth_xml::ns;
 
 /// The form with the configured addresses, or `None` if there are none.
@@ -22,5 +22,5 @@ pub fn form(state: &State) -> Option<Element> {
         (!uris.is_empty()).then_some((name, "list-multi", uris))
     });
     let fields: Vec<_> = fields.collect();
-    (!fields.is_empty()).then(|| report(ns::SERVER_INFO, fields))
+    (!fields.is_empty()).then(|| result_form(ns::SERVER_INFO, fields))
 }

@@ -7,37 +7,37 @@ use std::sync::Arc;
 
 use hearth_base::jid::{BareJid, Domain};
 use hearth_service::auth::credentials::is_admin;
-use hearth_service::pubsub::access::{has_accounts, service};
+use hearth_service::pubsub::access::{is_pep_enabled, service};
 use hearth_service::pubsub::vcard4;
 use hearth_service::rosters::visibility::{is_blocked, is_granted};
-use hearth_service::search::people_service;
+use hearth_service::search::user_search_service;
 use hearth_state::State;
 use hearth_state::pubsub::Address;
 use hearth_state::services::MucService;
 use hearth_xml::Element;
 use hearth_xml::ns;
 
-use super::iq::{Answer, Request, To};
+use super::iq::{IqRequest, IqResult, IqTarget};
 use super::{http_upload, search};
 use crate::caps::{self, identity, info, server_info};
 use crate::pubsub;
 use crate::stanza_error::StanzaCondition;
 
 /// The features of an account.
-const ACCOUNT: &[&str] = &[
+const ACCOUNT_FEATURES: &[&str] = &[
     ns::DISCO_INFO,
     ns::DISCO_ITEMS,
     ns::PING,
     ns::VCARD,
     ns::PRIVATE,
-    ns::ARCHIVE,
-    ns::ARCHIVE_EXTENDED,
-    ns::PAGES,
+    ns::MAM,
+    ns::MAM_EXTENDED,
+    ns::RSM,
     ns::STANZA_ID,
 ];
 /// The additional features of an account with PEP: legacy protocols expose the same bookmarks
 /// (XEP-0402 §6, XEP-0411) and the same avatar (XEP-0398).
-const WITH_NODES: &[&str] = &[
+const PEP_COMPAT_FEATURES: &[&str] = &[
     ns::PUBSUB,
     "urn:xmpp:bookmarks:1#compat",
     "urn:xmpp:bookmarks:1#compat-pep",
@@ -46,18 +46,18 @@ const WITH_NODES: &[&str] = &[
 ];
 
 /// The features of the PubSub service.
-const SERVICE: &[&str] = &[ns::DISCO_INFO, ns::DISCO_ITEMS, ns::PING, ns::PUBSUB];
+const PUBSUB_SERVICE_FEATURES: &[&str] = &[ns::DISCO_INFO, ns::DISCO_ITEMS, ns::PING, ns::PUBSUB];
 const SERVICE_NAME: &str = "Publish-Subscribe";
 
 fn account_info(state: &State) -> Element {
     let mut identities = vec![identity("account", "registered")];
-    let mut features = ACCOUNT.to_vec();
+    let mut features = ACCOUNT_FEATURES.to_vec();
     features.extend(crate::retraction::features(state));
-    if has_accounts(state) {
+    if is_pep_enabled(state) {
         identities.push(identity("pubsub", "pep"));
-        let all = [WITH_NODES, pubsub::FEATURES, pubsub::OF_ACCOUNTS];
+        let all = [PEP_COMPAT_FEATURES, pubsub::FEATURES, pubsub::PEP_FEATURES];
         features.extend(all.into_iter().flatten());
-        features.extend(vcard4::is_on(state).then_some(ns::VCARD4));
+        features.extend(vcard4::is_enabled(state).then_some(ns::VCARD4));
     }
     info(identities, &features)
 }
@@ -68,63 +68,67 @@ fn item(jid: &BareJid, name: &'static str) -> Element {
         .with_attr("name", name)
 }
 
-impl Request<'_> {
-    pub fn disco_info(&self) -> Answer {
-        self.only_get()?;
+impl IqRequest<'_> {
+    pub fn disco_info(&self) -> IqResult {
+        self.require_get()?;
         let state = self.session.service().local();
         let Some(node) = self.payload.attr("node") else {
             return match &self.to {
-                To::Server => Ok(Some(server_info(&state))),
-                To::Account => Ok(Some(account_info(&state))),
-                To::PubSub => {
-                    let features = [SERVICE, pubsub::FEATURES].concat();
+                IqTarget::Server => Ok(Some(server_info(&state))),
+                IqTarget::Account => Ok(Some(account_info(&state))),
+                IqTarget::PubSub => {
+                    let features = [PUBSUB_SERVICE_FEATURES, pubsub::FEATURES].concat();
                     let identity = identity("pubsub", "service").with_attr("name", SERVICE_NAME);
                     Ok(Some(info([identity], &features)))
                 }
-                To::Upload => Ok(Some(http_upload::service_info(&state))),
-                To::Search => Ok(Some(search::service_info())),
-                To::Other(_) if self.is_strange(&state) => {
+                IqTarget::Upload => Ok(Some(http_upload::service_info(&state))),
+                IqTarget::Search => Ok(Some(search::service_info())),
+                IqTarget::Other(_) if self.is_hidden_account(&state) => {
                     Err(StanzaCondition::ServiceUnavailable.into())
                 }
-                To::Other(_) => Ok(Some(account_info(&state))),
+                IqTarget::Other(_) => Ok(Some(account_info(&state))),
             };
         };
         let address = self.host().map(|host| Address::new(host, node));
         let address = address.filter(|address| state.pubsub.get(address).is_some());
         match address.map(|address| pubsub::node_info(self.session, &state, &address)) {
             Some(Ok(info)) => return Ok(Some(info)),
-            _ if self.is_strange(&state) => return Err(StanzaCondition::ServiceUnavailable.into()),
+            _ if self.is_hidden_account(&state) => {
+                return Err(StanzaCondition::ServiceUnavailable.into());
+            }
             Some(Err(error)) => return Err(error),
             None => {}
         }
-        if self.to == To::Server {
+        if self.to == IqTarget::Server {
             let info = server_info(&state);
             if node == format!("{}#{}", caps::NODE, caps::version(&info)) {
                 return Ok(Some(info.with_attr("node", node)));
             }
         }
         match self.to {
-            To::Server | To::Account if self.is_by_admin() => super::adhoc::info(node).map(Some),
+            IqTarget::Server | IqTarget::Account if self.is_by_admin() => {
+                super::adhoc::info(node).map(Some)
+            }
             _ => Err(StanzaCondition::ItemNotFound.into()),
         }
     }
 
     /// Whether the request addresses an account whose existence must be hidden from the client
     /// (§8).
-    fn is_strange(&self, state: &State) -> bool {
-        let To::Other(other) = &self.to else {
+    fn is_hidden_account(&self, state: &State) -> bool {
+        let IqTarget::Other(other) = &self.to else {
             return false;
         };
         let own = &self.session.jid.bare;
-        !has_accounts(state) || !is_granted(state, own, other) || is_blocked(state, own, other)
+        !is_pep_enabled(state) || !is_granted(state, own, other) || is_blocked(state, own, other)
     }
 
-    pub fn disco_items(&self) -> Answer {
-        self.only_get()?;
+    pub fn disco_items(&self) -> IqResult {
+        self.require_get()?;
         let state = self.session.service().local();
         let query = Element::new("query", ns::DISCO_ITEMS);
         match (&self.to, self.payload.attr("node")) {
-            (To::Server, None) => {
+            (IqTarget::Server, None) => {
                 let services = self.chat_services(&state).into_iter();
                 let services = services
                     .chain(self.pubsub_service(&state))
@@ -132,10 +136,10 @@ impl Request<'_> {
                     .chain(self.search_service(&state));
                 Ok(Some(query.with_children(services)))
             }
-            (To::Server | To::Account, Some(ns::COMMANDS)) => {
+            (IqTarget::Server | IqTarget::Account, Some(ns::COMMANDS)) => {
                 let query = query.with_attr("node", ns::COMMANDS);
                 let address = match self.to {
-                    To::Server => BareJid::new(None, self.session.service().domain()),
+                    IqTarget::Server => BareJid::new(None, self.session.service().domain()),
                     _ => self.session.jid.bare.clone(),
                 };
                 let items = self.is_by_admin().then(|| super::adhoc::items(&address));
@@ -143,12 +147,12 @@ impl Request<'_> {
             }
             (_, node) => match self.host() {
                 Some(host) => match pubsub::items(self.session, &state, &host, self.payload) {
-                    Err(_) if self.is_strange(&state) => {
+                    Err(_) if self.is_hidden_account(&state) => {
                         Ok(Some(query.with_optional_attr("node", node)))
                     }
                     items => items.map(Some),
                 },
-                None if node.is_none() || matches!(self.to, To::Other(_)) => {
+                None if node.is_none() || matches!(self.to, IqTarget::Other(_)) => {
                     Ok(Some(query.with_optional_attr("node", node)))
                 }
                 None => Err(StanzaCondition::ItemNotFound.into()),
@@ -179,7 +183,7 @@ impl Request<'_> {
     }
 
     fn search_service(&self, state: &State) -> Option<Element> {
-        let jid = people_service(state, self.session.service().domain())?;
+        let jid = user_search_service(state, self.session.service().domain())?;
         Some(item(&jid, search::NAME))
     }
 

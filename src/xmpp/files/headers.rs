@@ -3,11 +3,11 @@
 use std::ops::Range;
 
 use actix_web::http::header::{self, HeaderMap, HeaderName, HeaderValue};
-use hearth_service::files::plain;
+use hearth_service::files::encode_name;
 use hearth_state::files::File;
 
 /// Sent with every file. Files are immutable, and their URLs are secret.
-pub const OF_FILE: [(HeaderName, &str); 5] = [
+pub const FILE_HEADERS: [(HeaderName, &str); 5] = [
     (
         header::CONTENT_SECURITY_POLICY,
         "sandbox; default-src 'none'",
@@ -22,7 +22,7 @@ pub const OF_FILE: [(HeaderName, &str); 5] = [
 ];
 
 /// Adds CORS headers, so that web clients of any origin can upload and download files.
-pub fn open_to_web_clients(headers: &mut HeaderMap, methods: &'static str) {
+pub fn add_cors_headers(headers: &mut HeaderMap, methods: &'static str) {
     for (name, value) in [
         (header::ACCESS_CONTROL_ALLOW_ORIGIN, "*"),
         (header::ACCESS_CONTROL_ALLOW_METHODS, methods),
@@ -45,38 +45,38 @@ pub fn open_to_web_clients(headers: &mut HeaderMap, methods: &'static str) {
 }
 
 /// Whether a browser may display this media type inline. SVG can contain scripts.
-fn is_shown(kind: &str) -> bool {
+fn is_safe_inline(kind: &str) -> bool {
     let media = ["image/", "audio/", "video/"];
     media.iter().any(|media| kind.starts_with(media)) && !kind.contains("svg")
 }
 
 /// The `Content-Disposition`: inline or attachment, and the file name (RFC 6266).
 pub fn disposition(file: &File) -> String {
-    let treated = match is_shown(&file.kind) {
+    let mode = match is_safe_inline(&file.media_type) {
         true => "inline",
         false => "attachment",
     };
-    format!("{treated}; filename*=UTF-8''{}", plain(&file.name))
+    format!("{mode}; filename*=UTF-8''{}", encode_name(&file.name))
 }
 
-pub fn tag(file: &File) -> String {
+pub fn etag(file: &File) -> String {
     format!("\"{}\"", file.hash)
 }
 
 /// The byte range that a client requests (RFC 9110 §14).
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Wanted {
+pub enum RequestedRange {
     All,
     Part(Range<u64>),
     /// The range starts past the end of the file.
-    None,
+    Unsatisfiable,
 }
 
 /// Parses `Range`. A malformed header, or one with several ranges, is ignored.
-pub fn wanted(range: Option<&str>, size: u64) -> Wanted {
+pub fn parse_range(range: Option<&str>, size: u64) -> RequestedRange {
     let range = range.and_then(|range| range.strip_prefix("bytes="));
     let Some((first, last)) = range.and_then(|range| range.split_once('-')) else {
-        return Wanted::All;
+        return RequestedRange::All;
     };
     let part = match (first.trim(), last.trim()) {
         ("", last) => last.parse().map(|count| size.saturating_sub(count)..size),
@@ -87,10 +87,10 @@ pub fn wanted(range: Option<&str>, size: u64) -> Wanted {
         }),
     };
     match part {
-        Ok(part) if part.start >= size => Wanted::None,
-        Ok(part) if part.is_empty() => Wanted::All,
-        Ok(part) => Wanted::Part(part),
-        Err(_) => Wanted::All,
+        Ok(part) if part.start >= size => RequestedRange::Unsatisfiable,
+        Ok(part) if part.is_empty() => RequestedRange::All,
+        Ok(part) => RequestedRange::Part(part),
+        Err(_) => RequestedRange::All,
     }
 }
 
@@ -104,8 +104,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn browsers_show_only_what_cannot_have_scripts() {
-        for (kind, treated) in [
+    fn only_media_without_scripts_is_displayed_inline() {
+        for (kind, mode) in [
             ("image/jpeg", "inline"),
             ("video/mp4", "inline"),
             ("audio/ogg", "inline"),
@@ -118,12 +118,12 @@ mod tests {
                 id: FileId([0; 16]),
                 owner: Localpart::parse("ann").unwrap(),
                 name: "a \"b\"\r\n.x".into(),
-                kind: kind.into(),
+                media_type: kind.into(),
                 size: 1,
                 hash: FileHash([0; 32]),
                 uploaded: Timestamp(0),
             };
-            let expected = format!("{treated}; filename*=UTF-8''a%20%22b%22%0D%0A.x");
+            let expected = format!("{mode}; filename*=UTF-8''a%20%22b%22%0D%0A.x");
             assert_eq!(disposition(&file), expected);
         }
     }
@@ -131,21 +131,24 @@ mod tests {
     #[test]
     fn a_range_is_within_the_file() {
         for (range, expected) in [
-            (None, Wanted::All),
-            (Some("bytes=0-0"), Wanted::Part(0..1)),
-            (Some("bytes=5-"), Wanted::Part(5..10)),
-            (Some("bytes=5-99"), Wanted::Part(5..10)),
-            (Some("bytes=-3"), Wanted::Part(7..10)),
-            (Some("bytes=-99"), Wanted::Part(0..10)),
-            (Some("bytes=-0"), Wanted::None),
-            (Some("bytes=10-"), Wanted::None),
-            (Some("bytes=7-5"), Wanted::All),
-            (Some("bytes=0-1,3-4"), Wanted::All),
-            (Some("bytes=0-18446744073709551615"), Wanted::Part(0..10)),
-            (Some("bytes=x-"), Wanted::All),
-            (Some("lines=0-1"), Wanted::All),
+            (None, RequestedRange::All),
+            (Some("bytes=0-0"), RequestedRange::Part(0..1)),
+            (Some("bytes=5-"), RequestedRange::Part(5..10)),
+            (Some("bytes=5-99"), RequestedRange::Part(5..10)),
+            (Some("bytes=-3"), RequestedRange::Part(7..10)),
+            (Some("bytes=-99"), RequestedRange::Part(0..10)),
+            (Some("bytes=-0"), RequestedRange::Unsatisfiable),
+            (Some("bytes=10-"), RequestedRange::Unsatisfiable),
+            (Some("bytes=7-5"), RequestedRange::All),
+            (Some("bytes=0-1,3-4"), RequestedRange::All),
+            (
+                Some("bytes=0-18446744073709551615"),
+                RequestedRange::Part(0..10),
+            ),
+            (Some("bytes=x-"), RequestedRange::All),
+            (Some("lines=0-1"), RequestedRange::All),
         ] {
-            assert_eq!(wanted(range, 10), expected, "{range:?}");
+            assert_eq!(parse_range(range, 10), expected, "{range:?}");
         }
     }
 }

@@ -17,7 +17,7 @@ use actix_web::web::Payload;
 use actix_web::{HttpRequest, HttpResponse};
 use futures_util::future::LocalBoxFuture;
 use hearth_base::jid::BareJid;
-use hearth_http::{Connections, Encryption, HttpService, Listener, Settings};
+use hearth_http::{Connections, HttpService, Listener, Settings, TlsAcceptorFactory};
 use hearth_service::files;
 use hearth_state::State;
 use hearth_state::files::FileId;
@@ -26,9 +26,9 @@ use super::server::Server;
 
 /// This port allows one connection per this many API connections. Each needs three file
 /// descriptors.
-const SHARE: usize = 10;
+const CONNECTION_LIMIT_DIVISOR: usize = 10;
 /// How long shutdown waits for transfers in progress.
-const LAST: Duration = Duration::from_secs(10);
+const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(10);
 /// The allowed HTTP methods.
 const METHODS: &str = "GET, HEAD, PUT, OPTIONS";
 
@@ -67,47 +67,47 @@ pub fn listen(server: &Arc<Server>, listener: TcpListener) -> io::Result<hearth_
     let config = server.service.config();
     let settings = Settings {
         workers: config.xmpp.worker_threads(),
-        connections: Connections::new(config.limits.connections.div_ceil(SHARE)),
+        connections: Connections::new(config.limits.connections.div_ceil(CONNECTION_LIMIT_DIVISOR)),
         idle: config.limits.idle(),
-        request_time: LAST,
+        request_timeout: SHUTDOWN_TIMEOUT,
     };
     let tls = Arc::clone(server);
-    let encryption: Encryption = Arc::new(move || tls.tls.for_https());
+    let encryption: TlsAcceptorFactory = Arc::new(move || tls.tls.for_https());
     let listener = Listener::Encrypted(listener, encryption);
-    let service = Arc::new(OverHttps(Arc::clone(server)));
+    let service = Arc::new(FileHttpService(Arc::clone(server)));
     hearth_http::Server::start("files", listener, vec![service], settings)
 }
 
-struct OverHttps(Arc<Server>);
+struct FileHttpService(Arc<Server>);
 
-impl HttpService for OverHttps {
+impl HttpService for FileHttpService {
     fn serves(&self, _: &str) -> bool {
         true
     }
 
-    fn answer(&self, request: HttpRequest, payload: Payload) -> LocalBoxFuture<'_, HttpResponse> {
+    fn handle(&self, request: HttpRequest, payload: Payload) -> LocalBoxFuture<'_, HttpResponse> {
         Box::pin(async move {
             let service = &self.0.service;
             let mut response = match *request.method() {
-                Method::GET | Method::HEAD => get::answer(service, &request).await,
-                Method::PUT => put::answer(service, &request, payload).await,
+                Method::GET | Method::HEAD => get::handle(service, &request).await,
+                Method::PUT => put::handle(service, &request, payload).await,
                 Method::OPTIONS => HttpResponse::NoContent().finish(),
                 _ => HttpResponse::MethodNotAllowed()
                     .insert_header((header::ALLOW, METHODS))
                     .finish(),
             };
-            headers::open_to_web_clients(response.headers_mut(), METHODS);
+            headers::add_cors_headers(response.headers_mut(), METHODS);
             response
         })
     }
 }
 
 /// A plain text error response, for users who read their client's log.
-fn refuse(status: StatusCode, why: impl std::fmt::Display) -> HttpResponse {
+fn error_response(status: StatusCode, reason: impl std::fmt::Display) -> HttpResponse {
     let mut response = HttpResponse::build(status);
     if status == StatusCode::SERVICE_UNAVAILABLE {
         response.insert_header((header::RETRY_AFTER, 5));
     }
     let text = (header::CONTENT_TYPE, "text/plain; charset=utf-8");
-    response.insert_header(text).body(format!("{why}\n"))
+    response.insert_header(text).body(format!("{reason}\n"))
 }

@@ -9,44 +9,44 @@ use actix_web::{HttpRequest, HttpResponse};
 use bytes::Bytes;
 use futures_util::{Stream, StreamExt, stream};
 use hearth_base::telemetry::metrics::xmpp::FILES_RECEIVED;
-use hearth_service::files::NotKept;
-use hearth_service::files::NotReceived;
-use hearth_service::files::{NotTaken, Slot, media_type};
+use hearth_service::files::ReceiveError;
+use hearth_service::files::StoreFileError;
+use hearth_service::files::{Slot, UploadError, media_type};
 use hearth_service::{Service, ServiceError};
 use hearth_state::Refusal;
-use hearth_state::files::Fault;
+use hearth_state::files::FileRefusal;
 use tokio::time::{Instant, timeout_at};
 
-use super::{id, refuse, token_in_path};
+use super::{error_response, id, token_in_path};
 
-/// The minimum upload rate: this many bytes per [`PATIENCE`]. There is no overall timeout.
-const LEAST: usize = 64 * 1024;
+/// The minimum upload rate: this many bytes per [`PROGRESS_WINDOW`]. There is no overall timeout.
+const MIN_BYTES_PER_WINDOW: usize = 64 * 1024;
 /// The window in which the minimum number of bytes must arrive.
-const PATIENCE: Duration = Duration::from_secs(60);
+const PROGRESS_WINDOW: Duration = Duration::from_secs(60);
 
 /// Why an upload ended prematurely.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-enum Stopped {
+enum UploadAborted {
     #[error("the connection broke")]
     Broken,
     #[error("the client sends too slowly")]
     Slow,
 }
 
-pub async fn answer(service: &Service, request: &HttpRequest, payload: Payload) -> HttpResponse {
+pub async fn handle(service: &Service, request: &HttpRequest, payload: Payload) -> HttpResponse {
     let (slot, kind) = match check(service, request) {
         Ok(checked) => checked,
-        Err((status, why)) => return refuse(status, why),
+        Err((status, reason)) => return error_response(status, reason),
     };
-    let pieces = getting_on(payload).boxed_local();
-    match service.take_file(slot, kind, pieces).await {
+    let chunks = with_minimum_rate(payload).boxed_local();
+    match service.store_upload(slot, kind, chunks).await {
         Ok(()) => HttpResponse::Created().finish(),
-        Err(why) => {
-            let status = status(&why);
+        Err(reason) => {
+            let status = status(&reason);
             if status.is_server_error() {
-                tracing::warn!(%why, "an upload failed");
+                tracing::warn!(%reason, "an upload failed");
             }
-            refuse(status, why)
+            error_response(status, reason)
         }
     }
 }
@@ -61,8 +61,8 @@ fn check<'r>(
     let token = token.or_else(|| token_in_path(request));
     let slot = token.and_then(|token| service.slot(token.trim()));
     let Some(slot) = slot.filter(|slot| Some(slot.id) == id(request)) else {
-        let why = "Uploading requires a slot that is at most five minutes old; request one from the server";
-        return Err((StatusCode::FORBIDDEN, why.to_owned()));
+        let reason = "Uploading requires a slot that is at most five minutes old; request one from the server";
+        return Err((StatusCode::FORBIDDEN, reason.to_owned()));
     };
     let length: Option<u64> = text(header::CONTENT_LENGTH).and_then(|text| text.parse().ok());
     let wrong = match length {
@@ -72,55 +72,58 @@ fn check<'r>(
         Some(_) => None,
     };
     if let Some(status) = wrong {
-        let why = format!("The slot is for a file of {} bytes", slot.size);
-        return Err((status, why));
+        let reason = format!("The slot is for a file of {} bytes", slot.size);
+        return Err((status, reason));
     }
     let kind = text(header::CONTENT_TYPE).and_then(media_type);
-    if let (Some(said), Some(kind)) = (&slot.kind, kind)
-        && !said.eq_ignore_ascii_case(kind)
+    if let (Some(declared), Some(kind)) = (&slot.kind, kind)
+        && !declared.eq_ignore_ascii_case(kind)
     {
-        let why = format!("The slot is for a file of the type {said}");
-        return Err((StatusCode::UNSUPPORTED_MEDIA_TYPE, why));
+        let reason = format!("The slot is for a file of the type {declared}");
+        return Err((StatusCode::UNSUPPORTED_MEDIA_TYPE, reason));
     }
     Ok((slot, kind))
 }
 
 /// The request body, which fails if the client falls below the minimum rate.
-fn getting_on(payload: Payload) -> impl Stream<Item = Result<Bytes, Stopped>> {
-    let begun = (payload, 0, Instant::now() + PATIENCE);
-    stream::unfold(begun, |(mut payload, mut got, mut until)| async move {
-        let piece = match timeout_at(until, payload.next()).await {
-            Ok(piece) => piece?.map_err(|_| Stopped::Broken),
-            Err(_) => Err(Stopped::Slow),
-        };
-        let length = piece.as_ref().map_or(0, Bytes::len);
-        FILES_RECEIVED.add(length as u64);
-        got += length;
-        if got >= LEAST {
-            (got, until) = (0, Instant::now() + PATIENCE);
-        }
-        Some((piece, (payload, got, until)))
-    })
+fn with_minimum_rate(payload: Payload) -> impl Stream<Item = Result<Bytes, UploadAborted>> {
+    let initial = (payload, 0, Instant::now() + PROGRESS_WINDOW);
+    stream::unfold(
+        initial,
+        |(mut payload, mut received, mut deadline)| async move {
+            let chunk = match timeout_at(deadline, payload.next()).await {
+                Ok(chunk) => chunk?.map_err(|_| UploadAborted::Broken),
+                Err(_) => Err(UploadAborted::Slow),
+            };
+            let length = chunk.as_ref().map_or(0, Bytes::len);
+            FILES_RECEIVED.add(length as u64);
+            received += length;
+            if received >= MIN_BYTES_PER_WINDOW {
+                (received, deadline) = (0, Instant::now() + PROGRESS_WINDOW);
+            }
+            Some((chunk, (payload, received, deadline)))
+        },
+    )
 }
 
-fn status(why: &NotTaken<Stopped>) -> StatusCode {
-    match why {
-        NotTaken::NotKept(NotKept::NotReceived(why)) => match why {
-            NotReceived::NoRoom => StatusCode::INSUFFICIENT_STORAGE,
-            NotReceived::Broken(Stopped::Slow) => StatusCode::REQUEST_TIMEOUT,
-            NotReceived::Disk(_) => StatusCode::INTERNAL_SERVER_ERROR,
-            NotReceived::TooLong | NotReceived::Cut | NotReceived::Broken(Stopped::Broken) => {
-                StatusCode::BAD_REQUEST
-            }
+fn status(reason: &UploadError<UploadAborted>) -> StatusCode {
+    match reason {
+        UploadError::Storage(StoreFileError::NotReceived(reason)) => match reason {
+            ReceiveError::NoSpace => StatusCode::INSUFFICIENT_STORAGE,
+            ReceiveError::Stream(UploadAborted::Slow) => StatusCode::REQUEST_TIMEOUT,
+            ReceiveError::Disk(_) => StatusCode::INTERNAL_SERVER_ERROR,
+            ReceiveError::TooLong
+            | ReceiveError::Truncated
+            | ReceiveError::Stream(UploadAborted::Broken) => StatusCode::BAD_REQUEST,
         },
-        NotTaken::Refused(ServiceError::Refused(refusal)) => match refusal {
-            Refusal::File(Fault::Taken) => StatusCode::CONFLICT,
-            Refusal::File(Fault::Full) => StatusCode::INSUFFICIENT_STORAGE,
-            Refusal::File(Fault::DayFull(_)) => StatusCode::PAYLOAD_TOO_LARGE,
+        UploadError::Refused(ServiceError::Refused(refusal)) => match refusal {
+            Refusal::File(FileRefusal::Taken) => StatusCode::CONFLICT,
+            Refusal::File(FileRefusal::Full) => StatusCode::INSUFFICIENT_STORAGE,
+            Refusal::File(FileRefusal::DailyQuotaExceeded(_)) => StatusCode::PAYLOAD_TOO_LARGE,
             _ => StatusCode::FORBIDDEN,
         },
-        NotTaken::Busy | NotTaken::NotKept(NotKept::NoMajority) | NotTaken::Refused(_) => {
-            StatusCode::SERVICE_UNAVAILABLE
-        }
+        UploadError::Busy
+        | UploadError::Storage(StoreFileError::NoQuorum)
+        | UploadError::Refused(_) => StatusCode::SERVICE_UNAVAILABLE,
     }
 }

@@ -7,9 +7,9 @@ mod server_info;
 
 use hearth_base::jid::{BareJid, Jid};
 use hearth_service::ServiceError;
-use hearth_service::pubsub::access::{has_accounts, service as pubsub_service};
-use hearth_service::rosters::visibility::may_know;
-use hearth_service::search::people_service;
+use hearth_service::pubsub::access::{is_pep_enabled, service as pubsub_service};
+use hearth_service::rosters::visibility::may_see_account;
+use hearth_service::search::user_search_service;
 use hearth_state::Refusal;
 use hearth_state::blocks::StanzaKind;
 use hearth_state::pubsub::Host;
@@ -26,20 +26,20 @@ pub use super::vcard::vcard_of;
 use crate::stanza_error::{StanzaCondition, StanzaError};
 
 /// The result of an IQ handler: the payload of the response, if any.
-pub type Answer = Result<Option<Element>, StanzaError>;
+pub type IqResult = Result<Option<Element>, StanzaError>;
 
 /// An IQ request, as passed to a handler.
-pub struct Request<'r> {
+pub struct IqRequest<'r> {
     pub session: &'r Session,
     pub is_set: bool,
     /// The stanza's only child element.
     pub payload: &'r Element,
-    pub to: To,
+    pub to: IqTarget,
 }
 
 /// The recipient of a request.
 #[derive(Debug, PartialEq, Eq)]
-pub enum To {
+pub enum IqTarget {
     Server,
     /// The client's own account.
     Account,
@@ -54,7 +54,7 @@ pub enum To {
 }
 
 /// The requests that the PubSub service handles.
-const OF_PUBSUB: [(&str, &str); 5] = [
+const PUBSUB_REQUESTS: [(&str, &str); 5] = [
     ("ping", ns::PING),
     ("query", ns::DISCO_INFO),
     ("query", ns::DISCO_ITEMS),
@@ -62,14 +62,14 @@ const OF_PUBSUB: [(&str, &str); 5] = [
     ("pubsub", ns::PUBSUB_OWNER),
 ];
 /// The requests that the upload service handles.
-const OF_UPLOAD: [(&str, &str); 4] = [
+const UPLOAD_REQUESTS: [(&str, &str); 4] = [
     ("ping", ns::PING),
     ("query", ns::DISCO_INFO),
     ("query", ns::DISCO_ITEMS),
     ("request", ns::UPLOAD),
 ];
 /// The requests that the search service handles.
-const OF_SEARCH: [(&str, &str); 4] = [
+const SEARCH_REQUESTS: [(&str, &str); 4] = [
     ("ping", ns::PING),
     ("query", ns::DISCO_INFO),
     ("query", ns::DISCO_ITEMS),
@@ -83,25 +83,27 @@ pub async fn answer(session: &Session, stanza: &Element, to: Option<Jid>) -> Opt
         return forward(session, stanza, to);
     }
     if matches!(stanza.attr("type"), Some("result" | "error")) {
-        session.learn(stanza);
+        session.handle_caps_result(stanza);
         return None;
     }
     let answer = respond(session, stanza, to).await;
     if stanza.attr("type") == Some("set") {
-        session.server.all_told().await;
+        session.server.wait_until_dispatched().await;
     }
     match answer {
-        Ok(payload) => give(session, stanza, payload),
-        Err(error) => error.answer(stanza),
+        Ok(payload) => result_response(session, stanza, payload),
+        Err(error) => error.reply_to(stanza),
     }
 }
 
 /// Builds the result of a request. A MAM result is queued in the outbox instead, because it must
 /// follow the messages of its page.
-pub fn give(session: &Session, stanza: &Element, payload: Option<Element>) -> Option<Element> {
-    let is_page = payload
-        .as_ref()
-        .is_some_and(|one| one.is("fin", ns::ARCHIVE));
+pub fn result_response(
+    session: &Session,
+    stanza: &Element,
+    payload: Option<Element>,
+) -> Option<Element> {
+    let is_page = payload.as_ref().is_some_and(|one| one.is("fin", ns::MAM));
     let answer = result(stanza).with_children(payload);
     if !is_page {
         return Some(answer);
@@ -123,20 +125,20 @@ fn forward(session: &Session, stanza: &Element, to: &Jid) -> Option<Element> {
     let is_request = matches!(stanza.attr("type"), Some("get" | "set"));
     // Last activity is only available to those who may see the user's presence (XEP-0012 §4).
     let is_about_activity = is_request && stanza.child("query", ns::LAST_ACTIVITY).is_some();
-    if is_about_activity && !may_know(&state, &session.jid.bare, &to.bare) {
-        return StanzaError::new(StanzaCondition::Forbidden).answer(stanza);
+    if is_about_activity && !may_see_account(&state, &session.jid.bare, &to.bare) {
+        return StanzaError::new(StanzaCondition::Forbidden).reply_to(stanza);
     }
     if is_request && let Err(error) = check_recipient(session, to) {
-        return error.answer(stanza);
+        return error.reply_to(stanza);
     }
     let is_allowed = state.privacy_allows(to, &session.jid, StanzaKind::Iq);
     if is_allowed && session.server.deliver_to(&state, to, &forwarded) {
         return None;
     }
-    StanzaError::new(StanzaCondition::ServiceUnavailable).answer(stanza)
+    StanzaError::new(StanzaCondition::ServiceUnavailable).reply_to(stanza)
 }
 
-async fn respond(session: &Session, stanza: &Element, to: Option<Jid>) -> Answer {
+async fn respond(session: &Session, stanza: &Element, to: Option<Jid>) -> IqResult {
     let is_set = match stanza.attr("type") {
         Some("set") => true,
         Some("get") => false,
@@ -147,7 +149,7 @@ async fn respond(session: &Session, stanza: &Element, to: Option<Jid>) -> Answer
     else {
         return Err(StanzaCondition::BadRequest.into());
     };
-    let request = Request {
+    let request = IqRequest {
         session,
         is_set,
         payload,
@@ -156,9 +158,13 @@ async fn respond(session: &Session, stanza: &Element, to: Option<Jid>) -> Answer
     request.dispatch().await
 }
 
-fn addressee(session: &Session, stanza: &Element, to: Option<Jid>) -> Result<To, StanzaError> {
+fn addressee(
+    session: &Session,
+    stanza: &Element,
+    to: Option<Jid>,
+) -> Result<IqTarget, StanzaError> {
     if stanza.attr("to").is_none() {
-        return Ok(To::Account);
+        return Ok(IqTarget::Account);
     }
     let to = to.ok_or(StanzaCondition::JidMalformed)?;
     if to.domain() != session.service().domain().as_str() {
@@ -166,13 +172,13 @@ fn addressee(session: &Session, stanza: &Element, to: Option<Jid>) -> Result<To,
         return service.ok_or_else(|| StanzaCondition::RemoteServerNotFound.into());
     }
     match (to.node(), &to.resource) {
-        (None, None) => Ok(To::Server),
-        (Some(_), None) if to.bare == session.jid.bare => Ok(To::Account),
+        (None, None) => Ok(IqTarget::Server),
+        (Some(_), None) if to.bare == session.jid.bare => Ok(IqTarget::Account),
         (Some(_), None) => {
             // The server answers on behalf of the account, so its default list applies.
             let state = session.service().local();
             match state.privacy_allows(&to, &session.jid, StanzaKind::Iq) {
-                true => Ok(To::Other(to.bare)),
+                true => Ok(IqTarget::Other(to.bare)),
                 false => Err(StanzaCondition::ServiceUnavailable.into()),
             }
         }
@@ -181,26 +187,29 @@ fn addressee(session: &Session, stanza: &Element, to: Option<Jid>) -> Result<To,
 }
 
 /// The service at this JID.
-fn service_at(session: &Session, to: &Jid) -> Option<To> {
+fn service_at(session: &Session, to: &Jid) -> Option<IqTarget> {
     let (state, domain) = (session.service().local(), session.service().domain());
     let services = [
-        (pubsub_service(&state, domain), To::PubSub),
-        (session.server.file_service(), To::Upload),
-        (super::http_upload::openfire_alias(session), To::Upload),
-        (people_service(&state, domain), To::Search),
+        (pubsub_service(&state, domain), IqTarget::PubSub),
+        (session.server.file_service(), IqTarget::Upload),
+        (
+            super::http_upload::openfire_alias(session),
+            IqTarget::Upload,
+        ),
+        (user_search_service(&state, domain), IqTarget::Search),
     ];
-    let is_it = |service: Option<BareJid>| service.map(Jid::from).as_ref() == Some(to);
+    let is_match = |service: Option<BareJid>| service.map(Jid::from).as_ref() == Some(to);
     let mut services = services.into_iter();
-    services.find_map(|(service, to)| is_it(service).then_some(to))
+    services.find_map(|(service, to)| is_match(service).then_some(to))
 }
 
-impl Request<'_> {
-    async fn dispatch(&self) -> Answer {
+impl IqRequest<'_> {
+    async fn dispatch(&self) -> IqResult {
         let name = (self.payload.name(), self.payload.namespace());
         let is_known = match self.to {
-            To::PubSub => OF_PUBSUB.contains(&name),
-            To::Upload => OF_UPLOAD.contains(&name),
-            To::Search => OF_SEARCH.contains(&name),
+            IqTarget::PubSub => PUBSUB_REQUESTS.contains(&name),
+            IqTarget::Upload => UPLOAD_REQUESTS.contains(&name),
+            IqTarget::Search => SEARCH_REQUESTS.contains(&name),
             _ => true,
         };
         if !is_known {
@@ -222,9 +231,9 @@ impl Request<'_> {
                 None => unknown(),
             },
             ("query", ns::PRIVATE) => self.private().await,
-            ("query", ns::ARCHIVE) => self.archive().await,
-            ("metadata", ns::ARCHIVE) => self.archive_metadata().await,
-            ("prefs", ns::ARCHIVE) => self.archive_preferences(),
+            ("query", ns::MAM) => self.archive().await,
+            ("metadata", ns::MAM) => self.archive_metadata().await,
+            ("prefs", ns::MAM) => self.archive_preferences(),
             ("query", ns::ROSTER) => self.roster().await,
             ("sharedgroup", ns::SHARED_GROUPS) => self.shared_groups(),
             ("query", ns::PRIVACY) => self.privacy().await,
@@ -237,8 +246,8 @@ impl Request<'_> {
             ("command", ns::COMMANDS) => self.command().await,
             ("request", ns::UPLOAD) => self.slot(),
             ("query", ns::SEARCH) => self.search().await,
-            ("services", ns::RELAYS) => self.relays(),
-            ("credentials", ns::RELAYS) => self.relay_login(),
+            ("services", ns::EXTDISCO) => self.relays(),
+            ("credentials", ns::EXTDISCO) => self.relay_login(),
             ("pubsub", ns::PUBSUB | ns::PUBSUB_OWNER) => match self.host() {
                 Some(host) => pubsub::answer(self.session, host, self.payload, self.is_set).await,
                 None => unknown(),
@@ -251,31 +260,31 @@ impl Request<'_> {
     pub fn host(&self) -> Option<Host> {
         let service = self.session.service();
         let name = match &self.to {
-            To::PubSub => return Some(Host::Service),
-            To::Account => Some(self.session.user.clone()),
-            To::Other(other) => other.local_user(service.domain()),
-            To::Server | To::Upload | To::Search => None,
+            IqTarget::PubSub => return Some(Host::Service),
+            IqTarget::Account => Some(self.session.user.clone()),
+            IqTarget::Other(other) => other.local_user(service.domain()),
+            IqTarget::Server | IqTarget::Upload | IqTarget::Search => None,
         };
-        let name = name.filter(|_| has_accounts(&service.local()));
+        let name = name.filter(|_| is_pep_enabled(&service.local()));
         name.map(Host::Account)
     }
 
     /// Enables or disables message carbons (XEP-0280).
-    async fn carbons(&self, wanted: bool) -> Answer {
-        self.only_to(&[To::Account])?;
+    async fn carbons(&self, is_enabled: bool) -> IqResult {
+        self.require_target(&[IqTarget::Account])?;
         if !self.is_set {
             return Err(StanzaCondition::BadRequest.into());
         }
         let (jid, serial) = (self.session.jid.clone(), self.session.serial);
         self.session
             .service()
-            .set_carbons(jid, serial, wanted)
+            .set_carbons(jid, serial, is_enabled)
             .await?;
         Ok(None)
     }
 
     /// Rejects a `set` on a read-only resource.
-    pub fn only_get(&self) -> Result<(), StanzaError> {
+    pub fn require_get(&self) -> Result<(), StanzaError> {
         match self.is_set {
             true => Err(StanzaCondition::NotAllowed.into()),
             false => Ok(()),
@@ -283,7 +292,7 @@ impl Request<'_> {
     }
 
     /// Rejects a request that is not addressed to one of these recipients.
-    pub fn only_to(&self, to: &[To]) -> Result<(), StanzaError> {
+    pub fn require_target(&self, to: &[IqTarget]) -> Result<(), StanzaError> {
         match to.contains(&self.to) {
             true => Ok(()),
             false => Err(StanzaCondition::ServiceUnavailable.into()),
@@ -291,7 +300,7 @@ impl Request<'_> {
     }
 }
 
-fn unknown() -> Answer {
+fn unknown() -> IqResult {
     Err(StanzaCondition::ServiceUnavailable.into())
 }
 
@@ -299,7 +308,7 @@ fn unknown() -> Answer {
 impl From<ServiceError> for StanzaError {
     fn from(error: ServiceError) -> Self {
         let condition = match &error {
-            ServiceError::Refused(refusal) => return refused(refusal),
+            ServiceError::Refused(refusal) => return refusal_error(refusal),
             ServiceError::Invalid(invalid) => {
                 let error = Self::new(StanzaCondition::NotAcceptable);
                 return error.with_text(invalid.to_string());
@@ -308,9 +317,9 @@ impl From<ServiceError> for StanzaError {
                 return Self::new(StanzaCondition::PolicyViolation).with_text(over.to_string());
             }
             ServiceError::TooLarge => StanzaCondition::PolicyViolation,
-            ServiceError::Unavailable(_) | ServiceError::NotNow(_) | ServiceError::Overloaded => {
-                StanzaCondition::ResourceConstraint
-            }
+            ServiceError::Unavailable(_)
+            | ServiceError::Temporary(_)
+            | ServiceError::Overloaded => StanzaCondition::ResourceConstraint,
             ServiceError::Internal(why) => {
                 tracing::error!(%why, "a request of an XMPP client failed");
                 StanzaCondition::InternalServerError
@@ -329,7 +338,7 @@ fn over_quota(exceeded: &QuotaExceeded) -> StanzaError {
     error.with_text(exceeded.to_string())
 }
 
-fn refused(refusal: &Refusal) -> StanzaError {
+fn refusal_error(refusal: &Refusal) -> StanzaError {
     let condition = match refusal {
         Refusal::PubSub(fault) => return (*fault).into(),
         Refusal::UserNotFound(_) | Refusal::SessionNotFound(_) | Refusal::ContactNotFound(_) => {

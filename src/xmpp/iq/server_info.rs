@@ -4,19 +4,25 @@ use hearth_base::clock::Timestamp;
 use hearth_xml::Element;
 use hearth_xml::ns;
 
-use super::{Answer, Request, To};
+use super::{IqRequest, IqResult, IqTarget};
 use crate::caps;
 
-impl Request<'_> {
-    pub fn ping(&self) -> Answer {
-        self.only_get()?;
-        self.only_to(&[To::Server, To::Account, To::PubSub, To::Upload, To::Search])?;
+impl IqRequest<'_> {
+    pub fn ping(&self) -> IqResult {
+        self.require_get()?;
+        self.require_target(&[
+            IqTarget::Server,
+            IqTarget::Account,
+            IqTarget::PubSub,
+            IqTarget::Upload,
+            IqTarget::Search,
+        ])?;
         Ok(None)
     }
 
-    pub fn version(&self) -> Answer {
-        self.only_get()?;
-        self.only_to(&[To::Server])?;
+    pub fn version(&self) -> IqResult {
+        self.require_get()?;
+        self.require_target(&[IqTarget::Server])?;
         let text = |name, text: &str| Element::new(name, ns::VERSION).with_text(text);
         let query = Element::new("query", ns::VERSION)
             .with_child(text("name", caps::NAME))
@@ -24,9 +30,9 @@ impl Request<'_> {
         Ok(Some(query))
     }
 
-    pub fn time(&self) -> Answer {
-        self.only_get()?;
-        self.only_to(&[To::Server])?;
+    pub fn time(&self) -> IqResult {
+        self.require_get()?;
+        self.require_target(&[IqTarget::Server])?;
         let text = |name, text: String| Element::new(name, ns::TIME).with_text(text);
         let time = Element::new("time", ns::TIME)
             .with_child(text("tzo", "+00:00".into()))

@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 
 use hearth_base::jid::BareJid;
 use hearth_state::affiliations::{Affiliate, Affiliation};
-use hearth_state::rooms::{Change, NewRank, Room};
+use hearth_state::rooms::{Change, ModerationAction, Room};
 use hearth_xml::Element;
-use hearth_xml::forms::{Submitted, offer};
+use hearth_xml::forms::{Submitted, field_with_options};
 
 use crate::stanza_error::{StanzaCondition, StanzaError};
 
@@ -20,7 +20,7 @@ const FIELDS: [(&str, &str, Affiliation); 2] = [
 pub fn fields(room: &Room) -> impl Iterator<Item = Element> {
     FIELDS.iter().map(|(name, label, rank)| {
         let users: Vec<&str> = users(room, *rank).map(BareJid::as_str).collect();
-        offer(name, "jid-multi", label, &users, &[])
+        field_with_options(name, "jid-multi", label, &users, &[])
     })
 }
 
@@ -35,8 +35,8 @@ fn users(room: &Room, rank: Affiliation) -> impl Iterator<Item = &BareJid> {
 /// The affiliation changes in a submitted form. An admin or owner who is no longer listed becomes a
 /// member.
 pub fn changes(room: &Room, form: Submitted) -> Result<Vec<Change>, StanzaError> {
-    let is_there = |name: &str| form.names().any(|one| one == name);
-    let present = FIELDS.iter().filter(|(name, ..)| is_there(name));
+    let is_present = |name: &str| form.names().any(|one| one == name);
+    let present = FIELDS.iter().filter(|(name, ..)| is_present(name));
     let mut ranks = BTreeMap::new();
     for (_, _, rank) in present.clone() {
         let members = users(room, *rank).map(|user| (user.clone(), Affiliation::Member));
@@ -57,7 +57,7 @@ pub fn changes(room: &Room, form: Submitted) -> Result<Vec<Change>, StanzaError>
         .into_iter()
         .filter(|(user, rank)| has_rank(user) != Some(*rank));
     let change = |(user, rank)| Change {
-        what: NewRank::Affiliation(user, Some(rank)),
+        action: ModerationAction::Affiliation(user, Some(rank)),
         reason: None,
     };
     Ok(changed.map(change).collect())
@@ -75,7 +75,7 @@ mod tests {
     }
 
     #[test]
-    fn who_is_not_named_any_more_stays_as_a_member() {
+    fn an_unlisted_admin_or_owner_becomes_a_member() {
         let mut room = Room::new(Timestamp(0), 1);
         for (name, rank) in [
             ("ann", Affiliation::Owner),
@@ -94,8 +94,8 @@ mod tests {
             );
             let form = Element::stored(&form).unwrap();
             let changes = changes(&room, Submitted::within(&form).unwrap()).ok()?;
-            let ranks = changes.into_iter().map(|change| match change.what {
-                NewRank::Affiliation(user, rank) => (user, rank.unwrap()),
+            let ranks = changes.into_iter().map(|change| match change.action {
+                ModerationAction::Affiliation(user, rank) => (user, rank.unwrap()),
                 other => panic!("{other:?}"),
             });
             Some(ranks.collect::<Vec<_>>())

@@ -8,9 +8,9 @@ use std::sync::Arc;
 
 use hearth_base::jid::{BareJid, Jid, Resource};
 use hearth_state::affiliations::{Affiliate, Affiliation};
-use hearth_state::rooms::{Address, Change, NewRank, Occupant, Role, Room};
+use hearth_state::rooms::{Address, Change, ModerationAction, Occupant, Role, Room};
 use hearth_xml::Element;
-use hearth_xml::forms::{Submitted, is_true, offer};
+use hearth_xml::forms::{Submitted, field_with_options, parse_bool};
 use hearth_xml::ns;
 
 use super::{address, nickname};
@@ -38,24 +38,30 @@ pub async fn send(session: &Session, to: &Jid, stanza: &Element) -> Result<bool,
         Some(ns::MUC_REQUEST) if form.first(GRANT).is_some() => {
             decide_voice(session, &address(to)?, form).await?;
         }
-        Some(ns::MUC_REQUEST) => ask_for_voice(session, &address(to)?, form)?,
+        Some(ns::MUC_REQUEST) => request_voice(session, &address(to)?, form)?,
         Some(ns::MUC_REGISTER) => decide_membership(session, &address(to)?, form).await?,
         _ => return Ok(false),
     }
     Ok(true)
 }
 
-fn question(kind: &str, title: &str, fields: impl IntoIterator<Item = Element>) -> Element {
+fn question(form_type: &str, title: &str, fields: impl IntoIterator<Item = Element>) -> Element {
     let form = Element::new("x", ns::DATA)
         .with_attr("type", "form")
         .with_child(Element::new("title", ns::DATA).with_text(title))
-        .with_child(offer("FORM_TYPE", "hidden", "", &[kind], &[]))
+        .with_child(field_with_options(
+            "FORM_TYPE",
+            "hidden",
+            "",
+            &[form_type],
+            &[],
+        ))
         .with_children(fields);
     Element::new("message", ns::CLIENT).with_child(form)
 }
 
 /// Forwards a voice request to the moderators in the room.
-fn ask_for_voice(session: &Session, at: &Address, form: Submitted) -> Result<(), StanzaError> {
+fn request_voice(session: &Session, at: &Address, form: Submitted) -> Result<(), StanzaError> {
     let state = session.service().local();
     let room = state.rooms.get(&at.service, &at.room);
     let room = room.ok_or(StanzaCondition::ItemNotFound)?;
@@ -74,31 +80,31 @@ fn ask_for_voice(session: &Session, at: &Address, form: Submitted) -> Result<(),
         let error = StanzaError::new(StanzaCondition::ServiceUnavailable);
         return Err(error.with_text("no moderator is in the room"));
     }
-    let question = voice_question(own).with_attr("from", at.jid().to_string());
+    let question = voice_approval_form(own).with_attr("from", at.jid().to_string());
     session
         .server
         .deliver(&moderators, &Outgoing::from(question));
     Ok(())
 }
 
-fn voice_question(own: &Occupant) -> Element {
+fn voice_approval_form(own: &Occupant) -> Element {
     let (jid, nick) = (own.session.to_string(), own.nick.to_string());
     let role = Role::Participant.as_str();
     let fields = [
-        offer(ROLE, "list-single", "Role", &[role], &[role]),
-        offer(OCCUPANT, "jid-single", "User", &[&jid], &[]),
-        offer(ROOM_NICK, "text-single", "Nickname", &[&nick], &[]),
-        offer(GRANT, "boolean", "Let this person speak?", &["0"], &[]),
+        field_with_options(ROLE, "list-single", "Role", &[role], &[role]),
+        field_with_options(OCCUPANT, "jid-single", "User", &[&jid], &[]),
+        field_with_options(ROOM_NICK, "text-single", "Nickname", &[&nick], &[]),
+        field_with_options(GRANT, "boolean", "Let this person speak?", &["0"], &[]),
     ];
     question(ns::MUC_REQUEST, "Voice request", fields)
 }
 
 /// The approval form that a room's admins receive when a user requests membership.
-pub fn membership_question(user: &BareJid, nick: &Resource) -> Element {
+pub fn membership_approval_form(user: &BareJid, nick: &Resource) -> Element {
     let fields = [
-        offer(USER, "jid-single", "User", &[user.as_str()], &[]),
-        offer(NICK, "text-single", "Nickname", &[nick.as_str()], &[]),
-        offer(ADMIT, "boolean", "Make this person a member?", &["0"], &[]),
+        field_with_options(USER, "jid-single", "User", &[user.as_str()], &[]),
+        field_with_options(NICK, "text-single", "Nickname", &[nick.as_str()], &[]),
+        field_with_options(ADMIT, "boolean", "Make this person a member?", &["0"], &[]),
     ];
     question(ns::MUC_REGISTER, "Membership request", fields)
 }
@@ -115,11 +121,11 @@ async fn decide_voice(
     if own.is_none_or(|own| own.role != Role::Moderator) {
         return Err(StanzaCondition::Forbidden.into());
     }
-    if !is_true(&form.first(GRANT).unwrap_or_default())? {
+    if !parse_bool(&form.first(GRANT).unwrap_or_default())? {
         return Ok(());
     }
     let visitor = find_visitor(room, form).ok_or(StanzaCondition::ItemNotFound)?;
-    let voice = NewRank::Role(visitor.nick.clone(), Some(Role::Participant));
+    let voice = ModerationAction::Role(visitor.nick.clone(), Some(Role::Participant));
     change(session, at, vec![voice]).await
 }
 
@@ -127,7 +133,7 @@ async fn decide_voice(
 fn find_visitor<'r>(room: &'r Room, form: Submitted) -> Option<&'r Arc<Occupant>> {
     let (jid, nick) = (form.first(OCCUPANT)?, form.first(ROOM_NICK)?);
     let jid = Jid::parse(&jid).ok()?;
-    room.named(&nick)
+    room.with_nick(&nick)
         .find(|one| one.role == Role::Visitor && one.session == jid)
 }
 
@@ -137,7 +143,7 @@ async fn decide_membership(
     form: Submitted<'_>,
 ) -> Result<(), StanzaError> {
     let field = |name| form.first(name).ok_or(StanzaCondition::BadRequest);
-    if !is_true(&field(ADMIT)?)? {
+    if !parse_bool(&field(ADMIT)?)? {
         return Ok(());
     }
     let user = BareJid::parse(&field(USER)?).map_err(|_| StanzaCondition::JidMalformed)?;
@@ -153,18 +159,27 @@ async fn decide_membership(
     {
         return Err(StanzaCondition::Conflict.into());
     }
-    let member = NewRank::Affiliation(user.clone(), Some(Affiliation::Member));
+    let member = ModerationAction::Affiliation(user.clone(), Some(Affiliation::Member));
     change(
         session,
         at,
-        vec![member, NewRank::Nickname(user, Some(nick))],
+        vec![member, ModerationAction::Nickname(user, Some(nick))],
     )
     .await
 }
 
-async fn change(session: &Session, at: &Address, new: Vec<NewRank>) -> Result<(), StanzaError> {
+async fn change(
+    session: &Session,
+    at: &Address,
+    new: Vec<ModerationAction>,
+) -> Result<(), StanzaError> {
     let new = new.into_iter();
-    let changes = new.map(|what| Change { what, reason: None }).collect();
+    let changes = new
+        .map(|what| Change {
+            action: what,
+            reason: None,
+        })
+        .collect();
     let (jid, serial) = (session.jid.clone(), session.serial);
     let service = session.service();
     Ok(service

@@ -5,7 +5,7 @@ use hearth_service::rooms::affiliation;
 use hearth_state::affiliations::Affiliation;
 use hearth_state::rooms::{AllowPm, Password, Role, Room, Settings};
 use hearth_xml::Element;
-use hearth_xml::forms::{Submitted, is_true, offer};
+use hearth_xml::forms::{Submitted, field_with_options, parse_bool};
 use hearth_xml::ns;
 
 use super::{address, appointments};
@@ -13,9 +13,9 @@ use crate::session::Session;
 use crate::stanza_error::{StanzaCondition, StanzaError};
 
 /// A boolean setting: its form field, its label, and an accessor.
-type Switch = (&'static str, &'static str, fn(&mut Settings) -> &mut bool);
+type BooleanField = (&'static str, &'static str, fn(&mut Settings) -> &mut bool);
 
-const SWITCHES: [Switch; 11] = [
+const BOOLEAN_FIELDS: [BooleanField; 11] = [
     (
         "muc#roomconfig_persistentroom",
         "The room stays when it is empty",
@@ -81,13 +81,13 @@ const MAX_USERS_OFFERED: [&str; 6] = ["10", "20", "30", "50", "100", "none"];
 pub fn form(room: &Room) -> Element {
     let settings = &room.settings;
     let password = settings.password.as_ref().map_or("", Password::expose);
-    let mut present = Settings::clone(settings);
-    let switches = SWITCHES.iter().map(|(name, label, get)| {
+    let mut current = Settings::clone(settings);
+    let switches = BOOLEAN_FIELDS.iter().map(|(name, label, get)| {
         let is_on = match *name {
-            PROTECTED => settings.needed_password().is_some(),
-            _ => *get(&mut present),
+            PROTECTED => settings.required_password().is_some(),
+            _ => *get(&mut current),
         };
-        offer(
+        field_with_options(
             name,
             "boolean",
             label,
@@ -97,9 +97,9 @@ pub fn form(room: &Room) -> Element {
     });
     let switches: Vec<Element> = switches.collect();
     let text = |text: &Option<Box<str>>| text.as_deref().unwrap_or_default().to_owned();
-    let most = match settings.max_users {
+    let max_users = match settings.max_users {
         0 => "none".to_owned(),
-        most => most.to_string(),
+        max_users => max_users.to_string(),
     };
     let whois = if settings.can_anyone_discover_jid {
         "anyone"
@@ -114,44 +114,44 @@ pub fn form(room: &Room) -> Element {
     let all_roles = Role::ALL.map(Role::as_str);
     let pm = settings.allow_pm.as_str();
     let fields = [
-        offer("FORM_TYPE", "hidden", "", &[ns::MUC_CONFIG], &[]),
-        offer(
+        field_with_options("FORM_TYPE", "hidden", "", &[ns::MUC_CONFIG], &[]),
+        field_with_options(
             NAME,
             "text-single",
             "Name",
             &[&text(&settings.natural_name)],
             &[],
         ),
-        offer(
+        field_with_options(
             DESCRIPTION,
             "text-single",
             "Description",
             &[&text(&settings.description)],
             &[],
         ),
-        offer(
+        field_with_options(
             MAX_USERS,
             "list-single",
             "The most occupants",
-            &[&most],
+            &[&max_users],
             &MAX_USERS_OFFERED,
         ),
-        offer(SECRET, "text-private", "Password", &[password], &[]),
-        offer(
+        field_with_options(SECRET, "text-private", "Password", &[password], &[]),
+        field_with_options(
             WHOIS,
             "list-single",
             "Who sees the JIDs of others",
             &[whois],
             &["moderators", "anyone"],
         ),
-        offer(
+        field_with_options(
             BROADCAST,
             "list-multi",
             "Whose presence is told",
             &roles,
             &all_roles,
         ),
-        offer(
+        field_with_options(
             ALLOW_PM,
             "list-single",
             "Who can send private messages",
@@ -169,14 +169,17 @@ pub fn form(room: &Room) -> Element {
 }
 
 /// Applies a submitted form to the settings. Omitted fields keep their values.
-fn read(old: &Settings, form: Submitted) -> Result<Settings, StanzaError> {
+fn apply_form(old: &Settings, form: Submitted) -> Result<Settings, StanzaError> {
     let mut new = old.clone();
     if let Some(value) = ARCHIVING_ALIASES.iter().find_map(|name| form.first(name)) {
-        new.log_enabled = is_true(&value)?;
+        new.log_enabled = parse_bool(&value)?;
     }
-    for (name, _, get) in SWITCHES.iter().filter(|(name, ..)| *name != PROTECTED) {
+    for (name, _, get) in BOOLEAN_FIELDS
+        .iter()
+        .filter(|(name, ..)| *name != PROTECTED)
+    {
         if let Some(value) = form.first(name) {
-            *get(&mut new) = is_true(&value)?;
+            *get(&mut new) = parse_bool(&value)?;
         }
     }
     let has = |name: &str| form.names().any(|one| one == name);
@@ -187,10 +190,12 @@ fn read(old: &Settings, form: Submitted) -> Result<Settings, StanzaError> {
     if has(DESCRIPTION) {
         new.description = text(DESCRIPTION);
     }
-    if let Some(most) = form.first(MAX_USERS) {
-        new.max_users = match most.trim() {
+    if let Some(max_users) = form.first(MAX_USERS) {
+        new.max_users = match max_users.trim() {
             "none" => 0,
-            most => most.parse().map_err(|_| StanzaCondition::NotAcceptable)?,
+            max_users => max_users
+                .parse()
+                .map_err(|_| StanzaCondition::NotAcceptable)?,
         };
     }
     if has(SECRET) {
@@ -198,11 +203,11 @@ fn read(old: &Settings, form: Submitted) -> Result<Settings, StanzaError> {
     }
     let is_protected = form
         .first(PROTECTED)
-        .map(|value| is_true(&value))
+        .map(|value| parse_bool(&value))
         .transpose()?;
     match is_protected {
         Some(false) => new.password = None,
-        Some(true) if new.needed_password().is_none() => {
+        Some(true) if new.required_password().is_none() => {
             return Err(StanzaCondition::NotAcceptable.into());
         }
         _ => {}
@@ -240,7 +245,9 @@ pub async fn set(session: &Session, to: &Jid, query: &Element) -> Result<(), Sta
         let alternative = destroy.attr("jid").and_then(|jid| BareJid::parse(jid).ok());
         let password = destroy.child("password", ns::MUC_OWNER);
         let next = (alternative, password.map(|one| Password::new(one.text())));
-        return Ok(service.end_own_room(address, by, reason, next).await?);
+        return Ok(service
+            .destroy_room_as_owner(address, by, reason, next)
+            .await?);
     }
     let state = service.local();
     let room = state.rooms.get(&address.service, &address.room);
@@ -252,11 +259,13 @@ pub async fn set(session: &Session, to: &Jid, query: &Element) -> Result<(), Sta
         // Cancelling the initial configuration destroys the room (§10.1.3).
         (Some("cancel"), _) if room.is_locked => {
             let next = (None, None);
-            Ok(service.end_own_room(address, by, None, next).await?)
+            Ok(service
+                .destroy_room_as_owner(address, by, None, next)
+                .await?)
         }
         (Some("cancel"), _) => Ok(()),
         (_, Some(form)) => {
-            let settings = read(&room.settings, form)?;
+            let settings = apply_form(&room.settings, form)?;
             let changes = appointments::changes(room, form)?;
             // Apply the settings first: the affiliation changes may remove the caller's ownership.
             service

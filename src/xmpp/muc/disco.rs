@@ -11,12 +11,12 @@ use hearth_xml::ns;
 
 use super::address;
 use super::requests::is_open;
-use crate::rsm::{self, Wanted};
+use crate::rsm::{self, RsmRequest};
 use crate::session::Session;
 use crate::stanza_error::{StanzaCondition, StanzaError};
 
 /// The maximum number of rooms or occupants in one response.
-const LISTED_MAX: usize = 1_000;
+const MAX_ITEMS: usize = 1_000;
 
 /// Lists the public rooms of a service, or the occupants of a room. Only a public, open room lists
 /// its occupants to outsiders.
@@ -27,12 +27,12 @@ pub fn items(
     request: &Element,
 ) -> Result<Element, StanzaError> {
     match address(to) {
-        Ok(address) => Ok(people(session, state, &address)),
-        Err(_) => rooms(state, to.domain(), &Wanted::of(request)?),
+        Ok(address) => Ok(occupants(session, state, &address)),
+        Err(_) => rooms(state, to.domain(), &RsmRequest::of(request)?),
     }
 }
 
-fn people(session: &Session, state: &State, address: &Address) -> Element {
+fn occupants(session: &Session, state: &State, address: &Address) -> Element {
     let room = state.rooms.get(&address.service, &address.room);
     let is_shown = |room: &&Arc<Room>| {
         (is_open(room) && room.settings.public) || room.occupant(session.serial).is_some()
@@ -42,7 +42,7 @@ fn people(session: &Session, state: &State, address: &Address) -> Element {
         .flat_map(|room| room.iter())
         .map(|one| &one.nick)
         .collect();
-    let items = nicks.into_iter().take(LISTED_MAX).map(|nick| {
+    let items = nicks.into_iter().take(MAX_ITEMS).map(|nick| {
         let jid = Jid::new(address.jid(), Some(nick.clone()));
         Element::new("item", ns::DISCO_ITEMS).with_attr("jid", jid.to_string())
     });
@@ -51,26 +51,26 @@ fn people(session: &Session, state: &State, address: &Address) -> Element {
 
 /// One page of the room list, with localparts as result set ids (XEP-0059). A truncated list
 /// includes `<set/>` even if the client did not request paging, so that it knows there are more.
-fn rooms(state: &State, service: &str, wanted: &Wanted) -> Result<Element, StanzaError> {
+fn rooms(state: &State, service: &str, wanted: &RsmRequest) -> Result<Element, StanzaError> {
     let name = |id: &Option<String>| id.as_deref().map(Localpart::parse).transpose();
     let after = name(&wanted.after).map_err(|_| StanzaCondition::ItemNotFound)?;
     let before = name(&wanted.before).map_err(|_| StanzaCondition::ItemNotFound)?;
-    let most = wanted.max.unwrap_or(LISTED_MAX).min(LISTED_MAX);
+    let limit = wanted.max.unwrap_or(MAX_ITEMS).min(MAX_ITEMS);
     let rooms = state.rooms.after(service, after.as_ref());
     let rooms = rooms.take_while(|(name, _)| before.as_ref().is_none_or(|before| *name < before));
     let public = rooms.filter(|(_, room)| room.is_listed());
     let mut page = VecDeque::new();
     for room in public {
         page.push_back(room);
-        if page.len() > most {
+        if page.len() > limit {
             match wanted.from_end {
                 true => drop(page.pop_front()),
                 false => break,
             }
         }
     }
-    let is_part = page.len() > most || *wanted != Wanted::default();
-    page.truncate(most);
+    let is_partial = page.len() > limit || *wanted != RsmRequest::default();
+    page.truncate(limit);
     let id = |room: Option<&(&Localpart, &Arc<Room>)>| room.map(|(name, _)| name.to_string());
     let ends = id(page.front()).zip(id(page.back()));
     let items = page.into_iter().map(|(name, room)| {
@@ -81,5 +81,5 @@ fn rooms(state: &State, service: &str, wanted: &Wanted) -> Result<Element, Stanz
     });
     Ok(Element::new("query", ns::DISCO_ITEMS)
         .with_children(items)
-        .with_children(is_part.then(|| rsm::ends(ends))))
+        .with_children(is_partial.then(|| rsm::ends(ends))))
 }

@@ -12,13 +12,15 @@ use hearth_state::{Event, State};
 use hearth_xml::Element;
 use hearth_xml::ns;
 
-use super::occupant::{Presence, because, id_element, occupant_id, sees_jids, shows_jids, status};
+use super::occupant::{
+    Presence, actor_and_reason, id_element, occupant_id, sees_jids, shows_jids, status,
+};
 use crate::delivery::outbox::{List, Outgoing};
 use crate::delivery::room_message;
 use crate::server::Server;
 
 /// The context of a room event.
-pub struct InRoom<'e> {
+pub struct RoomEventContext<'e> {
     pub state: &'e State,
     pub address: &'e Address,
     /// The room after the event.
@@ -28,9 +30,9 @@ pub struct InRoom<'e> {
     pub later: &'e [(u64, Event)],
 }
 
-impl InRoom<'_> {
+impl RoomEventContext<'_> {
     /// Whether a later event reports the same change for another client that shares this nickname.
-    fn comes_again(&self, occupant: &Occupant, is_gone: bool) -> bool {
+    fn is_repeated_later(&self, occupant: &Occupant, is_gone: bool) -> bool {
         let is_same = |event: &Event| match event {
             Event::Room { address, event, .. } if address == self.address => match event {
                 RoomEvent::Left(other, _) => is_gone && other.nick == occupant.nick,
@@ -45,10 +47,10 @@ impl InRoom<'_> {
 
 /// Details that are broadcast with an occupant's presence.
 #[derive(Default)]
-struct Appearance<'a> {
+struct PresenceDetails<'a> {
     is_gone: bool,
     /// The occupant left voluntarily, so their unavailable presence may carry a status.
-    says_farewell: bool,
+    has_leave_status: bool,
     /// The occupant has just joined.
     is_new: bool,
     /// MUC status codes.
@@ -58,70 +60,72 @@ struct Appearance<'a> {
 }
 
 /// Whether the room broadcasts presence for this occupant's role. An empty list means all roles.
-fn is_shown(room: &Room, occupant: &Occupant) -> bool {
+fn is_broadcast(room: &Room, occupant: &Occupant) -> bool {
     let roles = &room.settings.broadcast;
     roles.is_empty() || roles.contains(&occupant.role)
 }
 
 impl Server {
-    pub fn tell_room(&self, at: &InRoom, event: &RoomEvent) {
+    pub fn deliver_room_event(&self, at: &RoomEventContext, event: &RoomEvent) {
         match event {
             RoomEvent::Entered {
                 occupant,
                 history,
                 is_renamed,
             } => {
-                self.greet(at, occupant, *history, *is_renamed);
-                let entering = Appearance {
+                self.send_join_sequence(at, occupant, *history, *is_renamed);
+                let entering = PresenceDetails {
                     is_new: true,
-                    ..Appearance::default()
+                    ..PresenceDetails::default()
                 };
-                self.show_occupant(at, occupant, &entering);
+                self.broadcast_occupant_presence(at, occupant, &entering);
             }
-            RoomEvent::Changed(occupant) if at.comes_again(occupant, false) => {}
+            RoomEvent::Changed(occupant) if at.is_repeated_later(occupant, false) => {}
             RoomEvent::Changed(occupant) => {
-                self.show_occupant(at, occupant, &Appearance::default());
+                self.broadcast_occupant_presence(at, occupant, &PresenceDetails::default());
             }
             RoomEvent::NickChanged { before, after } => {
-                let old = Appearance {
+                let old = PresenceDetails {
                     is_gone: true,
                     codes: &[303],
                     new_nick: Some(&after.nick),
-                    ..Appearance::default()
+                    ..PresenceDetails::default()
                 };
-                self.show_occupant(at, before, &old);
-                self.show_occupant(at, after, &Appearance::default());
+                self.broadcast_occupant_presence(at, before, &old);
+                self.broadcast_occupant_presence(at, after, &PresenceDetails::default());
             }
             RoomEvent::Left(occupant, reason) => {
-                let leaving = Appearance {
+                let leaving = PresenceDetails {
                     is_gone: true,
-                    says_farewell: *reason == LeaveReason::Left,
+                    has_leave_status: *reason == LeaveReason::Left,
                     codes: codes(*reason),
-                    ..Appearance::default()
+                    ..PresenceDetails::default()
                 };
-                self.show_occupant(at, occupant, &leaving);
+                self.broadcast_occupant_presence(at, occupant, &leaving);
             }
             RoomEvent::Message {
                 message,
                 stanza,
                 is_transient,
-            } => self.say(at, message, stanza, *is_transient),
-            RoomEvent::Moderated { message, stanza } => self.tell_moderation(at, *message, stanza),
+            } => self.broadcast_groupchat(at, message, stanza, *is_transient),
+            RoomEvent::Moderated { message, stanza } => {
+                self.broadcast_moderation(at, *message, stanza)
+            }
             RoomEvent::SubjectChanged(text) => {
                 let subject = Element::new("subject", ns::CLIENT);
                 let subject = subject.with_text(text.as_deref().unwrap_or_default());
-                self.tell_all_inside(at, message(at.address).with_child(subject));
+                self.broadcast_to_room(at, message(at.address).with_child(subject));
             }
             RoomEvent::AffiliationChanged(user, affiliation) => {
-                self.tell_affiliation(at, user, *affiliation);
+                self.broadcast_affiliation(at, user, *affiliation);
             }
             RoomEvent::Configured(before) => {
-                self.tell_codes(at, &changes(before, &at.room.settings))
+                self.broadcast_status_codes(at, &config_change_codes(before, &at.room.settings))
             }
             // Status 104 makes clients fetch the new avatar (XEP-0486 §3.2).
-            RoomEvent::PictureChanged => self.tell_codes(at, &[104]),
+            RoomEvent::AvatarChanged => self.broadcast_status_codes(at, &[104]),
             RoomEvent::Destroyed(occupants) => {
-                for occupant in occupants.iter().filter(|one| self.has(one)) {
+                for occupant in occupants.iter().filter(|one| self.is_local_occupant(one)) {
                     self.push(occupant, destroyed(at, occupant).into());
                 }
             }
@@ -130,8 +134,8 @@ impl Server {
     }
 
     /// Whether the occupant's client is connected to this node.
-    fn has(&self, occupant: &Occupant) -> bool {
-        occupant.node == self.service.parts.node
+    fn is_local_occupant(&self, occupant: &Occupant) -> bool {
+        occupant.node == self.service.deps.node
     }
 
     fn push(&self, occupant: &Occupant, outgoing: Outgoing) {
@@ -140,22 +144,27 @@ impl Server {
         }
     }
 
-    fn tell_all_inside(&self, at: &InRoom, stanza: Element) {
+    fn broadcast_to_room(&self, at: &RoomEventContext, stanza: Element) {
         let outgoing = Outgoing::from(stanza);
-        for occupant in at.room.iter().filter(|one| self.has(one)) {
+        for occupant in at.room.iter().filter(|one| self.is_local_occupant(one)) {
             self.push(occupant, outgoing.clone());
         }
     }
 
-    fn tell_codes(&self, at: &InRoom, codes: &[u16]) {
+    fn broadcast_status_codes(&self, at: &RoomEventContext, codes: &[u16]) {
         for code in codes {
             let x = Element::new("x", ns::MUC_USER).with_child(status(*code));
-            self.tell_all_inside(at, message(at.address).with_child(x));
+            self.broadcast_to_room(at, message(at.address).with_child(x));
         }
     }
 
     /// Broadcasts an occupant's presence to the room and to the occupant, who may have left.
-    fn show_occupant(&self, at: &InRoom, occupant: &Occupant, appearance: &Appearance) {
+    fn broadcast_occupant_presence(
+        &self,
+        at: &RoomEventContext,
+        occupant: &Occupant,
+        appearance: &PresenceDetails,
+    ) {
         let secret = self.service.room_secret(at.state);
         let id = occupant_id(&secret, &at.address.jid(), &occupant.session.bare);
         let presence = Presence {
@@ -163,7 +172,7 @@ impl Server {
             occupant,
             id: &id,
             is_available: !appearance.is_gone,
-            says: match !appearance.is_gone || appearance.says_farewell {
+            payload: match !appearance.is_gone || appearance.has_leave_status {
                 true => &occupant.presence,
                 false => "",
             },
@@ -171,22 +180,22 @@ impl Server {
             new_nick: appearance.new_nick,
             cause: at.cause,
         };
-        if appearance.is_gone && self.has(occupant) {
+        if appearance.is_gone && self.is_local_occupant(occupant) {
             self.push(occupant, presence.write(true, true).into());
         }
         // While another client of the user holds the nickname, the others see no departure.
-        let stays = || at.room.named(&occupant.nick).next().is_some();
-        if appearance.is_gone && (stays() || at.comes_again(occupant, true)) {
+        let stays = || at.room.with_nick(&occupant.nick).next().is_some();
+        if appearance.is_gone && (stays() || at.is_repeated_later(occupant, true)) {
             return;
         }
         let mut written: [Option<Outgoing>; 3] = [None, None, None];
-        let others = at.room.iter().filter(|one| self.has(one));
+        let others = at.room.iter().filter(|one| self.is_local_occupant(one));
         // A leaving client was notified above. A joining one gets its own presence at the end of
         // the occupant list.
-        let is_told = appearance.is_gone || appearance.is_new;
-        for one in others.filter(|one| !is_told || one.serial != occupant.serial) {
+        let skip_self = appearance.is_gone || appearance.is_new;
+        for one in others.filter(|one| !skip_self || one.serial != occupant.serial) {
             let is_own = one.session.bare == occupant.session.bare && one.nick == occupant.nick;
-            if !is_own && !is_shown(at.room, occupant) {
+            if !is_own && !is_broadcast(at.room, occupant) {
                 continue;
             }
             let sees_jid = sees_jids(at.room, one);
@@ -197,7 +206,13 @@ impl Server {
         }
     }
 
-    fn say(&self, at: &InRoom, message: &GroupchatMessage, stanza: &str, is_transient: bool) {
+    fn broadcast_groupchat(
+        &self,
+        at: &RoomEventContext,
+        message: &GroupchatMessage,
+        stanza: &str,
+        is_transient: bool,
+    ) {
         let from = Jid::new(at.address.jid(), Some(message.nick.clone()));
         let secret = self.service.room_secret(at.state);
         let id = occupant_id(&secret, &from.bare, &message.from.bare);
@@ -206,23 +221,28 @@ impl Server {
         let in_archive = (!is_transient || !message.body.is_empty()).then_some(in_archive);
         let text = room_message(&from, stanza, in_archive, &[id_element(&id)]);
         let outgoing = Outgoing::to_client(Arc::new(text));
-        for one in at.room.iter().filter(|one| self.has(one)) {
+        for one in at.room.iter().filter(|one| self.is_local_occupant(one)) {
             self.push(one, outgoing.clone());
         }
     }
 
-    fn tell_moderation(&self, at: &InRoom, notice: u64, stanza: &str) {
+    fn broadcast_moderation(&self, at: &RoomEventContext, notice: u64, stanza: &str) {
         let id = self.service.archive_ids(at.state).of(notice);
         let text = room_message(&at.address.jid().into(), stanza, Some(id), &[]);
         let outgoing = Outgoing::to_client(Arc::new(text));
-        for one in at.room.iter().filter(|one| self.has(one)) {
+        for one in at.room.iter().filter(|one| self.is_local_occupant(one)) {
             self.push(one, outgoing.clone());
         }
     }
 
     /// Announces an affiliation change of a user who is not in the room to the occupants who may
     /// see real JIDs.
-    fn tell_affiliation(&self, at: &InRoom, user: &BareJid, affiliation: Option<Affiliation>) {
+    fn broadcast_affiliation(
+        &self,
+        at: &RoomEventContext,
+        user: &BareJid,
+        affiliation: Option<Affiliation>,
+    ) {
         let item = Element::new("item", ns::MUC_USER)
             .with_attr(
                 "affiliation",
@@ -230,12 +250,12 @@ impl Server {
             )
             .with_attr("jid", user.to_string())
             .with_attr("role", "none")
-            .with_children(because(at.cause));
+            .with_children(actor_and_reason(at.cause));
         let x = Element::new("x", ns::MUC_USER).with_child(item);
         let message =
             Element::new("message", ns::CLIENT).with_attr("from", at.address.jid().to_string());
         let outgoing = Outgoing::from(message.with_child(x));
-        let here = at.room.iter().filter(|one| self.has(one));
+        let here = at.room.iter().filter(|one| self.is_local_occupant(one));
         for occupant in here.filter(|one| sees_jids(at.room, one)) {
             self.push(occupant, outgoing.clone());
         }
@@ -243,33 +263,46 @@ impl Server {
 
     /// Sends the join sequence to a client, as of this event (§7.2.2): the occupants' presence, its
     /// self-presence, the history, and the subject.
-    fn greet(&self, at: &InRoom, own: &Arc<Occupant>, history: HistoryRequest, is_renamed: bool) {
-        let Some(client) = self.clients.get(own.stream).filter(|_| self.has(own)) else {
+    fn send_join_sequence(
+        &self,
+        at: &RoomEventContext,
+        own: &Arc<Occupant>,
+        history: HistoryRequest,
+        is_renamed: bool,
+    ) {
+        let Some(client) = self
+            .clients
+            .get(own.stream)
+            .filter(|_| self.is_local_occupant(own))
+        else {
             return;
         };
         client.outbox.push_list(self.presences(at, own, is_renamed));
-        let said = at
+        let message_ids = at
             .room
             .history
             .iter()
             .rev()
             .filter(|one| one.at >= history.since);
-        let mut said: Vec<u64> = said.take(history.most as usize).map(|one| one.id).collect();
-        said.reverse();
-        if !said.is_empty() {
-            client.outbox.push_history(said);
+        let mut message_ids: Vec<u64> = message_ids
+            .take(history.max_messages as usize)
+            .map(|one| one.id)
+            .collect();
+        message_ids.reverse();
+        if !message_ids.is_empty() {
+            client.outbox.push_history(message_ids);
         }
         client.outbox.push(subject(at).into());
     }
 
     /// The presence of all occupants, ending with the client's self-presence.
-    fn presences(&self, at: &InRoom, own: &Arc<Occupant>, is_renamed: bool) -> List {
+    fn presences(&self, at: &RoomEventContext, own: &Arc<Occupant>, is_renamed: bool) -> List {
         let (address, room, own) = (at.address.clone(), Arc::clone(at.room), Arc::clone(own));
         let (jid, sees_jid) = (address.jid(), sees_jids(&room, &own));
         let secret = self.service.room_secret(at.state);
         let others: Vec<_> = room
             .iter()
-            .filter(|one| one.serial != own.serial && is_shown(&room, one))
+            .filter(|one| one.serial != own.serial && is_broadcast(&room, one))
             .cloned()
             .collect();
         let flags = [
@@ -279,7 +312,7 @@ impl Server {
         ];
         let codes: Vec<u16> = flags
             .iter()
-            .filter(|(is_so, _)| *is_so)
+            .filter(|(is_set, _)| *is_set)
             .map(|(_, code)| *code)
             .collect();
         let all = others.into_iter().chain([Arc::clone(&own)]);
@@ -291,7 +324,7 @@ impl Server {
                 occupant: &occupant,
                 id: &id,
                 is_available: true,
-                says: &occupant.presence,
+                payload: &occupant.presence,
                 codes: if is_own { &codes } else { &[] },
                 new_nick: None,
                 cause: &Cause::default(),
@@ -313,7 +346,7 @@ fn codes(reason: LeaveReason) -> &'static [u16] {
 }
 
 /// The status codes that announce a configuration change (§10.2.1).
-fn changes(before: &Settings, now: &Settings) -> Vec<u16> {
+fn config_change_codes(before: &Settings, now: &Settings) -> Vec<u16> {
     let is_log = before.log_enabled != now.log_enabled;
     let log = is_log.then_some(if now.log_enabled { 170 } else { 171 });
     let is_open = now.can_anyone_discover_jid;
@@ -336,7 +369,7 @@ fn message(address: &Address) -> Element {
 }
 
 /// The subject is always sent, even if it is empty (§7.2.15).
-fn subject(at: &InRoom) -> Element {
+fn subject(at: &RoomEventContext) -> Element {
     let (room, element) = (at.room, Element::new("subject", ns::CLIENT));
     let Some(subject) = &room.subject else {
         return message(at.address).with_child(element);
@@ -351,7 +384,7 @@ fn subject(at: &InRoom) -> Element {
     message.with_child(text).with_child(delay)
 }
 
-fn destroyed(at: &InRoom, occupant: &Occupant) -> Element {
+fn destroyed(at: &RoomEventContext, occupant: &Occupant) -> Element {
     let item = Element::new("item", ns::MUC_USER)
         .with_attr("affiliation", "none")
         .with_attr("role", "none");

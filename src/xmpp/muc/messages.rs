@@ -6,13 +6,13 @@ use hearth_base::jid::Jid;
 use hearth_service::ServiceError;
 use hearth_service::messages::retraction::RETRACTION_TEXT;
 use hearth_state::blocks::StanzaKind;
-use hearth_state::messages::{Handling, NewMessage, RoomText};
+use hearth_state::messages::{Handling, NewMessage, RoomMessageKind};
 use hearth_state::rooms::Occupant;
 use hearth_xml::ns;
 use hearth_xml::{Element, StanzaText};
 
 use super::{address, approvals, invitations, retraction};
-use crate::delivery::messages::{Fate, handling, has_hint, is_worth_storing};
+use crate::delivery::messages::{MessageOutcome, handling, has_hint, is_worth_storing};
 use crate::delivery::outbox::Outgoing;
 use crate::retraction::is_retraction;
 use crate::session::Session;
@@ -20,12 +20,13 @@ use crate::stanza_error::{StanzaCondition, StanzaError};
 
 /// Handles a message whose spoofed elements have been stripped. It is the `number`th stanza of the
 /// session.
-pub async fn send(session: &Session, to: Jid, mut stanza: Element, number: u64) -> Fate {
+pub async fn send(session: &Session, to: Jid, mut stanza: Element, number: u64) -> MessageOutcome {
     let is_groupchat = stanza.attr("type") == Some("groupchat");
-    let refuse =
-        |condition: StanzaCondition| Fate::Done(StanzaError::new(condition).answer(&stanza));
+    let refuse = |condition: StanzaCondition| {
+        MessageOutcome::Done(StanzaError::new(condition).reply_to(&stanza))
+    };
     if stanza.attr("type") == Some("error") {
-        return Fate::Done(None);
+        return MessageOutcome::Done(None);
     }
     if is_groupchat && to.resource.is_some() {
         return refuse(StanzaCondition::BadRequest);
@@ -35,34 +36,34 @@ pub async fn send(session: &Session, to: Jid, mut stanza: Element, number: u64) 
             Ok(false) => invitations::send(session, &to, &stanza).await,
             done => done.map(drop),
         };
-        return Fate::Done(done.err().and_then(|error| error.answer(&stanza)));
+        return MessageOutcome::Done(done.err().and_then(|error| error.reply_to(&stanza)));
     }
     // Only the room may assert an occupant's identity.
     stanza.retain_children(|child| !child.is("x", ns::MUC_USER));
     if let Err(error) = retraction::on_message(session, &to, &mut stanza).await {
-        return Fate::Done(error.answer(&stanza));
+        return MessageOutcome::Done(error.reply_to(&stanza));
     }
     let child = |name| stanza.child(name, ns::CLIENT).map(|one| one.text().into());
     let text = match (child("body"), child("subject")) {
-        (None, Some(subject)) if is_groupchat => Some(RoomText::Subject(subject)),
-        (Some(body), _) if is_groupchat => Some(RoomText::Body(body)),
-        (Some(_), _) => Some(RoomText::Private),
+        (None, Some(subject)) if is_groupchat => Some(RoomMessageKind::Subject(subject)),
+        (Some(body), _) if is_groupchat => Some(RoomMessageKind::Body(body)),
+        (Some(_), _) => Some(RoomMessageKind::Private),
         (None, _) if !is_worth_storing(&stanza) => None,
-        (None, _) if !is_groupchat => Some(RoomText::Private),
+        (None, _) if !is_groupchat => Some(RoomMessageKind::Private),
         // The history keeps only messages with a body, and occupants who rejoin need the
         // retraction.
-        (None, _) if is_retraction(&stanza) => Some(RoomText::Body(RETRACTION_TEXT.into())),
-        (None, _) => Some(RoomText::Body(Box::default())),
+        (None, _) if is_retraction(&stanza) => Some(RoomMessageKind::Body(RETRACTION_TEXT.into())),
+        (None, _) => Some(RoomMessageKind::Body(Box::default())),
     };
-    if !is_groupchat && let Err(error) = private(session, &to) {
-        return Fate::Done(error.answer(&stanza));
+    if !is_groupchat && let Err(error) = private_route(session, &to) {
+        return MessageOutcome::Done(error.reply_to(&stanza));
     }
     if !is_groupchat || text.is_none() {
         stanza.push(session.occupant_id(&to.bare, &session.jid.bare));
     }
     if text.is_none() {
-        let sent = pass_on(session, &to, &stanza);
-        return Fate::Done(sent.err().and_then(|error| error.answer(&stanza)));
+        let sent = forward(session, &to, &stanza);
+        return MessageOutcome::Done(sent.err().and_then(|error| error.reply_to(&stanza)));
     }
     if !is_groupchat {
         // Marks the message as a MUC private message for the recipient's clients (§7.5).
@@ -74,7 +75,7 @@ pub async fn send(session: &Session, to: Jid, mut stanza: Element, number: u64) 
         ..handling
     };
     stanza.remove_attr("from");
-    Fate::Logged(NewMessage {
+    MessageOutcome::Logged(NewMessage {
         number,
         to,
         stanza: StanzaText::new(stanza).as_str().into(),
@@ -84,9 +85,9 @@ pub async fn send(session: &Session, to: Jid, mut stanza: Element, number: u64) 
 }
 
 /// The sender's occupant JID and the recipients.
-type Exchange = Result<(Jid, Vec<Arc<Occupant>>), StanzaError>;
+type RouteResult = Result<(Jid, Vec<Arc<Occupant>>), StanzaError>;
 
-fn all(session: &Session, to: &Jid) -> Exchange {
+fn groupchat_route(session: &Session, to: &Jid) -> RouteResult {
     let (state, address) = (session.service().local(), address(to)?);
     let room = state.rooms.get(&address.service, &address.room);
     let room = room.ok_or(StanzaCondition::ItemNotFound)?;
@@ -96,23 +97,23 @@ fn all(session: &Session, to: &Jid) -> Exchange {
     Ok((from, room.iter().cloned().collect()))
 }
 
-fn private(session: &Session, to: &Jid) -> Exchange {
+fn private_route(session: &Session, to: &Jid) -> RouteResult {
     let (state, address) = (session.service().local(), address(to)?);
     let room = state.rooms.get(&address.service, &address.room);
     let room = room.ok_or(StanzaCondition::ItemNotFound)?;
     let sender = room.private_sender(session.serial);
     let sender = sender.map_err(ServiceError::Refused)?;
     let from = Jid::new(address.jid(), Some(sender.nick.clone()));
-    let others = session.others(&state, room, &from, to, StanzaKind::Message)?;
+    let others = session.recipient_occupants(&state, room, &from, to, StanzaKind::Message)?;
     Ok((from, others))
 }
 
 /// Sends a message that is not stored to the current occupants. Delivery is best effort.
-fn pass_on(session: &Session, to: &Jid, stanza: &Element) -> Result<(), StanzaError> {
+fn forward(session: &Session, to: &Jid, stanza: &Element) -> Result<(), StanzaError> {
     let state = session.service().local();
     let (from, recipients) = match &to.resource {
-        None => all(session, to)?,
-        Some(_) => private(session, to)?,
+        None => groupchat_route(session, to)?,
+        Some(_) => private_route(session, to)?,
     };
     let recipients = recipients.iter();
     let sessions = recipients.filter_map(|one| state.sessions.get(&one.session));

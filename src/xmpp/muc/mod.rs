@@ -21,7 +21,7 @@ mod vcard;
 
 use std::sync::Arc;
 
-pub use events::InRoom;
+pub use events::RoomEventContext;
 use hearth_base::jid::{BareJid, Jid, Resource};
 use hearth_state::blocks::StanzaKind;
 use hearth_state::rooms::{Address, Occupant, Room};
@@ -44,7 +44,7 @@ pub fn is_room(state: &State, to: &Jid) -> bool {
 
 /// Whether another of the sender's sessions receives a carbon of a message. For a MUC private
 /// message, only sessions that are in the room under the same nickname do (XEP-0280 §6.1).
-pub fn shares(state: &State, to: &Jid, from: &Jid, other: &sessions::Session) -> bool {
+pub fn receives_carbon(state: &State, to: &Jid, from: &Jid, other: &sessions::Session) -> bool {
     let name = to.node().unwrap_or_default();
     let Some(room) = state.rooms.get(to.domain(), name) else {
         return true;
@@ -78,7 +78,7 @@ impl Session {
     }
 
     /// The client's occupant JID, if it is in the room.
-    fn in_room(&self, state: &State, address: &Address) -> Option<Jid> {
+    fn occupant_jid(&self, state: &State, address: &Address) -> Option<Jid> {
         let room = state.rooms.get(&address.service, &address.room)?;
         let occupant = room.occupant(self.serial)?;
         Some(Jid::new(address.jid(), Some(occupant.nick.clone())))
@@ -87,7 +87,7 @@ impl Session {
     /// The sessions of the occupant `to`, for a stanza from this client's occupant JID `own`.
     /// Neither side may block the other's occupant JID (XEP-0191), and the privacy lists of all
     /// those sessions must allow this kind of stanza.
-    fn others(
+    fn recipient_occupants(
         &self,
         state: &State,
         room: &Room,
@@ -96,14 +96,14 @@ impl Session {
         kind: StanzaKind,
     ) -> Result<Vec<Arc<Occupant>>, StanzaError> {
         let nick = to.resource.as_deref().unwrap_or_default();
-        let others: Vec<_> = room.named(nick).cloned().collect();
-        if others.is_empty() {
+        let recipient_occupants: Vec<_> = room.with_nick(nick).cloned().collect();
+        if recipient_occupants.is_empty() {
             return Err(StanzaCondition::ItemNotFound.into());
         }
         check_recipient(self, to)?;
         let allows = |one: &Arc<Occupant>| state.privacy_allows(&one.session, own, kind);
-        match others.iter().all(allows) {
-            true => Ok(others),
+        match recipient_occupants.iter().all(allows) {
+            true => Ok(recipient_occupants),
             false => Err(StanzaCondition::ServiceUnavailable.into()),
         }
     }

@@ -3,7 +3,7 @@
 use hearth_base::jid::{BareJid, Jid, Resource};
 use hearth_service::rooms;
 use hearth_state::affiliations::{Affiliate, Affiliation};
-use hearth_state::rooms::{Change, NewRank, Occupant, Role, Room};
+use hearth_state::rooms::{Change, ModerationAction, Occupant, Role, Room};
 use hearth_xml::Element;
 use hearth_xml::ns;
 
@@ -36,10 +36,10 @@ pub fn list(session: &Session, to: &Jid, query: &Element) -> Result<Element, Sta
     let (state, address) = (session.service().local(), address(to)?);
     let room = state.rooms.get(&address.service, &address.room);
     let room = room.ok_or(StanzaCondition::ItemNotFound)?;
-    let asked = query.child("item", ns::MUC_ADMIN);
-    let asked = asked.ok_or(StanzaCondition::BadRequest)?;
+    let requested = query.child("item", ns::MUC_ADMIN);
+    let requested = requested.ok_or(StanzaCondition::BadRequest)?;
     let own = room.occupant(session.serial);
-    let items: Vec<Element> = match (asked.attr("affiliation"), asked.attr("role")) {
+    let items: Vec<Element> = match (requested.attr("affiliation"), requested.attr("role")) {
         (Some(name), _) => {
             let wanted = affiliation(name)?.ok_or(StanzaCondition::BadRequest)?;
             let rank = rooms::affiliation(&state, room, &session.jid.bare);
@@ -47,7 +47,7 @@ pub fn list(session: &Session, to: &Jid, query: &Element) -> Result<Element, Sta
                 return Err(StanzaCondition::Forbidden.into());
             }
             let all = room.affiliations.list(wanted).into_iter();
-            all.filter_map(|who| affiliated(who, wanted, room))
+            all.filter_map(|affiliate| affiliation_item(affiliate, wanted, room))
                 .collect()
         }
         (None, Some(name)) => {
@@ -79,8 +79,8 @@ fn may_list(room: &Room, own: Option<Affiliation>, is_inside: bool, wanted: Affi
     }
 }
 
-fn affiliated(who: &Affiliate, wanted: Affiliation, room: &Room) -> Option<Element> {
-    let Affiliate::User(jid) = who else {
+fn affiliation_item(affiliate: &Affiliate, wanted: Affiliation, room: &Room) -> Option<Element> {
+    let Affiliate::User(jid) = affiliate else {
         return None; // the protocol cannot express group affiliations
     };
     let inside = room.iter().find(|one| one.session.bare == *jid);
@@ -111,7 +111,7 @@ pub async fn change(session: &Session, to: &Jid, query: &Element) -> Result<(), 
     let items = query.children().filter(|one| one.is("item", ns::MUC_ADMIN));
     let mut changes = Vec::new();
     for item in items {
-        changes.push(read(item)?);
+        changes.push(parse_change(item)?);
         changes.extend(reservation(item)?);
     }
     if changes.is_empty() {
@@ -125,8 +125,8 @@ pub async fn change(session: &Session, to: &Jid, query: &Element) -> Result<(), 
 /// The nickname reservation in an affiliation item, if any. An empty nickname removes the
 /// reservation (§9.5).
 fn reservation(item: &Element) -> Result<Option<Change>, StanzaError> {
-    let has_one = |name: &&str| !matches!(*name, "none" | "outcast");
-    let affiliation = item.attr("affiliation").filter(has_one);
+    let can_reserve = |name: &&str| !matches!(*name, "none" | "outcast");
+    let affiliation = item.attr("affiliation").filter(can_reserve);
     let (Some(_), Some(jid), Some(nick)) = (affiliation, item.attr("jid"), item.attr("nick"))
     else {
         return Ok(None);
@@ -137,28 +137,28 @@ fn reservation(item: &Element) -> Result<Option<Change>, StanzaError> {
         nick => Some(nickname(nick).ok_or(StanzaCondition::JidMalformed)?),
     };
     Ok(Some(Change {
-        what: NewRank::Nickname(user, nick),
+        action: ModerationAction::Nickname(user, nick),
         reason: None,
     }))
 }
 
-fn read(item: &Element) -> Result<Change, StanzaError> {
+fn parse_change(item: &Element) -> Result<Change, StanzaError> {
     let reason = item.child("reason", ns::MUC_ADMIN);
     let what = match (item.attr("affiliation"), item.attr("role")) {
         (Some(name), None) => {
             let jid = item.attr("jid").ok_or(StanzaCondition::BadRequest)?;
             let jid = BareJid::parse(jid).map_err(|_| StanzaCondition::JidMalformed)?;
-            NewRank::Affiliation(jid, affiliation(name)?)
+            ModerationAction::Affiliation(jid, affiliation(name)?)
         }
         (None, Some(name)) => {
             let nick = item.attr("nick").ok_or(StanzaCondition::BadRequest)?;
             let nick = Resource::parse(nick).map_err(|_| StanzaCondition::JidMalformed)?;
-            NewRank::Role(nick, role(name)?)
+            ModerationAction::Role(nick, role(name)?)
         }
         _ => return Err(StanzaCondition::BadRequest.into()),
     };
     Ok(Change {
-        what,
+        action: what,
         reason: reason.map(|reason| reason.text().into()),
     })
 }

@@ -16,7 +16,7 @@ pub struct Presence<'p> {
     pub id: &'p str,
     pub is_available: bool,
     /// The children of the client's own presence stanza, as canonical XML.
-    pub says: &'p str,
+    pub payload: &'p str,
     /// MUC status codes.
     pub codes: &'p [u16],
     /// The new nickname, if this is the unavailable presence of a nickname change.
@@ -44,15 +44,15 @@ impl Presence<'_> {
         let own = is_own.then_some(&110);
         let statuses = self.codes.iter().chain(own).map(|code| status(*code));
         let x = Element::new("x", ns::MUC_USER)
-            .with_child(item.with_children(because(self.cause)))
+            .with_child(item.with_children(actor_and_reason(self.cause)))
             .with_children(statuses);
         let from = Jid::new(self.address.jid(), Some(occupant.nick.clone()));
         let presence = Element::new("presence", ns::CLIENT)
             .with_attr("from", from.to_string())
             .with_optional_attr("type", (!self.is_available).then_some("unavailable"));
-        let presence = match self.says {
+        let presence = match self.payload {
             "" => presence,
-            says => presence.with_written(says.to_owned()),
+            payload => presence.with_serialized(payload.to_owned()),
         };
         presence.with_child(id_element(self.id)).with_child(x)
     }
@@ -84,7 +84,7 @@ pub fn status(code: u16) -> Element {
 }
 
 /// The `<actor/>` and `<reason/>` elements.
-pub fn because(cause: &Cause) -> impl Iterator<Item = Element> {
+pub fn actor_and_reason(cause: &Cause) -> impl Iterator<Item = Element> {
     let actor = cause.actor.as_ref().map(|nick| {
         let actor = Element::new("actor", ns::MUC_USER);
         actor.with_attr("nick", nick.to_string())

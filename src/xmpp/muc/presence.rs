@@ -7,7 +7,7 @@ use hearth_base::clock::Timestamp;
 use hearth_base::jid::Jid;
 use hearth_service::ServiceError;
 use hearth_state::Refusal;
-use hearth_state::rooms::{Entrant, HistoryRequest, Password};
+use hearth_state::rooms::{HistoryRequest, JoinRequest, Password};
 use hearth_xml::ns;
 use hearth_xml::{Element, Transport};
 
@@ -27,12 +27,12 @@ pub async fn set(session: &Session, to: &Jid, stanza: &Element) -> Result<(), St
                 // COMPAT(openfire): Spark sends status changes to the bare JID of the room.
                 (None, None) => address(to)
                     .ok()
-                    .and_then(|room| session.in_room(&service.local(), &room)?.resource),
+                    .and_then(|room| session.occupant_jid(&service.local(), &room)?.resource),
                 (None, Some(_)) => None,
             };
             let nick = nick.ok_or(StanzaCondition::JidMalformed)?;
             let password = x.and_then(|x| x.child("password", ns::MUC));
-            let entrant = Entrant {
+            let entrant = JoinRequest {
                 create: None,
                 session: session.jid.clone(),
                 serial,
@@ -44,7 +44,7 @@ pub async fn set(session: &Session, to: &Jid, stanza: &Element) -> Result<(), St
             };
             match service.enter_room(address(to)?, entrant).await {
                 Err(ServiceError::Refused(Refusal::NotAnOccupant)) => {
-                    session.client.outbox.push(not_inside(to).into());
+                    session.client.outbox.push(not_an_occupant(to).into());
                     Ok(())
                 }
                 entered => Ok(entered?),
@@ -64,7 +64,7 @@ pub async fn set(session: &Session, to: &Jid, stanza: &Element) -> Result<(), St
 /// Leaves all rooms when the client broadcasts unavailable presence (RFC 6121 §4.5.2).
 pub async fn leave_all(session: &Session, stanza: &Element) -> Result<(), StanzaError> {
     let (service, serial) = (session.service(), session.serial);
-    let rooms: Vec<_> = service.local().rooms.with(&serial).cloned().collect();
+    let rooms: Vec<_> = service.local().rooms.entered_by(&serial).cloned().collect();
     for room in rooms {
         service.leave_room(room, serial, children(stanza)).await?;
     }
@@ -73,7 +73,7 @@ pub async fn leave_all(session: &Session, stanza: &Element) -> Result<(), Stanza
 
 /// The kick presence for a client that sent a presence update, rather than a join, to a room that
 /// it is not in (§7.2.1).
-fn not_inside(to: &Jid) -> Element {
+fn not_an_occupant(to: &Jid) -> Element {
     let reason = Element::new("reason", ns::MUC_USER).with_text("You are not in the room.");
     let item = Element::new("item", ns::MUC_USER)
         .with_attr("affiliation", "none")
@@ -106,11 +106,11 @@ fn history(x: &Element) -> Result<HistoryRequest, StanzaError> {
     };
     let number = |name| history.attr(name).map(|text| text.trim().parse::<u32>());
     let bad = |_| StanzaCondition::BadRequest;
-    if let Some(most) = number("maxstanzas") {
-        request.most = most.map_err(bad)?;
+    if let Some(max) = number("maxstanzas") {
+        request.max_messages = max.map_err(bad)?;
     }
     if number("maxchars") == Some(Ok(0)) {
-        request.most = 0;
+        request.max_messages = 0;
     }
     if let Some(seconds) = number("seconds") {
         let span = i64::from(seconds.map_err(bad)?) * 1000;

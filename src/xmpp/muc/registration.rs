@@ -6,11 +6,11 @@ use hearth_base::jid::{Jid, Resource};
 use hearth_state::State;
 use hearth_state::affiliations::Affiliation;
 use hearth_state::rooms::Registration;
-use hearth_xml::forms::{Submitted, offer};
+use hearth_xml::forms::{Submitted, field_with_options};
 use hearth_xml::ns;
 use hearth_xml::{Element, StanzaText};
 
-use super::approvals::{NICK, membership_question};
+use super::approvals::{NICK, membership_approval_form};
 use super::{address, nickname};
 use crate::caps::identity;
 use crate::session::Session;
@@ -26,8 +26,8 @@ pub fn get(session: &Session, state: &State, to: &Jid) -> Result<Element, Stanza
     let room = room.ok_or(StanzaCondition::ItemNotFound)?;
     let user = &session.jid.bare;
     let affiliation = hearth_service::rooms::affiliation(state, room, user);
-    let may = room.settings.registration_enabled && !room.is_locked;
-    if !may || affiliation == Some(Affiliation::Outcast) {
+    let is_allowed = room.settings.registration_enabled && !room.is_locked;
+    if !is_allowed || affiliation == Some(Affiliation::Outcast) {
         return Err(StanzaCondition::NotAllowed.into());
     }
     let own = room.affiliations.nick(user).map(ToString::to_string);
@@ -36,12 +36,18 @@ pub fn get(session: &Session, state: &State, to: &Jid) -> Result<Element, Stanza
         [Element::new("registered", ns::REGISTER), username]
     });
     let required = Element::new("required", ns::DATA);
-    let nick = offer(NICK, "text-single", "Nickname", &[], &[]);
+    let nick = field_with_options(NICK, "text-single", "Nickname", &[], &[]);
     let nick = nick.with_children(own.map(|nick| Element::new("value", ns::DATA).with_text(nick)));
     let form = Element::new("x", ns::DATA)
         .with_attr("type", "form")
         .with_child(Element::new("title", ns::DATA).with_text("Registration with the room"))
-        .with_child(offer("FORM_TYPE", "hidden", "", &[ns::MUC_REGISTER], &[]))
+        .with_child(field_with_options(
+            "FORM_TYPE",
+            "hidden",
+            "",
+            &[ns::MUC_REGISTER],
+            &[],
+        ))
         .with_child(nick.with_child(required));
     let query = Element::new("query", ns::REGISTER);
     let query = query.with_children(registered.into_iter().flatten());
@@ -53,28 +59,28 @@ pub async fn set(session: &Session, to: &Jid, query: &Element) -> Result<(), Sta
     let address = address(to)?;
     let nick = match query.child("remove", ns::REGISTER) {
         Some(_) => None,
-        None => Some(wanted(query)?),
+        None => Some(requested_nick(query)?),
     };
     let user = session.jid.bare.clone();
     let question = nick.as_ref().map(|nick| {
-        let question = membership_question(&user, nick);
+        let question = membership_approval_form(&user, nick);
         Arc::from(StanzaText::new(question).as_str())
     });
     let registration = Registration {
         address,
         user,
         nick,
-        question: question.unwrap_or_default(),
+        approval_request: question.unwrap_or_default(),
     };
     Ok(session.service().register_with_room(registration).await?)
 }
 
-fn wanted(query: &Element) -> Result<Resource, StanzaError> {
+fn requested_nick(query: &Element) -> Result<Resource, StanzaError> {
     let form = Submitted::within(query).ok_or(StanzaCondition::BadRequest)?;
-    let is_it = form
+    let is_registration_form = form
         .first("FORM_TYPE")
         .is_none_or(|kind| kind == ns::MUC_REGISTER);
-    let nick = form.first(NICK).filter(|_| is_it);
+    let nick = form.first(NICK).filter(|_| is_registration_form);
     let nick = nick.ok_or(StanzaCondition::BadRequest)?;
     nickname(&nick).ok_or_else(|| StanzaCondition::NotAcceptable.into())
 }

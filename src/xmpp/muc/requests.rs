@@ -6,7 +6,7 @@ use hearth_base::jid::{BareJid, Jid};
 use hearth_service::archive::Owner;
 use hearth_service::pubsub::has_vcards;
 use hearth_service::rooms::affiliation;
-use hearth_service::search::offers_rooms;
+use hearth_service::search::is_room_search_enabled;
 use hearth_state::State;
 use hearth_state::affiliations::Affiliation;
 use hearth_state::blocks::StanzaKind;
@@ -17,17 +17,17 @@ use hearth_xml::ns;
 use super::occupant::{occupant_id, shows_jids};
 use super::{address, configuration, disco, moderation, registration, retraction, search, vcard};
 use crate::caps::{identity, info};
-use crate::iq::{Answer, ArchiveRequest, give, vcard_of};
+use crate::iq::{ArchiveRequest, IqResult, result_response, vcard_of};
 use crate::session::Session;
 use crate::stanza_error::{StanzaCondition, StanzaError};
 
-const SERVICE: &[&str] = &[
+const SERVICE_FEATURES: &[&str] = &[
     ns::DISCO_INFO,
     ns::DISCO_ITEMS,
     ns::MUC,
     ns::PING,
     ns::OCCUPANT_ID,
-    ns::PAGES,
+    ns::RSM,
 ];
 
 /// Handles or forwards an IQ. Results and errors are routed to the occupant they are addressed to.
@@ -39,13 +39,13 @@ pub async fn answer(session: &Session, to: &Jid, stanza: &Element) -> Option<Ele
         (None, false) => Ok(None),
     };
     match answered {
-        Ok(payload) => payload.and_then(|payload| give(session, stanza, payload)),
-        Err(error) if is_request => error.answer(stanza),
+        Ok(payload) => payload.and_then(|payload| result_response(session, stanza, payload)),
+        Err(error) if is_request => error.reply_to(stanza),
         Err(_) => None,
     }
 }
 
-async fn respond(session: &Session, to: &Jid, stanza: &Element) -> Answer {
+async fn respond(session: &Session, to: &Jid, stanza: &Element) -> IqResult {
     let payload = stanza
         .children()
         .next()
@@ -67,7 +67,7 @@ async fn respond(session: &Session, to: &Jid, stanza: &Element) -> Answer {
             Ok(None)
         }
         ("query", ns::DISCO_ITEMS, false) => disco::items(session, &state, to, payload).map(Some),
-        ("search", ns::ROOM_SEARCH, false) if offers_rooms(&state) => {
+        ("search", ns::ROOM_SEARCH, false) if is_room_search_enabled(&state) => {
             search::answer(session, to, payload).await
         }
         ("vCard", ns::VCARD, false) if has_vcards(&state) => vcard::get(session, &state, to).await,
@@ -89,7 +89,7 @@ async fn respond(session: &Session, to: &Jid, stanza: &Element) -> Answer {
             configuration::set(session, to, payload).await?;
             Ok(None)
         }
-        (name, ns::ARCHIVE, is_set) => {
+        (name, ns::MAM, is_set) => {
             let (room, owner, shows_senders) = archive(session, &state, to)?;
             let request = ArchiveRequest {
                 session,
@@ -122,12 +122,12 @@ fn archive(
         room.occupant(session.serial),
         affiliation(state, room, &session.jid.bare),
     );
-    let may = match affiliation {
+    let is_allowed = match affiliation {
         Some(Affiliation::Outcast) => false,
         Some(_) => true,
         None => is_open(room) || own.is_some(),
     };
-    if !may {
+    if !is_allowed {
         return Err(StanzaCondition::Forbidden.into());
     }
     let is_admin = matches!(affiliation, Some(Affiliation::Owner | Affiliation::Admin));
@@ -139,7 +139,7 @@ fn archive(
 
 /// Whether anyone can join.
 pub fn is_open(room: &Room) -> bool {
-    room.settings.needed_password().is_none() && !room.settings.members_only && !room.is_locked
+    room.settings.required_password().is_none() && !room.settings.members_only && !room.is_locked
 }
 
 /// `Some` with the result's payload if this node responds itself, `None` if it forwarded the IQ.
@@ -149,7 +149,7 @@ async fn to_occupant(session: &Session, to: &Jid, stanza: &Element, is_request: 
     let (state, address) = (session.service().local(), address(to)?);
     let payload = stanza.children().next();
     let room = state.rooms.get(&address.service, &address.room);
-    let own = session.in_room(&state, &address);
+    let own = session.occupant_jid(&state, &address);
     let Some((room, own)) = room.zip(own) else {
         let discovery = [ns::DISCO_INFO, ns::DISCO_ITEMS];
         let is_discovery = payload.is_some_and(|one| discovery.contains(&one.namespace()));
@@ -165,16 +165,16 @@ async fn to_occupant(session: &Session, to: &Jid, stanza: &Element, is_request: 
     let id = stanza.attr("id").unwrap_or_default();
     let (occupant, id) = match is_request {
         true => {
-            let others = session.others(&state, room, &own, to, StanzaKind::Iq)?;
+            let others = session.recipient_occupants(&state, room, &own, to, StanzaKind::Iq)?;
             let first = others.into_iter().next();
-            let marked = mark(session, &state, &own, &session.jid) + id;
+            let marked = id_prefix(session, &state, &own, &session.jid) + id;
             let shares = room
-                .named(own.resource.as_deref().unwrap_or_default())
+                .with_nick(own.resource.as_deref().unwrap_or_default())
                 .count()
                 > 1;
             (first, if shares { marked } else { id.to_owned() })
         }
-        false => asked(session, &state, room, to, id),
+        false => find_requester(session, &state, room, to, id),
     };
     let occupant = occupant.ok_or(StanzaCondition::ItemNotFound)?;
     if is_request && payload.is_some_and(|one| one.is("vCard", ns::VCARD)) {
@@ -198,13 +198,13 @@ async fn to_occupant(session: &Session, to: &Jid, stanza: &Element, is_request: 
 
 /// The prefix of a forwarded IQ's id when several clients share a nickname. It identifies the
 /// requesting client without revealing its JID.
-fn mark(session: &Session, state: &State, room: &Jid, client: &Jid) -> String {
+fn id_prefix(session: &Session, state: &State, room: &Jid, client: &Jid) -> String {
     let secret = session.service().room_secret(state);
     occupant_id(&secret, &room.bare, &client.to_string()) + "-"
 }
 
 /// The client that an IQ response is for, and the original id of its request.
-fn asked(
+fn find_requester(
     session: &Session,
     state: &State,
     room: &Room,
@@ -212,13 +212,13 @@ fn asked(
     id: &str,
 ) -> (Option<Arc<Occupant>>, String) {
     let nick = to.resource.as_deref().unwrap_or_default();
-    let mut clients = room.named(nick);
+    let mut clients = room.with_nick(nick);
     let own_id = |one: &Arc<Occupant>| {
-        let id = id.strip_prefix(&mark(session, state, to, &one.session))?;
+        let id = id.strip_prefix(&id_prefix(session, state, to, &one.session))?;
         Some((Some(Arc::clone(one)), id.to_owned()))
     };
     let marked = clients.find_map(own_id);
-    marked.unwrap_or_else(|| (room.named(nick).next().cloned(), id.to_owned()))
+    marked.unwrap_or_else(|| (room.with_nick(nick).next().cloned(), id.to_owned()))
 }
 
 fn describe(state: &State, to: &Jid) -> Result<Element, StanzaError> {
@@ -228,9 +228,9 @@ fn describe(state: &State, to: &Jid) -> Result<Element, StanzaError> {
             service.description.as_deref().unwrap_or(&service.name)
         });
         let identity = identity("conference", "text").with_attr("name", name);
-        let search = offers_rooms(state).then_some(ns::ROOM_SEARCH);
+        let search = is_room_search_enabled(state).then_some(ns::ROOM_SEARCH);
         let vcards = has_vcards(state).then_some(ns::VCARD);
-        let features = SERVICE.iter().copied().chain(search).chain(vcards);
+        let features = SERVICE_FEATURES.iter().copied().chain(search).chain(vcards);
         let features: Vec<_> = features.collect();
         return Ok(info([identity], &features));
     };
@@ -245,16 +245,16 @@ fn describe(state: &State, to: &Jid) -> Result<Element, StanzaError> {
     let mut features = features(room);
     features.extend(retraction::features(state));
     features.extend(has_vcards(state).then_some(ns::VCARD));
-    let facts = facts(room).with_children(vcard::pictures(state, &address));
-    Ok(info([identity], &features).with_child(facts))
+    let room_info = room_info(room).with_children(vcard::avatar_hash_field(state, &address));
+    Ok(info([identity], &features).with_child(room_info))
 }
 
 fn features(room: &Room) -> Vec<&'static str> {
     let settings = &room.settings;
-    let one_of = |is_so: bool, yes: &'static str, no: &'static str| if is_so { yes } else { no };
+    let one_of = |is_set: bool, yes: &'static str, no: &'static str| if is_set { yes } else { no };
     // Clients that see these features fetch the history from the archive.
     let archive: &[&str] = match settings.log_enabled {
-        true => &[ns::ARCHIVE, ns::ARCHIVE_EXTENDED, ns::PAGES],
+        true => &[ns::MAM, ns::MAM_EXTENDED, ns::RSM],
         false => &[],
     };
     let mut features = vec![
@@ -272,7 +272,7 @@ fn features(room: &Room) -> Vec<&'static str> {
         one_of(settings.members_only, "muc_membersonly", "muc_open"),
         one_of(settings.moderated, "muc_moderated", "muc_unmoderated"),
         one_of(
-            settings.needed_password().is_some(),
+            settings.required_password().is_some(),
             "muc_passwordprotected",
             "muc_unsecured",
         ),
@@ -286,7 +286,7 @@ fn features(room: &Room) -> Vec<&'static str> {
     features
 }
 
-fn facts(room: &Room) -> Element {
+fn room_info(room: &Room) -> Element {
     let field = |name: &str, kind: &str, text: String| {
         let value = Element::new("value", ns::DATA).with_text(text);
         Element::new("field", ns::DATA)

@@ -4,21 +4,21 @@ use std::cmp::Reverse;
 
 use hearth_base::jid::Jid;
 use hearth_service::search::RoomSearch;
-use hearth_service::users::lookup::Words;
+use hearth_service::users::lookup::SearchTerms;
 use hearth_state::State;
 use hearth_state::rooms::Room;
 use hearth_xml::Element;
-use hearth_xml::forms::{Submitted, is_true, offer};
+use hearth_xml::forms::{Submitted, field_with_options, parse_bool};
 use hearth_xml::ns;
 
 use super::requests::is_open;
-use crate::iq::Answer;
-use crate::rsm::Wanted;
+use crate::iq::IqResult;
+use crate::rsm::RsmRequest;
 use crate::session::Session;
 use crate::stanza_error::{StanzaCondition, StanzaError, StanzaErrorType};
 
 /// The maximum number of rooms in one response.
-const LISTED_MAX: usize = 100;
+const MAX_RESULTS: usize = 100;
 /// The maximum length of a search string, in bytes.
 const TEXT_MAX: usize = 200;
 /// How long a client should wait when too many searches are running, in seconds.
@@ -38,10 +38,10 @@ const BY_ADDRESS: &str = "{urn:xmpp:channel-search:0:order}address";
 const MUC: &str = "xep-0045";
 
 /// A room's sort key: occupant count, descending (0 when sorting by address), then name.
-type Place<'p> = (Reverse<usize>, &'p str);
+type RoomSortKey<'p> = (Reverse<usize>, &'p str);
 
 /// A parsed search form.
-struct Asked {
+struct SearchQuery {
     rooms: RoomSearch,
     is_by_occupants: bool,
     /// False if the client asked only for service types other than MUC.
@@ -49,7 +49,7 @@ struct Asked {
 }
 
 /// Returns the search form, or the results for a submitted form.
-pub async fn answer(session: &Session, to: &Jid, request: &Element) -> Answer {
+pub async fn answer(session: &Session, to: &Jid, request: &Element) -> IqResult {
     if to.node().is_some() {
         return Err(StanzaCondition::ServiceUnavailable.into());
     }
@@ -57,15 +57,17 @@ pub async fn answer(session: &Session, to: &Jid, request: &Element) -> Answer {
         return Ok(Some(form()));
     }
     let form = Submitted::within(request).ok_or(StanzaCondition::BadRequest)?;
-    let (asked, wanted) = (read(form)?, Wanted::of(request)?);
+    let (query, wanted) = (parse_form(form)?, RsmRequest::of(request)?);
     let service = to.domain().to_owned();
-    let search = move |state: &State| asked.page(state, &service, &wanted);
+    let search = move |state: &State| query.page(state, &service, &wanted);
     let found = session.service().run_search(search).await;
-    found.map_err(|error| busy(error.into()))?.map(Some)
+    found
+        .map_err(|error| with_retry_after(error.into()))?
+        .map(Some)
 }
 
 /// Adds `retry-after` to a resource-constraint error.
-fn busy(error: StanzaError) -> StanzaError {
+fn with_retry_after(error: StanzaError) -> StanzaError {
     match error.condition {
         StanzaCondition::ResourceConstraint => {
             let limit = Element::new("rate-limit", ns::ROOM_SEARCH_ERRORS);
@@ -76,16 +78,16 @@ fn busy(error: StanzaError) -> StanzaError {
 }
 
 fn form() -> Element {
-    let switch = |name, label| offer(name, "boolean", label, &[], &[]);
+    let switch = |name, label| field_with_options(name, "boolean", label, &[], &[]);
     let fields = [
-        offer("FORM_TYPE", "hidden", "", &[ns::ROOM_SEARCH_FORM], &[]),
-        offer(TEXT, "text-single", "Words to search for", &[], &[]),
+        field_with_options("FORM_TYPE", "hidden", "", &[ns::ROOM_SEARCH_FORM], &[]),
+        field_with_options(TEXT, "text-single", "Words to search for", &[], &[]),
         switch(ALL, "List all rooms"),
         switch(IN_NAME, "Search in names only"),
         switch(IN_DESCRIPTION, "Search in descriptions only"),
         switch(IN_ADDRESS, "Search in addresses only"),
-        offer(TYPES, "list-multi", "Service types", &[MUC], &[MUC]),
-        offer(
+        field_with_options(TYPES, "list-multi", "Service types", &[MUC], &[MUC]),
+        field_with_options(
             ORDER,
             "list-single",
             "Order",
@@ -98,18 +100,21 @@ fn form() -> Element {
 }
 
 /// Parses a search form. If no fields to search in are selected, all are searched.
-fn read(form: Submitted) -> Result<Asked, StanzaError> {
-    let has = |name| form.first(name).map_or(Ok(false), |value| is_true(&value));
+fn parse_form(form: Submitted) -> Result<SearchQuery, StanzaError> {
+    let has = |name| {
+        form.first(name)
+            .map_or(Ok(false), |value| parse_bool(&value))
+    };
     let (text, wants_all) = (form.first(TEXT), has(ALL)?);
     match &text {
         Some(_) if wants_all => return Err(conflict()),
         None if !wants_all => {
-            let error = wrong(StanzaCondition::BadRequest, "no-search-conditions");
+            let error = search_error(StanzaCondition::BadRequest, "no-search-conditions");
             let error = error.with_type(StanzaErrorType::Cancel);
             return Err(error.with_text("no search terms were given"));
         }
         Some(text) if text.len() > TEXT_MAX => {
-            let error = wrong(StanzaCondition::BadRequest, "invalid-search-terms");
+            let error = search_error(StanzaCondition::BadRequest, "invalid-search-terms");
             return Err(
                 error.with_text(format!("the search string is longer than {TEXT_MAX} bytes"))
             );
@@ -120,7 +125,7 @@ fn read(form: Submitted) -> Result<Asked, StanzaError> {
         None | Some(BY_OCCUPANTS) => true,
         Some(BY_ADDRESS) => false,
         Some(_) => {
-            let error = wrong(StanzaCondition::FeatureNotImplemented, "invalid-sort-key");
+            let error = search_error(StanzaCondition::FeatureNotImplemented, "invalid-sort-key");
             return Err(error.with_type(StanzaErrorType::Modify));
         }
     };
@@ -130,9 +135,9 @@ fn read(form: Submitted) -> Result<Asked, StanzaError> {
         [false, false, false] => [true; 3],
         chosen => chosen,
     };
-    Ok(Asked {
+    Ok(SearchQuery {
         rooms: RoomSearch {
-            words: Words::new(&text.unwrap_or_default()),
+            words: SearchTerms::new(&text.unwrap_or_default()),
             in_name,
             in_description,
             in_address,
@@ -142,7 +147,7 @@ fn read(form: Submitted) -> Result<Asked, StanzaError> {
     })
 }
 
-fn wrong(condition: StanzaCondition, detail: &'static str) -> StanzaError {
+fn search_error(condition: StanzaCondition, detail: &'static str) -> StanzaError {
     StanzaError::new(condition).with_detail(Element::new(detail, ns::ROOM_SEARCH_ERRORS))
 }
 
@@ -155,8 +160,13 @@ fn conflict() -> StanzaError {
         .with_text("the fields q and all cannot be combined")
 }
 
-impl Asked {
-    fn page(&self, state: &State, service: &str, wanted: &Wanted) -> Result<Element, StanzaError> {
+impl SearchQuery {
+    fn page(
+        &self,
+        state: &State,
+        service: &str,
+        wanted: &RsmRequest,
+    ) -> Result<Element, StanzaError> {
         let found = self.wants_muc.then(|| self.rooms.run(state, service));
         let found = found.into_iter().flatten().map(|(name, room)| {
             let rank = match self.is_by_occupants {
@@ -165,7 +175,7 @@ impl Asked {
             };
             ((Reverse(rank), name.as_str()), room)
         });
-        let page = wanted.page(found, LISTED_MAX, place)?;
+        let page = wanted.page(found, MAX_RESULTS, parse_sort_key)?;
         let items = page.items.iter();
         let items = items.map(|((_, name), room)| item(&format!("{name}@{service}"), name, room));
         Ok(Element::new("result", ns::ROOM_SEARCH)
@@ -174,8 +184,8 @@ impl Asked {
     }
 }
 
-/// Parses a result set id, as written by [`Asked::page`].
-fn place(id: &str) -> Option<Place<'_>> {
+/// Parses a result set id, as written by [`SearchQuery::page`].
+fn parse_sort_key(id: &str) -> Option<RoomSortKey<'_>> {
     let (rank, name) = id.split_once(' ')?;
     Some((Reverse(rank.parse().ok()?), name))
 }

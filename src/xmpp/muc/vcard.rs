@@ -1,19 +1,19 @@
 //! Room vCards, which hold the room's avatar (XEP-0486).
 
 use hearth_base::jid::Jid;
-use hearth_service::pubsub::pictures_of;
+use hearth_service::pubsub::room_avatar_hashes;
 use hearth_state::State;
 use hearth_state::rooms::Address;
 use hearth_xml::Element;
 use hearth_xml::ns;
 
 use super::address;
-use crate::iq::Answer;
+use crate::iq::IqResult;
 use crate::session::Session;
 use crate::stanza_error::{StanzaCondition, StanzaError};
 
 /// Returns the vCard to anyone who knows the room's JID, or an empty vCard if there is none.
-pub async fn get(session: &Session, state: &State, to: &Jid) -> Answer {
+pub async fn get(session: &Session, state: &State, to: &Jid) -> IqResult {
     let address = address(to)?;
     let room = state.rooms.get(&address.service, &address.room);
     room.ok_or(StanzaCondition::ItemNotFound)?;
@@ -33,9 +33,9 @@ pub async fn set(session: &Session, to: &Jid, vcard: &Element) -> Result<(), Sta
 }
 
 /// The avatar hash (SHA-1) field of the room's disco#info form.
-pub fn pictures(state: &State, address: &Address) -> Option<Element> {
+pub fn avatar_hash_field(state: &State, address: &Address) -> Option<Element> {
     let value = |digest: &str| Element::new("value", ns::DATA).with_text(digest);
-    let mut values = pictures_of(state, address).map(value).peekable();
+    let mut values = room_avatar_hashes(state, address).map(value).peekable();
     values.peek()?;
     let field = Element::new("field", ns::DATA)
         .with_attr("var", "muc#roominfo_avatarhash")

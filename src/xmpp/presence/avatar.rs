@@ -2,7 +2,7 @@
 //! not download their own avatar to compute it.
 
 use hearth_base::jid::{BareJid, Localpart};
-use hearth_service::pubsub::shows_avatar;
+use hearth_service::pubsub::may_see_avatar;
 use hearth_state::State;
 use hearth_xml::Element;
 use hearth_xml::ns;
@@ -30,7 +30,7 @@ impl Session {
         let mut presence = presence.clone();
         let is_available = presence.attr("type").is_none();
         if let Some(avatar) = state.vcards.photo(&self.user).filter(|_| is_available)
-            && shows_avatar(domain, &state, &self.user, to)
+            && may_see_avatar(domain, &state, &self.user, to)
         {
             add_avatar(&mut presence, avatar);
         }
@@ -40,14 +40,14 @@ impl Session {
 
 impl Server {
     /// Rebroadcasts the presence of a user's sessions with the new avatar hash.
-    pub fn tell_avatar(&self, state: &State, user: &Localpart) {
+    pub fn broadcast_avatar_change(&self, state: &State, user: &Localpart) {
         let sessions = state.sessions.of(user);
         for session in sessions.filter(|session| session.presence.available) {
             let mut presence = write(state, session);
             if state.vcards.photo(user).is_none() {
                 add_avatar(&mut presence, "");
             }
-            self.tell_presence(state, session, presence);
+            self.broadcast_presence(state, session, presence);
         }
     }
 }
@@ -57,20 +57,20 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_hash_is_added_unless_the_client_shows_no_picture() {
-        let said = |photo: Option<&str>| {
+    fn the_hash_is_added_unless_the_client_opts_out() {
+        let update = |photo: Option<&str>| {
             let photo = photo.map(|hash| Element::new("photo", ns::VCARD_UPDATE).with_text(hash));
             Element::new("x", ns::VCARD_UPDATE).with_children(photo)
         };
         for (before, after) in [
             (None, "abc"),
-            (Some(said(None)), "abc"),
-            (Some(said(Some("old"))), "abc"),
-            (Some(said(Some(""))), ""),
+            (Some(update(None)), "abc"),
+            (Some(update(Some("old"))), "abc"),
+            (Some(update(Some(""))), ""),
         ] {
             let mut presence = Element::new("presence", ns::CLIENT).with_children(before);
             add_avatar(&mut presence, "abc");
-            let expected = Element::new("presence", ns::CLIENT).with_child(said(Some(after)));
+            let expected = Element::new("presence", ns::CLIENT).with_child(update(Some(after)));
             assert_eq!(presence.to_string(), expected.to_string());
         }
     }

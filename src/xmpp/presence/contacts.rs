@@ -32,12 +32,12 @@ impl Server {
         user: &'s BareJid,
     ) -> impl Iterator<Item = (&'s Arc<Session>, Arc<Client>)> {
         let sessions = sessions_of(state, &self.service, user);
-        sessions.filter_map(|session| Some((session, self.client_here(session)?)))
+        sessions.filter_map(|session| Some((session, self.local_client(session)?)))
     }
 
     /// Broadcasts a session's presence to the local clients that may see it, including itself and
     /// its user's other sessions (§4.4.2, §4.5.2).
-    pub fn tell_presence(&self, state: &State, about: &Session, presence: Element) {
+    pub fn broadcast_presence(&self, state: &State, about: &Session, presence: Element) {
         let outgoing = Outgoing::from(presence);
         for (session, client) in self.audience(state, &about.jid.bare) {
             let is_same = session.serial == about.serial;
@@ -48,7 +48,7 @@ impl Server {
     }
 
     /// Sends unavailable presence to the recipients of a session's directed presence (§4.6.3).
-    pub fn hide(&self, sender: &Jid, unavailable: &Element) {
+    pub fn end_directed_presence(&self, sender: &Jid, unavailable: &Element) {
         let recipients = self.directed.take(sender).into_iter();
         for client in recipients.filter_map(|stream| self.clients.get(stream)) {
             client.outbox.push(unavailable.clone().into());
@@ -62,11 +62,13 @@ impl Server {
         state: &'s State,
         user: &'s BareJid,
     ) -> Vec<(&'s Arc<Session>, Arc<Client>)> {
-        let Some(mut people) = watchers(state, user, self.clients.len()) else {
+        let Some(mut subscribers) = watchers(state, user, self.clients.len()) else {
             return self.all_clients(state).collect();
         };
-        people.insert(user);
-        let clients = people.into_iter().map(|jid| self.clients_of(state, jid));
+        subscribers.insert(user);
+        let clients = subscribers
+            .into_iter()
+            .map(|jid| self.clients_of(state, jid));
         clients.flatten().collect()
     }
 
@@ -77,14 +79,14 @@ impl Server {
         self.clients.all().into_iter().filter_map(|client| {
             let (jid, serial) = client.session.get()?;
             let session = state.sessions.get(jid)?;
-            let is_told = *serial == session.serial && client.is_here.load(Ordering::Relaxed);
-            is_told.then_some((session, client))
+            let is_local = *serial == session.serial && client.is_local.load(Ordering::Relaxed);
+            is_local.then_some((session, client))
         })
     }
 
     /// Updates the presence that a contact sees of the roster's owner, if the subscription has
     /// changed (§3.1.5, §3.2.3).
-    pub fn tell_contact(
+    pub fn notify_subscription_change(
         &self,
         state: &State,
         owner: &Localpart,
@@ -92,20 +94,20 @@ impl Server {
         had: Subscription,
     ) {
         let entry = state.rosters.contact(owner, contact);
-        let is_seen = entry.is_some_and(|entry| entry.subscription.is_seen());
+        let is_seen = entry.is_some_and(|entry| entry.subscription.has_from());
         let owner = self.service.jid(owner);
-        let is_same = is_seen == had.is_seen() || state.groups.sees(Viewer::user(contact), &owner);
+        let is_same = is_seen == had.has_from() || state.groups.sees(Viewer::user(contact), &owner);
         if !is_same {
-            self.show(state, contact, &owner);
+            self.resend_presence(state, contact, &owner);
         }
     }
 
     /// Sends a user's presence to the watcher's local clients, after the watcher's permission to
     /// see it has changed.
-    pub fn show(&self, state: &State, watcher: &BareJid, user: &BareJid) {
+    pub fn resend_presence(&self, state: &State, watcher: &BareJid, user: &BareJid) {
         let clients = self.clients_of(state, watcher);
         for (session, client) in clients.filter(|(session, _)| session.presence.available) {
-            let mut seen = appearance(state, &self.service, &session.jid, user);
+            let mut seen = visible_presence(state, &self.service, &session.jid, user);
             if seen.is_empty() && !is_blocked(state, watcher, user) {
                 // The user's last session may just have ended, and this client would not be
                 // notified otherwise.
@@ -115,12 +117,12 @@ impl Server {
                 client.outbox.push(presence.into());
             }
             let user = std::iter::once(user.clone());
-            self.introduce(&client, watcher, Box::new(user));
+            self.send_last_items(&client, watcher, Box::new(user));
         }
     }
 
     /// Delivers a subscription stanza to its recipient (§3.1.3, §3.1.6).
-    pub fn tell_subscription(
+    pub fn deliver_subscription(
         &self,
         state: &State,
         (from, to): (&BareJid, &Localpart),
@@ -131,11 +133,11 @@ impl Server {
         let filter = state.privacy_filter(&to, &from.clone().into());
         let outgoing = subscriptions::write(from, &to, stanza, children);
         for (session, client) in self.clients_of(state, &to) {
-            let is_meant = match stanza {
+            let is_target = match stanza {
                 SubscriptionStanza::Subscribe => session.presence.available,
                 _ => client.has_roster.load(Ordering::SeqCst),
             };
-            if is_meant && filter.allows(Some(session), StanzaKind::Other) {
+            if is_target && filter.allows(Some(session), StanzaKind::Other) {
                 client.outbox.push(outgoing.clone());
             }
         }
@@ -144,7 +146,12 @@ impl Server {
 
 /// The presence of a user's sessions as a client should see it. Sessions that it is not subscribed
 /// to are unavailable, and those that a privacy list hides are omitted.
-pub fn appearance(state: &State, service: &Service, watcher: &Jid, user: &BareJid) -> Vec<Element> {
+pub fn visible_presence(
+    state: &State,
+    service: &Service,
+    watcher: &Jid,
+    user: &BareJid,
+) -> Vec<Element> {
     let Some(watcher) = state.sessions.get(watcher) else {
         return Vec::new();
     };
@@ -159,7 +166,10 @@ pub fn appearance(state: &State, service: &Service, watcher: &Jid, user: &BareJi
 
 /// What a client receives after its initial presence: pending subscription requests, and the
 /// presence of its contacts (§3.1.3, §4.2.2).
-pub fn greeting(service: &Arc<Service>, client: &Jid) -> impl Iterator<Item = Outgoing> + use<> {
+pub fn initial_presence_stanzas(
+    service: &Arc<Service>,
+    client: &Jid,
+) -> impl Iterator<Item = Outgoing> + use<> {
     let state = service.local();
     let name = client.node().unwrap_or_default();
     let is_allowed =
@@ -168,12 +178,13 @@ pub fn greeting(service: &Arc<Service>, client: &Jid) -> impl Iterator<Item = Ou
         .rosters
         .requests(name)
         .filter(|(from, _)| is_allowed(from));
-    let asked = SubscriptionStanza::Subscribe;
-    let requests = requests
-        .map(|(from, children)| subscriptions::write(from, &client.bare, asked, Some(children)));
+    let subscribe = SubscriptionStanza::Subscribe;
+    let requests = requests.map(|(from, children)| {
+        subscriptions::write(from, &client.bare, subscribe, Some(children))
+    });
     let requests: Vec<_> = requests.collect();
     let own: Arc<[BareJid]> = Arc::new([client.bare.clone()]);
-    let contacts = watched(&state, &client.bare).with_people(own);
+    let contacts = watched(&state, &client.bare).with_jids(own);
     let (service, client) = (Arc::clone(service), client.clone());
     let presences = contacts.flat_map(move |contact| {
         let state = service.local();

@@ -11,21 +11,21 @@ use hearth_base::jid::Jid;
 use crate::session::clients::Clients;
 
 /// The maximum number of recipients on one node for one sender.
-const RECIPIENTS: usize = 1000;
+const MAX_RECIPIENTS: usize = 1000;
 
 /// The local clients that have received directed presence: stream ids by the sender's full JID.
 #[derive(Debug, Default)]
-pub struct Directed(Mutex<HashMap<Jid, BTreeSet<u64>>>);
+pub struct DirectedPresence(Mutex<HashMap<Jid, BTreeSet<u64>>>);
 
-impl Directed {
+impl DirectedPresence {
     /// Records a recipient. Returns false if the sender has reached the limit.
     pub fn add(&self, sender: &Jid, stream: u64, clients: &Clients) -> bool {
         let mut all = self.lock();
         let recipients = all.entry(sender.clone()).or_default();
-        if recipients.len() >= RECIPIENTS {
+        if recipients.len() >= MAX_RECIPIENTS {
             recipients.retain(|stream| clients.get(*stream).is_some());
         }
-        let has_room = recipients.len() < RECIPIENTS;
+        let has_room = recipients.len() < MAX_RECIPIENTS;
         if has_room {
             recipients.insert(stream);
         }
@@ -44,15 +44,15 @@ impl Directed {
 
     /// Removes a recipient whose session moves to another node. Returns the senders of its directed
     /// presence.
-    pub fn leave(&self, stream: u64) -> Vec<Jid> {
-        let mut shown = Vec::new();
+    pub fn remove_recipient(&self, stream: u64) -> Vec<Jid> {
+        let mut senders = Vec::new();
         self.lock().retain(|sender, recipients| {
             if recipients.remove(&stream) {
-                shown.push(sender.clone());
+                senders.push(sender.clone());
             }
             !recipients.is_empty()
         });
-        shown
+        senders
     }
 
     /// Forgets the selected pairs of sender and recipient, and returns them.
@@ -90,10 +90,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn clients_that_have_left_make_room() {
-        let (clients, directed) = (Arc::new(Clients::default()), Directed::default());
+    fn disconnected_clients_do_not_count_towards_the_limit() {
+        let (clients, directed) = (Arc::new(Clients::default()), DirectedPresence::default());
         let sender = Jid::parse("ann@example.org/phone").unwrap();
-        let listed: Vec<_> = (0..RECIPIENTS).map(|_| clients.add()).collect();
+        let listed: Vec<_> = (0..MAX_RECIPIENTS).map(|_| clients.add()).collect();
         for client in &listed {
             assert!(directed.add(&sender, client.stream, &clients));
         }

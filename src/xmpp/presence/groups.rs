@@ -8,12 +8,12 @@ use std::sync::atomic::Ordering;
 
 use hearth_base::jid::{BareJid, Jid};
 use hearth_service::Service;
-use hearth_service::rosters::{contact, known};
+use hearth_service::rosters::{candidates, contact};
 use hearth_state::State;
-use hearth_state::groups::{Difference, Reach, Regrouping, Viewer};
+use hearth_state::groups::{AffectedContacts, ContactDiff, SharedGroupChange, Viewer};
 use hearth_xml::Element;
 
-use super::contacts::appearance;
+use super::contacts::visible_presence;
 use crate::delivery::outbox::Outgoing;
 use crate::roster::{self, PushId};
 use crate::server::Server;
@@ -21,76 +21,81 @@ use crate::session::clients::Client;
 
 impl Server {
     /// Notifies the local clients whose rosters or presence subscriptions a group change affects.
-    pub fn tell_regrouping(&self, state: &State, regrouping: &Arc<Regrouping>, id: PushId) {
+    pub fn notify_group_change(
+        &self,
+        state: &State,
+        regrouping: &Arc<SharedGroupChange>,
+        id: PushId,
+    ) {
         for (session, client) in self.all_clients(state) {
-            let Some(reach) = regrouping.reach(&session.jid.bare) else {
+            let Some(reach) = regrouping.affected_contacts(&session.jid.bare) else {
                 continue;
             };
-            let told = Told {
+            let view = GroupChangeView {
                 service: Arc::clone(&self.service),
                 regrouping: Arc::clone(regrouping),
                 jid: session.jid.clone(),
                 client: Arc::clone(&client),
             };
-            let people = || -> Box<dyn Iterator<Item = BareJid> + Send> {
+            let affected = || -> Box<dyn Iterator<Item = BareJid> + Send> {
                 match reach.clone() {
-                    Reach::Few(people) => {
-                        Box::new((0..people.len()).map(move |at| people[at].clone()))
+                    AffectedContacts::Only(affected) => {
+                        Box::new((0..affected.len()).map(move |at| affected[at].clone()))
                     }
-                    Reach::Contacts(before) => {
-                        Box::new(before.and(known(state, &session.jid.bare)))
+                    AffectedContacts::WholeRoster(before) => {
+                        Box::new(before.merge(candidates(state, &session.jid.bare)))
                     }
                 }
             };
-            let seen = told.clone();
-            let seen = people().filter(move |other| seen.difference(other).is_sight);
-            let news = people().enumerate().flat_map(move |(at, other)| {
-                let news = told.news(&other, format!("{id}-{at}"));
-                news.into_iter().map(Outgoing::from)
+            let seen = view.clone();
+            let seen = affected().filter(move |other| seen.difference(other).visibility_changed);
+            let updates = affected().enumerate().flat_map(move |(at, other)| {
+                let updates = view.updates(&other, format!("{id}-{at}"));
+                updates.into_iter().map(Outgoing::from)
             });
-            client.outbox.push_all(Box::new(news));
-            self.introduce(&client, &session.jid.bare, Box::new(seen));
+            client.outbox.push_all(Box::new(updates));
+            self.send_last_items(&client, &session.jid.bare, Box::new(seen));
         }
     }
 }
 
 /// Computes the effects of a group change for one client.
 #[derive(Clone)]
-struct Told {
+struct GroupChangeView {
     service: Arc<Service>,
-    regrouping: Arc<Regrouping>,
+    regrouping: Arc<SharedGroupChange>,
     jid: Jid,
     client: Arc<Client>,
 }
 
-impl Told {
-    fn difference(&self, other: &BareJid) -> Difference {
+impl GroupChangeView {
+    fn difference(&self, other: &BareJid) -> ContactDiff {
         let user = other.local_user(self.service.domain());
         let state = self.service.local();
         let viewer = Viewer {
             jid: other,
             is_user: user.is_some_and(|name| state.users.contains(&name)),
         };
-        self.regrouping.difference(&self.jid.bare, viewer)
+        self.regrouping.contact_diff(&self.jid.bare, viewer)
     }
 
     /// The roster push and presence updates for one other user, based on the current state.
-    fn news(&self, other: &BareJid, id: String) -> Vec<Element> {
+    fn updates(&self, other: &BareJid, id: String) -> Vec<Element> {
         let (state, own) = (self.service.local(), &self.jid.bare);
         let difference = self.difference(other);
-        let mut news = Vec::new();
-        if other == own || !difference.is_listed_anew {
-            return news;
+        let mut updates = Vec::new();
+        if other == own || !difference.item_changed {
+            return updates;
         }
         let is_known = difference.was_listed || contact(&state, own, other).is_some();
         if is_known && self.client.has_roster.load(Ordering::SeqCst) {
-            news.push(roster::push(&state, own, other, id, None));
+            updates.push(roster::push(&state, own, other, id, None));
         }
         let session = state.sessions.get(&self.jid);
         let is_available = session.is_some_and(|session| session.presence.available);
-        if difference.is_sight && is_available {
-            news.extend(appearance(&state, &self.service, &self.jid, other));
+        if difference.visibility_changed && is_available {
+            updates.extend(visible_presence(&state, &self.service, &self.jid, other));
         }
-        news
+        updates
     }
 }

@@ -25,23 +25,23 @@ pub use privacy::Transition;
 pub use stanza::{unavailable, write};
 
 use crate::delivery::outbox::Outgoing;
-use crate::delivery::routing::Shown;
+use crate::delivery::routing::DirectedSender;
 use crate::session::Session;
 use crate::stanza_error::{StanzaCondition, StanzaError};
 use crate::{blocking, muc, pubsub};
 
 /// Handles a presence stanza. Returns the response to the client, if any.
-pub async fn answer(session: &Session, stanza: &Element) -> Option<Element> {
-    let taken = match stanza.attr("to").map(Jid::parse) {
+pub async fn handle_presence(session: &Session, stanza: &Element) -> Option<Element> {
+    let result = match stanza.attr("to").map(Jid::parse) {
         None => set(session, stanza).await,
         Some(Ok(to)) => send(session, to, stanza).await,
         Some(Err(_)) => Err(StanzaCondition::JidMalformed.into()),
     };
-    session.server.all_told().await;
-    if stanza.attr("to").is_none() && taken.is_ok() {
-        session.announce(stanza);
+    session.server.wait_until_dispatched().await;
+    if stanza.attr("to").is_none() && result.is_ok() {
+        session.handle_caps(stanza);
     }
-    taken.err().and_then(|error| error.answer(stanza))
+    result.err().and_then(|error| error.reply_to(stanza))
 }
 
 /// Handles broadcast presence, which has no `to`.
@@ -53,18 +53,18 @@ async fn set(session: &Session, stanza: &Element) -> Result<(), StanzaError> {
     let old = service.local().sessions.get(jid).cloned();
     let was_available = old.is_some_and(|old| old.presence.available);
     let is_initial = presence.available && !was_available;
-    let is_gone = !presence.available;
+    let is_unavailable = !presence.available;
     let set = service.set_presence(jid.clone(), session.serial, presence);
     set.await?;
-    if is_gone {
+    if is_unavailable {
         muc::leave_all(session, stanza).await?;
     }
     if is_initial {
-        let greeting = contacts::greeting(service, jid);
+        let greeting = contacts::initial_presence_stanzas(service, jid);
         session.client.outbox.push_all(Box::new(greeting));
         let state = service.local();
-        if let Some(text) = Greeting::OfTheDay.text(&state) {
-            let title = greetings::title(&state);
+        if let Some(text) = Greeting::Motd.text(&state) {
+            let title = greetings::motd_subject(&state);
             let message = session.server.announcement(title.as_deref(), &text);
             session.client.outbox.push(message);
         }
@@ -80,8 +80,8 @@ async fn send(session: &Session, to: Jid, stanza: &Element) -> Result<(), Stanza
     }
     match kind {
         Some("probe") => probe(session, &to),
-        None => show(session, &to, stanza, true),
-        Some("unavailable") => show(session, &to, stanza, false),
+        None => send_directed(session, &to, stanza, true),
+        Some("unavailable") => send_directed(session, &to, stanza, false),
         Some("error") => Ok(()),
         Some(_) => Err(StanzaCondition::BadRequest.into()),
     }
@@ -89,7 +89,7 @@ async fn send(session: &Session, to: Jid, stanza: &Element) -> Result<(), Stanza
 
 /// Sends available or unavailable directed presence (§4.6). The sender cannot tell whether the
 /// recipient exists (§8.5).
-fn show(
+fn send_directed(
     session: &Session,
     to: &Jid,
     stanza: &Element,
@@ -112,24 +112,24 @@ fn show(
     let Some(sender) = state.sessions.get(own) else {
         return Ok(());
     };
-    let is_meant = |one: &&Arc<sessions::Session>| match &to.resource {
+    let is_target = |one: &&Arc<sessions::Session>| match &to.resource {
         Some(_) => one.jid == *to,
         None => one.presence.available,
     };
     let recipients = state.sessions.of(to.node().unwrap_or_default());
-    let recipients = recipients.filter(is_meant);
+    let recipients = recipients.filter(is_target);
     let recipients = recipients.filter(|one| lists_allow_presence(&state, one, sender));
     let recipients: Vec<_> = recipients.cloned().collect();
     let stanza = session.with_avatar(stanza, &to.bare);
     let stanza = stanza.with_attr("from", own.to_string());
-    let shown = Shown {
+    let directed = DirectedSender {
         sender: own.clone(),
         is_available,
     };
     let outgoing = Outgoing::new(StanzaText::addressed(&stanza).into());
     session
         .server
-        .deliver_shown(&recipients, &outgoing, Some(&shown));
+        .deliver_directed(&recipients, &outgoing, Some(&directed));
     Ok(())
 }
 
@@ -144,20 +144,20 @@ fn probe(session: &Session, to: &Jid) -> Result<(), StanzaError> {
     let is_known = to.bare == own.bare || is_granted(&state, &own.bare, &to.bare);
     if !is_known || is_blocked(&state, &own.bare, &to.bare) {
         let no = SubscriptionStanza::Unsubscribed;
-        let answer = subscriptions::write(&to.bare, &own.bare, no, None);
-        session.client.outbox.push(answer);
+        let handle_presence = subscriptions::write(&to.bare, &own.bare, no, None);
+        session.client.outbox.push(handle_presence);
         return Ok(());
     }
     let watcher = state.sessions.get(own);
     let of_user = state.sessions.of(to.node().unwrap_or_default());
-    let is_meant = |one: &&Arc<sessions::Session>| {
-        let is_it = to.resource.is_none() || one.jid == *to;
-        is_it
+    let is_target = |one: &&Arc<sessions::Session>| {
+        let is_match = to.resource.is_none() || one.jid == *to;
+        is_match
             && one.presence.available
             && watcher.is_some_and(|watcher| may_see(&state, watcher, one))
     };
     let mut seen: Vec<_> = of_user
-        .filter(is_meant)
+        .filter(is_target)
         .map(|one| write(&state, one))
         .collect();
     if seen.is_empty() {

@@ -10,7 +10,7 @@ use std::sync::Arc;
 use hearth_base::jid::{BareJid, Jid, Localpart};
 use hearth_service::rosters::visibility::{is_blocked, is_granted, lists_allow_presence, watched};
 use hearth_state::blocks::{List, StanzaKind};
-use hearth_state::groups::Reach;
+use hearth_state::groups::AffectedContacts;
 use hearth_state::sessions::Session;
 use hearth_state::{Event, State};
 
@@ -71,10 +71,10 @@ impl Server {
                     |name: &&Localpart| states.before.sessions.of(name).next().is_some();
                 for name in roster_users.iter().filter(is_online) {
                     let owner = self.service.jid(name);
-                    match regrouping.reach(&owner) {
+                    match regrouping.affected_contacts(&owner) {
                         None => {}
-                        Some(Reach::Contacts(_)) => self.refresh_user(states, name),
-                        Some(Reach::Few(others)) => {
+                        Some(AffectedContacts::WholeRoster(_)) => self.refresh_user(states, name),
+                        Some(AffectedContacts::Only(others)) => {
                             for other in others.iter() {
                                 self.refresh_between(states, &owner, other);
                             }
@@ -149,7 +149,7 @@ impl Server {
             }
         }
         if is_blocked(before, own, user) && !is_blocked(after, own, user) {
-            self.introduce(client, own, Box::new(std::iter::once(user.clone())));
+            self.send_last_items(client, own, Box::new(std::iter::once(user.clone())));
         }
     }
 

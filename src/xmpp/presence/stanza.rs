@@ -40,14 +40,14 @@ pub fn read(stanza: &Element) -> Result<Option<Presence>, StanzaCondition> {
             .filter(|text| !text.is_empty())
             .map(Into::into),
         priority,
-        children: content(stanza.children().filter(is_kept)),
+        children: serialize_children(stanza.children().filter(is_kept)),
     }))
 }
 
 /// A session's presence as others see it: everything that the client sent, and the user's avatar
 /// hash.
 pub fn write(state: &State, session: &Session) -> Element {
-    let mut presence = as_said(session);
+    let mut presence = as_sent(session);
     let avatar = state.vcards.photo(session.jid.node().unwrap_or_default());
     if let Some(avatar) = avatar.filter(|_| session.presence.available) {
         add_avatar(&mut presence, avatar);
@@ -55,7 +55,7 @@ pub fn write(state: &State, session: &Session) -> Element {
     presence
 }
 
-fn as_said(session: &Session) -> Element {
+fn as_sent(session: &Session) -> Element {
     let Presence {
         show,
         status,
@@ -66,7 +66,7 @@ fn as_said(session: &Session) -> Element {
     let kind = (!session.presence.available).then_some("unavailable");
     let text = |name, text: String| Element::new(name, ns::CLIENT).with_text(text);
     let priority = Some(priority).filter(|priority| **priority != 0);
-    let children = children.as_deref().map(read_content).unwrap_or_default();
+    let children = children.as_deref().map(parse_children).unwrap_or_default();
     let has_status = children.iter().any(|one| one.is("status", ns::CLIENT));
     let status = status.as_deref().filter(|_| !has_status);
     Element::new("presence", ns::CLIENT)
@@ -100,13 +100,13 @@ fn is_known(child: &Element) -> bool {
 }
 
 /// Serializes child elements for storage, such as entity capabilities.
-pub fn content<'e>(elements: impl Iterator<Item = &'e Element>) -> Option<Arc<str>> {
+pub fn serialize_children<'e>(elements: impl Iterator<Item = &'e Element>) -> Option<Arc<str>> {
     let text: String = elements.map(ToString::to_string).collect();
     (!text.is_empty()).then(|| text.into())
 }
 
-/// Parses the elements that [`content`] serialized.
-pub fn read_content(text: &str) -> Vec<Element> {
+/// Parses the elements that [`serialize_children`] serialized.
+pub fn parse_children(text: &str) -> Vec<Element> {
     let whole = format!("<presence xmlns='jabber:client'>{text}</presence>");
     let parsed = Element::parse(whole.as_bytes(), &Limits::AFTER_LOGIN);
     parsed.map_or_else(|_| Vec::new(), |whole| whole.children().cloned().collect())
@@ -135,7 +135,7 @@ mod tests {
     }
 
     #[test]
-    fn everything_that_the_api_shows_is_read() {
+    fn show_status_and_priority_are_parsed() {
         let stanza = presence(&[
             ("show", "dnd"),
             ("status", "in a meeting"),
@@ -150,7 +150,7 @@ mod tests {
     }
 
     #[test]
-    fn a_status_in_several_languages_passes() {
+    fn statuses_in_several_languages_are_preserved() {
         let status = |lang: &str, text: &str| {
             let status = Element::new("status", ns::CLIENT).with_text(text);
             status.with_lang(lang)
@@ -159,12 +159,12 @@ mod tests {
         let stanza = presence(&[]).with_children(both.clone());
         let presence = read(&stanza).unwrap().unwrap();
         assert_eq!(presence.status.as_deref(), Some("at lunch"));
-        let kept = read_content(presence.children.as_deref().unwrap());
+        let kept = parse_children(presence.children.as_deref().unwrap());
         assert_eq!(kept, both);
     }
 
     #[test]
-    fn nothing_said_is_online() {
+    fn an_empty_presence_means_online() {
         let read = read(&presence(&[])).unwrap().unwrap();
         assert!(read.available);
         assert_eq!(

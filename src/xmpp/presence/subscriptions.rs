@@ -7,7 +7,7 @@ use hearth_state::rosters::SubscriptionStanza;
 use hearth_xml::ns;
 use hearth_xml::{Element, StanzaText};
 
-use super::stanza::{content, read_content};
+use super::stanza::{parse_children, serialize_children};
 use crate::blocking;
 use crate::delivery::outbox::Outgoing;
 use crate::session::Session;
@@ -44,7 +44,7 @@ pub fn write(
         .with_attr("from", from.as_str())
         .with_attr("to", to.as_str())
         .with_attr("type", name(stanza))
-        .with_children(children.map(read_content).unwrap_or_default());
+        .with_children(children.map(parse_children).unwrap_or_default());
     Outgoing::new(Arc::new(StanzaText::addressed(&presence)))
 }
 
@@ -64,7 +64,7 @@ pub async fn send(
         return Err(StanzaCondition::RemoteServerNotFound.into());
     }
     blocking::check_recipient(session, &to)?;
-    let children: Option<Arc<str>> = content(stanza.children());
+    let children: Option<Arc<str>> = serialize_children(stanza.children());
     let change = service.change_subscription(own.clone(), to.bare, kind, children);
     Ok(change.await?)
 }

@@ -2,14 +2,14 @@
 
 use std::sync::atomic::Ordering;
 
-use hearth_service::pubsub::Reader;
+use hearth_service::pubsub::BookmarkReader;
 use hearth_state::State;
 use hearth_state::pubsub::{AccessModel, Fault, Host, Setting};
 use hearth_xml::ns;
 use hearth_xml::{Element, Limits};
 
 use super::{NodeRequest, errors};
-use crate::iq::Answer;
+use crate::iq::IqResult;
 use crate::session::Session;
 use crate::stanza_error::{StanzaCondition, StanzaError};
 
@@ -37,7 +37,7 @@ impl Session {
 
     pub async fn set_bookmark_list(&self, list: &str) -> Result<(), StanzaError> {
         let seen = self.client.seen_bookmarks.load(Ordering::Relaxed);
-        let reader = Reader {
+        let reader = BookmarkReader {
             session: self.serial,
             seen: seen.checked_sub(1),
         };
@@ -48,15 +48,15 @@ impl Session {
 
 /// Presents the list as an ordinary PEP node.
 impl NodeRequest<'_> {
-    pub fn is_about_list(&self) -> bool {
-        self.host != Host::Service && self.wanted.attr("node") == Some(ns::BOOKMARK_LIST)
+    pub fn is_bookmark_list_request(&self) -> bool {
+        self.host != Host::Service && self.operation.attr("node") == Some(ns::BOOKMARK_LIST)
     }
 
-    pub async fn bookmark_list(&self, is_set: bool) -> Answer {
+    pub async fn bookmark_list(&self, is_set: bool) -> IqResult {
         if self.host != Host::Account(self.session.user.clone()) {
             return Err(Fault::NoNode.into());
         }
-        match (self.wanted.name(), is_set) {
+        match (self.operation.name(), is_set) {
             ("items", false) => {
                 let list = self.session.bookmark_list(&self.state).await?;
                 self.result(items(ns::PUBSUB, list))
@@ -66,17 +66,17 @@ impl NodeRequest<'_> {
         }
     }
 
-    async fn publish_list(&self) -> Answer {
+    async fn publish_list(&self) -> IqResult {
         // The list is always private, so fail if the client wants to share it. Other publish
         // options are ignored.
-        let is_shown = |setting: &Setting| match setting {
+        let is_shared = |setting: &Setting| match setting {
             Setting::Access(model) => *model != AccessModel::Whitelist,
             _ => false,
         };
-        if self.conditions()?.iter().any(is_shown) {
+        if self.publish_options()?.iter().any(is_shared) {
             return Err(Fault::PreconditionNotMet.into());
         }
-        let list = self.wanted.child("item", ns::PUBSUB);
+        let list = self.operation.child("item", ns::PUBSUB);
         let list = list.and_then(|item| item.child("storage", ns::BOOKMARK_LIST));
         let invalid = || errors::error(StanzaCondition::BadRequest, "invalid-payload");
         let list = list.ok_or_else(invalid)?;

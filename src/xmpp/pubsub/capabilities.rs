@@ -6,21 +6,21 @@ use std::sync::Arc;
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use hearth_service::pubsub::is_on;
+use hearth_service::pubsub::is_pubsub_available;
 use hearth_service::rosters::visibility::watched;
 use hearth_xml::Element;
 use hearth_xml::ns;
 use sha1::{Digest, Sha1};
 use sha2::Sha256;
 
-use super::interests::{Gained, Names, Said};
-use super::notifications::{due, own_due};
-use crate::caps::digested;
+use super::interests::{CapsLookup, GainedInterest, NodeNames};
+use super::notifications::{due, own_catch_up_notifications};
+use crate::caps::hash_input;
 use crate::session::Session;
 
 /// The id prefix of a capabilities query. The rest of the id is the hash algorithm and the
 /// verification string.
-const QUESTION: &str = "caps-";
+const CAPS_QUERY_PREFIX: &str = "caps-";
 /// The maximum number of node names per client.
 const NAMES_MAX: usize = 100;
 /// The maximum length of such a name, in bytes.
@@ -29,55 +29,65 @@ const NAME_MAX: usize = 255;
 impl Session {
     /// Handles the capabilities in the client's presence, and queries the client if they are
     /// unknown.
-    pub fn announce(&self, presence: &Element) {
+    pub fn handle_caps(&self, presence: &Element) {
         let Some(caps) = presence.child("c", ns::CAPS) else {
             return;
         };
-        if !is_on(&self.service().local()) {
+        if !is_pubsub_available(&self.service().local()) {
             return;
         }
         let attr = |name| caps.attr(name).unwrap_or_default();
-        let said = Arc::from(format!("{} {}", attr("hash"), attr("ver")));
+        let caps_key = Arc::from(format!("{} {}", attr("hash"), attr("ver")));
         let (own, stream) = (&self.jid.bare, self.client.stream);
-        let known = self.server.interests.lock().hear(own, stream, &said);
+        let known = self
+            .server
+            .interests
+            .lock()
+            .advertise_caps(own, stream, &caps_key);
         match known {
-            Said::Before => {}
-            Said::New(gained) => self.catch_up(gained),
-            Said::Unknown => {
+            CapsLookup::Unchanged => {}
+            CapsLookup::New(gained) => self.catch_up(gained),
+            CapsLookup::Unknown => {
                 let node = format!("{}#{}", attr("node"), attr("ver"));
-                let question = Element::new("iq", ns::CLIENT)
+                let query = Element::new("iq", ns::CLIENT)
                     .with_attr("type", "get")
-                    .with_attr("id", format!("{QUESTION}{said}"))
+                    .with_attr("id", format!("{CAPS_QUERY_PREFIX}{caps_key}"))
                     .with_attr("from", self.service().domain().as_str())
                     .with_child(Element::new("query", ns::DISCO_INFO).with_attr("node", node));
-                self.client.outbox.push(question.into());
+                self.client.outbox.push(query.into());
             }
         }
     }
 
     /// Handles the result of a capabilities query.
-    pub fn learn(&self, answer: &Element) {
-        let id = answer.attr("id").and_then(|id| id.strip_prefix(QUESTION));
-        let (Some(said), Some(info)) = (id, answer.child("query", ns::DISCO_INFO)) else {
+    pub fn handle_caps_result(&self, answer: &Element) {
+        let id = answer
+            .attr("id")
+            .and_then(|id| id.strip_prefix(CAPS_QUERY_PREFIX));
+        let (Some(caps_key), Some(info)) = (id, answer.child("query", ns::DISCO_INFO)) else {
             return;
         };
-        let text = digested(info);
-        let answer = (said, wanted(&text), is_proven(said, &text));
+        let text = hash_input(info);
+        let answer = (caps_key, notify_nodes(&text), is_verified(caps_key, &text));
         let (own, stream) = (&self.jid.bare, self.client.stream);
-        let gained = self.server.interests.lock().learn(own, stream, answer);
+        let gained = self
+            .server
+            .interests
+            .lock()
+            .resolve_caps(own, stream, answer);
         if let Some(gained) = gained {
             self.catch_up(gained);
         }
     }
 
     /// Sends the items that are due for the nodes in which the client has become interested.
-    fn catch_up(&self, gained: Gained) {
+    fn catch_up(&self, gained: GainedInterest) {
         if gained.names.is_empty() {
             return;
         }
         let (service, own) = (self.service(), &self.jid.bare);
         let state = service.local();
-        let first = own_due(&state, service.domain(), &self.user, &gained);
+        let first = own_catch_up_notifications(&state, service.domain(), &self.user, &gained);
         let others = due(service, own, gained, Box::new(watched(&state, own)));
         let all = first.into_iter().chain(others);
         self.client.outbox.push_notifications(Box::new(all));
@@ -86,8 +96,8 @@ impl Session {
 
 /// The `+notify` node names in a hash input. Taking them from the hashed text means that a matching
 /// hash always implies the same names, however the XML was structured.
-fn wanted(digested: &str) -> Names {
-    let parts = digested.split('<');
+fn notify_nodes(input: &str) -> NodeNames {
+    let parts = input.split('<');
     let names = parts.filter_map(|part| part.strip_suffix("+notify"));
     let names = names.filter(|name| name.len() <= NAME_MAX);
     let names: BTreeSet<&str> = names.take(NAMES_MAX).collect();
@@ -95,8 +105,8 @@ fn wanted(digested: &str) -> Names {
 }
 
 /// Whether the advertised verification string matches the hash input.
-fn is_proven(said: &str, text: &str) -> bool {
-    let (hash, version) = said.split_once(' ').unwrap_or_default();
+fn is_verified(caps_key: &str, text: &str) -> bool {
+    let (hash, version) = caps_key.split_once(' ').unwrap_or_default();
     let digest = match hash {
         "sha-1" => STANDARD.encode(Sha1::digest(text)),
         "sha-256" => STANDARD.encode(Sha256::digest(text)),
@@ -111,20 +121,23 @@ mod tests {
     use crate::caps::{identity, info, version};
 
     #[test]
-    fn names_count_for_all_clients_only_if_the_digest_is_right() {
+    fn capabilities_are_only_shared_if_the_hash_matches() {
         let client = || [identity("client", "phone")];
         let honest = info(client(), &[ns::CAPS, "urn:b+notify", "urn:a+notify"]);
-        let said = format!("sha-1 {}", version(&honest));
-        let text = digested(&honest);
-        assert!(is_proven(&said, &text));
+        let caps_key = format!("sha-1 {}", version(&honest));
+        let text = hash_input(&honest);
+        assert!(is_verified(&caps_key, &text));
         assert_eq!(
-            wanted(&text).iter().map(|name| &**name).collect::<Vec<_>>(),
+            notify_nodes(&text)
+                .iter()
+                .map(|name| &**name)
+                .collect::<Vec<_>>(),
             ["urn:a", "urn:b"]
         );
         // The same hash input, split into different features, yields the same names.
         let joined = info(client(), &[ns::CAPS, "urn:a+notify<urn:b+notify"]);
-        assert_eq!(wanted(&digested(&joined)), wanted(&text));
+        assert_eq!(notify_nodes(&hash_input(&joined)), notify_nodes(&text));
         let other = info(client(), &[ns::CAPS, "urn:a+notify"]);
-        assert!(!is_proven(&said, &digested(&other)));
+        assert!(!is_verified(&caps_key, &hash_input(&other)));
     }
 }

@@ -3,19 +3,19 @@
 use hearth_service::pubsub::access::may_create;
 use hearth_service::pubsub::config_form::{form, settings};
 use hearth_service::pubsub::vcard4::DEFAULT_ACCESS;
-use hearth_state::pubsub::{Address, Command, Config, Configuration, Creation, Host, Order};
+use hearth_state::pubsub::{Address, Command, Config, Configuration, Creation, Host, OwnerRequest};
 use hearth_xml::Element;
 use hearth_xml::forms::Submitted;
 use hearth_xml::ns;
 
 use super::{NAME_MAX, NodeRequest, new_name};
-use crate::iq::Answer;
+use crate::iq::IqResult;
 use crate::stanza_error::StanzaCondition;
 
 impl NodeRequest<'_> {
-    pub async fn create(&self) -> Answer {
-        let given = self.wanted.attr("node").filter(|name| !name.is_empty());
-        let name = match given {
+    pub async fn create(&self) -> IqResult {
+        let requested = self.operation.attr("node").filter(|name| !name.is_empty());
+        let name = match requested {
             Some(name) if name.len() > NAME_MAX => {
                 return Err(StanzaCondition::NotAcceptable.into());
             }
@@ -40,24 +40,24 @@ impl NodeRequest<'_> {
         self.result(Element::new("create", ns::PUBSUB).with_attr("node", name))
     }
 
-    pub fn configuration(&self) -> Answer {
+    pub fn configuration(&self) -> IqResult {
         let node = self.owned(&self.address()?)?;
         let configure = Element::new("configure", ns::PUBSUB_OWNER).with_attr("node", self.name()?);
         self.result(configure.with_child(form(&node.config, "form")))
     }
 
-    pub fn default_configuration(&self) -> Answer {
-        let config = Config::of(&Address::new(self.host.clone(), ""));
+    pub fn default_configuration(&self) -> IqResult {
+        let config = Config::default_for(&Address::new(self.host.clone(), ""));
         let default = Element::new("default", ns::PUBSUB_OWNER);
         self.result(default.with_child(form(&config, "form")))
     }
 
-    pub async fn configure(&self) -> Answer {
+    pub async fn configure(&self) -> IqResult {
         let address = self.address()?;
-        self.check_known(&address)?;
-        let form = self.wanted.child("x", ns::DATA);
+        self.check_visible(&address)?;
+        let form = self.operation.child("x", ns::DATA);
         let form = form.ok_or(StanzaCondition::BadRequest)?;
-        let settings = match (form.attr("type"), Submitted::within(self.wanted)) {
+        let settings = match (form.attr("type"), Submitted::within(self.operation)) {
             (Some("cancel"), _) => {
                 self.owned(&address)?;
                 return Ok(None);
@@ -76,14 +76,14 @@ impl NodeRequest<'_> {
     }
 
     /// Deletes a node, or purges its items.
-    pub async fn end(&self) -> Answer {
+    pub async fn delete_or_purge(&self) -> IqResult {
         let address = self.address()?;
-        self.check_known(&address)?;
-        let order = Order {
+        self.check_visible(&address)?;
+        let order = OwnerRequest {
             address,
             by: self.owner(),
         };
-        let command = match self.wanted.name() {
+        let command = match self.operation.name() {
             "purge" => Command::Purge(order),
             _ => Command::Delete(order),
         };

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use hearth_service::pubsub::config_form::facts;
+use hearth_service::pubsub::config_form::metadata;
 use hearth_state::State;
 use hearth_state::pubsub::{Address, Fault, Host, Node};
 use hearth_xml::Element;
@@ -11,7 +11,7 @@ use hearth_xml::ns;
 use super::readable;
 use crate::caps::{identity, info};
 use crate::rsm;
-use crate::rsm::Wanted;
+use crate::rsm::RsmRequest;
 use crate::session::Session;
 use crate::stanza_error::{StanzaCondition, StanzaError};
 
@@ -31,7 +31,7 @@ pub const FEATURES: &[&str] = features![
     "subscribe" "subscription-notifications"
 ];
 /// The additional features of PEP.
-pub const OF_ACCOUNTS: &[&str] = features![
+pub const PEP_FEATURES: &[&str] = features![
     "auto-create" "auto-subscribe" "filtered-notifications" "presence-subscribe" "pubsub-on-a-jid"
 ];
 
@@ -59,7 +59,7 @@ pub fn node_info(
     let info = info([identity("pubsub", "leaf")], &[ns::PUBSUB]);
     Ok(info
         .with_attr("node", &*address.node)
-        .with_child(facts(node)))
+        .with_child(metadata(node)))
 }
 
 /// The nodes of a host, paginated on request (XEP-0059), or the items of one node.
@@ -79,12 +79,12 @@ pub fn items(
         let items = items.map(|one| item().with_attr("name", &*one.id));
         return Ok(list.with_attr("node", name).with_children(items));
     }
-    let wanted = Wanted::of(query)?;
-    if wanted.from_end {
+    let rsm = RsmRequest::of(query)?;
+    if rsm.from_end {
         return Err(StanzaCondition::FeatureNotImplemented.into());
     }
-    let most = wanted.max.unwrap_or(LISTED_MAX).min(LISTED_MAX);
-    let after = wanted.after.as_deref().unwrap_or_default();
+    let limit = rsm.max.unwrap_or(LISTED_MAX).min(LISTED_MAX);
+    let after = rsm.after.as_deref().unwrap_or_default();
     let is_known = |name: &Arc<str>| {
         let address = Address::new(host.clone(), name);
         known(session, state, &address).is_ok()
@@ -92,12 +92,12 @@ pub fn items(
     let nodes = state.pubsub.after(host, after);
     let nodes: Vec<_> = nodes
         .filter(|(name, _)| is_known(name))
-        .take(most)
+        .take(limit)
         .collect();
-    let is_part = wanted != Wanted::default() || nodes.len() == LISTED_MAX;
+    let is_paged = rsm != RsmRequest::default() || nodes.len() == LISTED_MAX;
     let ends = nodes.first().zip(nodes.last());
     let ends = ends.map(|((first, _), (last, _))| (first.to_string(), last.to_string()));
-    let ends = is_part.then(|| rsm::ends(ends));
+    let ends = is_paged.then(|| rsm::ends(ends));
     let nodes = nodes.iter().map(|(name, node)| {
         let title = node.config.texts().title;
         let title = Some(title).filter(|title| !title.is_empty());

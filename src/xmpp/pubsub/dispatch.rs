@@ -10,14 +10,14 @@ use hearth_service::pubsub::vcard4;
 use hearth_service::rosters::visibility::{is_granted, watchers};
 use hearth_state::blocks::StanzaKind;
 use hearth_state::pubsub::config::BOOKMARKS;
-use hearth_state::pubsub::{Address, Host, Item, News, Notice, SendLast, Subscription};
+use hearth_state::pubsub::{Address, Host, Item, NodeChange, NodeEvent, SendLast, Subscription};
 use hearth_state::sessions::Session;
 use hearth_state::{Event, State};
 use hearth_xml::Element;
 use hearth_xml::ns;
 
-use super::interests::{Listener, Table};
-use super::notifications::{Notification, People, Told, due, message};
+use super::interests::{InterestTable, InterestedClient};
+use super::notifications::{ContactIter, ItemNotification, Notification, due, message};
 use super::subscribers::subscription;
 use crate::delivery::outbox::Outgoing;
 use crate::roster::PushId;
@@ -26,7 +26,7 @@ use crate::session::clients::Client;
 
 /// Payloads up to this size are serialized once and shared by all recipients' queues. Larger ones
 /// are loaded by each connection when they reach the front of its queue.
-const SHARED_MAX: u32 = 16 * 1024;
+const SHARED_PAYLOAD_MAX: u32 = 16 * 1024;
 /// The maximum number of subscribed nodes that send their last item when a client becomes
 /// available.
 const NODES_MAX: usize = 1000;
@@ -37,11 +37,17 @@ type Audience = BTreeMap<u64, (Arc<Client>, bool)>;
 
 impl Server {
     /// Notifies clients of a change to a node. `later` holds the subsequent events of the batch.
-    pub fn tell_node(&self, state: &State, notice: &Notice, id: PushId, later: &[(u64, Event)]) {
-        let Notice {
+    pub fn dispatch_pubsub_event(
+        &self,
+        state: &State,
+        notice: &NodeEvent,
+        id: PushId,
+        later: &[(u64, Event)],
+    ) {
+        let NodeEvent {
             address,
             node,
-            news,
+            change: news,
         } = notice;
         let Some(from) = address.host.jid(self.service.domain()) else {
             return;
@@ -49,29 +55,29 @@ impl Server {
         let name = &*address.node;
         let about = |what| Element::new(what, ns::PUBSUB_EVENT).with_attr("node", name);
         let event = match news {
-            News::Published(Some((item, payload))) => {
-                self.tell_item(state, notice, (item, payload), id);
+            NodeChange::Published(Some((item, payload))) => {
+                self.notify_item(state, notice, (item, payload), id);
                 None
             }
-            News::Published(None) => Some(about("items")),
-            News::Retracted(ids) => {
+            NodeChange::Published(None) => Some(about("items")),
+            NodeChange::Retracted(ids) => {
                 let gone = |id: &Arc<str>| {
                     Element::new("retract", ns::PUBSUB_EVENT).with_attr("id", &**id)
                 };
                 Some(about("items").with_children(ids.iter().map(gone)))
             }
-            News::Purged => Some(about("purge")),
-            News::Deleted => Some(about("delete")),
-            News::Configured => {
+            NodeChange::Purged => Some(about("purge")),
+            NodeChange::Deleted => Some(about("delete")),
+            NodeChange::Configured => {
                 let config = node.config.includes_payloads;
                 let config = config.then(|| form(&node.config, "result"));
                 Some(about("configuration").with_children(config))
             }
-            News::Subscription {
+            NodeChange::Subscription {
                 jid,
                 subscription,
-                is_own,
-            } => return self.tell_subscriber(state, notice, (jid, *subscription, *is_own)),
+                by_subscriber: is_own,
+            } => return self.notify_subscriber(state, notice, (jid, *subscription, *is_own)),
         };
         if let Some(event) = event {
             let message = message(&from, node.config.is_headline, event);
@@ -81,18 +87,18 @@ impl Server {
             }
         }
         if *address.node == *BOOKMARKS {
-            self.tell_bookmark_list(address, &from, later);
+            self.notify_bookmark_list(address, &from, later);
         }
     }
 
-    fn tell_item(
+    fn notify_item(
         &self,
         state: &State,
-        notice: &Notice,
+        notice: &NodeEvent,
         (item, payload): (&Arc<Item>, &Arc<str>),
         id: PushId,
     ) {
-        let Notice { address, node, .. } = notice;
+        let NodeEvent { address, node, .. } = notice;
         let domain = self.service.domain();
         let audience = self.audience_of(state, notice);
         let Some(from) = address.host.jid(domain).filter(|_| !audience.is_empty()) else {
@@ -102,28 +108,29 @@ impl Server {
         let mut sessions = state.sessions.of(by.node().unwrap_or_default());
         let publisher = sessions.find(|one| one.serial == item.session);
         let publisher = publisher.map(|session| session.jid.clone());
-        let (near, far): (Vec<_>, Vec<_>) = audience.into_values().partition(|(_, sees)| *sees);
-        for (clients, publisher) in [(near, publisher), (far, None)] {
+        let (with_presence, without_presence): (Vec<_>, Vec<_>) =
+            audience.into_values().partition(|(_, sees)| *sees);
+        for (clients, publisher) in [(with_presence, publisher), (without_presence, None)] {
             if clients.is_empty() {
                 continue;
             }
-            let told = Told {
+            let notification = ItemNotification {
                 address: address.clone(),
                 node: Arc::clone(node),
                 item: Arc::clone(item),
                 id: id.to_string(),
                 publisher,
-                is_old: false,
+                is_delayed: false,
             };
             let is_view = vcard4::owner(state, address).is_some();
-            if is_view || item.size > SHARED_MAX && node.config.persists {
-                let told = Notification::Item(told.into());
+            if is_view || item.size > SHARED_PAYLOAD_MAX && node.config.persists {
+                let notification = Notification::Item(notification.into());
                 for (client, _) in clients {
-                    client.outbox.push_notification(told.clone());
+                    client.outbox.push_notification(notification.clone());
                 }
                 continue;
             }
-            let outgoing = Outgoing::to_client(told.write(&from, payload).into());
+            let outgoing = Outgoing::to_client(notification.write(&from, payload).into());
             for (client, _) in clients {
                 client.outbox.push_event(outgoing.clone());
             }
@@ -132,25 +139,25 @@ impl Server {
 
     /// The recipients: the interested clients of the account and of its contacts, and the explicit
     /// subscribers.
-    fn audience_of(&self, state: &State, notice: &Notice) -> Audience {
-        self.audience_with(state, notice, Listener::wants_own)
+    fn audience_of(&self, state: &State, notice: &NodeEvent) -> Audience {
+        self.audience_with(state, notice, InterestedClient::wants_own)
     }
 
     /// `wants_own` selects among the clients of the account itself.
     pub(super) fn audience_with(
         &self,
         state: &State,
-        notice: &Notice,
-        wants_own: fn(&Listener, &str) -> bool,
+        notice: &NodeEvent,
+        wants_own: fn(&InterestedClient, &str) -> bool,
     ) -> Audience {
-        let Notice {
+        let NodeEvent {
             address,
             node,
-            news,
+            change: news,
         } = notice;
         let domain = self.service.domain();
         let mut table = self.interests.lock();
-        if let News::Published(Some((item, _))) = news {
+        if let NodeChange::Published(Some((item, _))) = news {
             table.set_next(item.number + 1);
         }
         let mut audience = Audience::new();
@@ -162,16 +169,16 @@ impl Server {
             return audience;
         };
         let from = Jid::from(host.clone());
-        let is_admitted = |who: &BareJid| admit(state, domain, (address, node), who).is_ok();
+        let is_admitted = |user: &BareJid| admit(state, domain, (address, node), user).is_ok();
         if address.host != Host::Service {
             let owner = &host;
             let own = table.of(owner).iter();
             let own = own.filter(|one| wants_own(one, &address.node));
             own.for_each(|one| add(&one.client, true));
-            for who in contacts(&table, state, owner) {
-                let all = table.of(who).iter();
+            for user in contacts(&table, state, owner) {
+                let all = table.of(user).iter();
                 let mut all = all.filter(|one| one.wants(&address.node)).peekable();
-                if all.peek().is_some() && is_admitted(who) {
+                if all.peek().is_some() && is_admitted(user) {
                     all.for_each(|one| add(&one.client, true));
                 }
             }
@@ -190,11 +197,11 @@ impl Server {
     }
 
     /// A subscriber's clients on this cluster node.
-    fn clients_for(&self, table: &Table, state: &State, jid: &Jid) -> Vec<Arc<Client>> {
+    fn clients_for(&self, table: &InterestTable, state: &State, jid: &Jid) -> Vec<Arc<Client>> {
         if jid.resource.is_some() {
             let session = state.sessions.get(jid);
             return session
-                .and_then(|one| self.client_here(one))
+                .and_then(|one| self.local_client(one))
                 .into_iter()
                 .collect();
         }
@@ -204,13 +211,13 @@ impl Server {
 
     /// Notifies a subscriber of an owner's decision on their subscription. A new subscriber
     /// receives the last item.
-    fn tell_subscriber(
+    fn notify_subscriber(
         &self,
         state: &State,
-        notice: &Notice,
+        notice: &NodeEvent,
         (jid, how, is_own): (&Jid, Option<Subscription>, bool),
     ) {
-        let Notice { address, node, .. } = notice;
+        let NodeEvent { address, node, .. } = notice;
         let clients = self.clients_for(&self.interests.lock(), state, jid);
         let Some(from) = address.host.jid(self.service.domain()) else {
             return;
@@ -233,20 +240,20 @@ impl Server {
             && node.config.notifies
             && node.config.send_last != SendLast::Never;
         if let Some(item) = newest.filter(|_| sends) {
-            let told = Notification::Item(Told::old(address, node, item));
+            let notification = Notification::Item(ItemNotification::delayed(address, node, item));
             for client in &clients {
-                client.outbox.push_notification(told.clone());
+                client.outbox.push_notification(notification.clone());
             }
         }
     }
 
     /// Notifies legacy clients of changed bookmarks, once per batch of events.
-    fn tell_bookmark_list(&self, address: &Address, owner: &BareJid, later: &[(u64, Event)]) {
-        let is_it = |event: &Event| match event {
+    fn notify_bookmark_list(&self, address: &Address, owner: &BareJid, later: &[(u64, Event)]) {
+        let is_same_node = |event: &Event| match event {
             Event::PubSub(other) => other.address == *address,
             _ => false,
         };
-        if later.iter().any(|(_, event)| is_it(event)) {
+        if later.iter().any(|(_, event)| is_same_node(event)) {
             return;
         }
         let table = self.interests.lock();
@@ -258,8 +265,8 @@ impl Server {
     }
 
     /// Unregisters a client that has become unavailable.
-    pub fn unlist_client(&self, session: &Session) {
-        if session.node == self.service.parts.node {
+    pub fn unregister_interest(&self, session: &Session) {
+        if session.node == self.service.deps.node {
             let mut table = self.interests.lock();
             table.remove(&session.jid.bare, session.stream);
         }
@@ -267,8 +274,8 @@ impl Server {
 
     /// Registers a client that has become available, and sends it the last items of its
     /// subscriptions.
-    pub fn list_client(&self, state: &State, session: &Session) {
-        let Some(client) = self.client_here(session) else {
+    pub fn register_interest(&self, state: &State, session: &Session) {
+        let Some(client) = self.local_client(session) else {
             return;
         };
         let own = &session.jid.bare;
@@ -278,7 +285,7 @@ impl Server {
         drop(table);
         let domain = self.service.domain();
         // Items from contacts' nodes are sent once the client's interest is known.
-        let is_far = |address: &Address| match address.host {
+        let needs_subscription = |address: &Address| match address.host {
             Host::Service | Host::Room(_) => true,
             Host::Account(_) => {
                 let owner = address.host.jid(domain);
@@ -286,26 +293,28 @@ impl Server {
             }
         };
         let own_jids = [Jid::from(own.clone()), session.jid.clone()];
-        let nodes = state.pubsub.naming(own).filter(|(address, node)| {
+        let nodes = state.pubsub.referring_to(own).filter(|(address, node)| {
             let is_subscribed = |jid| node.subscription(jid) == Some(Subscription::Subscribed);
             node.config.send_last == SendLast::OnPresence
                 && node.config.notifies
                 && own_jids.iter().any(is_subscribed)
-                && is_far(address)
+                && needs_subscription(address)
                 && admit(state, domain, (address, node), own).is_ok()
         });
         for (address, node) in nodes.take(NODES_MAX) {
             let node = &vcard4::shown_node(state, address).unwrap_or_else(|| Arc::clone(node));
             if let Some(item) = node.items().last().filter(|item| item.number < next) {
-                let told = Told::old(address, node, item);
-                client.outbox.push_notification(Notification::Item(told));
+                let notification = ItemNotification::delayed(address, node, item);
+                client
+                    .outbox
+                    .push_notification(Notification::Item(notification));
             }
         }
     }
 
     /// Sends a client the last items of contacts that have become visible to it.
-    pub fn introduce(&self, client: &Client, own: &BareJid, contacts: People) {
-        let gained = self.interests.lock().wishes(own, client.stream);
+    pub fn send_last_items(&self, client: &Client, own: &BareJid, contacts: ContactIter) {
+        let gained = self.interests.lock().full_interest(own, client.stream);
         if let Some(gained) = gained {
             let all = due(&self.service, own, gained, contacts);
             client.outbox.push_notifications(Box::new(all));
@@ -320,10 +329,14 @@ fn accepts_messages(state: &State, client: &Client, from: &Jid) -> bool {
 }
 
 /// The account's presence subscribers that may have clients here.
-fn contacts<'s>(table: &'s Table, state: &'s State, owner: &'s BareJid) -> Vec<&'s BareJid> {
-    let here = table.people();
+fn contacts<'s>(
+    table: &'s InterestTable,
+    state: &'s State,
+    owner: &'s BareJid,
+) -> Vec<&'s BareJid> {
+    let here = table.users();
     match watchers(state, owner, here.len()) {
         Some(all) => all.into_iter().collect(),
-        None => here.filter(|who| is_granted(state, who, owner)).collect(),
+        None => here.filter(|user| is_granted(state, user, owner)).collect(),
     }
 }

@@ -20,7 +20,7 @@ pub fn unsupported(feature: &'static str) -> StanzaError {
 
 impl From<Fault> for StanzaError {
     fn from(fault: Fault) -> Self {
-        let said = match fault {
+        let stanza_error = match fault {
             Fault::NoNode | Fault::NoItem => StanzaCondition::ItemNotFound.into(),
             Fault::NodeExists => StanzaCondition::Conflict.into(),
             Fault::NotPrivileged | Fault::NotPublisher => StanzaCondition::Forbidden.into(),
@@ -47,7 +47,7 @@ impl From<Fault> for StanzaError {
             Fault::PayloadRequired => error(StanzaCondition::BadRequest, "payload-required"),
             Fault::PayloadTooBig => error(StanzaCondition::NotAcceptable, "payload-too-big"),
         };
-        said.with_text(fault.to_string())
+        stanza_error.with_text(fault.to_string())
     }
 }
 

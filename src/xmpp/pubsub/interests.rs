@@ -14,30 +14,30 @@ use serde::{Deserialize, Serialize};
 use crate::session::clients::Client;
 
 /// The maximum number of cached capability sets.
-const KNOWN_MAX: usize = 1000;
+const CAPS_CACHE_MAX: usize = 1000;
 
 /// Node names, sorted.
-pub type Names = Arc<[Arc<str>]>;
+pub type NodeNames = Arc<[Arc<str>]>;
 
 /// A client's announced interest, as it is handed over to another cluster node.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Interest {
-    said: Option<Arc<str>>,
-    wants: Option<Names>,
+    caps_key: Option<Arc<str>>,
+    wants: Option<NodeNames>,
 }
 
 #[derive(Debug)]
-pub struct Listener {
+pub struct InterestedClient {
     pub client: Arc<Client>,
     /// The capabilities that the client advertised last.
-    said: Option<Arc<str>>,
+    caps_key: Option<Arc<str>>,
     /// `None` until the client's interest is known.
-    wants: Option<Names>,
+    wants: Option<NodeNames>,
     /// The first payload number since the client became available or changed its capabilities.
     since: u64,
 }
 
-impl Listener {
+impl InterestedClient {
     /// Whether the client wants notifications from this node of a contact.
     pub fn wants(&self, node: &str) -> bool {
         self.wants.as_ref().is_some_and(|names| has(names, node))
@@ -48,77 +48,78 @@ impl Listener {
         self.wants.is_none() || self.wants(node)
     }
 
-    fn gain(&mut self, names: Names, until: u64) -> Gained {
+    fn gain(&mut self, names: NodeNames, until: u64) -> GainedInterest {
         let before = self.wants.replace(Arc::clone(&names));
         let is_new = |name: &&Arc<str>| !before.as_ref().is_some_and(|before| has(before, name));
-        Gained {
+        GainedInterest {
             names: names.iter().filter(is_new).cloned().collect(),
             since: self.since,
             until,
-            was_told: before.is_none(),
-            is_back: false,
+            was_notified: before.is_none(),
+            is_handed_over: false,
         }
     }
 }
 
-fn has(names: &Names, node: &str) -> bool {
+fn has(names: &NodeNames, node: &str) -> bool {
     names.binary_search_by(|name| (**name).cmp(node)).is_ok()
 }
 
 /// Nodes in which a client has become interested, and which earlier items it is due.
 #[derive(Debug, PartialEq, Eq)]
-pub struct Gained {
-    pub names: Names,
+pub struct GainedInterest {
+    pub names: NodeNames,
     /// The first payload number that the client may have missed.
     since: u64,
     /// The first payload number that is delivered live.
     until: u64,
     /// Whether the client was notified of all its own user's nodes in the meantime.
-    pub was_told: bool,
+    pub was_notified: bool,
     /// Whether the session was handed over, so that its old cluster node has already sent the
     /// earlier items.
-    is_back: bool,
+    is_handed_over: bool,
 }
 
-impl Gained {
+impl GainedInterest {
     /// The items of a node to send now: those that the client has missed, or else the last
     /// published item if the node is configured to send it.
     pub fn items<'i>(
         &self,
         all: &'i [Arc<Item>],
         sends_last: bool,
-        was_told: bool,
+        was_notified: bool,
     ) -> impl Iterator<Item = &'i Arc<Item>> + use<'i> {
         let (since, until) = (self.since, self.until);
         let newest = all.last();
-        let sends_last = sends_last && !self.is_back;
+        let sends_last = sends_last && !self.is_handed_over;
         let newest = newest.filter(|item| sends_last && item.number < since);
         let missed = all.iter();
-        let missed = missed.filter(move |item| !was_told && (since..until).contains(&item.number));
+        let missed =
+            missed.filter(move |item| !was_notified && (since..until).contains(&item.number));
         newest.into_iter().chain(missed)
     }
 }
 
 /// The result of looking up a client's advertised capabilities.
 #[derive(Debug, PartialEq, Eq)]
-pub enum Said {
+pub enum CapsLookup {
     /// They have not changed.
-    Before,
-    New(Gained),
+    Unchanged,
+    New(GainedInterest),
     /// They are not cached, so the client must be queried.
     Unknown,
 }
 
 #[derive(Debug, Default)]
-pub struct Table {
-    by_user: HashMap<BareJid, Vec<Listener>>,
+pub struct InterestTable {
+    by_user: HashMap<BareJid, Vec<InterestedClient>>,
     /// The first payload number that has not been dispatched.
     next: u64,
     /// The interest for each verified capability set.
-    known: HashMap<Arc<str>, Names>,
+    caps_cache: HashMap<Arc<str>, NodeNames>,
 }
 
-impl Table {
+impl InterestTable {
     pub fn next(&self) -> u64 {
         self.next
     }
@@ -130,9 +131,9 @@ impl Table {
 
     pub fn add(&mut self, user: &BareJid, client: Arc<Client>) {
         self.remove(user, client.stream);
-        let listener = Listener {
+        let listener = InterestedClient {
             client,
-            said: None,
+            caps_key: None,
             wants: None,
             since: self.next,
         };
@@ -152,7 +153,7 @@ impl Table {
     /// Removes a client whose session moves to another cluster node, and returns its interest.
     pub fn take(&mut self, user: &BareJid, stream: u64) -> Option<Interest> {
         let interest = self.find(user, stream).map(|one| Interest {
-            said: one.said.take(),
+            caps_key: one.caps_key.take(),
             wants: one.wants.take(),
         });
         self.remove(user, stream);
@@ -168,17 +169,17 @@ impl Table {
         &mut self,
         user: &BareJid,
         stream: u64,
-        known: Interest,
-    ) -> Result<Option<Gained>, Interest> {
+        caps_cache: Interest,
+    ) -> Result<Option<GainedInterest>, Interest> {
         let next = self.next;
         let Some(listener) = self.find(user, stream) else {
-            return Err(known);
+            return Err(caps_cache);
         };
-        listener.said = known.said;
-        let gained = known.wants.map(|wants| listener.gain(wants, next));
+        listener.caps_key = caps_cache.caps_key;
+        let gained = caps_cache.wants.map(|wants| listener.gain(wants, next));
         let gained = gained.filter(|gained| gained.since < next);
-        Ok(gained.map(|gained| Gained {
-            is_back: true,
+        Ok(gained.map(|gained| GainedInterest {
+            is_handed_over: true,
             ..gained
         }))
     }
@@ -188,77 +189,87 @@ impl Table {
     }
 
     /// The clients of a user.
-    pub fn of(&self, user: &BareJid) -> &[Listener] {
+    pub fn of(&self, user: &BareJid) -> &[InterestedClient] {
         self.by_user.get(user).map_or(&[], Vec::as_slice)
     }
 
-    pub fn people(&self) -> impl ExactSizeIterator<Item = &BareJid> {
+    pub fn users(&self) -> impl ExactSizeIterator<Item = &BareJid> {
         self.by_user.keys()
     }
 
-    fn find(&mut self, user: &BareJid, stream: u64) -> Option<&mut Listener> {
+    fn find(&mut self, user: &BareJid, stream: u64) -> Option<&mut InterestedClient> {
         let mut own = self.by_user.get_mut(user)?.iter_mut();
         own.find(|one| one.client.stream == stream)
     }
 
     /// Handles the capabilities that a client advertises.
-    pub fn hear(&mut self, user: &BareJid, stream: u64, said: &Arc<str>) -> Said {
-        let (next, known) = (self.next, self.known.get(said).cloned());
+    pub fn advertise_caps(
+        &mut self,
+        user: &BareJid,
+        stream: u64,
+        caps_key: &Arc<str>,
+    ) -> CapsLookup {
+        let (next, caps_cache) = (self.next, self.caps_cache.get(caps_key).cloned());
         let Some(listener) = self.find(user, stream) else {
-            return Said::Before; // no longer available
+            return CapsLookup::Unchanged; // no longer available
         };
-        if listener.said.as_ref() == Some(said) {
-            return Said::Before;
+        if listener.caps_key.as_ref() == Some(caps_key) {
+            return CapsLookup::Unchanged;
         }
-        listener.said = Some(Arc::clone(said));
+        listener.caps_key = Some(Arc::clone(caps_key));
         if listener.wants.is_some() {
             listener.since = next;
         }
-        known.map_or(Said::Unknown, |names| Said::New(listener.gain(names, next)))
+        caps_cache.map_or(CapsLookup::Unknown, |names| {
+            CapsLookup::New(listener.gain(names, next))
+        })
     }
 
     /// Handles a client's capabilities result. If its hash is verified, it is cached for other
     /// clients.
-    pub fn learn(
+    pub fn resolve_caps(
         &mut self,
         user: &BareJid,
         stream: u64,
-        (said, names, is_proven): (&str, Names, bool),
-    ) -> Option<Gained> {
+        (caps_key, names, is_verified): (&str, NodeNames, bool),
+    ) -> Option<GainedInterest> {
         let next = self.next;
         let listener = self.find(user, stream)?;
-        let said = listener.said.clone().filter(|last| **last == *said)?;
+        let caps_key = listener
+            .caps_key
+            .clone()
+            .filter(|last| **last == *caps_key)?;
         let gained = listener.gain(Arc::clone(&names), next);
-        if is_proven {
-            if self.known.len() >= KNOWN_MAX {
-                self.known.clear();
+        if is_verified {
+            if self.caps_cache.len() >= CAPS_CACHE_MAX {
+                self.caps_cache.clear();
             }
-            self.known.insert(said, names);
+            self.caps_cache.insert(caps_key, names);
         }
         Some(gained)
     }
 
     /// A client's whole interest, for catching up on a contact that has just become visible.
-    pub fn wishes(&self, user: &BareJid, stream: u64) -> Option<Gained> {
+    pub fn full_interest(&self, user: &BareJid, stream: u64) -> Option<GainedInterest> {
         let own = self.of(user).iter();
         let names = own.filter(|one| one.client.stream == stream);
         let names = names.filter_map(|one| one.wants.clone()).next()?;
-        (!names.is_empty()).then_some(Gained {
+        (!names.is_empty()).then_some(GainedInterest {
             names,
             since: self.next,
             until: self.next,
-            was_told: false,
-            is_back: false,
+            was_notified: false,
+            is_handed_over: false,
         })
     }
 }
 
 #[derive(Debug, Default)]
-pub struct Interests(Mutex<Table>);
+pub struct Interests(Mutex<InterestTable>);
 
 impl Interests {
     /// Ignores poisoning, because the table is consistent after every step.
-    pub fn lock(&self) -> MutexGuard<'_, Table> {
+    pub fn lock(&self) -> MutexGuard<'_, InterestTable> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
@@ -271,12 +282,12 @@ mod tests {
     use super::*;
     use crate::session::clients::Clients;
 
-    fn names(names: &[&str]) -> Names {
+    fn names(names: &[&str]) -> NodeNames {
         names.iter().map(|name| Arc::from(*name)).collect()
     }
 
     /// What a client receives from a node with these payloads.
-    fn got(gained: &Gained, payloads: &[u64], was_told: bool) -> Vec<u64> {
+    fn got(gained: &GainedInterest, payloads: &[u64], was_notified: bool) -> Vec<u64> {
         let item = |number: &u64| Item {
             id: number.to_string().into(),
             number: *number,
@@ -287,51 +298,57 @@ mod tests {
             payload: None,
         };
         let items: Vec<_> = payloads.iter().map(item).map(Arc::new).collect();
-        let items = gained.items(&items, true, was_told);
+        let items = gained.items(&items, true, was_notified);
         items.map(|item| item.number).collect()
     }
 
     #[test]
-    fn whatever_is_published_comes_once_however_late_a_client_says_what_it_wants() {
+    fn items_are_delivered_once_however_late_interest_is_announced() {
         let clients = Arc::new(Clients::default());
         let client = clients.add();
         let ann = BareJid::parse("ann@example.org").unwrap();
-        let said: Arc<str> = "sha-1 abc".into();
-        let mut table = Table::default();
+        let caps_key: Arc<str> = "sha-1 abc".into();
+        let mut table = InterestTable::default();
         table.set_next(5);
         table.add(&ann, Arc::clone(&client));
         table.set_next(8); // 5, 6 and 7 are published before the interest is known
-        assert_eq!(table.hear(&ann, client.stream, &said), Said::Unknown);
+        assert_eq!(
+            table.advertise_caps(&ann, client.stream, &caps_key),
+            CapsLookup::Unknown
+        );
         assert!(table.of(&ann)[0].wants_own("mood") && !table.of(&ann)[0].wants("mood"));
-        let answer = (&*said, names(&["mood", "tune"]), true);
-        let gained = table.learn(&ann, client.stream, answer).unwrap();
+        let answer = (&*caps_key, names(&["mood", "tune"]), true);
+        let gained = table.resolve_caps(&ann, client.stream, answer).unwrap();
         assert!(table.of(&ann)[0].wants("mood") && !table.of(&ann)[0].wants_own("other"));
         // From contacts: the missed items, or the last one. Later ones are delivered live.
         assert_eq!(got(&gained, &[3, 4], false), [4]);
         assert_eq!(got(&gained, &[4, 6, 7], false), [6, 7]);
         assert_eq!(got(&gained, &[4, 8], false), [0; 0]);
         // Notifications from the client's own user were sent all along.
-        assert!(gained.was_told);
+        assert!(gained.was_notified);
         assert_eq!(got(&gained, &[4, 6], true), [0; 0]);
         assert_eq!(got(&gained, &[4], true), [4]);
     }
 
     #[test]
-    fn what_one_client_has_proven_no_other_is_asked() {
+    fn verified_capabilities_are_cached_for_other_clients() {
         let clients = Arc::new(Clients::default());
         let (one, other) = (clients.add(), clients.add());
         let ann = BareJid::parse("ann@example.org").unwrap();
-        let said: Arc<str> = "sha-1 abc".into();
-        let mut table = Table::default();
+        let caps_key: Arc<str> = "sha-1 abc".into();
+        let mut table = InterestTable::default();
         for client in [&one, &other] {
             table.add(&ann, Arc::clone(client));
         }
-        table.hear(&ann, one.stream, &said);
-        let answer = (&*said, names(&["mood"]), true);
-        table.learn(&ann, one.stream, answer).unwrap();
-        assert_eq!(table.hear(&ann, one.stream, &said), Said::Before);
-        let known = table.hear(&ann, other.stream, &said);
-        let is_it = |gained: &Gained| gained.names == names(&["mood"]);
-        assert!(matches!(&known, Said::New(gained) if is_it(gained)));
+        table.advertise_caps(&ann, one.stream, &caps_key);
+        let answer = (&*caps_key, names(&["mood"]), true);
+        table.resolve_caps(&ann, one.stream, answer).unwrap();
+        assert_eq!(
+            table.advertise_caps(&ann, one.stream, &caps_key),
+            CapsLookup::Unchanged
+        );
+        let known = table.advertise_caps(&ann, other.stream, &caps_key);
+        let is_expected = |gained: &GainedInterest| gained.names == names(&["mood"]);
+        assert!(matches!(&known, CapsLookup::New(gained) if is_expected(gained)));
     }
 }

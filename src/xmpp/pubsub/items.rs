@@ -10,9 +10,9 @@ use hearth_xml::ns;
 
 use super::vcard4::readable_node;
 use super::{NAME_MAX, NodeRequest, errors, new_name};
-use crate::iq::Answer;
+use crate::iq::IqResult;
 use crate::rsm;
-use crate::rsm::Wanted;
+use crate::rsm::RsmRequest;
 use crate::stanza_error::{StanzaCondition, StanzaError};
 
 /// The maximum total payload size of a response, in bytes, unless a single payload is larger. The
@@ -22,12 +22,12 @@ const BYTES_MAX: u32 = 1 << 20;
 const RETRACTED_MAX: usize = 100;
 
 impl NodeRequest<'_> {
-    pub async fn publish(&self) -> Answer {
+    pub async fn publish(&self) -> IqResult {
         let address = self.address()?;
-        let (item, options) = (self.new_item()?, self.conditions()?);
+        let (item, options) = (self.new_item()?, self.publish_options()?);
         let id = item.as_ref().map(|item| item.id.to_string());
         if self.state.pubsub.get(&address).is_some() {
-            self.check_known(&address)?;
+            self.check_visible(&address)?;
         }
         let service = self.session.service();
         let publication = Publication {
@@ -43,7 +43,7 @@ impl NodeRequest<'_> {
 
     /// The item to publish, if there is one.
     pub fn new_item(&self) -> Result<Option<NewItem>, StanzaError> {
-        let mut items = self.wanted.children();
+        let mut items = self.operation.children();
         match (items.next(), items.next()) {
             (Some(item), None) if item.is("item", ns::PUBSUB) => read(item).map(Some),
             (None, _) => Ok(None),
@@ -52,23 +52,23 @@ impl NodeRequest<'_> {
     }
 
     /// The publish options, which are preconditions on the node's configuration (§7.1.5).
-    pub fn conditions(&self) -> Result<Vec<Setting>, StanzaError> {
+    pub fn publish_options(&self) -> Result<Vec<Setting>, StanzaError> {
         let options = self.payload.child("publish-options", ns::PUBSUB);
         let form = options.and_then(Submitted::within);
         form.map_or_else(|| Ok(Vec::new()), |form| Ok(settings(form, true)?))
     }
 
-    pub fn published(&self, id: Option<String>) -> Answer {
+    pub fn published(&self, id: Option<String>) -> IqResult {
         let item = id.map(|id| Element::new("item", ns::PUBSUB).with_attr("id", id));
         let published = Element::new("publish", ns::PUBSUB).with_attr("node", self.name()?);
         self.result(published.with_children(item))
     }
 
-    pub async fn retract(&self) -> Answer {
+    pub async fn retract(&self) -> IqResult {
         let address = self.address()?;
-        self.check_known(&address)?;
+        self.check_visible(&address)?;
         let items = self
-            .wanted
+            .operation
             .children()
             .filter(|item| item.is("item", ns::PUBSUB));
         let ids: Option<Vec<Arc<str>>> =
@@ -78,7 +78,7 @@ impl NodeRequest<'_> {
         let retraction = Retraction {
             by: self.owner(),
             ids: ids.ok_or_else(required)?,
-            notifies: matches!(self.wanted.attr("notify"), Some("true" | "1")),
+            notifies: matches!(self.operation.attr("notify"), Some("true" | "1")),
             address,
         };
         let service = self.session.service();
@@ -86,7 +86,7 @@ impl NodeRequest<'_> {
         Ok(None)
     }
 
-    pub async fn items(&self) -> Answer {
+    pub async fn items(&self) -> IqResult {
         let (service, address) = (self.session.service(), self.address()?);
         let node = &readable_node(self.session, &self.state, &address)?;
         let (items, set) = self.page(node)?;
@@ -103,7 +103,7 @@ impl NodeRequest<'_> {
     /// The requested items, and the RSM element if the result is paged (XEP-0059).
     fn page(&self, node: &Node) -> Result<(Vec<Arc<Item>>, Option<Element>), StanzaError> {
         let named = self
-            .wanted
+            .operation
             .children()
             .filter(|item| item.is("item", ns::PUBSUB));
         let named: Vec<&str> = named.filter_map(|item| item.attr("id")).collect();
@@ -111,33 +111,33 @@ impl NodeRequest<'_> {
             let found = named.iter().filter_map(|id| node.item(id));
             return Ok((bounded(found.cloned(), false), None));
         }
-        let newest = self.wanted.attr("max_items");
+        let newest = self.operation.attr("max_items");
         let newest = newest.map(|text| text.trim().parse::<usize>()).transpose();
         let newest = newest.map_err(|_| StanzaCondition::BadRequest)?;
         let all = node.items();
         let all = &all[all.len() - newest.unwrap_or(all.len()).min(all.len())..];
-        let wanted = Wanted::of(self.payload)?;
-        let place = |id: &Option<String>| {
+        let rsm = RsmRequest::of(self.payload)?;
+        let index_of = |id: &Option<String>| {
             let at = id
                 .as_ref()
                 .map(|id| all.iter().position(|item| *item.id == **id));
             at.map(|at| at.ok_or(StanzaCondition::ItemNotFound))
                 .transpose()
         };
-        let from = place(&wanted.after)?.map_or(0, |at| at + 1);
-        let to = place(&wanted.before)?.unwrap_or(all.len());
+        let from = index_of(&rsm.after)?.map_or(0, |at| at + 1);
+        let to = index_of(&rsm.before)?.unwrap_or(all.len());
         let range = all.get(from..to).unwrap_or_default();
-        let most = wanted.max.unwrap_or(range.len()).min(range.len());
-        let page = match wanted.from_end {
-            true => &range[range.len() - most..],
-            false => &range[..most],
+        let limit = rsm.max.unwrap_or(range.len()).min(range.len());
+        let page = match rsm.from_end {
+            true => &range[range.len() - limit..],
+            false => &range[..limit],
         };
-        let page = bounded(page.iter().cloned(), wanted.from_end);
-        let is_part = wanted != Wanted::default() || page.len() < all.len();
+        let page = bounded(page.iter().cloned(), rsm.from_end);
+        let is_paged = rsm != RsmRequest::default() || page.len() < all.len();
         let ids =
             |(first, last): (&Arc<Item>, &Arc<Item>)| (first.id.to_string(), last.id.to_string());
-        let set = is_part.then(|| {
-            let count = Element::new("count", ns::PAGES).with_text(all.len().to_string());
+        let set = is_paged.then(|| {
+            let count = Element::new("count", ns::RSM).with_text(all.len().to_string());
             rsm::ends(page.first().zip(page.last()).map(ids)).with_child(count)
         });
         Ok((page, set))
@@ -192,6 +192,6 @@ pub fn write(namespace: &'static str, node: &Node, item: &Item, payload: &str) -
         .with_optional_attr("publisher", publisher.map(ToString::to_string));
     match payload.is_empty() {
         true => element,
-        false => element.with_written(payload.to_owned()),
+        false => element.with_serialized(payload.to_owned()),
     }
 }

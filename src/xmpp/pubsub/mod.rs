@@ -18,7 +18,7 @@ mod vcard4;
 
 use std::sync::Arc;
 
-pub use disco::{FEATURES, OF_ACCOUNTS, items, node_info};
+pub use disco::{FEATURES, PEP_FEATURES, items, node_info};
 use hearth_base::ids;
 use hearth_base::jid::Jid;
 use hearth_service::pubsub::access::{admit, is_administrator, service};
@@ -31,8 +31,8 @@ pub use interests::{Interest, Interests};
 pub use notifications::{Notification, due};
 pub use vcard4::answer_iq as answer_vcard4;
 
-use super::delivery::messages::Fate;
-use super::iq::Answer;
+use super::delivery::messages::MessageOutcome;
+use super::iq::IqResult;
 use super::session::Session;
 use crate::stanza_error::{StanzaCondition, StanzaError};
 
@@ -48,7 +48,10 @@ pub fn is_service(session: &Session, to: &Jid) -> bool {
 
 /// Handles a message in which an owner approves or denies a subscription. `None` for any other
 /// message.
-pub async fn take(session: &Session, message: &Element) -> Option<Fate> {
+pub async fn handle_authorization_message(
+    session: &Session,
+    message: &Element,
+) -> Option<MessageOutcome> {
     message.child("x", ns::DATA)?;
     let own = Jid::from(session.jid.bare.clone());
     let host = match message.attr("to").map(Jid::parse) {
@@ -57,13 +60,13 @@ pub async fn take(session: &Session, message: &Element) -> Option<Fate> {
         Some(Ok(to)) if is_service(session, &to) => Host::Service,
         _ => return None,
     };
-    let decided = subscribers::decide(session, host, message).await;
+    let decided = subscribers::handle_authorization(session, host, message).await;
     let answer = match decided {
         Ok(false) => return None,
         Ok(true) => None,
-        Err(error) => error.answer(message),
+        Err(error) => error.reply_to(message),
     };
-    Some(Fate::Done(answer))
+    Some(MessageOutcome::Done(answer))
 }
 
 /// The node, if the client may read it. A PEP node that the client may not see appears not to
@@ -83,12 +86,17 @@ fn check_readable(
     address: &Address,
     node: &Node,
 ) -> Result<(), Fault> {
-    let who = &session.jid.bare;
+    let requester = &session.jid.bare;
     let is_service = address.host == Host::Service;
-    if is_service && is_administrator(state, who) {
+    if is_service && is_administrator(state, requester) {
         return Ok(());
     }
-    match admit(state, session.service().domain(), (address, node), who) {
+    match admit(
+        state,
+        session.service().domain(),
+        (address, node),
+        requester,
+    ) {
         Err(Fault::PresenceRequired | Fault::NotInGroup | Fault::Closed) if !is_service => {
             Err(Fault::NoNode)
         }
@@ -103,38 +111,38 @@ pub struct NodeRequest<'r> {
     state: Arc<State>,
     /// The `<pubsub/>` element. Its first child selects the operation.
     payload: &'r Element,
-    wanted: &'r Element,
+    operation: &'r Element,
 }
 
 /// Handles an IQ with a `<pubsub/>` payload.
-pub async fn answer(session: &Session, host: Host, payload: &Element, is_set: bool) -> Answer {
-    let wanted = payload.children().next();
-    let wanted = wanted.ok_or(StanzaCondition::BadRequest)?;
+pub async fn answer(session: &Session, host: Host, payload: &Element, is_set: bool) -> IqResult {
+    let operation = payload.children().next();
+    let operation = operation.ok_or(StanzaCondition::BadRequest)?;
     if let (Host::Account(name), Some(BOOKMARKS | AVATAR_DATA | AVATAR_METADATA)) =
-        (&host, wanted.attr("node"))
+        (&host, operation.attr("node"))
     {
-        session.service().settle(name).await?;
+        session.service().migrate_to_pep(name).await?;
     }
     let mut request = NodeRequest {
         session,
         host,
         state: session.service().local(),
         payload,
-        wanted,
+        operation,
     };
-    if request.is_about_list() {
+    if request.is_bookmark_list_request() {
         return request.bookmark_list(is_set).await;
     }
     let is_owner = payload.namespace() == ns::PUBSUB_OWNER;
     if let Some(owner) = request.profile_owner() {
-        if (wanted.name(), is_owner, is_set) == ("publish", false, true) {
+        if (operation.name(), is_owner, is_set) == ("publish", false, true) {
             return request.publish_vcard4(&owner).await;
         }
         if request.prepare_vcard4(&owner, is_set).await? {
             return Ok(None);
         }
     }
-    match (wanted.name(), is_owner, is_set) {
+    match (operation.name(), is_owner, is_set) {
         ("items", false, false) => request.items().await,
         ("publish", false, true) => request.publish().await,
         ("retract", false, true) => request.retract().await,
@@ -148,7 +156,7 @@ pub async fn answer(session: &Session, host: Host, payload: &Element, is_set: bo
         ("configure", true, false) => request.configuration(),
         ("configure", true, true) => request.configure().await,
         ("default", true, false) => request.default_configuration(),
-        ("delete" | "purge", true, true) => request.end().await,
+        ("delete" | "purge", true, true) => request.delete_or_purge().await,
         ("subscriptions", true, false) => request.subscriptions(),
         ("subscriptions", true, true) => request.set_subscriptions().await,
         ("affiliations", true, false) => request.affiliations(),
@@ -171,13 +179,13 @@ impl NodeRequest<'_> {
     /// affiliation.
     fn owner(&self) -> Option<Actor> {
         let is_service = self.host == Host::Service;
-        let rules = is_service && is_administrator(&self.state, &self.session.jid.bare);
-        (!rules).then(|| self.session.actor())
+        let is_admin = is_service && is_administrator(&self.state, &self.session.jid.bare);
+        (!is_admin).then(|| self.session.actor())
     }
 
     /// The name of the requested node.
     fn name(&self) -> Result<&str, StanzaError> {
-        let name = self.wanted.attr("node").filter(|name| !name.is_empty());
+        let name = self.operation.attr("node").filter(|name| !name.is_empty());
         let required = || errors::error(StanzaCondition::BadRequest, "nodeid-required");
         let name = name.ok_or_else(required)?;
         match name.len() <= NAME_MAX {
@@ -197,7 +205,7 @@ impl NodeRequest<'_> {
 
     /// Rejects a request for a node whose existence is hidden from the client. Write access does
     /// not require read access.
-    fn check_known(&self, address: &Address) -> Result<(), Fault> {
+    fn check_visible(&self, address: &Address) -> Result<(), Fault> {
         match self.readable(address) {
             Err(Fault::NoNode) => Err(Fault::NoNode),
             _ => Ok(()),
@@ -206,7 +214,7 @@ impl NodeRequest<'_> {
 
     /// The node, if the client may see its configuration and subscribers.
     fn owned(&self, address: &Address) -> Result<&Arc<Node>, Fault> {
-        self.check_known(address)?;
+        self.check_visible(address)?;
         let node = self.state.pubsub.get(address).ok_or(Fault::NoNode)?;
         let domain = self.session.service().domain();
         let is_owner = self.owner().is_none_or(|own| {
@@ -216,7 +224,7 @@ impl NodeRequest<'_> {
     }
 
     /// A result that wraps this element in `<pubsub/>`.
-    fn result(&self, element: Element) -> Answer {
+    fn result(&self, element: Element) -> IqResult {
         let namespace = match self.payload.namespace() {
             ns::PUBSUB_OWNER => ns::PUBSUB_OWNER,
             _ => ns::PUBSUB,

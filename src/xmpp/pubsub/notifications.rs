@@ -15,7 +15,7 @@ use hearth_xml::ns;
 use hearth_xml::{Element, StanzaText, StreamCondition, StreamError};
 
 use super::bookmarks;
-use super::interests::Gained;
+use super::interests::GainedInterest;
 use super::items;
 use super::vcard4::readable_node;
 use crate::delivery::outbox::Outgoing;
@@ -25,14 +25,14 @@ use crate::session::Session;
 /// loaded until then.
 #[derive(Clone, Debug)]
 pub enum Notification {
-    Item(Arc<Told>),
+    Item(Arc<ItemNotification>),
     /// The user's bookmarks, as the legacy list.
     BookmarkList,
 }
 
 /// The notification for one item.
 #[derive(Debug)]
-pub struct Told {
+pub struct ItemNotification {
     pub address: Address,
     pub node: Arc<Node>,
     pub item: Arc<Item>,
@@ -41,12 +41,12 @@ pub struct Told {
     /// The publishing client, for recipients that may see it.
     pub publisher: Option<Jid>,
     /// Whether the item was published before the recipient was available or interested.
-    pub is_old: bool,
+    pub is_delayed: bool,
 }
 
-impl Told {
+impl ItemNotification {
     /// A notification for the last item of a node, or another earlier one.
-    pub fn old(address: &Address, node: &Arc<Node>, item: &Arc<Item>) -> Arc<Self> {
+    pub fn delayed(address: &Address, node: &Arc<Node>, item: &Arc<Item>) -> Arc<Self> {
         Arc::new(Self {
             address: address.clone(),
             node: Arc::clone(node),
@@ -54,7 +54,7 @@ impl Told {
             id: format!("item-{}", item.number),
             publisher: None,
             // The placeholder of a vCard4 node has no timestamp.
-            is_old: item.number > 0,
+            is_delayed: item.number > 0,
         })
     }
 
@@ -73,7 +73,7 @@ impl Told {
                 .with_attr("jid", publisher.to_string());
             Element::new("addresses", ns::ADDRESSES).with_child(address)
         });
-        let delay = self.is_old.then(|| {
+        let delay = self.is_delayed.then(|| {
             let stamp = self.item.at.to_stamp();
             Element::new("delay", ns::DELAY).with_attr("stamp", stamp)
         });
@@ -84,55 +84,55 @@ impl Told {
 }
 
 /// An event message from a PubSub host.
-pub fn message(from: &BareJid, is_headline: bool, news: Element) -> Element {
+pub fn message(from: &BareJid, is_headline: bool, payload: Element) -> Element {
     Element::new("message", ns::CLIENT)
         .with_attr("from", from.as_str())
         .with_optional_attr("type", is_headline.then_some("headline"))
-        .with_child(Element::new("event", ns::PUBSUB_EVENT).with_child(news))
+        .with_child(Element::new("event", ns::PUBSUB_EVENT).with_child(payload))
 }
 
 impl Session {
     /// Serializes a notification. `None` if the item is gone, which has its own notification.
     pub async fn notification(&self, of: Notification) -> Result<Option<Outgoing>, StreamError> {
         let service = self.service();
-        let Notification::Item(told) = of else {
+        let Notification::Item(notification) = of else {
             let list = self.bookmark_list(&service.local()).await;
-            let items = bookmarks::items(ns::PUBSUB_EVENT, list.map_err(unread)?);
+            let items = bookmarks::items(ns::PUBSUB_EVENT, list.map_err(read_failed)?);
             return Ok(Some(message(&self.jid.bare, true, items).into()));
         };
-        let (state, address) = (service.local(), &told.address);
+        let (state, address) = (service.local(), &notification.address);
         // A profile is sent in its current form, so access must be checked against the current
         // state.
         if vcard4::owner(&state, address).is_some() && readable_node(self, &state, address).is_err()
         {
             return Ok(None);
         }
-        let read = service.shown_items(&state, address, vec![Arc::clone(&told.item)]);
-        let read = read.await.map_err(unread)?;
-        let from = told.address.host.jid(service.domain());
+        let read = service.shown_items(&state, address, vec![Arc::clone(&notification.item)]);
+        let read = read.await.map_err(read_failed)?;
+        let from = notification.address.host.jid(service.domain());
         let from = from.filter(|from| {
             state.privacy_allows(&self.jid, &from.clone().into(), StanzaKind::Message)
         });
         let written = read.first().zip(from);
-        let written = written.map(|((_, payload), from)| told.write(&from, payload));
+        let written = written.map(|((_, payload), from)| notification.write(&from, payload));
         Ok(written.map(|written| Outgoing::to_client(written.into())))
     }
 }
 
-fn unread(error: impl std::fmt::Debug) -> StreamError {
+fn read_failed(error: impl std::fmt::Debug) -> StreamError {
     tracing::error!(?error, "cannot read a published item");
     StreamError::new(StreamCondition::InternalServerError)
 }
 
 /// The notifications that a client is due from its own user's nodes.
-pub fn own_due(
+pub fn own_catch_up_notifications(
     state: &State,
     domain: &Domain,
     user: &Localpart,
-    gained: &Gained,
+    gained: &GainedInterest,
 ) -> Vec<Notification> {
     let own = BareJid::new(Some(user), domain);
-    let mut due = of_account(state, domain, (user, &own), gained, gained.was_told);
+    let mut due = of_account(state, domain, (user, &own), gained, gained.was_notified);
     let bookmarks = state.pubsub.get(&Address::of_account(user, BOOKMARKS));
     let has_some = bookmarks.is_some_and(|node| !node.items().is_empty());
     let wants_list = gained.names.iter().any(|name| **name == *ns::BOOKMARK_LIST);
@@ -141,14 +141,14 @@ pub fn own_due(
 }
 
 /// Other users, enumerated lazily while their items are written.
-pub type People = Box<dyn Iterator<Item = BareJid> + Send>;
+pub type ContactIter = Box<dyn Iterator<Item = BareJid> + Send>;
 
 /// The notifications that a client is due from other users' nodes, generated as it reads.
 pub fn due(
     service: &Arc<Service>,
     client: &BareJid,
-    gained: Gained,
-    contacts: People,
+    gained: GainedInterest,
+    contacts: ContactIter,
 ) -> impl Iterator<Item = Notification> + use<> {
     let (service, client) = (Arc::clone(service), client.clone());
     contacts.flat_map(move |contact| {
@@ -164,8 +164,8 @@ fn of_account(
     state: &State,
     domain: &Domain,
     (owner, client): (&Localpart, &BareJid),
-    gained: &Gained,
-    was_told: bool,
+    gained: &GainedInterest,
+    was_notified: bool,
 ) -> Vec<Notification> {
     let host = Host::Account(owner.clone());
     if state.pubsub.usage(&host).nodes == 0 && state.vcards.get(owner).is_none() {
@@ -179,13 +179,16 @@ fn of_account(
         };
         let node = vcard4::shown_node(state, &address);
         let node = node.as_ref();
-        let is_shown = |node: &&Arc<Node>| admit(state, domain, (&address, node), client).is_ok();
-        let Some(node) = node.filter(|node| node.config.notifies).filter(is_shown) else {
+        let is_readable =
+            |node: &&Arc<Node>| admit(state, domain, (&address, node), client).is_ok();
+        let Some(node) = node.filter(|node| node.config.notifies).filter(is_readable) else {
             continue;
         };
         let sends_last = node.config.send_last == SendLast::OnPresence;
-        let items = gained.items(node.items(), sends_last, was_told);
-        due.extend(items.map(|item| Notification::Item(Told::old(&address, node, item))));
+        let items = gained.items(node.items(), sends_last, was_notified);
+        due.extend(
+            items.map(|item| Notification::Item(ItemNotification::delayed(&address, node, item))),
+        );
     }
     due
 }

@@ -4,19 +4,19 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use hearth_base::jid::{BareJid, Jid};
-use hearth_service::pubsub::access::is_close;
-use hearth_service::pubsub::names::{AFFILIATIONS, SUBSCRIPTIONS, name, named};
+use hearth_service::pubsub::access::has_contact_access;
+use hearth_service::pubsub::names::{AFFILIATIONS, SUBSCRIPTIONS, from_name, name};
 use hearth_state::pubsub::{
     Address, Affiliation, AffiliationChanges, Command, Fault, Host, Node, Subscription,
     SubscriptionChanges, SubscriptionRequest, Unsubscription,
 };
 use hearth_state::{Refusal, Reply};
-use hearth_xml::forms::{Submitted, is_true, offer};
+use hearth_xml::forms::{Submitted, field_with_options, parse_bool};
 use hearth_xml::ns;
 use hearth_xml::{Element, StanzaText};
 
 use super::{NodeRequest, errors};
-use crate::iq::Answer;
+use crate::iq::IqResult;
 use crate::session::Session;
 use crate::stanza_error::{StanzaCondition, StanzaError};
 
@@ -26,7 +26,7 @@ const SUBSCRIBER: &str = "pubsub#subscriber_jid";
 const ALLOW: &str = "pubsub#allow";
 
 fn value<T: Copy>(all: &[(&str, T)], name: Option<&str>) -> Result<T, StanzaError> {
-    let found = name.and_then(|name| named(all, name));
+    let found = name.and_then(|name| from_name(all, name));
     found.ok_or_else(|| StanzaCondition::NotAcceptable.into())
 }
 
@@ -49,32 +49,37 @@ fn affiliation(namespace: &'static str, what: Affiliation) -> Element {
 }
 
 /// The authorization request that owners receive for a pending subscription.
-fn question(node: &str, jid: &Jid) -> Element {
+fn authorization_request(node: &str, jid: &Jid) -> Element {
     let (title, jid) = ("Somebody wants to subscribe to a node", jid.to_string());
     let form = Element::new("x", ns::DATA)
         .with_attr("type", "form")
         .with_child(Element::new("title", ns::DATA).with_text(title))
         .with_children([
-            offer("FORM_TYPE", "hidden", "", &[ns::PUBSUB_APPROVAL], &[]),
-            offer(NODE, "text-single", "Node", &[node], &[]),
-            offer(SUBSCRIBER, "jid-single", "User", &[&jid], &[]),
-            offer(ALLOW, "boolean", "Let this person subscribe?", &["0"], &[]),
+            field_with_options("FORM_TYPE", "hidden", "", &[ns::PUBSUB_APPROVAL], &[]),
+            field_with_options(NODE, "text-single", "Node", &[node], &[]),
+            field_with_options(SUBSCRIBER, "jid-single", "User", &[&jid], &[]),
+            field_with_options(ALLOW, "boolean", "Let this person subscribe?", &["0"], &[]),
         ]);
     Element::new("message", ns::CLIENT).with_child(form)
 }
 
 /// Executes an owner's decision on a pending subscription. Returns false if the message is not an
 /// authorization form.
-pub async fn decide(session: &Session, host: Host, message: &Element) -> Result<bool, StanzaError> {
+pub async fn handle_authorization(
+    session: &Session,
+    host: Host,
+    message: &Element,
+) -> Result<bool, StanzaError> {
     let form = Submitted::within(message);
-    let is_it = |form: &Submitted| form.first("FORM_TYPE").as_deref() == Some(ns::PUBSUB_APPROVAL);
-    let Some(form) = form.filter(is_it) else {
+    let is_authorization =
+        |form: &Submitted| form.first("FORM_TYPE").as_deref() == Some(ns::PUBSUB_APPROVAL);
+    let Some(form) = form.filter(is_authorization) else {
         return Ok(false);
     };
     let field = |name| form.first(name).ok_or(StanzaCondition::BadRequest);
     let address = Address::new(host, &field(NODE)?);
     let jid = Jid::parse(&field(SUBSCRIBER)?).map_err(|_| StanzaCondition::JidMalformed)?;
-    let subscription = is_true(&field(ALLOW)?)?.then_some(Subscription::Subscribed);
+    let subscription = parse_bool(&field(ALLOW)?)?.then_some(Subscription::Subscribed);
     let service = session.service();
     let state = service.local();
     let node = state.pubsub.get(&address).ok_or(Fault::NoNode)?;
@@ -97,26 +102,31 @@ pub async fn decide(session: &Session, host: Host, message: &Element) -> Result<
 impl NodeRequest<'_> {
     /// The JID to subscribe: the user's bare JID, or one of their full JIDs.
     fn subscriber(&self) -> Result<Jid, StanzaError> {
-        let bad = |why| move || errors::error(StanzaCondition::BadRequest, why);
-        let jid = self.wanted.attr("jid").ok_or_else(bad("jid-required"))?;
+        let bad = |detail| move || errors::error(StanzaCondition::BadRequest, detail);
+        let jid = self.operation.attr("jid").ok_or_else(bad("jid-required"))?;
         Jid::parse(jid).ok().ok_or_else(bad("invalid-jid"))
     }
 
-    pub async fn subscribe(&self) -> Answer {
+    pub async fn subscribe(&self) -> IqResult {
         let (address, jid) = (self.address()?, self.subscriber()?);
         if jid.bare != self.session.jid.bare {
             return Err(errors::error(StanzaCondition::BadRequest, "invalid-jid"));
         }
-        self.check_known(&address)?;
+        self.check_visible(&address)?;
         let node = self.state.pubsub.get(&address).ok_or(Fault::NoNode)?;
         let service = self.session.service();
-        let question = StanzaText::new(question(&address.node, &jid));
-        let who = &self.session.jid.bare;
+        let authorization_request = StanzaText::new(authorization_request(&address.node, &jid));
+        let requester = &self.session.jid.bare;
         let request = SubscriptionRequest {
             by: self.session.actor(),
             jid: jid.clone(),
-            is_close: is_close(&self.state, service.domain(), (&address, node), who),
-            question: question.as_str().into(),
+            has_roster_access: has_contact_access(
+                &self.state,
+                service.domain(),
+                (&address, node),
+                requester,
+            ),
+            approval_request: authorization_request.as_str().into(),
             limits: service.pubsub_limits(&address.host),
             address: address.clone(),
         };
@@ -127,13 +137,13 @@ impl NodeRequest<'_> {
         self.result(subscription(ns::PUBSUB, &address.node, &jid, how))
     }
 
-    pub async fn unsubscribe(&self) -> Answer {
+    pub async fn unsubscribe(&self) -> IqResult {
         let request = Unsubscription {
             address: self.address()?,
             by: self.session.actor(),
             jid: self.subscriber()?,
         };
-        self.check_known(&request.address)?;
+        self.check_visible(&request.address)?;
         let command = Command::Unsubscribe(request);
         self.session.service().change_pubsub(command).await?;
         Ok(None)
@@ -150,19 +160,19 @@ impl NodeRequest<'_> {
         let mut nodes: Vec<_> = match is_own {
             true => all.after(&self.host, "").collect(),
             false => {
-                let named = all.naming(own);
+                let named = all.referring_to(own);
                 let named = named.filter(|(address, _)| address.host == self.host);
                 named.map(|(address, node)| (&address.node, node)).collect()
             }
         };
-        if let Some(name) = self.wanted.attr("node") {
+        if let Some(name) = self.operation.attr("node") {
             nodes.retain(|(node, _)| ***node == *name);
         }
         nodes
     }
 
     /// The client's subscriptions.
-    pub fn own_subscriptions(&self) -> Answer {
+    pub fn own_subscriptions(&self) -> IqResult {
         let own = &self.session.jid.bare;
         let nodes = self.own_nodes().into_iter();
         let all = nodes.flat_map(|(name, node)| {
@@ -173,7 +183,7 @@ impl NodeRequest<'_> {
     }
 
     /// The client's affiliations.
-    pub fn own_affiliations(&self) -> Answer {
+    pub fn own_affiliations(&self) -> IqResult {
         let own = &self.session.jid.bare;
         let domain = self.session.service().domain();
         let nodes = self.own_nodes().into_iter();
@@ -187,7 +197,7 @@ impl NodeRequest<'_> {
 
 /// Requests by node owners.
 impl NodeRequest<'_> {
-    pub fn subscriptions(&self) -> Answer {
+    pub fn subscriptions(&self) -> IqResult {
         let address = self.address()?;
         let node = self.owned(&address)?;
         let all = node.subscriptions();
@@ -197,9 +207,9 @@ impl NodeRequest<'_> {
         self.result(list.with_attr("node", self.name()?).with_children(all))
     }
 
-    pub async fn set_subscriptions(&self) -> Answer {
+    pub async fn set_subscriptions(&self) -> IqResult {
         let address = self.address()?;
-        self.check_known(&address)?;
+        self.check_visible(&address)?;
         let domain = self.session.service().domain();
         let change = |one: &Element| {
             let jid = one.attr("jid").and_then(|jid| Jid::parse(jid).ok());
@@ -210,7 +220,7 @@ impl NodeRequest<'_> {
                 _ => Err(StanzaError::from(StanzaCondition::NotAcceptable)),
             }
         };
-        let changes: Result<Vec<_>, _> = self.wanted.children().map(change).collect();
+        let changes: Result<Vec<_>, _> = self.operation.children().map(change).collect();
         let service = self.session.service();
         let changes = SubscriptionChanges {
             by: self.owner(),
@@ -223,7 +233,7 @@ impl NodeRequest<'_> {
         Ok(None)
     }
 
-    pub fn affiliations(&self) -> Answer {
+    pub fn affiliations(&self) -> IqResult {
         let address = self.address()?;
         let node = self.owned(&address)?;
         let account = match &self.host {
@@ -238,21 +248,21 @@ impl NodeRequest<'_> {
         self.result(list.with_attr("node", self.name()?).with_children(all))
     }
 
-    pub async fn set_affiliations(&self) -> Answer {
+    pub async fn set_affiliations(&self) -> IqResult {
         let address = self.address()?;
-        self.check_known(&address)?;
+        self.check_visible(&address)?;
         let change = |one: &Element| {
             let jid = one.attr("jid").and_then(|jid| BareJid::parse(jid).ok());
             let jid = jid.ok_or(StanzaCondition::BadRequest)?;
             Ok((jid, value(&AFFILIATIONS, one.attr("affiliation"))?))
         };
-        let changes: Result<Vec<_>, StanzaError> = self.wanted.children().map(change).collect();
+        let changes: Result<Vec<_>, StanzaError> = self.operation.children().map(change).collect();
         let changes = changes?;
-        let people: BTreeSet<&BareJid> = changes.iter().map(|(jid, _)| jid).collect();
-        if people.len() < changes.len() {
+        let jids: BTreeSet<&BareJid> = changes.iter().map(|(jid, _)| jid).collect();
+        if jids.len() < changes.len() {
             return Err(StanzaCondition::BadRequest.into()); // duplicate JIDs are ambiguous
         }
-        let people: Vec<BareJid> = changes.iter().map(|(jid, _)| jid.clone()).collect();
+        let jids: Vec<BareJid> = changes.iter().map(|(jid, _)| jid.clone()).collect();
         let command = Command::SetAffiliations(AffiliationChanges {
             address,
             by: self.owner(),
@@ -262,14 +272,14 @@ impl NodeRequest<'_> {
         let Reply::Each(refusals) = reply else {
             return Ok(None);
         };
-        let refused = people.iter().zip(refusals);
+        let refused = jids.iter().zip(refusals);
         let refused = refused.filter_map(|(jid, refusal)| Some((jid, refusal?)));
-        self.refuse(refused.collect())
+        self.report_rejected(refused.collect())
     }
 
     /// Reports the JIDs whose affiliation was not changed (§8.9.2.4). The other changes have been
     /// applied.
-    fn refuse(&self, refused: Vec<(&BareJid, Refusal)>) -> Answer {
+    fn report_rejected(&self, refused: Vec<(&BareJid, Refusal)>) -> IqResult {
         let Some((_, first)) = refused.first() else {
             return Ok(None);
         };

@@ -5,24 +5,24 @@ use std::sync::Arc;
 use hearth_base::jid::Localpart;
 use hearth_service::ServiceError;
 use hearth_service::pubsub::vcard4::{self, ITEM_ID, NODE};
-use hearth_service::users::vcards::OWN_MAX;
-use hearth_state::pubsub::{Address, Fault, Host, NewItem, News, Node, Notice, Setting};
+use hearth_service::users::vcards::USER_VCARD_MAX;
+use hearth_state::pubsub::{Address, Fault, Host, NewItem, Node, NodeChange, NodeEvent, Setting};
 use hearth_state::{Event, State};
 use hearth_xml::Element;
 use hearth_xml::ns;
 
-use super::interests::Listener;
-use super::notifications::{Notification, Told, message};
+use super::interests::InterestedClient;
+use super::notifications::{ItemNotification, Notification, message};
 use super::{NodeRequest, check_readable, errors};
 use crate::delivery::outbox::Outgoing;
-use crate::iq::Answer;
+use crate::iq::IqResult;
 use crate::roster::PushId;
 use crate::server::Server;
 use crate::session::Session;
 use crate::stanza_error::{StanzaCondition, StanzaError};
 
 /// Handles the IQ protocol, which XEP-0292 had before version 0.12.
-pub async fn answer_iq(session: &Session, host: Host, vcard: &Element, is_set: bool) -> Answer {
+pub async fn answer_iq(session: &Session, host: Host, vcard: &Element, is_set: bool) -> IqResult {
     let (state, address) = (session.service().local(), Address::new(host, NODE));
     let user = vcard4::owner(&state, &address).ok_or(StanzaCondition::ServiceUnavailable)?;
     if !is_set {
@@ -62,7 +62,7 @@ async fn publish(
     let published = service.publish_vcard4(&caller, (owner, session.actor()), item, options);
     published.await.map_err(|error| match error {
         ServiceError::TooLarge => StanzaError::new(StanzaCondition::PolicyViolation)
-            .with_text(format!("the vCard exceeds {} KiB", OWN_MAX / 1024)),
+            .with_text(format!("the vCard exceeds {} KiB", USER_VCARD_MAX / 1024)),
         error => error.into(),
     })
 }
@@ -73,13 +73,13 @@ impl NodeRequest<'_> {
         vcard4::owner(&self.state, &self.address().ok()?).cloned()
     }
 
-    pub(super) async fn publish_vcard4(&self, owner: &Localpart) -> Answer {
+    pub(super) async fn publish_vcard4(&self, owner: &Localpart) -> IqResult {
         let item = self.new_item()?.ok_or(Fault::ItemRequired)?;
-        let vcard = self.wanted.child("item", ns::PUBSUB);
+        let vcard = self.operation.child("item", ns::PUBSUB);
         let vcard = vcard.and_then(|item| item.child("vcard", ns::VCARD4));
         let invalid = || errors::error(StanzaCondition::BadRequest, "invalid-payload");
         let (vcard, id) = (vcard.ok_or_else(invalid)?, item.id.to_string());
-        publish(self.session, owner, (item, vcard), self.conditions()?).await?;
+        publish(self.session, owner, (item, vcard), self.publish_options()?).await?;
         self.published(Some(id))
     }
 
@@ -91,7 +91,7 @@ impl NodeRequest<'_> {
         is_set: bool,
     ) -> Result<bool, StanzaError> {
         let (service, address) = (self.session.service(), vcard4::address(owner));
-        let (action, is_own) = (self.wanted.name(), *owner == self.session.user);
+        let (action, is_own) = (self.operation.name(), *owner == self.session.user);
         let Ok(node) = readable_node(self.session, &self.state, &address) else {
             return Ok(false);
         };
@@ -104,7 +104,11 @@ impl NodeRequest<'_> {
             service.create_vcard4_node(owner).await?;
             self.state = service.local();
         }
-        let is_named = |id: &str| self.wanted.children().any(|one| one.attr("id") == Some(id));
+        let is_named = |id: &str| {
+            self.operation
+                .children()
+                .any(|one| one.attr("id") == Some(id))
+        };
         let retracted = node.items().last().filter(|item| is_named(&item.id));
         let removes_profile = match (action, self.payload.namespace()) {
             ("retract", ns::PUBSUB) => node.config.persists && retracted.is_some(),
@@ -127,7 +131,13 @@ impl NodeRequest<'_> {
 impl Server {
     /// Notifies the subscribers of a vCard4 node that its owner's vcard-temp document has changed.
     /// `later` holds the subsequent events of the batch.
-    pub fn tell_vcard(&self, state: &State, user: &Localpart, id: PushId, later: &[(u64, Event)]) {
+    pub fn notify_vcard_change(
+        &self,
+        state: &State,
+        user: &Localpart,
+        id: PushId,
+        later: &[(u64, Event)],
+    ) {
         let address = vcard4::address(user);
         let same_entry = later.iter().take_while(|(index, _)| *index == id.index);
         let mut same_entry = same_entry.map(|(_, event)| event).peekable();
@@ -135,7 +145,7 @@ impl Server {
         // A change to the stored item has its own notification.
         let is_notified = same_entry
             .any(|event| matches!(event, Event::PubSub(other) if other.address == address));
-        if is_photo || is_notified || !vcard4::is_on(state) || !state.users.contains(user) {
+        if is_photo || is_notified || !vcard4::is_enabled(state) || !state.users.contains(user) {
             return;
         }
         let node = vcard4::shown_node(state, &address);
@@ -143,24 +153,25 @@ impl Server {
         if !node.config.notifies {
             return;
         }
-        let notice = Notice {
+        let notice = NodeEvent {
             address,
             node,
-            news: News::Published(None),
+            change: NodeChange::Published(None),
         };
-        let audience = self.audience_with(state, &notice, Listener::wants);
+        let audience = self.audience_with(state, &notice, InterestedClient::wants);
         let clients = audience.into_values().map(|(client, _)| client);
-        let Notice { address, node, .. } = notice;
+        let NodeEvent { address, node, .. } = notice;
         if let Some(item) = node.items().last().cloned() {
-            let told = Notification::Item(Arc::new(Told {
+            let notification = Notification::Item(Arc::new(ItemNotification {
                 address,
                 node,
                 item,
                 id: id.to_string(),
                 publisher: None,
-                is_old: false,
+                is_delayed: false,
             }));
-            return clients.for_each(|client| client.outbox.push_notification(told.clone()));
+            return clients
+                .for_each(|client| client.outbox.push_notification(notification.clone()));
         }
         let retract = Element::new("retract", ns::PUBSUB_EVENT).with_attr("id", ITEM_ID);
         let items = Element::new("items", ns::PUBSUB_EVENT).with_attr("node", NODE);

@@ -8,23 +8,23 @@ use hearth_service::rosters::version;
 use hearth_xml::Element;
 use hearth_xml::ns;
 
-use crate::iq::{Answer, Request, To};
+use crate::iq::{IqRequest, IqResult, IqTarget};
 use crate::roster;
 use crate::stanza_error::{StanzaCondition, StanzaError};
 
-impl Request<'_> {
-    pub async fn roster(&self) -> Answer {
-        if self.to != To::Account {
+impl IqRequest<'_> {
+    pub async fn roster(&self) -> IqResult {
+        if self.to != IqTarget::Account {
             return Err(StanzaCondition::Forbidden.into());
         }
         match self.is_set {
-            true => self.set_contact().await,
-            false => Ok(self.contacts()),
+            true => self.set_roster_item().await,
+            false => Ok(self.get_roster()),
         }
     }
 
     /// The whole roster, or nothing if the client's version is current (§2.6).
-    fn contacts(&self) -> Option<Element> {
+    fn get_roster(&self) -> Option<Element> {
         let session = self.session;
         // Enable pushes before reading the roster, so that no change is missed.
         session.client.has_roster.store(true, Ordering::SeqCst);
@@ -38,7 +38,7 @@ impl Request<'_> {
     }
 
     /// Adds, updates or removes one roster item (§2.3 to §2.5).
-    async fn set_contact(&self) -> Answer {
+    async fn set_roster_item(&self) -> IqResult {
         let mut items = self.payload.children();
         let (Some(item), None) = (items.next(), items.next()) else {
             return Err(StanzaCondition::BadRequest.into());
@@ -68,8 +68,8 @@ fn groups(item: &Element) -> Result<Vec<String>, StanzaError> {
     if groups.iter().any(String::is_empty) {
         return Err(StanzaCondition::NotAcceptable.into());
     }
-    let different: BTreeSet<_> = groups.iter().collect();
-    match different.len() == groups.len() {
+    let distinct: BTreeSet<_> = groups.iter().collect();
+    match distinct.len() == groups.len() {
         true => Ok(groups),
         false => Err(StanzaCondition::BadRequest.into()),
     }

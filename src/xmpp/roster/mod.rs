@@ -6,7 +6,7 @@ mod shared_groups;
 use std::sync::atomic::Ordering;
 
 use hearth_base::jid::{BareJid, Localpart};
-use hearth_service::rosters::{self, Seen};
+use hearth_service::rosters::{self, EffectiveContact};
 use hearth_state::{Event, State};
 use hearth_xml::Element;
 use hearth_xml::ns;
@@ -65,9 +65,9 @@ pub fn push(
         .with_child(query)
 }
 
-fn item(jid: &BareJid, seen: &Seen) -> Element {
+fn item(jid: &BareJid, seen: &EffectiveContact) -> Element {
     let contact = &seen.contact;
-    let shared = seen.through.iter().map(|group| &**group);
+    let shared = seen.shared_groups.iter().map(|group| &**group);
     // A shared group may have the same name as one of the user's own groups.
     let is_own = |name: &&str| shared.clone().all(|group| group != *name);
     let own = contact.groups.iter().map(|group| &**group).filter(is_own);
@@ -76,13 +76,13 @@ fn item(jid: &BareJid, seen: &Seen) -> Element {
         .with_attr("jid", jid.as_str())
         .with_optional_attr("name", contact.nickname.as_deref())
         .with_attr("subscription", contact.subscription.as_str())
-        .with_optional_attr("ask", contact.asked.then_some("subscribe"))
-        .with_optional_attr("approved", contact.approved.then_some("true"))
+        .with_optional_attr("ask", contact.pending_out.then_some("subscribe"))
+        .with_optional_attr("approved", contact.pre_approved.then_some("true"))
         .with_children(own.chain(shared.clone()).map(group))
 }
 
 /// The contact that the event changes in this user's roster, if any.
-fn changed<'e>(event: &'e Event, of: &Localpart) -> Option<&'e BareJid> {
+fn changed_contact<'e>(event: &'e Event, of: &Localpart) -> Option<&'e BareJid> {
     match event {
         Event::RosterChanged { owner, contact, .. } if owner == of => Some(contact),
         _ => None,
@@ -92,7 +92,7 @@ fn changed<'e>(event: &'e Event, of: &Localpart) -> Option<&'e BareJid> {
 impl Server {
     /// Pushes the current state of a roster item to the user's clients that have requested the
     /// roster. `later` holds the events between this one and `state`.
-    pub fn push_contact(
+    pub fn push_roster_item(
         &self,
         state: &State,
         name: &Localpart,
@@ -108,7 +108,9 @@ impl Server {
         if clients.is_empty() {
             return;
         }
-        let mut later = later.iter().filter_map(|(_, event)| changed(event, name));
+        let mut later = later
+            .iter()
+            .filter_map(|(_, event)| changed_contact(event, name));
         if later.clone().any(|other| other == contact) {
             return; // the last push is enough
         }

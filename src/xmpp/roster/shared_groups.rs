@@ -9,15 +9,17 @@ use hearth_state::groups::Viewer;
 use hearth_xml::Element;
 use hearth_xml::ns;
 
-use crate::iq::{Answer, Request, To};
+use crate::iq::{IqRequest, IqResult, IqTarget};
 
-impl Request<'_> {
-    pub fn shared_groups(&self) -> Answer {
-        self.only_get()?;
-        self.only_to(&[To::Server, To::Account])?;
+impl IqRequest<'_> {
+    pub fn shared_groups(&self) -> IqResult {
+        self.require_get()?;
+        self.require_target(&[IqTarget::Server, IqTarget::Account])?;
         let state = self.session.service().local();
         let groups = state.groups.seen_by(Viewer::user(&self.session.jid.bare));
-        let titles = groups.into_iter().map(|(name, group)| group.title(name));
+        let titles = groups
+            .into_iter()
+            .map(|(name, group)| group.display_name(name));
         let titles: BTreeSet<_> = titles.collect();
         let groups = titles
             .into_iter()

@@ -14,7 +14,7 @@ use tokio::sync::Notify;
 use uuid::Uuid;
 
 use crate::delivery::outbox::Outbox;
-use crate::sm::handover::{Departure, Forwarding};
+use crate::sm::handover::{Departure, ForwardingTable};
 
 #[derive(Debug)]
 pub struct Client {
@@ -27,7 +27,7 @@ pub struct Client {
     pub ended: OnceLock<Arc<Session>>,
     /// Whether this node delivers log events to the client. Only the dispatcher changes this, so a
     /// session that moves receives each event exactly once.
-    pub is_here: AtomicBool,
+    pub is_local: AtomicBool,
     /// The node that the session has moved to, and the state to hand over.
     pub departure: OnceLock<Box<Departure>>,
     /// Whether a new session has replaced this one.
@@ -35,18 +35,18 @@ pub struct Client {
     /// Whether the client has requested the roster, and so receives roster pushes.
     pub has_roster: AtomicBool,
     /// Whether the client has requested the blocklist, and so receives its pushes.
-    pub has_blocks: AtomicBool,
+    pub has_blocklist: AtomicBool,
     /// The next payload id at the time the client last read its bookmarks as a single list, or 0.
     pub seen_bookmarks: AtomicU64,
     /// When the client last sent something. Uses the monotonic clock, so that a wall clock jump
     /// disconnects nobody.
-    active: AtomicI64,
+    last_active: AtomicI64,
     /// How many archived messages the client has acknowledged.
     confirmed: AtomicU64,
     /// The value of `last_active` that was last reported to the cluster.
-    told: AtomicI64,
+    reported_active: AtomicI64,
     /// The value of `confirmed` that was last reported to the cluster.
-    told_confirmed: AtomicU64,
+    reported_confirmed: AtomicU64,
 }
 
 impl Client {
@@ -57,16 +57,16 @@ impl Client {
             outbox: Outbox::default(),
             session: OnceLock::new(),
             ended: OnceLock::new(),
-            is_here: AtomicBool::new(true),
+            is_local: AtomicBool::new(true),
             departure: OnceLock::new(),
             is_replaced: AtomicBool::new(false),
             has_roster: AtomicBool::new(false),
-            has_blocks: AtomicBool::new(false),
+            has_blocklist: AtomicBool::new(false),
             seen_bookmarks: AtomicU64::new(0),
             confirmed: AtomicU64::new(0),
-            told: AtomicI64::new(now.load(Ordering::Relaxed)),
-            told_confirmed: AtomicU64::new(0),
-            active: now,
+            reported_active: AtomicI64::new(now.load(Ordering::Relaxed)),
+            reported_confirmed: AtomicU64::new(0),
+            last_active: now,
         }
     }
 
@@ -77,12 +77,13 @@ impl Client {
     }
 
     pub fn touch(&self) {
-        self.active.store(clock::monotonic(), Ordering::Relaxed);
+        self.last_active
+            .store(clock::monotonic(), Ordering::Relaxed);
     }
 
     /// Milliseconds since the client last sent something.
-    pub fn silent(&self) -> i64 {
-        clock::monotonic() - self.active.load(Ordering::Relaxed)
+    pub fn idle_millis(&self) -> i64 {
+        clock::monotonic() - self.last_active.load(Ordering::Relaxed)
     }
 
     /// Records that the client has acknowledged this many more archived messages.
@@ -95,15 +96,15 @@ impl Client {
     }
 
     /// The client's activity, if it has changed since the last report.
-    pub fn news(&self) -> Option<Activity> {
-        let (active, confirmed) = (self.active.load(Ordering::Relaxed), self.confirmed());
-        let is_active = self.told.swap(active, Ordering::Relaxed) < active;
-        let has_confirmed = self.told_confirmed.swap(confirmed, Ordering::Relaxed) < confirmed;
+    pub fn take_activity(&self) -> Option<Activity> {
+        let (last_active, confirmed) = (self.last_active.load(Ordering::Relaxed), self.confirmed());
+        let is_active = self.reported_active.swap(last_active, Ordering::Relaxed) < last_active;
+        let has_confirmed = self.reported_confirmed.swap(confirmed, Ordering::Relaxed) < confirmed;
         let (jid, serial) = self.session.get().filter(|_| is_active || has_confirmed)?;
         Some(Activity {
             jid: jid.clone(),
             serial: *serial,
-            active: Timestamp(Timestamp::now().millis() - (clock::monotonic() - active)),
+            active: Timestamp(Timestamp::now().millis() - (clock::monotonic() - last_active)),
             confirmed,
         })
     }
@@ -114,28 +115,28 @@ pub struct Clients {
     next: AtomicU64,
     /// Notified when the last client is removed.
     emptied: Notify,
-    table: Mutex<Table>,
+    registry: Mutex<Registry>,
 }
 
 #[derive(Debug, Default)]
-struct Table {
+struct Registry {
     by_stream: HashMap<u64, Arc<Client>>,
     /// The number of clients, including those whose sessions are being handed over to other nodes.
     count: usize,
-    moved: Forwarding,
+    moved: ForwardingTable,
 }
 
 /// A client that stays registered until this guard is dropped.
 #[derive(Debug)]
-pub struct Listed {
+pub struct RegisteredClient {
     client: Arc<Client>,
     clients: Arc<Clients>,
 }
 
 /// A client with a bound session. The response to its bind request is queued in the channel.
 #[derive(Debug)]
-pub struct Bound {
-    pub client: Listed,
+pub struct BoundClient {
+    pub client: RegisteredClient,
     pub jid: Jid,
     pub serial: u64,
 }
@@ -147,7 +148,7 @@ impl Default for Clients {
         Self {
             next: AtomicU64::new(now << 20),
             emptied: Notify::new(),
-            table: Mutex::default(),
+            registry: Mutex::default(),
         }
     }
 }
@@ -155,32 +156,34 @@ impl Default for Clients {
 impl Clients {
     /// Registers a new client. This precedes opening its session, so that every event about the
     /// session finds the client.
-    pub fn add(self: &Arc<Self>) -> Listed {
+    pub fn add(self: &Arc<Self>) -> RegisteredClient {
         let stream = self.next.fetch_add(1, Ordering::Relaxed) + 1;
-        self.list(&mut self.lock(), Client::new(stream))
+        self.register(&mut self.lock(), Client::new(stream))
     }
 
     /// Registers the client of a session that is moving here from another node. `None` if it is
     /// already registered.
-    pub fn add_moving(self: &Arc<Self>, session: &Session) -> Option<Listed> {
-        let mut table = self.lock();
-        if table.by_stream.contains_key(&session.stream) {
+    pub fn add_moving(self: &Arc<Self>, session: &Session) -> Option<RegisteredClient> {
+        let mut registry = self.lock();
+        if registry.by_stream.contains_key(&session.stream) {
             return None;
         }
-        table.moved.forget(session.stream);
+        registry.moved.remove(session.stream);
         let client = Client {
             session: OnceLock::from((session.jid.clone(), session.serial)),
-            is_here: AtomicBool::new(false),
+            is_local: AtomicBool::new(false),
             ..Client::new(session.stream)
         };
-        Some(self.list(&mut table, client))
+        Some(self.register(&mut registry, client))
     }
 
-    fn list(self: &Arc<Self>, table: &mut Table, client: Client) -> Listed {
+    fn register(self: &Arc<Self>, registry: &mut Registry, client: Client) -> RegisteredClient {
         let client = Arc::new(client);
-        table.count += 1;
-        table.by_stream.insert(client.stream, Arc::clone(&client));
-        Listed {
+        registry.count += 1;
+        registry
+            .by_stream
+            .insert(client.stream, Arc::clone(&client));
+        RegisteredClient {
             client,
             clients: Arc::clone(self),
         }
@@ -188,9 +191,9 @@ impl Clients {
 
     /// Records that this client's session has moved to another node.
     pub fn move_away(&self, stream: u64, node: Uuid) {
-        let mut table = self.lock();
-        table.by_stream.remove(&stream);
-        table.moved.note(stream, node);
+        let mut registry = self.lock();
+        registry.by_stream.remove(&stream);
+        registry.moved.insert(stream, node);
     }
 
     /// The node to which the session with this stream id has moved.
@@ -211,7 +214,7 @@ impl Clients {
     }
 
     /// Waits until no clients remain.
-    pub async fn gone(&self) {
+    pub async fn wait_until_empty(&self) {
         loop {
             let emptied = self.emptied.notified();
             if self.lock().count == 0 {
@@ -228,12 +231,12 @@ impl Clients {
     }
 
     /// Ignores poisoning, because the table is consistent after every step.
-    fn lock(&self) -> MutexGuard<'_, Table> {
-        self.table.lock().unwrap_or_else(PoisonError::into_inner)
+    fn lock(&self) -> MutexGuard<'_, Registry> {
+        self.registry.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
-impl std::ops::Deref for Listed {
+impl std::ops::Deref for RegisteredClient {
     type Target = Arc<Client>;
 
     fn deref(&self) -> &Arc<Client> {
@@ -241,17 +244,17 @@ impl std::ops::Deref for Listed {
     }
 }
 
-impl Drop for Listed {
+impl Drop for RegisteredClient {
     fn drop(&mut self) {
-        let mut table = self.clients.lock();
+        let mut registry = self.clients.lock();
         let stream = self.client.stream;
         // The session may have moved away and back already.
-        let listed = table.by_stream.get(&stream);
-        if listed.is_some_and(|listed| Arc::ptr_eq(listed, &self.client)) {
-            table.by_stream.remove(&stream);
+        let registered = registry.by_stream.get(&stream);
+        if registered.is_some_and(|registered| Arc::ptr_eq(registered, &self.client)) {
+            registry.by_stream.remove(&stream);
         }
-        table.count -= 1;
-        if table.count == 0 {
+        registry.count -= 1;
+        if registry.count == 0 {
             self.clients.emptied.notify_waiters();
         }
     }
@@ -263,7 +266,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_client_is_listed_until_it_is_dropped() {
+    fn a_client_is_registered_until_it_is_dropped() {
         let clients = Arc::new(Clients::default());
         let (one, other) = (clients.add(), clients.add());
         assert_ne!(one.stream, other.stream);
@@ -275,13 +278,13 @@ mod tests {
     }
 
     #[test]
-    fn the_state_is_told_of_activity_once() {
+    fn activity_is_reported_once() {
         let clients = Arc::new(Clients::default());
         let client = clients.add();
         let jid = Jid::parse("ann@example.org/phone").unwrap();
         client.session.set((jid, 5)).unwrap();
-        client.active.fetch_add(1, Ordering::Relaxed);
-        assert_eq!(client.news().unwrap().serial, 5);
-        assert_eq!(client.news(), None);
+        client.last_active.fetch_add(1, Ordering::Relaxed);
+        assert_eq!(client.take_activity().unwrap().serial, 5);
+        assert_eq!(client.take_activity(), None);
     }
 }

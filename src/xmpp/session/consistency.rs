@@ -23,14 +23,14 @@ impl Session {
         stanza: &Element,
         to: Option<&Jid>,
     ) -> Result<(), ServiceError> {
-        if !*is_caught_up && !self.fits_any_state(stanza, to) {
+        if !*is_caught_up && !self.tolerates_stale_state(stanza, to) {
             self.service().read().await?;
             *is_caught_up = true;
         }
         Ok(())
     }
 
-    fn fits_any_state(&self, stanza: &Element, to: Option<&Jid>) -> bool {
+    fn tolerates_stale_state(&self, stanza: &Element, to: Option<&Jid>) -> bool {
         // A response: this node caught up with the requester's node before it forwarded the
         // request.
         if matches!(stanza.attr("type"), Some("result" | "error")) {
@@ -53,8 +53,8 @@ impl Session {
     fn is_plain_message(&self, stanza: &Element, to: &Jid) -> bool {
         let state = self.service().local();
         if to.domain() != self.service().domain().as_str() {
-            let is_for_all = stanza.attr("type") == Some("groupchat") && muc::is_room(&state, to);
-            return is_for_all && (is_logged(stanza) || is_chat_state(stanza));
+            let is_groupchat = stanza.attr("type") == Some("groupchat") && muc::is_room(&state, to);
+            return is_groupchat && (is_logged(stanza) || is_chat_state(stanza));
         }
         let is_form = stanza.child("x", ns::DATA).is_some();
         if is_form || !state.privacy_allows(&self.jid, to, StanzaKind::Other) {

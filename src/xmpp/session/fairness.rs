@@ -13,24 +13,24 @@ use tokio::time::Instant;
 const BURST: Duration = Duration::from_millis(5);
 
 #[derive(Debug)]
-pub struct Turns {
+pub struct ListScheduler {
     threads: u32,
-    plan: Mutex<Plan>,
+    schedule: Mutex<Schedule>,
 }
 
 #[derive(Debug)]
-struct Plan {
+struct Schedule {
     /// When the next slot starts.
     next: Instant,
     /// The moving average of a slot's duration.
     length: Duration,
 }
 
-impl Turns {
+impl ListScheduler {
     pub fn new(threads: usize) -> Self {
         Self {
             threads: u32::try_from(threads).unwrap_or(u32::MAX).max(1),
-            plan: Mutex::new(Plan {
+            schedule: Mutex::new(Schedule {
                 next: Instant::now(),
                 length: Duration::ZERO,
             }),
@@ -38,22 +38,22 @@ impl Turns {
     }
 
     /// Reserves a slot, and returns when the client may write a chunk of its list.
-    pub fn take(&self) -> Instant {
-        let mut plan = self.lock();
-        let turn = plan.next.max(Instant::now());
-        plan.next = turn + plan.length * 2 / self.threads;
+    pub fn reserve_slot(&self) -> Instant {
+        let mut schedule = self.lock();
+        let turn = schedule.next.max(Instant::now());
+        schedule.next = turn + schedule.length * 2 / self.threads;
         turn.checked_sub(BURST).unwrap_or(turn)
     }
 
     /// Records how long a chunk took.
-    pub fn note(&self, took: Duration) {
-        let mut plan = self.lock();
-        plan.length = (plan.length * 7 + took) / 8;
+    pub fn record(&self, took: Duration) {
+        let mut schedule = self.lock();
+        schedule.length = (schedule.length * 7 + took) / 8;
     }
 
     /// Ignores poisoning, because the schedule is consistent after every step.
-    fn lock(&self) -> MutexGuard<'_, Plan> {
-        self.plan.lock().unwrap_or_else(PoisonError::into_inner)
+    fn lock(&self) -> MutexGuard<'_, Schedule> {
+        self.schedule.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
@@ -63,11 +63,11 @@ mod tests {
 
     #[test]
     fn one_list_need_not_wait_and_many_take_turns() {
-        let turns = Turns::new(2);
-        assert!(turns.take() <= Instant::now());
-        (0..100).for_each(|_| turns.note(Duration::from_secs(10)));
+        let turns = ListScheduler::new(2);
+        assert!(turns.reserve_slot() <= Instant::now());
+        (0..100).for_each(|_| turns.record(Duration::from_secs(10)));
         let begin = Instant::now();
-        let taken: Vec<_> = (0..4).map(|_| turns.take()).collect();
+        let taken: Vec<_> = (0..4).map(|_| turns.reserve_slot()).collect();
         assert!(taken[0] <= begin);
         for pair in taken.windows(2) {
             let apart = pair[1] - pair[0];

@@ -19,18 +19,18 @@ use crate::delivery::outbox::Outgoing;
 use crate::server::Server;
 
 /// How often sessions are checked. The API shows their last activity with up to this delay.
-const ROUND: Duration = Duration::from_secs(10);
+const SESSION_CHECK_INTERVAL: Duration = Duration::from_secs(10);
 /// How often the certificate files are checked for changes.
 const RELOAD_INTERVAL: Duration = Duration::from_secs(10);
 /// The maximum number of sessions in one log entry.
-const TOGETHER: usize = 1000;
+const ACTIVITY_BATCH_SIZE: usize = 1000;
 
 /// Starts the workers of the XMPP server on its runtime.
 pub fn start(server: &Arc<Server>, runtime: &Handle) {
     let _inside = runtime.enter();
     let workers = server.service.workers();
     let (sessions, tls) = (Arc::clone(server), Arc::clone(server));
-    let worker = Worker::per_node("xmpp-sessions").every(ROUND);
+    let worker = Worker::per_node("xmpp-sessions").every(SESSION_CHECK_INTERVAL);
     workers.spawn(worker, move || check_sessions(Arc::clone(&sessions)));
     let worker = Worker::per_node("certificate-reload").every(RELOAD_INTERVAL);
     workers.spawn(worker, move || std::future::ready(reload_certificate(&tls)));
@@ -38,9 +38,12 @@ pub fn start(server: &Arc<Server>, runtime: &Handle) {
 
 async fn check_sessions(server: Arc<Server>) -> RunResult {
     let clients = server.clients.all();
-    drop_silent(&server.service, &clients);
-    let news: Vec<_> = clients.iter().filter_map(|client| client.news()).collect();
-    tell(&server, news).await?;
+    disconnect_idle(&server.service, &clients);
+    let activity: Vec<_> = clients
+        .iter()
+        .filter_map(|client| client.take_activity())
+        .collect();
+    report_activity(&server, activity).await?;
     Ok(Next::Idle)
 }
 
@@ -48,8 +51,8 @@ fn reload_certificate(server: &Server) -> RunResult {
     let reloaded = server.tls.reload();
     let findings = server.service.findings();
     match server.tls.check_validity() {
-        Some(trouble) => {
-            findings.report(Check::Certificate, trouble.severity(), trouble.to_string())
+        Some(problem) => {
+            findings.report(Check::Certificate, problem.severity(), problem.to_string())
         }
         None => findings.clear(Check::Certificate),
     }
@@ -61,8 +64,8 @@ fn reload_certificate(server: &Server) -> RunResult {
 ///
 /// # Errors
 /// The cluster is unavailable.
-pub async fn tell(server: &Server, news: Vec<Activity>) -> Result<(), ServiceError> {
-    for batch in news.chunks(TOGETHER) {
+pub async fn report_activity(server: &Server, activity: Vec<Activity>) -> Result<(), ServiceError> {
+    for batch in activity.chunks(ACTIVITY_BATCH_SIZE) {
         server.service.touch_sessions(batch.to_vec()).await?;
     }
     Ok(())
@@ -70,19 +73,19 @@ pub async fn tell(server: &Server, news: Vec<Activity>) -> Result<(), ServiceErr
 
 /// Pings clients that have been idle for half the idle timeout, and disconnects those that do not
 /// respond.
-fn drop_silent(service: &Service, clients: &[Arc<Client>]) {
+fn disconnect_idle(service: &Service, clients: &[Arc<Client>]) {
     let limit = properties::CLIENT_IDLE.get(&service.local());
     if limit <= 0 {
         return;
     }
     for client in clients {
-        let silent = client.silent();
-        if silent >= limit {
+        let idle = client.idle_millis();
+        if idle >= limit {
             let error = StreamError::new(StreamCondition::ConnectionTimeout);
             client
                 .outbox
                 .end(error.with_text("the client does not answer"));
-        } else if silent >= limit / 2 {
+        } else if idle >= limit / 2 {
             client
                 .outbox
                 .push(Outgoing::to_client(Arc::new(ping(service))));
@@ -101,13 +104,13 @@ fn ping(service: &Service) -> StanzaText {
 
 /// Ends all sessions when this node has been without quorum for too long. That happens before the
 /// other nodes declare it down, so that no session appears to exist twice.
-pub async fn leave_when_cut_off(server: Arc<Server>) {
+pub async fn end_sessions_on_quorum_loss(server: Arc<Server>) {
     let lease = server.service.lease();
     let cluster = &server.service.config().cluster;
-    let spare = cluster.down_after_ms.saturating_sub(cluster.fence_after_ms) / 2;
+    let grace_ms = cluster.down_after_ms.saturating_sub(cluster.fence_after_ms) / 2;
     loop {
         lease.lost().await;
-        let regained = timeout(Duration::from_millis(spare), lease.acquired()).await;
+        let regained = timeout(Duration::from_millis(grace_ms), lease.acquired()).await;
         if regained.is_err() {
             let clients = server.clients.all().len();
             tracing::warn!(

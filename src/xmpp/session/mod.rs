@@ -14,7 +14,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use clients::{Bound, Listed};
+use clients::{BoundClient, RegisteredClient};
 use futures_util::FutureExt;
 use hearth_base::clock::Timestamp;
 use hearth_base::jid::{BareJid, Jid, Localpart};
@@ -23,13 +23,13 @@ use hearth_service::{Caller, Service, ServiceError};
 use hearth_state::sessions::Activity;
 use hearth_xml::ns;
 use hearth_xml::{Element, Received, StanzaText, StreamCondition, StreamError};
-use progress::Progress;
+use progress::InFlight;
 use tokio::time::timeout;
 
-use super::connection::channel::{Channel, Stop};
+use super::connection::channel::{Channel, StreamEnd};
 use super::connection::{Connection, Resumption};
-use super::csi::{self, Held};
-use super::delivery::messages::Fate;
+use super::csi::{self, CsiQueue};
+use super::delivery::messages::MessageOutcome;
 use super::delivery::outbox::Outgoing;
 use super::server::Server;
 use crate::stanza_error::StanzaError;
@@ -37,12 +37,12 @@ use crate::stanza_error::StanzaError;
 /// The name of this interface in the audit log.
 pub const VIA: &str = "XMPP";
 /// How long a session that must end waits for the response to its last request.
-const LAST_ANSWER: Duration = Duration::from_millis(500);
+const FINAL_RESPONSE_TIMEOUT: Duration = Duration::from_millis(500);
 /// The same timeout for a session that moves to another node, where the response is handed over
 /// too.
-const ANSWER_TO_MOVE: Duration = Duration::from_secs(2);
+const HANDOVER_RESPONSE_TIMEOUT: Duration = Duration::from_secs(2);
 /// How long to wait for a disconnected client's messages to be committed.
-const LAST_MESSAGES: Duration = Duration::from_secs(30);
+const FINAL_COMMIT_TIMEOUT: Duration = Duration::from_secs(30);
 
 pub struct Session {
     pub server: Arc<Server>,
@@ -50,12 +50,12 @@ pub struct Session {
     pub user: Localpart,
     pub serial: u64,
     pub address: IpAddr,
-    pub client: Listed,
+    pub client: RegisteredClient,
 }
 
 impl Session {
-    pub fn new(server: Arc<Server>, user: Localpart, address: IpAddr, bound: Bound) -> Self {
-        let Bound {
+    pub fn new(server: Arc<Server>, user: Localpart, address: IpAddr, bound: BoundClient) -> Self {
+        let BoundClient {
             client,
             jid,
             serial,
@@ -85,17 +85,19 @@ impl Session {
 
     /// Serves the client, across resumed connections, until either side ends the session. A session
     /// that was taken over from another node starts without a connection.
-    pub async fn run(mut self, mut connection: Option<Connection>, mut progress: Progress) {
+    pub async fn run(mut self, mut connection: Option<Connection>, mut progress: InFlight) {
         let stop = loop {
             let served = match &mut connection {
                 Some(connection) => self.serve(&mut connection.channel, &mut progress).await,
-                None => Err(Stop::Lost),
+                None => Err(StreamEnd::ConnectionLost),
             };
             let resumption = match served {
                 Ok(resumption) => resumption,
                 // Boxed, so that the future of an idle session stays small.
                 Err(stop) => {
-                    match Box::pin(self.pause(&mut connection, &mut progress, stop)).await {
+                    match Box::pin(self.handle_disconnect(&mut connection, &mut progress, stop))
+                        .await
+                    {
                         Ok(resumption) => resumption,
                         Err(stop) => break stop,
                     }
@@ -106,7 +108,7 @@ impl Session {
                 received,
             } = *resumption;
             if let Some(old) = connection.take() {
-                leave(old, StreamCondition::Conflict.into());
+                close_in_background(old, StreamCondition::Conflict.into());
             }
             self.address = new.address;
             let connection = connection.insert(new);
@@ -120,32 +122,35 @@ impl Session {
 
     /// Handles the end of a connection: waits for resumption or hands the session over. The error
     /// is why the session ends on this node.
-    async fn pause(
+    async fn handle_disconnect(
         &self,
         connection: &mut Option<Connection>,
-        progress: &mut Progress,
-        stop: Stop,
-    ) -> Result<Box<Resumption>, Stop> {
+        progress: &mut InFlight,
+        stop: StreamEnd,
+    ) -> Result<Box<Resumption>, StreamEnd> {
         let stop = match stop {
-            Stop::Lost => match self.wait_for_client(progress).await {
+            StreamEnd::ConnectionLost => match self.wait_for_client(progress).await {
                 Ok(resumption) => return Ok(resumption),
                 Err(stop) => stop,
             },
             stop => stop,
         };
         match stop {
-            Stop::Leaving if progress.is_resumable() && !self.server.others().is_empty() => {
+            StreamEnd::ShuttingDown
+                if progress.is_resumable() && !self.server.handover_candidates().is_empty() =>
+            {
                 let old = connection.take();
                 let comes_soon = old.is_some();
-                old.into_iter().for_each(|old| leave(old, Stop::Leaving));
+                old.into_iter()
+                    .for_each(|old| close_in_background(old, StreamEnd::ShuttingDown));
                 Err(self.find_successor(comes_soon).await)
             }
-            Stop::Leaving => Err(StreamCondition::SystemShutdown.into()),
+            StreamEnd::ShuttingDown => Err(StreamCondition::SystemShutdown.into()),
             stop => Err(stop),
         }
     }
 
-    async fn stop(self, mut connection: Option<Connection>, progress: Progress, stop: Stop) {
+    async fn stop(self, mut connection: Option<Connection>, progress: InFlight, stop: StreamEnd) {
         let close = async {
             if let Some(connection) = &mut connection {
                 connection.channel.close(&stop).await;
@@ -164,15 +169,19 @@ impl Session {
     async fn serve(
         &self,
         channel: &mut Channel,
-        progress: &mut Progress,
-    ) -> Result<Box<Resumption>, Stop> {
+        progress: &mut InFlight,
+    ) -> Result<Box<Resumption>, StreamEnd> {
         let outbox = &self.client.outbox;
         loop {
             if !progress.backlog.is_empty() {
                 // Boxed, so that the future of an idle session stays small.
-                Box::pin(self.write(Some(&mut *channel), progress)).await?;
+                Box::pin(self.write_backlog(Some(&mut *channel), progress)).await?;
             }
-            if progress.management.as_mut().is_some_and(|one| one.asks()) {
+            if progress
+                .management
+                .as_mut()
+                .is_some_and(|one| one.should_request_ack())
+            {
                 channel.put(&Element::new("r", ns::SM));
             }
             tokio::select! {
@@ -181,31 +190,31 @@ impl Session {
                 written = channel.flush() => written?,
             }
             self.client.confirm(std::mem::take(&mut progress.written));
-            let due = progress.held.as_ref().and_then(|held| held.due());
+            let due = progress.deferred.as_ref().and_then(|held| held.due());
             let has_room = progress.messages.has_room();
             let is_idle = progress.backlog.is_empty();
             tokio::select! {
                 biased;
                 stop = outbox.ended() => return Err(stop),
                 resumption = outbox.resumed() => return Ok(resumption),
-                items = outbox.due_items(), if is_idle => progress.backlog.add(items),
-                part = outbox.part(&self.server.turns), if is_idle && progress.has_room() => {
-                    progress.backlog.add(part);
+                items = outbox.due_items(), if is_idle => progress.backlog.push_back(items),
+                part = outbox.next_chunk(&self.server.turns), if is_idle && progress.has_room() => {
+                    progress.backlog.push_back(part);
                 }
                 done = progress.messages.advance(self.service(), &self.jid, self.serial) => {
-                    done.map_err(not_stored)?;
+                    done.map_err(commit_failed)?;
                     self.acknowledge(channel, progress);
                 }
-                () = csi::until(due), if due.is_some() => {
-                    self.send_held(channel, progress)?;
+                () = csi::wait_for_flush(due), if due.is_some() => {
+                    self.flush_deferred(channel, progress)?;
                 }
                 received = channel.receive(), if has_room => {
                     self.client.touch();
                     match received? {
                         // Boxed for the same reason.
-                        Received::Stanza(stanza) => Box::pin(self.take(channel, progress, stanza)).await?,
+                        Received::Stanza(stanza) => Box::pin(self.handle_element(channel, progress, stanza)).await?,
                         Received::KeepAlive => {}
-                        Received::End => return Err(Stop::Ended),
+                        Received::End => return Err(StreamEnd::ClosedByClient),
                         Received::Header(_) => return Err(StreamCondition::InvalidXml.into()),
                     }
                 }
@@ -213,52 +222,52 @@ impl Session {
         }
     }
 
-    async fn take(
+    async fn handle_element(
         &self,
         channel: &mut Channel,
-        progress: &mut Progress,
+        progress: &mut InFlight,
         stanza: Element,
-    ) -> Result<(), Stop> {
+    ) -> Result<(), StreamEnd> {
         match stanza.namespace() {
-            ns::SM => return Ok(self.manage(channel, progress, &stanza)?),
+            ns::SM => return Ok(self.handle_stream_management(channel, progress, &stanza)?),
             ns::CLIENT_STATE => return Ok(self.set_client_state(progress, &stanza)?),
             _ => {}
         }
-        self.keep_order(channel, progress, &stanza).await?;
+        self.preserve_order(channel, progress, &stanza).await?;
         metrics::STANZAS_IN.add(1);
         let number = progress.received + 1;
-        let (fate, end) = match channel.check_size(&stanza) {
-            Ok(()) => self.carry_out(channel, stanza, number).await?,
-            Err(error) => (Some(Fate::Done(error.answer(&stanza))), None),
+        let (outcome, end) = match channel.check_size(&stanza) {
+            Ok(()) => self.execute(channel, stanza, number).await?,
+            Err(error) => (Some(MessageOutcome::Done(error.reply_to(&stanza))), None),
         };
-        let fate = fate.map(|fate| self.within_budget(fate));
+        let outcome = outcome.map(|outcome| self.within_budget(outcome));
         // A stanza without an outcome is not counted, so the client resends it after resuming.
-        if fate.is_some() {
+        if outcome.is_some() {
             progress.received = number;
         }
-        match fate {
-            Some(Fate::Logged(message)) => progress.messages.push(message),
-            Some(Fate::Done(Some(answer))) => {
+        match outcome {
+            Some(MessageOutcome::Logged(message)) => progress.messages.push(message),
+            Some(MessageOutcome::Done(Some(response))) => {
                 let outbox = &self.client.outbox;
-                let is_here = !matches!(end, Some(Stop::Moved));
+                let is_here = !matches!(end, Some(StreamEnd::Moved));
                 // Queued stanzas precede the response.
                 if is_here
                     && progress.backlog.is_empty()
                     && let Some(items) = outbox.items().now_or_never()
                 {
-                    progress.backlog.add(items);
-                    self.write(Some(&mut *channel), progress).await?;
+                    progress.backlog.push_back(items);
+                    self.write_backlog(Some(&mut *channel), progress).await?;
                 }
-                let answer = Outgoing::new(StanzaText::addressed(&answer).into());
+                let response = Outgoing::new(StanzaText::addressed(&response).into());
                 if is_here && progress.backlog.is_empty() {
-                    self.send_held(channel, progress)?;
-                    channel.put_stanza(&answer.stanza, None);
-                    progress.sent(answer)?;
+                    self.flush_deferred(channel, progress)?;
+                    channel.put_stanza(&response.stanza, None);
+                    progress.sent(response)?;
                 } else {
-                    outbox.push(answer);
+                    outbox.push(response);
                 }
             }
-            Some(Fate::Done(None)) | None => {}
+            Some(MessageOutcome::Done(None)) | None => {}
         }
         end.map_or(Ok(()), Err)
     }
@@ -269,29 +278,31 @@ impl Session {
     /// Without quorum, the stanza and all later ones wait. Returning an error would be wrong,
     /// because a command may still be committed. Either quorum is soon restored, or the session
     /// ends.
-    async fn carry_out(
+    async fn execute(
         &self,
         channel: &mut Channel,
         stanza: Element,
         number: u64,
-    ) -> Result<(Option<Fate>, Option<Stop>), StreamError> {
-        let answering = pin!(async {
+    ) -> Result<(Option<MessageOutcome>, Option<StreamEnd>), StreamError> {
+        let handling = pin!(async {
             let to = stanza.attr("to").and_then(|to| Jid::parse(to).ok());
             let caught_up = self.read_barrier(&mut channel.is_caught_up, &stanza, to.as_ref());
             match caught_up.await {
-                Ok(()) => self.answer(stanza, to, number).await,
-                Err(error) => Ok(Fate::Done(StanzaError::from(error).answer(&stanza))),
+                Ok(()) => self.handle_stanza(stanza, to, number).await,
+                Err(error) => Ok(MessageOutcome::Done(
+                    StanzaError::from(error).reply_to(&stanza),
+                )),
             }
         });
-        let mut answering = pin!(self.service().lease().while_valid(answering));
+        let mut handling = pin!(self.service().lease().while_valid(handling));
         tokio::select! {
-            fate = &mut answering => Ok((Some(fate?), None)),
+            outcome = &mut handling => Ok((Some(outcome?), None)),
             stop = self.client.outbox.ended() => {
                 let time = match stop {
-                    Stop::Error(_) => LAST_ANSWER,
-                    _ => ANSWER_TO_MOVE,
+                    StreamEnd::Error(_) => FINAL_RESPONSE_TIMEOUT,
+                    _ => HANDOVER_RESPONSE_TIMEOUT,
                 };
-                let last = timeout(time, answering).await;
+                let last = timeout(time, handling).await;
                 Ok((last.ok().and_then(Result::ok), Some(stop)))
             }
         }
@@ -300,16 +311,16 @@ impl Session {
     /// Handles `<active/>` and `<inactive/>` (XEP-0352 §4.2).
     fn set_client_state(
         &self,
-        progress: &mut Progress,
+        progress: &mut InFlight,
         request: &Element,
     ) -> Result<(), StreamError> {
         match request.name() {
-            "active" => progress.wake(),
+            "active" => progress.set_active(),
             "inactive" => {
                 let state = self.service().local();
                 progress
-                    .held
-                    .get_or_insert_with(|| Held::new(&state).into());
+                    .deferred
+                    .get_or_insert_with(|| CsiQueue::new(&state).into());
             }
             _ => return Err(StreamCondition::UnsupportedStanzaType.into()),
         }
@@ -317,7 +328,10 @@ impl Session {
     }
 
     /// Waits until all in-flight messages are committed.
-    pub async fn finish_messages(&self, progress: &mut Progress) -> Result<(), ServiceError> {
+    pub async fn commit_pending_messages(
+        &self,
+        progress: &mut InFlight,
+    ) -> Result<(), ServiceError> {
         while !progress.messages.is_empty() {
             let messages = &mut progress.messages;
             messages
@@ -328,22 +342,27 @@ impl Session {
     }
 
     /// Bounces the IQ requests that the client has not acknowledged.
-    pub fn bounce(&self, progress: &mut Progress) {
+    pub fn bounce_unacked(&self, progress: &mut InFlight) {
         let missed = progress.management.iter_mut().flat_map(|one| one.unacked());
         missed.for_each(|one| self.server.bounce(&one.stanza));
     }
 
     /// Ends the session in the cluster. If the cluster has already ended it, reports which messages
     /// the client received.
-    async fn end(self, mut progress: Progress) {
-        self.bounce(&mut progress);
+    async fn end(self, mut progress: InFlight) {
+        self.bounce_unacked(&mut progress);
         let ended = self.client.ended.get().cloned();
         if ended.is_none() {
             // A client may send a message and disconnect immediately.
-            let _ = timeout(LAST_MESSAGES, self.finish_messages(&mut progress)).await;
+            let _ = timeout(
+                FINAL_COMMIT_TIMEOUT,
+                self.commit_pending_messages(&mut progress),
+            )
+            .await;
         }
         if self.server.is_stopping() {
-            self.server.remember(self.client.news());
+            self.server
+                .record_final_activity(self.client.take_activity());
             return;
         }
         let is_replaced = self.client.is_replaced.load(Ordering::Relaxed);
@@ -359,20 +378,20 @@ impl Session {
             None => service.close_session(last, is_replaced).await,
             Some(ended) => {
                 let messages = ended.deliveries.confirmed(last.confirmed);
-                service.note_received(self.user, messages).await;
+                service.record_acknowledged(self.user, messages).await;
             }
         }
     }
 }
 
 /// Closes a connection whose client resumes on another one (XEP-0198 §5).
-fn leave(mut old: Connection, why: Stop) {
-    tokio::spawn(async move { old.channel.close(&why).await });
+fn close_in_background(mut old: Connection, reason: StreamEnd) {
+    tokio::spawn(async move { old.channel.close(&reason).await });
 }
 
 /// The stream error for messages that could not be committed, so that the client does not assume
 /// they were sent.
-pub fn not_stored(error: ServiceError) -> StreamError {
+pub fn commit_failed(error: ServiceError) -> StreamError {
     tracing::error!(%error, "cannot store the messages of a client");
     StreamError::new(StreamCondition::InternalServerError)
 }

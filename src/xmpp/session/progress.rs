@@ -6,15 +6,15 @@ use hearth_base::jid::Jid;
 use hearth_base::telemetry::metrics::xmpp as metrics;
 use hearth_xml::{Element, StreamError};
 
-use crate::csi::Held;
-use crate::delivery::backlog::{Backlog, Part};
+use crate::csi::CsiQueue;
+use crate::delivery::backlog::{Backlog, BacklogPart};
 use crate::delivery::outbox::Outgoing;
 use crate::delivery::submission::Submission;
 use crate::pubsub::Interest;
 use crate::sm::StreamManagement;
 
 #[derive(Default)]
-pub struct Progress {
+pub struct InFlight {
     /// How many stanzas the client has sent.
     pub received: u64,
     /// Messages that have not been committed yet.
@@ -23,7 +23,7 @@ pub struct Progress {
     /// Items that wait for the client to acknowledge earlier ones.
     pub backlog: Backlog,
     /// Stanzas deferred by client state indication. `None` while the client is active.
-    pub held: Option<Box<Held>>,
+    pub deferred: Option<Box<CsiQueue>>,
     /// How many archived messages were sent without stream management, and so need no
     /// acknowledgement.
     pub written: u64,
@@ -31,13 +31,13 @@ pub struct Progress {
     pub interest: Option<Interest>,
 }
 
-impl Progress {
+impl InFlight {
     /// Handles `<enable/>` and returns the response. `detach_timeout` is how long the session stays
     /// resumable.
-    pub fn enable(&mut self, request: &Element, serial: u64, sleep: Duration) -> Element {
+    pub fn enable(&mut self, request: &Element, serial: u64, detach_timeout: Duration) -> Element {
         let mut management = StreamManagement::enable(request, self.received);
-        management.is_resumable &= !sleep.is_zero();
-        let enabled = management.enabled(serial, sleep);
+        management.is_resumable &= !detach_timeout.is_zero();
+        let enabled = management.enabled(serial, detach_timeout);
         self.management = Some(Box::new(management));
         enabled
     }
@@ -61,7 +61,7 @@ impl Progress {
     }
 
     /// The next unit to write.
-    pub fn next(&mut self) -> Option<Part> {
+    pub fn next(&mut self) -> Option<BacklogPart> {
         let has_room = self.has_room();
         self.backlog.next(has_room)
     }
@@ -69,20 +69,20 @@ impl Progress {
     /// The stanzas to send when this one arrives: none if it can be deferred, otherwise all
     /// deferred stanzas followed by this one.
     pub fn due_with(&mut self, own: &Jid, one: Outgoing) -> impl Iterator<Item = Outgoing> + use<> {
-        let (before, one) = match &mut self.held {
+        let (before, one) = match &mut self.deferred {
             None => (Vec::new(), Some(one)),
-            Some(held) => match held.hold(own, one) {
+            Some(deferred) => match deferred.hold(own, one) {
                 Ok(()) => (Vec::new(), None),
-                Err(one) => (held.take(), Some(one)),
+                Err(one) => (deferred.take(), Some(one)),
             },
         };
         before.into_iter().chain(one)
     }
 
     /// Marks the client as active. The deferred stanzas are sent first.
-    pub fn wake(&mut self) {
-        if let Some(mut held) = self.held.take() {
-            self.backlog.add_first(held.take());
+    pub fn set_active(&mut self) {
+        if let Some(mut deferred) = self.deferred.take() {
+            self.backlog.push_front(deferred.take());
         }
     }
 

@@ -4,31 +4,33 @@ use hearth_state::messages::Archived;
 use hearth_xml::{StreamCondition, StreamError};
 
 use super::Session;
-use super::progress::Progress;
-use crate::connection::channel::{Channel, Stop};
+use super::progress::InFlight;
+use crate::connection::channel::{Channel, StreamEnd};
 use crate::delivery;
-use crate::delivery::backlog::Part;
+use crate::delivery::backlog::BacklogPart;
 use crate::delivery::outbox::Outgoing;
 
 /// How many stanzas are written between flushes.
-const PAGE: usize = 100;
+const STANZAS_PER_FLUSH: usize = 100;
 
 impl Session {
     /// Writes the backlog, as far as the client keeps up. Without a connection, the stanzas are
     /// retained for resumption.
-    pub async fn write(
+    pub async fn write_backlog(
         &self,
         mut channel: Option<&mut Channel>,
-        progress: &mut Progress,
-    ) -> Result<(), Stop> {
+        progress: &mut InFlight,
+    ) -> Result<(), StreamEnd> {
         let own = self.jid.to_string();
         let mut written = 0;
         while let Some(part) = progress.next() {
             let (one, more) = match part {
-                Part::Stanza(one) => (Some(one), Vec::new()),
-                Part::History(messages) => (None, self.history(&messages).await?),
-                Part::Waited(messages) => (None, self.load(&messages).await?),
-                Part::Notification(one) => (self.notification(one).await?, Vec::new()),
+                BacklogPart::Stanza(one) => (Some(one), Vec::new()),
+                BacklogPart::History(messages) => (None, self.load_room_history(&messages).await?),
+                BacklogPart::Offline(messages) => {
+                    (None, self.load_offline_messages(&messages).await?)
+                }
+                BacklogPart::Notification(one) => (self.notification(one).await?, Vec::new()),
             };
             for one in one.into_iter().chain(more) {
                 for one in progress.due_with(&self.jid, one) {
@@ -39,7 +41,7 @@ impl Session {
                     written += 1;
                 }
             }
-            if written >= PAGE
+            if written >= STANZAS_PER_FLUSH
                 && let Some(channel) = &mut channel
             {
                 // The flush may never finish, because the client may have resumed on another node.
@@ -55,31 +57,31 @@ impl Session {
     }
 
     /// Loads offline messages from the archive.
-    async fn load(&self, messages: &[u64]) -> Result<Vec<Outgoing>, StreamError> {
-        let read = self.read(messages).await?;
+    async fn load_offline_messages(&self, messages: &[u64]) -> Result<Vec<Outgoing>, StreamError> {
+        let read_archived = self.read_archived(messages).await?;
         let state = self.service().local();
         let ids = self.service().archive_ids(&state);
         let outgoing = |(id, archived)| {
             let message = delivery::delayed(id, &archived, &ids);
             Outgoing::archived(message.into())
         };
-        Ok(read.into_iter().map(outgoing).collect())
+        Ok(read_archived.into_iter().map(outgoing).collect())
     }
 
     /// Loads room history for a client that joins.
-    async fn history(&self, messages: &[u64]) -> Result<Vec<Outgoing>, StreamError> {
-        let read = self.read(messages).await?;
+    async fn load_room_history(&self, messages: &[u64]) -> Result<Vec<Outgoing>, StreamError> {
+        let read_archived = self.read_archived(messages).await?;
         let state = self.service().local();
         let ids = self.service().archive_ids(&state);
         let outgoing = |(id, archived): (u64, Archived)| {
             let (room, by) = (&archived.message.to.bare, archived.publisher.as_ref());
             let by = by.map(|by| self.occupant_id(room, &by.bare));
-            Outgoing::to_client(delivery::said(ids.of(id), &archived, by).into())
+            Outgoing::to_client(delivery::room_history_message(ids.of(id), &archived, by).into())
         };
-        Ok(read.into_iter().map(outgoing).collect())
+        Ok(read_archived.into_iter().map(outgoing).collect())
     }
 
-    async fn read(&self, messages: &[u64]) -> Result<Vec<(u64, Archived)>, StreamError> {
+    async fn read_archived(&self, messages: &[u64]) -> Result<Vec<(u64, Archived)>, StreamError> {
         let messages = self.service().archived(messages.to_vec()).await;
         messages.map_err(|error| {
             tracing::error!(%error, "cannot read messages from the archive");
@@ -88,12 +90,12 @@ impl Session {
     }
 
     /// Flushes the deferred stanzas. The client stays inactive.
-    pub fn send_held(
+    pub fn flush_deferred(
         &self,
         channel: &mut Channel,
-        progress: &mut Progress,
+        progress: &mut InFlight,
     ) -> Result<(), StreamError> {
-        let Some(held) = &mut progress.held else {
+        let Some(held) = &mut progress.deferred else {
             return Ok(());
         };
         let own = self.jid.to_string();

@@ -5,37 +5,37 @@ use hearth_service::ServiceError;
 use hearth_xml::ns;
 use hearth_xml::{Element, StreamCondition, StreamError};
 
-use super::progress::Progress;
-use super::{Session, not_stored};
-use crate::connection::channel::{Channel, Stop};
-use crate::delivery::messages::{Fate, is_logged, remove_forged};
+use super::progress::InFlight;
+use super::{Session, commit_failed};
+use crate::connection::channel::{Channel, StreamEnd};
+use crate::delivery::messages::{MessageOutcome, is_logged, remove_forged};
 use crate::retraction::is_retraction;
 use crate::{iq, muc, presence, pubsub};
 
 impl Session {
     /// Waits until the stanza cannot overtake the client's earlier messages, which are committed in
     /// batches (RFC 6120 §10.1).
-    pub async fn keep_order(
+    pub async fn preserve_order(
         &self,
         channel: &mut Channel,
-        progress: &mut Progress,
+        progress: &mut InFlight,
         stanza: &Element,
-    ) -> Result<(), Stop> {
-        if !progress.messages.is_untold || !self.can_overtake(stanza) {
+    ) -> Result<(), StreamEnd> {
+        if !progress.messages.has_undispatched || !self.can_overtake(stanza) {
             return Ok(());
         }
         let has_sent = !progress.messages.is_empty();
         let settled = async {
-            self.finish_messages(progress).await?;
-            self.server.all_told().await;
+            self.commit_pending_messages(progress).await?;
+            self.server.wait_until_dispatched().await;
             Ok::<_, ServiceError>(())
         };
         tokio::select! {
             biased;
-            settled = settled => settled.map_err(not_stored)?,
+            settled = settled => settled.map_err(commit_failed)?,
             stop = self.client.outbox.ended() => return Err(stop),
         }
-        progress.messages.is_untold = false;
+        progress.messages.has_undispatched = false;
         if has_sent {
             self.acknowledge(channel, progress);
         }
@@ -58,55 +58,57 @@ impl Session {
     }
 
     /// Handles the `number`th stanza of the session. `to` is its recipient, if it has a valid one.
-    pub async fn answer(
+    pub async fn handle_stanza(
         &self,
         mut stanza: Element,
         to: Option<Jid>,
         number: u64,
-    ) -> Result<Fate, StreamError> {
+    ) -> Result<MessageOutcome, StreamError> {
         if stanza.namespace() != ns::CLIENT {
             return Err(StreamCondition::UnsupportedStanzaType.into());
         }
         self.check_sender(&stanza)?;
         let to = match to {
-            Some(to) if self.is_of_rooms(&to) => return self.to_room(to, stanza, number).await,
+            Some(to) if self.is_muc_address(&to) => {
+                return self.handle_muc_stanza(to, stanza, number).await;
+            }
             to => to,
         };
         Ok(match stanza.name() {
-            "message" => match pubsub::take(self, &stanza).await {
-                Some(fate) => fate,
+            "message" => match pubsub::handle_authorization_message(self, &stanza).await {
+                Some(outcome) => outcome,
                 None => match self.retract_in_chat(&mut stanza, to.as_ref()).await {
                     Ok(()) => self.message(stanza, to, number),
-                    Err(error) => Fate::Done(error.answer(&stanza)),
+                    Err(error) => MessageOutcome::Done(error.reply_to(&stanza)),
                 },
             },
-            "iq" => Fate::Done(iq::answer(self, &stanza, to).await),
-            "presence" => Fate::Done(presence::answer(self, &stanza).await),
+            "iq" => MessageOutcome::Done(iq::answer(self, &stanza, to).await),
+            "presence" => MessageOutcome::Done(presence::handle_presence(self, &stanza).await),
             _ => return Err(StreamCondition::UnsupportedStanzaType.into()),
         })
     }
 
     /// Whether this is the JID of a MUC service, a room or an occupant.
-    fn is_of_rooms(&self, to: &Jid) -> bool {
+    fn is_muc_address(&self, to: &Jid) -> bool {
         let service = self.service();
         to.domain() != service.domain().as_str() && muc::is_room(&service.local(), to)
     }
 
-    async fn to_room(
+    async fn handle_muc_stanza(
         &self,
         to: Jid,
         mut stanza: Element,
         number: u64,
-    ) -> Result<Fate, StreamError> {
+    ) -> Result<MessageOutcome, StreamError> {
         Ok(match stanza.name() {
             "message" => {
                 remove_forged(&mut stanza, &self.jid);
                 muc::send(self, to, stanza, number).await
             }
-            "iq" => Fate::Done(muc::answer(self, &to, &stanza).await),
+            "iq" => MessageOutcome::Done(muc::answer(self, &to, &stanza).await),
             "presence" => {
                 let set = muc::set(self, &to, &stanza).await;
-                Fate::Done(set.err().and_then(|error| error.answer(&stanza)))
+                MessageOutcome::Done(set.err().and_then(|error| error.reply_to(&stanza)))
             }
             _ => return Err(StreamCondition::UnsupportedStanzaType.into()),
         })

@@ -16,11 +16,11 @@ use super::delivery::outbox::Outgoing;
 /// The maximum number of unacknowledged stanzas.
 const UNACKED_MAX: usize = 2_000;
 /// The maximum size of the unacknowledged stanzas, in bytes.
-const BYTES_MAX: usize = 2 << 20;
+const UNACKED_BYTES_MAX: usize = 2 << 20;
 
 /// The counters of a stream, as they are handed over to another node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Counts {
+pub struct StreamCounters {
     /// See [`StreamManagement::base`].
     pub base: u64,
     /// See [`StreamManagement::acked`].
@@ -39,7 +39,7 @@ pub struct StreamManagement {
     /// How many stanzas the client has acknowledged.
     acked: u32,
     /// Whether an `<r/>` is outstanding.
-    is_asked: bool,
+    is_ack_requested: bool,
 }
 
 impl StreamManagement {
@@ -52,13 +52,13 @@ impl StreamManagement {
             unacked: VecDeque::new(),
             bytes: 0,
             acked: 0,
-            is_asked: false,
+            is_ack_requested: false,
         }
     }
 
     /// The `<enabled/>` response for the session with this serial, which stays resumable for
     /// `detach_timeout`.
-    pub fn enabled(&self, serial: u64, sleep: Duration) -> Element {
+    pub fn enabled(&self, serial: u64, detach_timeout: Duration) -> Element {
         let enabled = Element::new("enabled", ns::SM);
         if !self.is_resumable {
             return enabled;
@@ -66,25 +66,25 @@ impl StreamManagement {
         enabled
             .with_attr("id", self.id(serial).to_string())
             .with_attr("resume", "true")
-            .with_attr("max", sleep.as_secs().to_string())
+            .with_attr("max", detach_timeout.as_secs().to_string())
     }
 
-    pub fn counts(&self) -> Counts {
-        Counts {
+    pub fn counts(&self) -> StreamCounters {
+        StreamCounters {
             base: self.base,
             acked: self.acked,
         }
     }
 
     /// Restores a stream that was handed over from another node, with its unacknowledged stanzas.
-    pub fn resumed(counts: Counts, unacked: VecDeque<Outgoing>) -> Self {
+    pub fn resumed(counts: StreamCounters, unacked: VecDeque<Outgoing>) -> Self {
         Self {
             base: counts.base,
             is_resumable: true,
             bytes: unacked.iter().map(|one| one.stanza.size()).sum(),
             unacked,
             acked: counts.acked,
-            is_asked: false,
+            is_ack_requested: false,
         }
     }
 
@@ -108,8 +108,8 @@ impl StreamManagement {
         self.bytes += outgoing.stanza.size();
         self.unacked.push_back(outgoing);
         let largest = || self.unacked.iter().map(|one| one.stanza.size()).max();
-        let fits =
-            self.bytes <= BYTES_MAX || self.bytes - largest().unwrap_or_default() <= BYTES_MAX;
+        let fits = self.bytes <= UNACKED_BYTES_MAX
+            || self.bytes - largest().unwrap_or_default() <= UNACKED_BYTES_MAX;
         if self.unacked.len() <= UNACKED_MAX && fits {
             return Ok(());
         }
@@ -119,14 +119,14 @@ impl StreamManagement {
 
     /// Whether the unacknowledged queue is less than half full.
     pub fn has_room(&self) -> bool {
-        self.unacked.len() < UNACKED_MAX / 2 && self.bytes < BYTES_MAX / 2
+        self.unacked.len() < UNACKED_MAX / 2 && self.bytes < UNACKED_BYTES_MAX / 2
     }
 
     /// Whether to send an `<r/>` now. If so, marks it as outstanding.
-    pub fn asks(&mut self) -> bool {
-        let asks = !self.is_asked && !self.unacked.is_empty();
-        self.is_asked |= asks;
-        asks
+    pub fn should_request_ack(&mut self) -> bool {
+        let should_request_ack = !self.is_ack_requested && !self.unacked.is_empty();
+        self.is_ack_requested |= should_request_ack;
+        should_request_ack
     }
 
     /// Handles the client's acknowledgement of `received` stanzas. Returns how many of the newly
@@ -135,8 +135,8 @@ impl StreamManagement {
     /// # Errors
     /// The client acknowledges more stanzas than were sent.
     pub fn acknowledge(&mut self, received: u32) -> Result<u64, StreamError> {
-        let news = received.wrapping_sub(self.acked) as usize;
-        if news > self.unacked.len() {
+        let newly_acked = received.wrapping_sub(self.acked) as usize;
+        if newly_acked > self.unacked.len() {
             let unacked = u32::try_from(self.unacked.len()).unwrap_or(u32::MAX);
             let detail = Element::new("handled-count-too-high", ns::SM)
                 .with_attr("h", received.to_string())
@@ -145,8 +145,8 @@ impl StreamManagement {
             return Err(error.with_text("more stanzas are acknowledged than were sent"));
         }
         self.acked = received;
-        self.is_asked = false;
-        let acked = self.unacked.drain(..news);
+        self.is_ack_requested = false;
+        let acked = self.unacked.drain(..newly_acked);
         let (mut archived, mut bytes) = (0, 0);
         for one in acked {
             archived += u64::from(one.is_archived);
@@ -158,7 +158,7 @@ impl StreamManagement {
 
     /// The stanzas to resend on a new connection.
     pub fn unacked(&mut self) -> impl Iterator<Item = &Outgoing> {
-        self.is_asked = false;
+        self.is_ack_requested = false;
         self.unacked.iter()
     }
 }
@@ -230,21 +230,21 @@ mod tests {
     }
 
     #[test]
-    fn what_is_acknowledged_is_forgotten() {
+    fn acknowledged_stanzas_are_dropped() {
         let mut management = enabled(0);
         for is_archived in [true, false, true] {
             management.sent(stanza(is_archived)).unwrap();
         }
-        assert!(management.asks() && !management.asks());
+        assert!(management.should_request_ack() && !management.should_request_ack());
         assert_eq!(management.acknowledge(2), Ok(1));
         assert_eq!(management.unacked().count(), 1);
         assert!(management.acknowledge(4).is_err());
         assert_eq!(management.acknowledge(3), Ok(1));
-        assert!(!management.asks());
+        assert!(!management.should_request_ack());
     }
 
     #[test]
-    fn the_count_begins_when_it_is_enabled_and_again_at_its_end() {
+    fn the_count_starts_at_enable_and_wraps_around() {
         assert_eq!(enabled(7).count(9), "2");
         assert_eq!(enabled(0).count(1 << 32), "0");
         let mut management = enabled(0);
@@ -263,9 +263,9 @@ mod tests {
     }
 
     #[test]
-    fn one_answer_may_be_large() {
+    fn a_single_response_may_exceed_the_byte_limit() {
         let large = || {
-            let text = "x".repeat(BYTES_MAX + 1);
+            let text = "x".repeat(UNACKED_BYTES_MAX + 1);
             let roster = Element::new("iq", ns::CLIENT).with_text(text);
             Outgoing::new(Arc::new(StanzaText::new(roster)))
         };

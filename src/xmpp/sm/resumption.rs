@@ -13,33 +13,33 @@ use hearth_xml::{Element, StreamCondition, StreamError};
 use tokio::time::sleep;
 
 use super::{ResumptionId, failed};
-use crate::connection::channel::{Channel, Stop};
-use crate::connection::negotiation::{Negotiation, cut_off};
+use crate::connection::channel::{Channel, StreamEnd};
+use crate::connection::negotiation::{Negotiation, no_quorum_error};
 use crate::connection::{Connection, Resumption};
-use crate::csi::Held;
+use crate::csi::CsiQueue;
 use crate::session::Session;
 use crate::session::clients::Client;
-use crate::session::progress::Progress;
+use crate::session::progress::InFlight;
 
 /// The minimum time for which a detached session stays resumable after moving to this node.
-const LEAST_SLEEP: Duration = Duration::from_secs(5);
+const MIN_DETACH_TIME: Duration = Duration::from_secs(5);
 /// How many times to look up a session that keeps moving.
-const ATTEMPTS: usize = 3;
+const LOOKUP_ATTEMPTS: usize = 3;
 
 /// A session and how many stanzas its client has received, or the `<failed/>` element.
-type Found = Result<(Arc<Client>, u32), Element>;
+type ResumeLookup = Result<(Arc<Client>, u32), Element>;
 
 impl Session {
     /// Handles a stream management element.
-    pub fn manage(
+    pub fn handle_stream_management(
         &self,
         channel: &mut Channel,
-        progress: &mut Progress,
+        progress: &mut InFlight,
         request: &Element,
     ) -> Result<(), StreamError> {
         match (request.name(), &mut progress.management) {
             ("enable", None) => {
-                let sleep = sleep_time(&self.service().local());
+                let sleep = detach_timeout(&self.service().local());
                 channel.put(&progress.enable(request, self.serial, sleep));
             }
             ("r", Some(_)) => self.acknowledge(channel, progress),
@@ -55,7 +55,7 @@ impl Session {
     }
 
     /// Acknowledges the client's handled stanzas.
-    pub fn acknowledge(&self, channel: &mut Channel, progress: &Progress) {
+    pub fn acknowledge(&self, channel: &mut Channel, progress: &InFlight) {
         if let Some(management) = &progress.management {
             let count = management.count(progress.handled());
             channel.put(&Element::new("a", ns::SM).with_attr("h", count));
@@ -64,47 +64,50 @@ impl Session {
 
     /// Waits for a disconnected client to resume. The error is the reason why the wait ended
     /// without that.
-    pub async fn wait_for_client(&self, progress: &mut Progress) -> Result<Box<Resumption>, Stop> {
+    pub async fn wait_for_client(
+        &self,
+        progress: &mut InFlight,
+    ) -> Result<Box<Resumption>, StreamEnd> {
         if self.client.ended.get().is_some() || !progress.is_resumable() {
-            return Err(Stop::Lost);
+            return Err(StreamEnd::ConnectionLost);
         }
         if self.server.is_stopping() {
-            return Err(Stop::Leaving);
+            return Err(StreamEnd::ShuttingDown);
         }
         let (service, outbox) = (self.service(), &self.client.outbox);
-        let time = self.fall_asleep().await.ok_or(Stop::Lost)?;
-        let finished = self.finish_messages(progress).await;
-        finished.map_err(|_| Stop::Lost)?;
+        let time = self.detach().await.ok_or(StreamEnd::ConnectionLost)?;
+        let finished = self.commit_pending_messages(progress).await;
+        finished.map_err(|_| StreamEnd::ConnectionLost)?;
         // Defer presence, which may change many times before the client is back.
-        let held = || Held::new(&service.local()).into();
-        progress.held.get_or_insert_with(held);
-        let mut over = std::pin::pin!(sleep(time));
+        let held = || CsiQueue::new(&service.local()).into();
+        progress.deferred.get_or_insert_with(held);
+        let mut expiry = std::pin::pin!(sleep(time));
         loop {
             tokio::select! {
                 biased;
                 stop = outbox.ended() => return Err(match stop {
-                    Stop::Error(_) => Stop::Lost, // no connection to send the error on
+                    StreamEnd::Error(_) => StreamEnd::ConnectionLost, // no connection to send the error on
                     stop => stop,
                 }),
                 resumption = outbox.resumed() => return Ok(resumption),
                 items = outbox.items(), if progress.backlog.is_empty() => {
-                    progress.backlog.add(items);
-                    self.write(None, progress).await.map_err(|_| Stop::Lost)?;
+                    progress.backlog.push_back(items);
+                    self.write_backlog(None, progress).await.map_err(|_| StreamEnd::ConnectionLost)?;
                 }
-                () = &mut over => return Err(Stop::Lost),
+                () = &mut expiry => return Err(StreamEnd::ConnectionLost),
             }
         }
     }
 
     /// Marks the session as detached. Returns how long it stays resumable, or `None` if it has
     /// ended.
-    async fn fall_asleep(&self) -> Option<Duration> {
+    async fn detach(&self) -> Option<Duration> {
         let service = self.service();
-        let time = sleep_time(&service.local());
+        let time = detach_timeout(&service.local());
         // A session that has moved here from another node is already detached.
         let state = service.local();
         let session = state.sessions.get(&self.jid)?;
-        if session.node != service.parts.node {
+        if session.node != service.deps.node {
             return Some(time); // it is moving to another node
         }
         let Some(since) = session.detached else {
@@ -122,20 +125,20 @@ impl Session {
             let detach = service.detach_session(self.jid.clone(), self.serial);
             return detach.await.is_ok().then_some(time);
         };
-        let asleep = Timestamp::now().millis().saturating_sub(since.millis());
-        let asleep = Duration::from_millis(asleep.try_into().unwrap_or(0));
-        Some(time.saturating_sub(asleep).max(LEAST_SLEEP))
+        let detached_for = Timestamp::now().millis().saturating_sub(since.millis());
+        let detached_for = Duration::from_millis(detached_for.try_into().unwrap_or(0));
+        Some(time.saturating_sub(detached_for).max(MIN_DETACH_TIME))
     }
 
     /// Resumes the session on a new connection, and resends the unacknowledged stanzas.
     pub async fn resume(
         &self,
         connection: &mut Connection,
-        progress: &mut Progress,
+        progress: &mut InFlight,
         received: u32,
     ) -> Result<(), StreamError> {
         // In-flight messages must count as handled, or the client would resend them.
-        let finished = self.finish_messages(progress).await;
+        let finished = self.commit_pending_messages(progress).await;
         finished.map_err(|_| StreamCondition::InternalServerError)?;
         let handled = progress.handled();
         let Some(management) = &mut progress.management else {
@@ -152,7 +155,7 @@ impl Session {
             connection.channel.put_stanza(&one.stanza, to);
         }
         // A resumed client is active until it says otherwise (XEP-0352 §5.2).
-        progress.wake();
+        progress.set_active();
         let (address, is_secure) = (connection.address, connection.is_secure);
         let resume =
             self.service()
@@ -170,10 +173,10 @@ impl Negotiation<'_> {
         &self,
         user: &Localpart,
         request: &Element,
-    ) -> Result<Found, StreamError> {
+    ) -> Result<ResumeLookup, StreamError> {
         tokio::select! {
             biased;
-            () = self.server.service.lease().lost() => Err(cut_off()),
+            () = self.server.service.lease().lost() => Err(no_quorum_error()),
             found = self.look_for_session(user, request) => found,
         }
     }
@@ -182,7 +185,7 @@ impl Negotiation<'_> {
         &self,
         user: &Localpart,
         request: &Element,
-    ) -> Result<Found, StreamError> {
+    ) -> Result<ResumeLookup, StreamError> {
         let id = request.attr("previd").and_then(ResumptionId::parse);
         let received = request.attr("h").and_then(|count| count.parse().ok());
         let (Some(id), Some(received)) = (id, received) else {
@@ -190,8 +193,8 @@ impl Negotiation<'_> {
         };
         let service = &self.server.service;
         // The session may move during the lookup.
-        for _ in 0..ATTEMPTS {
-            let state = service.read().await.map_err(|_| cut_off())?;
+        for _ in 0..LOOKUP_ATTEMPTS {
+            let state = service.read().await.map_err(|_| no_quorum_error())?;
             let mut sessions = state.sessions.of(user);
             let Some(session) = sessions.find(|session| session.serial == id.serial) else {
                 break;
@@ -204,14 +207,14 @@ impl Negotiation<'_> {
                 return Ok(Ok((client, received)));
             }
         }
-        self.end_lost(user, id.serial).await;
+        self.end_unreachable_session(user, id.serial).await;
         let state = service.local();
         Ok(Err(id.failed(state.sessions.last_message(user, id.serial))))
     }
 
     /// Ends a session that cannot be taken over, because its node runs an older release or does not
     /// respond. After that none of its messages can reach the log, so their count is exact.
-    async fn end_lost(&self, user: &Localpart, serial: u64) {
+    async fn end_unreachable_session(&self, user: &Localpart, serial: u64) {
         let service = &self.server.service;
         let state = service.local();
         let mut sessions = state.sessions.of(user);
@@ -230,15 +233,15 @@ impl Negotiation<'_> {
 }
 
 /// How long a detached session stays resumable.
-pub fn sleep_time(state: &State) -> Duration {
+pub fn detach_timeout(state: &State) -> Duration {
     Duration::from_millis(properties::DETACH_TIMEOUT.get(state))
 }
 
 /// Passes the connection to the session, or closes it if the session has ended in the meantime.
-pub async fn hand_over(client: &Client, resumption: Box<Resumption>) {
+pub async fn attach_connection(client: &Client, resumption: Box<Resumption>) {
     if let Err(mut refused) = client.outbox.resume(resumption) {
         let error = StreamError::new(StreamCondition::Reset);
-        let stop = Stop::Error(error.with_text("the session has just ended"));
+        let stop = StreamEnd::Error(error.with_text("the session has just ended"));
         refused.connection.channel.close(&stop).await;
     }
 }

@@ -12,8 +12,8 @@ impl Counter {
         Self(AtomicU64::new(0))
     }
 
-    pub fn add(&self, more: u64) {
-        self.0.fetch_add(more, Ordering::Relaxed);
+    pub fn add(&self, amount: u64) {
+        self.0.fetch_add(amount, Ordering::Relaxed);
     }
 
     pub fn get(&self) -> u64 {
@@ -22,51 +22,51 @@ impl Counter {
 }
 
 /// How many buckets a histogram has.
-const BOUNDS: usize = 16;
+const BUCKETS: usize = 16;
 
 /// Bucket bounds for durations, in microseconds.
-const TIMES: [u64; BOUNDS] = [
+const DURATION_BOUNDS: [u64; BUCKETS] = [
     100, 250, 500, 1_000, 2_500, 5_000, 10_000, 25_000, 50_000, 100_000, 250_000, 500_000,
     1_000_000, 2_500_000, 5_000_000, 10_000_000,
 ];
 
 /// Bucket bounds for counts.
-const NUMBERS: [u64; BOUNDS] = [
+const COUNT_BOUNDS: [u64; BUCKETS] = [
     1, 2, 4, 8, 16, 32, 64, 128, 256, 512, 1024, 2048, 4096, 8192, 16_384, 32_768,
 ];
 
 /// A histogram with fixed buckets.
 #[derive(Debug)]
 pub struct Histogram {
-    bounds: &'static [u64; BOUNDS],
+    bounds: &'static [u64; BUCKETS],
     /// How many recorded units make one reported unit.
     units: f64,
     /// The number of values in each bucket. The last bucket has no upper bound.
-    counts: [Counter; BOUNDS + 1],
+    counts: [Counter; BUCKETS + 1],
     sum: Counter,
 }
 
 impl Histogram {
     /// For durations from 100 µs to 10 s.
-    pub const fn of_times() -> Self {
-        Self::new(&TIMES, 1_000_000.0)
+    pub const fn for_durations() -> Self {
+        Self::new(&DURATION_BOUNDS, 1_000_000.0)
     }
 
     /// For counts from 1 to 32,768.
-    pub const fn of_numbers() -> Self {
-        Self::new(&NUMBERS, 1.0)
+    pub const fn for_counts() -> Self {
+        Self::new(&COUNT_BOUNDS, 1.0)
     }
 
-    const fn new(bounds: &'static [u64; BOUNDS], units: f64) -> Self {
+    const fn new(bounds: &'static [u64; BUCKETS], units: f64) -> Self {
         Self {
             bounds,
             units,
-            counts: [const { Counter::new() }; BOUNDS + 1],
+            counts: [const { Counter::new() }; BUCKETS + 1],
             sum: Counter::new(),
         }
     }
 
-    pub fn took(&self, time: Duration) {
+    pub fn record_duration(&self, time: Duration) {
         self.record(u64::try_from(time.as_micros()).unwrap_or(u64::MAX));
     }
 
@@ -83,7 +83,7 @@ impl Histogram {
         let bounds = self
             .bounds
             .iter()
-            .map(|bound| precise(*bound) / self.units)
+            .map(|bound| to_f64(*bound) / self.units)
             .chain([f64::INFINITY]);
         let up_to = self.counts.iter().scan(0, |sum, count| {
             *sum += count.get();
@@ -93,13 +93,13 @@ impl Histogram {
     }
 
     pub fn sum(&self) -> f64 {
-        precise(self.sum.get()) / self.units
+        to_f64(self.sum.get()) / self.units
     }
 }
 
 /// Exact up to 2⁵³, as in Prometheus.
 #[allow(clippy::cast_precision_loss)]
-pub fn precise(number: u64) -> f64 {
+pub fn to_f64(number: u64) -> f64 {
     number as f64
 }
 
@@ -109,7 +109,7 @@ mod tests {
 
     #[test]
     fn a_value_is_in_every_bucket_that_is_large_enough() {
-        let histogram = Histogram::of_numbers();
+        let histogram = Histogram::for_counts();
         for value in [0, 1, 2, 3, 40_000] {
             histogram.record(value);
         }
@@ -124,9 +124,9 @@ mod tests {
 
     #[test]
     fn times_are_reported_in_seconds() {
-        let histogram = Histogram::of_times();
-        histogram.took(Duration::from_micros(100));
-        histogram.took(Duration::from_secs(3));
+        let histogram = Histogram::for_durations();
+        histogram.record_duration(Duration::from_micros(100));
+        histogram.record_duration(Duration::from_secs(3));
         let buckets = histogram.buckets();
         assert_eq!(
             (buckets[0], buckets[13], buckets[14]),

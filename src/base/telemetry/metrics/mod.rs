@@ -10,35 +10,36 @@ pub mod process;
 pub mod xmpp;
 
 pub use instruments::{Counter, Histogram};
-pub use page::{CONTENT_TYPE, DESCRIBED, Page};
+pub use page::{CONTENT_TYPE, DESCRIPTIONS, Page};
 pub use process::niceness;
 
 /// The time to write and sync a batch of the log.
-pub static FLUSH_TIME: Histogram = Histogram::of_times();
+pub static FLUSH_TIME: Histogram = Histogram::for_durations();
 /// Jobs in a synced batch of the log.
-pub static FLUSH_JOBS: Histogram = Histogram::of_numbers();
+pub static FLUSH_JOBS: Histogram = Histogram::for_counts();
 /// The time to apply and publish a batch of entries.
-pub static APPLY_TIME: Histogram = Histogram::of_times();
+pub static APPLY_TIME: Histogram = Histogram::for_durations();
 /// Entries in an applied batch.
-pub static APPLY_ENTRIES: Histogram = Histogram::of_numbers();
+pub static APPLY_ENTRIES: Histogram = Histogram::for_counts();
 /// The time to write a snapshot.
-pub static SNAPSHOT_TIME: Histogram = Histogram::of_times();
+pub static SNAPSHOT_TIME: Histogram = Histogram::for_durations();
 /// How often the leader changed or was lost.
 pub static LEADER_CHANGES: Counter = Counter::new();
 
 /// LDAP directory syncs, by result.
-static RENEWALS: [Counter; Renewal::ALL.len()] = [const { Counter::new() }; Renewal::ALL.len()];
+static DIRECTORY_SYNCS: [Counter; DirectorySyncResult::ALL.len()] =
+    [const { Counter::new() }; DirectorySyncResult::ALL.len()];
 
 /// The result of a directory sync.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Renewal {
+pub enum DirectorySyncResult {
     Success,
     /// Held until an operator confirms it.
     Held,
     Failed,
 }
 
-impl Renewal {
+impl DirectorySyncResult {
     const ALL: [(Self, &str); 3] = [
         (Self::Success, "success"),
         (Self::Held, "held"),
@@ -46,7 +47,7 @@ impl Renewal {
     ];
 
     pub fn count(self) {
-        RENEWALS[self as usize].add(1);
+        DIRECTORY_SYNCS[self as usize].add(1);
     }
 }
 
@@ -131,8 +132,8 @@ pub fn write(page: &mut Page) {
         &[],
         LEADER_CHANGES.get(),
     );
-    for (renewal, result) in Renewal::ALL {
-        let count = RENEWALS[renewal as usize].get();
+    for (sync, result) in DirectorySyncResult::ALL {
+        let count = DIRECTORY_SYNCS[sync as usize].get();
         page.count(
             "hearth_directory_renewals_total",
             &[("result", result)],

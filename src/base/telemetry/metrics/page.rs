@@ -4,36 +4,36 @@ use std::fmt::Write;
 use std::sync::LazyLock;
 
 use super::Histogram;
-use super::instruments::precise;
+use super::instruments::to_f64;
 
 pub const CONTENT_TYPE: &str = "text/plain; version=0.0.4; charset=utf-8";
 
 /// A metric in the table of `docs/metrics.md`.
 #[derive(Debug, PartialEq, Eq)]
-pub struct Described {
+pub struct MetricDescription {
     pub name: &'static str,
     /// `counter`, `gauge` or `histogram`.
     pub kind: &'static str,
     /// The names of its labels, separated by commas.
     pub labels: &'static str,
-    pub meaning: &'static str,
+    pub help: &'static str,
 }
 
 /// All metrics, parsed from the table in `docs/metrics.md`, so that the page and the documentation
 /// cannot diverge.
-pub static DESCRIBED: LazyLock<Vec<Described>> =
+pub static DESCRIPTIONS: LazyLock<Vec<MetricDescription>> =
     LazyLock::new(|| TABLE.lines().filter_map(described).collect());
 
 const TABLE: &str = include_str!("../../../../docs/metrics.md");
 
-fn described(line: &'static str) -> Option<Described> {
+fn described(line: &'static str) -> Option<MetricDescription> {
     let mut cells = line.strip_prefix("| `")?.split('|').map(str::trim);
     let name = cells.next()?.strip_suffix('`')?;
-    Some(Described {
+    Some(MetricDescription {
         name,
         kind: cells.next()?,
         labels: cells.next()?,
-        meaning: cells.next()?,
+        help: cells.next()?,
     })
 }
 
@@ -41,7 +41,7 @@ fn described(line: &'static str) -> Option<Described> {
 pub struct Page {
     text: String,
     /// The metric whose `HELP` and `TYPE` lines were written last.
-    headed: &'static str,
+    current_metric: &'static str,
 }
 
 impl Page {
@@ -53,7 +53,7 @@ impl Page {
 
     /// Like [`Self::value`], for an integer.
     pub fn count(&mut self, name: &'static str, labels: &[(&str, &str)], value: u64) {
-        self.value(name, labels, precise(value));
+        self.value(name, labels, to_f64(value));
     }
 
     /// Like [`Self::value`], for a `usize` without labels.
@@ -78,14 +78,14 @@ impl Page {
                 "+Inf".to_owned()
             };
             let labels = [labels, &[("le", bound.as_str())]].concat();
-            self.sample(name, "_bucket", &labels, precise(*count));
+            self.sample(name, "_bucket", &labels, to_f64(*count));
         }
         self.sample(name, "_sum", labels, sum);
         self.sample(
             name,
             "_count",
             labels,
-            precise(buckets.last().map_or(0, |(_, count)| *count)),
+            to_f64(buckets.last().map_or(0, |(_, count)| *count)),
         );
     }
 
@@ -94,22 +94,22 @@ impl Page {
     }
 
     fn heading(&mut self, name: &'static str) {
-        if self.headed == name {
+        if self.current_metric == name {
             return;
         }
-        self.headed = name;
-        if let Some(described) = DESCRIBED.iter().find(|described| described.name == name) {
+        self.current_metric = name;
+        if let Some(described) = DESCRIPTIONS.iter().find(|described| described.name == name) {
             let _ = write!(
                 self.text,
                 "# HELP {name} {}\n# TYPE {name} {}\n",
-                described.meaning, described.kind
+                described.help, described.kind
             );
         }
     }
 
-    fn sample(&mut self, name: &str, ending: &str, labels: &[(&str, &str)], value: f64) {
+    fn sample(&mut self, name: &str, suffix: &str, labels: &[(&str, &str)], value: f64) {
         self.text.push_str(name);
-        self.text.push_str(ending);
+        self.text.push_str(suffix);
         for (at, (label, text)) in labels.iter().enumerate() {
             let before = if at == 0 { '{' } else { ',' };
             let _ = write!(self.text, "{before}{label}=\"{}\"", escaped(text));
@@ -160,7 +160,7 @@ mod tests {
 
     #[test]
     fn a_histogram_has_buckets_sum_and_count() {
-        let (mut page, histogram) = (Page::default(), Histogram::of_numbers());
+        let (mut page, histogram) = (Page::default(), Histogram::for_counts());
         histogram.record(3);
         page.histogram("hearth_apply_entries", &[("a", "b")], &histogram);
         let text = page.finish();
@@ -180,10 +180,13 @@ mod tests {
 
     #[test]
     fn the_table_describes_every_metric_once_and_in_full() {
-        let names: HashSet<&str> = DESCRIBED.iter().map(|described| described.name).collect();
-        assert_eq!(names.len(), DESCRIBED.len());
+        let names: HashSet<&str> = DESCRIPTIONS
+            .iter()
+            .map(|described| described.name)
+            .collect();
+        assert_eq!(names.len(), DESCRIPTIONS.len());
         assert!(names.len() > 30);
-        for described in &*DESCRIBED {
+        for described in &*DESCRIPTIONS {
             assert!(
                 ["counter", "gauge", "histogram"].contains(&described.kind),
                 "{described:?}"
@@ -193,12 +196,12 @@ mod tests {
                 described.name.ends_with("_total"),
                 "{described:?}"
             );
-            assert!(described.meaning.ends_with('.'), "{described:?}");
+            assert!(described.help.ends_with('.'), "{described:?}");
         }
     }
 
     #[test]
-    fn what_is_recorded_here_is_described() {
+    fn recorded_metrics_are_described() {
         let mut page = Page::default();
         crate::telemetry::metrics::write(&mut page);
         let text = page.finish();

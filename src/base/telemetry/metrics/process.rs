@@ -5,16 +5,16 @@ use std::path::Path;
 use std::str::FromStr;
 
 use super::Page;
-use super::instruments::precise;
+use super::instruments::to_f64;
 
 /// Clock ticks per second in `/proc`. It is 100 on every architecture.
-const TICKS: f64 = 100.0;
+const TICKS_PER_SECOND: f64 = 100.0;
 
 /// Writes the process metrics. Reads a few small files in `/proc`.
 pub fn write(page: &mut Page) {
     let [stat, status, limits, machine] =
         ["self/stat", "self/status", "self/limits", "stat"].map(read);
-    let of_status = |key: &str| number_behind(&status, key);
+    let of_status = |key: &str| number_after(&status, key);
     let values = [
         ("process_cpu_seconds_total", cpu_seconds(&stat)),
         (
@@ -25,9 +25,9 @@ pub fn write(page: &mut Page) {
             "process_open_fds",
             fs::read_dir("/proc/self/fd")
                 .ok()
-                .map(|files| precise(files.count() as u64)),
+                .map(|files| to_f64(files.count() as u64)),
         ),
-        ("process_max_fds", number_behind(&limits, "Max open files")),
+        ("process_max_fds", number_after(&limits, "Max open files")),
         ("process_threads", of_status("Threads:")),
         ("process_start_time_seconds", start_time(&stat, &machine)),
     ];
@@ -40,7 +40,7 @@ pub fn write(page: &mut Page) {
 
 /// The resident memory, in bytes.
 pub fn memory() -> Option<u64> {
-    let kib = number_behind(&read("self/status"), "VmRSS:")?;
+    let kib = number_after(&read("self/status"), "VmRSS:")?;
     Some(kib as u64 * 1024)
 }
 
@@ -60,7 +60,7 @@ fn read(file: &str) -> String {
 }
 
 /// The first number after `key` at the start of a line.
-fn number_behind(text: &str, key: &str) -> Option<f64> {
+fn number_after(text: &str, key: &str) -> Option<f64> {
     text.lines()
         .find_map(|line| line.strip_prefix(key))?
         .split_whitespace()
@@ -72,8 +72,8 @@ fn number_behind(text: &str, key: &str) -> Option<f64> {
 /// A field of `stat`, numbered as in proc(5). The second field is a name that may contain spaces
 /// and parentheses.
 fn field<T: FromStr>(stat: &str, number: usize) -> Option<T> {
-    let behind_name = stat.rsplit_once(')')?.1;
-    behind_name
+    let after_name = stat.rsplit_once(')')?.1;
+    after_name
         .split_whitespace()
         .nth(number.checked_sub(3)?)?
         .parse()
@@ -81,11 +81,11 @@ fn field<T: FromStr>(stat: &str, number: usize) -> Option<T> {
 }
 
 fn cpu_seconds(stat: &str) -> Option<f64> {
-    Some((field::<f64>(stat, 14)? + field::<f64>(stat, 15)?) / TICKS)
+    Some((field::<f64>(stat, 14)? + field::<f64>(stat, 15)?) / TICKS_PER_SECOND)
 }
 
 fn start_time(stat: &str, machine: &str) -> Option<f64> {
-    Some(number_behind(machine, "btime")? + field::<f64>(stat, 22)? / TICKS)
+    Some(number_after(machine, "btime")? + field::<f64>(stat, 22)? / TICKS_PER_SECOND)
 }
 
 #[cfg(test)]
@@ -109,7 +109,7 @@ mod tests {
         let mut page = Page::default();
         write(&mut page);
         let text = page.finish();
-        let value = |name: &str| number_behind(&text, &format!("{name} ")).unwrap();
+        let value = |name: &str| number_after(&text, &format!("{name} ")).unwrap();
         assert!(
             value("process_resident_memory_bytes") > 1e6
                 && value("process_threads") >= 1.0

@@ -18,7 +18,7 @@ pub static FILES_RECEIVED: Counter = Counter::new();
 /// Bytes of files downloaded by clients.
 pub static FILES_SENT: Counter = Counter::new();
 /// When the certificate presented to clients expires.
-pub static CERTIFICATE_END: End = End(AtomicI64::new(0));
+pub static CERTIFICATE_EXPIRY: ExpiryGauge = ExpiryGauge(AtomicI64::new(0));
 pub static LOGINS: Logins = Logins([const { Counter::new() }; RESULTS.len()]);
 
 /// The results of logins. The last one stands for all others.
@@ -32,9 +32,9 @@ const RESULTS: [&str; 5] = [
 
 /// An optional expiry time.
 #[derive(Debug)]
-pub struct End(AtomicI64);
+pub struct ExpiryGauge(AtomicI64);
 
-impl End {
+impl ExpiryGauge {
     pub fn set(&self, end: Option<Timestamp>) {
         self.0.store(end.unwrap_or_default().0, Ordering::Relaxed);
     }
@@ -58,13 +58,13 @@ impl Logins {
 
 /// The transport that a client is connected over.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Way {
+pub enum ClientTransport {
     StartTls,
     Tls,
     WebSocket,
 }
 
-impl Way {
+impl ClientTransport {
     const ALL: [Self; 3] = [Self::StartTls, Self::Tls, Self::WebSocket];
 
     pub fn name(self) -> &'static str {
@@ -76,29 +76,30 @@ impl Way {
     }
 
     /// Counts a session until the guard is dropped.
-    pub fn count(self) -> Counted {
+    pub fn count(self) -> SessionGaugeGuard {
         SESSIONS[self as usize].fetch_add(1, Ordering::Relaxed);
-        Counted(self)
+        SessionGaugeGuard(self)
     }
 }
 
-static SESSIONS: [AtomicU64; Way::ALL.len()] = [const { AtomicU64::new(0) }; Way::ALL.len()];
+static SESSIONS: [AtomicU64; ClientTransport::ALL.len()] =
+    [const { AtomicU64::new(0) }; ClientTransport::ALL.len()];
 
 #[derive(Debug)]
-pub struct Counted(Way);
+pub struct SessionGaugeGuard(ClientTransport);
 
-impl Drop for Counted {
+impl Drop for SessionGaugeGuard {
     fn drop(&mut self) {
         SESSIONS[self.0 as usize].fetch_sub(1, Ordering::Relaxed);
     }
 }
 
 pub(super) fn write(page: &mut Page) {
-    for way in Way::ALL {
-        let sessions = SESSIONS[way as usize].load(Ordering::Relaxed);
+    for transport in ClientTransport::ALL {
+        let sessions = SESSIONS[transport as usize].load(Ordering::Relaxed);
         page.count(
             "hearth_xmpp_sessions",
-            &[("transport", way.name())],
+            &[("transport", transport.name())],
             sessions,
         );
     }
@@ -125,7 +126,7 @@ pub(super) fn write(page: &mut Page) {
             bytes.get(),
         );
     }
-    if let Some(end) = CERTIFICATE_END.get() {
+    if let Some(end) = CERTIFICATE_EXPIRY.get() {
         let seconds = u64::try_from(end.seconds()).unwrap_or_default();
         page.count("hearth_xmpp_certificate_end_time_seconds", &[], seconds);
     }

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use hearth_actors::Views;
 use hearth_base::ids::process;
-use hearth_raft::{Address, NodeId};
+use hearth_raft::{MemberAddress, NodeId};
 use hearth_state::nodes::{self, Command as Nodes};
 use hearth_transport::cluster::{JoinRequest, JoinResponse, Joined, join_response};
 use openraft::ChangeMembers;
@@ -15,16 +15,16 @@ use openraft::impls::BasicNode;
 use tokio::sync::Mutex;
 use uuid::Uuid;
 
-use super::duplicates::SILENCE;
+use super::duplicates::EXIT_TIMEOUT;
 use super::heartbeats::{DUPLICATE_PROCESS, HeartbeatTable};
-use super::plan::{VOTERS_KEPT, WELL};
+use super::plan::{MIN_VOTERS, RESPONSIVE_WINDOW};
 use crate::local_node;
 use crate::openraft_group::OpenraftGroup;
 use crate::raft_group::GroupMember;
-use crate::raft_group::{MembershipChange, RaftMember, confirmed};
+use crate::raft_group::{MembershipChange, RaftMember, confirmed_read_index};
 
 /// The timeout for operations that need a quorum.
-const PATIENCE: Duration = Duration::from_secs(10);
+const QUORUM_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Why a change was not made.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -34,43 +34,43 @@ pub enum AdminError {
     Refused(String),
     /// A temporary failure that should be retried.
     #[error("{0}")]
-    NotNow(String),
+    Temporary(String),
 }
 
-fn not_now(error: impl std::fmt::Display) -> AdminError {
-    AdminError::NotNow(error.to_string())
+fn temporary(error: impl std::fmt::Display) -> AdminError {
+    AdminError::Temporary(error.to_string())
 }
 
-fn refused(why: impl Into<String>) -> AdminError {
-    AdminError::Refused(why.into())
+fn refused(reason: impl Into<String>) -> AdminError {
+    AdminError::Refused(reason.into())
 }
 
 /// A node that asks to join.
 #[derive(Clone, Debug)]
 pub struct Applicant {
-    pub address: Address,
+    pub address: MemberAddress,
     /// The cluster id and node id in its data directory, if it has data.
-    pub had: Option<(Uuid, NodeId)>,
+    pub existing_identity: Option<(Uuid, NodeId)>,
     pub format: u8,
     pub process: Option<Uuid>,
 }
 
 impl Applicant {
-    pub fn of(request: JoinRequest) -> Result<Self, uuid::Error> {
-        let had = request
+    pub fn from_request(request: JoinRequest) -> Result<Self, uuid::Error> {
+        let existing_identity = request
             .cluster
             .as_deref()
             .map(Uuid::from_slice)
             .transpose()?
             .map(|cluster| (cluster, request.node));
-        let address = Address {
+        let address = MemberAddress {
             uuid: Uuid::from_slice(&request.uuid)?,
-            at: request.address,
+            host_port: request.address,
         };
         let process = Uuid::from_slice(&request.process).ok();
         Ok(Self {
             address,
-            had,
+            existing_identity,
             format: u8::try_from(request.format).unwrap_or(u8::MAX),
             process,
         })
@@ -83,9 +83,9 @@ pub struct MembershipAdmin<G = OpenraftGroup> {
     group: G,
     views: Views,
     heartbeats: HeartbeatTable,
-    one_at_a_time: Arc<Mutex<()>>,
+    change_lock: Arc<Mutex<()>>,
     /// How many members must have joined before the store format is raised; 0 once they have.
-    awaited: Arc<AtomicUsize>,
+    awaited_members: Arc<AtomicUsize>,
 }
 
 impl<G: RaftMember> MembershipAdmin<G> {
@@ -94,29 +94,29 @@ impl<G: RaftMember> MembershipAdmin<G> {
             group,
             views,
             heartbeats,
-            one_at_a_time: Arc::default(),
-            awaited: Arc::default(),
+            change_lock: Arc::default(),
+            awaited_members: Arc::default(),
         }
     }
 
     /// See [`Cluster::await_members`](crate::cluster::Cluster::await_members).
     pub fn await_members(&self, members: usize) {
-        self.awaited.store(members, Ordering::Relaxed);
+        self.awaited_members.store(members, Ordering::Relaxed);
     }
 
     /// Handles a join request. A refusal is returned as a response, since retrying does not help.
     ///
     /// # Errors
     /// A temporary failure that should be retried.
-    pub async fn answer(&self, request: JoinRequest) -> Result<JoinResponse, AdminError> {
-        let applicant = Applicant::of(request).map_err(not_now)?;
+    pub async fn handle_join(&self, request: JoinRequest) -> Result<JoinResponse, AdminError> {
+        let applicant = Applicant::from_request(request).map_err(temporary)?;
         let result = match self.add_node(&applicant).await {
             Ok(node) => join_response::Result::Joined(Joined {
                 cluster: self.group.cluster().into_bytes().to_vec().into(),
                 node,
             }),
-            Err(AdminError::Refused(why)) => join_response::Result::Refused(why),
-            Err(undone) => return Err(undone),
+            Err(AdminError::Refused(reason)) => join_response::Result::Refused(reason),
+            Err(error) => return Err(error),
         };
         Ok(JoinResponse {
             result: Some(result),
@@ -126,21 +126,21 @@ impl<G: RaftMember> MembershipAdmin<G> {
     /// Adds a node as a learner, or records its new address. The same node always gets the same id.
     /// An id is the index of a log entry written for that purpose, so ids are never reused.
     pub async fn add_node(&self, applicant: &Applicant) -> Result<NodeId, AdminError> {
-        let _turn = self.one_at_a_time.lock().await;
-        self.is_settled().await?;
+        let _guard = self.change_lock.lock().await;
+        self.check_settled().await?;
         self.check(applicant)?;
         let known = self
             .group
             .members()
             .into_iter()
-            .find(|member| is_it(member, applicant));
+            .find(|member| is_same_node(member, applicant));
         match known {
             Some(member) if member.address.as_ref() == Some(&applicant.address) => Ok(member.id),
             Some(member) => {
-                self.is_no_copy(member.id, applicant)?;
-                self.note_address(member.id, &applicant.address).await
+                self.check_not_duplicate(member.id, applicant)?;
+                self.update_address(member.id, &applicant.address).await
             }
-            None if applicant.had.is_some() => Err(refused(
+            None if applicant.existing_identity.is_some() => Err(refused(
                 "this node was removed from the cluster; move its data directory away and start it again, so that it joins as a new node",
             )),
             None => self.add(applicant).await,
@@ -149,23 +149,26 @@ impl<G: RaftMember> MembershipAdmin<G> {
 
     /// Checks that this node's view of the membership is authoritative: it is still the leader, and
     /// no change is in progress that could be rolled back.
-    async fn is_settled(&self) -> Result<(), AdminError> {
+    async fn check_settled(&self) -> Result<(), AdminError> {
         let confirmed = self
             .group
-            .within(PATIENCE, confirmed(&self.group))
+            .within(QUORUM_TIMEOUT, confirmed_read_index(&self.group))
             .await
             .flatten();
-        confirmed.ok_or_else(|| not_now("this node cannot confirm its leadership"))?;
+        confirmed.ok_or_else(|| temporary("this node cannot confirm its leadership"))?;
         if self.group.raft_status().change == MembershipChange::None {
             Ok(())
         } else {
-            Err(not_now("a membership change is in progress"))
+            Err(temporary("a membership change is in progress"))
         }
     }
 
     fn check(&self, applicant: &Applicant) -> Result<(), AdminError> {
         let cluster = self.group.cluster();
-        if let Some((other, _)) = applicant.had.filter(|(other, _)| *other != cluster) {
+        if let Some((other, _)) = applicant
+            .existing_identity
+            .filter(|(other, _)| *other != cluster)
+        {
             return Err(refused(format!(
                 "this node has data of another cluster, {other}, not of {cluster}; if the others have skipped a log entry, run the same `hearth recover --skip-entry` on it; otherwise give it an empty data directory"
             )));
@@ -174,22 +177,24 @@ impl<G: RaftMember> MembershipAdmin<G> {
     }
 
     /// Checks that no other process runs as this member.
-    fn is_no_copy(&self, member: NodeId, applicant: &Applicant) -> Result<(), AdminError> {
-        let Some(speaker) = applicant.process else {
+    fn check_not_duplicate(&self, member: NodeId, applicant: &Applicant) -> Result<(), AdminError> {
+        let Some(process_id) = applicant.process else {
             return Ok(());
         };
         if member == self.group.me() {
-            let is_own = speaker == process();
+            let is_own = process_id == process();
             return is_own.then_some(()).ok_or(refused(DUPLICATE_PROCESS));
         }
         let (term, now) = (self.group.raft_status().term, self.group.now());
-        if now.saturating_sub(self.heartbeats.leads_since(term, now)) <= SILENCE {
-            return Err(not_now(
+        if now.saturating_sub(self.heartbeats.leader_since(term, now)) <= EXIT_TIMEOUT {
+            return Err(temporary(
                 "the new leader has not received every heartbeat yet",
             ));
         }
-        if self.heartbeats.has_other_process(member, speaker, now) {
-            return Err(not_now("another process ran as the same node a moment ago"));
+        if self.heartbeats.has_other_process(member, process_id, now) {
+            return Err(temporary(
+                "another process ran as the same node a moment ago",
+            ));
         }
         Ok(())
     }
@@ -208,65 +213,73 @@ impl<G: RaftMember> MembershipAdmin<G> {
     /// Once the no-op entry for the id is applied, so is everything before it. The second format
     /// check therefore sees a format that was raised in the meantime.
     async fn add(&self, applicant: &Applicant) -> Result<NodeId, AdminError> {
-        if self.group.members().len() >= nodes::NODES_MAX {
+        if self.group.members().len() >= nodes::MAX_NODES {
             return Err(refused(format!(
                 "the cluster has {} members already",
-                nodes::NODES_MAX
+                nodes::MAX_NODES
             )));
         }
         let (number, address) = (
-            self.in_time(self.group.write_noop()).await?,
+            self.with_timeout(self.group.write_noop()).await?,
             &applicant.address,
         );
         self.check_format(applicant)?;
-        self.in_time(self.group.add_learner(number, address))
+        self.with_timeout(self.group.add_learner(number, address))
             .await?;
         tracing::info!(
             node = number,
-            address = address.at,
+            address = address.host_port,
             "added a node to the cluster"
         );
         Ok(number)
     }
 
-    async fn note_address(&self, id: NodeId, address: &Address) -> Result<NodeId, AdminError> {
+    async fn update_address(
+        &self,
+        id: NodeId,
+        address: &MemberAddress,
+    ) -> Result<NodeId, AdminError> {
         self.change(ChangeMembers::SetNodes(BTreeMap::from([(
             id,
             address.node(),
         )])))
         .await?;
-        tracing::info!(node = id, address = address.at, "a node has a new address");
+        tracing::info!(
+            node = id,
+            address = address.host_port,
+            "a node has a new address"
+        );
         Ok(id)
     }
 
     async fn change(&self, change: ChangeMembers<NodeId, BasicNode>) -> Result<(), AdminError> {
-        self.in_time(self.group.change(change)).await
+        self.with_timeout(self.group.change(change)).await
     }
 
-    async fn in_time<T: Send>(
+    async fn with_timeout<T: Send>(
         &self,
         work: impl Future<Output = Result<T, String>> + Send,
     ) -> Result<T, AdminError> {
-        let done = self.group.within(PATIENCE, work).await;
-        done.ok_or_else(|| not_now("a majority did not answer in time"))?
-            .map_err(not_now)
+        let done = self.group.within(QUORUM_TIMEOUT, work).await;
+        done.ok_or_else(|| temporary("a majority did not answer in time"))?
+            .map_err(temporary)
     }
 
     /// Raises the store format, unless a new member might not support it.
-    pub async fn raise(&self, format: u8) -> Result<(), AdminError> {
-        let _turn = self.one_at_a_time.lock().await;
+    pub async fn raise_format(&self, format: u8) -> Result<(), AdminError> {
+        let _guard = self.change_lock.lock().await;
         let reads = |member: &GroupMember| {
             self.heartbeats
                 .of(member.id)
                 .is_some_and(|heartbeat| heartbeat.formats.1 >= format)
         };
         let members = self.group.members();
-        if members.len() < self.awaited.load(Ordering::Relaxed) {
-            return Err(not_now("not every seed has joined"));
+        if members.len() < self.awaited_members.load(Ordering::Relaxed) {
+            return Err(temporary("not every seed has joined"));
         }
-        self.awaited.store(0, Ordering::Relaxed);
+        self.awaited_members.store(0, Ordering::Relaxed);
         if !members.iter().all(reads) {
-            return Err(not_now("not every member knows this format"));
+            return Err(temporary("not every member knows this format"));
         }
         let payload = local_node::encode(
             &self.group,
@@ -275,7 +288,7 @@ impl<G: RaftMember> MembershipAdmin<G> {
             Nodes::Raise(format),
             Some(format),
         );
-        let payload = payload.map_err(|error| not_now(format!("{error:?}")))?;
+        let payload = payload.map_err(|error| temporary(format!("{error:?}")))?;
         let written = async {
             self.group
                 .write(payload)
@@ -283,13 +296,13 @@ impl<G: RaftMember> MembershipAdmin<G> {
                 .map(drop)
                 .map_err(|error| format!("{error:?}"))
         };
-        self.in_time(written).await
+        self.with_timeout(written).await
     }
 
     /// Completes a membership change that is in its joint configuration, unless the task that began
     /// it is still running.
-    pub async fn finish(&self) -> Result<(), AdminError> {
-        let Ok(_turn) = self.one_at_a_time.try_lock() else {
+    pub async fn finish_joint_change(&self) -> Result<(), AdminError> {
+        let Ok(_guard) = self.change_lock.try_lock() else {
             return Ok(());
         };
         if self.group.raft_status().change != MembershipChange::Joint {
@@ -302,7 +315,7 @@ impl<G: RaftMember> MembershipAdmin<G> {
     }
 
     pub async fn promote(&self, id: NodeId) -> Result<(), AdminError> {
-        let _turn = self.one_at_a_time.lock().await;
+        let _guard = self.change_lock.lock().await;
         self.change(ChangeMembers::AddVoterIds(BTreeSet::from([id])))
             .await?;
         tracing::info!(node = id, "a node became a voter");
@@ -311,7 +324,7 @@ impl<G: RaftMember> MembershipAdmin<G> {
 
     /// Promotes a learner and removes the voter that it replaces, in a single change.
     pub async fn replace(&self, old: NodeId, new: NodeId) -> Result<(), AdminError> {
-        let _turn = self.one_at_a_time.lock().await;
+        let _guard = self.change_lock.lock().await;
         let voters = self
             .group
             .members()
@@ -337,8 +350,8 @@ impl<G: RaftMember> MembershipAdmin<G> {
     /// There is no such node, or it is the leader. Or too few of the other voters respond: the
     /// change itself needs a quorum of them.
     pub async fn remove_node(&self, id: NodeId) -> Result<(), AdminError> {
-        let _turn = self.one_at_a_time.lock().await;
-        self.is_settled().await?;
+        let _guard = self.change_lock.lock().await;
+        self.check_settled().await?;
         let listed = self.group.members();
         let member = listed
             .iter()
@@ -350,7 +363,7 @@ impl<G: RaftMember> MembershipAdmin<G> {
             ));
         }
         if member.voter {
-            self.would_go_on_without(id).await?;
+            self.check_quorum_without(id).await?;
         }
         let change = if member.voter {
             ChangeMembers::RemoveVoters(BTreeSet::from([id]))
@@ -358,7 +371,7 @@ impl<G: RaftMember> MembershipAdmin<G> {
             ChangeMembers::RemoveNodes(BTreeSet::from([id]))
         };
         self.change(change).await?;
-        self.heartbeats.keep(
+        self.heartbeats.retain(
             &self
                 .group
                 .members()
@@ -375,7 +388,7 @@ impl<G: RaftMember> MembershipAdmin<G> {
         tracing::info!(
             node = id,
             voters,
-            few = voters < VOTERS_KEPT,
+            few = voters < MIN_VOTERS,
             "removed a node from the cluster"
         );
         Ok(())
@@ -383,15 +396,15 @@ impl<G: RaftMember> MembershipAdmin<G> {
 
     /// Checks that a quorum of the other voters is responsive. Waits briefly, since a new leader
     /// has no heartbeats yet.
-    async fn would_go_on_without(&self, id: NodeId) -> Result<(), AdminError> {
+    async fn check_quorum_without(&self, id: NodeId) -> Result<(), AdminError> {
         let enough = async {
             while self.silent_without(id).is_err() {
                 self.group.backoff().await;
             }
         };
-        let _ = self.group.within(WELL, enough).await;
+        let _ = self.group.within(RESPONSIVE_WINDOW, enough).await;
         let silent = |silent| {
-            not_now(format!(
+            temporary(format!(
                 "without node {id} the reachable voters would not form a quorum; unreachable: {silent:?}"
             ))
         };
@@ -400,15 +413,15 @@ impl<G: RaftMember> MembershipAdmin<G> {
 
     /// Fails with the unresponsive voters if, without `id`, the responsive ones are not a quorum.
     fn silent_without(&self, id: NodeId) -> Result<(), Vec<NodeId>> {
-        let answers = |voter: &NodeId| *voter == self.group.me() || self.is_responsive(*voter);
+        let responds = |voter: &NodeId| *voter == self.group.me() || self.is_responsive(*voter);
         let voters = self
             .group
             .members()
             .into_iter()
             .filter(|member| member.voter && member.id != id)
             .map(|member| member.id);
-        let (well, silent): (Vec<NodeId>, Vec<NodeId>) = voters.partition(answers);
-        if well.len() > silent.len() {
+        let (responsive, silent): (Vec<NodeId>, Vec<NodeId>) = voters.partition(responds);
+        if responsive.len() > silent.len() {
             Ok(())
         } else {
             Err(silent)
@@ -418,13 +431,14 @@ impl<G: RaftMember> MembershipAdmin<G> {
     /// Whether the node's last heartbeat is recent.
     fn is_responsive(&self, id: NodeId) -> bool {
         let heartbeat = self.heartbeats.of(id);
-        heartbeat.is_some_and(|last| self.group.now().saturating_sub(last.at) <= WELL)
+        heartbeat.is_some_and(|last| self.group.now().saturating_sub(last.at) <= RESPONSIVE_WINDOW)
     }
 
     /// Whether the node has missed its heartbeats. A new leader cannot tell yet.
     fn is_silent(&self, id: NodeId) -> bool {
         let (term, now) = (self.group.raft_status().term, self.group.now());
-        let has_listened = now.saturating_sub(self.heartbeats.leads_since(term, now)) > WELL;
+        let has_listened =
+            now.saturating_sub(self.heartbeats.leader_since(term, now)) > RESPONSIVE_WINDOW;
         has_listened && !self.is_responsive(id)
     }
 
@@ -435,12 +449,16 @@ impl<G: RaftMember> MembershipAdmin<G> {
         if !self.is_silent(best) {
             return Ok(best);
         }
-        let voters = self.group.members().into_iter().filter(|one| one.voter);
+        let voters = self
+            .group
+            .members()
+            .into_iter()
+            .filter(|member| member.voter);
         voters
             .map(|voter| voter.id)
             .filter(|id| *id != self.group.me() && self.is_responsive(*id))
             .max_by_key(|id| self.heartbeats.of(*id).map(|last| last.applied))
-            .ok_or_else(|| not_now("cannot transfer leadership: no other voter is responding"))
+            .ok_or_else(|| temporary("cannot transfer leadership: no other voter is responding"))
     }
 
     /// Waits for the node's next heartbeat, which proves that it has not died since the last one.
@@ -451,8 +469,14 @@ impl<G: RaftMember> MembershipAdmin<G> {
                 self.group.backoff().await;
             }
         };
-        if self.is_silent(id) || self.group.within(WELL, next_heartbeat).await.is_none() {
-            return Err(not_now(format!(
+        if self.is_silent(id)
+            || self
+                .group
+                .within(RESPONSIVE_WINDOW, next_heartbeat)
+                .await
+                .is_none()
+        {
+            return Err(temporary(format!(
                 "cannot transfer leadership to node {id}: it is not responding"
             )));
         }
@@ -484,17 +508,17 @@ impl<G: RaftMember> MembershipAdmin<G> {
     /// # Errors
     /// The transfer failed.
     pub async fn transfer_to(&self, to: NodeId) -> Result<NodeId, AdminError> {
-        self.group.transfer(to).await.map_err(not_now)?;
+        self.group.transfer(to).await.map_err(temporary)?;
         let leader = self
             .group
-            .within(PATIENCE / 2, self.replaced())
+            .within(QUORUM_TIMEOUT / 2, self.wait_for_new_leader())
             .await
-            .ok_or_else(|| not_now("no other node has become the leader yet"))?;
+            .ok_or_else(|| temporary("no other node has become the leader yet"))?;
         tracing::info!(to, leader, "transferred leadership");
         Ok(leader)
     }
 
-    async fn replaced(&self) -> NodeId {
+    async fn wait_for_new_leader(&self) -> NodeId {
         loop {
             match self.group.leader() {
                 Some(leader) if leader != self.group.me() => return leader,
@@ -506,10 +530,12 @@ impl<G: RaftMember> MembershipAdmin<G> {
 
 /// Whether the applicant is this member: it has the same UUID, or the same id if it ran standalone
 /// before.
-fn is_it(member: &GroupMember, applicant: &Applicant) -> bool {
+fn is_same_node(member: &GroupMember, applicant: &Applicant) -> bool {
     match &member.address {
         Some(address) => address.uuid == applicant.address.uuid,
-        None => applicant.had.is_some_and(|(_, id)| id == member.id),
+        None => applicant
+            .existing_identity
+            .is_some_and(|(_, id)| id == member.id),
     }
 }
 

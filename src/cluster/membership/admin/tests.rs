@@ -15,28 +15,28 @@ use crate::raft_group::{HeartbeatError, RaftCallError, RaftClient, RaftStatus};
 
 const ME: NodeId = 1;
 /// The index of every no-op entry.
-const BLANK: u64 = 9;
+const NOOP_INDEX: u64 = 9;
 /// The fixed current time. The node has been the leader since zero.
 const NOW: Duration = Duration::from_secs(100);
 
 /// A mock Raft group in which this node is the leader and every operation succeeds. It records the
 /// operations, and shortens timeouts.
 #[derive(Clone)]
-struct Agreeing(Arc<Inner>);
+struct MockGroup(Arc<Inner>);
 
 struct Inner {
-    sure: AtomicBool,
+    leadership_confirmed: AtomicBool,
     step: Mutex<MembershipChange>,
     listed: Mutex<Vec<GroupMember>>,
     peer_addresses: PeerAddresses,
-    done: Mutex<Vec<String>>,
+    operations: Mutex<Vec<String>>,
     /// One permit for each no-op entry that may be written.
-    blanks: Semaphore,
+    noop_permits: Semaphore,
     /// A hook that runs during the leader's first backoff.
-    meanwhile: Mutex<Option<Box<dyn FnOnce() + Send>>>,
+    on_backoff: Mutex<Option<Box<dyn FnOnce() + Send>>>,
 }
 
-impl Agreeing {
+impl MockGroup {
     fn new() -> Self {
         let me = GroupMember {
             id: ME,
@@ -44,26 +44,26 @@ impl Agreeing {
             voter: true,
         };
         Self(Arc::new(Inner {
-            sure: AtomicBool::new(true),
+            leadership_confirmed: AtomicBool::new(true),
             step: Mutex::new(MembershipChange::None),
             listed: Mutex::new(vec![me]),
             peer_addresses: PeerAddresses::default(),
-            done: Mutex::default(),
-            blanks: Semaphore::new(0),
-            meanwhile: Mutex::default(),
+            operations: Mutex::default(),
+            noop_permits: Semaphore::new(0),
+            on_backoff: Mutex::default(),
         }))
     }
 
-    fn did(&self, what: impl Into<String>) {
-        self.0.done.lock().unwrap().push(what.into());
+    fn record(&self, what: impl Into<String>) {
+        self.0.operations.lock().unwrap().push(what.into());
     }
 
-    fn done(&self) -> Vec<String> {
-        self.0.done.lock().unwrap().clone()
+    fn operations(&self) -> Vec<String> {
+        self.0.operations.lock().unwrap().clone()
     }
 }
 
-impl RaftClient for Agreeing {
+impl RaftClient for MockGroup {
     fn me(&self) -> NodeId {
         ME
     }
@@ -73,16 +73,16 @@ impl RaftClient for Agreeing {
     }
 
     async fn backoff(&self) {
-        let meanwhile = self.0.meanwhile.lock().unwrap().take();
-        if let Some(meanwhile) = meanwhile {
-            meanwhile();
+        let on_backoff = self.0.on_backoff.lock().unwrap().take();
+        if let Some(on_backoff) = on_backoff {
+            on_backoff();
         }
         tokio::time::sleep(Duration::from_millis(1)).await;
     }
 
     async fn write(&self, _: Bytes) -> Result<u64, RaftCallError> {
-        self.did("write");
-        Ok(BLANK)
+        self.record("write");
+        Ok(NOOP_INDEX)
     }
 
     async fn write_at(&self, _: NodeId, _: Bytes) -> Result<u64, RaftCallError> {
@@ -90,7 +90,7 @@ impl RaftClient for Agreeing {
     }
 
     async fn read_index(&self) -> Result<u64, RaftCallError> {
-        if self.0.sure.load(Ordering::Relaxed) {
+        if self.0.leadership_confirmed.load(Ordering::Relaxed) {
             Ok(0)
         } else {
             Err(RaftCallError::Retry)
@@ -120,7 +120,7 @@ impl RaftClient for Agreeing {
     }
 }
 
-impl RaftMember for Agreeing {
+impl RaftMember for MockGroup {
     fn cluster(&self) -> Uuid {
         Uuid::from_u128(0xC)
     }
@@ -157,13 +157,13 @@ impl RaftMember for Agreeing {
     }
 
     async fn write_noop(&self) -> Result<u64, String> {
-        self.0.blanks.acquire().await.unwrap().forget();
-        self.did("blank");
-        Ok(BLANK)
+        self.0.noop_permits.acquire().await.unwrap().forget();
+        self.record("blank");
+        Ok(NOOP_INDEX)
     }
 
-    async fn add_learner(&self, id: NodeId, address: &Address) -> Result<(), String> {
-        self.did(format!("learner {id}"));
+    async fn add_learner(&self, id: NodeId, address: &MemberAddress) -> Result<(), String> {
+        self.record(format!("learner {id}"));
         self.0.listed.lock().unwrap().push(GroupMember {
             id,
             address: Some(address.clone()),
@@ -173,13 +173,13 @@ impl RaftMember for Agreeing {
     }
 
     async fn change(&self, _: ChangeMembers<NodeId, BasicNode>) -> Result<(), String> {
-        self.did("change");
+        self.record("change");
         *self.0.step.lock().unwrap() = MembershipChange::None;
         Ok(())
     }
 
     async fn transfer(&self, _: NodeId) -> Result<(), String> {
-        self.did("transfer");
+        self.record("transfer");
         Ok(())
     }
 
@@ -200,27 +200,27 @@ impl RaftMember for Agreeing {
     }
 }
 
-fn address(n: u128) -> Address {
-    Address {
+fn address(n: u128) -> MemberAddress {
+    MemberAddress {
         uuid: Uuid::from_u128(n),
-        at: format!("n{n}:1"),
+        host_port: format!("n{n}:1"),
     }
 }
 
 fn newcomer() -> Applicant {
     Applicant {
         address: address(2),
-        had: None,
+        existing_identity: None,
         format: 1,
         process: None,
     }
 }
 
 /// A mock group and its leader, whose own heartbeat says that it reads formats up to 2.
-fn leader() -> (Agreeing, MembershipAdmin<Agreeing>) {
-    let (seat, heartbeats) = (Agreeing::new(), HeartbeatTable::default());
-    heartbeats.leads_since(seat.raft_status().term, Duration::ZERO);
-    heartbeats.note(
+fn leader() -> (MockGroup, MembershipAdmin<MockGroup>) {
+    let (group, heartbeats) = (MockGroup::new(), HeartbeatTable::default());
+    heartbeats.leader_since(group.raft_status().term, Duration::ZERO);
+    heartbeats.record(
         ME,
         Heartbeat {
             at: NOW,
@@ -232,183 +232,198 @@ fn leader() -> (Agreeing, MembershipAdmin<Agreeing>) {
         },
     );
     (
-        seat.clone(),
-        MembershipAdmin::new(seat, Views::default(), heartbeats),
+        group.clone(),
+        MembershipAdmin::new(group, Views::default(), heartbeats),
     )
 }
 
 #[tokio::test]
 async fn a_new_node_is_added_once() {
-    let (seat, leader) = leader();
-    seat.0.blanks.add_permits(1);
-    assert_eq!(leader.add_node(&newcomer()).await, Ok(BLANK));
-    assert_eq!(leader.add_node(&newcomer()).await, Ok(BLANK));
-    assert_eq!(seat.done(), ["blank", "learner 9"]);
+    let (group, leader) = leader();
+    group.0.noop_permits.add_permits(1);
+    assert_eq!(leader.add_node(&newcomer()).await, Ok(NOOP_INDEX));
+    assert_eq!(leader.add_node(&newcomer()).await, Ok(NOOP_INDEX));
+    assert_eq!(group.operations(), ["blank", "learner 9"]);
 }
 
 #[tokio::test]
-async fn a_leader_adds_nobody_while_it_is_unsure_or_a_change_is_in_progress() {
-    let (seat, leader) = leader();
-    seat.0.blanks.add_permits(2);
-    let stranger = Applicant {
-        had: Some((Uuid::from_u128(0xD), 5)),
+async fn joins_fail_while_leadership_is_unconfirmed_or_a_change_is_in_progress() {
+    let (group, leader) = leader();
+    group.0.noop_permits.add_permits(2);
+    let outsider = Applicant {
+        existing_identity: Some((Uuid::from_u128(0xD), 5)),
         ..newcomer()
     };
-    for (sure, step) in [
+    for (leadership_confirmed, step) in [
         (false, MembershipChange::None),
         (true, MembershipChange::InProgress),
         (true, MembershipChange::Joint),
     ] {
-        seat.0.sure.store(sure, Ordering::Relaxed);
-        *seat.0.step.lock().unwrap() = step;
-        for applicant in [newcomer(), stranger.clone()] {
-            let undone = leader.add_node(&applicant).await;
-            assert!(matches!(undone, Err(AdminError::NotNow(_))), "{undone:?}");
+        group
+            .0
+            .leadership_confirmed
+            .store(leadership_confirmed, Ordering::Relaxed);
+        *group.0.step.lock().unwrap() = step;
+        for applicant in [newcomer(), outsider.clone()] {
+            let result = leader.add_node(&applicant).await;
+            assert!(
+                matches!(result, Err(AdminError::Temporary(_))),
+                "{result:?}"
+            );
         }
     }
-    assert_eq!(seat.done(), [""; 0]);
+    assert_eq!(group.operations(), [""; 0]);
 }
 
 #[tokio::test]
-async fn a_leader_tells_nobody_that_it_was_removed_while_it_is_unsure() {
-    let (seat, leader) = leader();
-    for (sure, step) in [
+async fn an_unknown_node_is_reported_only_when_the_membership_is_certain() {
+    let (group, leader) = leader();
+    for (leadership_confirmed, step) in [
         (false, MembershipChange::None),
         (true, MembershipChange::InProgress),
         (true, MembershipChange::Joint),
     ] {
-        seat.0.sure.store(sure, Ordering::Relaxed);
-        *seat.0.step.lock().unwrap() = step;
-        let undone = leader.remove_node(7).await;
-        assert!(matches!(undone, Err(AdminError::NotNow(_))), "{undone:?}");
+        group
+            .0
+            .leadership_confirmed
+            .store(leadership_confirmed, Ordering::Relaxed);
+        *group.0.step.lock().unwrap() = step;
+        let result = leader.remove_node(7).await;
+        assert!(
+            matches!(result, Err(AdminError::Temporary(_))),
+            "{result:?}"
+        );
     }
-    *seat.0.step.lock().unwrap() = MembershipChange::None;
+    *group.0.step.lock().unwrap() = MembershipChange::None;
     assert!(matches!(
         leader.remove_node(7).await,
         Err(AdminError::Refused(_))
     ));
 }
 
-fn voters(seat: &Agreeing, numbers: &[u64]) {
+fn voters(group: &MockGroup, numbers: &[u64]) {
     let voter = |id: &u64| GroupMember {
         id: *id,
         address: Some(address(u128::from(*id))),
         voter: true,
     };
-    *seat.0.listed.lock().unwrap() = numbers.iter().map(voter).collect();
+    *group.0.listed.lock().unwrap() = numbers.iter().map(voter).collect();
 }
 
 /// The change would need the unreachable voters, and nothing could be committed until they are
 /// back.
 #[tokio::test]
 async fn a_voter_is_not_removed_if_too_few_others_answer() {
-    let (seat, leader) = leader();
-    voters(&seat, &[ME, 2, 3]);
-    let undone = leader.remove_node(3).await;
+    let (group, leader) = leader();
+    voters(&group, &[ME, 2, 3]);
+    let result = leader.remove_node(3).await;
     assert!(
-        matches!(&undone, Err(AdminError::NotNow(why)) if why.ends_with("unreachable: [2]")),
-        "{undone:?}"
+        matches!(&result, Err(AdminError::Temporary(reason)) if reason.ends_with("unreachable: [2]")),
+        "{result:?}"
     );
-    assert_eq!(seat.done(), [""; 0]);
+    assert_eq!(group.operations(), [""; 0]);
     let (heartbeat, heartbeats) = (leader.heartbeats.of(ME).unwrap(), leader.heartbeats.clone());
-    *seat.0.meanwhile.lock().unwrap() = Some(Box::new(move || heartbeats.note(2, heartbeat)));
+    *group.0.on_backoff.lock().unwrap() = Some(Box::new(move || heartbeats.record(2, heartbeat)));
     assert_eq!(
-        (leader.remove_node(3).await, seat.done()),
+        (leader.remove_node(3).await, group.operations()),
         (Ok(()), vec!["change".to_owned()])
     );
 }
 
 #[tokio::test]
 async fn a_member_of_a_full_cluster_can_change_its_address() {
-    let (seat, leader) = leader();
-    voters(&seat, &(1..=nodes::NODES_MAX as u64).collect::<Vec<_>>());
-    let had = Some((seat.cluster(), 2));
+    let (group, leader) = leader();
+    voters(&group, &(1..=nodes::MAX_NODES as u64).collect::<Vec<_>>());
+    let had = Some((group.cluster(), 2));
     let moved = Applicant {
-        address: Address {
-            at: "elsewhere:1".into(),
+        address: MemberAddress {
+            host_port: "elsewhere:1".into(),
             ..address(2)
         },
-        had,
+        existing_identity: had,
         ..newcomer()
     };
     assert_eq!(leader.add_node(&moved).await, Ok(2));
-    let stranger = Applicant {
+    let outsider = Applicant {
         address: address(1 << 80),
         ..newcomer()
     };
     assert!(matches!(
-        leader.add_node(&stranger).await,
+        leader.add_node(&outsider).await,
         Err(AdminError::Refused(_))
     ));
-    assert_eq!(seat.done(), ["change"]);
+    assert_eq!(group.operations(), ["change"]);
 }
 
 /// Otherwise a process on a copy of the member's data would receive its traffic.
 #[tokio::test]
 async fn another_process_cannot_take_the_address_of_a_live_member() {
-    let (seat, leader) = leader();
-    voters(&seat, &[ME, 2]);
+    let (group, leader) = leader();
+    voters(&group, &[ME, 2]);
     let moved = |node: NodeId, process| {
-        let address = Address {
-            at: "elsewhere:1".into(),
+        let address = MemberAddress {
+            host_port: "elsewhere:1".into(),
             ..address(u128::from(node))
         };
         Applicant {
             address,
-            had: Some((seat.cluster(), node)),
+            existing_identity: Some((group.cluster(), node)),
             format: 1,
             process: Some(process),
         }
     };
     let (first, second) = (Uuid::from_u128(8), Uuid::from_u128(9));
-    leader.heartbeats.observe(2, first, seat.now());
+    leader.heartbeats.observe(2, first, group.now());
     assert!(matches!(
         leader.add_node(&moved(2, second)).await,
-        Err(AdminError::NotNow(_))
+        Err(AdminError::Temporary(_))
     ));
     assert!(matches!(
         leader.add_node(&moved(ME, second)).await,
         Err(AdminError::Refused(_))
     ));
     let heartbeats = HeartbeatTable::default();
-    let new_leader = MembershipAdmin::new(seat.clone(), Views::default(), heartbeats);
+    let new_leader = MembershipAdmin::new(group.clone(), Views::default(), heartbeats);
     assert!(matches!(
         new_leader.add_node(&moved(2, second)).await,
-        Err(AdminError::NotNow(_))
+        Err(AdminError::Temporary(_))
     ));
-    assert_eq!(seat.done(), [""; 0]);
+    assert_eq!(group.operations(), [""; 0]);
     assert_eq!(leader.add_node(&moved(2, first)).await, Ok(2));
     assert_eq!(leader.add_node(&moved(ME, process())).await, Ok(ME));
-    assert_eq!(seat.done(), ["change", "change"]);
+    assert_eq!(group.operations(), ["change", "change"]);
 }
 
 #[tokio::test]
 async fn the_format_is_not_raised_while_a_node_joins_that_cannot_read_it() {
-    let (seat, leader) = leader();
+    let (group, leader) = leader();
     let newcomer = newcomer();
-    let (joined, raised, ()) = tokio::join!(biased; leader.add_node(&newcomer), leader.raise(2), async { seat.0.blanks.add_permits(1) });
-    assert_eq!(joined, Ok(BLANK));
-    assert!(matches!(raised, Err(AdminError::NotNow(_))), "{raised:?}");
-    assert_eq!(seat.done(), ["blank", "learner 9"]);
+    let (joined, raised, ()) = tokio::join!(biased; leader.add_node(&newcomer), leader.raise_format(2), async { group.0.noop_permits.add_permits(1) });
+    assert_eq!(joined, Ok(NOOP_INDEX));
+    assert!(
+        matches!(raised, Err(AdminError::Temporary(_))),
+        "{raised:?}"
+    );
+    assert_eq!(group.operations(), ["blank", "learner 9"]);
 }
 
 #[tokio::test]
 async fn a_format_that_all_members_read_is_raised() {
-    let (seat, leader) = leader();
-    assert_eq!(leader.raise(2).await, Ok(()));
-    assert_eq!(seat.done(), ["write"]);
+    let (group, leader) = leader();
+    assert_eq!(leader.raise_format(2).await, Ok(()));
+    assert_eq!(group.operations(), ["write"]);
 }
 
 #[tokio::test]
 async fn only_an_unfinished_change_is_completed() {
-    let (seat, leader) = leader();
+    let (group, leader) = leader();
     for step in [MembershipChange::None, MembershipChange::InProgress] {
-        *seat.0.step.lock().unwrap() = step;
-        assert_eq!(leader.finish().await, Ok(()));
-        assert_eq!(seat.done(), [""; 0], "{step:?}");
+        *group.0.step.lock().unwrap() = step;
+        assert_eq!(leader.finish_joint_change().await, Ok(()));
+        assert_eq!(group.operations(), [""; 0], "{step:?}");
     }
-    *seat.0.step.lock().unwrap() = MembershipChange::Joint;
-    assert_eq!(leader.finish().await, Ok(()));
-    assert_eq!(leader.finish().await, Ok(()));
-    assert_eq!(seat.done(), ["change"]);
+    *group.0.step.lock().unwrap() = MembershipChange::Joint;
+    assert_eq!(leader.finish_joint_change().await, Ok(()));
+    assert_eq!(leader.finish_joint_change().await, Ok(()));
+    assert_eq!(group.operations(), ["change"]);
 }

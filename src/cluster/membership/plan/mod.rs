@@ -12,22 +12,22 @@ use super::heartbeats::Heartbeat;
 use crate::raft_group::MembershipChange;
 
 /// The maximum number of voters. More would slow down writes.
-pub const VOTERS: usize = 5;
+pub const MAX_VOTERS: usize = 5;
 /// A voter is removed automatically only if at least this many remain.
-pub const VOTERS_KEPT: usize = 3;
+pub const MIN_VOTERS: usize = 3;
 /// The maximum lag, in log entries, at which a learner is promoted.
-const LAG_TO_VOTE: u64 = 250;
+const MAX_PROMOTION_LAG: u64 = 250;
 /// The maximum lag at which the senior member is given leadership.
-const LAG_TO_LEAD: u64 = 100;
+const MAX_TRANSFER_LAG: u64 = 100;
 /// A node is responsive if its last heartbeat is no older than this.
-pub const WELL: Duration = Duration::from_secs(2);
+pub const RESPONSIVE_WINDOW: Duration = Duration::from_secs(2);
 /// A node that has been silent for this long has missed a heartbeat; see
 /// [`crate::cluster::liveness::heartbeat`].
-pub const MISSED: Duration = Duration::from_millis(600);
+pub const MISSED_HEARTBEAT_AFTER: Duration = Duration::from_millis(600);
 /// The backoff after a leadership transfer. It doubles with each failed transfer.
-const TRANSFER_PAUSE: Duration = Duration::from_secs(30);
+const TRANSFER_BACKOFF: Duration = Duration::from_secs(30);
 /// How many times that backoff doubles at most.
-const TRANSFER_DOUBLINGS: u32 = 5;
+const MAX_BACKOFF_DOUBLINGS: u32 = 5;
 
 #[derive(Clone, Debug)]
 pub struct MemberView {
@@ -38,7 +38,7 @@ pub struct MemberView {
     /// Its latest heartbeat.
     pub heartbeat: Option<Heartbeat>,
     /// Whether its process has exited, which shows as refused connections.
-    pub ended: bool,
+    pub exited: bool,
 }
 
 #[derive(Clone, Debug)]
@@ -46,7 +46,7 @@ pub struct ClusterView {
     /// The leader's monotonic time.
     pub now: Duration,
     /// When this node became the leader.
-    pub leads_since: Duration,
+    pub leader_since: Duration,
     pub me: NodeId,
     pub members: Vec<MemberView>,
     /// The incarnations of nodes that are up, in order of seniority.
@@ -113,8 +113,8 @@ impl Timeouts {
 #[derive(Debug)]
 pub struct Planner {
     timeouts: Timeouts,
-    well: Option<(Uuid, Duration)>,
-    tried: Option<(Duration, u32)>,
+    healthy_since: Option<(Uuid, Duration)>,
+    last_transfer: Option<(Duration, u32)>,
     /// Membership changes that are not proposed again before the given time.
     postponed: Vec<(Action, Duration)>,
 }
@@ -126,8 +126,8 @@ impl ClusterView {
         let heard = member
             .heartbeat
             .as_ref()
-            .map_or(self.leads_since, |heartbeat| {
-                heartbeat.at.max(self.leads_since)
+            .map_or(self.leader_since, |heartbeat| {
+                heartbeat.at.max(self.leader_since)
             });
         if member.id == self.me {
             Duration::ZERO
@@ -139,12 +139,13 @@ impl ClusterView {
     /// Whether the member has sent a heartbeat since this node became the leader.
     fn was_heard(&self, member: &MemberView) -> bool {
         let heartbeat = member.heartbeat.as_ref();
-        heartbeat.is_some_and(|heartbeat| heartbeat.at > self.leads_since)
+        heartbeat.is_some_and(|heartbeat| heartbeat.at > self.leader_since)
     }
 
-    fn is_well(&self, member: &MemberView, lag: u64) -> bool {
+    fn is_healthy(&self, member: &MemberView, lag: u64) -> bool {
         let recent = |heartbeat: &Heartbeat| {
-            heartbeat.at > self.leads_since && self.now.saturating_sub(heartbeat.at) <= WELL
+            heartbeat.at > self.leader_since
+                && self.now.saturating_sub(heartbeat.at) <= RESPONSIVE_WINDOW
         };
         self.is_up(member)
             && member.heartbeat.as_ref().is_some_and(|heartbeat| {
@@ -158,15 +159,15 @@ impl ClusterView {
 
     /// The member that had this learner's address before. It has lost its data, and is down or soon
     /// will be.
-    fn before(&self, learner: &MemberView) -> Option<&MemberView> {
+    fn predecessor(&self, learner: &MemberView) -> Option<&MemberView> {
         self.members.iter().find(|member| {
             member.id != learner.id && member.at.is_some() && member.at == learner.at
         })
     }
 
     /// The action that replaces or removes the learner's predecessor, once that is down.
-    fn succeeds(&self, learner: &MemberView) -> Option<Action> {
-        let old = self.before(learner).filter(|old| !self.is_up(old))?;
+    fn replacement_action(&self, learner: &MemberView) -> Option<Action> {
+        let old = self.predecessor(learner).filter(|old| !self.is_up(old))?;
         Some(if old.voter {
             Action::Replace {
                 old: old.id,
@@ -190,8 +191,8 @@ impl Planner {
     pub fn new(timeouts: Timeouts) -> Self {
         Self {
             timeouts,
-            well: None,
-            tried: None,
+            healthy_since: None,
+            last_transfer: None,
             postponed: Vec::new(),
         }
     }
@@ -222,8 +223,8 @@ impl Planner {
     /// longer a member.
     fn down(&self, view: &ClusterView) -> Option<Action> {
         let limit = |member: &MemberView| {
-            if member.ended {
-                MISSED
+            if member.exited {
+                MISSED_HEARTBEAT_AFTER
             } else if view.was_heard(member) {
                 self.timeouts.down
             } else {
@@ -232,7 +233,7 @@ impl Planner {
         };
         let is_gone = |node: &Uuid| match view.members.iter().find(|member| member.uuid == *node) {
             Some(member) => view.silence(member) > limit(member),
-            None => view.now.saturating_sub(view.leads_since) > self.timeouts.down,
+            None => view.now.saturating_sub(view.leader_since) > self.timeouts.down,
         };
         view.up
             .iter()
@@ -244,17 +245,20 @@ impl Planner {
     }
 
     fn promote(&self, view: &ClusterView) -> Option<Action> {
-        let well = |member: &&MemberView| !member.voter && view.is_well(member, LAG_TO_VOTE);
+        let is_promotable =
+            |member: &&MemberView| !member.voter && view.is_healthy(member, MAX_PROMOTION_LAG);
         let learners: Vec<&MemberView> = view
             .members
             .iter()
-            .filter(well)
+            .filter(is_promotable)
             .filter(|_| !view.is_changing())
             .collect();
-        let replacements = learners.iter().filter_map(|learner| view.succeeds(learner));
+        let replacements = learners
+            .iter()
+            .filter_map(|learner| view.replacement_action(learner));
         let promotions = learners
             .iter()
-            .filter(|learner| view.before(learner).is_none() && view.voters() < VOTERS)
+            .filter(|learner| view.predecessor(learner).is_none() && view.voters() < MAX_VOTERS)
             .map(|learner| Action::Promote(learner.id));
         let mut actions = replacements.chain(promotions);
         actions.find(|action| self.is_due(action))
@@ -262,12 +266,12 @@ impl Planner {
 
     fn remove(&self, view: &ClusterView) -> Option<Action> {
         let limit = self.timeouts.remove.filter(|_| !view.is_changing())?;
-        let may = |member: &&MemberView| {
-            view.silence(member) > limit && (!member.voter || view.voters() > VOTERS_KEPT)
+        let is_removable = |member: &&MemberView| {
+            view.silence(member) > limit && (!member.voter || view.voters() > MIN_VOTERS)
         };
         view.members
             .iter()
-            .filter(may)
+            .filter(is_removable)
             .map(|member| Action::Remove(member.id))
             .find(|action| self.is_due(action))
     }
@@ -278,31 +282,38 @@ impl Planner {
         let (node, _) = view.up.first()?;
         let senior = view.members.iter().find(|member| member.uuid == *node)?;
         if senior.id == view.me {
-            (self.well, self.tried) = (None, None);
+            (self.healthy_since, self.last_transfer) = (None, None);
             return None;
         }
         let is_draining = senior
             .heartbeat
             .as_ref()
             .is_some_and(|heartbeat| heartbeat.draining);
-        if view.is_changing() || !senior.voter || is_draining || !view.is_well(senior, LAG_TO_LEAD)
+        if view.is_changing()
+            || !senior.voter
+            || is_draining
+            || !view.is_healthy(senior, MAX_TRANSFER_LAG)
         {
-            self.well = None;
+            self.healthy_since = None;
             return None;
         }
         let since = self
-            .well
-            .filter(|(well, since)| well == node && *since >= view.leads_since)
+            .healthy_since
+            .filter(|(senior_uuid, since)| senior_uuid == node && *since >= view.leader_since)
             .map_or(view.now, |(_, since)| since);
-        self.well = Some((*node, since));
-        let patient = view.now.saturating_sub(since) >= self.timeouts.transfer;
-        let pause = |(at, times): (Duration, u32)| {
-            view.now.saturating_sub(at) >= TRANSFER_PAUSE * 2_u32.pow(times.min(TRANSFER_DOUBLINGS))
+        self.healthy_since = Some((*node, since));
+        let is_stable = view.now.saturating_sub(since) >= self.timeouts.transfer;
+        let backoff_elapsed = |(at, times): (Duration, u32)| {
+            view.now.saturating_sub(at)
+                >= TRANSFER_BACKOFF * 2_u32.pow(times.min(MAX_BACKOFF_DOUBLINGS))
         };
-        if !patient || !self.tried.is_none_or(pause) {
+        if !is_stable || !self.last_transfer.is_none_or(backoff_elapsed) {
             return None;
         }
-        self.tried = Some((view.now, self.tried.map_or(0, |(_, times)| times + 1)));
+        self.last_transfer = Some((
+            view.now,
+            self.last_transfer.map_or(0, |(_, times)| times + 1),
+        ));
         Some(Action::Transfer(senior.id))
     }
 }
@@ -321,11 +332,11 @@ fn finish(view: &ClusterView) -> Option<Action> {
 /// leader.
 fn raise(view: &ClusterView) -> Option<Action> {
     let newest = view.members.iter().map(|member| {
-        let said = member
+        let current = member
             .heartbeat
             .as_ref()
-            .filter(|heartbeat| heartbeat.at >= view.leads_since);
-        said.map(|heartbeat| heartbeat.formats.1)
+            .filter(|heartbeat| heartbeat.at >= view.leader_since);
+        current.map(|heartbeat| heartbeat.formats.1)
     });
     let common = newest.collect::<Option<Vec<u8>>>()?.into_iter().min()?;
     (common > view.format).then_some(Action::Raise(common))

@@ -31,11 +31,11 @@ fn view(voters: NodeId, learners: NodeId) -> ClusterView {
         at: Some(format!("host-{id}:1")),
         voter: id <= voters,
         heartbeat: Some(heartbeat.clone()),
-        ended: false,
+        exited: false,
     };
     ClusterView {
         now: SECOND * 200,
-        leads_since: SECOND * 100,
+        leader_since: SECOND * 100,
         me: 1,
         members: (1..=voters + learners).map(seen).collect(),
         up: (1..=voters + learners)
@@ -48,7 +48,7 @@ fn view(voters: NodeId, learners: NodeId) -> ClusterView {
     }
 }
 
-fn heard(view: &mut ClusterView, id: NodeId, ago: u64) {
+fn set_heartbeat_age(view: &mut ClusterView, id: NodeId, ago: u64) {
     let now = view.now;
     for member in view.members.iter_mut().filter(|member| member.id == id) {
         member.heartbeat = member.heartbeat.take().map(|heartbeat| Heartbeat {
@@ -80,10 +80,10 @@ fn a_healthy_cluster_needs_no_action() {
 #[test]
 fn a_silent_node_is_declared_down_but_never_the_leader() {
     let mut seen = view(3, 0);
-    heard(&mut seen, 1, 60);
-    heard(&mut seen, 3, 5);
+    set_heartbeat_age(&mut seen, 1, 60);
+    set_heartbeat_age(&mut seen, 3, 5);
     assert_eq!(planner().next_action(&seen), None);
-    heard(&mut seen, 3, 6);
+    set_heartbeat_age(&mut seen, 3, 6);
     assert_eq!(
         planner().next_action(&seen),
         Some(Action::Down {
@@ -98,8 +98,8 @@ fn a_silent_node_is_declared_down_but_never_the_leader() {
 #[test]
 fn a_node_whose_process_has_ended_is_declared_down_at_once() {
     let mut seen = view(3, 0);
-    heard(&mut seen, 3, 1);
-    seen.members[2].ended = true;
+    set_heartbeat_age(&mut seen, 3, 1);
+    seen.members[2].exited = true;
     assert_eq!(
         planner().next_action(&seen),
         Some(Action::Down {
@@ -112,10 +112,10 @@ fn a_node_whose_process_has_ended_is_declared_down_at_once() {
 #[test]
 fn a_new_leader_starts_its_timeouts_again() {
     let mut seen = view(3, 0);
-    heard(&mut seen, 3, 90);
-    seen.leads_since = seen.now - SECOND * 4;
+    set_heartbeat_age(&mut seen, 3, 90);
+    seen.leader_since = seen.now - SECOND * 4;
     assert_eq!(planner().next_action(&seen), None);
-    seen.leads_since = seen.now - SECOND * 5;
+    seen.leader_since = seen.now - SECOND * 5;
     assert_eq!(
         planner().next_action(&seen),
         Some(Action::Down {
@@ -142,7 +142,7 @@ fn a_removed_node_is_declared_down() {
 fn a_healthy_learner_is_promoted_unless_five_vote() {
     let mut seen = view(3, 1);
     assert_eq!(planner().next_action(&seen), Some(Action::Promote(4)));
-    seen.last_log = 1000 + LAG_TO_VOTE + 1;
+    seen.last_log = 1000 + MAX_PROMOTION_LAG + 1;
     assert_eq!(planner().next_action(&seen), None, "it lags");
     let mut seen = view(3, 1);
     seen.change = MembershipChange::InProgress;
@@ -183,23 +183,26 @@ fn a_waiting_learner_does_not_block_a_replacement() {
 fn nodes_are_removed_only_if_configured_and_three_voters_stay() {
     let gone = |voters, learners, id| {
         let mut seen = view(voters, learners);
-        heard(&mut seen, id, 90);
+        set_heartbeat_age(&mut seen, id, 90);
         seen.up.retain(|(node, _)| *node != uuid(id));
         seen
     };
     assert_eq!(planner().next_action(&gone(4, 0, 4)), None);
-    let mut patient = Planner::new(Timeouts {
+    let mut removing = Planner::new(Timeouts {
         remove: Some(SECOND * 60),
         ..planner().timeouts
     });
-    assert_eq!(patient.next_action(&gone(4, 0, 4)), Some(Action::Remove(4)));
     assert_eq!(
-        patient.next_action(&gone(3, 0, 3)),
+        removing.next_action(&gone(4, 0, 4)),
+        Some(Action::Remove(4))
+    );
+    assert_eq!(
+        removing.next_action(&gone(3, 0, 3)),
         None,
         "three voters never become two"
     );
     assert_eq!(
-        patient.next_action(&gone(3, 1, 4)),
+        removing.next_action(&gone(3, 1, 4)),
         Some(Action::Remove(4)),
         "a learner does not count"
     );
@@ -237,7 +240,7 @@ fn leadership_is_transferred_to_a_healthy_senior_but_not_too_often() {
         seen.up.swap(0, 1);
         seen.now = SECOND * second;
         for id in 1..=3 {
-            heard(&mut seen, id, 0);
+            set_heartbeat_age(&mut seen, id, 0);
         }
         seen
     };
@@ -252,10 +255,13 @@ fn leadership_is_transferred_to_a_healthy_senior_but_not_too_often() {
         Some(Action::Transfer(2)),
         "twice as long"
     );
-    let mut ill = at(305);
-    heard(&mut ill, 2, 3);
-    assert_eq!(planner.next_action(&ill), None);
-    assert_eq!(planner.well, None, "the healthy period starts over");
+    let mut unresponsive = at(305);
+    set_heartbeat_age(&mut unresponsive, 2, 3);
+    assert_eq!(planner.next_action(&unresponsive), None);
+    assert_eq!(
+        planner.healthy_since, None,
+        "the healthy period starts over"
+    );
     let draining = |second| {
         let mut seen = at(second);
         seen.members[1].heartbeat = seen.members[1].heartbeat.take().map(|heartbeat| Heartbeat {

@@ -14,7 +14,7 @@ use super::net::Net;
 use super::types::{Entry, LogId, now};
 
 /// The number of entries between checksums. A checksum reads the whole state.
-const SUMMED: u64 = 128;
+const CHECKSUM_INTERVAL: u64 = 128;
 
 /// An entry and its results, as recorded by the first node that applied it.
 struct Applied {
@@ -23,7 +23,7 @@ struct Applied {
     outcome: Outcome,
     /// The incarnations that are up, in order of seniority.
     up: Vec<(Uuid, u64)>,
-    sum: Option<[u8; 32]>,
+    checksum: Option<[u8; 32]>,
 }
 
 /// Where a request was executed, and its outcome.
@@ -41,16 +41,16 @@ struct History {
     /// All incarnations, in order.
     incarnations: Vec<(Uuid, u64)>,
     /// The node that has each Raft id.
-    numbers: BTreeMap<u64, Uuid>,
+    node_ids: BTreeMap<u64, Uuid>,
     /// Hosts whose release reads only format 1.
-    old: BTreeSet<usize>,
+    old_hosts: BTreeSet<usize>,
     /// Nodes that are being removed, with their hosts. They may be declared down while they serve,
     /// and need not read newer formats.
     leaving: BTreeMap<Uuid, usize>,
     /// The response to a request that starts now must reflect this index.
     min_index: u64,
     /// `Down` commands that were proposed while the node was still serving, with its host.
-    served: HashMap<RequestId, usize>,
+    down_while_serving: HashMap<RequestId, usize>,
     violations: Vec<String>,
     trace: Option<Vec<String>>,
     counts: BTreeMap<&'static str, u64>,
@@ -82,8 +82,11 @@ impl Checker {
         history.count("snapshots installed");
         history.trace(|| format!("{host} has the snapshot of {}", state.index));
         let up = up(state);
-        if history.entries.get(&state.index).is_some_and(|fact| {
-            fact.up != up || fact.sum.is_some_and(|sum| sum != state.checksum())
+        if history.entries.get(&state.index).is_some_and(|record| {
+            record.up != up
+                || record
+                    .checksum
+                    .is_some_and(|checksum| checksum != state.checksum())
         }) {
             history.report(format!(
                 "host {host} restored a different state at {} from a snapshot",
@@ -108,15 +111,17 @@ impl Checker {
                 && !history.leaving.contains_key(&node)
                 && *process.incarnation.borrow() == Some(incarnation)
             {
-                history.served.insert(proposal.id.unwrap(), process.host);
+                history
+                    .down_while_serving
+                    .insert(proposal.id.unwrap(), process.host);
             }
         }
     }
 
     /// A node has acquired its majority lease, or lost it.
-    pub fn lease_lost(&self, host: usize, open: bool) {
+    pub fn lease_changed(&self, host: usize, acquired: bool) {
         let mut history = self.history();
-        history.count(if open {
+        history.count(if acquired {
             "leases acquired"
         } else {
             "leases lost"
@@ -124,13 +129,13 @@ impl Checker {
         history.trace(|| {
             format!(
                 "the lease of {host} is {}",
-                if open { "valid" } else { "expired" }
+                if acquired { "valid" } else { "expired" }
             )
         });
     }
 
     /// A node campaigns because the leader does not respond.
-    pub fn stands(&self, host: usize) {
+    pub fn campaigned(&self, host: usize) {
         let mut history = self.history();
         history.count("campaigns");
         history.trace(|| format!("{host} campaigns"));
@@ -144,11 +149,11 @@ impl Checker {
     }
 
     /// A node was given its Raft id.
-    pub fn numbered(&self, number: u64, node: Uuid) {
+    pub fn id_assigned(&self, number: u64, node: Uuid) {
         let mut history = self.history();
         history.trace(|| format!("node {number} is {node}"));
         if history
-            .numbers
+            .node_ids
             .insert(number, node)
             .is_some_and(|other| other != node)
         {
@@ -161,19 +166,19 @@ impl Checker {
         let mut history = self.history();
         history.trace(|| format!("{host} reads only format 1: {only}"));
         if only {
-            history.old.insert(host)
+            history.old_hosts.insert(host)
         } else {
-            history.old.remove(&host)
+            history.old_hosts.remove(&host)
         };
     }
 
     /// The node of a host is about to be removed.
-    pub fn leaves(&self, host: usize, node: Uuid) {
+    pub fn removal_started(&self, host: usize, node: Uuid) {
         self.history().leaving.insert(node, host);
     }
 
     /// The removal has finished: the node has stayed, or its host was wiped.
-    pub fn left(&self, node: Uuid) {
+    pub fn removal_finished(&self, node: Uuid) {
         self.history().leaving.remove(&node);
     }
 
@@ -184,7 +189,7 @@ impl Checker {
         if history
             .entries
             .last_key_value()
-            .is_some_and(|(_, fact)| fact.up.contains(&incarnation))
+            .is_some_and(|(_, record)| record.up.contains(&incarnation))
         {
             history.report(format!("{host} announced its stop but is still up"));
         }
@@ -208,7 +213,7 @@ impl Checker {
     }
 
     /// A write has completed. `min_index` is the value of [`Checker::min_index`] when it started.
-    pub fn answered(&self, id: RequestId, min_index: u64, outcome: &Outcome) {
+    pub fn write_completed(&self, id: RequestId, min_index: u64, outcome: &Outcome) {
         let mut history = self.history();
         history.count("writes answered");
         let Some(executed) = history.executed.get(&id) else {
@@ -320,25 +325,27 @@ impl History {
 
     fn applied(&mut self, host: usize, entry: &Entry, outcome: &Outcome, state: &State) {
         let index = entry.log_id.index;
-        let sum = index.is_multiple_of(SUMMED).then(|| state.checksum());
-        let fact = Applied {
+        let checksum = index
+            .is_multiple_of(CHECKSUM_INTERVAL)
+            .then(|| state.checksum());
+        let record = Applied {
             id: entry.log_id,
             payload: payload(entry),
             outcome: outcome.clone(),
             up: up(state),
-            sum,
+            checksum,
         };
-        self.trace(|| format!("{host} applied {}: {}", entry.log_id, shown(entry)));
+        self.trace(|| format!("{host} applied {}: {}", entry.log_id, describe(entry)));
         match self.entries.get(&index) {
             Some(first) => {
                 let differs = [
                     (
-                        first.id != fact.id || first.payload != fact.payload,
+                        first.id != record.id || first.payload != record.payload,
                         "the committed log",
                     ),
-                    (first.outcome != fact.outcome, "the outcome"),
-                    (first.up != fact.up, "the list of live nodes"),
-                    (first.sum != fact.sum, "the state"),
+                    (first.outcome != record.outcome, "the outcome"),
+                    (first.up != record.up, "the list of live nodes"),
+                    (first.checksum != record.checksum, "the state"),
                 ];
                 let differ: Vec<_> = differs
                     .iter()
@@ -353,31 +360,31 @@ impl History {
                 }
             }
             None => {
-                self.first_applied(entry, &fact, state);
-                self.entries.insert(index, fact);
+                self.first_applied(entry, &record, state);
+                self.entries.insert(index, record);
             }
         }
     }
 
-    fn first_applied(&mut self, entry: &Entry, fact: &Applied, state: &State) {
+    fn first_applied(&mut self, entry: &Entry, record: &Applied, state: &State) {
         let index = entry.log_id.index;
         let EntryPayload::Normal(_) = &entry.payload else {
             return;
         };
-        if fact.payload.first().is_some_and(|format| *format > 1) {
+        if record.payload.first().is_some_and(|format| *format > 1) {
             self.count("newer formats");
-            let old: Vec<_> = self
-                .old
+            let old_hosts: Vec<_> = self
+                .old_hosts
                 .iter()
                 .filter(|host| !self.leaving.values().any(|left| left == *host))
                 .collect();
-            if !old.is_empty() {
+            if !old_hosts.is_empty() {
                 self.report(format!(
-                    "a newer format is written at {index} while {old:?} cannot read it"
+                    "a newer format is written at {index} while {old_hosts:?} cannot read it"
                 ));
             }
         }
-        let proposal = LogEntry::decode(&fact.payload).unwrap().proposal;
+        let proposal = LogEntry::decode(&record.payload).unwrap().proposal;
         let id = proposal.id.unwrap();
         let retry = self.executed.contains_key(&id);
         if retry {
@@ -387,11 +394,11 @@ impl History {
                 id,
                 Executed {
                     index,
-                    outcome: fact.outcome.clone(),
+                    outcome: record.outcome.clone(),
                 },
             );
         }
-        match (proposal.command, &fact.outcome) {
+        match (proposal.command, &record.outcome) {
             (Command::Properties(properties::Command::Set { key, value }), Ok(_)) if !retry => {
                 self.values.entry(key).or_default().insert(index, value);
             }
@@ -399,7 +406,7 @@ impl History {
                 self.up(index, node, *incarnation)
             }
             (Command::Nodes(Nodes::Down { node, incarnation }), _) => {
-                self.down(index, id, (node, incarnation), &fact.up)
+                self.down(index, id, (node, incarnation), &record.up)
             }
             (Command::Nodes(Nodes::Raise(_)), _) => self.count("raises"),
             _ => {}
@@ -428,7 +435,7 @@ impl History {
             .entries
             .range(..index)
             .next_back()
-            .map(|(_, fact)| fact.up.clone())
+            .map(|(_, record)| record.up.clone())
             .unwrap_or_default();
         let ended = before.contains(&incarnation);
         self.count(if ended {
@@ -442,7 +449,7 @@ impl History {
                 incarnation.1
             ));
         }
-        if let Some(host) = self.served.get(&id).filter(|_| ended) {
+        if let Some(host) = self.down_while_serving.get(&id).filter(|_| ended) {
             self.report(format!(
                 "host {host} was declared down at {index} while it served"
             ));
@@ -465,7 +472,7 @@ impl History {
 }
 
 /// Describes an entry without values that differ between runs.
-fn shown(entry: &Entry) -> String {
+fn describe(entry: &Entry) -> String {
     match &entry.payload {
         EntryPayload::Normal(payload) => LogEntry::decode(&payload.0)
             .map_or_else(|error| error.to_string(), |logged| kind(&logged)),

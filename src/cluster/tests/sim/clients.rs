@@ -24,9 +24,9 @@ use crate::Unavailable;
 use crate::raft_group::RaftMember;
 
 /// How long a client waits for one response.
-const PATIENCE: Duration = Duration::from_secs(5);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
 /// How long it retries.
-const PERSISTENCE: Duration = Duration::from_secs(40);
+const RETRY_TIMEOUT: Duration = Duration::from_secs(40);
 /// How many different properties are written.
 const KEYS: u64 = 3;
 
@@ -45,20 +45,20 @@ impl Client {
     pub async fn run(self, pause: std::ops::Range<u64>) {
         while now() < self.stop && !self.checker.has_violations() {
             SimRuntime::sleep(self.rng.time(pause.clone())).await;
-            let Some(server) = self.somebody() else {
+            let Some(server) = self.random_server() else {
                 continue;
             };
             match self.rng.within(0..20) {
                 0..=7 => self.put().await,
                 8..=9 => self.create().await,
                 10..=11 => self.connect(&server).await,
-                12 => self.end_again().await,
+                12 => self.repeat_down().await,
                 _ => drop(self.read(&server).await),
             }
         }
     }
 
-    fn somebody(&self) -> Option<Arc<Server>> {
+    fn random_server(&self) -> Option<Arc<Server>> {
         let mut all = self.net.all();
         all.retain(|server| server.process.staying.is_on());
         (!all.is_empty()).then(|| Arc::clone(self.rng.pick(&all)))
@@ -79,10 +79,10 @@ impl Client {
         let username = Localpart::parse(&given).unwrap();
         let user = NewUser {
             username,
-            given,
+            raw_username: given,
             name: None,
             email: None,
-            verifier: Verifier::nobody(4096),
+            verifier: Verifier::dummy(4096),
             properties: Vec::new(),
         };
         self.write(Command::Users(users::Command::Create(vec![user])))
@@ -114,7 +114,7 @@ impl Client {
     }
 
     /// Declares an incarnation down that has already ended, as a node that stops slowly may do.
-    async fn end_again(&self) {
+    async fn repeat_down(&self) {
         if let Some((node, incarnation)) = self.checker.ended() {
             self.write(Command::Nodes(nodes::Command::Down { node, incarnation }))
                 .await;
@@ -125,7 +125,7 @@ impl Client {
     pub async fn write(&self, command: Command) -> Option<Outcome> {
         let (min_index, until, id) = (
             self.checker.min_index(),
-            now() + PERSISTENCE,
+            now() + RETRY_TIMEOUT,
             RequestId(self.rng.uuid()),
         );
         let fingerprint = self.rng.one_in(2).then_some([7; 16]);
@@ -142,15 +142,15 @@ impl Client {
             quotas: Default::default(),
         };
         while now() < until {
-            if let Some(server) = self.somebody() {
+            if let Some(server) = self.random_server() {
                 if self.rng.one_in(8) {
                     // A duplicate, as the network could make it.
-                    let other = self.somebody().unwrap_or_else(|| Arc::clone(&server));
+                    let other = self.random_server().unwrap_or_else(|| Arc::clone(&server));
                     drop(SimRuntime::spawn(propose(other, proposal.clone())));
                 }
                 if let Some(Ok(outcome)) = propose(server, proposal.clone()).await {
-                    self.checker.answered(id, min_index, &outcome);
-                    self.judge(&proposal.command, &outcome);
+                    self.checker.write_completed(id, min_index, &outcome);
+                    self.check_outcome(&proposal.command, &outcome);
                     return Some(outcome);
                 }
             }
@@ -161,7 +161,7 @@ impl Client {
         None
     }
 
-    fn judge(&self, command: &Command, outcome: &Outcome) {
+    fn check_outcome(&self, command: &Command, outcome: &Outcome) {
         let fine = match (command, outcome) {
             (_, Ok(_)) => true,
             (Command::Sessions(_), Err(Refusal::NodeNotUp(_))) => true,
@@ -193,22 +193,25 @@ impl Client {
 
 /// Proposes at a server that may die or be paused meanwhile.
 async fn propose(server: Arc<Server>, proposal: Proposal) -> Option<Result<Outcome, Unavailable>> {
-    attended(&server, server.proposer.propose(proposal)).await
+    run_on_server(&server, server.proposer.propose(proposal)).await
 }
 
 async fn linearizable(server: Arc<Server>) -> Option<Result<Arc<State>, Unavailable>> {
-    attended(&server, server.reads.linearizable()).await
+    run_on_server(&server, server.reads.linearizable()).await
 }
 
-async fn attended<T: Send>(server: &Server, work: impl Future<Output = T> + Send) -> Option<T> {
+async fn run_on_server<T: Send>(
+    server: &Server,
+    work: impl Future<Output = T> + Send,
+) -> Option<T> {
     let process = &server.process;
     let served = async {
         process.running.until(true).await;
         let done = work.await;
-        process.until(process.now()).await; // if paused meanwhile, it responds after resuming
+        process.sleep_until(process.now()).await; // if paused meanwhile, it responds after resuming
         done
     };
-    let served = SimRuntime::timeout(PATIENCE, served);
+    let served = SimRuntime::timeout(REQUEST_TIMEOUT, served);
     tokio::select! {
         biased;
         () = process.alive.until(false) => None,

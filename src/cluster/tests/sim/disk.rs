@@ -14,14 +14,14 @@ use openraft_rt_sim::SimRuntime;
 use tokio::sync::{Notify, oneshot};
 
 use super::flag::Flag;
-use super::machine::Kept;
+use super::machine::StoredSnapshot;
 use super::rng::Rng;
 use super::types::{Entry, LogId, Types, Vote};
 
 /// How long a sync takes, in milliseconds.
-const SYNC: std::ops::Range<u64> = 0..3;
+const SYNC_MS: std::ops::Range<u64> = 0..3;
 /// The sync time of a slow disk.
-const SLOW: std::ops::Range<u64> = 50..700;
+const SLOW_SYNC_MS: std::ops::Range<u64> = 50..700;
 
 #[derive(Clone, Default)]
 struct Files {
@@ -29,7 +29,7 @@ struct Files {
     committed: Option<LogId>,
     purged: Option<LogId>,
     log: BTreeMap<u64, Entry>,
-    snapshot: Option<Kept>,
+    snapshot: Option<StoredSnapshot>,
 }
 
 enum Op {
@@ -38,11 +38,11 @@ enum Op {
     Append(Entry),
     Truncate(Option<LogId>),
     Purge(LogId),
-    Snapshot(Kept),
+    Snapshot(StoredSnapshot),
 }
 
-enum Done {
-    Nobody,
+enum Completion {
+    None,
     Flushed(IOFlushed<Types>),
     Reply(oneshot::Sender<()>),
 }
@@ -51,7 +51,7 @@ struct DiskState {
     synced: Files,
     /// The contents with writes that are not synced yet.
     written: Files,
-    waiting: VecDeque<(Op, Done)>,
+    waiting: VecDeque<(Op, Completion)>,
     boot: u64,
     slow: bool,
 }
@@ -112,7 +112,7 @@ impl Disk {
     }
 
     /// Opens the disk for a new process. Nothing is synced while `running` is false.
-    pub fn begin(&self, running: Flag) -> LogStore {
+    pub fn open(&self, running: Flag) -> LogStore {
         let boot = self.state().boot;
         let store = LogStore {
             disk: self.clone(),
@@ -158,7 +158,7 @@ impl LogStore {
         }
     }
 
-    fn write(&self, ops: impl IntoIterator<Item = Op>, done: Done) -> io::Result<()> {
+    fn write(&self, ops: impl IntoIterator<Item = Op>, done: Completion) -> io::Result<()> {
         let mut state = self.state()?;
         let mut ops = ops.into_iter().peekable();
         let mut done = Some(done);
@@ -169,9 +169,11 @@ impl LogStore {
             } else {
                 None
             };
-            state.waiting.push_back((op, done.unwrap_or(Done::Nobody)));
+            state
+                .waiting
+                .push_back((op, done.unwrap_or(Completion::None)));
         }
-        if let Some(Done::Flushed(callback)) = done {
+        if let Some(Completion::Flushed(callback)) = done {
             callback.io_completed(Ok(())); // nothing to write
         }
         self.disk.changed.notify_one();
@@ -180,16 +182,16 @@ impl LogStore {
 
     async fn write_through(&self, op: Op) -> io::Result<()> {
         let (reply, synced) = oneshot::channel();
-        self.write([op], Done::Reply(reply))?;
+        self.write([op], Completion::Reply(reply))?;
         synced.await.map_err(|_| crashed())
     }
 
     /// Writes a snapshot. It is durable when this returns.
-    pub async fn keep(&self, kept: Kept) -> io::Result<()> {
-        self.write_through(Op::Snapshot(kept)).await
+    pub async fn save_snapshot(&self, load_snapshot: StoredSnapshot) -> io::Result<()> {
+        self.write_through(Op::Snapshot(load_snapshot)).await
     }
 
-    pub fn kept(&self) -> io::Result<Option<Kept>> {
+    pub fn load_snapshot(&self) -> io::Result<Option<StoredSnapshot>> {
         Ok(self.state()?.written.snapshot.clone())
     }
 
@@ -216,16 +218,18 @@ impl LogStore {
             drop(state);
             for (_, done) in done {
                 match done {
-                    Done::Flushed(callback) => callback.io_completed(Ok(())),
-                    Done::Reply(reply) => drop(reply.send(())),
-                    Done::Nobody => {}
+                    Completion::Flushed(callback) => callback.io_completed(Ok(())),
+                    Completion::Reply(reply) => drop(reply.send(())),
+                    Completion::None => {}
                 }
             }
         }
     }
 
     fn sync_time(&self, slow: bool) -> Duration {
-        self.disk.rng.time(if slow { SLOW } else { SYNC })
+        self.disk
+            .rng
+            .time(if slow { SLOW_SYNC_MS } else { SYNC_MS })
     }
 }
 
@@ -279,7 +283,7 @@ impl RaftLogStorage<Types> for LogStore {
     }
 
     async fn save_committed(&mut self, committed: Option<LogId>) -> io::Result<()> {
-        self.write([Op::Committed(committed)], Done::Nobody)
+        self.write([Op::Committed(committed)], Completion::None)
     }
 
     async fn read_committed(&mut self) -> io::Result<Option<LogId>> {
@@ -292,14 +296,14 @@ impl RaftLogStorage<Types> for LogStore {
         I::IntoIter: Send,
     {
         let entries: Vec<Op> = entries.into_iter().map(Op::Append).collect();
-        self.write(entries, Done::Flushed(callback))
+        self.write(entries, Completion::Flushed(callback))
     }
 
-    async fn truncate_after(&mut self, kept: Option<LogId>) -> io::Result<()> {
-        self.write_through(Op::Truncate(kept)).await
+    async fn truncate_after(&mut self, load_snapshot: Option<LogId>) -> io::Result<()> {
+        self.write_through(Op::Truncate(load_snapshot)).await
     }
 
     async fn purge(&mut self, upto: LogId) -> io::Result<()> {
-        self.write([Op::Purge(upto)], Done::Nobody)
+        self.write([Op::Purge(upto)], Completion::None)
     }
 }

@@ -4,7 +4,7 @@ use std::future::Future;
 use std::sync::Arc;
 use std::time::Duration;
 
-use hearth_raft::{Address, NodeId, PeerAddresses};
+use hearth_raft::{MemberAddress, NodeId, PeerAddresses};
 use openraft::errors::{RPCError, RaftError, ReplicationClosed, StreamingError, Unreachable};
 use openraft::impls::BasicNode;
 use openraft::network::{RPCOption, RaftNetworkFactory, RaftNetworkV2};
@@ -22,7 +22,7 @@ type Error = RPCError<Types>;
 
 /// The timeout for sending a snapshot. It is longer than for other calls, but still detects a dead
 /// connection.
-const SNAPSHOT: Duration = Duration::from_secs(10);
+const SNAPSHOT_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Creates a link to each node.
 #[derive(Clone)]
@@ -47,7 +47,7 @@ impl RaftNetworkFactory<Types> for Links {
         Link {
             links: self.clone(),
             target,
-            at: Address::of(node).map_or_else(String::new, |address| address.at),
+            at: MemberAddress::of(node).map_or_else(String::new, |address| address.host_port),
         }
     }
 }
@@ -73,14 +73,14 @@ impl Link {
         let at = peer_addresses
             .get(self.target)
             .unwrap_or_else(|| self.at.clone());
-        let answer = match net.host_at(self.target, &at) {
+        let response = match net.host_at(self.target, &at) {
             Some(to) => net.call_within(limit, *from, to, work).await,
             None => None,
         };
-        if answer.is_none() {
+        if response.is_none() {
             peer_addresses.forget_report(self.target);
         }
-        answer
+        response
             .and_then(Result::ok)
             .ok_or_else(|| RPCError::Unreachable(unreachable()))
     }
@@ -110,11 +110,11 @@ impl RaftNetworkV2<Types> for Link {
             let rpc = rpc.clone();
             async move {
                 let (term, last) = (rpc.vote.leader_id.term, rpc.last_log_id);
-                let answer = server.process.raft().vote(rpc).await?;
-                if !answer.vote_granted && answer.last_log_id > last {
+                let response = server.process.raft().vote(rpc).await?;
+                if !response.vote_granted && response.last_log_id > last {
                     server.process.election_hints.candidate_refused(term);
                 }
-                Ok::<_, RaftError<Types>>(answer)
+                Ok::<_, RaftError<Types>>(response)
             }
         };
         self.call(option.soft_ttl(), vote).await
@@ -164,7 +164,7 @@ impl RaftNetworkV2<Types> for Link {
         tokio::select! {
             biased;
             closed = cancel => Err(StreamingError::Closed(closed)),
-            sent = self.call(SNAPSHOT, install) => sent.map_err(|_| unreachable().into()),
+            sent = self.call(SNAPSHOT_TIMEOUT, install) => sent.map_err(|_| unreachable().into()),
         }
     }
 }

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use futures_util::{Stream, TryStreamExt};
 use hearth_actors::Views;
-use hearth_raft::Progress;
+use hearth_raft::ApplyProgress;
 use hearth_state::{LogEntry, Reply, State};
 use openraft::storage::{EntryResponder, RaftSnapshotBuilder, RaftStateMachine};
 use openraft::{EntryPayload, Snapshot};
@@ -21,17 +21,17 @@ pub type Records = Arc<Vec<(u8, Vec<u8>)>>;
 
 /// A snapshot on disk.
 #[derive(Clone)]
-pub struct Kept {
+pub struct StoredSnapshot {
     meta: SnapshotMeta,
     records: Records,
 }
 
 #[derive(Clone)]
-pub struct Parts {
+pub struct MachineDeps {
     pub host: usize,
     pub store: LogStore,
     pub views: Views,
-    pub progress: Progress,
+    pub progress: ApplyProgress,
     /// False while the process is paused.
     pub running: Flag,
     pub checker: Checker,
@@ -39,7 +39,7 @@ pub struct Parts {
 
 /// The Raft state machine of a simulated node.
 pub struct Machine {
-    parts: Parts,
+    deps: MachineDeps,
     state: State,
     meta: SnapshotMeta,
 }
@@ -48,16 +48,16 @@ type Snapshotted = openraft::alias::SnapshotOf<Types, Records>;
 
 impl Machine {
     /// An empty state. openraft restores it from the last snapshot and the log.
-    pub fn new(parts: Parts) -> Self {
+    pub fn new(deps: MachineDeps) -> Self {
         Self {
-            parts,
+            deps,
             state: State::default(),
             meta: SnapshotMeta::default(),
         }
     }
 
     /// Applies an entry and publishes the state.
-    fn take(&mut self, entry: &Entry) {
+    fn apply_entry(&mut self, entry: &Entry) {
         let index = entry.log_id.index;
         let outcome = match &entry.payload {
             EntryPayload::Blank => Ok(Reply::Done),
@@ -74,15 +74,15 @@ impl Machine {
         };
         self.meta.last_log_id = Some(entry.log_id);
         self.state.index = index;
-        self.parts
+        self.deps
             .checker
-            .applied(self.parts.host, entry, &outcome, &self.state);
+            .applied(self.deps.host, entry, &outcome, &self.state);
         self.publish(index);
     }
 
     fn publish(&self, index: u64) {
-        self.parts.views.store(Arc::new(self.state.clone()));
-        self.parts.progress.reached(index);
+        self.deps.views.store(Arc::new(self.state.clone()));
+        self.deps.progress.reached(index);
     }
 }
 
@@ -99,8 +99,8 @@ impl RaftStateMachine<Types> for Machine {
         S: Stream<Item = io::Result<EntryResponder<Types>>> + Unpin + Send,
     {
         while let Some((entry, responder)) = entries.try_next().await? {
-            self.parts.running.until(true).await;
-            self.take(&entry);
+            self.deps.running.until(true).await;
+            self.apply_entry(&entry);
             if let Some(responder) = responder {
                 responder.send(());
             }
@@ -109,26 +109,26 @@ impl RaftStateMachine<Types> for Machine {
     }
 
     async fn get_snapshot_builder(&mut self) -> Builder {
-        let kept = Kept {
+        let stored = StoredSnapshot {
             meta: self.meta.clone(),
             records: Arc::new(self.state.records().collect()),
         };
         Builder {
-            kept,
-            store: self.parts.store.clone(),
+            stored,
+            store: self.deps.store.clone(),
         }
     }
 
     async fn install_snapshot(&mut self, meta: &SnapshotMeta, records: Records) -> io::Result<()> {
         if self
-            .parts
+            .deps
             .store
-            .kept()?
-            .is_none_or(|kept| kept.meta != *meta)
+            .load_snapshot()?
+            .is_none_or(|stored| stored.meta != *meta)
         {
-            self.parts
+            self.deps
                 .store
-                .keep(Kept {
+                .save_snapshot(StoredSnapshot {
                     meta: meta.clone(),
                     records: Arc::clone(&records),
                 })
@@ -141,24 +141,24 @@ impl RaftStateMachine<Types> for Machine {
         };
         records
             .iter()
-            .for_each(|(noun, record)| self.state.restore(*noun, record).unwrap());
+            .for_each(|(collection, record)| self.state.restore(*collection, record).unwrap());
         self.meta = meta.clone();
-        self.parts.checker.installed(self.parts.host, &self.state);
+        self.deps.checker.installed(self.deps.host, &self.state);
         self.publish(index);
         Ok(())
     }
 
     async fn get_current_snapshot(&mut self) -> io::Result<Option<Snapshotted>> {
-        Ok(self.parts.store.kept()?.map(|kept| Snapshot {
-            meta: kept.meta,
-            snapshot: kept.records,
+        Ok(self.deps.store.load_snapshot()?.map(|stored| Snapshot {
+            meta: stored.meta,
+            snapshot: stored.records,
         }))
     }
 }
 
 /// Writes a snapshot to disk.
 pub struct Builder {
-    kept: Kept,
+    stored: StoredSnapshot,
     store: LogStore,
 }
 
@@ -166,10 +166,10 @@ impl RaftSnapshotBuilder<Types> for Builder {
     type SnapshotData = Records;
 
     async fn build_snapshot(&mut self) -> io::Result<Snapshotted> {
-        self.store.keep(self.kept.clone()).await?;
+        self.store.save_snapshot(self.stored.clone()).await?;
         Ok(Snapshot {
-            meta: self.kept.meta.clone(),
-            snapshot: Arc::clone(&self.kept.records),
+            meta: self.stored.meta.clone(),
+            snapshot: Arc::clone(&self.stored.records),
         })
     }
 }

@@ -11,30 +11,34 @@ use super::world::World;
 use crate::raft_group::RaftClient;
 
 /// How long a fault lasts, in milliseconds.
-const TROUBLE: std::ops::Range<u64> = 300..13_000;
+const FAULT_MS: std::ops::Range<u64> = 300..13_000;
 /// The pause between two faults.
-const QUIET: std::ops::Range<u64> = 0..9_000;
+const QUIET_MS: std::ops::Range<u64> = 0..9_000;
 /// How long a node is down after a graceful stop.
-const AWAY: std::ops::Range<u64> = 0..5_000;
+const DOWNTIME_MS: std::ops::Range<u64> = 0..5_000;
 /// A pause that is long enough for leadership to move to the senior member.
-const LULL: std::ops::Range<u64> = 12_000..25_000;
+const LONG_QUIET_MS: std::ops::Range<u64> = 12_000..25_000;
 
 /// Injects faults until this time, then heals all of them.
 pub async fn run(world: World, until: Duration) {
     while now() < until && !world.checker.has_violations() {
-        trouble(&world).await;
-        SimRuntime::sleep(world.rng.time(TROUBLE)).await;
+        inject_fault(&world).await;
+        SimRuntime::sleep(world.rng.time(FAULT_MS)).await;
         if !world.rng.one_in(4) {
-            mend(&world).await;
-            let quiet = if world.rng.one_in(5) { LULL } else { QUIET };
+            heal(&world).await;
+            let quiet = if world.rng.one_in(5) {
+                LONG_QUIET_MS
+            } else {
+                QUIET_MS
+            };
             SimRuntime::sleep(world.rng.time(quiet)).await;
         }
     }
-    mend(&world).await;
+    heal(&world).await;
 }
 
 /// Repairs the network and the disks, and starts every process.
-async fn mend(world: &World) {
+async fn heal(world: &World) {
     world.checker.trace("mended");
     world.net.heal();
     for host in world.hosts() {
@@ -46,53 +50,53 @@ async fn mend(world: &World) {
     world.start_all().await;
 }
 
-async fn trouble(world: &World) {
+async fn inject_fault(world: &World) {
     let hosts: Vec<usize> = world.hosts().iter().map(|host| host.number).collect();
-    let one = *world.rng.pick(&hosts);
+    let target = *world.rng.pick(&hosts);
     match world.rng.within(0..12) {
         0 => isolate(
             world,
             "the leader is isolated",
-            leading(world).unwrap_or(one),
+            leader_host(world).unwrap_or(target),
             &hosts,
             (true, true),
         ),
-        1 => isolate(world, "isolated", one, &hosts, (true, true)),
-        2 => isolate(world, "cannot receive", one, &hosts, (false, true)),
-        3 => isolate(world, "cannot send", one, &hosts, (true, false)),
+        1 => isolate(world, "isolated", target, &hosts, (true, true)),
+        2 => isolate(world, "cannot receive", target, &hosts, (false, true)),
+        3 => isolate(world, "cannot send", target, &hosts, (true, false)),
         4 => split(world, &hosts, None),
-        5 => split(world, &hosts, Some(one)),
+        5 => split(world, &hosts, Some(target)),
         6 => crash(
             world,
             &[if world.rng.one_in(2) {
-                leading(world).unwrap_or(one)
+                leader_host(world).unwrap_or(target)
             } else {
-                one
+                target
             }],
         ),
         7 => power_cut(world, &hosts).await,
-        8 => stop(
+        8 => pause(
             world,
             if world.rng.one_in(2) {
-                leading(world).unwrap_or(one)
+                leader_host(world).unwrap_or(target)
             } else {
-                one
+                target
             },
         ),
-        9 => slow(world, one),
-        10 => leave(
+        9 => slow_disk(world, target),
+        10 => restart_gracefully(
             world,
             if world.rng.one_in(2) {
-                leading(world).unwrap_or(one)
+                leader_host(world).unwrap_or(target)
             } else {
-                one
+                target
             },
         ),
         _ => flaky(world, &hosts),
     }
 }
 
-fn leading(world: &World) -> Option<usize> {
+fn leader_host(world: &World) -> Option<usize> {
     let leads = |server: &&std::sync::Arc<super::server::Server>| {
         server.process.leader() == Some(server.process.id)
     };
@@ -108,25 +112,25 @@ const CUT: Faults = Faults {
     cut: true,
     lost: 0,
     late: 0,
-    twice: 0,
+    duplicated: 0,
 };
 
 /// Drops the packets that leave a host, that reach it, or both.
 fn isolate(
     world: &World,
     what: &'static str,
-    one: usize,
+    target: usize,
     hosts: &[usize],
     (out, into): (bool, bool),
 ) {
-    world.checker.trace(format!("{one} is {what}"));
+    world.checker.trace(format!("{target} is {what}"));
     world.checker.count(what);
-    for other in hosts.iter().filter(|other| **other != one) {
+    for other in hosts.iter().filter(|other| **other != target) {
         if out {
-            world.net.set(one, *other, CUT);
+            world.net.set(target, *other, CUT);
         }
         if into {
-            world.net.set(*other, one, CUT);
+            world.net.set(*other, target, CUT);
         }
     }
 }
@@ -181,7 +185,7 @@ async fn power_cut(world: &World, hosts: &[usize]) {
     world.checker.count("power cuts");
 }
 
-fn stop(world: &World, host: usize) {
+fn pause(world: &World, host: usize) {
     if let Some(server) = world.net.at(host) {
         world.checker.trace(format!("{host} is stopped"));
         world.checker.count("pauses");
@@ -190,19 +194,19 @@ fn stop(world: &World, host: usize) {
 }
 
 /// Stops a node gracefully and starts it again, whatever else happens.
-fn leave(world: &World, host: usize) {
+fn restart_gracefully(world: &World, host: usize) {
     let world = world.clone();
     drop(SimRuntime::spawn(async move {
-        world.leave(host).await;
-        SimRuntime::sleep(world.rng.time(AWAY)).await;
+        world.stop_gracefully(host).await;
+        SimRuntime::sleep(world.rng.time(DOWNTIME_MS)).await;
         world.start(host).await;
     }));
 }
 
-fn slow(world: &World, one: usize) {
-    world.checker.trace(format!("the disk of {one} is slow"));
+fn slow_disk(world: &World, target: usize) {
+    world.checker.trace(format!("the disk of {target} is slow"));
     world.checker.count("slow disks");
-    for host in world.hosts().iter().filter(|host| host.number == one) {
+    for host in world.hosts().iter().filter(|host| host.number == target) {
         host.disk.set_slow(true);
     }
 }
@@ -214,7 +218,7 @@ fn flaky(world: &World, hosts: &[usize]) {
         cut: false,
         lost: world.rng.within(5..60),
         late: world.rng.within(1..12),
-        twice: world.rng.within(2..20),
+        duplicated: world.rng.within(2..20),
     };
     for (from, to) in hosts
         .iter()

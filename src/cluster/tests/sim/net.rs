@@ -17,9 +17,9 @@ use super::rng::Rng;
 use super::server::Server;
 
 /// The latency of a message, in milliseconds.
-const TRAVEL: std::ops::Range<u64> = 0..2;
+const LATENCY_MS: std::ops::Range<u64> = 0..2;
 /// The latency of a delayed message.
-const DETOUR: std::ops::Range<u64> = 5..400;
+const SLOW_LATENCY_MS: std::ops::Range<u64> = 5..400;
 
 /// The faults of one direction of a link. A number n affects one in n messages; 0 disables the
 /// fault.
@@ -29,7 +29,7 @@ pub struct Faults {
     pub cut: bool,
     pub lost: u64,
     pub late: u64,
-    pub twice: u64,
+    pub duplicated: u64,
 }
 
 #[derive(Default)]
@@ -38,7 +38,7 @@ struct LinkTable {
     /// The server that runs on each host.
     servers: HashMap<usize, Arc<Server>>,
     /// The host on which each node last ran.
-    homes: HashMap<NodeId, usize>,
+    last_hosts: HashMap<NodeId, usize>,
 }
 
 /// The simulated network. Clones share the same state.
@@ -61,12 +61,14 @@ impl Net {
     }
 
     /// Routes calls for the server's host to this server.
-    pub fn answer(&self, server: &Arc<Server>) {
+    pub fn register(&self, server: &Arc<Server>) {
         let mut links = self.links();
         links
             .servers
             .insert(server.process.host, Arc::clone(server));
-        links.homes.insert(server.process.id, server.process.host);
+        links
+            .last_hosts
+            .insert(server.process.id, server.process.host);
     }
 
     /// Removes the server of a host. Calls to it fail.
@@ -77,13 +79,13 @@ impl Net {
     /// Whether the last host of this node refuses connections. It may never return, so apply a
     /// timeout.
     pub async fn refuses_connections(&self, from: usize, node: NodeId) -> bool {
-        let Some(home) = self.links().homes.get(&node).copied() else {
+        let Some(home) = self.links().last_hosts.get(&node).copied() else {
             return false;
         };
-        self.travel(from, home).await;
-        let shut = self.at(home).is_none();
-        self.travel(home, from).await;
-        shut
+        self.transmit(from, home).await;
+        let refused = self.at(home).is_none();
+        self.transmit(home, from).await;
+        refused
     }
 
     pub fn at(&self, host: usize) -> Option<Arc<Server>> {
@@ -138,26 +140,26 @@ impl Net {
     }
 
     /// Waits for the latency of a message. It never returns if the message is lost.
-    async fn travel(&self, from: usize, to: usize) {
-        self.awake(from).await;
+    async fn transmit(&self, from: usize, to: usize) {
+        self.wait_unpaused(from).await;
         let faults = self.faults(from, to);
         if faults.cut || self.rng.one_in(faults.lost) {
             return future::pending().await;
         }
         let range = if self.rng.one_in(faults.late) {
-            DETOUR
+            SLOW_LATENCY_MS
         } else {
-            TRAVEL
+            LATENCY_MS
         };
         SimRuntime::sleep(self.rng.time(range)).await;
         if self.faults(from, to).cut {
             return future::pending().await;
         }
-        self.awake(to).await;
+        self.wait_unpaused(to).await;
     }
 
     /// Waits while the process of a host is paused: it neither sends nor receives.
-    async fn awake(&self, host: usize) {
+    async fn wait_unpaused(&self, host: usize) {
         if let Some(server) = self.at(host) {
             server.process.running.until(true).await;
         }
@@ -171,23 +173,23 @@ impl Net {
         W: Fn(Arc<Server>) -> F + Send + 'static,
         F: Future<Output = T> + Send + 'static,
     {
-        let answer = {
-            let twice = self.rng.one_in(self.faults(from, to).twice);
-            self.travel(from, to).await;
+        let response = {
+            let duplicated = self.rng.one_in(self.faults(from, to).duplicated);
+            self.transmit(from, to).await;
             let server = self.at(to)?;
-            if twice {
+            if duplicated {
                 server.process.spawn(drop_output(work(Arc::clone(&server))));
             }
-            let (sender, answer) = oneshot::channel();
+            let (sender, response) = oneshot::channel();
             let working = work(Arc::clone(&server));
             server
                 .process
                 .spawn(async move { drop(sender.send(working.await)) });
-            answer
+            response
         };
-        let answer = answer.await.ok()?;
-        self.travel(to, from).await;
-        Some(answer)
+        let response = response.await.ok()?;
+        self.transmit(to, from).await;
+        Some(response)
     }
 
     /// Like [`Net::call`], with a timeout.

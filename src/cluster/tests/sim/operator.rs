@@ -13,9 +13,9 @@ use crate::membership::admin::AdminError;
 use crate::raft_group::RaftClient;
 
 /// The pause before the operator tries again, in milliseconds.
-const PAUSE: std::ops::Range<u64> = 100..1500;
+const RETRY_DELAY_MS: std::ops::Range<u64> = 100..1500;
 /// How long a removed node may keep running before its disk is wiped.
-const LEFT: std::ops::Range<u64> = 0..9_000;
+const WIPE_DELAY_MS: std::ops::Range<u64> = 0..9_000;
 
 /// Removes nodes one after another.
 pub async fn run(world: World, times: u64) {
@@ -27,10 +27,10 @@ pub async fn run(world: World, times: u64) {
             .filter_map(|host| Some((host.number, host.uuid, host.node?)))
             .collect();
         let (host, uuid, node) = *world.rng.pick(&hosts);
-        world.checker.leaves(host, uuid);
-        let out = remove_node(&world, node).await;
-        if out {
-            SimRuntime::sleep(world.rng.time(LEFT)).await;
+        world.checker.removal_started(host, uuid);
+        let removed = remove_node(&world, node).await;
+        if removed {
+            SimRuntime::sleep(world.rng.time(WIPE_DELAY_MS)).await;
             if world
                 .net
                 .at(host)
@@ -40,8 +40,8 @@ pub async fn run(world: World, times: u64) {
             }
             world.wipe(host).await;
         }
-        world.checker.left(uuid);
-        if out {
+        world.checker.removal_finished(uuid);
+        if removed {
             world.join(host).await;
         }
     }
@@ -62,11 +62,13 @@ async fn remove_node(world: &World, node: NodeId) -> bool {
                     return true;
                 }
                 // An earlier attempt has removed the node. Any other reason means that it stays.
-                Some(Err(AdminError::Refused(why))) => return why.starts_with("there is no node"),
-                Some(Err(AdminError::NotNow(_))) | None => {}
+                Some(Err(AdminError::Refused(reason))) => {
+                    return reason.starts_with("there is no node");
+                }
+                Some(Err(AdminError::Temporary(_))) | None => {}
             }
         }
-        SimRuntime::sleep(world.rng.time(PAUSE)).await;
+        SimRuntime::sleep(world.rng.time(RETRY_DELAY_MS)).await;
     }
     false
 }

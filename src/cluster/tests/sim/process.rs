@@ -9,7 +9,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use hearth_actors::Views;
 use hearth_raft::{
-    Address, ElectionHints, NodeId, Payload, PeerAddresses, Progress, member_addresses,
+    ApplyProgress, ElectionHints, MemberAddress, NodeId, Payload, PeerAddresses, member_addresses,
 };
 use hearth_transport::cluster::{HeartbeatRequest, JoinRequest, JoinResponse};
 use openraft::async_runtime::WatchReceiver;
@@ -25,22 +25,22 @@ use super::flag::Flag;
 use super::net::Net;
 use super::server::Server;
 use super::types::{Raft, now};
-use crate::liveness::failover::{Suspicion, answer_ping, answer_suspects};
+use crate::liveness::failover::{Suspicion, handle_ping, handle_suspects};
 use crate::local_node::LocalNode;
 use crate::membership::heartbeats::{HeartbeatTable, receive_heartbeat};
 use crate::raft_group::GroupMember;
 use crate::raft_group::{
     HeartbeatError, MembershipChange, RaftCallError, RaftCandidate, RaftClient, RaftMember,
-    RaftStatus, call_error, confirmed, heard_on,
+    RaftStatus, call_error, confirmed_read_index, hang_if_stopped,
 };
 use crate::rpc::batching::CoalescedQuery;
 
 /// The maximum wait in [`RaftClient::backoff`].
-const BACKOFF: Duration = Duration::from_millis(25);
+const MAX_BACKOFF: Duration = Duration::from_millis(25);
 /// The timeout for short RPCs, which includes the leader's round trip to a quorum.
-const CONFIRMING: Duration = Duration::from_secs(2);
+const RPC_TIMEOUT: Duration = Duration::from_secs(2);
 /// How long a membership change may take.
-const ACTING: Duration = Duration::from_secs(15);
+const ADMIN_RPC_TIMEOUT: Duration = Duration::from_secs(15);
 /// How long it takes to notice a dead connection.
 const KEEP_ALIVE: Duration = Duration::from_secs(4);
 /// The cluster id of every simulation.
@@ -70,7 +70,7 @@ pub struct Inner {
     /// The published state.
     pub views: Views,
     /// The applied index.
-    pub progress: Progress,
+    pub progress: ApplyProgress,
     pub heartbeats: HeartbeatTable,
     pub suspicion: Suspicion,
     pub election_hints: ElectionHints,
@@ -82,7 +82,7 @@ pub struct Inner {
     pub net: Net,
     pub checker: Checker,
     raft: OnceLock<Raft>,
-    rounds: CoalescedQuery<Result<u64, RaftCallError>>,
+    read_index_rounds: CoalescedQuery<Result<u64, RaftCallError>>,
 }
 
 impl std::ops::Deref for Process {
@@ -107,7 +107,7 @@ impl Process {
             lease_end: Mutex::default(),
             lease: Flag::new(false),
             views: Views::default(),
-            progress: Progress::default(),
+            progress: ApplyProgress::default(),
             heartbeats: HeartbeatTable::default(),
             suspicion: Suspicion::default(),
             election_hints: ElectionHints::default(),
@@ -117,7 +117,7 @@ impl Process {
             net,
             checker,
             raft: OnceLock::new(),
-            rounds: CoalescedQuery::default(),
+            read_index_rounds: CoalescedQuery::default(),
         };
         Self {
             inner: Arc::new(inner),
@@ -166,7 +166,7 @@ impl Process {
     }
 
     /// Keeps the peer addresses in sync with the Raft membership.
-    pub async fn follow(self) {
+    pub async fn track_addresses(self) {
         let mut metrics = self.raft().server_metrics();
         loop {
             let members = member_addresses(metrics.borrow_watched().membership_config.nodes());
@@ -179,23 +179,23 @@ impl Process {
 
     /// The host of a node, as far as this process knows its address.
     pub fn host_of(&self, node: NodeId) -> Option<usize> {
-        self.net.host_at(node, &self.address_of(node)?.at)
+        self.net.host_at(node, &self.address_of(node)?.host_port)
     }
 
     async fn join_at(&self, host: usize, request: JoinRequest) -> Result<JoinResponse, String> {
-        let answer = self
+        let response = self
             .net
-            .call_within(ACTING, self.host, host, move |server| {
+            .call_within(ADMIN_RPC_TIMEOUT, self.host, host, move |server| {
                 server.join(request.clone())
             })
             .await;
-        answer.ok_or_else(|| "no answer".to_owned())?
+        response.ok_or_else(|| "no answer".to_owned())?
     }
 
-    async fn replaced(&self, leader: NodeId) {
+    async fn leader_changed(&self, leader: NodeId) {
         let mut metrics = self.raft().server_metrics();
         while metrics.borrow_watched().current_leader == Some(leader) {
-            heard_on(metrics.changed().await).await;
+            hang_if_stopped(metrics.changed().await).await;
         }
     }
 
@@ -221,7 +221,7 @@ impl Process {
         }
     }
 
-    async fn confirm(raft: Raft) -> Result<u64, RaftCallError> {
+    async fn confirm_leadership(raft: Raft) -> Result<u64, RaftCallError> {
         match raft.get_read_linearizer(ReadPolicy::ReadIndex).await {
             Ok(read) => Ok(read.read_log_id().index()),
             Err(error) => Err(call_error(error)),
@@ -238,8 +238,8 @@ impl Process {
         let host = self.host_of(leader)?;
         tokio::select! {
             biased;
-            answer = self.net.call_within(limit, self.host, host, move |server| work(server.process.clone())) => answer,
-            () = self.replaced(leader) => None,
+            response = self.net.call_within(limit, self.host, host, move |server| work(server.process.clone())) => response,
+            () = self.leader_changed(leader) => None,
         }
     }
 }
@@ -257,10 +257,10 @@ impl RaftClient for Process {
         let (before, mut metrics) = (self.leader(), self.raft().server_metrics());
         let changed = async {
             while metrics.borrow_watched().current_leader == before {
-                heard_on(metrics.changed().await).await;
+                hang_if_stopped(metrics.changed().await).await;
             }
         };
-        let _ = SimRuntime::timeout(BACKOFF, changed).await;
+        let _ = SimRuntime::timeout(MAX_BACKOFF, changed).await;
     }
 
     async fn write(&self, payload: Bytes) -> Result<u64, RaftCallError> {
@@ -287,12 +287,14 @@ impl RaftClient for Process {
             return Ok(self.recovered());
         }
         let raft = self.raft().clone();
-        self.rounds.join(move || Self::confirm(raft)).await
+        self.read_index_rounds
+            .join(move || Self::confirm_leadership(raft))
+            .await
     }
 
     async fn read_index_at(&self, leader: NodeId) -> Result<u64, RaftCallError> {
-        let read = |process: Process| async move { confirmed(&process).await };
-        self.at_leader(leader, CONFIRMING, read)
+        let read = |process: Process| async move { confirmed_read_index(&process).await };
+        self.at_leader(leader, RPC_TIMEOUT, read)
             .await
             .flatten()
             .ok_or(RaftCallError::Retry)
@@ -336,7 +338,7 @@ impl RaftMember for Process {
         *self.lease_end.lock().unwrap() = end.unwrap_or_default();
         let valid = self.serves();
         if self.lease.set(valid) {
-            self.checker.lease_lost(self.host, valid);
+            self.checker.lease_changed(self.host, valid);
         }
     }
 
@@ -371,7 +373,7 @@ impl RaftMember for Process {
         let voters: Vec<NodeId> = membership.voter_ids().collect();
         let listed = |(id, node): (&NodeId, &BasicNode)| GroupMember {
             id: *id,
-            address: Address::of(node),
+            address: MemberAddress::of(node),
             voter: voters.contains(id),
         };
         membership.nodes().map(listed).collect()
@@ -398,7 +400,7 @@ impl RaftMember for Process {
             .index)
     }
 
-    async fn add_learner(&self, id: NodeId, address: &Address) -> Result<(), String> {
+    async fn add_learner(&self, id: NodeId, address: &MemberAddress) -> Result<(), String> {
         self.raft()
             .add_learner(id, address.node(), false)
             .await
@@ -429,23 +431,23 @@ impl RaftMember for Process {
         heartbeat: HeartbeatRequest,
     ) -> Result<u64, HeartbeatError> {
         let from = self.id;
-        let heard = move |process: Process| {
+        let receive = move |process: Process| {
             let heartbeat = heartbeat.clone();
             async move { receive_heartbeat(&process, &process.heartbeats, from, heartbeat).await }
         };
-        let answer = self.at_leader(leader, CONFIRMING, heard).await;
-        if answer.is_none() {
+        let response = self.at_leader(leader, RPC_TIMEOUT, receive).await;
+        if response.is_none() {
             self.peer_addresses.forget_report(leader);
         }
-        let for_now = |why: &str| HeartbeatError::Temporary(why.to_owned());
-        answer
-            .ok_or_else(|| for_now("no answer"))??
-            .ok_or_else(|| for_now("leadership not confirmed"))
+        let temporary = |reason: &str| HeartbeatError::Temporary(reason.to_owned());
+        response
+            .ok_or_else(|| temporary("no answer"))??
+            .ok_or_else(|| temporary("leadership not confirmed"))
     }
 
     async fn ping(&self, node: NodeId) -> Result<(), io::ErrorKind> {
         if let Some(host) = self.host_of(node) {
-            let ping = |server: Arc<Server>| async move { answer_ping(&server.process).await };
+            let ping = |server: Arc<Server>| async move { handle_ping(&server.process).await };
             if self.net.call(self.host, host, ping).await.is_some() {
                 return Ok(());
             }
@@ -478,10 +480,10 @@ impl RaftCandidate for Process {
             return false;
         };
         let suspects = move |server: Arc<Server>| async move {
-            answer_suspects(&server.process, &server.process.suspicion, leader).await
+            handle_suspects(&server.process, &server.process.suspicion, leader).await
         };
-        let answer = self.net.call_within(CONFIRMING, self.host, host, suspects);
-        answer.await == Some(true)
+        let response = self.net.call_within(RPC_TIMEOUT, self.host, host, suspects);
+        response.await == Some(true)
     }
 
     fn term(&self) -> u64 {
@@ -496,12 +498,12 @@ impl RaftCandidate for Process {
     async fn wait_for_leader(&self, condition: impl Fn(Option<NodeId>, u64) -> bool + Send) {
         let mut changes = self.raft().server_metrics();
         while !condition(self.leader(), self.term()) {
-            heard_on(changes.changed().await).await;
+            hang_if_stopped(changes.changed().await).await;
         }
     }
 
     async fn campaign(&self) {
-        self.checker.stands(self.host);
+        self.checker.campaigned(self.host);
         let vote = self.raft().server_metrics().borrow_watched().vote;
         drop(
             self.raft()

@@ -16,14 +16,14 @@ use super::server::{Server, Setup};
 use super::types::now;
 use super::world::World;
 use super::{nemesis, operator};
-use crate::membership::plan::{Timeouts, VOTERS};
+use crate::membership::plan::{MAX_VOTERS, Timeouts};
 use crate::raft_group::{RaftClient, RaftMember};
 
 /// How long the cluster may take to recover after the last fault.
-const RECOVERY: Duration = Duration::from_secs(90);
+const RECOVERY_TIMEOUT: Duration = Duration::from_secs(90);
 /// How long leadership may take to move to the senior member. Failed transfers are retried with
 /// exponential backoff.
-const SENIORITY: Duration = Duration::from_secs(1200);
+const SENIOR_LEADER_TIMEOUT: Duration = Duration::from_secs(1200);
 
 /// Which nodes read only format 1, as an older release does.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -34,19 +34,19 @@ pub enum Formats {
     /// The first three, until they are upgraded one after another.
     AllOld,
     /// One of the first three, until it is upgraded, and one that joins later.
-    OldComes,
+    OldJoins,
 }
 
 /// Everything that a seed decides.
 #[derive(Clone, Debug)]
 pub struct Plan {
     setup: Setup,
-    later: u64,
+    late_joiners: u64,
     formats: Formats,
     /// How many nodes the operator removes.
     removals: u64,
     clients: u64,
-    trouble: Duration,
+    fault_duration: Duration,
 }
 
 impl Plan {
@@ -67,21 +67,21 @@ impl Plan {
                 remove: None,
             },
             snapshot_after: rng.within(40..600),
-            kept: rng.within(0..100),
+            retained_entries: rng.within(0..100),
         };
         Self {
             setup,
-            later: if rng.one_in(2) { 0 } else { rng.within(1..4) },
+            late_joiners: if rng.one_in(2) { 0 } else { rng.within(1..4) },
             formats: *rng.pick(&[
                 Formats::New,
                 Formats::New,
                 Formats::OneOld,
                 Formats::AllOld,
-                Formats::OldComes,
+                Formats::OldJoins,
             ]),
             removals: rng.within(0..3),
             clients: rng.within(2..5),
-            trouble: rng.time(20_000..45_000),
+            fault_duration: rng.time(20_000..45_000),
         }
     }
 
@@ -89,14 +89,14 @@ impl Plan {
         match self.formats {
             Formats::AllOld if host < 3 => 1,
             Formats::OneOld if host == 0 => 1,
-            Formats::OldComes if host == 0 || host == 3 => 1,
+            Formats::OldJoins if host == 0 || host == 3 => 1,
             _ => formats::NEWEST,
         }
     }
 }
 
 /// The result of a simulation.
-pub struct Verdict {
+pub struct SimulationResult {
     /// Invariants that were broken.
     pub violations: Vec<String>,
     /// The events, if they were traced.
@@ -106,13 +106,13 @@ pub struct Verdict {
 }
 
 /// Runs the simulation of this seed.
-pub fn simulate(seed: u64, traced: bool) -> Verdict {
+pub fn simulate(seed: u64, traced: bool) -> SimulationResult {
     let rng = Rng::new(seed);
     let checker = Checker::new(traced);
     let mut runtime = SimRuntime::with_seed(rng.draw());
     runtime.block_on(run(rng, checker.clone()));
     let (violations, trace, counts) = checker.verdict();
-    Verdict {
+    SimulationResult {
         violations,
         trace,
         counts,
@@ -128,7 +128,7 @@ async fn run(rng: Rng, checker: Checker) {
         net: world.net.clone(),
         checker: world.checker.clone(),
         rng: world.rng.fork(),
-        stop: now() + plan.trouble,
+        stop: now() + plan.fault_duration,
     };
     for _ in 0..plan.clients {
         let client = Client {
@@ -139,13 +139,19 @@ async fn run(rng: Rng, checker: Checker) {
             client.run(5..world.rng.within(100..1500)),
         ));
     }
-    let replaced = SimRuntime::spawn(replace(world.clone(), plan.clone()));
+    let replaced = SimRuntime::spawn(upgrade_old_nodes(world.clone(), plan.clone()));
     let removals = SimRuntime::spawn(operator::run(world.clone(), plan.removals));
-    nemesis::run(world.clone(), now() + plan.trouble).await;
-    if SimRuntime::timeout(RECOVERY, removals).await.is_err() {
+    nemesis::run(world.clone(), now() + plan.fault_duration).await;
+    if SimRuntime::timeout(RECOVERY_TIMEOUT, removals)
+        .await
+        .is_err()
+    {
         world.checker.report("the operator gets no answer");
     }
-    if SimRuntime::timeout(RECOVERY, replaced).await.is_err() {
+    if SimRuntime::timeout(RECOVERY_TIMEOUT, replaced)
+        .await
+        .is_err()
+    {
         world.checker.report("old releases are not replaced");
     }
     recover(&world, hosts).await;
@@ -155,16 +161,16 @@ async fn run(rng: Rng, checker: Checker) {
 /// Starts three nodes that form the cluster, and others that join later. Returns the total number
 /// of hosts.
 async fn form(world: &World, plan: &Plan) -> usize {
-    let later = if plan.formats == Formats::OldComes {
-        plan.later.max(1)
+    let later = if plan.formats == Formats::OldJoins {
+        plan.late_joiners.max(1)
     } else {
-        plan.later
+        plan.late_joiners
     };
     let count = 3 + usize::try_from(later).unwrap();
     for host in 0..count {
         world.add(plan.newest(host));
     }
-    world.found(0).await;
+    world.bootstrap(0).await;
     for host in 1..count {
         let (world, after) = (world.clone(), if host < 3 { 0..1500 } else { 0..40_000 });
         drop(SimRuntime::spawn(async move {
@@ -177,7 +183,7 @@ async fn form(world: &World, plan: &Plan) -> usize {
 }
 
 /// Upgrades the old nodes one after another.
-async fn replace(world: World, plan: Plan) {
+async fn upgrade_old_nodes(world: World, plan: Plan) {
     let old = (0..3).filter(|host| plan.newest(*host) == 1);
     for host in old {
         SimRuntime::sleep(world.rng.time(3_000..15_000)).await;
@@ -187,9 +193,9 @@ async fn replace(world: World, plan: Plan) {
 
 /// Waits until every node is healthy again.
 async fn recover(world: &World, hosts: usize) {
-    let until = now() + RECOVERY;
+    let until = now() + RECOVERY_TIMEOUT;
     loop {
-        let Err(why) = is_well(world, hosts) else {
+        let Err(reason) = check_healthy(world, hosts) else {
             return;
         };
         if world.checker.has_violations() {
@@ -198,18 +204,18 @@ async fn recover(world: &World, hosts: usize) {
         if now() > until {
             return world
                 .checker
-                .report(format!("the cluster did not recover: {why}"));
+                .report(format!("the cluster did not recover: {reason}"));
         }
         SimRuntime::sleep(Duration::from_millis(200)).await;
     }
 }
 
-fn is_well(world: &World, hosts: usize) -> Result<(), String> {
+fn check_healthy(world: &World, hosts: usize) -> Result<(), String> {
     let all = world.net.all();
     let refused = world.hosts().iter().filter(|host| host.refused).count();
-    let there = hosts - refused;
-    if all.len() != there {
-        return Err(format!("{} of {there} nodes are running", all.len()));
+    let expected = hosts - refused;
+    if all.len() != expected {
+        return Err(format!("{} of {expected} nodes are running", all.len()));
     }
     let leader = all[0].process.leader();
     for server in &all {
@@ -226,10 +232,10 @@ fn is_well(world: &World, hosts: usize) -> Result<(), String> {
             .iter()
             .filter(|member| member.voter)
             .count();
-        if let Some(why) = &*process.stopped.borrow() {
+        if let Some(reason) = &*process.stopped.borrow() {
             world
                 .checker
-                .report(format!("{} was stopped: {why}", process.host));
+                .report(format!("{} was stopped: {reason}", process.host));
         }
         let faults = [
             (
@@ -239,12 +245,15 @@ fn is_well(world: &World, hosts: usize) -> Result<(), String> {
             (!process.serves(), "does not serve"),
             (!announced, "is not announced"),
             (
-                process.members().len() != there,
+                process.members().len() != expected,
                 "does not know all members",
             ),
-            (voters != there.min(VOTERS), "does not see all voters"),
             (
-                process.views.load().nodes.len() != there,
+                voters != expected.min(MAX_VOTERS),
+                "does not see all voters",
+            ),
+            (
+                process.views.load().nodes.len() != expected,
                 "does not see all nodes as up",
             ),
             (
@@ -272,7 +281,7 @@ async fn settle(world: &World, client: &Client) {
     for server in world.net.all() {
         // A node may lose its lease once more: its last heartbeat was lost before the network
         // recovered.
-        let until = now() + RECOVERY;
+        let until = now() + RECOVERY_TIMEOUT;
         while !client.read(&server).await {
             if now() > until {
                 return world
@@ -290,14 +299,14 @@ async fn settle(world: &World, client: &Client) {
         world.checker.report("a write is not answered");
     }
     if world.rng.one_in(8) {
-        follow(world).await;
+        wait_for_senior_leader(world).await;
     }
     compare(world).await;
 }
 
 /// Checks that all nodes have the same state, once they have applied the same entries.
 async fn compare(world: &World) {
-    let (all, until) = (world.net.all(), now() + RECOVERY);
+    let (all, until) = (world.net.all(), now() + RECOVERY_TIMEOUT);
     let applied = |server: &Arc<Server>| server.process.applied();
     while all.iter().any(|server| applied(server) != applied(&all[0])) {
         if now() > until {
@@ -322,8 +331,8 @@ async fn compare(world: &World) {
 }
 
 /// Waits until the senior member is the leader.
-async fn follow(world: &World) {
-    let until = now() + SENIORITY;
+async fn wait_for_senior_leader(world: &World) {
+    let until = now() + SENIOR_LEADER_TIMEOUT;
     let follows = |server: &Arc<Server>| {
         let senior = server
             .process

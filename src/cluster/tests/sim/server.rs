@@ -3,14 +3,14 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use hearth_raft::{FOUNDER, NodeId};
+use hearth_raft::{BOOTSTRAP_NODE_ID, NodeId};
 use hearth_transport::cluster::{JoinRequest, JoinResponse};
 use openraft::{AsyncRuntime, Config, SnapshotPolicy};
 use openraft_rt_sim::SimRuntime;
 
 use super::disk::Disk;
 use super::link::Links;
-use super::machine::{Machine, Parts};
+use super::machine::{Machine, MachineDeps};
 use super::process::{CLUSTER, Process};
 use super::types::Raft;
 use crate::liveness::announcement::Announcer;
@@ -26,7 +26,7 @@ use crate::{Proposer, Reads};
 /// The seeds that a node contacts when it knows no other address.
 const SEEDS: [&str; 3] = ["h0", "h1", "h2"];
 /// How long a membership change may take.
-const ACTING: Duration = Duration::from_secs(15);
+const ADMIN_RPC_TIMEOUT: Duration = Duration::from_secs(15);
 
 pub struct Server {
     pub process: Process,
@@ -46,17 +46,17 @@ pub struct Setup {
     /// The number of log entries between snapshots.
     pub snapshot_after: u64,
     /// How many entries before a snapshot are kept.
-    pub kept: u64,
+    pub retained_entries: u64,
 }
 
 impl Setup {
     /// The production settings, except that snapshots are triggered by entry count.
     fn raft(&self) -> Config {
-        let config = hearth_raft::settings(&CLUSTER.to_string()).unwrap();
+        let config = hearth_raft::raft_config(&CLUSTER.to_string()).unwrap();
         Config {
             snapshot_policy: SnapshotPolicy::LogsSinceLast(self.snapshot_after),
-            max_in_snapshot_log_to_keep: self.kept,
-            purge_batch_size: self.kept.clamp(1, 1024),
+            max_in_snapshot_log_to_keep: self.retained_entries,
+            purge_batch_size: self.retained_entries.clamp(1, 1024),
             ..config
         }
     }
@@ -70,8 +70,8 @@ impl Server {
         setup: &Setup,
         advertise: String,
     ) -> Arc<Self> {
-        let store = disk.begin(process.running.clone());
-        let parts = Parts {
+        let store = disk.open(process.running.clone());
+        let parts = MachineDeps {
             host: process.host,
             store: store.clone(),
             views: process.views.clone(),
@@ -123,7 +123,7 @@ impl Server {
             views: views.clone(),
             suspicion: process.suspicion.clone(),
         };
-        process.spawn(process.clone().follow());
+        process.spawn(process.clone().track_addresses());
         process.spawn_while_staying(heartbeat_sender.run(setup.fence_after));
         process.spawn_while_staying(announcer.run());
         process.spawn_while_staying(reconciler.run(setup.timeouts));
@@ -139,18 +139,18 @@ impl Server {
             advertise,
             admin,
         });
-        server.process.net.answer(&server);
+        server.process.net.register(&server);
         server
     }
 
     /// Creates the cluster, unless it exists.
-    pub async fn found(&self, address: hearth_raft::Address) {
-        let first = std::collections::BTreeMap::from([(FOUNDER, address.node())]);
+    pub async fn bootstrap(&self, address: hearth_raft::MemberAddress) {
+        let first = std::collections::BTreeMap::from([(BOOTSTRAP_NODE_ID, address.node())]);
         let _ = self.process.raft().initialize(first).await; // fails if already initialized
     }
 
     /// Stops the process gracefully, as SIGTERM does. It may die meanwhile.
-    pub async fn leave(&self) {
+    pub async fn stop_gracefully(&self) {
         let process = &self.process;
         let (group, views, admin, own) = (
             process.clone(),
@@ -203,22 +203,22 @@ impl Server {
         match process.leader() {
             Some(leader) if leader == process.id => self
                 .admin
-                .answer(request)
+                .handle_join(request)
                 .await
-                .map_err(|undone| undone.to_string()),
+                .map_err(|error| error.to_string()),
             Some(leader) if !request.forwarded => {
                 let host = process.host_of(leader).ok_or("unknown host")?;
                 let request = JoinRequest {
                     forwarded: true,
                     ..request
                 };
-                let answer = process
+                let response = process
                     .net
-                    .call_within(ACTING, process.host, host, move |server| {
+                    .call_within(ADMIN_RPC_TIMEOUT, process.host, host, move |server| {
                         server.join(request.clone())
                     })
                     .await;
-                answer.ok_or("no answer")?
+                response.ok_or("no answer")?
             }
             _ => Err("no leader is known".to_owned()),
         }

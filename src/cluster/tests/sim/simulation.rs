@@ -12,10 +12,10 @@ use super::run::simulate;
 /// How many seeds run by default.
 const SEEDS: u64 = 200;
 /// How many lines of the trace are printed after a failure.
-const SHOWN: usize = 80;
+const TRACE_TAIL_LINES: usize = 80;
 
 /// Events that hundreds of simulations must contain. Without them the runs would prove nothing.
-const EXPECTED: [&str; 25] = [
+const EXPECTED_EVENTS: [&str; 25] = [
     "ups",
     "downs",
     "downs of ended incarnations",
@@ -51,7 +51,10 @@ fn number(variable: &str) -> Option<u64> {
 
 fn show(seed: u64, violations: &[String]) {
     let trace = simulate(seed, true).trace;
-    println!("{}", trace[trace.len().saturating_sub(SHOWN)..].join("\n"));
+    println!(
+        "{}",
+        trace[trace.len().saturating_sub(TRACE_TAIL_LINES)..].join("\n")
+    );
     println!(
         "HEARTH_SIM_SEED={seed} replays the full trace\n{}",
         violations[..violations.len().min(10)].join("\n")
@@ -101,7 +104,7 @@ fn hundreds_of_seeds() {
         "seeds {:?}",
         bad.iter().map(|(seed, _)| seed).collect::<Vec<_>>()
     );
-    let missing: Vec<_> = EXPECTED
+    let missing: Vec<_> = EXPECTED_EVENTS
         .iter()
         .filter(|what| !counts.contains_key(*what))
         .collect();
@@ -115,11 +118,11 @@ fn hundreds_of_seeds() {
 fn a_seed_gives_the_same_trace_every_time() {
     for seed in 0..4 {
         let (first, second) = (simulate(seed, true).trace, simulate(seed, true).trace);
-        let parting = first
+        let first_difference = first
             .iter()
             .zip(&second)
             .find(|(first, second)| first != second);
-        assert_eq!(parting, None, "seed {seed}");
+        assert_eq!(first_difference, None, "seed {seed}");
         assert_eq!(first.len(), second.len(), "seed {seed}");
         assert!(first.len() > 300, "seed {seed}");
     }

@@ -4,7 +4,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use hearth_base::formats;
-use hearth_raft::{Address, FOUNDER, NodeId};
+use hearth_raft::{BOOTSTRAP_NODE_ID, MemberAddress, NodeId};
 use hearth_transport::cluster::{JoinRequest, join_response};
 use openraft::AsyncRuntime;
 use openraft_rt_sim::SimRuntime;
@@ -19,9 +19,9 @@ use super::server::{Server, Setup};
 use crate::local_node::LocalNode;
 
 /// The delay before a node retries a join request.
-const PAUSE: Duration = Duration::from_millis(250);
+const JOIN_RETRY_INTERVAL: Duration = Duration::from_millis(250);
 /// The timeout for a join request.
-const JOINING: Duration = Duration::from_secs(20);
+const JOIN_TIMEOUT: Duration = Duration::from_secs(20);
 
 #[derive(Clone)]
 pub struct Host {
@@ -88,27 +88,27 @@ impl World {
     }
 
     /// Creates the cluster on this host.
-    pub async fn found(&self, host: usize) {
-        self.give(host, FOUNDER);
+    pub async fn bootstrap(&self, host: usize) {
+        self.assign_id(host, BOOTSTRAP_NODE_ID);
         self.start(host).await;
         let address = self.address(&self.hosts()[host]);
-        self.net.at(host).unwrap().found(address).await;
+        self.net.at(host).unwrap().bootstrap(address).await;
     }
 
-    fn give(&self, host: usize, number: NodeId) {
+    fn assign_id(&self, host: usize, number: NodeId) {
         let Host { uuid, newest, .. } = self.with(host, |host| {
             host.node = Some(number);
             host.clone()
         });
-        self.checker.numbered(number, uuid);
+        self.checker.id_assigned(number, uuid);
         self.checker.reads_only_1(host, newest == 1);
     }
 
     /// A host's address changes on every third start.
-    fn address(&self, host: &Host) -> Address {
-        Address {
+    fn address(&self, host: &Host) -> MemberAddress {
+        MemberAddress {
             uuid: host.uuid,
-            at: format!("h{}:{}", host.number, host.starts / 3),
+            host_port: format!("h{}:{}", host.number, host.starts / 3),
         }
     }
 
@@ -119,14 +119,14 @@ impl World {
             let all = self.net.all();
             if !all.is_empty() {
                 let (me, via) = (self.hosts()[host].clone(), Arc::clone(self.rng.pick(&all)));
-                match self.ask(&me, via.process.host).await {
+                match self.request_join(&me, via.process.host).await {
                     Some(join_response::Result::Joined(joined)) => {
-                        self.give(host, joined.node);
+                        self.assign_id(host, joined.node);
                         self.start(host).await;
                         return true;
                     }
-                    Some(join_response::Result::Refused(why)) => {
-                        self.checker.trace(format!("{host} is refused: {why}"));
+                    Some(join_response::Result::Refused(reason)) => {
+                        self.checker.trace(format!("{host} is refused: {reason}"));
                         self.checker.count("refused");
                         self.with(host, |host| host.refused = true);
                         return false;
@@ -134,14 +134,14 @@ impl World {
                     None => {}
                 }
             }
-            SimRuntime::sleep(PAUSE).await;
+            SimRuntime::sleep(JOIN_RETRY_INTERVAL).await;
         }
     }
 
-    async fn ask(&self, host: &Host, via: usize) -> Option<join_response::Result> {
+    async fn request_join(&self, host: &Host, via: usize) -> Option<join_response::Result> {
         let (uuid, address) = (
             host.uuid.into_bytes().to_vec().into(),
-            self.address(host).at,
+            self.address(host).host_port,
         );
         let request = JoinRequest {
             uuid,
@@ -149,18 +149,18 @@ impl World {
             format: host.newest.into(),
             ..JoinRequest::default()
         };
-        let answer = self
+        let response = self
             .net
-            .call_within(JOINING, host.number, via, move |server| {
+            .call_within(JOIN_TIMEOUT, host.number, via, move |server| {
                 server.join(request.clone())
             })
             .await;
-        answer?.ok()?.result
+        response?.ok()?.result
     }
 
     /// Starts the process of a host that has joined, unless it is already running.
     pub async fn start(&self, host: usize) {
-        let _turn = self.starting.lock().await;
+        let _guard = self.starting.lock().await;
         let me = self.hosts()[host].clone();
         let Some(id) = me.node.filter(|_| self.net.at(host).is_none()) else {
             return;
@@ -175,7 +175,7 @@ impl World {
             draining: Arc::default(),
         };
         let process = Process::new(host, id, own, self.net.clone(), self.checker.clone());
-        Server::start(process, &me.disk, &self.setup, self.address(&me).at).await;
+        Server::start(process, &me.disk, &self.setup, self.address(&me).host_port).await;
         self.with(host, |host| host.starts += 1);
     }
 
@@ -194,13 +194,13 @@ impl World {
     }
 
     /// Stops the process of a host gracefully.
-    pub async fn leave(&self, host: usize) {
+    pub async fn stop_gracefully(&self, host: usize) {
         let Some(server) = self.net.at(host) else {
             return;
         };
         self.checker.trace(format!("{host} leaves"));
         self.checker.count("graceful stops");
-        server.leave().await;
+        server.stop_gracefully().await;
         if self
             .net
             .at(host)
@@ -213,7 +213,7 @@ impl World {
 
     /// Empties the disk of a host. It comes back as a new node that has to join.
     pub async fn wipe(&self, host: usize) {
-        let _turn = self.starting.lock().await;
+        let _guard = self.starting.lock().await;
         self.crash(host);
         self.checker.trace(format!("{host} is wiped"));
         self.checker.reads_only_1(host, false);
@@ -231,7 +231,7 @@ impl World {
 
     /// Restarts a host with a release that reads formats up to `newest`.
     pub async fn upgrade(&self, host: usize, newest: u8) {
-        self.leave(host).await;
+        self.stop_gracefully(host).await;
         self.with(host, |host| host.newest = newest);
         self.checker.reads_only_1(host, newest == 1);
         self.start(host).await;

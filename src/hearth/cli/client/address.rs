@@ -14,7 +14,7 @@ use super::unix::UnixConnector;
 use crate::cli::Failure;
 
 /// The connect timeout, after which the next address is tried.
-const CONNECT_TIME: Duration = Duration::from_secs(5);
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Where a node listens.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -31,12 +31,13 @@ impl Address {
     pub fn parse(text: &str) -> Result<Self, Failure> {
         let url = text.trim_end_matches('/');
         let uri: Option<Uri> = url.parse().ok();
-        let is_good = uri.is_some_and(|uri| {
+        let is_valid = uri.is_some_and(|uri| {
             matches!(uri.scheme_str(), Some("http" | "https")) && uri.host().is_some()
         });
-        if !is_good {
-            let why = format!("{text:?} is not an address that begins with http:// or https://");
-            return Err(why.into());
+        if !is_valid {
+            let message =
+                format!("{text:?} is not an address that begins with http:// or https://");
+            return Err(message.into());
         }
         Ok(Self::Url(url.to_owned()))
     }
@@ -50,7 +51,7 @@ impl Address {
     }
 
     /// The location of a path, for error messages.
-    pub fn shown(&self, path: &str) -> String {
+    pub fn display_url(&self, path: &str) -> String {
         match self {
             Self::Url(url) => format!("{url}{path}"),
             Self::Socket(socket) => format!("{}", socket.display()),
@@ -62,16 +63,16 @@ impl Address {
     ///
     /// # Errors
     /// The certificates cannot be read.
-    pub fn agent(&self, patience: Duration, ca: Option<&Path>) -> Result<Agent, Failure> {
+    pub fn agent(&self, timeout: Duration, ca: Option<&Path>) -> Result<Agent, Failure> {
         let (socket, is_tls) = match self {
             Self::Url(url) => (None, url.starts_with("https://")),
             Self::Socket(path) => (Some(path.clone()), false),
         };
         let mut config = Agent::config_builder()
             .http_status_as_error(false)
-            .timeout_connect(Some(CONNECT_TIME.min(patience)))
-            .timeout_recv_response(Some(patience))
-            .timeout_per_read(Some(patience))
+            .timeout_connect(Some(CONNECT_TIMEOUT.min(timeout)))
+            .timeout_recv_response(Some(timeout))
+            .timeout_per_read(Some(timeout))
             .max_redirects(0)
             .proxy(None)
             .allow_non_standard_methods(true)

@@ -15,14 +15,14 @@ pub use address::Address;
 use hearth_base::ids;
 use hearth_base::secrets::Secret;
 use hearth_rest::entities::format_of;
-pub use response::Answer;
+pub use response::ApiResponse;
 use ureq::http::{HeaderName, Method, Request, Response, header};
 use ureq::{Agent, AsSendBody};
 
 use super::Failure;
 use super::failure::{Status, refusal};
 
-const KEY: HeaderName = HeaderName::from_static("idempotency-key");
+const IDEMPOTENCY_KEY: HeaderName = HeaderName::from_static("idempotency-key");
 /// The applied log index of a local read.
 const APPLIED: HeaderName = HeaderName::from_static("x-hearth-applied");
 
@@ -35,12 +35,12 @@ pub struct Client {
     /// The value of the `Authorization` header.
     authorization: Option<Secret>,
     /// Whether writes are sent as dry runs.
-    tries: bool,
+    dry_run: bool,
 }
 
 /// A request to the API.
 #[derive(Clone, Debug)]
-pub struct Question {
+pub struct ApiRequest {
     pub method: Method,
     /// The path, including the query string.
     pub path: String,
@@ -48,7 +48,7 @@ pub struct Question {
     /// The entity tag for `If-Match`.
     pub if_match: Option<String>,
     /// Extra time allowed for the response, beyond the usual timeout.
-    pub work: Duration,
+    pub extra_time: Duration,
 }
 
 #[derive(Clone, Debug)]
@@ -68,25 +68,25 @@ impl Body {
 
     /// Extra time allowed for the response, because the node first hashes the passwords of all
     /// users in the body.
-    fn work(&self) -> Duration {
+    fn extra_time(&self) -> Duration {
         Duration::from_millis(self.bytes.len() as u64 / 4)
     }
 }
 
-impl Question {
+impl ApiRequest {
     pub fn new(method: Method, path: impl Into<String>) -> Self {
         Self {
             method,
             path: path.into(),
             body: None,
             if_match: None,
-            work: Duration::ZERO,
+            extra_time: Duration::ZERO,
         }
     }
 
     /// Allows extra time for the response.
-    pub fn patient(self, work: Duration) -> Self {
-        Self { work, ..self }
+    pub fn with_extra_time(self, extra_time: Duration) -> Self {
+        Self { extra_time, ..self }
     }
 
     pub fn json(self, value: &serde_json::Value) -> Self {
@@ -99,8 +99,8 @@ impl Question {
 
     /// A copy with one more query parameter.
     pub fn with(&self, parameter: &str) -> Self {
-        let joint = if self.path.contains('?') { '&' } else { '?' };
-        let path = format!("{}{joint}{parameter}", self.path);
+        let separator = if self.path.contains('?') { '&' } else { '?' };
+        let path = format!("{}{separator}{parameter}", self.path);
         Self {
             path,
             ..self.clone()
@@ -117,33 +117,33 @@ impl Client {
     /// The CA certificates cannot be read.
     pub fn new(
         addresses: Vec<Address>,
-        patience: Duration,
+        timeout: Duration,
         ca: Option<&Path>,
         authorization: Option<Secret>,
     ) -> Result<Self, Failure> {
-        let agent = |address: Address| Ok((address.clone(), address.agent(patience, ca)?));
+        let agent = |address: Address| Ok((address.clone(), address.agent(timeout, ca)?));
         let nodes = addresses.into_iter().map(agent);
         Ok(Self {
             nodes: nodes.collect::<Result<_, Failure>>()?,
             authorization,
-            tries: false,
+            dry_run: false,
         })
     }
 
     /// Sends writes as dry runs if `dry_run` is set.
     #[must_use]
-    pub fn trying(self, tries: bool) -> Self {
-        Self { tries, ..self }
+    pub fn with_dry_run(self, dry_run: bool) -> Self {
+        Self { dry_run, ..self }
     }
 
-    pub fn is_trying(&self) -> bool {
-        self.tries
+    pub fn is_dry_run(&self) -> bool {
+        self.dry_run
     }
 
     /// # Errors
-    /// As [`Client::ask`].
-    pub fn get(&self, path: &str) -> Result<Answer, Failure> {
-        self.ask(&Question::new(Method::GET, path))
+    /// As [`Client::execute`].
+    pub fn get(&self, path: &str) -> Result<ApiResponse, Failure> {
+        self.execute(&ApiRequest::new(Method::GET, path))
     }
 
     /// Sends a request and returns the response if it is successful. If a read over the Unix socket
@@ -151,45 +151,46 @@ impl Client {
     ///
     /// # Errors
     /// No node can be reached, or the response is an error.
-    pub fn ask(&self, question: &Question) -> Result<Answer, Failure> {
-        let answer = self.send(question)?;
+    pub fn execute(&self, api_request: &ApiRequest) -> Result<ApiResponse, Failure> {
+        let answer = self.send(api_request)?;
         let is_local = matches!(self.nodes.first(), Some((Address::Socket(_), _)));
-        if answer.status() != 503 || !is_local || !question.is_read() {
+        if answer.status() != 503 || !is_local || !api_request.is_read() {
             return answer.success();
         }
-        let known = question.with("consistency=local");
-        let Ok(known) = self.send(&known).and_then(Answer::success) else {
+        let local_read = api_request.with("consistency=local");
+        let Ok(local_read) = self.send(&local_read).and_then(ApiResponse::success) else {
             return answer.success();
         };
-        let index = known.header(APPLIED).unwrap_or_default();
+        let index = local_read.header(APPLIED).unwrap_or_default();
         eprintln!(
             "hearth: this node cannot reach a quorum; showing its local state at log index {index}"
         );
-        Ok(known)
+        Ok(local_read)
     }
 
     /// Returns the first response that is not 503, whatever its status; otherwise the last 503.
     ///
     /// # Errors
     /// No node can be reached.
-    pub fn send(&self, question: &Question) -> Result<Answer, Failure> {
-        let tried = (self.tries && !question.is_read()).then(|| question.with(DRY_RUN));
-        let question = tried.as_ref().unwrap_or(question);
-        let key = match question.is_read() {
+    pub fn send(&self, api_request: &ApiRequest) -> Result<ApiResponse, Failure> {
+        let dry_run_request =
+            (self.dry_run && !api_request.is_read()).then(|| api_request.with(DRY_RUN));
+        let api_request = dry_run_request.as_ref().unwrap_or(api_request);
+        let key = match api_request.is_read() {
             true => None,
             false => Some(ids::random_uuid()?.to_string()),
         };
         let (mut busy, mut unreached, mut status) = (None, Vec::new(), Status::Unavailable);
         for (address, agent) in &self.nodes {
-            match self.send_to(address, agent, question, key.as_deref()) {
+            match self.send_to(address, agent, api_request, key.as_deref()) {
                 Ok(answer) if answer.status() == 503 => busy = Some(answer),
                 Ok(answer) => return Ok(answer),
                 Err(error) => {
                     if is_denied(&error) {
                         status = Status::NotAllowed;
                     }
-                    let at = address.shown(&question.path);
-                    unreached.push(format!("{at}: {}", in_words(&error)));
+                    let at = address.display_url(&api_request.path);
+                    unreached.push(format!("{at}: {}", describe_error(&error)));
                 }
             }
         }
@@ -200,30 +201,30 @@ impl Client {
         &self,
         address: &Address,
         agent: &Agent,
-        question: &Question,
+        api_request: &ApiRequest,
         key: Option<&str>,
-    ) -> Result<Answer, ureq::Error> {
+    ) -> Result<ApiResponse, ureq::Error> {
         let mut request = Request::builder()
-            .method(&question.method)
-            .uri(address.url(&question.path));
+            .method(&api_request.method)
+            .uri(address.url(&api_request.path));
         if let Some(secret) = &self.authorization {
             request = request.header(header::AUTHORIZATION, secret.expose());
         }
         if let Some(key) = key {
-            request = request.header(KEY, key);
+            request = request.header(IDEMPOTENCY_KEY, key);
         }
-        if let Some(tag) = &question.if_match {
+        if let Some(tag) = &api_request.if_match {
             request = request.header(header::IF_MATCH, tag);
         }
-        let response = match &question.body {
+        let response = match &api_request.body {
             Some(body) => {
                 let request = request.header(header::CONTENT_TYPE, body.content_type);
                 let request = request.body(body.bytes.as_slice())?;
-                run(agent, request, question.work + body.work())
+                run(agent, request, api_request.extra_time + body.extra_time())
             }
-            None => run(agent, request.body(())?, question.work),
+            None => run(agent, request.body(())?, api_request.extra_time),
         };
-        response.map(Answer)
+        response.map(ApiResponse)
     }
 }
 
@@ -231,14 +232,14 @@ impl Client {
 fn run(
     agent: &Agent,
     request: Request<impl AsSendBody>,
-    work: Duration,
+    extra_time: Duration,
 ) -> Result<Response<ureq::Body>, ureq::Error> {
-    let patience = agent.config().timeouts().recv_response;
-    let patience = patience.map(|patience| patience + work);
+    let timeout = agent.config().timeouts().recv_response;
+    let timeout = timeout.map(|timeout| timeout + extra_time);
     let request = agent
         .configure_request(request)
-        .timeout_recv_response(patience)
-        .timeout_per_read(patience)
+        .timeout_recv_response(timeout)
+        .timeout_per_read(timeout)
         .build();
     agent.run(request)
 }
@@ -249,7 +250,7 @@ fn is_denied(error: &ureq::Error) -> bool {
 }
 
 /// Formats the error without the HTTP library's own wording.
-fn in_words(error: &ureq::Error) -> String {
+fn describe_error(error: &ureq::Error) -> String {
     match error {
         ureq::Error::Io(error) => error.to_string(),
         ureq::Error::Timeout(_) => "timed out".to_owned(),

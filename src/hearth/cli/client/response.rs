@@ -11,12 +11,12 @@ use crate::cli::Failure;
 use crate::cli::failure::{Status, refusal};
 
 /// The maximum size of a response that is buffered, in bytes. Lists are streamed.
-const WHOLE_MAX: u64 = 64 << 20;
+const MAX_BUFFERED_BODY: u64 = 64 << 20;
 
 #[derive(Debug)]
-pub struct Answer(pub(super) Response<Body>);
+pub struct ApiResponse(pub(super) Response<Body>);
 
-impl Answer {
+impl ApiResponse {
     pub fn status(&self) -> u16 {
         self.0.status().as_u16()
     }
@@ -39,10 +39,10 @@ impl Answer {
             401 => "; the API secret or the password is missing or wrong",
             _ => "",
         };
-        let said = self
+        let error_detail = self
             .text()
-            .map_or_else(|_| String::new(), |body| said(&body));
-        let text = format!("the node answered {status}{said}{hint}");
+            .map_or_else(|_| String::new(), |body| error_detail(&body));
+        let text = format!("the node answered {status}{error_detail}{hint}");
         Err(refusal(Status::of_http(status), text))
     }
 
@@ -51,14 +51,14 @@ impl Answer {
     /// # Errors
     /// The connection broke, or the body is too large or not UTF-8.
     pub fn text(mut self) -> Result<String, Failure> {
-        let body = self.0.body_mut().with_config().limit(WHOLE_MAX);
+        let body = self.0.body_mut().with_config().limit(MAX_BUFFERED_BODY);
         Ok(body.read_to_string()?)
     }
 
     /// The whole body, read as JSON.
     ///
     /// # Errors
-    /// As [`Answer::text`], or the body is not the expected JSON.
+    /// As [`ApiResponse::text`], or the body is not the expected JSON.
     pub fn json<T: DeserializeOwned>(self) -> Result<T, Failure> {
         Ok(serde_json::from_str(&self.text()?)?)
     }
@@ -70,7 +70,7 @@ impl Answer {
 }
 
 /// The message of an error response, formatted as a suffix.
-fn said(body: &str) -> String {
+fn error_detail(body: &str) -> String {
     #[derive(Deserialize)]
     struct Entity {
         message: String,

@@ -12,7 +12,7 @@ const HI: &str = "HTTP/1.1 200 OK\r\nContent-Length: 2\r\nConnection: close\r\n\
 const BUSY: &str = "HTTP/1.1 503 No\r\nContent-Length: 0\r\nConnection: close\r\n\r\n";
 
 /// Reads the head of a request and sends `response`.
-fn serve(stream: impl std::io::Read + Write, answer: &str) -> Vec<String> {
+fn serve(stream: impl std::io::Read + Write, response: &str) -> Vec<String> {
     let mut stream = BufReader::new(stream);
     let mut head = Vec::new();
     loop {
@@ -23,24 +23,24 @@ fn serve(stream: impl std::io::Read + Write, answer: &str) -> Vec<String> {
             line => head.push(line.to_lowercase()),
         }
     }
-    stream.get_mut().write_all(answer.as_bytes()).unwrap();
+    stream.get_mut().write_all(response.as_bytes()).unwrap();
     head
 }
 
 /// Serves one request. Returns the server's URL, and a handle that yields the request head.
-fn server(answer: &'static str) -> (String, JoinHandle<Vec<String>>) {
+fn server(response: &'static str) -> (String, JoinHandle<Vec<String>>) {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let url = format!("http://{}/", listener.local_addr().unwrap());
-    let serving = thread::spawn(move || serve(listener.accept().unwrap().0, answer));
+    let serving = thread::spawn(move || serve(listener.accept().unwrap().0, response));
     (url, serving)
 }
 
 fn client(urls: &[&str]) -> Client {
     let addresses = urls.iter().map(|url| Address::parse(url).unwrap());
-    let patience = Duration::from_secs(5);
+    let timeout = Duration::from_secs(5);
     Client::new(
         addresses.collect(),
-        patience,
+        timeout,
         None,
         Some(Secret::new("s3cret")),
     )
@@ -61,12 +61,12 @@ fn value<'h>(head: &'h [String], name: &str) -> Option<&'h str> {
 fn method_path_body_and_secret_are_sent() {
     for method in [Method::GET, Method::POST, Method::PUT, Method::DELETE] {
         let (url, serving) = server(HI);
-        let mut question = Question::new(method.clone(), "/a?b=c");
+        let mut request = ApiRequest::new(method.clone(), "/a?b=c");
         if method != Method::GET {
-            question = question.json(&serde_json::json!({}));
+            request = request.json(&serde_json::json!({}));
         }
         assert_eq!(
-            client(&[&url]).ask(&question).unwrap().text().unwrap(),
+            client(&[&url]).execute(&request).unwrap().text().unwrap(),
             "hi"
         );
         let head = serving.join().unwrap();
@@ -80,7 +80,7 @@ fn method_path_body_and_secret_are_sent() {
 }
 
 #[test]
-fn a_file_is_xml_or_json_however_it_is_saved() {
+fn xml_and_json_are_detected_in_any_encoding() {
     let kind = |bytes: &[u8]| Body::of(bytes.to_vec()).content_type;
     for xml in [
         &b"<user/>"[..],
@@ -95,11 +95,11 @@ fn a_file_is_xml_or_json_however_it_is_saved() {
 }
 
 #[test]
-fn the_next_node_gets_the_same_key() {
+fn failover_reuses_the_idempotency_key() {
     let ((busy, first), (good, second)) = (server(BUSY), server(HI));
-    let question = Question::new(Method::POST, "/x");
-    let answer = client(&[&nowhere(), &busy, &good]).ask(&question);
-    assert_eq!(answer.unwrap().text().unwrap(), "hi");
+    let request = ApiRequest::new(Method::POST, "/x");
+    let response = client(&[&nowhere(), &busy, &good]).execute(&request);
+    assert_eq!(response.unwrap().text().unwrap(), "hi");
     let keys = [first, second].map(|serving| {
         let head = serving.join().unwrap();
         value(&head, "idempotency-key").unwrap().to_owned()
@@ -108,8 +108,8 @@ fn the_next_node_gets_the_same_key() {
 }
 
 #[test]
-fn a_refusal_is_told_as_the_node_sent_it() {
-    for (answer, status, text) in [
+fn an_error_response_is_reported_with_the_nodes_message() {
+    for (response, status, text) in [
         (
             "HTTP/1.1 503 No\r\nContent-Length: 27\r\nConnection: close\r\n\r\n{\"message\":\"no\\nmajority\"}  ",
             Status::Unavailable,
@@ -126,7 +126,7 @@ fn a_refusal_is_told_as_the_node_sent_it() {
             "the node answered 302",
         ),
     ] {
-        let (url, _) = server(answer);
+        let (url, _) = server(response);
         let failure = client(&[&url]).get("/").unwrap_err();
         let refusal = failure.downcast_ref::<Refusal>().unwrap();
         assert_eq!((refusal.status, refusal.text.as_str()), (status, text));
@@ -134,23 +134,26 @@ fn a_refusal_is_told_as_the_node_sent_it() {
 }
 
 #[test]
-fn nodes_that_cannot_be_reached_are_told_in_one_line() {
+fn unreachable_nodes_are_reported_in_one_line() {
     let nowhere = nowhere();
-    let said = client(&[&nowhere]).get("/x").unwrap_err().to_string();
+    let message = client(&[&nowhere]).get("/x").unwrap_err().to_string();
     assert!(
-        said.starts_with(&format!("{nowhere}/x: "))
-            && said.contains("refused")
-            && !said.contains('\n'),
-        "{said}"
+        message.starts_with(&format!("{nowhere}/x: "))
+            && message.contains("refused")
+            && !message.contains('\n'),
+        "{message}"
     );
     for bad in ["x", "ftp://x", "http://", "/x"] {
-        let said = Address::parse(bad).unwrap_err().to_string();
-        assert!(said.contains(bad) && said.contains("http://"), "{said}");
+        let message = Address::parse(bad).unwrap_err().to_string();
+        assert!(
+            message.contains(bad) && message.contains("http://"),
+            "{message}"
+        );
     }
 }
 
 #[test]
-fn a_unix_socket_is_as_good_as_a_port() {
+fn requests_work_over_a_unix_socket() {
     let dir = tempfile::tempdir().unwrap();
     let path = dir.path().join("sock");
     let listener = UnixListener::bind(&path).unwrap();
@@ -161,18 +164,18 @@ fn a_unix_socket_is_as_good_as_a_port() {
         None,
         None,
     );
-    let answer = client.unwrap().get("/x").unwrap();
-    assert_eq!(answer.text().unwrap(), "hi");
+    let response = client.unwrap().get("/x").unwrap();
+    assert_eq!(response.text().unwrap(), "hi");
     assert_eq!(serving.join().unwrap()[0], "get /x http/1.1");
 }
 
 #[test]
-fn a_node_on_this_machine_without_a_majority_tells_what_it_knows() {
+fn a_local_node_without_a_quorum_falls_back_to_a_local_read() {
     let dir = tempfile::tempdir().unwrap();
     let path = dir.path().join("sock");
     let listener = UnixListener::bind(&path).unwrap();
     let serving = thread::spawn(move || {
-        [BUSY, HI].map(|answer| serve(listener.accept().unwrap().0, answer).remove(0))
+        [BUSY, HI].map(|response| serve(listener.accept().unwrap().0, response).remove(0))
     });
     let client = Client::new(
         vec![Address::Socket(path)],

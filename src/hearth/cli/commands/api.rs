@@ -6,8 +6,8 @@ use clap::Args;
 use hearth_rest::routes::Base;
 use ureq::http::Method;
 
-use crate::cli::client::{Body, Question};
-use crate::cli::connect_options::Place;
+use crate::cli::client::{ApiRequest, Body};
+use crate::cli::connect_options::ConnectOptions;
 use crate::cli::output::Output;
 use crate::cli::{Failure, prompt};
 
@@ -28,7 +28,7 @@ pub struct Api {
     #[arg(long)]
     dry_run: bool,
     #[command(flatten)]
-    place: Place,
+    place: ConnectOptions,
 }
 
 impl Api {
@@ -41,11 +41,15 @@ impl Api {
             path => format!("{}{path}", Base::Openfire.path()),
         };
         let body = self.file.as_deref().map(prompt::read).transpose()?;
-        let question = Question {
+        let request = ApiRequest {
             body: body.map(Body::of),
-            ..Question::new(method, path)
+            ..ApiRequest::new(method, path)
         };
-        let answer = self.place.client()?.trying(self.dry_run).ask(&question)?;
-        Output::default().copy(answer.reader())
+        let response = self
+            .place
+            .client()?
+            .with_dry_run(self.dry_run)
+            .execute(&request)?;
+        Output::default().copy(response.reader())
     }
 }

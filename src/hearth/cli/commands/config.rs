@@ -6,9 +6,9 @@ use std::path::PathBuf;
 use clap::Subcommand;
 use hearth_base::config::{Config, EXAMPLE};
 use hearth_http::{local, trust};
-use hearth_xmpp::Trouble;
+use hearth_xmpp::CertificateProblem;
 
-use crate::cli::{Failure, say};
+use crate::cli::{Failure, print_stdout};
 
 #[derive(Debug, Subcommand)]
 pub enum Command {
@@ -30,19 +30,19 @@ impl Command {
             Self::Check { config } => {
                 let checked = Config::load(&config)?;
                 match hearth_xmpp::check_certificate(&checked)? {
-                    Some(ended @ Trouble::Ended(..)) => return Err(ended.into()),
+                    Some(ended @ CertificateProblem::Expired(..)) => return Err(ended.into()),
                     Some(other) => eprintln!("hearth: {other}"),
                     None => {}
                 }
                 check_trusted_certificates(&checked)?;
-                if let Some(user) = other_reader(&checked) {
+                if let Some(user) = service_user(&checked) {
                     eprintln!(
                         "hearth: the data belongs to {user}, who may not be able to read every file that root can: check it again with `sudo -u {user} hearth config check …`"
                     );
                 }
-                say(&format!("{}: good\n", config.display()))
+                print_stdout(&format!("{}: good\n", config.display()))
             }
-            Self::Example => say(EXAMPLE),
+            Self::Example => print_stdout(EXAMPLE),
         }
     }
 }
@@ -53,13 +53,13 @@ fn check_trusted_certificates(config: &Config) -> Result<(), String> {
         trust::certificates(Some(file)).map_err(|error| format!("webhooks.ca: {error}"))?;
     }
     if let Some(file) = &config.directory.ca {
-        hearth_ldap::trusting(Some(file)).map_err(|error| format!("directory.ca: {error}"))?;
+        hearth_ldap::tls_config(Some(file)).map_err(|error| format!("directory.ca: {error}"))?;
     }
     Ok(())
 }
 
 /// The service user, if root runs the check and the configuration names a private key file.
-fn other_reader(config: &Config) -> Option<String> {
+fn service_user(config: &Config) -> Option<String> {
     config.xmpp.key.as_ref().filter(|_| config.xmpp.enabled)?;
     let owner = std::fs::metadata(&config.data_dir).ok()?.uid();
     let is_other = rustix::process::geteuid().is_root() && owner != 0;

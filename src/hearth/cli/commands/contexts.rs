@@ -80,7 +80,7 @@ impl Add {
             .iter()
             .try_for_each(|url| Address::parse(url).map(drop))?;
         let secret = match (&self.secret_file, &self.user) {
-            (Some(file), _) => prompt::password_in(file)?,
+            (Some(file), _) => prompt::password_from_file(file)?,
             (None, Some(user)) => prompt::password(&format!("Password of {user}:"))?,
             (None, None) => prompt::password("API secret:")?,
         };
@@ -128,13 +128,13 @@ fn test(context: &Context, output: &Output) -> Result<(), Failure> {
             addresses: vec![address.clone()],
             ..context.clone()
         };
-        let asked = connect_options::connect(&one)?.get("/hearth/v1/cluster/nodes");
-        let answer = match asked {
+        let response = connect_options::connect(&one)?.get("/hearth/v1/cluster/nodes");
+        let answer = match response {
             Ok(_) => "good".to_owned(),
             Err(error) => {
-                let said = error.to_string();
+                let message = error.to_string();
                 failed = Some(error);
-                said
+                message
             }
         };
         rows.push(json!({ "address": address, "answer": answer }));

@@ -6,10 +6,10 @@ use clap::{Args, ValueEnum};
 use hearth_rest::routes::Base;
 use ureq::http::Method;
 
-use crate::cli::client::{Address, Answer, Client, Question};
+use crate::cli::client::{Address, ApiRequest, ApiResponse, Client};
 use crate::cli::{Failure, connect_options};
 
-const PATIENCE: Duration = Duration::from_secs(5);
+const PROBE_TIMEOUT: Duration = Duration::from_secs(5);
 
 #[derive(Args, Debug)]
 pub struct Health {
@@ -62,23 +62,23 @@ impl Health {
         let whole = if self.ready { READY } else { LIVE };
         let path = self.part.map_or(whole, Part::path);
         let path = format!("{}{path}", Base::Openfire.path());
-        let asked = |address| {
-            let client = Client::new(vec![address], PATIENCE, None, None)?;
-            client.send(&Question::new(Method::GET, &path))
+        let probe = |address| {
+            let client = Client::new(vec![address], PROBE_TIMEOUT, None, None)?;
+            client.send(&ApiRequest::new(Method::GET, &path))
         };
-        let answer = match &self.url {
-            Some(url) => asked(Address::parse(url)?),
+        let response = match &self.url {
+            Some(url) => probe(Address::parse(url)?),
             // A starting node has no Unix socket yet, but responds on its port.
-            None => match connect_options::socket_here()
+            None => match connect_options::find_local_socket()
                 .map(Address::Socket)
-                .map(&asked)
+                .map(&probe)
             {
-                Some(Ok(answer)) => Ok(answer),
-                _ => asked(Address::parse(connect_options::DEFAULT_URL)?),
+                Some(Ok(response)) => Ok(response),
+                _ => probe(Address::parse(connect_options::DEFAULT_URL)?),
             },
         };
         // Container probes expect only the exit statuses 0 and 1.
-        let checked = answer.and_then(Answer::success);
+        let checked = response.and_then(ApiResponse::success);
         checked.map(drop).map_err(|error| error.to_string().into())
     }
 }

@@ -8,21 +8,21 @@ use std::time::Duration;
 use clap::Args;
 use data_encoding::HEXLOWER;
 use hearth_base::clock::Timestamp;
-use hearth_migrate::{Batch, Dump, Options, Part, Parts, Problem, Report, SecurityFile};
-use hearth_service::import::Done;
+use hearth_migrate::{Batch, Dump, DumpError, Options, Part, Parts, Report, SecurityFile};
+use hearth_service::import::ImportResult;
 
 use crate::cli::client::{Body, Client};
-use crate::cli::connect_options::Place;
+use crate::cli::connect_options::ConnectOptions;
 use crate::cli::output::Output;
 use crate::cli::progress::{Progress, Ticker};
-use crate::cli::request::{path, question};
+use crate::cli::request::{build_request, path};
 use crate::cli::verb::{Target, get, post};
-use crate::cli::{Failure, prompt, say};
+use crate::cli::{Failure, print_stdout, prompt};
 
-pub const TAKE: Target = post("/import").own();
+pub const IMPORT_TARGET: Target = post("/import").own();
 const PROPERTY: Target = get("/system/properties/{propertyKey}");
 /// The media type of newline-delimited JSON.
-const LINES: &str = "application/x-ndjson";
+const NDJSON: &str = "application/x-ndjson";
 const DAY: Duration = Duration::from_secs(24 * 3600);
 
 /// Import accounts with their passwords, rosters, groups, rooms and messages.
@@ -63,14 +63,14 @@ pub struct Import {
     #[arg(long, conflicts_with = "check")]
     yes: bool,
     #[command(flatten)]
-    place: Place,
+    place: ConnectOptions,
     #[command(flatten)]
     output: Output,
 }
 
 impl Import {
     pub fn run(self) -> Result<(), Failure> {
-        let mut dump = Dump::read(&self.dump, self.options()?, &self.shown("reading"))?;
+        let mut dump = Dump::read(&self.dump, self.options()?, &self.with_progress("reading"))?;
         if !self.check {
             let client = self.place.client()?;
             dump.report.apply_remedies(|key| property(&client, key));
@@ -112,10 +112,10 @@ impl Import {
     }
 
     /// Wraps a file in a reader that shows progress.
-    fn shown(&self, what: &'static str) -> impl Fn(File) -> Box<dyn Read> + use<> {
+    fn with_progress(&self, label: &'static str) -> impl Fn(File) -> Box<dyn Read> + use<> {
         move |file| {
             let size = file.metadata().map(|metadata| metadata.len()).ok();
-            Box::new(Progress::new(file, what, size))
+            Box::new(Progress::new(file, label, size))
         }
     }
 
@@ -123,8 +123,8 @@ impl Import {
         if !report.is_undecided() || self.yes {
             return Ok(());
         }
-        if !prompt::is_possible() {
-            say(&report.to_string())?;
+        if !prompt::is_interactive() {
+            print_stdout(&report.to_string())?;
             let text = "something has to be decided first; to import all the same, add --yes";
             return Err(text.into());
         }
@@ -136,7 +136,7 @@ impl Import {
         }
     }
 
-    fn deliver(&self, client: &Client, dump: Dump) -> Result<Done, Failure> {
+    fn deliver(&self, client: &Client, dump: Dump) -> Result<ImportResult, Failure> {
         let name = self.dump.file_name().unwrap_or(self.dump.as_os_str());
         let (source, id) = (
             name.to_string_lossy().into_owned(),
@@ -146,30 +146,30 @@ impl Import {
         let (total, mut oldest, mut ticker) = (dump.messages, dump.oldest, Ticker::new());
         let mut send = |batch: Batch| {
             ticker.show(|| batch.progress(total))?;
-            let done = send(client, &query, &batch).map_err(Problem::Taker)?;
+            let done = send(client, &query, &batch).map_err(DumpError::Sink)?;
             if let Some(oldest) = oldest.take() {
-                warn(oldest, done.archive_days);
+                warn_about_retention(oldest, done.archive_days);
             }
             Ok(done)
         };
         let done = dump.deliver(source, &|file| Box::new(file), &mut send);
         done.map_err(|problem| match problem {
-            Problem::Taker(failure) => failure,
+            DumpError::Sink(failure) => failure,
             other => other.into(),
         })
     }
 
     fn show_report(&self, report: &Report) -> Result<(), Failure> {
-        match self.output.is_for_people() {
-            true => say(&report.to_string()),
+        match self.output.is_human_readable() {
+            true => print_stdout(&report.to_string()),
             false if self.output.is_quiet() => Ok(()),
             false => self.output.record(report.to_json().to_string().as_bytes()),
         }
     }
 
-    fn show_done(&self, done: &Done) -> Result<(), Failure> {
-        match self.output.is_for_people() {
-            true => say(&done.to_string()),
+    fn show_done(&self, done: &ImportResult) -> Result<(), Failure> {
+        match self.output.is_human_readable() {
+            true => print_stdout(&done.to_string()),
             false if self.output.is_quiet() => Ok(()),
             false => self.output.record(serde_json::to_vec(done)?.as_slice()),
         }
@@ -177,7 +177,7 @@ impl Import {
 }
 
 /// Warns if some messages are older than the archive's retention period.
-fn warn(oldest: Timestamp, days: u32) {
+fn warn_about_retention(oldest: Timestamp, days: u32) {
     if days > 0 && oldest < Timestamp::now().earlier(DAY * days) {
         eprintln!(
             "hearth: the archive keeps messages for {days} days, and some are older: to keep them, interrupt the import, set archive_days for all nodes, and import again"
@@ -188,23 +188,23 @@ fn warn(oldest: Timestamp, days: u32) {
 /// A property of the cluster, masked if it is a secret. `None` if it is unset or cannot be read.
 fn property(client: &Client, key: &str) -> Option<String> {
     let path = path(PROPERTY, |_| Some(key.to_owned())).ok()?;
-    let answer = client.ask(&question(PROPERTY, &path).ok()?).ok()?;
+    let answer = client.execute(&build_request(PROPERTY, &path).ok()?).ok()?;
     let property: serde_json::Value = answer.json().ok()?;
     property.get("value")?.as_str().map(str::to_owned)
 }
 
-fn send(client: &Client, query: &str, batch: &Batch) -> Result<Done, Failure> {
+fn send(client: &Client, query: &str, batch: &Batch) -> Result<ImportResult, Failure> {
     let mut bytes = Vec::new();
     for line in &batch.lines {
         serde_json::to_writer(&mut bytes, line)?;
         bytes.push(b'\n');
     }
     let before = batch.before;
-    let path = format!("{}?{query}&before={before}", path(TAKE, |_| None)?);
-    let mut question = question(TAKE, &path)?;
+    let path = format!("{}?{query}&before={before}", path(IMPORT_TARGET, |_| None)?);
+    let mut question = build_request(IMPORT_TARGET, &path)?;
     question.body = Some(Body {
-        content_type: LINES,
+        content_type: NDJSON,
         bytes,
     });
-    client.ask(&question)?.json()
+    client.execute(&question)?.json()
 }

@@ -8,7 +8,7 @@ use clap::{Args, Command, ValueEnum};
 use clap_complete::Shell;
 use clap_mangen::Man;
 
-use crate::cli::{Failure, say};
+use crate::cli::{Failure, print_stdout};
 
 #[derive(Clone, Copy, Debug, ValueEnum)]
 enum Script {
@@ -32,7 +32,7 @@ impl Completion {
         };
         let mut script = Vec::new();
         clap_complete::generate(shell, &mut command, "hearth", &mut script);
-        say(&String::from_utf8(script)?)
+        print_stdout(&String::from_utf8(script)?)
     }
 }
 
@@ -58,11 +58,11 @@ impl Manual {
         let failed = |error| format!("{}: {error}", file.display());
         let mut out = fs::File::create(&file).map_err(failed)?;
         out.write_all(&page).map_err(failed)?;
-        let below = command
+        let subcommand = command
             .get_subcommands()
-            .filter(|below| below.get_name() != "help");
-        below
-            .into_iter()
-            .try_for_each(|below| self.write(below, &format!("{name}-{}", below.get_name())))
+            .filter(|subcommand| subcommand.get_name() != "help");
+        subcommand.into_iter().try_for_each(|subcommand| {
+            self.write(subcommand, &format!("{name}-{}", subcommand.get_name()))
+        })
     }
 }

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use clap::Args;
 use hearth_raft::{LogId, NodeId, OpenError, StoppedNode};
 
-use crate::cli::{Failure, say};
+use crate::cli::{Failure, print_stdout};
 
 #[derive(Args, Debug)]
 pub struct Recover {
@@ -35,13 +35,13 @@ impl Recover {
     fn force_new_cluster(&self, node: StoppedNode) -> Result<(), Failure> {
         if !self.yes {
             close(node)?;
-            return say(
+            return print_stdout(
                 "nothing is changed; with --yes this node would become the only member of a new cluster, which rejects the nodes of the old one\n",
             );
         }
         let me = node.identity().node_id;
         let cluster = block_on(node.recover())?;
-        say(&format!(
+        print_stdout(&format!(
             "node {me} is now the only member of cluster {cluster}: start it as before; once it is ready, the others join it with empty data directories. This node may lack uploaded files: keep the `files` directories of the others until `hearth cluster status` reports none as lost\n"
         ))
     }
@@ -55,31 +55,33 @@ impl Recover {
             }
         };
         match plan.entries.split_first() {
-            None if plan.is_done => say(&format!("skip      entry {index} is already skipped\n"))?,
-            None => say(&format!(
+            None if plan.is_done => {
+                print_stdout(&format!("skip      entry {index} is already skipped\n"))?
+            }
+            None => print_stdout(&format!(
                 "skip      entry {index}, which this node has not received yet\n"
             ))?,
             Some((entry, retries)) => {
-                say(&format!("skip      {entry}\n"))?;
+                print_stdout(&format!("skip      {entry}\n"))?;
                 for retry in retries {
-                    say(&format!("retry     {retry}\n"))?;
+                    print_stdout(&format!("retry     {retry}\n"))?;
                 }
             }
         }
         if !self.yes {
             close(node)?;
-            return say(&format!(
+            return print_stdout(&format!(
                 "nothing is changed; with --yes this node would discard entry {index} permanently\n"
             ));
         }
         let lacks_entry = plan.entries.is_empty() && !plan.is_done;
         let cluster = block_on(node.skip(plan))?;
         if lacks_entry {
-            say(&format!(
+            print_stdout(&format!(
                 "warning: this node has no entry {index}, so only its cluster id has changed; if no other node has it either, the index was wrong\n"
             ))?;
         }
-        say(&format!(
+        print_stdout(&format!(
             "entry {index} is skipped, and the cluster id is now {cluster}; run the same command on every other node, then start them all\n"
         ))
     }
@@ -103,7 +105,7 @@ fn block_on<T>(work: impl Future<Output = Result<T, OpenError>>) -> Result<T, Fa
 }
 
 fn describe(node: &StoppedNode) -> Result<(), Failure> {
-    say(&format!(
+    print_stdout(&format!(
         "node      {}\ncluster   {}\nvoters    {}\n",
         node.identity().node_id,
         node.identity().cluster_id,
@@ -118,10 +120,10 @@ fn describe(node: &StoppedNode) -> Result<(), Failure> {
             )
         },
     );
-    say(&format!("log ends  {end}\n"))?;
+    print_stdout(&format!("log ends  {end}\n"))?;
     if let Some(index) = node.last_crash().and_then(|crash| crash.index()) {
         for entry in node.describe(index..index.saturating_add(1))? {
-            say(&format!("crashed   at {entry}\n"))?;
+            print_stdout(&format!("crashed   at {entry}\n"))?;
         }
     }
     Ok(())

@@ -6,7 +6,7 @@ use clap::Args;
 use hearth_service::backup::{RestoreError, restore};
 
 use super::backup::{Source, incomplete};
-use crate::cli::{Failure, say};
+use crate::cli::{Failure, print_stdout};
 
 /// Create the data directory of a new single-node cluster from a backup.
 ///
@@ -36,7 +36,7 @@ impl Restore {
         if missing > 0 {
             eprintln!("hearth: warning: {}", incomplete(missing));
         }
-        say(&format!(
+        print_stdout(&format!(
             "{} has everything up to {time}, as the only member of the new cluster {cluster}: start its node; once it is ready, others join it with empty data directories\n",
             self.data_dir.display()
         ))

@@ -25,29 +25,29 @@ impl Secret {
             return Ok(());
         }
         let secret = ids::random_secret()? + &ids::random_secret()?;
-        keep(&self.file, &secret).map_err(failed)?;
+        create_atomically(&self.file, &secret).map_err(failed)?;
         Ok(())
     }
 }
 
 /// Writes a temporary file and hard-links it into place, so that nobody sees a partial file. Of two
 /// concurrent runs, one wins.
-fn keep(file: &Path, secret: &str) -> io::Result<()> {
+fn create_atomically(file: &Path, secret: &str) -> io::Result<()> {
     let dir = file
         .parent()
         .filter(|dir| !dir.as_os_str().is_empty())
         .unwrap_or(Path::new("."));
-    let unfinished = dir.join(format!(".secret-{}", std::process::id()));
+    let temp_file = dir.join(format!(".secret-{}", std::process::id()));
     let mut out = OpenOptions::new()
         .write(true)
         .create(true)
         .truncate(true)
         .mode(0o600)
-        .open(&unfinished)?;
+        .open(&temp_file)?;
     writeln!(out, "{secret}")?;
     out.sync_all()?;
-    let linked = fs::hard_link(&unfinished, file);
-    fs::remove_file(&unfinished)?;
+    let linked = fs::hard_link(&temp_file, file);
+    fs::remove_file(&temp_file)?;
     match linked {
         Err(error) if error.kind() != io::ErrorKind::AlreadyExists => Err(error),
         _ => File::open(dir)?.sync_all(),

@@ -13,7 +13,7 @@ use crate::cli::process::open_files;
 use crate::cli::process::scheduling;
 use crate::cli::process::systemd::{self, ServiceManager};
 use crate::cli::{Failure, Settings};
-use crate::node::{Given, Node};
+use crate::node::{Node, StartOptions};
 
 #[derive(Args, Debug)]
 pub struct Serve {
@@ -51,7 +51,7 @@ struct ClusterSettings {
 }
 
 impl ClusterSettings {
-    fn over(self, cluster: &mut Cluster) {
+    fn apply_to(self, cluster: &mut Cluster) {
         cluster.listen = self.cluster_listen.or(cluster.listen);
         cluster.advertise = self.cluster_advertise.or(cluster.advertise.take());
         cluster.bootstrap_expect = self
@@ -74,17 +74,17 @@ impl Serve {
             cluster,
             restore_access,
         } = self;
-        let mut config = settings.load_with(|config| cluster.over(&mut config.cluster))?;
+        let mut config = settings.load_with(|config| cluster.apply_to(&mut config.cluster))?;
         telemetry::start(&config.log)?;
-        open_files::provide(&mut config);
-        let given = Given {
+        open_files::raise_limit(&mut config);
+        let options = StartOptions {
             admin_password: secret("HEARTH_ADMIN_PASSWORD")?,
             api_secret: secret("HEARTH_API_SECRET")?,
             cluster_secret: secret("HEARTH_CLUSTER_SECRET")?,
             restore_access,
         };
         #[cfg(target_os = "linux")]
-        scheduling::in_batches();
+        scheduling::use_batch_policy();
         let runtime = tokio::runtime::Builder::new_multi_thread()
             .worker_threads(threads())
             .enable_all()
@@ -93,22 +93,22 @@ impl Serve {
             let mut terminate = signal(SignalKind::terminate())?;
             let mut interrupt = signal(SignalKind::interrupt())?;
             let node = tokio::select! {
-                node = Node::start(config, given) => node?,
+                node = Node::start(config, options) => node?,
                 _ = terminate.recv() => return Ok(()),
                 _ = interrupt.recv() => return Ok(()),
             };
             let manager = ServiceManager::from_environment();
-            let broken = tokio::select! {
+            let failure = tokio::select! {
                 _ = terminate.recv() => None,
                 _ = interrupt.recv() => None,
-                why = node.stopped() => Some(why),
-                never = manager.follow(&node) => match never {},
+                reason = node.stopped() => Some(reason),
+                never = manager.report_status(&node) => match never {},
             };
             tracing::info!("stopping");
             manager.stopping();
             let stopped = node.stop().await;
-            match broken {
-                Some(why) => Err(format!("the node had to stop: {why}").into()),
+            match failure {
+                Some(reason) => Err(format!("the node had to stop: {reason}").into()),
                 None => Ok(stopped?),
             }
         })
@@ -118,7 +118,7 @@ impl Serve {
 /// One runtime thread per two CPUs. The REST workers, the actors and the log writer have their own
 /// threads. With more threads than work, each step of a write would wake two of them.
 fn threads() -> usize {
-    hearth_base::config::processors().div_ceil(2)
+    hearth_base::config::cpu_count().div_ceil(2)
 }
 
 fn secret(variable: &str) -> Result<Option<Secret>, Failure> {

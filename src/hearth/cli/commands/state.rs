@@ -8,7 +8,7 @@ use hearth_actors::Actors;
 use hearth_base::config::Store;
 use hearth_service::audit;
 
-use crate::cli::{Failure, say};
+use crate::cli::{Failure, print_stdout};
 
 #[derive(Args, Debug)]
 pub struct State {
@@ -42,17 +42,17 @@ impl State {
                 .iter()
                 .map(|byte| format!("{byte:02x}"))
                 .collect();
-            say(&format!(
+            print_stdout(&format!(
                 "index     {}\nchecksum  {checksum}\nusers     {}\n",
                 state.index,
                 state.users.len()
             ))?;
-            let (ledgers, audited) = (node.ledgers(), Arc::clone(&state));
+            let (tables, audited) = (node.tables(), Arc::clone(&state));
             let verified =
-                tokio::task::spawn_blocking(move || audit::verify(&*ledgers, &audited.audit))
+                tokio::task::spawn_blocking(move || audit::verify(&*tables, &audited.audit))
                     .await?;
             node.close().await?;
-            say(&format!("audit     {} entries, chain whole\n", verified?))
+            print_stdout(&format!("audit     {} entries, chain whole\n", verified?))
         })
     }
 }

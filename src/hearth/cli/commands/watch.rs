@@ -8,17 +8,17 @@ use serde_json::Value;
 use ureq::http::Method;
 
 use crate::cli::Failure;
-use crate::cli::client::Question;
-use crate::cli::connect_options::Place;
+use crate::cli::client::ApiRequest;
+use crate::cli::connect_options::ConnectOptions;
 use crate::cli::output::Output;
 use crate::cli::verb::{Column, Target, get};
 
-pub const READ: Target = get("/changes").own();
+pub const CHANGES_TARGET: Target = get("/changes").own();
 
 /// The long-poll timeout, in seconds.
-const WAIT: u64 = 20;
+const LONG_POLL_SECONDS: u64 = 20;
 /// The delay before retrying when no node responds.
-const PAUSE: Duration = Duration::from_secs(1);
+const RETRY_DELAY: Duration = Duration::from_secs(1);
 
 const COLUMNS: &[Column] = &[
     ("SUBJECT", "subject"),
@@ -42,7 +42,7 @@ pub struct Watch {
     #[command(flatten)]
     output: Output,
     #[command(flatten)]
-    place: Place,
+    place: ConnectOptions,
 }
 
 impl Watch {
@@ -51,28 +51,30 @@ impl Watch {
         let mut after = self.after.clone().unwrap_or_default();
         let (mut has_begun, mut is_waiting) = (false, false);
         loop {
-            let question = Question::new(Method::GET, self.path(&after, has_begun));
-            let answer = match client.send(&question.patient(Duration::from_secs(WAIT))) {
-                Ok(answer) if answer.status() != 503 || !has_begun => answer,
+            let request = ApiRequest::new(Method::GET, self.path(&after, has_begun));
+            let response = match client
+                .send(&request.with_extra_time(Duration::from_secs(LONG_POLL_SECONDS)))
+            {
+                Ok(response) if response.status() != 503 || !has_begun => response,
                 Err(error) if !has_begun => return Err(error),
                 _ => {
                     if !std::mem::replace(&mut is_waiting, true) {
                         eprintln!("hearth: no node responds; retrying");
                     }
-                    std::thread::sleep(PAUSE);
+                    std::thread::sleep(RETRY_DELAY);
                     continue;
                 }
             };
             (has_begun, is_waiting) = (true, false);
-            if answer.status() == 410 {
-                let lost: Value = answer.json()?;
+            if response.status() == 410 {
+                let lost: Value = response.json()?;
                 eprintln!(
                     "hearth: changes after {after} are no longer kept; continuing from the current position"
                 );
                 after = position(&lost["now"]);
                 continue;
             }
-            let found: Value = answer.success()?.json()?;
+            let found: Value = response.success()?.json()?;
             for event in found["events"].as_array().into_iter().flatten() {
                 self.output.line(event, COLUMNS)?;
             }
@@ -83,13 +85,13 @@ impl Watch {
     /// The first request does not wait, so it returns a position immediately and no change is
     /// missed.
     fn path(&self, after: &str, waits: bool) -> String {
-        let wait = if waits { WAIT } else { 0 };
+        let wait = if waits { LONG_POLL_SECONDS } else { 0 };
         let types = self.types.as_deref().unwrap_or_default();
         let [after, types] = [after, types].map(|text| utf8_percent_encode(text, NON_ALPHANUMERIC));
-        let base = READ.base.path();
+        let base = CHANGES_TARGET.base.path();
         format!(
             "{base}{}?after={after}&types={types}&wait={wait}",
-            READ.path
+            CHANGES_TARGET.path
         )
     }
 }

@@ -8,28 +8,28 @@ use crate::cli::arguments::SUBSCRIPTIONS;
 
 /// Formats a value. Its field name, `key`, distinguishes timestamps from other numbers.
 pub fn text(key: &str, value: &Value) -> String {
-    if let Some(words) = value.as_i64().and_then(|number| words(key, number)) {
-        return words;
+    if let Some(symbolic) = value.as_i64().and_then(|number| symbolic(key, number)) {
+        return symbolic;
     }
     match value {
         Value::Null => String::new(),
         Value::Bool(true) => "yes".to_owned(),
         Value::Bool(false) => "no".to_owned(),
-        Value::String(text) => plain(text),
+        Value::String(text) => sanitize(text),
         Value::Array(items) => {
             let items = items.iter().map(|item| text("", item));
             items.collect::<Vec<_>>().join(", ")
         }
         Value::Object(fields) => match (fields.get("key"), fields.get("value")) {
             (Some(key), Some(value)) => format!("{}={}", text("", key), text("", value)),
-            _ => plain(&value.to_string()),
+            _ => sanitize(&value.to_string()),
         },
         Value::Number(number) => number.to_string(),
     }
 }
 
 /// Formats a number that is a timestamp (in UTC) or an enum value.
-fn words(key: &str, number: i64) -> Option<String> {
+fn symbolic(key: &str, number: i64) -> Option<String> {
     let at = match key {
         "subscriptionType" => {
             let word = SUBSCRIPTIONS.get(usize::try_from(number).ok()?)?;
@@ -45,7 +45,7 @@ fn words(key: &str, number: i64) -> Option<String> {
 }
 
 /// Escapes control and bidirectional formatting characters, because names are chosen by users.
-fn plain(text: &str) -> String {
+fn sanitize(text: &str) -> String {
     escaped(text.to_owned(), |c| {
         c.is_control()
             || matches!(c, '\u{200e}' | '\u{200f}' | '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
@@ -59,7 +59,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_name_cannot_change_the_terminal() {
+    fn control_characters_are_escaped() {
         assert_eq!(
             text("name", &json!("a\u{1b}[2J\tb\n")),
             "a\\u{1b}[2J\\tb\\n"

@@ -14,7 +14,7 @@ use clap::Args;
 use items::{each_item, fields_of};
 use pretty::Pretty;
 use serde_json::Value;
-use table::{Reader, Table};
+use table::{Destination, Table};
 
 use super::Failure;
 use super::verb::Column;
@@ -47,7 +47,7 @@ impl Output {
     }
 
     /// Whether the output is human-readable, that is, neither `--json` nor `--quiet` is set.
-    pub const fn is_for_people(&self) -> bool {
+    pub const fn is_human_readable(&self) -> bool {
         self.json.is_none() && !self.quiet
     }
 
@@ -73,7 +73,7 @@ impl Output {
             return Ok(out.flush()?);
         }
         let head = columns.iter().map(|(head, _)| *head);
-        let mut table = Table::new(out, reader(), head);
+        let mut table = Table::new(out, destination(), head);
         each_item(document, &mut |item| {
             let cells = columns.iter().map(|(_, key)| cell(item, key)).collect();
             Ok(table.row(cells)?)
@@ -108,22 +108,26 @@ impl Output {
             Some(fields) if is_all(fields) => return self.copy_json(document),
             fields => fields.as_deref().unwrap_or_default(),
         };
-        let known = fields_of(document)?;
+        let record_fields = fields_of(document)?;
         if self.json.is_some() {
-            let find = |name: &str| known.iter().find(|(key, _)| key == name);
+            let find = |name: &str| record_fields.iter().find(|(key, _)| key == name);
             let json = picked(|name| find(name).map(|(_, value)| value), fields);
             Pretty::new(&mut out).write_all(json.as_bytes())?;
             writeln!(out)?;
         } else if self.quiet {
-            let first = known.first().map(|(key, value)| text(key, value));
+            let first = record_fields.first().map(|(key, value)| text(key, value));
             writeln!(out, "{}", first.unwrap_or_default())?;
         } else {
-            let width = known.iter().map(|(key, _)| key.len()).max().unwrap_or(0);
-            for (key, value) in &known {
+            let width = record_fields
+                .iter()
+                .map(|(key, _)| key.len())
+                .max()
+                .unwrap_or(0);
+            for (key, value) in &record_fields {
                 let value = text(key, value);
-                match reader() {
-                    Reader::Person { .. } => writeln!(out, "{key:<width$}  {value}")?,
-                    Reader::Program => writeln!(out, "{key}\t{value}")?,
+                match destination() {
+                    Destination::Terminal { .. } => writeln!(out, "{key:<width$}  {value}")?,
+                    Destination::Pipe => writeln!(out, "{key}\t{value}")?,
                 }
             }
         }
@@ -153,14 +157,14 @@ fn stdout() -> impl Write {
     BufWriter::with_capacity(64 << 10, io::stdout().lock())
 }
 
-fn reader() -> Reader {
+fn destination() -> Destination {
     let is_set = |name| std::env::var_os(name).is_some_and(|value| !value.is_empty());
     let is_dumb = std::env::var_os("TERM").is_none_or(|term| term == "dumb");
     match io::stdout().is_terminal() {
-        true => Reader::Person {
+        true => Destination::Terminal {
             colour: !is_set("NO_COLOR") && !is_dumb,
         },
-        false => Reader::Program,
+        false => Destination::Pipe,
     }
 }
 
@@ -174,11 +178,11 @@ fn pick_each(document: impl Read, fields: &[String], out: &mut impl Write) -> Re
     json.write_all(b"[")?;
     let mut is_first = true;
     each_item(document, &mut |item| {
-        let between = if is_first { "" } else { "," };
+        let separator = if is_first { "" } else { "," };
         is_first = false;
         Ok(write!(
             json,
-            "{between}{}",
+            "{separator}{}",
             picked(|name| item.get(name), fields)
         )?)
     })?;

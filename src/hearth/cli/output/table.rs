@@ -3,42 +3,50 @@
 use std::io::{self, Write};
 
 /// The number of rows that determine the column widths. Later rows are streamed.
-const MEASURED: usize = 1000;
+const MEASURED_ROWS: usize = 1000;
 /// The maximum cell width on a terminal, in characters.
-const WIDEST: usize = 60;
+const MAX_CELL_WIDTH: usize = 60;
 
 /// Where the output goes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Reader {
+pub enum Destination {
     /// A terminal, with or without colours.
-    Person { colour: bool },
+    Terminal { colour: bool },
     /// A file or a pipe: cells are never truncated.
-    Program,
+    Pipe,
 }
 
 pub struct Table<W> {
     out: W,
-    reader: Reader,
+    destination: Destination,
     /// Rows buffered until the widths are known. The first is the header.
-    held: Vec<Vec<String>>,
+    buffered: Vec<Vec<String>>,
     widths: Option<Vec<usize>>,
 }
 
 impl<W: Write> Table<W> {
-    pub fn new(out: W, reader: Reader, head: impl IntoIterator<Item = &'static str>) -> Self {
+    pub fn new(
+        out: W,
+        destination: Destination,
+        head: impl IntoIterator<Item = &'static str>,
+    ) -> Self {
         let head = head.into_iter().map(str::to_owned).collect();
         Self {
             out,
-            reader,
-            held: vec![head],
+            destination,
+            buffered: vec![head],
             widths: None,
         }
     }
 
     pub fn row(&mut self, cells: Vec<String>) -> io::Result<()> {
-        self.held.push(cells);
-        match self.reader {
-            Reader::Person { .. } if self.widths.is_none() && self.held.len() <= MEASURED => Ok(()),
+        self.buffered.push(cells);
+        match self.destination {
+            Destination::Terminal { .. }
+                if self.widths.is_none() && self.buffered.len() <= MEASURED_ROWS =>
+            {
+                Ok(())
+            }
             _ => self.print(),
         }
     }
@@ -50,13 +58,13 @@ impl<W: Write> Table<W> {
     }
 
     fn print(&mut self) -> io::Result<()> {
-        let Reader::Person { colour } = self.reader else {
-            let mut rows = self.held.drain(..);
+        let Destination::Terminal { colour } = self.destination else {
+            let mut rows = self.buffered.drain(..);
             return rows.try_for_each(|row| writeln!(self.out, "{}", row.join("\t")));
         };
         let is_first = self.widths.is_none();
-        let widths = self.widths.get_or_insert_with(|| widths(&self.held));
-        for (at, row) in self.held.drain(..).enumerate() {
+        let widths = self.widths.get_or_insert_with(|| widths(&self.buffered));
+        for (at, row) in self.buffered.drain(..).enumerate() {
             let line = aligned(&row, widths);
             match is_first && at == 0 && colour {
                 true => writeln!(self.out, "\u{1b}[1m{line}\u{1b}[0m")?,
@@ -72,7 +80,7 @@ fn widths(rows: &[Vec<String>]) -> Vec<usize> {
     let width = |column: usize| {
         let cells = rows.iter().filter_map(|row| row.get(column));
         let longest = cells.map(|cell| cell.chars().count()).max();
-        longest.unwrap_or(0).min(WIDEST)
+        longest.unwrap_or(0).min(MAX_CELL_WIDTH)
     };
     (0..columns).map(width).collect()
 }
@@ -85,8 +93,8 @@ fn aligned(row: &[String], widths: &[usize]) -> String {
             cell => cell,
         };
         let length = cell.chars().count();
-        if length > WIDEST {
-            line.extend(cell.chars().take(WIDEST - 1));
+        if length > MAX_CELL_WIDTH {
+            line.extend(cell.chars().take(MAX_CELL_WIDTH - 1));
             line.push('…');
         } else {
             line.push_str(cell);
@@ -103,9 +111,9 @@ fn aligned(row: &[String], widths: &[usize]) -> String {
 mod tests {
     use super::*;
 
-    fn printed(reader: Reader, rows: &[[&str; 2]]) -> String {
+    fn printed(destination: Destination, rows: &[[&str; 2]]) -> String {
         let mut out = Vec::new();
-        let mut table = Table::new(&mut out, reader, ["NAME", "EMAIL"]);
+        let mut table = Table::new(&mut out, destination, ["NAME", "EMAIL"]);
         for row in rows {
             table.row(row.map(str::to_owned).to_vec()).unwrap();
         }
@@ -114,30 +122,30 @@ mod tests {
     }
 
     #[test]
-    fn a_terminal_gets_columns_and_a_program_tabs() {
+    fn a_terminal_gets_columns_and_a_pipe_gets_tabs() {
         let long = "x".repeat(70);
         let rows = [["mira", ""], ["jo", &long]];
-        let person = printed(Reader::Person { colour: false }, &rows);
+        let terminal = printed(Destination::Terminal { colour: false }, &rows);
         let cut = format!("{}…", "x".repeat(59));
-        assert_eq!(person, format!("NAME  EMAIL\nmira  -\njo    {cut}\n"));
-        let program = printed(Reader::Program, &rows);
-        assert_eq!(program, format!("NAME\tEMAIL\nmira\t\njo\t{long}\n"));
-        let coloured = printed(Reader::Person { colour: true }, &[]);
+        assert_eq!(terminal, format!("NAME  EMAIL\nmira  -\njo    {cut}\n"));
+        let piped = printed(Destination::Pipe, &rows);
+        assert_eq!(piped, format!("NAME\tEMAIL\nmira\t\njo\t{long}\n"));
+        let coloured = printed(Destination::Terminal { colour: true }, &[]);
         assert_eq!(coloured, "\u{1b}[1mNAME  EMAIL\u{1b}[0m\n");
     }
 
     #[test]
-    fn a_long_list_is_printed_while_it_comes() {
+    fn a_long_list_is_streamed() {
         let mut out = Vec::new();
-        let mut table = Table::new(&mut out, Reader::Person { colour: false }, ["N"]);
-        for n in 0..5 * MEASURED {
+        let mut table = Table::new(&mut out, Destination::Terminal { colour: false }, ["N"]);
+        for n in 0..5 * MEASURED_ROWS {
             table.row(vec![n.to_string()]).unwrap();
-            assert!(table.held.len() <= MEASURED);
+            assert!(table.buffered.len() <= MEASURED_ROWS);
         }
         table.finish().unwrap();
         assert_eq!(
             String::from_utf8(out).unwrap().lines().count(),
-            5 * MEASURED + 1
+            5 * MEASURED_ROWS + 1
         );
     }
 }

@@ -7,13 +7,13 @@ use hearth_base::config::Config;
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
 /// Descriptors reserved for the store, its index and the connections to other nodes.
-const OWN: usize = 512;
+const RESERVED_FDS: usize = 512;
 /// Descriptors per HTTP connection: the second is used to close it when it is idle.
-const PER_REQUESTER: usize = 2;
+const FDS_PER_HTTP_CONNECTION: usize = 2;
 
 /// Raises the soft limit to the hard limit, and lowers the connection limits if that is not enough.
 /// A node without free descriptors cannot answer probes or write its log.
-pub fn provide(config: &mut Config) {
+pub fn raise_limit(config: &mut Config) {
     let hard = getrlimit(Resource::Nofile).maximum;
     let all = Rlimit {
         current: hard,
@@ -41,16 +41,16 @@ pub fn provide(config: &mut Config) {
 fn fit(config: &mut Config, files: usize) -> bool {
     let (requests, clients) = (&mut config.limits.connections, &mut config.xmpp.connections);
     let wanted = if config.xmpp.enabled { *clients } else { 0 };
-    let room = files.saturating_sub(OWN).max(files / 4);
+    let available = files.saturating_sub(RESERVED_FDS).max(files / 4);
     if requests
-        .saturating_mul(PER_REQUESTER)
+        .saturating_mul(FDS_PER_HTTP_CONNECTION)
         .saturating_add(wanted)
-        <= room
+        <= available
     {
         return false;
     }
-    *requests = (room / 2 / PER_REQUESTER).clamp(1, *requests);
-    let left = room.saturating_sub(*requests * PER_REQUESTER);
+    *requests = (available / 2 / FDS_PER_HTTP_CONNECTION).clamp(1, *requests);
+    let left = available.saturating_sub(*requests * FDS_PER_HTTP_CONNECTION);
     *clients = left.clamp(1, *clients);
     true
 }

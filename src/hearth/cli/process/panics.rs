@@ -7,22 +7,23 @@ use std::panic::PanicHookInfo;
 use hearth_base::telemetry::journal;
 
 /// Identifies sled's source files in a panic's location.
-const ENGINE: &str = "sled-0.34";
+const SLED_PATH: &str = "sled-0.34";
 
 /// A panic in sled exits like any other failure. Every other panic aborts the process, whatever the
 /// build's panic strategy, so that nothing runs after a broken invariant.
-pub fn print_in_one_line() {
+pub fn install_hook() {
     std::panic::set_hook(Box::new(|info| {
         journal::print_failure(&line(info));
-        if is_of_engine(info) {
+        if is_from_sled(info) {
             std::process::exit(1);
         }
         std::process::abort();
     }));
 }
 
-fn is_of_engine(info: &PanicHookInfo<'_>) -> bool {
-    info.location().is_some_and(|at| at.file().contains(ENGINE))
+fn is_from_sled(info: &PanicHookInfo<'_>) -> bool {
+    info.location()
+        .is_some_and(|at| at.file().contains(SLED_PATH))
 }
 
 fn line(info: &PanicHookInfo<'_>) -> String {
@@ -31,7 +32,7 @@ fn line(info: &PanicHookInfo<'_>) -> String {
         .downcast_ref::<&str>()
         .copied()
         .or_else(|| payload.downcast_ref::<String>().map(String::as_str));
-    let what = text
+    let message = text
         .unwrap_or("no message")
         .split_whitespace()
         .collect::<Vec<_>>()
@@ -39,13 +40,13 @@ fn line(info: &PanicHookInfo<'_>) -> String {
     let at = info.location().map_or_else(String::new, |at| {
         format!(" at {}:{}", file_name(at.file()), at.line())
     });
-    if is_of_engine(info) {
+    if is_from_sled(info) {
         return format!(
-            "the store in the data directory is damaged (sled{at}: {what}); it is not repaired by guessing: {REMEDY}"
+            "the store in the data directory is damaged (sled{at}: {message}); it is not repaired by guessing: {REMEDY}"
         );
     }
     format!(
-        "a broken invariant ends the process ({what}{at}); the data directory is as it was at the last write"
+        "a broken invariant ends the process ({message}{at}); the data directory is as it was at the last write"
     )
 }
 

@@ -16,7 +16,7 @@ use std::time::Duration;
 use crate::node::Node;
 
 /// How often to check whether the node is ready.
-const PAUSE: Duration = Duration::from_millis(100);
+const READY_POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 /// The service manager that started this process, if there is one.
 pub struct ServiceManager {
@@ -44,31 +44,31 @@ impl ServiceManager {
     }
 
     /// Reports readiness once, then pings the watchdog as long as no part of the node is stuck.
-    pub async fn follow(&self, node: &Node) -> Infallible {
+    pub async fn report_status(&self, node: &Node) -> Infallible {
         if self.socket.is_none() {
             return pending().await;
         }
         while !node.is_ready().await {
-            tokio::time::sleep(PAUSE).await;
+            tokio::time::sleep(READY_POLL_INTERVAL).await;
         }
-        self.tell("READY=1");
+        self.notify("READY=1");
         let Some(limit) = self.watchdog else {
             return pending().await;
         };
-        let mut every = tokio::time::interval(limit / 3);
+        let mut interval = tokio::time::interval(limit / 3);
         loop {
-            every.tick().await;
+            interval.tick().await;
             if !node.is_stuck() {
-                self.tell("WATCHDOG=1");
+                self.notify("WATCHDOG=1");
             }
         }
     }
 
     pub fn stopping(&self) {
-        self.tell("STOPPING=1");
+        self.notify("STOPPING=1");
     }
 
-    fn tell(&self, state: &str) {
+    fn notify(&self, state: &str) {
         let Some(socket) = &self.socket else { return };
         if let Err(error) = socket.send(state.as_bytes()) {
             tracing::warn!(%error, state, "cannot notify systemd");
@@ -103,14 +103,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_manager_can_listen_without_a_file() {
+    fn the_notify_socket_can_be_abstract() {
         let name = format!("hearth-test-{}", std::process::id());
         let address = SocketAddr::from_abstract_name(&name).unwrap();
         let manager = UnixDatagram::bind_addr(&address).unwrap();
         let service = connect(Path::new(&format!("@{name}"))).unwrap();
         service.send(b"READY=1").unwrap();
-        let mut said = [0; 7];
-        assert_eq!(manager.recv(&mut said).unwrap(), 7);
-        assert_eq!(&said, b"READY=1");
+        let mut received = [0; 7];
+        assert_eq!(manager.recv(&mut received).unwrap(), 7);
+        assert_eq!(&received, b"READY=1");
     }
 }

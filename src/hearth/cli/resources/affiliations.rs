@@ -4,8 +4,8 @@ use clap::ArgMatches;
 use serde_json::json;
 
 use crate::cli::Failure;
-use crate::cli::request::{path, question, text, texts};
-use crate::cli::shell::Shell;
+use crate::cli::request::{build_request, path, text, texts};
+use crate::cli::shell::CommandContext;
 use crate::cli::verb::{Verb, delete, get, post, put, verb};
 
 const ALL: &str = "/chatrooms/{roomName}/{affiliation}";
@@ -45,12 +45,12 @@ pub const REMOVE: Verb = verb(
 .for_each();
 
 /// The list in the body must have the same name as the affiliation in the path.
-fn set(shell: &Shell, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
+fn set(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
     let list = text(matches, "{affiliation}").unwrap_or_default();
     let path = path(verb.target, |id| text(matches, id))?;
     let jids = texts(matches, "members");
-    let asked = question(verb.target, &path)?.json(&json!({ list.as_str(): jids }));
-    shell.client.ask(&asked)?;
+    let request = build_request(verb.target, &path)?.json(&json!({ list.as_str(): jids }));
+    shell.client.execute(&request)?;
     shell.done(verb, &list);
     Ok(())
 }

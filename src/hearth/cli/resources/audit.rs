@@ -6,15 +6,15 @@ use clap::ArgMatches;
 use serde_json::Value;
 
 use crate::cli::Failure;
-use crate::cli::request::{self, path, question};
-use crate::cli::shell::Shell;
+use crate::cli::request::{self, build_request, path};
+use crate::cli::shell::CommandContext;
 use crate::cli::verb::{Resource, Verb, get, verb};
 
 const LOG: &str = "/logs/security";
 /// How often `follow` polls for new entries.
-const ROUND: Duration = Duration::from_secs(2);
+const POLL_INTERVAL: Duration = Duration::from_secs(2);
 /// The number of entries fetched per request.
-const PAGE: usize = 1000;
+const PAGE_SIZE: usize = 1000;
 
 pub static AUDIT: Resource = Resource {
     name: "audit",
@@ -44,31 +44,34 @@ static VERBS: &[Verb] = &[
     .run(verify),
 ];
 
-fn verify(shell: &Shell, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
-    let checked: Value = request::answer(shell, verb, matches)?.json()?;
+fn verify(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
+    let checked: Value = request::fetch(shell, verb, matches)?.json()?;
     if checked["intact"] != true {
-        let why = checked["error"].as_str().unwrap_or_default();
-        return Err(why.to_owned().into());
+        let reason = checked["error"].as_str().unwrap_or_default();
+        return Err(reason.to_owned().into());
     }
-    if !shell.output.is_for_people() {
+    if !shell.output.is_human_readable() {
         return shell.output.record(checked.to_string().as_bytes());
     }
-    let said = format!("the hash chain of {} entries is intact", checked["entries"]);
-    shell.output.copy(said.as_bytes())
+    let message = format!("the hash chain of {} entries is intact", checked["entries"]);
+    shell.output.copy(message.as_bytes())
 }
 
 /// Polls for new entries, and uses their ids to print each only once.
-fn follow(shell: &Shell, verb: &Verb, _: &ArgMatches) -> Result<(), Failure> {
+fn follow(shell: &CommandContext, verb: &Verb, _: &ArgMatches) -> Result<(), Failure> {
     let newest = |limit: usize| -> Result<Vec<Value>, Failure> {
         let path = path(verb.target, |_| None)? + &format!("?limit={limit}");
-        let page: Value = shell.client.ask(&question(verb.target, &path)?)?.json()?;
+        let page: Value = shell
+            .client
+            .execute(&build_request(verb.target, &path)?)?
+            .json()?;
         Ok(page["logs"].as_array().cloned().unwrap_or_default())
     };
     let number = |entry: &Value| entry["logId"].as_u64().unwrap_or(0);
     let mut last = newest(1)?.first().map_or(0, number);
     loop {
-        std::thread::sleep(ROUND);
-        let mut entries = newest(PAGE)?;
+        std::thread::sleep(POLL_INTERVAL);
+        let mut entries = newest(PAGE_SIZE)?;
         entries.retain(|entry| number(entry) > last);
         entries.reverse();
         for entry in &entries {

@@ -7,8 +7,8 @@ use super::{next, status};
 use crate::cli::Failure;
 use crate::cli::output::text;
 use crate::cli::request;
-use crate::cli::shell::Shell;
-use crate::cli::verb::{Care, Column, Resource, Target, Verb, delete, get, post, verb};
+use crate::cli::shell::CommandContext;
+use crate::cli::verb::{Column, ConfirmPolicy, Resource, Target, Verb, delete, get, post, verb};
 
 pub static CLUSTER: Resource = Resource {
     name: "cluster",
@@ -70,7 +70,7 @@ static VERBS: &[Verb] = &[
         "Remove a node from the cluster permanently; move its data directory away afterwards",
         delete("/cluster/nodes/{id}").own(),
     )
-    .care(Care::AskPerson),
+    .care(ConfirmPolicy::AskOnTerminal),
 ];
 
 const NODES: &[Column] = &[
@@ -88,12 +88,12 @@ const NODES: &[Column] = &[
     ("UUID", "uuid"),
 ];
 
-fn transfer(shell: &Shell, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
-    let answer = request::answer(shell, verb, matches)?;
-    if !shell.output.is_for_people() {
+fn transfer(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
+    let answer = request::fetch(shell, verb, matches)?;
+    if !shell.output.is_human_readable() {
         return shell.output.record(answer.reader());
     }
     let answer: Value = answer.json()?;
-    let said = format!("node {} leads", text("", &answer["leader"]));
-    shell.output.copy(said.as_bytes())
+    let message = format!("node {} leads", text("", &answer["leader"]));
+    shell.output.copy(message.as_bytes())
 }

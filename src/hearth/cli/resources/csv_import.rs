@@ -8,16 +8,16 @@ use std::path::{Path, PathBuf};
 use clap::{Arg, ArgMatches, value_parser};
 use encoding_rs::Encoding;
 use hearth_base::clock::Timestamp;
-use hearth_migrate::csv_users::{MadeUp, Staff, encoding_for_label};
+use hearth_migrate::csv_users::{CsvUserList, GeneratedPasswords, encoding_for_label};
 use hearth_service::csv_import::Taken;
 
 use crate::cli::Failure;
 use crate::cli::arguments::query_id;
-use crate::cli::client::{Body, Question};
+use crate::cli::client::{ApiRequest, Body};
 use crate::cli::prompt;
-use crate::cli::request::{path, query, question, text};
-use crate::cli::shell::Shell;
-use crate::cli::verb::{Care, Verb, post, verb};
+use crate::cli::request::{build_request, path, query, text};
+use crate::cli::shell::CommandContext;
+use crate::cli::verb::{ConfirmPolicy, Verb, post, verb};
 
 const FILE: &str = "list";
 const PASSWORDS: &str = "passwords";
@@ -27,7 +27,7 @@ pub const IMPORT: Verb = verb(
     "Create and update users from a CSV file, after a preview",
     post("/users").own(),
 )
-.care(Care::Ask)
+.care(ConfirmPolicy::Ask)
 .more(arguments)
 .run(import);
 
@@ -47,45 +47,49 @@ fn arguments() -> Vec<Arg> {
     ]
 }
 
-fn import(shell: &Shell, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
+fn import(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
     let file = matches.get_one::<PathBuf>(FILE).ok_or("there is no file")?;
-    let mut people = read(shell, matches, file, &prompt::read(file)?)?.people;
-    let made = MadeUp::fill(&mut people)?;
-    let mut asked = question(verb.target, &path(verb.target, |_| None)?)?;
-    asked.path += &query(verb.target, matches)?;
-    asked.body = Some(Body {
+    let mut users = read(shell, matches, file, &prompt::read(file)?)?.users;
+    let generated = GeneratedPasswords::fill(&mut users)?;
+    let mut request = build_request(verb.target, &path(verb.target, |_| None)?)?;
+    request.path += &query(verb.target, matches)?;
+    request.body = Some(Body {
         content_type: "text/csv",
-        bytes: Staff::write(&people),
+        bytes: CsvUserList::write(&users),
     });
-    let preview: Taken = shell.client.ask(&asked.with("dryRun=true"))?.json()?;
-    if shell.client.is_trying() || preview.changes_nothing() {
+    let preview: Taken = shell.client.execute(&request.with("dryRun=true"))?.json()?;
+    if shell.client.is_dry_run() || preview.changes_nothing() {
         return show(shell, &preview);
     }
     if std::io::stderr().is_terminal() && !shell.output.is_quiet() {
         eprint!("{preview}");
     }
     shell.confirm(verb, matches, &[file.display().to_string()])?;
-    let passwords = made.file(&preview.created);
+    let passwords = generated.to_csv(&preview.created);
     if !passwords.is_empty() {
-        let file = keep(matches.get_one::<PathBuf>(PASSWORDS), &passwords)?;
+        let file = save_passwords(matches.get_one::<PathBuf>(PASSWORDS), &passwords)?;
         eprintln!(
             "hearth: the passwords of new users are in {}",
             file.display()
         );
     }
-    send(shell, &asked)
+    send(shell, &request)
 }
 
-fn send(shell: &Shell, asked: &Question) -> Result<(), Failure> {
-    show(shell, &shell.client.ask(asked)?.json()?)
+fn send(shell: &CommandContext, request: &ApiRequest) -> Result<(), Failure> {
+    show(shell, &shell.client.execute(request)?.json()?)
 }
 
-fn show(shell: &Shell, taken: &Taken) -> Result<(), Failure> {
-    match shell.output.is_for_people() {
-        true => shell.output.copy(taken.to_string().trim_end().as_bytes())?,
-        false => shell.output.record(serde_json::to_vec(taken)?.as_slice())?,
+fn show(shell: &CommandContext, report: &Taken) -> Result<(), Failure> {
+    match shell.output.is_human_readable() {
+        true => shell
+            .output
+            .copy(report.to_string().trim_end().as_bytes())?,
+        false => shell
+            .output
+            .record(serde_json::to_vec(report)?.as_slice())?,
     }
-    match taken.refused.len() {
+    match report.refused.len() {
         0 => Ok(()),
         count => Err(format!("{count} people were refused").into()),
     }
@@ -99,12 +103,12 @@ pub fn encoding(matches: &ArgMatches) -> Result<Option<&'static Encoding>, Failu
 
 /// Parses a CSV list, and reports on standard error how it was read.
 pub fn read(
-    shell: &Shell,
+    shell: &CommandContext,
     matches: &ArgMatches,
     file: &Path,
     bytes: &[u8],
-) -> Result<Staff, Failure> {
-    let staff = Staff::read(bytes, encoding(matches)?);
+) -> Result<CsvUserList, Failure> {
+    let staff = CsvUserList::read(bytes, encoding(matches)?);
     let staff = staff.map_err(|error| format!("{}: {error}", file.display()))?;
     let mut lines = Vec::new();
     if !shell.output.is_quiet() || !staff.warnings.is_empty() {
@@ -128,7 +132,7 @@ pub fn read(
 
 /// Writes passwords to a file that only the caller can read. It never overwrites a file, which
 /// might hold the only copy of other passwords.
-fn keep(file: Option<&PathBuf>, passwords: &str) -> Result<PathBuf, Failure> {
+fn save_passwords(file: Option<&PathBuf>, passwords: &str) -> Result<PathBuf, Failure> {
     let stamp = Timestamp::now().to_stamp();
     let second = stamp.split('.').next().unwrap_or_default().replace(':', "");
     let path = file.map_or_else(|| format!("passwords-{second}Z.csv").into(), Clone::clone);

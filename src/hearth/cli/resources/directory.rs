@@ -6,8 +6,8 @@ use std::time::Duration;
 use clap::{Arg, ArgMatches, value_parser};
 use serde_json::{Value, json};
 
-use crate::cli::request::{path, query, question, text};
-use crate::cli::shell::Shell;
+use crate::cli::request::{build_request, path, query, text};
+use crate::cli::shell::CommandContext;
 use crate::cli::verb::{Resource, Verb, post, verb};
 use crate::cli::{Failure, Status, prompt, refusal};
 
@@ -30,13 +30,13 @@ static VERBS: &[Verb] = &[
         "Sync users and groups now instead of waiting for the next periodic sync",
         post("/directory/renewal").own(),
     )
-    .run(renew),
+    .run(sync),
 ];
 
 const LOGIN: &str = "login";
 const PASSWORD_FILE: &str = "login-password-file";
 /// Extra time for the response, enough to sync 100,000 users.
-const WORK: Duration = Duration::from_secs(600);
+const SYNC_TIMEOUT: Duration = Duration::from_secs(600);
 
 fn arguments() -> Vec<Arg> {
     vec![
@@ -53,30 +53,33 @@ fn arguments() -> Vec<Arg> {
     ]
 }
 
-fn check(shell: &Shell, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
-    let asked = question(verb.target, &path(verb.target, |_| None)?)?.patient(WORK);
+fn check(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
+    let request =
+        build_request(verb.target, &path(verb.target, |_| None)?)?.with_extra_time(SYNC_TIMEOUT);
     let mut login = Value::Null;
     if let Some(username) = text(matches, LOGIN) {
         let password = match matches.get_one::<PathBuf>(PASSWORD_FILE) {
-            Some(file) => prompt::password_in(file)?,
+            Some(file) => prompt::password_from_file(file)?,
             None => prompt::password(&format!("Password of {username}:"))?,
         };
         login = json!({ "username": username, "password": password });
     }
-    let asked = asked.json(&login);
-    let answer: Value = shell.client.ask(&asked)?.json()?;
-    match shell.output.is_for_people() {
-        true => shell.output.copy(shown(&answer["steps"]).as_bytes())?,
+    let request = request.json(&login);
+    let answer: Value = shell.client.execute(&request)?.json()?;
+    match shell.output.is_human_readable() {
+        true => shell
+            .output
+            .copy(format_steps(&answer["steps"]).as_bytes())?,
         false => shell.output.record(answer.to_string().as_bytes())?,
     }
     match answer["good"] == true {
         true => Ok(()),
         // The printed steps already explain the failure.
-        false => Err(refusal(Status::Unwell, "")),
+        false => Err(refusal(Status::Unhealthy, "")),
     }
 }
 
-fn shown(steps: &Value) -> String {
+fn format_steps(steps: &Value) -> String {
     let steps = steps.as_array().map(Vec::as_slice).unwrap_or_default();
     let line = |step: &Value| {
         let text = |name: &str| step[name].as_str().unwrap_or_default().to_owned();
@@ -86,8 +89,10 @@ fn shown(steps: &Value) -> String {
     steps.iter().map(line).collect()
 }
 
-fn renew(shell: &Shell, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
+fn sync(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
     let path = path(verb.target, |_| None)? + &query(verb.target, matches)?;
-    let asked = question(verb.target, &path)?.patient(WORK);
-    shell.output.record(shell.client.ask(&asked)?.reader())
+    let request = build_request(verb.target, &path)?.with_extra_time(SYNC_TIMEOUT);
+    shell
+        .output
+        .record(shell.client.execute(&request)?.reader())
 }

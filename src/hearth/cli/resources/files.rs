@@ -1,6 +1,6 @@
 //! `hearth file`: lists and deletes uploaded files.
 
-use crate::cli::verb::{Care, Resource, Verb, delete, get, verb};
+use crate::cli::verb::{ConfirmPolicy, Resource, Verb, delete, get, verb};
 
 pub static FILES: Resource = Resource {
     name: "file",
@@ -23,5 +23,5 @@ static VERBS: &[Verb] = &[
         delete("/files/{file}").own(),
     )
     .for_each()
-    .care(Care::Ask),
+    .care(ConfirmPolicy::Ask),
 ];

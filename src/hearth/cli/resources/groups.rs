@@ -1,7 +1,7 @@
 //! `hearth group`: groups of users.
 
 use crate::cli::request::current;
-use crate::cli::verb::{Care, Form, Resource, Verb, delete, get, post, put, verb};
+use crate::cli::verb::{BodySource, ConfirmPolicy, Resource, Verb, delete, get, post, put, verb};
 
 const GROUP: &str = "/groups/{groupName}";
 const MEMBER: &str = "/users/{username}/groups/{groupName}";
@@ -35,14 +35,14 @@ static VERBS: &[Verb] = &[
             "sharedWithEverybody",
             "sharedWithGroups",
         ])
-        .form(Form::Changed(current)),
+        .form(BodySource::Changed(current)),
     verb(
         "delete",
         "Delete groups; their members' accounts are kept",
         delete(GROUP),
     )
     .for_each()
-    .care(Care::Ask),
+    .care(ConfirmPolicy::Ask),
     verb("add", "Add users to a group", post(MEMBER))
         .named(&["{groupName}", "{username}"])
         .for_each(),

@@ -15,9 +15,9 @@ use crate::cli::Failure;
 use crate::cli::client::Body;
 use crate::cli::progress::Ticker;
 use crate::cli::prompt;
-use crate::cli::request::{path, query, question};
-use crate::cli::shell::Shell;
-use crate::cli::verb::{Care, Column, Resource, Target, Verb, delete, get, post, verb};
+use crate::cli::request::{build_request, path, query};
+use crate::cli::shell::CommandContext;
+use crate::cli::verb::{Column, ConfirmPolicy, Resource, Target, Verb, delete, get, post, verb};
 
 const ALL: &str = "/jobs";
 const ONE: &str = "/jobs/{job}";
@@ -38,7 +38,7 @@ const CSV_FIELDS: [&str; 9] = [
     "sample",
 ];
 /// How often a job's progress is polled.
-const ROUND: Duration = Duration::from_millis(500);
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
 
 pub static JOBS: Resource = Resource {
     name: "job",
@@ -75,7 +75,7 @@ static VERBS: &[Verb] = &[
         "Stop a job, or delete a finished one",
         delete(ONE).own(),
     )
-    .care(Care::AskPerson),
+    .care(ConfirmPolicy::AskOnTerminal),
 ];
 
 const FAILURES: &[Column] = &[
@@ -99,16 +99,16 @@ fn arguments() -> Vec<Arg> {
     ]
 }
 
-fn create(shell: &Shell, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
+fn create(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
     let file = matches.get_one::<PathBuf>(FILE).ok_or("there is no file")?;
-    let mut asked = question(verb.target, &path(verb.target, |_| None)?)?;
-    asked.path += &query(verb.target, matches)?;
-    asked.body = Some(body(shell, matches, file)?);
-    let mut job: Value = shell.client.ask(&asked)?.json()?;
-    if !shell.client.is_trying() && !matches.get_flag(DETACH) {
+    let mut request = build_request(verb.target, &path(verb.target, |_| None)?)?;
+    request.path += &query(verb.target, matches)?;
+    request.body = Some(body(shell, matches, file)?);
+    let mut job: Value = shell.client.execute(&request)?.json()?;
+    if !shell.client.is_dry_run() && !matches.get_flag(DETACH) {
         follow(shell, &mut job)?;
     }
-    if shell.output.is_for_people() {
+    if shell.output.is_human_readable() {
         eprint!("{}", serde_json::from_value::<Notices>(job.clone())?);
         if let Some(fields) = job.as_object_mut() {
             fields.retain(|name, _| !CSV_FIELDS.contains(&name.as_str()));
@@ -116,7 +116,7 @@ fn create(shell: &Shell, verb: &Verb, matches: &ArgMatches) -> Result<(), Failur
     }
     shell.output.record(job.to_string().as_bytes())?;
     match (job["failed"].as_u64(), job["id"].as_str()) {
-        (Some(1..), Some(id)) if !shell.client.is_trying() => {
+        (Some(1..), Some(id)) if !shell.client.is_dry_run() => {
             Err(format!("some lines failed: hearth job failures {id}").into())
         }
         (Some(1..), _) => Err("some lines would fail".into()),
@@ -128,13 +128,13 @@ fn create(shell: &Shell, verb: &Verb, matches: &ArgMatches) -> Result<(), Failur
 }
 
 /// Reads a job file: newline-delimited JSON, which is sent as UTF-8, or else a CSV list of users.
-fn body(shell: &Shell, matches: &ArgMatches, file: &Path) -> Result<Body, Failure> {
+fn body(shell: &CommandContext, matches: &ArgMatches, file: &Path) -> Result<Body, Failure> {
     let bytes = prompt::read(file)?;
     let decoded = to_utf8(&bytes, csv_import::encoding(matches)?);
     let text = decoded
         .clone()
         .unwrap_or_else(|_| String::from_utf8_lossy(&bytes));
-    let invalid = |why: String| format!("{}: {why}", file.display());
+    let invalid = |reason: String| format!("{}: {reason}", file.display());
     if !is_json_lines(text.trim_start_matches('\u{feff}')).map_err(invalid)? {
         csv_import::read(shell, matches, file, &bytes)?;
         let content_type = "text/csv";
@@ -165,14 +165,14 @@ fn is_json_lines(text: &str) -> Result<bool, String> {
 }
 
 /// Shows a job's progress until it ends. Fields that only the upload response has are kept.
-fn follow(shell: &Shell, job: &mut Value) -> Result<(), Failure> {
+fn follow(shell: &CommandContext, job: &mut Value) -> Result<(), Failure> {
     let id = job["id"].as_str().unwrap_or_default().to_owned();
-    let asked = question(SHOW, &path(SHOW, |_| Some(id.clone()))?)?;
+    let request = build_request(SHOW, &path(SHOW, |_| Some(id.clone()))?)?;
     let mut ticker = Ticker::new();
     while matches!(job["state"].as_str(), Some("arriving" | "running")) {
         ticker.show(|| format!("{} of {} lines", job["done"], job["total"]))?;
-        sleep(ROUND);
-        let current: Map<String, Value> = shell.client.ask(&asked)?.json()?;
+        sleep(POLL_INTERVAL);
+        let current: Map<String, Value> = shell.client.execute(&request)?.json()?;
         for (name, value) in current {
             job[name] = value;
         }

@@ -6,9 +6,11 @@ use serde_json::{Map, Value, json};
 use super::permissions;
 use crate::cli::Failure;
 use crate::cli::client::Body;
-use crate::cli::request::{current, path, question, text};
-use crate::cli::shell::Shell;
-use crate::cli::verb::{Care, Column, Resource, Target, Verb, delete, get, post, put, verb};
+use crate::cli::request::{build_request, current, path, text};
+use crate::cli::shell::CommandContext;
+use crate::cli::verb::{
+    Column, ConfirmPolicy, Resource, Target, Verb, delete, get, post, put, verb,
+};
 
 const KEYS: &str = "/keys";
 const KEY: &str = "/keys/{name}";
@@ -51,7 +53,7 @@ static VERBS: &[Verb] = &[
     .run(rotate),
     verb("delete", "Delete keys", delete(KEY).own())
         .for_each()
-        .care(Care::Ask),
+        .care(ConfirmPolicy::Ask),
 ];
 
 const COLUMNS: &[Column] = &[
@@ -96,8 +98,8 @@ fn overlap() -> Vec<Arg> {
 }
 
 /// Applies the permission and rate limit options to a request body.
-fn change(body: &mut Map<String, Value>, matches: &ArgMatches) {
-    permissions::change(body, matches);
+fn apply_options(body: &mut Map<String, Value>, matches: &ArgMatches) {
+    permissions::apply_options(body, matches);
     if let Some(requests) = matches.get_one::<u32>(REQUESTS) {
         let rate = json!({ REQUESTS: requests, SECONDS: matches.get_one::<u32>(SECONDS) });
         body.insert("rate".to_owned(), rate);
@@ -106,35 +108,35 @@ fn change(body: &mut Map<String, Value>, matches: &ArgMatches) {
 
 /// Sends a request body, and returns the response body unless the request is a PUT.
 fn send(
-    shell: &Shell,
+    shell: &CommandContext,
     (target, path): (Target, &str),
     body: Value,
     tag: Option<String>,
 ) -> Result<Option<Value>, Failure> {
-    let mut asked = question(target, path)?;
-    asked.body = Some(Body::of(body.to_string().into_bytes()));
-    asked.if_match = tag;
-    let answer = shell.client.ask(&asked)?;
+    let mut request = build_request(target, path)?;
+    request.body = Some(Body::of(body.to_string().into_bytes()));
+    request.if_match = tag;
+    let response = shell.client.execute(&request)?;
     match target.method {
         "PUT" => Ok(None),
-        _ => Ok(Some(answer.json()?)),
+        _ => Ok(Some(response.json()?)),
     }
 }
 
-fn print(shell: &Shell, answer: Option<Value>) -> Result<(), Failure> {
-    let answer = answer.unwrap_or_default();
-    if !shell.output.is_for_people() {
-        return shell.output.record(answer.to_string().as_bytes());
+fn print(shell: &CommandContext, response: Option<Value>) -> Result<(), Failure> {
+    let response = response.unwrap_or_default();
+    if !shell.output.is_human_readable() {
+        return shell.output.record(response.to_string().as_bytes());
     }
-    let secret = answer["key"].as_str().unwrap_or_default();
+    let secret = response["key"].as_str().unwrap_or_default();
     shell.output.copy(secret.as_bytes())
 }
 
-fn create(shell: &Shell, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
+fn create(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
     let mut body = Map::new();
     body.insert(NAME.to_owned(), text(matches, NAME).into());
     body.insert(permissions::SCOPES.to_owned(), json!([]));
-    change(&mut body, matches);
+    apply_options(&mut body, matches);
     if !body.contains_key(permissions::EXPIRES) {
         return Err("an expiry is required: use --expires TIME, or --expires never".into());
     }
@@ -142,7 +144,7 @@ fn create(shell: &Shell, verb: &Verb, matches: &ArgMatches) -> Result<(), Failur
     print(shell, send(shell, (verb.target, &path), body.into(), None)?)
 }
 
-fn edit(shell: &Shell, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
+fn edit(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
     let before = current(shell, verb, matches)?;
     let mut body: Map<String, Value> = serde_json::from_value(before.value)?;
     let kept = [
@@ -152,14 +154,14 @@ fn edit(shell: &Shell, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure>
         "rate",
     ];
     body.retain(|field, _| kept.contains(&field.as_str()));
-    change(&mut body, matches);
+    apply_options(&mut body, matches);
     let path = path(verb.target, |id| text(matches, id))?;
     send(shell, (verb.target, &path), body.into(), before.tag)?;
     shell.done(verb, &text(matches, "{name}").unwrap_or_default());
     Ok(())
 }
 
-fn rotate(shell: &Shell, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
+fn rotate(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
     let body = json!({ OVERLAP: matches.get_one::<u64>(OVERLAP) });
     let path = path(verb.target, |id| text(matches, id))?;
     print(shell, send(shell, (verb.target, &path), body, None)?)

@@ -1,6 +1,6 @@
 //! `hearth message`: announcements and offline message counts.
 
-use crate::cli::verb::{Care, Resource, Verb, get, post, verb};
+use crate::cli::verb::{ConfirmPolicy, Resource, Verb, get, post, verb};
 
 pub static MESSAGES: Resource = Resource {
     name: "message",
@@ -15,7 +15,7 @@ static VERBS: &[Verb] = &[
         post("/messages/users"),
     )
     .named(&["body"])
-    .care(Care::Ask),
+    .care(ConfirmPolicy::Ask),
     verb(
         "unread",
         "Count the offline messages of a user, given by JID",

@@ -42,7 +42,7 @@ pub static RESOURCES: &[&Resource] = &[
     &messages::MESSAGES,
     &files::FILES,
     &quotas::QUOTAS,
-    &properties::PROPERTIES_OF_SYSTEM,
+    &properties::SYSTEM_PROPERTIES,
     &jobs::JOBS,
     &keys::API_KEYS,
     &webhooks::WEBHOOKS,

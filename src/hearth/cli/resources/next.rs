@@ -5,16 +5,16 @@
 use std::time::{Duration, Instant};
 
 use clap::{Arg, ArgAction, ArgMatches, value_parser};
-use hearth_cluster::restart::{self, Candidate, Obstacle};
+use hearth_cluster::restart::{self, Candidate, RestartBlocker};
 use serde_json::Value;
 
-use crate::cli::request::{path, question};
-use crate::cli::shell::Shell;
+use crate::cli::request::{build_request, path};
+use crate::cli::shell::CommandContext;
 use crate::cli::verb::{Column, Verb};
 use crate::cli::{Failure, Status, refusal, time};
 
 /// How often the cluster is polled.
-const ROUND: Duration = Duration::from_millis(500);
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
 const WAIT: &str = "wait";
 const BEFORE: &str = "before";
 
@@ -38,19 +38,19 @@ pub fn arguments() -> Vec<Arg> {
     vec![wait, before]
 }
 
-pub fn run(shell: &Shell, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
+pub fn run(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
     let wait = matches.get_one::<u64>(WAIT).copied().unwrap_or(0);
     let before = matches
         .get_one::<i64>(BEFORE)
         .map(|at| at.saturating_mul(1000));
-    let asked = question(verb.target, &path(verb.target, |_| None)?)?;
+    let request = build_request(verb.target, &path(verb.target, |_| None)?)?;
     let since = Instant::now();
     loop {
         let overview = shell
             .client
-            .ask(&asked)
+            .execute(&request)
             .and_then(|answer| answer.json::<Value>());
-        let why = match overview.map(|overview| choose(&overview, before)) {
+        let reason = match overview.map(|overview| choose(&overview, before)) {
             Ok(Choice::Node(node)) => {
                 let node = Value::Array(vec![node]).to_string();
                 return shell.output.list(node.as_bytes(), verb.columns);
@@ -59,14 +59,14 @@ pub fn run(shell: &Shell, verb: &Verb, matches: &ArgMatches) -> Result<(), Failu
                 let text = "all nodes have started since";
                 return Err(refusal(Status::NotFound, text));
             }
-            Ok(Choice::NotNow(why)) => refusal(Status::Unavailable, why),
+            Ok(Choice::NotNow(reason)) => refusal(Status::Unavailable, reason),
             // The node being queried may be the one that is restarting.
             Err(error) => error,
         };
         if since.elapsed() >= Duration::from_secs(wait) {
-            return Err(why);
+            return Err(reason);
         }
-        std::thread::sleep(ROUND);
+        std::thread::sleep(POLL_INTERVAL);
     }
 }
 
@@ -98,9 +98,9 @@ fn choose(overview: &Value, before: Option<i64>) -> Choice {
         })
     };
     let candidate = |node: &Value| Candidate {
-        place: node["place"].as_u64().filter(|_| node["up"] == true),
+        seniority: node["place"].as_u64().filter(|_| node["up"] == true),
         voter: node["voter"] == true,
-        answers: node["reachable"] == true,
+        reachable: node["reachable"] == true,
         draining: node["draining"] == true,
         lag: node["lag"].as_u64().unwrap_or(0),
         awaits_files: awaits_files(node),
@@ -108,12 +108,12 @@ fn choose(overview: &Value, before: Option<i64>) -> Choice {
     let candidates: Vec<Candidate> = nodes.iter().map(candidate).collect();
     match restart::next(&candidates, !overview["leader"].is_null()) {
         Ok(at) => Choice::Node(nodes[at].clone()),
-        Err(Obstacle::NoLeader) => Choice::NotNow("the cluster has no leader".into()),
-        Err(Obstacle::Node(at, why)) => Choice::NotNow(format!(
-            "no node can be restarted now: node {} {why}",
+        Err(RestartBlocker::NoLeader) => Choice::NotNow("the cluster has no leader".into()),
+        Err(RestartBlocker::Node(at, reason)) => Choice::NotNow(format!(
+            "no node can be restarted now: node {} {reason}",
             nodes[at]["id"]
         )),
-        Err(Obstacle::FewVoters(voters)) => Choice::NotNow(format!(
+        Err(RestartBlocker::TooFewVoters(voters)) => Choice::NotNow(format!(
             "any restart is an interruption, since only {voters} of {} nodes vote",
             nodes.len()
         )),
@@ -122,7 +122,7 @@ fn choose(overview: &Value, before: Option<i64>) -> Choice {
 
 #[cfg(test)]
 mod tests {
-    use hearth_cluster::restart::BEHIND_MAX;
+    use hearth_cluster::restart::MAX_LAG;
     use serde_json::json;
 
     use super::*;
@@ -164,7 +164,7 @@ mod tests {
             ("up", json!(false)),
             ("reachable", json!(false)),
             ("draining", json!(true)),
-            ("lag", json!(BEHIND_MAX + 1)),
+            ("lag", json!(MAX_LAG + 1)),
             ("voter", json!(false)),
         ] {
             let mut cluster = cluster();

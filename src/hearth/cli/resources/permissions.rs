@@ -5,8 +5,8 @@ use clap::{Arg, ArgAction, ArgMatches};
 use serde_json::{Map, Value};
 
 use crate::cli::Failure;
-use crate::cli::request::{path, question, text, texts};
-use crate::cli::shell::Shell;
+use crate::cli::request::{build_request, path, text, texts};
+use crate::cli::shell::CommandContext;
 use crate::cli::verb::{Verb, delete, get, put, verb};
 
 const RIGHTS: &str = "/users/{username}/rights";
@@ -30,15 +30,15 @@ pub const LIST: Verb = verb(
     ("ADDRESSES", ADDRESSES),
 ]);
 
-pub const APPOINT: Verb = verb(
+pub const GRANT: Verb = verb(
     "appoint",
     "Make a user an administrator, or a delegated administrator limited to --scope",
     put(RIGHTS).own(),
 )
 .more(arguments)
-.run(appoint);
+.run(grant);
 
-pub const DISMISS: Verb = verb(
+pub const REVOKE: Verb = verb(
     "dismiss",
     "Revoke the administrative permissions of users",
     delete(RIGHTS).own(),
@@ -76,11 +76,11 @@ fn arguments() -> Vec<Arg> {
 }
 
 /// Applies the permission options to a request body.
-pub fn change(body: &mut Map<String, Value>, matches: &ArgMatches) {
+pub fn apply_options(body: &mut Map<String, Value>, matches: &ArgMatches) {
     for list in [SCOPES, ADDRESSES] {
-        let given = texts(matches, list);
-        if !given.is_empty() {
-            body.insert(list.to_owned(), given.into());
+        let values = texts(matches, list);
+        if !values.is_empty() {
+            body.insert(list.to_owned(), values.into());
         }
     }
     if let Some(expires) = text(matches, EXPIRES) {
@@ -89,14 +89,14 @@ pub fn change(body: &mut Map<String, Value>, matches: &ArgMatches) {
     }
 }
 
-fn appoint(shell: &Shell, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
+fn grant(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
     let mut body = Map::new();
     let is_administrator = matches.get_flag(ADMINISTRATOR);
     body.insert(ADMINISTRATOR.to_owned(), is_administrator.into());
-    change(&mut body, matches);
+    apply_options(&mut body, matches);
     let path = path(verb.target, |id| text(matches, id))?;
-    let asked = question(verb.target, &path)?.json(&body.into());
-    shell.client.ask(&asked)?;
+    let request = build_request(verb.target, &path)?.json(&body.into());
+    shell.client.execute(&request)?;
     shell.done(verb, &text(matches, "{username}").unwrap_or_default());
     Ok(())
 }

@@ -8,18 +8,18 @@ use clap::{Arg, ArgMatches, value_parser};
 
 use crate::cli::Failure;
 use crate::cli::arguments::YES;
-use crate::cli::commands::backup::target::Target as NewFile;
+use crate::cli::commands::backup::target::OutputFile as NewFile;
 use crate::cli::progress::Progress;
 use crate::cli::prompt;
-use crate::cli::request::{self, path, question, text};
-use crate::cli::shell::Shell;
+use crate::cli::request::{self, build_request, path, text};
+use crate::cli::shell::CommandContext;
 use crate::cli::verb::{Target, Verb, get};
 
 const FILE: &str = "file";
 /// The endpoint that previews an erasure.
-pub const BELONGINGS: Target = get("/users/{username}/erasure").own();
+pub const ERASURE_PREVIEW: Target = get("/users/{username}/erasure").own();
 /// Extra time for an erasure, which reads all of the user's messages.
-const PATIENCE: Duration = Duration::from_secs(3600);
+const ERASURE_TIMEOUT: Duration = Duration::from_secs(3600);
 
 pub fn file() -> Vec<Arg> {
     let file = Arg::new(FILE).value_name("FILE");
@@ -28,20 +28,20 @@ pub fn file() -> Vec<Arg> {
     vec![file.value_parser(value_parser!(PathBuf)).help(about)]
 }
 
-pub fn export(shell: &Shell, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
+pub fn export(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
     let file = matches.get_one::<PathBuf>(FILE);
     let Some(file) = file.filter(|file| *file != Path::new("-")) else {
-        let answer = request::answer(shell, verb, matches)?;
-        return shell.output.copy(answer.reader());
+        let response = request::fetch(shell, verb, matches)?;
+        return shell.output.copy(response.reader());
     };
     let name = text(matches, "{username}").unwrap_or_default();
     let mut file = match file.is_dir() {
         true => NewFile::open(&file.join(format!("{name}.xml")))?,
         false => NewFile::open(file)?,
     };
-    let answer = request::answer(shell, verb, matches)?;
+    let response = request::fetch(shell, verb, matches)?;
     io::copy(
-        &mut Progress::new(answer.reader(), "exporting", None),
+        &mut Progress::new(response.reader(), "exporting", None),
         &mut file,
     )?;
     file.finish()?;
@@ -50,18 +50,20 @@ pub fn export(shell: &Shell, verb: &Verb, matches: &ArgMatches) -> Result<(), Fa
 }
 
 /// Shows what will be erased, asks for confirmation, and erases it.
-pub fn erase(shell: &Shell, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
-    let patiently = |target: Target| -> Result<_, Failure> {
+pub fn erase(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
+    let slow_request = |target: Target| -> Result<_, Failure> {
         let path = path(target, |id| text(matches, id))?;
-        Ok(question(target, &path)?.patient(PATIENCE))
+        Ok(build_request(target, &path)?.with_extra_time(ERASURE_TIMEOUT))
     };
-    if !matches.get_flag(YES) && prompt::is_possible() {
-        let found = shell.client.ask(&patiently(BELONGINGS)?)?;
+    if !matches.get_flag(YES) && prompt::is_interactive() {
+        let found = shell.client.execute(&slow_request(ERASURE_PREVIEW)?)?;
         shell.output.record(found.reader())?;
     }
     let name = text(matches, "{username}");
     shell.confirm(verb, matches, name.as_slice())?;
-    let mut erasure = patiently(verb.target)?;
+    let mut erasure = slow_request(verb.target)?;
     erasure.path += &request::query(verb.target, matches)?;
-    shell.output.record(shell.client.ask(&erasure)?.reader())
+    shell
+        .output
+        .record(shell.client.execute(&erasure)?.reader())
 }

@@ -7,14 +7,14 @@ use serde_json::{Value, json};
 
 use crate::cli::Failure;
 use crate::cli::prompt;
-use crate::cli::request::{path, question, text};
-use crate::cli::shell::Shell;
-use crate::cli::verb::{Care, Resource, Verb, delete, get, post, put, verb};
+use crate::cli::request::{build_request, path, text};
+use crate::cli::shell::CommandContext;
+use crate::cli::verb::{ConfirmPolicy, Resource, Verb, delete, get, post, put, verb};
 
 const PROPERTIES: &str = "/system/properties";
 const PROPERTY: &str = "/system/properties/{propertyKey}";
 
-pub static PROPERTIES_OF_SYSTEM: Resource = Resource {
+pub static SYSTEM_PROPERTIES: Resource = Resource {
     name: "property",
     about: "Manage system properties: settings that all nodes share",
     verbs: VERBS,
@@ -39,31 +39,31 @@ static VERBS: &[Verb] = &[
         delete(PROPERTY),
     )
     .for_each()
-    .care(Care::Ask),
+    .care(ConfirmPolicy::Ask),
 ];
 
 /// Prints the value alone, for scripts.
-fn value(shell: &Shell, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
+fn value(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
     let path = path(verb.target, |id| text(matches, id))?;
-    let answer = shell.client.ask(&question(verb.target, &path)?)?;
-    if !shell.output.is_for_people() {
-        return shell.output.record(answer.reader());
+    let response = shell.client.execute(&build_request(verb.target, &path)?)?;
+    if !shell.output.is_human_readable() {
+        return shell.output.record(response.reader());
     }
-    let property: Value = answer.json()?;
+    let property: Value = response.json()?;
     let value = property["value"].as_str().unwrap_or_default();
     shell.output.copy(value.as_bytes())
 }
 
-fn set(shell: &Shell, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
+fn set(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
     let key = text(matches, "key").unwrap_or_default();
     let value = match text(matches, "value").unwrap_or_default() {
-        value if value == "-" => prompt::password_in(Path::new("-"))?,
+        value if value == "-" => prompt::password_from_file(Path::new("-"))?,
         value => value,
     };
-    let asked = question(verb.target, &path(verb.target, |_| None)?)?;
+    let request = build_request(verb.target, &path(verb.target, |_| None)?)?;
     shell
         .client
-        .ask(&asked.json(&json!({ "key": key, "value": value })))?;
+        .execute(&request.json(&json!({ "key": key, "value": value })))?;
     shell.done(verb, &key);
     Ok(())
 }

@@ -1,6 +1,6 @@
 //! `hearth pubsub`: inspects and removes PubSub and PEP nodes and items.
 
-use crate::cli::verb::{Care, Resource, Verb, delete, get, verb};
+use crate::cli::verb::{ConfirmPolicy, Resource, Verb, delete, get, verb};
 
 const NODE: &str = "/pubsub/{owner}/{node}";
 const ITEM: &str = "/pubsub/{owner}/{node}/{item}";
@@ -37,8 +37,8 @@ static VERBS: &[Verb] = &[
         delete(NODE).own(),
     )
     .for_each()
-    .care(Care::Ask),
+    .care(ConfirmPolicy::Ask),
     verb("remove", "Remove items from a node", delete(ITEM).own())
         .for_each()
-        .care(Care::Ask),
+        .care(ConfirmPolicy::Ask),
 ];

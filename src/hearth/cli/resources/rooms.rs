@@ -3,9 +3,9 @@
 use clap::ArgMatches;
 
 use super::affiliations;
-use crate::cli::request::{self, current, path, question, text};
-use crate::cli::shell::Shell;
-use crate::cli::verb::{Care, Form, Resource, Verb, delete, get, post, put, verb};
+use crate::cli::request::{self, build_request, current, path, text};
+use crate::cli::shell::CommandContext;
+use crate::cli::verb::{BodySource, ConfirmPolicy, Resource, Verb, delete, get, post, put, verb};
 use crate::cli::{Failure, Status, refusal};
 
 const ROOMS: &str = "/chatrooms";
@@ -20,7 +20,7 @@ pub static CHAT_ROOMS: Resource = Resource {
 
 /// The settings of a room that a client creates. The API's defaults would make a hidden, temporary
 /// room.
-const NEW: &str = r#"{"persistent": true, "publicRoom": true, "canChangeNickname": true,
+const NEW_ROOM_DEFAULTS: &str = r#"{"persistent": true, "publicRoom": true, "canChangeNickname": true,
 "broadcastPresenceRoles": ["moderator", "participant", "visitor"]}"#;
 
 static VERBS: &[Verb] = &[
@@ -39,7 +39,7 @@ static VERBS: &[Verb] = &[
         post(ROOMS),
     )
     .named(&["roomName"])
-    .form(Form::Filled(NEW))
+    .form(BodySource::Filled(NEW_ROOM_DEFAULTS))
     .run(create),
     verb(
         "create-many",
@@ -53,7 +53,7 @@ static VERBS: &[Verb] = &[
     ]),
     verb("edit", "Change a room", put(ROOM))
         .also(&[put(BULK)])
-        .form(Form::Changed(current)),
+        .form(BodySource::Changed(current)),
     verb(
         "destroy",
         "Destroy rooms, with their settings and affiliations",
@@ -61,7 +61,7 @@ static VERBS: &[Verb] = &[
     )
     .also(&[delete(BULK)])
     .for_each()
-    .care(Care::Confirm),
+    .care(ConfirmPolicy::Confirm),
     verb(
         "occupants",
         "List the occupants of a room",
@@ -109,12 +109,16 @@ const OCCUPANTS: &[(&str, &str)] = &[
 ];
 
 /// Fails if the room exists. The API would replace it, which nobody expects of `create`.
-fn create(shell: &Shell, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
+fn create(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
     if let Some(name) = text(matches, "roomName") {
         let service = text(matches, "?servicename");
         let service = service.map(|name| format!("?servicename={}", request::encoded(&name)));
         let path = path(get(ROOM), |_| Some(name.clone()))? + &service.unwrap_or_default();
-        match shell.client.send(&question(get(ROOM), &path)?)?.status() {
+        match shell
+            .client
+            .send(&build_request(get(ROOM), &path)?)?
+            .status()
+        {
             404 => {}
             200 => {
                 let text = format!("the room {name} exists; change it with `hearth room edit`");

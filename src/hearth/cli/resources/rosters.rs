@@ -3,9 +3,11 @@
 use clap::ArgMatches;
 use serde_json::Value;
 
-use crate::cli::request::{path, question, text};
-use crate::cli::shell::Shell;
-use crate::cli::verb::{Care, Current, Form, Resource, Verb, delete, get, post, put, verb};
+use crate::cli::request::{build_request, path, text};
+use crate::cli::shell::CommandContext;
+use crate::cli::verb::{
+    BodySource, ConfirmPolicy, CurrentEntity, Resource, Verb, delete, get, post, put, verb,
+};
 use crate::cli::{Failure, Status, refusal};
 
 const ROSTER: &str = "/users/{username}/roster";
@@ -27,17 +29,24 @@ static VERBS: &[Verb] = &[
     verb("add", "Add a contact", post(ROSTER)).named(&["jid"]),
     verb("edit", "Change a contact", put(CONTACT))
         .only(&["nickname", "subscriptionType", "groups"])
-        .form(Form::Changed(current)),
+        .form(BodySource::Changed(current)),
     verb("remove", "Remove contacts", delete(CONTACT))
         .for_each()
-        .care(Care::Ask),
+        .care(ConfirmPolicy::Ask),
 ];
 
 /// The API cannot fetch a single roster item, so this searches the whole roster.
-fn current(shell: &Shell, _: &Verb, matches: &ArgMatches) -> Result<Current, Failure> {
+fn current(
+    shell: &CommandContext,
+    _: &Verb,
+    matches: &ArgMatches,
+) -> Result<CurrentEntity, Failure> {
     let roster = get(ROSTER);
     let path = path(roster, |id| text(matches, id))?;
-    let list: Value = shell.client.ask(&question(roster, &path)?)?.json()?;
+    let list: Value = shell
+        .client
+        .execute(&build_request(roster, &path)?)?
+        .json()?;
     let jid = text(matches, "{rosterJid}").unwrap_or_default();
     let contacts = list["rosterItem"].as_array().into_iter().flatten();
     let found = contacts.into_iter().find(|contact| {
@@ -46,7 +55,7 @@ fn current(shell: &Shell, _: &Verb, matches: &ArgMatches) -> Result<Current, Fai
             .is_some_and(|known| known.eq_ignore_ascii_case(&jid))
     });
     let missing = || refusal(Status::NotFound, format!("{jid} is not in the roster"));
-    Ok(Current {
+    Ok(CurrentEntity {
         value: found.cloned().ok_or_else(missing)?,
         tag: None,
     })

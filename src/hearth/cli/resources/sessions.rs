@@ -4,7 +4,7 @@ use clap::ArgMatches;
 
 use crate::cli::Failure;
 use crate::cli::request::{self, path};
-use crate::cli::shell::Shell;
+use crate::cli::shell::CommandContext;
 use crate::cli::verb::{Resource, Target, Verb, delete, get, verb};
 
 const OF_USER: &str = "/sessions/{username}";
@@ -35,7 +35,7 @@ static VERBS: &[Verb] = &[
     )
     .also(&[ONE])
     .for_each()
-    .run(end),
+    .run(close),
 ];
 
 const COLUMNS: &[(&str, &str)] = &[
@@ -48,7 +48,7 @@ const COLUMNS: &[(&str, &str)] = &[
 
 const ONE: Target = delete("/sessions/{jid}").own();
 
-fn end(shell: &Shell, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
+fn close(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
     let names = matches
         .get_many::<String>("{username}")
         .into_iter()
@@ -58,8 +58,8 @@ fn end(shell: &Shell, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> 
             true => ONE,
             false => verb.target,
         };
-        let question = request::question(target, &path(target, |_| Some(name.clone()))?)?;
-        shell.client.ask(&question)?;
+        let question = request::build_request(target, &path(target, |_| Some(name.clone()))?)?;
+        shell.client.execute(&question)?;
         shell.done(verb, name);
     }
     Ok(())

@@ -6,26 +6,26 @@ use hearth_cluster::health_report::{self, MemberView, NodeLocation, Verdict};
 use serde_json::Value;
 
 use crate::cli::output::text;
-use crate::cli::request::{path, question};
-use crate::cli::shell::Shell;
+use crate::cli::request::{build_request, path};
+use crate::cli::shell::CommandContext;
 use crate::cli::verb::{Column, Verb};
 use crate::cli::{Failure, Status, refusal};
 
-pub fn run(shell: &Shell, verb: &Verb, _: &ArgMatches) -> Result<(), Failure> {
+pub fn run(shell: &CommandContext, verb: &Verb, _: &ArgMatches) -> Result<(), Failure> {
     let path = path(verb.target, |_| None)? + "?checksum=true";
-    let answer = shell.client.ask(&question(verb.target, &path)?)?;
-    let answer = answer.text()?;
-    let overview = serde_json::from_str(&answer)?;
+    let response = shell.client.execute(&build_request(verb.target, &path)?)?;
+    let response = response.text()?;
+    let overview = serde_json::from_str(&response)?;
     let (is_healthy, summary) = health(&overview);
-    let shown = match shell.output.is_for_people() {
+    let shown = match shell.output.is_human_readable() {
         true => show(shell, verb, &overview, &summary),
-        false => shell.output.record(answer.as_bytes()),
+        false => shell.output.record(response.as_bytes()),
     };
     // A closed pipe must not hide the exit code.
     match is_healthy {
         true => shown,
         // The summary line already explains the failure.
-        false => Err(refusal(Status::Unwell, "")),
+        false => Err(refusal(Status::Unhealthy, "")),
     }
 }
 
@@ -40,10 +40,10 @@ pub const WORKER_COLUMNS: &[Column] = &[
 ];
 
 /// `hearth cluster workers`
-pub fn workers(shell: &Shell, verb: &Verb, _: &ArgMatches) -> Result<(), Failure> {
+pub fn workers(shell: &CommandContext, verb: &Verb, _: &ArgMatches) -> Result<(), Failure> {
     let path = path(verb.target, |_| None)?;
-    let answer = shell.client.ask(&question(verb.target, &path)?)?;
-    let overview: Value = serde_json::from_str(&answer.text()?)?;
+    let response = shell.client.execute(&build_request(verb.target, &path)?)?;
+    let overview: Value = serde_json::from_str(&response.text()?)?;
     let Some(workers) = overview.get("workers") else {
         return Err("this node runs an older release that does not report its workers".into());
     };
@@ -72,7 +72,7 @@ fn health(overview: &Value) -> (bool, String) {
 fn verdict_for_older_release(overview: &Value) -> Verdict {
     let nodes = overview["nodes"].as_array();
     let nodes = nodes.map(Vec::as_slice).unwrap_or_default();
-    let names = health_report::names(&nodes.iter().map(location).collect::<Vec<_>>());
+    let names = health_report::display_names(&nodes.iter().map(location).collect::<Vec<_>>());
     let members = nodes.iter().zip(names).map(|(node, name)| MemberView {
         name,
         voter: node["voter"] == true,
@@ -88,7 +88,12 @@ fn location(node: &Value) -> NodeLocation<'_> {
     (node["host"].as_str(), node["address"].as_str(), id)
 }
 
-fn show(shell: &Shell, verb: &Verb, overview: &Value, summary: &str) -> Result<(), Failure> {
+fn show(
+    shell: &CommandContext,
+    verb: &Verb,
+    overview: &Value,
+    summary: &str,
+) -> Result<(), Failure> {
     let field = |name: &str| text("", &overview[name]);
     let leader = format!("{} in term {}", field("leader"), field("term"));
     let lines = [
@@ -98,12 +103,12 @@ fn show(shell: &Shell, verb: &Verb, overview: &Value, summary: &str) -> Result<(
         ("learners", field("learners")),
         ("committed", field("committed")),
         ("format", format_line(overview)),
-        ("state", sameness(&overview["nodes"])),
+        ("state", compare_checksums(&overview["nodes"])),
     ];
     let lines =
         lines.map(|(name, value)| format!("{name:<10} {value}").trim_end().to_owned() + "\n");
-    let said = format!("{summary}\n{}", lines.concat());
-    shell.output.copy(said.as_bytes())?;
+    let output_text = format!("{summary}\n{}", lines.concat());
+    shell.output.copy(output_text.as_bytes())?;
     shell
         .output
         .list(overview["nodes"].to_string().as_bytes(), verb.columns)
@@ -111,22 +116,22 @@ fn show(shell: &Shell, verb: &Verb, overview: &Value, summary: &str) -> Result<(
 
 /// The current storage format, and what blocks the upgrade to the next.
 fn format_line(overview: &Value) -> String {
-    let (now, next) = (text("", &overview["format"]), &overview["nextFormat"]);
+    let (current, next) = (text("", &overview["format"]), &overview["nextFormat"]);
     let Some(format) = next["format"].as_u64() else {
-        return now;
+        return current;
     };
     let waits_for = next["waitsFor"].as_array().into_iter().flatten();
     let nodes: Vec<String> = waits_for
         .map(|node| format!("node {} ({})", node["id"], text("", &node["why"])))
         .collect();
     match nodes.is_empty() {
-        true => format!("{now}; {format} follows in a moment"),
-        false => format!("{now}; {format} waits for {}", nodes.join(", ")),
+        true => format!("{current}; {format} follows in a moment"),
+        false => format!("{current}; {format} waits for {}", nodes.join(", ")),
     }
 }
 
 /// Compares the checksums of the nodes that responded.
-fn sameness(nodes: &Value) -> String {
+fn compare_checksums(nodes: &Value) -> String {
     let nodes = nodes.as_array().map(Vec::as_slice).unwrap_or_default();
     let sums = nodes.iter().map(|node| node["checksum"]["value"].as_str());
     let (all, sum) = (nodes.len(), sums.clone().flatten().next());

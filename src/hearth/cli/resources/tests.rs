@@ -23,11 +23,11 @@ fn covered() -> Vec<Target> {
         .chain(health)
         .chain([get(LIVE), get(READY)])
         .chain([
-            backup::READ,
-            backup::NOTE,
-            export::READ,
-            import::TAKE,
-            watch::READ,
+            backup::DOWNLOAD_TARGET,
+            backup::RECORD_TARGET,
+            export::EXPORT_TARGET,
+            import::IMPORT_TARGET,
+            watch::CHANGES_TARGET,
         ])
         .chain(DOCUMENTS)
         .collect()
@@ -61,7 +61,7 @@ fn every_command_calls_an_endpoint_that_exists() {
 }
 
 #[test]
-fn the_arguments_of_all_commands_fit_together() {
+fn all_command_definitions_are_valid() {
     for resource in RESOURCES {
         resource.command().debug_assert();
     }

@@ -3,7 +3,7 @@
 use super::personal;
 use super::{csv_import, permissions};
 use crate::cli::request::current;
-use crate::cli::verb::{Care, Form, Resource, Verb, delete, get, post, put, verb};
+use crate::cli::verb::{BodySource, ConfirmPolicy, Resource, Verb, delete, get, post, put, verb};
 
 const USER: &str = "/users/{username}";
 const GROUPS: &str = "/users/{username}/groups";
@@ -32,18 +32,18 @@ static VERBS: &[Verb] = &[
     csv_import::IMPORT,
     verb("edit", "Change a user", put(USER))
         .only(&["name", "email", "properties"])
-        .form(Form::Changed(current)),
+        .form(BodySource::Changed(current)),
     verb("rename", "Rename a user", put(USER))
         .named(&["{username}", "username"])
         .only(&["username"])
-        .form(Form::Changed(current)),
+        .form(BodySource::Changed(current)),
     verb("password", "Set the password of a user", put(USER))
         .only(&["password"])
         .prompting()
-        .form(Form::Changed(current)),
+        .form(BodySource::Changed(current)),
     verb("delete", "Delete users and their data", delete(USER))
         .for_each()
-        .care(Care::Confirm),
+        .care(ConfirmPolicy::Confirm),
     verb(
         "export",
         "Export all of a user's stored data as XML (XEP-0227)",
@@ -56,8 +56,8 @@ static VERBS: &[Verb] = &[
         "Erase a user, including the messages that no other user has",
         post("/users/{username}/erasure").own(),
     )
-    .also(&[personal::BELONGINGS])
-    .care(Care::Ask)
+    .also(&[personal::ERASURE_PREVIEW])
+    .care(ConfirmPolicy::Ask)
     .run(personal::erase),
     verb(
         "lock",
@@ -72,7 +72,7 @@ static VERBS: &[Verb] = &[
         delete("/users/{username}/avatar").own(),
     )
     .for_each()
-    .care(Care::Ask),
+    .care(ConfirmPolicy::Ask),
     verb(
         "devices",
         "List the devices that a user has logged in from",
@@ -104,6 +104,6 @@ static VERBS: &[Verb] = &[
         .also(&[post(ONE_GROUP)]),
     verb("leave", "Remove a user from groups", delete(GROUPS)).named(&["groupnames"]),
     permissions::LIST,
-    permissions::APPOINT,
-    permissions::DISMISS,
+    permissions::GRANT,
+    permissions::REVOKE,
 ];

@@ -1,6 +1,6 @@
 //! `hearth vcard`: users' vCards, in XML.
 
-use crate::cli::verb::{Care, Resource, Verb, delete, get, put, verb};
+use crate::cli::verb::{ConfirmPolicy, Resource, Verb, delete, get, put, verb};
 
 const VCARD: &str = "/users/{username}/vcard";
 
@@ -15,5 +15,5 @@ static VERBS: &[Verb] = &[
     verb("set", "Replace the vCard of a user", put(VCARD)),
     verb("delete", "Delete the vCards of users", delete(VCARD))
         .for_each()
-        .care(Care::Ask),
+        .care(ConfirmPolicy::Ask),
 ];

@@ -8,9 +8,11 @@ use serde_json::{Map, Value, json};
 use crate::cli::Failure;
 use crate::cli::client::Body;
 use crate::cli::prompt;
-use crate::cli::request::{current, path, question, text, texts};
-use crate::cli::shell::Shell;
-use crate::cli::verb::{Care, Column, Resource, Target, Verb, delete, get, post, put, verb};
+use crate::cli::request::{build_request, current, path, text, texts};
+use crate::cli::shell::CommandContext;
+use crate::cli::verb::{
+    Column, ConfirmPolicy, Resource, Target, Verb, delete, get, post, put, verb,
+};
 
 const ALL: &str = "/webhooks";
 const ONE: &str = "/webhooks/{webhook}";
@@ -38,7 +40,7 @@ static VERBS: &[Verb] = &[
     .more(types)
     .run(create),
     verb("edit", "Change a webhook, and re-enable it", put(ONE).own())
-        .more(changes)
+        .more(edit_arguments)
         .run(edit),
     verb(
         "rotate",
@@ -49,7 +51,7 @@ static VERBS: &[Verb] = &[
     .run(rotate),
     verb("delete", "Delete webhooks", delete(ONE).own())
         .for_each()
-        .care(Care::Ask),
+        .care(ConfirmPolicy::Ask),
 ];
 
 const COLUMNS: &[Column] = &[
@@ -86,7 +88,7 @@ fn types() -> Vec<Arg> {
     vec![types, after, authorization]
 }
 
-fn changes() -> Vec<Arg> {
+fn edit_arguments() -> Vec<Arg> {
     let url = Arg::new(URL)
         .long(URL)
         .value_name(URL_HEAD)
@@ -113,7 +115,7 @@ fn overlap() -> Vec<Arg> {
 }
 
 /// Applies the options to a request body.
-fn change(body: &mut Map<String, Value>, matches: &ArgMatches) -> Result<(), Failure> {
+fn apply_options(body: &mut Map<String, Value>, matches: &ArgMatches) -> Result<(), Failure> {
     for field in [URL, AFTER] {
         if let Some(text) = text(matches, field) {
             body.insert(field.to_owned(), text.into());
@@ -126,7 +128,7 @@ fn change(body: &mut Map<String, Value>, matches: &ArgMatches) -> Result<(), Fai
     if let Some(file) = matches.get_one::<PathBuf>(AUTHORIZATION_FILE) {
         body.insert(
             "authorization".to_owned(),
-            prompt::password_in(file)?.into(),
+            prompt::password_from_file(file)?.into(),
         );
     } else if matches!(
         matches.try_get_one::<bool>(NO_AUTHORIZATION),
@@ -137,44 +139,48 @@ fn change(body: &mut Map<String, Value>, matches: &ArgMatches) -> Result<(), Fai
     Ok(())
 }
 
-fn send(shell: &Shell, (target, path): (Target, &str), body: Value) -> Result<Value, Failure> {
-    let mut asked = question(target, path)?;
-    asked.body = Some(Body::of(body.to_string().into_bytes()));
-    let answer = shell.client.ask(&asked)?;
+fn send(
+    shell: &CommandContext,
+    (target, path): (Target, &str),
+    body: Value,
+) -> Result<Value, Failure> {
+    let mut request = build_request(target, path)?;
+    request.body = Some(Body::of(body.to_string().into_bytes()));
+    let response = shell.client.execute(&request)?;
     match target.method {
         "PUT" => Ok(Value::Null),
-        _ => answer.json(),
+        _ => response.json(),
     }
 }
 
 /// Prints only the secret in human-readable output, and otherwise the whole response with the id.
-fn print(shell: &Shell, answer: &Value) -> Result<(), Failure> {
-    if !shell.output.is_for_people() {
-        return shell.output.record(answer.to_string().as_bytes());
+fn print(shell: &CommandContext, response: &Value) -> Result<(), Failure> {
+    if !shell.output.is_human_readable() {
+        return shell.output.record(response.to_string().as_bytes());
     }
-    let secret = answer["secret"].as_str().unwrap_or_default();
+    let secret = response["secret"].as_str().unwrap_or_default();
     shell.output.copy(secret.as_bytes())
 }
 
-fn create(shell: &Shell, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
+fn create(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
     let mut body = Map::new();
-    change(&mut body, matches)?;
+    apply_options(&mut body, matches)?;
     let path = path(verb.target, |_| None)?;
     print(shell, &send(shell, (verb.target, &path), body.into())?)
 }
 
-fn edit(shell: &Shell, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
+fn edit(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
     let mut body: Map<String, Value> =
         serde_json::from_value(current(shell, verb, matches)?.value)?;
     body.retain(|field, _| [URL, TYPES].contains(&field.as_str()));
-    change(&mut body, matches)?;
+    apply_options(&mut body, matches)?;
     let path = path(verb.target, |id| text(matches, id))?;
     send(shell, (verb.target, &path), body.into())?;
     shell.done(verb, &text(matches, "{webhook}").unwrap_or_default());
     Ok(())
 }
 
-fn rotate(shell: &Shell, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
+fn rotate(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
     let body = json!({ OVERLAP: matches.get_one::<u64>(OVERLAP) });
     let path = path(verb.target, |id| text(matches, id))?;
     print(shell, &send(shell, (verb.target, &path), body)?)

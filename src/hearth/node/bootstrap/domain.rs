@@ -61,7 +61,7 @@ fn original(state: &State) -> Option<Domain> {
 
 /// Restores `xmpp.domain` if [`resolve`] had to overrule it. Waits for a quorum.
 pub fn start_repair(service: &Arc<Service>) {
-    if stored(&service.at_start).as_ref() == Some(service.domain()) {
+    if stored(&service.startup_state).as_ref() == Some(service.domain()) {
         return;
     }
     let owner = Arc::clone(service);
@@ -78,7 +78,7 @@ pub fn start_repair(service: &Arc<Service>) {
 
 async fn restore(service: &Service) -> Result<(), ServiceError> {
     let domain = service.domain();
-    let damaged = service.at_start.properties.value(DOMAIN.key);
+    let damaged = service.startup_state.properties.value(DOMAIN.key);
     if service.read().await?.properties.value(DOMAIN.key) != damaged {
         return Ok(()); // another node was first
     }

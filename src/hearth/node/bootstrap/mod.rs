@@ -25,12 +25,12 @@ use uuid::Uuid;
 use super::StartError;
 
 /// The file with generated secrets.
-const FILE: &str = "secrets.toml";
+const SECRETS_FILE: &str = "secrets.toml";
 const ADMIN: &str = "admin";
 
 /// Start-up inputs that are not part of the configuration.
 #[derive(Debug, Default)]
-pub struct Given {
+pub struct StartOptions {
     pub admin_password: Option<Secret>,
     pub api_secret: Option<Secret>,
     /// Required on every start of a clustered node.
@@ -41,7 +41,7 @@ pub struct Given {
 
 /// Generated secrets.
 #[derive(Default, Serialize, Deserialize)]
-struct Made {
+struct GeneratedSecrets {
     #[serde(skip_serializing_if = "Option::is_none")]
     admin_password: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -53,25 +53,25 @@ struct Made {
 ///
 /// # Errors
 /// The secrets cannot be generated or stored, or the log cannot be written.
-pub async fn fill(parts: &Dependencies, given: Given) -> Result<(), StartError> {
+pub async fn initialize(parts: &Dependencies, options: StartOptions) -> Result<(), StartError> {
     if domain::is_initialized(&parts.reads.local()) {
-        return keep_key(parts).await;
+        return ensure_cluster_key(parts).await;
     }
-    let made =
-        keep(&parts.config.data_dir, &given).map_err(|error| first(&format!("{FILE}: {error}")))?;
-    let password = given
+    let generated = load_or_generate_secrets(&parts.config.data_dir, &options)
+        .map_err(|error| bootstrap_error(&format!("{SECRETS_FILE}: {error}")))?;
+    let password = options
         .admin_password
-        .or_else(|| made.admin_password.clone().map(Secret::new))
-        .ok_or_else(|| first(&"no password"))?;
-    let secret = given
+        .or_else(|| generated.admin_password.clone().map(Secret::new))
+        .ok_or_else(|| bootstrap_error(&"no password"))?;
+    let secret = options
         .api_secret
-        .or_else(|| made.api_secret.clone().map(Secret::new))
-        .ok_or_else(|| first(&"no secret"))?;
-    let username = Localpart::parse(ADMIN).map_err(|error| first(&error))?;
+        .or_else(|| generated.api_secret.clone().map(Secret::new))
+        .ok_or_else(|| bootstrap_error(&"no secret"))?;
+    let username = Localpart::parse(ADMIN).map_err(|error| bootstrap_error(&error))?;
     let verifier = parts.hasher.derive(password, DEFAULT_ITERATIONS).await?;
     let admin = NewUser {
         username,
-        given: ADMIN.into(),
+        raw_username: ADMIN.into(),
         name: Some("Administrator".into()),
         email: None,
         verifier,
@@ -79,29 +79,29 @@ pub async fn fill(parts: &Dependencies, given: Given) -> Result<(), StartError> 
     };
     match propose(parts, Command::Users(User::Create(vec![admin]))).await {
         Ok(()) | Err(ServiceError::Refused(Refusal::UserExists(_))) => {} // an earlier start got this far
-        Err(fault) => return Err(fault.into()),
+        Err(error) => return Err(error.into()),
     }
     if let Some(seed) = services::seed(&parts.domain) {
         propose(parts, seed).await?;
     }
     // The domain property marks the directory as initialized, so it is written last.
-    let key = ids::random_secret().map_err(|error| first(&error))?;
-    let seeds = properties::seeds(&parts.domain, secret.expose(), &key);
+    let key = ids::random_secret().map_err(|error| bootstrap_error(&error))?;
+    let seeds = properties::initial_properties(&parts.domain, secret.expose(), &key);
     propose(parts, Command::Properties(stored::Command::Seed(seeds))).await?;
-    show(&made, &parts.config.data_dir.join(FILE));
+    print_secrets(&generated, &parts.config.data_dir.join(SECRETS_FILE));
     Ok(())
 }
 
-fn first(error: &dyn std::fmt::Display) -> StartError {
-    StartError::First(error.to_string())
+fn bootstrap_error(error: &dyn std::fmt::Display) -> StartError {
+    StartError::Bootstrap(error.to_string())
 }
 
 /// Generates a cluster key if there is none. In format 1 it was a property that an administrator
 /// could delete.
-async fn keep_key(parts: &Dependencies) -> Result<(), StartError> {
+async fn ensure_cluster_key(parts: &Dependencies) -> Result<(), StartError> {
     let state = parts.reads.local();
     if state.nodes.format() >= 2 && state.properties.cluster_key().is_empty() {
-        let key = ids::random_secret().map_err(|error| first(&error))?;
+        let key = ids::random_secret().map_err(|error| bootstrap_error(&error))?;
         let seeds = vec![(stored::CLUSTER_KEY.into(), key)];
         propose(parts, Command::Properties(stored::Command::Seed(seeds))).await?;
     }
@@ -125,22 +125,22 @@ async fn propose(parts: &Dependencies, command: Command) -> Result<(), ServiceEr
 }
 
 /// Generates and stores the secrets that were not provided, unless an earlier start did.
-fn keep(dir: &Path, given: &Given) -> io::Result<Made> {
-    let file = dir.join(FILE);
-    let mut made = match fs::read_to_string(&file) {
+fn load_or_generate_secrets(dir: &Path, options: &StartOptions) -> io::Result<GeneratedSecrets> {
+    let file = dir.join(SECRETS_FILE);
+    let mut generated = match fs::read_to_string(&file) {
         Ok(text) => toml::from_str(&text).map_err(io::Error::other)?,
-        Err(error) if error.kind() == io::ErrorKind::NotFound => Made::default(),
+        Err(error) if error.kind() == io::ErrorKind::NotFound => GeneratedSecrets::default(),
         Err(error) => return Err(error),
     };
     let fresh = || ids::random_secret().map_err(io::Error::other);
-    if given.admin_password.is_none() && made.admin_password.is_none() {
-        made.admin_password = Some(fresh()?);
+    if options.admin_password.is_none() && generated.admin_password.is_none() {
+        generated.admin_password = Some(fresh()?);
     }
-    if given.api_secret.is_none() && made.api_secret.is_none() {
-        made.api_secret = Some(fresh()?);
+    if options.api_secret.is_none() && generated.api_secret.is_none() {
+        generated.api_secret = Some(fresh()?);
     }
-    if made.admin_password.is_some() || made.api_secret.is_some() {
-        let text = toml::to_string(&made).map_err(io::Error::other)?;
+    if generated.admin_password.is_some() || generated.api_secret.is_some() {
+        let text = toml::to_string(&generated).map_err(io::Error::other)?;
         let _ = fs::remove_file(&file);
         let mut out = OpenOptions::new()
             .write(true)
@@ -152,13 +152,13 @@ fn keep(dir: &Path, given: &Given) -> io::Result<Made> {
         out.sync_all()?;
         File::open(dir)?.sync_all()?;
     }
-    Ok(made)
+    Ok(generated)
 }
 
 /// Prints the secrets to standard output. They are never logged, so the systemd journal gets only
 /// the file name.
-fn show(made: &Made, file: &Path) {
-    let journal = journal::is_at(1);
+fn print_secrets(generated: &GeneratedSecrets, file: &Path) {
+    let journal = journal::is_journal_fd(1);
     let mut out = io::stdout().lock();
     let mut line = |what: &str, secret: &Option<String>| {
         if let Some(secret) = secret.as_ref().filter(|_| !journal) {
@@ -167,10 +167,10 @@ fn show(made: &Made, file: &Path) {
     };
     line(
         "Password of the administrator `admin`",
-        &made.admin_password,
+        &generated.admin_password,
     );
-    line("API secret", &made.api_secret);
-    if made.admin_password.is_some() || made.api_secret.is_some() {
+    line("API secret", &generated.api_secret);
+    if generated.admin_password.is_some() || generated.api_secret.is_some() {
         let shown = if journal {
             "Made secrets"
         } else {

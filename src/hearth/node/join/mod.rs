@@ -10,7 +10,7 @@ use hearth_base::config::Config;
 use hearth_base::ids::random_uuid;
 use hearth_base::secrets::Secret;
 use hearth_base::system;
-use hearth_cluster::membership::bootstrap::{Formed, JoiningNode};
+use hearth_cluster::membership::bootstrap::{BootstrapOutcome, JoiningNode};
 use hearth_cluster::{
     Cluster, ClusterService, FileService, LocalNode, OpenraftGroup, PeerClient, RelayService,
 };
@@ -20,19 +20,23 @@ use tokio::net::TcpListener;
 use tonic::transport::Server as Grpc;
 use uuid::Uuid;
 
-use super::{AbortOnDrop, Given, Opened, StartError, host_name};
+use super::{AbortOnDrop, OpenedNode, StartError, StartOptions, host_name};
 
 /// The RPC server for other nodes. It starts first, and its handlers are filled in later.
-struct Answering {
+struct RpcServer {
     raft: Arc<OnceLock<hearth_raft::Node>>,
     cluster: Arc<OnceLock<Cluster>>,
     identity: Arc<OnceLock<Identity>>,
     task: AbortOnDrop,
 }
 
-impl Answering {
+impl RpcServer {
     /// Publishes this identity to other nodes, including in the TLS certificate.
-    fn show(&self, credentials: &Credentials, identity: &Identity) -> Result<(), StartError> {
+    fn publish_identity(
+        &self,
+        credentials: &Credentials,
+        identity: &Identity,
+    ) -> Result<(), StartError> {
         let _ = self.identity.set(identity.clone()); // already set means set to the same value
         let name = NodeName {
             cluster: identity.cluster_id,
@@ -48,51 +52,55 @@ impl Answering {
 /// its seeds, or creates it.
 pub async fn open(
     config: &Config,
-    given: &Given,
+    options: &StartOptions,
     listen: SocketAddr,
     actors: Arc<Actors>,
-) -> Result<Opened, StartError> {
+) -> Result<OpenedNode, StartError> {
     let known =
         Identity::read(&config.data_dir).map_err(|error| StartError::Join(error.to_string()))?;
     let uuid = known
         .as_ref()
         .map_or_else(random_uuid, |known| Ok(known.uuid))
         .map_err(|error| StartError::Join(error.to_string()))?;
-    let credentials = credentials(secret(config, given)?).await?;
+    let credentials = credentials(secret(config, options)?).await?;
     let advertise = config.cluster.advertised().unwrap_or_default();
     let dialer = Dialer::new(
         &credentials,
         Some(listen.ip()).filter(|ip| !ip.is_unspecified()),
     )?;
-    let answering = answer(config, listen, &credentials, uuid, known.clone()).await?;
-    let newcomer = newcomer(config, uuid, &advertise);
+    let rpc_server = start_rpc_server(config, listen, &credentials, uuid, known.clone()).await?;
+    let joining_node = joining_node(config, uuid, &advertise);
     let (joined, awaited) = match &known {
         Some(known) => {
-            newcomer
-                .agree(&dialer, known.cluster_id)
+            joining_node
+                .verify_seeds(&dialer, known.cluster_id)
                 .await
                 .map_err(StartError::Join)?;
             (None, 0)
         }
-        None => form(&newcomer, &dialer).await?,
+        None => form(&joining_node, &dialer).await?,
     };
     if let Some(identity) = joined.as_ref().or(known.as_ref()) {
-        answering.show(&credentials, identity)?;
+        rpc_server.publish_identity(&credentials, identity)?;
     }
-    let (views, marks, watched) = (actors.views(), actors.marks(), Arc::downgrade(&actors));
-    let begin = StartMode::Clustered {
+    let (views, marks, watched) = (
+        actors.views(),
+        actors.pinned_snapshots(),
+        Arc::downgrade(&actors),
+    );
+    let mode = StartMode::Clustered {
         dialer: dialer.clone(),
         advertise: advertise.clone(),
         joined,
     };
-    let node = hearth_raft::open(&config.data_dir, &config.store, actors, begin).await?;
+    let node = hearth_raft::open(&config.data_dir, &config.store, actors, mode).await?;
     if known.is_some_and(|known| known != *node.identity()) {
         let _ = node.close().await; // the error below is the one to report
         return Err(StartError::Join(
             "its data directory was given to another cluster while it started".to_owned(),
         ));
     }
-    answering.show(&credentials, node.identity())?;
+    rpc_server.publish_identity(&credentials, node.identity())?;
     let own = LocalNode::new(
         &node,
         host_name(),
@@ -100,28 +108,28 @@ pub async fn open(
         &config.cluster,
         &config.data_dir,
     );
-    let calls = PeerClient::new(node.identity().cluster_id, dialer);
+    let peer_client = PeerClient::new(node.identity().cluster_id, dialer);
     let cluster = Cluster::new(
-        OpenraftGroup::among(node.clone(), calls),
+        OpenraftGroup::clustered(node.clone(), peer_client),
         views.clone(),
         marks,
         own,
     );
     cluster.await_members(awaited);
-    let _ = answering.raft.set(node.clone()); // set here only
-    let _ = answering.cluster.set(cluster.clone());
+    let _ = rpc_server.raft.set(node.clone()); // set here only
+    let _ = rpc_server.cluster.set(cluster.clone());
     cluster.start(&config.cluster, advertise).await;
-    Ok(Opened {
+    Ok(OpenedNode {
         raft: node,
         cluster,
         actors: watched,
         views,
-        listener: Some(answering.task),
+        listener: Some(rpc_server.task),
     })
 }
 
-fn secret(config: &Config, given: &Given) -> Result<Secret, StartError> {
-    if let Some(secret) = &given.cluster_secret {
+fn secret(config: &Config, options: &StartOptions) -> Result<Secret, StartError> {
+    if let Some(secret) = &options.cluster_secret {
         return Ok(Secret::new(secret.expose().trim().to_owned()));
     }
     let missing = || {
@@ -144,13 +152,13 @@ async fn credentials(secret: Secret) -> Result<Arc<Credentials>, StartError> {
         .map_err(|error| StartError::Secret(error.to_string()))
 }
 
-async fn answer(
+async fn start_rpc_server(
     config: &Config,
     listen: SocketAddr,
     credentials: &Arc<Credentials>,
     uuid: Uuid,
     known: Option<Identity>,
-) -> Result<Answering, StartError> {
+) -> Result<RpcServer, StartError> {
     let listener = system::listen(listen).map_err(StartError::Port)?;
     listener.set_nonblocking(true)?;
     let listener = TcpListener::from_std(listener)?;
@@ -161,8 +169,8 @@ async fn answer(
         Arc::new(known.map_or_else(OnceLock::new, OnceLock::from)),
     );
     let services = Grpc::builder()
-        .initial_stream_window_size(WINDOW)
-        .initial_connection_window_size(WINDOW)
+        .initial_stream_window_size(HTTP2_WINDOW_SIZE)
+        .initial_connection_window_size(HTTP2_WINDOW_SIZE)
         .http2_keepalive_interval(Some(KEEP_ALIVE))
         .http2_keepalive_timeout(Some(KEEP_ALIVE))
         .add_service(hearth_raft::RaftService::new(Arc::clone(&raft)))
@@ -181,7 +189,7 @@ async fn answer(
         }
     }));
     tracing::info!(%listen, "listening for other nodes");
-    Ok(Answering {
+    Ok(RpcServer {
         raft,
         cluster,
         identity,
@@ -192,9 +200,9 @@ async fn answer(
 /// HTTP/2 pings detect dead connections, such as those to a node that lost power.
 const KEEP_ALIVE: Duration = Duration::from_secs(10);
 /// The flow control window of a connection, in bytes.
-const WINDOW: u32 = 16 * 1024 * 1024;
+const HTTP2_WINDOW_SIZE: u32 = 16 * 1024 * 1024;
 
-fn newcomer(config: &Config, uuid: Uuid, advertise: &str) -> JoiningNode {
+fn joining_node(config: &Config, uuid: Uuid, advertise: &str) -> JoiningNode {
     let seeds = config.cluster.sorted_seeds();
     JoiningNode {
         uuid,
@@ -208,17 +216,17 @@ fn newcomer(config: &Config, uuid: Uuid, advertise: &str) -> JoiningNode {
 /// Joins or creates a cluster. Returns this node's identity in an existing cluster, or the number
 /// of members that a new one must wait for.
 async fn form(
-    blank: &JoiningNode,
+    joining_node: &JoiningNode,
     dialer: &Dialer,
 ) -> Result<(Option<Identity>, usize), StartError> {
-    match blank.form(dialer).await.map_err(StartError::Join)? {
-        Formed::Founder { awaited } => {
+    match joining_node.form(dialer).await.map_err(StartError::Join)? {
+        BootstrapOutcome::Founder { awaited } => {
             tracing::info!("creating a cluster");
             Ok((None, awaited))
         }
-        Formed::Joined { cluster, node } => {
+        BootstrapOutcome::Joined { cluster, node } => {
             tracing::info!(%cluster, node, "joined a cluster");
-            Ok((Some(Identity::joined(cluster, node, blank.uuid)), 0))
+            Ok((Some(Identity::joined(cluster, node, joining_node.uuid)), 0))
         }
     }
 }

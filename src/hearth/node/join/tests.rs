@@ -22,10 +22,10 @@ use tokio::time::timeout;
 
 use super::*;
 
-const PATIENCE: Duration = Duration::from_secs(60);
+const TEST_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// A free port below the ephemeral range, so that it stays free while its node is stopped.
-fn free() -> SocketAddr {
+fn free_address() -> SocketAddr {
     static NEXT: AtomicU16 = AtomicU16::new(0);
     let first = u16::try_from(std::process::id() % 1000).unwrap() * 10 + 20_000;
     loop {
@@ -58,12 +58,12 @@ fn config(dir: &Path, listen: SocketAddr, seeds: &[SocketAddr], format: u8) -> C
 
 /// A node on its own runtime, which stops with it. On a shared runtime its connections would
 /// outlive it.
-struct Running {
-    opened: Option<Opened>,
+struct RunningNode {
+    opened: Option<OpenedNode>,
     runtime: Option<Runtime>,
 }
 
-impl Running {
+impl RunningNode {
     async fn start(config: Config) -> Self {
         let runtime = Builder::new_multi_thread()
             .worker_threads(1)
@@ -74,13 +74,17 @@ impl Running {
         let opening = runtime.spawn(async move {
             open(
                 &config,
-                &given(),
+                &start_options(),
                 listen,
                 Arc::new(Actors::start().unwrap()),
             )
             .await
         });
-        let opened = timeout(PATIENCE, opening).await.unwrap().unwrap().unwrap();
+        let opened = timeout(TEST_TIMEOUT, opening)
+            .await
+            .unwrap()
+            .unwrap()
+            .unwrap();
         Self {
             opened: Some(opened),
             runtime: Some(runtime),
@@ -94,15 +98,15 @@ impl Running {
     }
 }
 
-impl Deref for Running {
-    type Target = Opened;
+impl Deref for RunningNode {
+    type Target = OpenedNode;
 
-    fn deref(&self) -> &Opened {
+    fn deref(&self) -> &OpenedNode {
         self.opened.as_ref().unwrap()
     }
 }
 
-impl Drop for Running {
+impl Drop for RunningNode {
     fn drop(&mut self) {
         self.opened = None;
         self.runtime.take().unwrap().shutdown_background();
@@ -110,8 +114,8 @@ impl Drop for Running {
 }
 
 /// Starts one node per entry of `formats`, which is the newest format that the node supports.
-async fn start(formats: &[u8]) -> Vec<(Running, TempDir)> {
-    let seeds: Vec<SocketAddr> = formats.iter().map(|_| free()).collect();
+async fn start(formats: &[u8]) -> Vec<(RunningNode, TempDir)> {
+    let seeds: Vec<SocketAddr> = formats.iter().map(|_| free_address()).collect();
     let dirs: Vec<TempDir> = formats
         .iter()
         .map(|_| tempfile::tempdir().unwrap())
@@ -121,34 +125,34 @@ async fn start(formats: &[u8]) -> Vec<(Running, TempDir)> {
         .zip(&seeds)
         .zip(formats)
         .map(|((dir, at), format)| config(dir.path(), *at, &seeds, *format));
-    let running = futures_util::future::join_all(configs.map(Running::start)).await;
-    let nodes: Vec<(Running, TempDir)> = running.into_iter().zip(dirs).collect();
+    let running = futures_util::future::join_all(configs.map(RunningNode::start)).await;
+    let nodes: Vec<(RunningNode, TempDir)> = running.into_iter().zip(dirs).collect();
     for (node, _) in &nodes {
-        until(|| serves(node) && node.views.load().nodes.len() == nodes.len()).await;
+        wait_until(|| serves(node) && node.views.load().nodes.len() == nodes.len()).await;
     }
     nodes
 }
 
 /// Checks the node's own view: the leader may have acted on a node's request before that node gets
 /// the response.
-fn serves(node: &Opened) -> bool {
+fn serves(node: &OpenedNode) -> bool {
     node.cluster.is_up() && node.cluster.group().lease().is_valid()
 }
 
-fn given() -> Given {
-    Given {
+fn start_options() -> StartOptions {
+    StartOptions {
         cluster_secret: Some(Secret::new("the secret of a test".to_owned())),
-        ..Given::default()
+        ..StartOptions::default()
     }
 }
 
-async fn until(mut condition: impl FnMut() -> bool) {
+async fn wait_until(mut condition: impl FnMut() -> bool) {
     let met = async {
         while !condition() {
             tokio::time::sleep(Duration::from_millis(10)).await;
         }
     };
-    timeout(PATIENCE, met).await.unwrap();
+    timeout(TEST_TIMEOUT, met).await.unwrap();
 }
 
 fn set(value: &str) -> Proposal {
@@ -172,17 +176,17 @@ fn set(value: &str) -> Proposal {
 /// The peer that probes it may have lost its own data and be the designated founder.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_starting_node_does_not_look_like_a_new_one() {
-    let (first, listen, dir) = (free(), free(), tempfile::tempdir().unwrap());
-    let before = Running::start(config(dir.path(), listen, &[listen], 0)).await;
-    until(|| serves(&before)).await;
+    let (first, listen, dir) = (free_address(), free_address(), tempfile::tempdir().unwrap());
+    let before = RunningNode::start(config(dir.path(), listen, &[listen], 0)).await;
+    wait_until(|| serves(&before)).await;
     let cluster = before.raft.identity().cluster_id;
     before.stop().await;
     // A seed that accepts connections but never responds, which slows down the starting node.
-    let mute = Taken::bind("127.0.0.1:0").unwrap();
+    let silent_seed = Taken::bind("127.0.0.1:0").unwrap();
     let config = config(
         dir.path(),
         listen,
-        &[first, listen, mute.local_addr().unwrap()],
+        &[first, listen, silent_seed.local_addr().unwrap()],
         0,
     );
     let (uuid, seeds) = (random_uuid().unwrap(), config.cluster.sorted_seeds());
@@ -195,20 +199,20 @@ async fn a_starting_node_does_not_look_like_a_new_one() {
     };
     assert_eq!(wiped.seeds[0], wiped.advertise);
     let dialer = Dialer::new(
-        &Credentials::derive(&given().cluster_secret.unwrap()).unwrap(),
+        &Credentials::derive(&start_options().cluster_secret.unwrap()).unwrap(),
         None,
     )
     .unwrap();
     let forming = async {
-        until(|| TcpStream::connect(listen).is_ok()).await;
-        timeout(PATIENCE, wiped.form(&dialer))
+        wait_until(|| TcpStream::connect(listen).is_ok()).await;
+        timeout(TEST_TIMEOUT, wiped.form(&dialer))
             .await
             .unwrap()
             .unwrap()
     };
-    let (again, formed) = tokio::join!(Running::start(config), forming);
+    let (again, formed) = tokio::join!(RunningNode::start(config), forming);
     assert!(
-        matches!(formed, Formed::Joined { cluster: joined, .. } if joined == cluster),
+        matches!(formed, BootstrapOutcome::Joined { cluster: joined, .. } if joined == cluster),
         "{formed:?}"
     );
     again.stop().await;
@@ -235,8 +239,9 @@ async fn any_node_takes_proposals_and_reads_what_was_acknowledged() {
 /// nodes that cannot reach each other.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn nodes_that_have_all_moved_find_each_other_by_the_seeds() {
-    let (running, dirs): (Vec<Running>, Vec<TempDir>) = start(&[0, 0, 0]).await.into_iter().unzip();
-    until(|| {
+    let (running, dirs): (Vec<RunningNode>, Vec<TempDir>) =
+        start(&[0, 0, 0]).await.into_iter().unzip();
+    wait_until(|| {
         running[0]
             .cluster
             .group()
@@ -245,15 +250,15 @@ async fn nodes_that_have_all_moved_find_each_other_by_the_seeds() {
             .all(|member| member.voter)
     })
     .await;
-    futures_util::future::join_all(running.into_iter().map(Running::stop)).await;
-    let seeds: Vec<SocketAddr> = dirs.iter().map(|_| free()).collect();
+    futures_util::future::join_all(running.into_iter().map(RunningNode::stop)).await;
+    let seeds: Vec<SocketAddr> = dirs.iter().map(|_| free_address()).collect();
     let moved = dirs
         .iter()
         .zip(&seeds)
-        .map(|(dir, at)| Running::start(config(dir.path(), *at, &seeds, 0)));
+        .map(|(dir, at)| RunningNode::start(config(dir.path(), *at, &seeds, 0)));
     let nodes = futures_util::future::join_all(moved).await;
     for node in &nodes {
-        until(|| serves(node) && node.views.load().nodes.len() == nodes.len()).await;
+        wait_until(|| serves(node) && node.views.load().nodes.len() == nodes.len()).await;
         Proposer::new(node.cluster.group().clone(), node.views.clone())
             .propose(set("moved"))
             .await
@@ -264,45 +269,48 @@ async fn nodes_that_have_all_moved_find_each_other_by_the_seeds() {
                 .group()
                 .members()
                 .iter()
-                .any(|member| member.address.as_ref().unwrap().at == seed.to_string())
+                .any(|member| member.address.as_ref().unwrap().host_port == seed.to_string())
         };
-        until(|| seeds.iter().all(is_listed)).await;
+        wait_until(|| seeds.iter().all(is_listed)).await;
     }
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn relayed_messages_arrive_in_order_and_after_the_state_of_their_sender() {
     let mut nodes = start(&[0, 0, 0]).await;
-    let (from, to): (&Opened, &Opened) = (&nodes[0].0, &nodes[1].0);
+    let (from, to): (&OpenedNode, &OpenedNode) = (&nodes[0].0, &nodes[1].0);
     let (sender, receiver) = (from.raft.identity().uuid, to.raft.identity().uuid);
     let proposer = Proposer::new(from.cluster.group().clone(), from.views.clone());
     for round in 0..20_u8 {
         let value = round.to_string();
         proposer.propose(set(&value)).await.unwrap().unwrap();
-        let parcels = [0, 1, 2].map(|place| Bytes::from(vec![round, place]));
-        for parcel in &parcels {
-            from.cluster.send(receiver, parcel.clone()).unwrap();
+        let payloads = [0, 1, 2].map(|place| Bytes::from(vec![round, place]));
+        for payload in &payloads {
+            from.cluster.send(receiver, payload.clone()).unwrap();
         }
         let mut received = Vec::new();
-        while received.len() < parcels.len() {
-            let delivery = timeout(PATIENCE, to.cluster.receive())
+        while received.len() < payloads.len() {
+            let delivery = timeout(TEST_TIMEOUT, to.cluster.receive())
                 .await
                 .unwrap()
                 .unwrap();
             assert_eq!(delivery.from, sender);
             received.extend(delivery.contents);
         }
-        assert_eq!(received, parcels);
+        assert_eq!(received, payloads);
         assert_eq!(
             to.views.load().properties.value("key"),
             Some(value.as_str())
         );
     }
-    let much = Bytes::from(vec![0; 5 << 20]);
-    assert_eq!(from.cluster.send(receiver, much), Err(RelayError::Full));
+    let oversized = Bytes::from(vec![0; 5 << 20]);
+    assert_eq!(
+        from.cluster.send(receiver, oversized),
+        Err(RelayError::Full)
+    );
     nodes.remove(1).0.stop().await;
     let from = &nodes[0].0;
-    until(|| from.views.load().nodes.get(receiver).is_none()).await;
+    wait_until(|| from.views.load().nodes.get(receiver).is_none()).await;
     let late = from.cluster.send(receiver, Bytes::new());
     assert_eq!(late, Err(RelayError::Gone));
 }
@@ -312,7 +320,7 @@ async fn relayed_messages_arrive_in_order_and_after_the_state_of_their_sender() 
 async fn a_cluster_of_mixed_versions_writes_what_all_of_them_read() {
     // The first node founds the cluster, and must not reject the older one.
     let mut nodes = start(&[0, 1, 0]).await;
-    until(|| {
+    wait_until(|| {
         nodes[0]
             .0
             .cluster
@@ -322,7 +330,7 @@ async fn a_cluster_of_mixed_versions_writes_what_all_of_them_read() {
             .all(|member| member.voter)
     })
     .await;
-    let write = async |node: &Opened, value: &str| {
+    let write = async |node: &OpenedNode, value: &str| {
         let proposer = Proposer::new(node.cluster.group().clone(), node.views.clone());
         proposer.propose(set(value)).await.unwrap().unwrap();
     };
@@ -336,14 +344,14 @@ async fn a_cluster_of_mixed_versions_writes_what_all_of_them_read() {
         .group()
         .address_of(old.raft.identity().node_id)
         .unwrap()
-        .at
+        .host_port
         .parse()
         .unwrap();
     old.stop().await;
-    let again = Running::start(config(dir.path(), listen, &[listen], 0)).await;
+    let again = RunningNode::start(config(dir.path(), listen, &[listen], 0)).await;
     nodes.push((again, dir));
     for (node, _) in &nodes {
-        until(|| serves(node) && node.views.load().nodes.format() == formats::NEWEST).await;
+        wait_until(|| serves(node) && node.views.load().nodes.format() == formats::NEWEST).await;
         write(node, "new").await;
     }
 }

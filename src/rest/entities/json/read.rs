@@ -32,24 +32,24 @@ pub enum Json {
 /// Parses one JSON value; `None` when `text` is blank. Rejects trailing content, and input that
 /// exceeds `limits`.
 pub fn parse(text: &str, limits: &Limits) -> Result<Option<Node>, FieldError> {
-    Scan {
+    JsonParser {
         text,
         at: 0,
         entries: 0,
         limits,
     }
-    .whole()
+    .document()
 }
 
-struct Scan<'a> {
+struct JsonParser<'a> {
     text: &'a str,
     at: usize,
     entries: usize,
     limits: &'a Limits,
 }
 
-impl Scan<'_> {
-    fn whole(&mut self) -> Result<Option<Node>, FieldError> {
+impl JsonParser<'_> {
+    fn document(&mut self) -> Result<Option<Node>, FieldError> {
         if self.peek().is_none() {
             return Ok(None);
         }

@@ -20,7 +20,7 @@ fn each_body_is_read_as_expected_or_refused() {
         let [body, expected] = case else {
             panic!("a body without an expected result: {case:?}")
         };
-        let found = answer(body);
+        let found = outcome(body);
         if Some(found.as_str()) != expected.strip_prefix("   ") {
             wrong.push(format!("{body}\n   {found}"));
         }
@@ -29,7 +29,7 @@ fn each_body_is_read_as_expected_or_refused() {
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));
 }
 
-fn answer(line: &str) -> String {
+fn outcome(line: &str) -> String {
     let mut words = line.splitn(3, ' ');
     let mut word = || words.next().expect("a format, an entity and a body");
     match (word(), word(), word()) {

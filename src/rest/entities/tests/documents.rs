@@ -3,7 +3,7 @@
 use super::{json, text, texts, xml};
 use crate::entities::*;
 use crate::handlers::affiliations;
-use crate::request::Answer;
+use crate::request::Response;
 
 fn body(found: &str) -> Message {
     Message { body: text(found) }
@@ -52,8 +52,8 @@ fn malformed_xml_is_refused() {
 }
 
 #[test]
-fn well_formed_xml_is_read_in_every_dress() {
-    for taken in [
+fn every_well_formed_xml_variant_is_accepted() {
+    for accepted in [
         "<message><body>hi</body></message>",
         "<?xml version=\"1.0\" encoding=\"UTF-8\" standalone=\"yes\"?>\n<message><body>hi</body></message>\n",
         "<!-- c --><?pi x?><message ><body >hi</body ></message >",
@@ -66,14 +66,14 @@ fn well_formed_xml_is_read_in_every_dress() {
         "<message a = '\"' \n b=\"'>\" xml:lang='en'><body>hi</body></message>",
         "\u{FEFF}<message><body>hi</body></message>",
     ] {
-        assert_eq!(xml::<Message>(taken), Ok(body("hi")), "{taken}");
+        assert_eq!(xml::<Message>(accepted), Ok(body("hi")), "{accepted}");
     }
     let lines = "<message><body>a\r\nb\rc&#13;&amp;&lt;&gt;&quot;&apos;</body></message>";
     assert_eq!(xml::<Message>(lines), Ok(body("a\nb\nc\r&<>\"'")));
 }
 
 #[test]
-fn xml_in_other_encodings_is_read_when_it_says_so() {
+fn xml_in_other_encodings_is_read_if_marked_or_declared() {
     let limits = Limits::default();
     let document = "<message><body>é</body></message>";
     let utf16 = |unit: fn(u16) -> [u8; 2]| -> Vec<u8> {
@@ -85,12 +85,12 @@ fn xml_in_other_encodings_is_read_when_it_says_so() {
     let latin = b"<?xml version='1.0' encoding='ISO-8859-1'?><message><body>\xE9</body></message>";
     let undeclared = b"<message><body>\xE9</body></message>";
     let unknown = b"<?xml version='1.0' encoding='ebcdic'?><message/>";
-    for taken in [
+    for accepted in [
         utf16(u16::to_be_bytes),
         utf16(u16::to_le_bytes),
         latin.to_vec(),
     ] {
-        assert_eq!(Message::from_xml(&taken, &limits), Ok(body("é")));
+        assert_eq!(Message::from_xml(&accepted, &limits), Ok(body("é")));
     }
     assert!(Message::from_xml(undeclared, &limits).is_err());
     assert!(Message::from_xml(unknown, &limits).is_err());
@@ -138,15 +138,15 @@ fn malformed_json_is_refused() {
 }
 
 #[test]
-fn well_formed_json_is_read_in_every_dress() {
-    for taken in [
+fn every_well_formed_json_variant_is_accepted() {
+    for accepted in [
         r#"{"body":"hi"}"#,
         " \r\n\t{ \"body\" : \"hi\" } \n",
         "\u{FEFF}{\"body\":\"hi\"}",
         r#"{"body":"no","body":"hi"}"#,
         r#"{"body":"\u0068i","other":{"body":[1,-2.5e+3,null,{}]}}"#,
     ] {
-        assert_eq!(json::<Message>(taken), Ok(body("hi")), "{taken}");
+        assert_eq!(json::<Message>(accepted), Ok(body("hi")), "{accepted}");
     }
     assert_eq!(
         json::<Message>(r#"{"body":"\uD83D\uDE00 \" \\ \/"}"#),
@@ -190,7 +190,7 @@ fn depth_and_number_of_entries_are_bounded() {
 }
 
 #[test]
-fn errors_tell_where_and_which_field_but_not_what() {
+fn errors_name_the_position_and_field_but_not_the_value() {
     let error = json::<Group>("{\"name\":\"s\",\n \"é\":1, \"shared\":\"hunter2\"}").unwrap_err();
     assert_eq!((error.line, error.column), (2, 18));
     assert_eq!(error.message, "\"shared\" must be true or false");
@@ -271,7 +271,7 @@ fn updating_a_user_takes_a_list_of_one() {
 }
 
 #[test]
-fn lists_are_taken_in_every_form_they_ever_had() {
+fn all_legacy_list_formats_are_accepted() {
     let members = |json_list: &str| {
         json::<Group>(&format!("{{\"members\":{json_list}}}")).map(|group| group.members)
     };
@@ -294,7 +294,7 @@ fn lists_are_taken_in_every_form_they_ever_had() {
 }
 
 #[test]
-fn false_is_never_a_word_but_means_that_nothing_is_given() {
+fn false_means_absent_and_is_never_a_string() {
     let user =
         r#"{"username":"kim","password":false,"name":false,"email":false,"properties":false}"#;
     let kim = User {
@@ -327,7 +327,7 @@ fn false_is_never_a_word_but_means_that_nothing_is_given() {
 }
 
 #[test]
-fn groups_know_the_documented_name_of_shared() {
+fn groups_accept_the_documented_alias_of_shared() {
     let shared = |body: &str| json::<Group>(body).map(|group| group.shared);
     assert_eq!(shared(r#"{"isshared":"true"}"#), Ok(Some(true)));
     assert_eq!(
@@ -395,12 +395,12 @@ fn affiliation_lists_are_named_by_the_path() {
     for (list, name) in lists {
         assert_eq!(list.singular(), name);
         let encode = |format| {
-            let mut answer = affiliations::answer(list, vec!["a@b".to_owned()], format);
-            if let Answer::List(rows) = answer {
-                answer = rows.into_answer();
+            let mut response = affiliations::list_response(list, vec!["a@b".to_owned()], format);
+            if let Response::List(rows) = response {
+                response = rows.into_response();
             }
-            match answer {
-                Answer::Body { bytes, .. } => bytes.to_vec(),
+            match response {
+                Response::Body { bytes, .. } => bytes.to_vec(),
                 _ => Vec::new(),
             }
         };

@@ -87,7 +87,7 @@ fn show(bytes: Vec<u8>) -> String {
 }
 
 #[test]
-fn every_measured_file_is_written_and_read() {
+fn every_golden_file_is_written_and_read() {
     let mut goldens = Goldens::default();
     users(&mut goldens);
     groups(&mut goldens);

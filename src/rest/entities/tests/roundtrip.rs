@@ -99,7 +99,9 @@ prop_compose! {
 }
 
 /// Writes, reads and compares, in both formats.
-fn comes_back<E: Entity + Readable + PartialEq + Debug>(entity: &E) -> Result<(), TestCaseError> {
+fn assert_round_trip<E: Entity + Readable + PartialEq + Debug>(
+    entity: &E,
+) -> Result<(), TestCaseError> {
     let limits = Limits::default();
     for format in [Format::Xml, Format::Json] {
         let bytes = encode(entity, format);
@@ -124,55 +126,55 @@ fn read_everything(bytes: &[u8]) {
 
 proptest! {
     #[test]
-    fn users_come_back(user in user()) {
-        comes_back(&user)?;
+    fn users_round_trip(user in user()) {
+        assert_round_trip(&user)?;
     }
 
     #[test]
-    fn lists_come_back(users in vec(user(), 1..4), names in vec(text(), 1..4)) {
-        comes_back(&Users { users: Some(users) })?;
-        comes_back(&UserGroups { groupnames: Some(names.clone()) })?;
-        comes_back(&Owners { owners: Some(names) })?;
+    fn lists_round_trip(users in vec(user(), 1..4), names in vec(text(), 1..4)) {
+        assert_round_trip(&Users { users: Some(users) })?;
+        assert_round_trip(&UserGroups { groupnames: Some(names.clone()) })?;
+        assert_round_trip(&Owners { owners: Some(names) })?;
     }
 
     #[test]
-    fn groups_come_back(group in group()) {
-        comes_back(&group)?;
+    fn groups_round_trip(group in group()) {
+        assert_round_trip(&group)?;
     }
 
     #[test]
-    fn roster_items_come_back(item in roster_item()) {
-        comes_back(&item)?;
+    fn roster_items_round_trip(item in roster_item()) {
+        assert_round_trip(&item)?;
     }
 
     #[test]
-    fn rooms_come_back(room in room()) {
-        comes_back(&room)?;
-        comes_back(&ChatRooms { chat_rooms: Some(vec![room]) })?;
+    fn rooms_round_trip(room in room()) {
+        assert_round_trip(&room)?;
+        assert_round_trip(&ChatRooms { chat_rooms: Some(vec![room]) })?;
     }
 
     #[test]
-    fn small_entities_come_back(property in property(), body in of(text()), jids in texts(), hidden: bool) {
-        comes_back(&property)?;
-        comes_back(&Message { body: body.clone() })?;
-        comes_back(&Invitation { reason: body.clone() })?;
-        comes_back(&Invitations { reason: body.clone(), jids_to_invite: jids })?;
-        comes_back(&ChatService { service_name: body, description: None, hidden })?;
+    fn small_entities_round_trip(property in property(), body in of(text()), jids in texts(), hidden: bool) {
+        assert_round_trip(&property)?;
+        assert_round_trip(&Message { body: body.clone() })?;
+        assert_round_trip(&Invitation { reason: body.clone() })?;
+        assert_round_trip(&Invitations { reason: body.clone(), jids_to_invite: jids })?;
+        assert_round_trip(&ChatService { service_name: body, description: None, hidden })?;
     }
 
     #[test]
-    fn any_bytes_are_answered(bytes in vec(any::<u8>(), 0..200)) {
+    fn arbitrary_bytes_cause_no_panic(bytes in vec(any::<u8>(), 0..200)) {
         read_everything(&bytes);
     }
 
     #[test]
-    fn any_markup_is_answered(markup in "(<|>|/|user|users|=|\"|'|&|;|#x?|[0-9]| |!|\\[|\\]|CDATA|--|\\?|xml|é){0,40}") {
+    fn arbitrary_markup_causes_no_panic(markup in "(<|>|/|user|users|=|\"|'|&|;|#x?|[0-9]| |!|\\[|\\]|CDATA|--|\\?|xml|é){0,40}") {
         read_everything(markup.as_bytes());
         read_everything(format!("<user>{markup}</user>").as_bytes());
     }
 
     #[test]
-    fn any_json_is_answered(json in "(\\{|\\}|\\[|\\]|:|,|\"|\\\\|u[0-9a-fD]{4}|users?|null|true|-|[0-9]|e|\\.| |é){0,40}") {
+    fn arbitrary_json_causes_no_panic(json in "(\\{|\\}|\\[|\\]|:|,|\"|\\\\|u[0-9a-fD]{4}|users?|null|true|-|[0-9]|e|\\.| |é){0,40}") {
         read_everything(json.as_bytes());
         read_everything(format!("{{\"user\":{json}}}").as_bytes());
     }

@@ -28,7 +28,7 @@ fn json_escapes_controls_and_astral_characters_only() {
 }
 
 #[test]
-fn xml_drops_what_no_document_may_hold() {
+fn xml_drops_forbidden_characters() {
     let found = written("a\u{1}b\u{fffe}\u{1F478}", Format::Xml);
     assert!(
         found.ends_with("<property value=\"ab\u{1F478}\"/>"),
@@ -68,7 +68,7 @@ fn dates_are_in_utc_and_without_empty_fraction() {
 }
 
 #[test]
-fn a_date_that_xml_cannot_tell_is_left_out() {
+fn a_date_that_xml_cannot_represent_is_omitted() {
     for millis in [i64::MIN, i64::MAX, 253_402_300_800_000, -62_167_219_200_001] {
         assert_eq!(Date(millis).to_xml(), None, "{millis}");
         let node = ClusterNode {
@@ -102,7 +102,7 @@ fn passwords_are_not_in_debug_output() {
 }
 
 #[test]
-fn every_entity_has_a_schema_that_tells_its_fields() {
+fn every_entity_has_a_schema_that_describes_its_fields() {
     let schemas = schemas();
     assert_eq!(schemas.len(), 38);
     let find = |name: &str| {

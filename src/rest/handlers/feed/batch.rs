@@ -12,21 +12,21 @@ use crate::bodies::changes::ChangeEvent;
 pub struct Batch {
     pub events: Vec<ChangeEvent>,
     /// When the first event happened.
-    pub happened: Option<Timestamp>,
-    most: usize,
+    pub first_event_at: Option<Timestamp>,
+    max_events: usize,
     /// The remaining byte budget. The first event is always accepted.
-    room: usize,
+    bytes_left: usize,
     is_full: bool,
 }
 
 impl Batch {
     /// A batch of at most `max_events` events and `bytes` bytes.
-    pub const fn new(most: usize, bytes: usize) -> Self {
+    pub const fn new(max_events: usize, bytes: usize) -> Self {
         Self {
             events: Vec::new(),
-            happened: None,
-            most,
-            room: bytes,
+            first_event_at: None,
+            max_events,
+            bytes_left: bytes,
             is_full: false,
         }
     }
@@ -57,20 +57,20 @@ impl Batch {
         reader: &mut Reader,
         filter: &Filter,
     ) -> Result<usize, FollowError> {
-        let (found, life) = (reader.next().await?, reader.position().life);
+        let (found, epoch) = (reader.next().await?, reader.position().life);
         for news in &found {
             let entry = &*news.entry;
-            for (place, _, event) in filter.events(life, news) {
+            for (offset, _, event) in filter.events(epoch, news) {
                 let taken = self.add(event, entry.at);
                 if self.is_full {
-                    let taken = place + usize::from(taken);
+                    let taken = offset + usize::from(taken);
                     if taken > 0 {
-                        reader.took(entry, taken);
+                        reader.advance(entry, taken);
                     }
                     return Ok(found.len());
                 }
             }
-            reader.took(entry, entry.touches.len());
+            reader.advance(entry, entry.touches.len());
         }
         Ok(found.len())
     }
@@ -78,14 +78,14 @@ impl Batch {
     /// Returns whether the event fitted.
     fn add(&mut self, event: ChangeEvent, at: Timestamp) -> bool {
         let size = json!(event).to_string().len() + 1;
-        if size > self.room && !self.events.is_empty() {
+        if size > self.bytes_left && !self.events.is_empty() {
             self.is_full = true;
             return false;
         }
-        self.room = self.room.saturating_sub(size);
+        self.bytes_left = self.bytes_left.saturating_sub(size);
         self.events.push(event);
-        self.happened.get_or_insert(at);
-        self.is_full = self.events.len() >= self.most;
+        self.first_event_at.get_or_insert(at);
+        self.is_full = self.events.len() >= self.max_events;
         true
     }
 }

@@ -15,33 +15,33 @@ use tokio::time::{Instant, sleep_until};
 
 use crate::bodies::changes::{ChangeBatch, ChangeEvent};
 use crate::request::error::{ApiError, Result};
-use crate::request::{Answer, Call};
+use crate::request::{Call, Response};
 
 /// The default and the maximum number of events in a response.
 const LIMIT: (usize, usize) = (100, 1000);
 /// The longest wait, in seconds.
 const WAIT_MAX: usize = 25;
 /// How often a long poll extends its request deadline.
-const STEP: Duration = Duration::from_secs(1);
+const DEADLINE_EXTENSION_INTERVAL: Duration = Duration::from_secs(1);
 /// The maximum number of feed entries scanned for one response. The next request continues from
 /// there.
 const EXAMINED_MAX: usize = 10_000;
 
 /// `GET /hearth/v1/changes`
-pub async fn read(call: Call) -> Result<Answer> {
+pub async fn read(call: Call) -> Result<Response> {
     match &call.live {
         Some(_) => stream::open(call).await,
         None => poll(call).await,
     }
 }
 
-async fn poll(call: Call) -> Result<Answer> {
+async fn poll(call: Call) -> Result<Response> {
     let filter = Filter::of(&call)?;
     let limit = number(&call, "limit", LIMIT.0, 1..=LIMIT.1)?;
     let wait = number(&call, "wait", 0, 0..=WAIT_MAX)?;
     let until = Instant::now() + Duration::from_secs(wait as u64);
-    let given = call.query.get("after").unwrap_or_default().to_owned();
-    let found = match call.service.follow(position(&given)?).await {
+    let after = call.query.get("after").unwrap_or_default().to_owned();
+    let found = match call.service.follow(position(&after)?).await {
         Ok(reader) => collect(&call, reader, &filter, limit, until).await,
         Err(error) => Err(error),
     };
@@ -51,11 +51,12 @@ async fn poll(call: Call) -> Result<Answer> {
                 events,
                 next: next.to_string(),
             };
-            Ok(Answer::json(StatusCode::OK, &found))
+            Ok(Response::json(StatusCode::OK, &found))
         }
-        Err(FollowError::Lost(lost)) => {
-            Ok(Answer::json(StatusCode::GONE, &event::lost(&lost, &given)))
-        }
+        Err(FollowError::PositionExpired(lost)) => Ok(Response::json(
+            StatusCode::GONE,
+            &event::expired(&lost, &after),
+        )),
         Err(FollowError::Service(error)) => Err(error.into()),
     }
 }
@@ -69,10 +70,10 @@ async fn collect(
     until: Instant,
 ) -> std::result::Result<(Vec<ChangeEvent>, Position), FollowError> {
     let service = &call.service;
-    let grounds = service.grounds(&call.caller, &service.local());
+    let auth = service.auth_snapshot(&call.caller, &service.local());
     let (mut batch, mut examined) = (Batch::new(limit, usize::MAX), 0);
     while examined < EXAMINED_MAX && !batch.is_full() {
-        call.deadline.put_off();
+        call.deadline.extend();
         let found = batch.fill(&mut reader, filter).await?;
         examined += found;
         if found > 0 {
@@ -84,11 +85,11 @@ async fn collect(
         }
         tokio::select! {
             () = reader.changed() => {}
-            () = sleep_until(until.min(now + STEP)) => {}
+            () = sleep_until(until.min(now + DEADLINE_EXTENSION_INTERVAL)) => {}
             () = service.feed.stopped() => break,
             () = service.lease().lost() => break,
         }
-        if service.grounds(&call.caller, &service.local()) != grounds {
+        if service.auth_snapshot(&call.caller, &service.local()) != auth {
             break; // the next request is authorized with the new permissions
         }
     }
@@ -117,10 +118,7 @@ fn number(
     }
     let number = text.parse().ok().filter(|number| range.contains(number));
     number.ok_or_else(|| {
-        let (least, most) = (range.start(), range.end());
-        ApiError::illegal(
-            format!("{name} must be a number from {least} to {most}"),
-            text,
-        )
+        let (min, max) = (range.start(), range.end());
+        ApiError::illegal(format!("{name} must be a number from {min} to {max}"), text)
     })
 }

@@ -3,7 +3,7 @@
 use actix_web::http::StatusCode;
 use hearth_service::ServiceError;
 use hearth_state::Refusal;
-use hearth_state::jobs::Flaw;
+use hearth_state::jobs::LineError;
 
 use crate::request::error::{ApiError, Result};
 
@@ -15,15 +15,15 @@ const TEXT_MAX: usize = 1000;
 ///
 /// # Errors
 /// A server error, which fails the whole upload.
-pub fn of_line(error: ApiError) -> Result<Flaw> {
+pub fn of_line(error: ApiError) -> Result<LineError> {
     match error.status.is_server_error() {
         true => Err(error),
         false => Ok(stored(&error)),
     }
 }
 
-fn stored(error: &ApiError) -> Flaw {
-    Flaw {
+fn stored(error: &ApiError) -> LineError {
+    LineError {
         status: error.status.as_u16(),
         exception: error.exception.into(),
         message: abbreviated(&error.message),
@@ -40,7 +40,7 @@ fn abbreviated(text: &str) -> String {
 
 /// The error for a refusal that no handler has mapped: another client changed the state between the
 /// upload and the execution of the line, or the line comes from a CSV file.
-pub fn of_refusal(refusal: &Refusal) -> Flaw {
+pub fn of_refusal(refusal: &Refusal) -> LineError {
     let (missing, exists) = (StatusCode::NOT_FOUND, StatusCode::CONFLICT);
     let (status, exception, resource): (_, _, &str) = match refusal {
         Refusal::UserNotFound(name) => (missing, "UserNotFoundException", name),

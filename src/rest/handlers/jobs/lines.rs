@@ -6,12 +6,12 @@ use std::pin::pin;
 use bytes::Bytes;
 use futures_util::{StreamExt, stream};
 use hearth_migrate::json_lines::reject_array;
-use hearth_service::jobs::{Intake, Simulation, UploadDigest};
+use hearth_service::jobs::{JobUpload, Simulation, UploadDigest};
 use hearth_service::{Invalid, ServiceError};
 use hearth_state::jobs::{ExpectedError, Line, Request};
 
 use super::upload::Upload;
-use super::{errors, unread};
+use super::{errors, upload_error};
 use crate::request::Call;
 use crate::request::error::{ApiError, Result};
 use crate::server::job_line::JobLine;
@@ -30,7 +30,7 @@ enum Prepared {
 }
 
 /// Adds all lines of the upload to the job. Blank lines are skipped but keep their numbers.
-pub async fn read(call: &Call, upload: Upload, intake: &mut Intake<'_>) -> Result<()> {
+pub async fn read(call: &Call, upload: Upload, intake: &mut JobUpload<'_>) -> Result<()> {
     let lines = stream::unfold(upload, async |mut upload| {
         let line = upload.line().await.transpose()?;
         Some((line, upload))
@@ -41,8 +41,8 @@ pub async fn read(call: &Call, upload: Upload, intake: &mut Intake<'_>) -> Resul
     let mut lines = pin!(lines.peekable());
     match lines.as_mut().peek().await {
         Some((_, Ok(first))) => reject_array(&String::from_utf8_lossy(without_bom(first)))
-            .map_err(|why| {
-                ApiError::illegal(format!("Could not parse the job: {why}"), &call.path)
+            .map_err(|reason| {
+                ApiError::illegal(format!("Could not parse the job: {reason}"), &call.path)
             })?,
         None if intake.known() == 0 => {
             return Err(ServiceError::from(Invalid::Missing("A line")).into());
@@ -53,7 +53,7 @@ pub async fn read(call: &Call, upload: Upload, intake: &mut Intake<'_>) -> Resul
     while (intake.is_started() || repeated < intake.known())
         && let Some((_, line)) = lines.next().await
     {
-        digest = digest.with(&line.map_err(|error| unread(error, call))?);
+        digest = digest.with(&line.map_err(|error| upload_error(error, call))?);
         repeated += 1;
     }
     intake.verify_retry(digest)?;
@@ -61,10 +61,10 @@ pub async fn read(call: &Call, upload: Upload, intake: &mut Intake<'_>) -> Resul
         return Ok(());
     }
     let prepared = lines.map(|(number, line)| async move {
-        let line = line.map_err(|error| unread(error, call))?;
+        let line = line.map_err(|error| upload_error(error, call))?;
         Ok::<_, ApiError>((number, prepare(call, without_bom(&line)).await, line))
     });
-    let concurrency = call.service.parts.hasher.threads() * LINES_PER_THREAD;
+    let concurrency = call.service.deps.hasher.threads() * LINES_PER_THREAD;
     let mut prepared = pin!(prepared.buffered(concurrency));
     let simulation = Simulation::start(&call.service, &call.caller, intake.job()).await?;
     while let Some(next) = prepared.next().await {
@@ -89,7 +89,7 @@ pub async fn read(call: &Call, upload: Upload, intake: &mut Intake<'_>) -> Resul
         digest = digest.with(&bytes);
         intake.set_digest(digest);
         intake.add(Line { number, requests }, bytes.len()).await?;
-        call.deadline.put_off();
+        call.deadline.extend();
     }
     Ok(())
 }
@@ -109,9 +109,9 @@ async fn prepare(call: &Call, line: &[u8]) -> Prepared {
         Ok(line) => line,
         Err(error) => return Prepared::Failed(error),
     };
-    let (caller, keeper) = call.caller.keeping();
+    let (caller, recorder) = call.caller.recording();
     match line.send(call, caller).await {
-        Ok(()) => Prepared::Commands(line, keeper.take()),
+        Ok(()) => Prepared::Commands(line, recorder.take()),
         Err(error) => Prepared::Failed(error),
     }
 }

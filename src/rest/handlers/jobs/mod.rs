@@ -11,7 +11,7 @@ use actix_web::http::StatusCode;
 use hearth_http::reading::BodyError;
 use hearth_service::ServiceError;
 use hearth_service::csv_import::WRITE_USERS;
-use hearth_service::jobs::{Intake, UploadDigest, is_seen};
+use hearth_service::jobs::{JobUpload, UploadDigest, is_visible};
 use hearth_state::jobs::{Failure, Job, Line, Phase};
 use hearth_state::{Refusal, State};
 use tokio::time::sleep;
@@ -23,12 +23,12 @@ use crate::bodies::import::CsvParsing;
 use crate::bodies::jobs as body;
 use crate::bodies::jobs::{CsvJobReport, JobFailure, JobFailures, JobState, Jobs, SubmittedJob};
 use crate::request::error::{ApiError, Result, map};
-use crate::request::{Answer, Call, DONE};
-use crate::server::permission::{check_scope, limited};
+use crate::request::{Call, DONE, Response};
+use crate::server::permission::{check_scope, rate_limit_error};
 
 /// `POST /hearth/v1/jobs`
-pub async fn create(mut call: Call) -> Result<Answer> {
-    let stops = match call.query.get("onError") {
+pub async fn create(mut call: Call) -> Result<Response> {
+    let stop_on_error = match call.query.get("onError") {
         None | Some("stop") => true,
         Some("continue") => false,
         Some(other) => {
@@ -36,35 +36,31 @@ pub async fn create(mut call: Call) -> Result<Answer> {
             return Err(ApiError::illegal(message, other));
         }
     };
-    check_scope(
-        &call.caller,
-        call.is_table.then_some(WRITE_USERS),
-        &call.path,
-    )?;
+    check_scope(&call.caller, call.is_csv.then_some(WRITE_USERS), &call.path)?;
     let limits = &call.service.config().limits;
-    let (patience, longest) = (limits.request_timeout(), limits.body_bytes);
+    let (idle_timeout, max_line_bytes) = (limits.request_timeout(), limits.body_bytes);
     let payload = call.upload.take();
     let payload = payload.ok_or_else(|| ApiError::plain(StatusCode::BAD_REQUEST, &call.path))?;
-    let upload = Upload::new(payload, patience, call.deadline.clone(), longest);
+    let upload = Upload::new(payload, idle_timeout, call.deadline.clone(), max_line_bytes);
     let (service, caller) = (Arc::clone(&call.service), call.caller.clone());
-    let mut intake = Intake::begin(&service, &caller, stops).await?;
+    let mut intake = JobUpload::begin(&service, &caller, stop_on_error).await?;
     let job = intake.job();
-    let taken = match call.is_table {
-        true => take_table(&mut call, upload, &mut intake).await.map(Some),
+    let taken = match call.is_csv {
+        true => add_csv_rows(&mut call, upload, &mut intake).await.map(Some),
         false => lines::read(&call, upload, &mut intake).await.map(|()| None),
     };
     let report = match taken {
         Ok(report) => report,
         Err(error) => {
             if !is_resumable(&error, &call) {
-                intake.give_up().await;
+                intake.abort().await;
             }
             return Err(error);
         }
     };
     if !intake.is_started() {
         intake.finish().await?;
-        if call.caller.is_trying() {
+        if call.caller.is_dry_run() {
             complete_dry_run(&call, &mut intake).await?;
         }
     }
@@ -72,15 +68,15 @@ pub async fn create(mut call: Call) -> Result<Answer> {
     let found = state
         .jobs
         .get(job)
-        .ok_or_else(|| absent(&job.to_string()))?;
+        .ok_or_else(|| job_not_found(&job.to_string()))?;
     let submitted = SubmittedJob {
         job: entity(job, found),
-        failures: call.caller.is_trying().then(|| failed(&state, job)),
+        failures: call.caller.is_dry_run().then(|| failed(&state, job)),
         csv: report,
     };
     call.headers
         .add("location", format!("/hearth/v1/jobs/{job}"));
-    Ok(Answer::json(StatusCode::ACCEPTED, &submitted))
+    Ok(Response::json(StatusCode::ACCEPTED, &submitted))
 }
 
 /// Whether the lines received so far are kept for a retry. After a timeout, a retry may already be
@@ -88,63 +84,65 @@ pub async fn create(mut call: Call) -> Result<Answer> {
 fn is_resumable(error: &ApiError, call: &Call) -> bool {
     match error.status {
         StatusCode::SERVICE_UNAVAILABLE => true,
-        StatusCode::REQUEST_TIMEOUT | StatusCode::UNPROCESSABLE_ENTITY => call.caller.key.is_some(),
+        StatusCode::REQUEST_TIMEOUT | StatusCode::UNPROCESSABLE_ENTITY => {
+            call.caller.idempotency_key.is_some()
+        }
         _ => false,
     }
 }
 
 /// Runs all lines of a dry run within its request. They wait for the rate limit like those of a real
 /// job, but only as long as a request may be idle.
-async fn complete_dry_run(call: &Call, intake: &mut Intake<'_>) -> Result<()> {
+async fn complete_dry_run(call: &Call, intake: &mut JobUpload<'_>) -> Result<()> {
     let max_wait = call.service.config().limits.request_timeout() / 2;
     let key = call.caller.api_key.as_ref();
     let rate = key.and_then(|(_, key)| key.rights.rate);
-    while let Some(wait) = intake.run_next_piece().await? {
+    while let Some(wait) = intake.run_next_chunk().await? {
         if let Some(rate) = rate.filter(|_| wait > max_wait) {
-            return Err(limited(rate, wait, &call.path));
+            return Err(rate_limit_error(rate, wait, &call.path));
         }
-        call.deadline.put_off();
+        call.deadline.extend();
         sleep(wait).await;
     }
     Ok(())
 }
 
 /// Adds the rows of a CSV file to the job, and reports how the file was parsed.
-async fn take_table(
+async fn add_csv_rows(
     call: &mut Call,
     upload: Upload,
-    intake: &mut Intake<'_>,
+    intake: &mut JobUpload<'_>,
 ) -> Result<CsvJobReport> {
-    let most = call.service.config().limits.bulk_body_bytes;
-    let body = upload.whole(most).await;
-    call.body = body.map_err(|error| unread(error.into(), call))?;
+    let max_bytes = call.service.config().limits.bulk_body_bytes;
+    let body = upload.read_to_end(max_bytes).await;
+    call.body = body.map_err(|error| upload_error(error.into(), call))?;
     intake.verify_retry(UploadDigest::default().with(&call.body))?;
-    let (table, rules) = (csv_import::read(call)?, csv_import::rules(&call.query)?);
+    let (table, rules) = (csv_import::read_csv(call)?, csv_import::rules(&call.query)?);
     let parsing = CsvParsing::from(&table);
     if intake.is_started() {
-        let notices = call.service.staff_notices(&call.caller, table.people);
+        let notices = call.service.csv_import_notices(&call.caller, table.users);
         let notices = notices.await?;
         return Ok(CsvJobReport { parsing, notices });
     }
-    let mut left_out = intake.known();
-    let kept = call
-        .service
-        .keep_staff(&call.caller, table.people, rules, async |line: Line| {
-            call.deadline.put_off();
-            if left_out > 0 {
-                left_out -= 1;
-                return Ok(());
-            }
-            intake.add(line, 0).await
-        });
+    let mut to_skip = intake.known();
+    let kept =
+        call.service
+            .csv_import_job_lines(&call.caller, table.users, rules, async |line: Line| {
+                call.deadline.extend();
+                if to_skip > 0 {
+                    to_skip -= 1;
+                    return Ok(());
+                }
+                intake.add(line, 0).await
+            });
     let notices = kept.await?;
     Ok(CsvJobReport { parsing, notices })
 }
 
-fn unread(error: UploadError, call: &Call) -> ApiError {
+fn upload_error(error: UploadError, call: &Call) -> ApiError {
     let status = match error {
         UploadError::Body(BodyError::TooLarge) => StatusCode::PAYLOAD_TOO_LARGE,
-        UploadError::Body(BodyError::TooLate) => StatusCode::REQUEST_TIMEOUT,
+        UploadError::Body(BodyError::TimedOut) => StatusCode::REQUEST_TIMEOUT,
         UploadError::Body(BodyError::Broken) => StatusCode::BAD_REQUEST,
         UploadError::InvalidUtf16 => {
             let message = "The file begins as UTF-16, but is not valid UTF-16; save it as UTF-8";
@@ -155,61 +153,61 @@ fn unread(error: UploadError, call: &Call) -> ApiError {
 }
 
 /// `GET /hearth/v1/jobs`
-pub async fn list(call: Call) -> Result<Answer> {
+pub async fn list(call: Call) -> Result<Response> {
     let state = call.state().await?;
     let seen = state
         .jobs
         .iter()
-        .filter(|(_, job)| is_seen(job, &call.caller));
+        .filter(|(_, job)| is_visible(job, &call.caller));
     let jobs = seen.map(|(number, job)| entity(number, job)).collect();
-    Ok(Answer::json_list(Jobs { jobs }))
+    Ok(Response::json_list(Jobs { jobs }))
 }
 
 /// `GET /hearth/v1/jobs/{job}`
-pub async fn get(call: Call) -> Result<Answer> {
+pub async fn get(call: Call) -> Result<Response> {
     let state = call.state().await?;
     let (number, job) = find(&call, &state)?;
-    Ok(Answer::json(StatusCode::OK, &entity(number, job)))
+    Ok(Response::json(StatusCode::OK, &entity(number, job)))
 }
 
 /// `GET /hearth/v1/jobs/{job}/failures`
-pub async fn failures(call: Call) -> Result<Answer> {
+pub async fn failures(call: Call) -> Result<Response> {
     let state = call.state().await?;
     let (number, _) = find(&call, &state)?;
     let failures = failed(&state, number);
-    Ok(Answer::json_list(JobFailures { failures }))
+    Ok(Response::json_list(JobFailures { failures }))
 }
 
 /// `DELETE /hearth/v1/jobs/{job}`
-pub async fn stop(call: Call) -> Result<Answer> {
+pub async fn stop(call: Call) -> Result<Response> {
     let state = call.service.read_for(&call.caller).await?;
     let (number, _) = find(&call, &state)?;
     let stopped = call.service.stop_job(&call.caller, number).await;
-    stopped.map_err(|error| map(error, |error| refused(error, call.param(0))))?;
+    stopped.map_err(|error| map(error, |error| not_found_error(error, call.param(0))))?;
     Ok(DONE)
 }
 
-fn refused(error: &ServiceError, given: &str) -> Option<ApiError> {
+fn not_found_error(error: &ServiceError, raw_id: &str) -> Option<ApiError> {
     let is_absent = matches!(error, ServiceError::Refused(Refusal::JobNotFound(_)));
-    is_absent.then(|| absent(given))
+    is_absent.then(|| job_not_found(raw_id))
 }
 
 /// The job in the path. An API key sees only its own jobs.
 fn find<'s>(call: &Call, state: &'s State) -> Result<(u64, &'s Arc<Job>)> {
     let number = call.param(0).parse().ok();
     let found = number.and_then(|number| Some((number, state.jobs.get(number)?)));
-    let found = found.filter(|(_, job)| is_seen(job, &call.caller));
-    found.ok_or_else(|| absent(call.param(0)))
+    let found = found.filter(|(_, job)| is_visible(job, &call.caller));
+    found.ok_or_else(|| job_not_found(call.param(0)))
 }
 
-fn absent(given: &str) -> ApiError {
-    ApiError::not_found("JobNotFoundException", "There is no such job", given)
+fn job_not_found(raw_id: &str) -> ApiError {
+    ApiError::not_found("JobNotFoundException", "There is no such job", raw_id)
 }
 
 fn entity(number: u64, job: &Job) -> body::Job {
     let state = match job.phase {
-        Phase::Arrives => JobState::Arriving,
-        Phase::Runs => JobState::Running,
+        Phase::Uploading => JobState::Arriving,
+        Phase::Running => JobState::Running,
         Phase::Done => JobState::Done,
         Phase::Stopped => JobState::Stopped,
     };
@@ -227,9 +225,9 @@ fn entity(number: u64, job: &Job) -> body::Job {
 
 /// The failed lines, with their API errors.
 fn failed(state: &State, job: u64) -> Vec<JobFailure> {
-    let failure = |(line, why): (u64, &Arc<Failure>)| {
-        let error = match &**why {
-            Failure::Wrong(flaw) => flaw.clone(),
+    let failure = |(line, cause): (u64, &Arc<Failure>)| {
+        let error = match &**cause {
+            Failure::Invalid(line_error) => line_error.clone(),
             Failure::Refused(refusal) => errors::of_refusal(refusal),
         };
         JobFailure {

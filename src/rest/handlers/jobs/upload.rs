@@ -37,29 +37,34 @@ pub struct Upload {
     transcoder: Transcoder,
     buffer: BytesMut,
     /// How many bytes of the buffer are known to contain no line break.
-    seen: usize,
+    scanned: usize,
     read: usize,
-    is_over: bool,
+    at_eof: bool,
     /// How long the client may send nothing.
-    patience: Duration,
+    idle_timeout: Duration,
     /// Extended whenever data arrives.
     deadline: Deadline,
-    longest: usize,
+    max_line_bytes: usize,
 }
 
 impl Upload {
     /// No line may be longer than `max_line_bytes`.
-    pub fn new(payload: Payload, patience: Duration, deadline: Deadline, longest: usize) -> Self {
+    pub fn new(
+        payload: Payload,
+        idle_timeout: Duration,
+        deadline: Deadline,
+        max_line_bytes: usize,
+    ) -> Self {
         Self {
             payload,
             transcoder: Transcoder::Detecting(Vec::new()),
             buffer: BytesMut::new(),
-            seen: 0,
+            scanned: 0,
             read: 0,
-            is_over: false,
-            patience,
+            at_eof: false,
+            idle_timeout,
             deadline,
-            longest,
+            max_line_bytes,
         }
     }
 
@@ -69,40 +74,40 @@ impl Upload {
     /// The upload is too large, stalls, breaks off, or is invalid UTF-16.
     pub async fn line(&mut self) -> Result<Option<Bytes>, UploadError> {
         loop {
-            let behind = self.buffer.get(self.seen..).unwrap_or_default();
-            if let Some(end) = behind.iter().position(|byte| *byte == b'\n') {
-                let line = self.buffer.split_to(self.seen + end + 1).freeze();
-                self.seen = 0;
+            let unscanned = self.buffer.get(self.scanned..).unwrap_or_default();
+            if let Some(end) = unscanned.iter().position(|byte| *byte == b'\n') {
+                let line = self.buffer.split_to(self.scanned + end + 1).freeze();
+                self.scanned = 0;
                 return Ok(Some(line.slice(..line.len() - 1)));
             }
-            self.seen = self.buffer.len();
-            if self.seen > self.longest {
+            self.scanned = self.buffer.len();
+            if self.scanned > self.max_line_bytes {
                 return Err(BodyError::TooLarge.into());
             }
-            if self.is_over {
+            if self.at_eof {
                 let rest = std::mem::take(&mut self.buffer).freeze();
-                self.seen = 0;
+                self.scanned = 0;
                 return Ok(Some(rest).filter(|rest| !rest.is_empty()));
             }
             let chunk = self.chunk().await?;
             self.transcoder
-                .push(&chunk, self.is_over, &mut self.buffer)?;
+                .push(&chunk, self.at_eof, &mut self.buffer)?;
         }
     }
 
     /// The next chunk; empty at the end of the upload.
     async fn chunk(&mut self) -> Result<Bytes, BodyError> {
-        let piece = timeout(self.patience, self.payload.next()).await;
-        self.deadline.put_off();
-        let Some(piece) = piece.map_err(|_| BodyError::TooLate)? else {
-            self.is_over = true;
+        let received = timeout(self.idle_timeout, self.payload.next()).await;
+        self.deadline.extend();
+        let Some(received) = received.map_err(|_| BodyError::TimedOut)? else {
+            self.at_eof = true;
             return Ok(Bytes::new());
         };
-        let piece = piece.map_err(|_| BodyError::Broken)?;
-        self.read += piece.len();
+        let received = received.map_err(|_| BodyError::Broken)?;
+        self.read += received.len();
         match self.read > UPLOAD_MAX {
             true => Err(BodyError::TooLarge),
-            false => Ok(piece),
+            false => Ok(received),
         }
     }
 
@@ -110,11 +115,11 @@ impl Upload {
     ///
     /// # Errors
     /// The upload exceeds `max_bytes`, stalls or breaks off.
-    pub async fn whole(mut self, most: usize) -> Result<Bytes, BodyError> {
-        while !self.is_over {
+    pub async fn read_to_end(mut self, max_bytes: usize) -> Result<Bytes, BodyError> {
+        while !self.at_eof {
             let chunk = self.chunk().await?;
             self.buffer.extend_from_slice(&chunk);
-            if self.buffer.len() > most {
+            if self.buffer.len() > max_bytes {
                 return Err(BodyError::TooLarge);
             }
         }

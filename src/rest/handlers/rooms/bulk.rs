@@ -1,22 +1,22 @@
 //! Bulk room creation, and the endpoints of a room that is itself named `bulk`.
 
-use hearth_service::rooms::Form;
+use hearth_service::rooms::RoomForm;
 use hearth_service::{Invalid, ServiceError};
 use hearth_state::Refusal;
 
 use super::{CREATE, lookup, wire};
 use crate::entities::{ChatRooms, RoomResult, RoomResults};
 use crate::request::error::{ApiError, Result};
-use crate::request::{Answer, Call};
+use crate::request::{Call, Response};
 
 /// `POST /chatrooms/bulk`
-pub async fn create(call: Call) -> Result<Answer> {
+pub async fn create(call: Call) -> Result<Response> {
     let rooms = call
         .read::<ChatRooms>()?
         .ok_or_else(|| ApiError::illegal(CREATE, ""))?;
     let rooms = rooms.chat_rooms.unwrap_or_default();
-    let forms: Vec<Form> = rooms.into_iter().map(wire::form).collect();
-    let names: Vec<_> = forms.iter().map(Form::shown_name).collect();
+    let forms: Vec<RoomForm> = rooms.into_iter().map(wire::form).collect();
+    let names: Vec<_> = forms.iter().map(RoomForm::shown_name).collect();
     let (service, invite) = (lookup::service(&call), call.query.flag("sendInvitations"));
     let outcomes = call
         .service
@@ -51,10 +51,10 @@ fn result(room_name: Option<String>, kind: &str, message: String) -> RoomResult 
 /// Why a room could not be created, with Openfire's message where there is one.
 fn reason(error: &ServiceError) -> String {
     match error {
-        ServiceError::Refused(Refusal::AffiliatesTwice(who)) => {
+        ServiceError::Refused(Refusal::AffiliatesTwice(jids)) => {
             format!(
                 "ConflictException: The requested room defines duplicate affiliations for the following entities: {}",
-                who.join(", ")
+                jids.join(", ")
             )
         }
         ServiceError::Refused(Refusal::LastOwner) => "ConflictException: null".to_owned(),
@@ -76,16 +76,16 @@ fn bulk(call: Call) -> Call {
 }
 
 /// `GET /chatrooms/bulk`
-pub async fn get(call: Call) -> Result<Answer> {
+pub async fn get(call: Call) -> Result<Response> {
     super::get(bulk(call)).await
 }
 
 /// `PUT /chatrooms/bulk`
-pub async fn update(call: Call) -> Result<Answer> {
+pub async fn update(call: Call) -> Result<Response> {
     super::update(bulk(call)).await
 }
 
 /// `DELETE /chatrooms/bulk`
-pub async fn delete(call: Call) -> Result<Answer> {
+pub async fn delete(call: Call) -> Result<Response> {
     super::delete(bulk(call)).await
 }

@@ -17,22 +17,22 @@ pub fn service(call: &Call) -> &str {
 }
 
 /// The room that the path names.
-pub fn named(call: &Call) -> NamedRoom<'_> {
+pub fn named_room(call: &Call) -> NamedRoom<'_> {
     NamedRoom::new(service(call), call.param(0), call.service.domain())
 }
 
 /// The room that the path names, with its address.
 pub fn room<'s>(call: &Call, state: &'s State) -> Result<(Address, &'s Arc<Room>)> {
-    let found = named(call).find(state);
+    let found = named_room(call).find(state);
     found.map_err(|refusal| not_found(service(call), &refusal))
 }
 
 /// The 404 for an unknown chat service.
-pub fn no_service(given: &str) -> ApiError {
+pub fn no_service(raw_name: &str) -> ApiError {
     ApiError::not_found(
         "MUCServiceNotFoundException",
         "Chat service does not exist or is not accessible.",
-        given,
+        raw_name,
     )
 }
 
@@ -48,7 +48,7 @@ fn not_found(service: &str, refusal: &Refusal) -> ApiError {
 }
 
 /// Maps the errors that all room endpoints share.
-pub fn common_error(call: &Call, error: &ServiceError, about: &str) -> Option<ApiError> {
+pub fn common_error(call: &Call, error: &ServiceError, room_name: &str) -> Option<ApiError> {
     Some(match error {
         ServiceError::Refused(
             refusal @ (Refusal::ServiceNotFound(_) | Refusal::RoomNotFound(_)),
@@ -58,10 +58,10 @@ pub fn common_error(call: &Call, error: &ServiceError, about: &str) -> Option<Ap
         }
         ServiceError::Refused(Refusal::NotAnEntity(entry))
         | ServiceError::Invalid(Invalid::Jid(entry)) => {
-            ApiError::illegal(format!("Unable to parse value as jid: {entry}"), about)
+            ApiError::illegal(format!("Unable to parse value as jid: {entry}"), room_name)
         }
         ServiceError::Invalid(Invalid::TooLong { .. }) => {
-            ApiError::illegal(error.to_string(), about)
+            ApiError::illegal(error.to_string(), room_name)
         }
         _ => return None,
     })

@@ -10,17 +10,17 @@ pub use bulk::{
 };
 use hearth_base::jid::Localpart;
 use hearth_base::scopes::{Area, Scope};
-use hearth_service::rooms::Form;
+use hearth_service::rooms::RoomForm;
 use hearth_service::{Invalid, ServiceError};
 use hearth_state::Refusal;
 use hearth_state::rooms::Room;
 use hearth_state::services::domain_of;
-pub use lookup::{common_error, named, room};
+pub use lookup::{common_error, named_room, room};
 
 pub use crate::entities::ChatRoom as Entity;
 use crate::entities::ChatRooms;
 use crate::request::error::{ApiError, Result, map};
-use crate::request::{Answer, CREATED, Call, DONE, listing};
+use crate::request::{CREATED, Call, DONE, Response, listing};
 
 const CREATE: &str = "Could not create the channel";
 const UPDATE: &str = "Could not update the channel";
@@ -87,48 +87,48 @@ impl Search {
 }
 
 /// `GET /chatrooms`
-pub async fn list(call: Call) -> Result<Answer> {
+pub async fn list(call: Call) -> Result<Response> {
     let state = call.state().await?;
-    let given = lookup::service(&call);
-    let service = domain_of(given, call.service.domain())
+    let service_name = lookup::service(&call);
+    let service = domain_of(service_name, call.service.domain())
         .filter(|service| state.services.get(service).is_some());
-    let service = service.ok_or_else(|| lookup::no_service(given))?;
+    let service = service.ok_or_else(|| lookup::no_service(service_name))?;
     let (filter, expand) = (Filter::new(&call), call.query.flag("expandGroups"));
-    let show = shown(&call);
+    let redact = redactor(&call);
     Ok(listing::records::<ChatRooms, _>(
         call.accept,
-        move |after, piece| {
-            piece.fill(state.rooms.after(&service, after), |name, room| {
+        move |after, chunk| {
+            chunk.fill(state.rooms.after(&service, after), |name, room| {
                 let matches = filter.matches(name, room);
-                matches.then(|| show(wire::entity(&state, name, room, expand)))
+                matches.then(|| redact(wire::entity(&state, name, room, expand)))
             })
         },
     ))
 }
 
 /// `POST /chatrooms`
-pub async fn create(call: Call) -> Result<Answer> {
+pub async fn create(call: Call) -> Result<Response> {
     let room = call
         .read::<Entity>()?
         .ok_or_else(|| ApiError::illegal(CREATE, ""))?;
     let form = wire::form(room);
-    let about = form.shown_name().unwrap_or_default();
-    put(&call, form, CREATE, &about).await?;
+    let room_name = form.shown_name().unwrap_or_default();
+    put(&call, form, CREATE, &room_name).await?;
     Ok(CREATED)
 }
 
 /// `GET /chatrooms/{roomName}`
-pub async fn get(call: Call) -> Result<Answer> {
+pub async fn get(call: Call) -> Result<Response> {
     let state = call.state().await?;
     let (address, room) = room(&call, &state)?;
     let expand = call.query.flag("expandGroups");
     let entity = wire::entity(&state, &address.room, room, expand);
-    Ok(call.entity(&shown(&call)(entity)))
+    Ok(call.entity(&redactor(&call)(entity)))
 }
 
 /// Redacts a room for the caller: an API key that cannot change rooms gets no passwords.
-fn shown(call: &Call) -> impl Fn(Entity<'_>) -> Entity<'_> + use<> {
-    let sees_passwords = call.caller.has(Scope {
+fn redactor(call: &Call) -> impl Fn(Entity<'_>) -> Entity<'_> + use<> {
+    let sees_passwords = call.caller.has_scope(Scope {
         area: Area::Rooms,
         writes: true,
     });
@@ -139,57 +139,62 @@ fn shown(call: &Call) -> impl Fn(Entity<'_>) -> Entity<'_> + use<> {
 }
 
 /// `PUT /chatrooms/{roomName}`
-pub async fn update(call: Call) -> Result<Answer> {
-    let room = named(&call);
-    let given = call.read::<Entity>()?;
-    let form = wire::form(given.ok_or_else(|| ApiError::illegal(UPDATE, room.shown()))?);
-    if !room.is_legal() || form.shown_name().as_deref() != Some(room.shown()) {
-        return Err(ApiError::illegal(DIFFERENT, room.shown()));
+pub async fn update(call: Call) -> Result<Response> {
+    let room = named_room(&call);
+    let body = call.read::<Entity>()?;
+    let form = wire::form(body.ok_or_else(|| ApiError::illegal(UPDATE, room.display_name()))?);
+    if !room.is_valid() || form.shown_name().as_deref() != Some(room.display_name()) {
+        return Err(ApiError::illegal(DIFFERENT, room.display_name()));
     }
-    put(&call, form, UPDATE, room.shown()).await?;
+    put(&call, form, UPDATE, room.display_name()).await?;
     Ok(DONE)
 }
 
 /// `DELETE /chatrooms/{roomName}`
-pub async fn delete(call: Call) -> Result<Answer> {
-    let room = named(&call);
+pub async fn delete(call: Call) -> Result<Response> {
+    let room = named_room(&call);
     let destroyed = call.service.destroy_room(&call.caller, &room).await;
     destroyed.map_err(|error| map(error, |error| common_error(&call, error, call.param(0))))?;
     Ok(DONE)
 }
 
-async fn put(call: &Call, form: Form, message: &'static str, about: &str) -> Result<()> {
+async fn put(call: &Call, form: RoomForm, message: &'static str, room_name: &str) -> Result<()> {
     let (service, invite) = (lookup::service(call), call.query.flag("sendInvitations"));
     let put = call
         .service
         .put_room(&call.caller, service, form, invite)
         .await;
-    put.map_err(|error| map(error, |error| refused(call, error, message, about)))
+    put.map_err(|error| {
+        map(error, |error| {
+            creation_error(call, error, message, room_name)
+        })
+    })
 }
 
 /// Maps the errors of `POST /chatrooms`.
-fn refused(
+fn creation_error(
     call: &Call,
     error: &ServiceError,
     message: &'static str,
-    about: &str,
+    room_name: &str,
 ) -> Option<ApiError> {
     match error {
         ServiceError::Refused(Refusal::RoomForbidden(_)) => Some(ApiError::new(
             StatusCode::FORBIDDEN,
             NOT_ALLOWED,
             message,
-            about,
+            room_name,
         )),
         ServiceError::Refused(
             Refusal::AffiliatesTwice(_) | Refusal::LastOwner | Refusal::TooMany(_),
-        ) => Some(ApiError::conflict(NOT_ALLOWED, message, about)),
-        ServiceError::Invalid(Invalid::ServiceName(given)) => {
-            Some(ApiError::illegal(format!("{message}: {error}"), given))
-        }
+        ) => Some(ApiError::conflict(NOT_ALLOWED, message, room_name)),
+        ServiceError::Invalid(Invalid::ServiceName(service_name)) => Some(ApiError::illegal(
+            format!("{message}: {error}"),
+            service_name,
+        )),
         ServiceError::Invalid(Invalid::Missing(_) | Invalid::RoomName(_) | Invalid::Role(_)) => {
-            Some(ApiError::illegal(format!("{message}: {error}"), about))
+            Some(ApiError::illegal(format!("{message}: {error}"), room_name))
         }
-        error => common_error(call, error, about),
+        error => common_error(call, error, room_name),
     }
 }

@@ -4,14 +4,14 @@ use std::borrow::Cow;
 use std::collections::BTreeSet;
 
 use hearth_base::clock::Timestamp;
-use hearth_service::rooms::{Affiliates, Form};
+use hearth_service::rooms::{Affiliates, RoomForm};
 use hearth_state::State;
 use hearth_state::affiliations::{Affiliate, Affiliation};
 use hearth_state::rooms::{Password, Room, Settings};
 
 use crate::entities::{ChatRoom, Date};
 
-pub fn form(room: ChatRoom) -> Form {
+pub fn form(room: ChatRoom) -> RoomForm {
     let text = |text: Option<Cow<str>>| text.map(Cow::into_owned);
     let texts = |texts: Option<Vec<Cow<str>>>| {
         let texts = texts.unwrap_or_default().into_iter();
@@ -21,9 +21,9 @@ pub fn form(room: ChatRoom) -> Form {
         users: texts(users),
         groups: texts(groups),
     };
-    Form {
+    RoomForm {
         name: text(room.room_name),
-        switches: Settings {
+        flags: Settings {
             persistent: room.persistent,
             public: room.public_room,
             registration_enabled: room.registration_enabled,
@@ -62,8 +62,8 @@ type Listed<'r> = (Vec<Cow<'r, str>>, Vec<Cow<'r, str>>);
 fn listed(room: &Room) -> [Listed<'_>; 4] {
     let mut lists: [Listed; 4] = Default::default();
     for (affiliate, affiliation) in room.affiliations.in_order() {
-        let place = Affiliation::ALL.iter().position(|one| *one == affiliation);
-        let Some((users, groups)) = place.and_then(|place| lists.get_mut(place)) else {
+        let index = Affiliation::ALL.iter().position(|one| *one == affiliation);
+        let Some((users, groups)) = index.and_then(|index| lists.get_mut(index)) else {
             continue;
         };
         match affiliate {
@@ -77,12 +77,12 @@ fn listed(room: &Room) -> [Listed<'_>; 4] {
 /// Adds the members of the groups to the users.
 fn expand_groups<'r>(state: &'r State, (users, groups): &mut Listed<'r>) {
     let mut seen: BTreeSet<Cow<str>> = users.iter().cloned().collect();
-    let people = groups
+    let members = groups
         .iter()
         .filter_map(|name| state.groups.get(name))
-        .flat_map(|group| group.people());
-    let people = people.map(|jid| Cow::Borrowed(jid.as_str()));
-    users.extend(people.filter(|jid| seen.insert(jid.clone())));
+        .flat_map(|group| group.members());
+    let members = members.map(|jid| Cow::Borrowed(jid.as_str()));
+    users.extend(members.filter(|jid| seen.insert(jid.clone())));
 }
 
 /// A room as the API shows it.

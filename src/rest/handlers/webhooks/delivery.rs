@@ -14,10 +14,10 @@ use hearth_base::ids::random_bytes;
 use hearth_base::position::Position;
 use hearth_base::telemetry::health::Check;
 use hearth_base::worker::{Next, RunResult, Task, Worker};
-use hearth_service::feed::{FollowError, Lost, Reader};
-use hearth_service::webhooks::Activity;
+use hearth_service::feed::{FollowError, PositionExpired, Reader};
+use hearth_service::webhooks::WebhookStatus;
 use hearth_service::{Service, ServiceError};
-use hearth_state::webhooks::{Command as Change, Failure, Progress, Standing, Webhook};
+use hearth_state::webhooks::{Command as Change, DeliveryStatus, Failure, Progress, Webhook};
 use hearth_state::{Command, State};
 use serde_json::json;
 use tokio::sync::watch;
@@ -26,25 +26,25 @@ use tokio::time::sleep;
 use ureq::Agent;
 
 use super::health::problems;
-use super::post::{Answer, agent, post};
+use super::post::{ReceiverResponse, agent, post};
 use crate::bodies::changes::{WebhookDelivery, WebhookEvent};
 use crate::handlers::feed::{Batch, Filter, lost_event};
 
 /// How often delivery progress is committed to the Raft log.
-const ROUND: Duration = Duration::from_secs(1);
+const PROGRESS_INTERVAL: Duration = Duration::from_secs(1);
 /// The maximum size of one delivery: events and bytes.
-const DELIVERY: (usize, usize) = (50, 16 * 1024);
+const BATCH_LIMITS: (usize, usize) = (50, 16 * 1024);
 /// The initial and the maximum retry backoff, in seconds.
-const PAUSES: (u64, u64) = (5, 3600);
+const BACKOFF_SECONDS: (u64, u64) = (5, 3600);
 /// The longest `Retry-After` that is honoured, in seconds.
 const RETRY_AFTER_MAX: u64 = 86_400;
 /// How long a webhook may go without matching events before its position is advanced anyway.
-const NOTED: Duration = Duration::from_secs(3600);
+const IDLE_CHECKPOINT_INTERVAL: Duration = Duration::from_secs(3600);
 
 /// The delivery task of one webhook.
 struct Sender {
     webhook: Arc<Webhook>,
-    standing: watch::Receiver<Standing>,
+    status: watch::Receiver<DeliveryStatus>,
     task: JoinHandle<()>,
 }
 
@@ -57,8 +57,8 @@ impl Drop for Sender {
 impl Sender {
     /// Whether the webhook is unchanged since the task started. Rotating its secret does not count
     /// as a change.
-    fn is_for(&self, now: &Webhook) -> bool {
-        self.webhook.tag == now.tag
+    fn is_for(&self, current: &Webhook) -> bool {
+        self.webhook.tag == current.tag
     }
 }
 
@@ -67,7 +67,7 @@ pub fn start_delivery(service: &Arc<Service>) {
         service: Arc::clone(service),
         senders: BTreeMap::new(),
     };
-    let worker = Worker::leader_only("webhook-delivery").every(ROUND);
+    let worker = Worker::leader_only("webhook-delivery").every(PROGRESS_INTERVAL);
     service.workers().spawn(worker, task);
 }
 
@@ -80,13 +80,14 @@ struct Dispatcher {
 impl Dispatcher {
     fn reconcile(&mut self, state: &State) {
         let service = &self.service;
-        let is_active = |webhook: &Webhook| service.activity(webhook, state) == Activity::Active;
+        let is_active =
+            |webhook: &Webhook| service.webhook_status(webhook, state) == WebhookStatus::Active;
         self.senders.retain(|id, sender| {
-            let now = state.webhooks.get(*id).filter(|now| is_active(now));
-            now.is_some_and(|now| sender.is_for(now))
+            let current = state.webhooks.get(*id).filter(|current| is_active(current));
+            current.is_some_and(|current| sender.is_for(current))
         });
         for (id, webhook) in state.webhooks.iter().filter(|(_, one)| is_active(one)) {
-            let sender = || begin(service, id, Arc::clone(webhook));
+            let sender = || spawn_sender(service, id, Arc::clone(webhook));
             self.senders.entry(id).or_insert_with(sender);
         }
     }
@@ -94,11 +95,11 @@ impl Dispatcher {
     /// The progress that has not been committed yet.
     fn progress(&self, state: &State) -> Vec<Progress> {
         let progress = self.senders.iter().filter_map(|(id, sender)| {
-            let (mut standing, tag) = (sender.standing.borrow().clone(), sender.webhook.tag);
-            standing.batch_end = standing.batch_end.filter(|_| stores_batches(state));
-            let is_known = state.webhooks.get(*id)?.standing == standing;
+            let (mut status, tag) = (sender.status.borrow().clone(), sender.webhook.tag);
+            status.batch_end = status.batch_end.filter(|_| stores_batches(state));
+            let is_committed = state.webhooks.get(*id)?.status == status;
             let id = *id;
-            (!is_known).then_some(Progress { id, tag, standing })
+            (!is_committed).then_some(Progress { id, tag, status })
         });
         progress.collect()
     }
@@ -122,7 +123,7 @@ impl Task for Dispatcher {
         let progress = self.progress(&state);
         if !progress.is_empty() {
             let advance = Command::Webhooks(Change::Advance(progress));
-            self.service.act_repeatedly(advance).await?;
+            self.service.execute_untracked(advance).await?;
         }
         Ok(Next::Idle)
     }
@@ -142,17 +143,17 @@ fn stores_batches(state: &State) -> bool {
     state.nodes.format() >= 3
 }
 
-fn begin(service: &Arc<Service>, id: u64, webhook: Arc<Webhook>) -> Sender {
-    let (told, standing) = watch::channel(webhook.standing.clone());
+fn spawn_sender(service: &Arc<Service>, id: u64, webhook: Arc<Webhook>) -> Sender {
+    let (status_tx, status) = watch::channel(webhook.status.clone());
     let delivery = Delivery {
         service: Arc::clone(service),
         id,
         webhook: Arc::clone(&webhook),
-        told,
+        status_tx,
     };
     Sender {
         webhook,
-        standing,
+        status,
         task: tokio::spawn(delivery.run()),
     }
 }
@@ -161,26 +162,26 @@ struct Delivery {
     service: Arc<Service>,
     id: u64,
     webhook: Arc<Webhook>,
-    told: watch::Sender<Standing>,
+    status_tx: watch::Sender<DeliveryStatus>,
 }
 
 impl Delivery {
     async fn run(self) {
         while self.load_progress().await.is_err() {
-            sleep(ROUND).await;
+            sleep(PROGRESS_INTERVAL).await;
         }
         loop {
-            let failure = self.told.borrow().failure.clone();
+            let failure = self.status_tx.borrow().failure.clone();
             if let Some(failure) = failure {
-                let wait = failure.next.0.saturating_sub(Timestamp::now().0);
+                let wait = failure.retry_at.0.saturating_sub(Timestamp::now().0);
                 sleep(Duration::from_millis(wait.try_into().unwrap_or(0))).await;
             }
             match self.deliver_next().await {
-                Ok(()) if self.told.borrow().is_off => return,
+                Ok(()) if self.status_tx.borrow().is_disabled => return,
                 Ok(()) => {}
                 Err(error) => {
                     tracing::debug!(%error, "webhook delivery is waiting for the cluster");
-                    sleep(ROUND).await;
+                    sleep(PROGRESS_INTERVAL).await;
                 }
             }
         }
@@ -191,19 +192,20 @@ impl Delivery {
         let state = self.service.read().await?;
         let current = state.webhooks.get(self.id);
         if let Some(current) = current.filter(|current| current.tag == self.webhook.tag) {
-            self.told.send_replace(current.standing.clone());
+            self.status_tx.send_replace(current.status.clone());
         }
         Ok(())
     }
 
     /// Fixes the end of the batch in flight, and commits it unless the log has it already.
     async fn commit_batch(&self, end: Position) -> Result<(), ServiceError> {
-        self.told.send_modify(|told| told.batch_end = Some(end));
+        self.status_tx
+            .send_modify(|status_tx| status_tx.batch_end = Some(end));
         let state = self.service.local();
         let stored = state
             .webhooks
             .get(self.id)
-            .and_then(|webhook| webhook.standing.batch_end);
+            .and_then(|webhook| webhook.status.batch_end);
         if stored == Some(end) || !stores_batches(&state) {
             return Ok(());
         }
@@ -211,29 +213,29 @@ impl Delivery {
         let progress = Progress {
             id: self.id,
             tag: self.webhook.tag,
-            standing: self.told.borrow().clone(),
+            status: self.status_tx.borrow().clone(),
         };
         let advance = Command::Webhooks(Change::Advance(vec![progress]));
-        self.service.act_repeatedly(advance).await
+        self.service.execute_untracked(advance).await
     }
 
     /// Waits for events and makes one delivery attempt.
     async fn deliver_next(&self) -> Result<(), FollowError> {
-        let Standing {
+        let DeliveryStatus {
             position,
             batch_end,
             ..
-        } = *self.told.borrow();
+        } = *self.status_tx.borrow();
         let mut reader = match self.service.follow(Some(position)).await {
-            Err(FollowError::Lost(lost)) => {
+            Err(FollowError::PositionExpired(lost)) => {
                 // A retry keeps its id. Only the ids of other events have an event number.
                 let is_retry =
                     |end: &Position| end.event.is_none() && end.order() >= lost.oldest.order();
                 let now = batch_end.filter(is_retry).unwrap_or(lost.now);
-                let lost = Lost { now, ..lost };
+                let lost = PositionExpired { now, ..lost };
                 self.commit_batch(now).await?;
                 let event = WebhookEvent::Lost(lost_event(&lost, &position.to_string()));
-                let next = Standing::at(lost.now);
+                let next = DeliveryStatus::at(lost.now);
                 let happened = Timestamp::now();
                 self.send(&lost.now.to_string(), vec![event], next, happened)
                     .await;
@@ -251,53 +253,60 @@ impl Delivery {
         batch.truncate(end);
         if batch.events.is_empty() {
             // The event types or the owner's permissions have changed since the first attempt.
-            self.told.send_replace(Standing::at(end));
+            self.status_tx.send_replace(DeliveryStatus::at(end));
             return Ok(());
         }
         self.commit_batch(end).await?;
         let id = batch.last_id().to_owned();
-        let happened = batch.happened.unwrap_or_else(Timestamp::now);
-        let mut next = Standing::at(end);
-        next.waiting = batch.is_full().then_some(happened);
+        let happened = batch.first_event_at.unwrap_or_else(Timestamp::now);
+        let mut next = DeliveryStatus::at(end);
+        next.waiting_since = batch.is_full().then_some(happened);
         let events = batch.events.into_iter().map(WebhookEvent::Change);
         self.send(&id, events.collect(), next, happened).await;
         Ok(())
     }
 
     /// Waits for a batch of events. `None` if the webhook has lost access, or if it was idle for
-    /// [`NOTED`] and only its position advanced.
+    /// [`IDLE_CHECKPOINT_INTERVAL`] and only its position advanced.
     async fn collect(&self, reader: &mut Reader) -> Result<Option<Batch>, FollowError> {
-        let began = std::time::Instant::now();
-        let mut batch = Batch::new(DELIVERY.0, DELIVERY.1);
+        let started = std::time::Instant::now();
+        let mut batch = Batch::new(BATCH_LIMITS.0, BATCH_LIMITS.1);
         loop {
             let caller = self
                 .service
-                .reader_for(&self.webhook, &self.service.local());
+                .webhook_caller(&self.webhook, &self.service.local());
             let Some(caller) = caller else {
                 return Ok(None);
             };
-            let filter = Filter::now(&self.webhook.settings.kinds, &caller);
+            let filter = Filter::permitted(&self.webhook.settings.kinds, &caller);
             let examined = batch.fill(reader, &filter).await?;
             if batch.is_full() || (examined == 0 && !batch.events.is_empty()) {
                 return Ok(Some(batch));
             }
             if examined == 0 {
-                if began.elapsed() > NOTED {
+                if started.elapsed() > IDLE_CHECKPOINT_INTERVAL {
                     let position = reader.position();
-                    self.told
-                        .send_modify(|told| (told.position, told.batch_end) = (position, None));
+                    self.status_tx.send_modify(|status_tx| {
+                        (status_tx.position, status_tx.batch_end) = (position, None)
+                    });
                     return Ok(None);
                 }
                 tokio::select! {
                     () = reader.changed() => {}
-                    () = sleep(NOTED) => {}
+                    () = sleep(IDLE_CHECKPOINT_INTERVAL) => {}
                 }
             }
         }
     }
 
     /// Makes one delivery attempt. If the receiver accepts it, `next` becomes the delivery status.
-    async fn send(&self, id: &str, events: Vec<WebhookEvent>, next: Standing, happened: Timestamp) {
+    async fn send(
+        &self,
+        id: &str,
+        events: Vec<WebhookEvent>,
+        next: DeliveryStatus,
+        happened: Timestamp,
+    ) {
         let delivery = WebhookDelivery {
             events,
             next: next.position.to_string(),
@@ -315,18 +324,19 @@ impl Delivery {
         let answer = tokio::task::spawn_blocking(send).await;
         let answer = answer.unwrap_or_else(|error| Err(error.to_string()));
         let (why, retry_after) = match answer {
-            Ok(Answer {
+            Ok(ReceiverResponse {
                 status: 200..=299, ..
             }) => {
-                self.told.send_replace(next);
+                self.status_tx.send_replace(next);
                 return;
             }
-            Ok(Answer { status: 410, .. }) => {
+            Ok(ReceiverResponse { status: 410, .. }) => {
                 tracing::warn!(
                     webhook = self.id,
                     "webhook disabled: the receiver answered 410 Gone"
                 );
-                self.told.send_modify(|told| told.is_off = true);
+                self.status_tx
+                    .send_modify(|status_tx| status_tx.is_disabled = true);
                 return;
             }
             Ok(answer) => (
@@ -335,28 +345,36 @@ impl Delivery {
             ),
             Err(error) => (error, None),
         };
-        self.told.send_modify(|told| {
-            let times = told.failure.as_ref().map_or(0, |failure| failure.times) + 1;
+        self.status_tx.send_modify(|status_tx| {
+            let times = status_tx
+                .failure
+                .as_ref()
+                .map_or(0, |failure| failure.attempts)
+                + 1;
             let random = random_bytes::<1>().map_or(0, |[byte]| byte);
-            let pause = pause(times, retry_after, random);
-            let next = Timestamp::now().later(pause);
-            told.failure = Some(Failure { why, times, next });
-            told.waiting = told.waiting.or(Some(happened));
+            let backoff = backoff(times, retry_after, random);
+            let next = Timestamp::now().later(backoff);
+            status_tx.failure = Some(Failure {
+                reason: why,
+                attempts: times,
+                retry_at: next,
+            });
+            status_tx.waiting_since = status_tx.waiting_since.or(Some(happened));
         });
     }
 }
 
 /// Exponential backoff after `failures` failed attempts. Jitter avoids a thundering herd when a
 /// receiver recovers.
-fn pause(times: u32, retry_after: Option<u64>, random: u8) -> Duration {
-    let (first, most) = PAUSES;
+fn backoff(failures: u32, retry_after: Option<u64>, random: u8) -> Duration {
+    let (initial, max) = BACKOFF_SECONDS;
     let doubled = 2_u64
-        .saturating_pow(times.saturating_sub(1))
-        .saturating_mul(first);
-    let pause = Duration::from_secs(doubled.min(most));
-    let pause = pause + pause * u32::from(random) / 1024;
-    let asked = Duration::from_secs(retry_after.unwrap_or(0).min(RETRY_AFTER_MAX));
-    pause.max(asked)
+        .saturating_pow(failures.saturating_sub(1))
+        .saturating_mul(initial);
+    let backoff = Duration::from_secs(doubled.min(max));
+    let backoff = backoff + backoff * u32::from(random) / 1024;
+    let requested = Duration::from_secs(retry_after.unwrap_or(0).min(RETRY_AFTER_MAX));
+    backoff.max(requested)
 }
 
 #[cfg(test)]
@@ -364,15 +382,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn pauses_double_up_to_an_hour() {
-        let seconds = |times| pause(times, None, 0).as_secs();
+    fn backoff_doubles_up_to_an_hour() {
+        let seconds = |times| backoff(times, None, 0).as_secs();
         assert_eq!(
             [1, 2, 3, 10, 11, 99].map(seconds),
             [5, 10, 20, 2560, 3600, 3600]
         );
-        assert_eq!(pause(1, Some(60), 0).as_secs(), 60);
-        assert_eq!(pause(1, Some(u64::MAX), 0).as_secs(), RETRY_AFTER_MAX);
-        let longest = pause(1, None, u8::MAX);
+        assert_eq!(backoff(1, Some(60), 0).as_secs(), 60);
+        assert_eq!(backoff(1, Some(u64::MAX), 0).as_secs(), RETRY_AFTER_MAX);
+        let longest = backoff(1, None, u8::MAX);
         assert!(longest > Duration::from_secs(6) && longest < Duration::from_secs(7));
     }
 }

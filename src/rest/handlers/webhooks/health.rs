@@ -2,7 +2,7 @@
 
 use hearth_base::clock::Timestamp;
 use hearth_service::Service;
-use hearth_service::webhooks::Activity;
+use hearth_service::webhooks::WebhookStatus;
 use hearth_state::State;
 
 /// The longest delay of a delivery that is not reported, in seconds.
@@ -12,14 +12,14 @@ const MAX_DELAY: u64 = 600;
 pub fn problems(service: &Service, state: &State) -> Option<String> {
     let now = Timestamp::now();
     let problems = state.webhooks.iter().filter_map(|(id, webhook)| {
-        let problem = match service.activity(webhook, state) {
-            Activity::Off => "is disabled because its receiver answered 410 Gone",
-            Activity::OfFormerLife => "is disabled since the cluster was restored or recovered",
-            Activity::Resting => "is suspended because its owner has lost access",
-            Activity::Active if webhook.standing.behind(now) > MAX_DELAY => {
+        let problem = match service.webhook_status(webhook, state) {
+            WebhookStatus::Disabled => "is disabled because its receiver answered 410 Gone",
+            WebhookStatus::StaleEpoch => "is disabled since the cluster was restored or recovered",
+            WebhookStatus::Suspended => "is suspended because its owner has lost access",
+            WebhookStatus::Active if webhook.status.lag_seconds(now) > MAX_DELAY => {
                 "has undelivered events older than 10 minutes"
             }
-            Activity::Active => return None,
+            WebhookStatus::Active => return None,
         };
         Some(format!("webhook {id} {problem}"))
     });

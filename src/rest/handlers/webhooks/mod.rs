@@ -9,82 +9,82 @@ use std::time::Duration;
 use actix_web::http::StatusCode;
 pub use delivery::start_delivery;
 use hearth_base::clock::Timestamp;
-use hearth_service::webhooks::Activity;
+use hearth_service::webhooks::WebhookStatus;
 use hearth_service::{Invalid, Service, ServiceError};
 use hearth_state::webhooks::{Authorization, Settings, Webhook};
 use hearth_state::{Refusal, State};
 
-use super::api_keys::read;
+use super::api_keys::read_json;
 use super::feed::{kinds, position};
 use crate::bodies::DateTime;
 use crate::bodies::keys::SecretRotation;
 use crate::bodies::webhooks as body;
 use crate::bodies::webhooks::{WebhookRequest, WebhookSecret, WebhookState, Webhooks};
 use crate::request::error::{ApiError, Result, map};
-use crate::request::{Answer, Call, DONE};
+use crate::request::{Call, DONE, Response};
 
 /// `GET /hearth/v1/webhooks`
-pub async fn list(call: Call) -> Result<Answer> {
+pub async fn list(call: Call) -> Result<Response> {
     let state = call.state().await?;
     let own = state.webhooks.iter();
-    let own = own.filter(|(_, webhook)| webhook.is_changed_by(&call.caller.authority));
+    let own = own.filter(|(_, webhook)| webhook.is_managed_by(&call.caller.authority));
     let own = own.map(|(id, webhook)| entity(&call.service, &state, id, webhook));
     let webhooks = own.collect();
-    Ok(Answer::json_list(Webhooks { webhooks }))
+    Ok(Response::json_list(Webhooks { webhooks }))
 }
 
 /// `GET /hearth/v1/webhooks/{webhook}`
-pub async fn get(call: Call) -> Result<Answer> {
+pub async fn get(call: Call) -> Result<Response> {
     let (id, state) = (id(&call)?, call.state().await?);
     let webhook = state.webhooks.get(id);
-    let webhook = webhook.filter(|webhook| webhook.is_changed_by(&call.caller.authority));
-    let webhook = webhook.ok_or_else(|| absent(&call))?;
+    let webhook = webhook.filter(|webhook| webhook.is_managed_by(&call.caller.authority));
+    let webhook = webhook.ok_or_else(|| not_found(&call))?;
     let entity = entity(&call.service, &state, id, webhook);
-    Ok(Answer::json(StatusCode::OK, &entity))
+    Ok(Response::json(StatusCode::OK, &entity))
 }
 
 /// `POST /hearth/v1/webhooks`
-pub async fn create(call: Call) -> Result<Answer> {
-    let body: WebhookRequest = read(&call)?;
+pub async fn create(call: Call) -> Result<Response> {
+    let body: WebhookRequest = read_json(&call)?;
     let (settings, after) = (settings(&body)?, position(&body.after)?);
     let created = call.service.create_webhook(&call.caller, settings, after);
-    let (id, secret) = created.await.map_err(|error| refused(error, &call))?;
-    let shown = WebhookSecret {
+    let (id, secret) = created.await.map_err(|error| map_error(error, &call))?;
+    let response = WebhookSecret {
         id,
         secret: secret.expose().to_owned(),
     };
-    Ok(Answer::json(StatusCode::CREATED, &shown))
+    Ok(Response::json(StatusCode::CREATED, &response))
 }
 
 /// `PUT /hearth/v1/webhooks/{webhook}`
-pub async fn update(call: Call) -> Result<Answer> {
-    let (id, body): (_, WebhookRequest) = (id(&call)?, read(&call)?);
+pub async fn update(call: Call) -> Result<Response> {
+    let (id, body): (_, WebhookRequest) = (id(&call)?, read_json(&call)?);
     let (settings, after) = (settings(&body)?, position(&body.after)?);
     let updated = call
         .service
         .update_webhook(&call.caller, id, settings, after);
-    updated.await.map_err(|error| refused(error, &call))?;
+    updated.await.map_err(|error| map_error(error, &call))?;
     Ok(DONE)
 }
 
 /// `DELETE /hearth/v1/webhooks/{webhook}`
-pub async fn delete(call: Call) -> Result<Answer> {
+pub async fn delete(call: Call) -> Result<Response> {
     let deleted = call.service.delete_webhook(&call.caller, id(&call)?).await;
-    deleted.map_err(|error| refused(error, &call))?;
+    deleted.map_err(|error| map_error(error, &call))?;
     Ok(DONE)
 }
 
 /// `POST /hearth/v1/webhooks/{webhook}/rotate`
-pub async fn rotate(call: Call) -> Result<Answer> {
-    let (id, SecretRotation { overlap }) = (id(&call)?, read(&call)?);
+pub async fn rotate(call: Call) -> Result<Response> {
+    let (id, SecretRotation { overlap }) = (id(&call)?, read_json(&call)?);
     let overlap = Duration::from_secs(overlap);
     let rotated = call.service.rotate_webhook(&call.caller, id, overlap).await;
-    let secret = rotated.map_err(|error| refused(error, &call))?;
-    let shown = WebhookSecret {
+    let secret = rotated.map_err(|error| map_error(error, &call))?;
+    let response = WebhookSecret {
         id,
         secret: secret.expose().to_owned(),
     };
-    Ok(Answer::json(StatusCode::OK, &shown))
+    Ok(Response::json(StatusCode::OK, &response))
 }
 
 fn settings(body: &WebhookRequest) -> Result<Settings> {
@@ -102,19 +102,19 @@ fn settings(body: &WebhookRequest) -> Result<Settings> {
 }
 
 fn id(call: &Call) -> Result<u64> {
-    call.param(0).parse().map_err(|_| absent(call))
+    call.param(0).parse().map_err(|_| not_found(call))
 }
 
 fn entity(service: &Service, state: &State, id: u64, webhook: &Webhook) -> body::Webhook {
-    let (settings, standing) = (&webhook.settings, &webhook.standing);
+    let (settings, status) = (&webhook.settings, &webhook.status);
     let types = settings.kinds.iter().map(|kind| kind.name());
-    let activity = match service.activity(webhook, state) {
-        Activity::Active => WebhookState::Active,
-        Activity::Off => WebhookState::Off,
-        Activity::OfFormerLife => WebhookState::Restored,
-        Activity::Resting => WebhookState::Resting,
+    let activity = match service.webhook_status(webhook, state) {
+        WebhookStatus::Active => WebhookState::Active,
+        WebhookStatus::Disabled => WebhookState::Off,
+        WebhookStatus::StaleEpoch => WebhookState::Restored,
+        WebhookStatus::Suspended => WebhookState::Resting,
     };
-    let failure = standing.failure.as_ref();
+    let failure = status.failure.as_ref();
     body::Webhook {
         id,
         url: settings.url.clone(),
@@ -123,26 +123,26 @@ fn entity(service: &Service, state: &State, id: u64, webhook: &Webhook) -> body:
         owner: webhook.owner.name.clone(),
         created: DateTime(webhook.created),
         state: activity,
-        at: standing.position.to_string(),
-        behind_seconds: standing.behind(Timestamp::now()),
-        last_error: failure.map(|failure| failure.why.clone()),
-        next_try: failure.map(|failure| DateTime(failure.next)),
+        at: status.position.to_string(),
+        behind_seconds: status.lag_seconds(Timestamp::now()),
+        last_error: failure.map(|failure| failure.reason.clone()),
+        next_try: failure.map(|failure| DateTime(failure.retry_at)),
     }
 }
 
-fn absent(call: &Call) -> ApiError {
+fn not_found(call: &Call) -> ApiError {
     let message = "There is no such webhook";
     ApiError::not_found("WebhookNotFoundException", message, call.param(0))
 }
 
-fn refused(error: ServiceError, call: &Call) -> ApiError {
+fn map_error(error: ServiceError, call: &Call) -> ApiError {
     map(error, |error| match error {
-        ServiceError::Refused(Refusal::WebhookNotFound(_)) => Some(absent(call)),
+        ServiceError::Refused(Refusal::WebhookNotFound(_)) => Some(not_found(call)),
         ServiceError::Refused(Refusal::TooMany(_)) => {
             let message = "The limit of 100 webhooks has been reached";
             Some(ApiError::conflict("TooManyException", message, "webhooks"))
         }
-        ServiceError::Invalid(Invalid::Webhook(why)) => Some(ApiError::illegal(*why, "")),
+        ServiceError::Invalid(Invalid::Webhook(reason)) => Some(ApiError::illegal(*reason, "")),
         _ => None,
     })
 }

@@ -24,11 +24,11 @@ use ureq::unversioned::resolver::{DefaultResolver, ResolvedSocketAddrs, Resolver
 use ureq::unversioned::transport::{Connector, NextTimeout, RustlsConnector, TcpConnector};
 
 /// Timeout of one delivery attempt.
-const PATIENCE: Duration = Duration::from_secs(15);
+const DELIVERY_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// The receiver's response.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Answer {
+pub struct ReceiverResponse {
     pub status: u16,
     /// The value of `Retry-After`, in seconds.
     pub retry_after: Option<u64>,
@@ -36,32 +36,32 @@ pub struct Answer {
 
 /// A DNS resolver that rejects addresses that are neither public nor allowlisted.
 #[derive(Debug)]
-struct Guard {
+struct FilteringResolver {
     allowed: AddressList,
-    names: DefaultResolver,
+    resolver: DefaultResolver,
 }
 
-impl Guard {
-    fn lets(&self, address: IpAddr) -> bool {
+impl FilteringResolver {
+    fn allows(&self, address: IpAddr) -> bool {
         is_public(address) || self.allowed.contains(address)
     }
 }
 
-impl Resolver for Guard {
+impl Resolver for FilteringResolver {
     fn resolve(
         &self,
         uri: &Uri,
         config: &Config,
         timeout: NextTimeout,
     ) -> Result<ResolvedSocketAddrs, ureq::Error> {
-        let found = self.names.resolve(uri, config, timeout)?;
-        match found.iter().find(|found| !self.lets(found.ip())) {
+        let found = self.resolver.resolve(uri, config, timeout)?;
+        match found.iter().find(|found| !self.allows(found.ip())) {
             Some(found) => {
-                let why = format!(
+                let message = format!(
                     "{} is not a public address and is not in webhooks.allow",
                     found.ip()
                 );
-                Err(ureq::Error::Other(why.into()))
+                Err(ureq::Error::Other(message.into()))
             }
             None => Ok(found),
         }
@@ -73,9 +73,9 @@ impl Resolver for Guard {
 /// # Errors
 /// No trusted certificates can be loaded.
 pub fn agent(config: &Webhooks) -> Result<Agent, String> {
-    let guard = Guard {
+    let resolver = FilteringResolver {
         allowed: config.allowed(),
-        names: DefaultResolver::default(),
+        resolver: DefaultResolver::default(),
     };
     let settings = Agent::config_builder()
         .https_only(true)
@@ -84,34 +84,39 @@ pub fn agent(config: &Webhooks) -> Result<Agent, String> {
         .max_redirects_will_error(false)
         .proxy(None)
         .max_idle_connections(0) // a pooled connection would skip the address check
-        .timeout_global(Some(PATIENCE))
+        .timeout_global(Some(DELIVERY_TIMEOUT))
         .user_agent(concat!("hearth/", env!("CARGO_PKG_VERSION")))
         .tls_config(trust::certificates(config.ca.as_deref())?)
         .build();
     let connector = ().chain(TcpConnector::default()).chain(RustlsConnector::default());
-    Ok(Agent::with_parts(settings, connector, guard))
+    Ok(Agent::with_parts(settings, connector, resolver))
 }
 
 /// Posts the body and blocks until the response arrives.
 ///
 /// # Errors
 /// The receiver is unreachable or times out.
-pub fn post(agent: &Agent, webhook: &Webhook, id: &str, body: &str) -> Result<Answer, String> {
+pub fn post(
+    agent: &Agent,
+    webhook: &Webhook,
+    id: &str,
+    body: &str,
+) -> Result<ReceiverResponse, String> {
     let now = Timestamp::now();
     let mut request = agent.post(webhook.settings.url.as_str());
     if let Some(authorization) = &webhook.settings.authorization {
         request = request.header(header::AUTHORIZATION, authorization.0.as_str());
     }
-    let answer = request
+    let response = request
         .header(header::CONTENT_TYPE, "application/json")
         .header("webhook-id", id)
         .header("webhook-timestamp", now.seconds().to_string())
         .header("webhook-signature", signatures(webhook, now, id, body))
         .send(body)
         .map_err(|error| error.to_string())?;
-    let after = answer.headers().get(header::RETRY_AFTER);
-    Ok(Answer {
-        status: answer.status().as_u16(),
+    let after = response.headers().get(header::RETRY_AFTER);
+    Ok(ReceiverResponse {
+        status: response.status().as_u16(),
         retry_after: after.and_then(|after| retry_after(after.to_str().ok()?, now)),
     })
 }
@@ -127,7 +132,10 @@ fn retry_after(value: &str, now: Timestamp) -> Option<u64> {
 
 /// One signature, or two while the secret is rotated.
 fn signatures(webhook: &Webhook, now: Timestamp, id: &str, body: &str) -> String {
-    let former = webhook.former.as_ref().filter(|(_, until)| now < *until);
+    let former = webhook
+        .previous_key
+        .as_ref()
+        .filter(|(_, until)| now < *until);
     let keys = std::iter::once(&webhook.key).chain(former.map(|(key, _)| key));
     let sign = |key: &[u8]| {
         let mut mac = Hmac::<Sha256>::new_from_slice(key).ok()?;
@@ -147,12 +155,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn addresses_inside_are_refused_unless_they_are_allowed() {
-        let lets = |allowed: &str, address: &str| {
-            let (allowed, names) = (AddressList::parse(allowed), DefaultResolver::default());
-            Guard { allowed, names }.lets(address.parse().unwrap())
+    fn private_addresses_are_rejected_unless_allowlisted() {
+        let allows = |allowed: &str, address: &str| {
+            let (allowed, resolver) = (AddressList::parse(allowed), DefaultResolver::default());
+            FilteringResolver { allowed, resolver }.allows(address.parse().unwrap())
         };
-        assert!(!lets("", "127.0.0.1") && !lets("", "::ffff:10.0.0.1"));
-        assert!(lets("10.0.0.0/8", "10.0.0.1") && !lets("10.0.0.0/8", "127.0.0.1"));
+        assert!(!allows("", "127.0.0.1") && !allows("", "::ffff:10.0.0.1"));
+        assert!(allows("10.0.0.0/8", "10.0.0.1") && !allows("10.0.0.0/8", "127.0.0.1"));
     }
 }

@@ -14,10 +14,10 @@ use actix_web::http::StatusCode;
 use hearth_service::pagination::Cursor;
 use hearth_state::State;
 use request::PageRequest;
-pub use request::are_asked;
+pub use request::is_paginated;
 
 use crate::request::error::Result;
-use crate::request::{Answer, Call};
+use crate::request::{Call, Response};
 use crate::routes::Endpoint;
 
 /// A list in one state, from which a page is requested.
@@ -39,10 +39,10 @@ struct Page {
 ///
 /// # Errors
 /// 400 if the pagination parameters are invalid, and the errors of the handler.
-pub async fn read(endpoint: &Endpoint, call: Call) -> Result<Answer> {
+pub async fn read(endpoint: &Endpoint, call: Call) -> Result<Response> {
     let Some(request) = PageRequest::of(endpoint, &call)? else {
         return Ok(match (endpoint.handler)(call).await? {
-            Answer::List(rows) => rows.into_answer(),
+            Response::List(rows) => rows.into_response(),
             answer => answer,
         });
     };
@@ -61,8 +61,8 @@ pub async fn read(endpoint: &Endpoint, call: Call) -> Result<Answer> {
         let token = service.cursor_token(list.state.index, next, &request.digest);
         call.headers.add("link", link(&call, &token));
     }
-    call.shown.set(Some(list.state.index));
-    Ok(Answer::Body {
+    call.read_index.set(Some(list.state.index));
+    Ok(Response::Body {
         status: StatusCode::OK,
         content_type: page.content_type,
         bytes: page.body.into(),

@@ -24,8 +24,10 @@ pub struct PageRequest {
 
 /// Whether the client requests pagination. `limit` alone does not count on endpoints where Openfire
 /// also has it.
-pub fn are_asked(endpoint: &Endpoint, query: &Query) -> bool {
-    endpoint.pages().any(|page| query.get(page.name).is_some())
+pub fn is_paginated(endpoint: &Endpoint, query: &Query) -> bool {
+    endpoint
+        .page_parameters()
+        .any(|page| query.get(page.name).is_some())
 }
 
 impl PageRequest {
@@ -35,7 +37,7 @@ impl PageRequest {
     /// 400 if a pagination parameter is invalid.
     pub fn of(endpoint: &Endpoint, call: &Call) -> Result<Option<Self>> {
         let query = &call.query;
-        if !are_asked(endpoint, query) {
+        if !is_paginated(endpoint, query) {
             return Ok(None);
         }
         let text = |name| query.get(name).filter(|text| !text.is_empty());

@@ -12,7 +12,7 @@ use super::request::PageRequest;
 use crate::entities::{Row, RowEncoder};
 use crate::request::error::{ApiError, Result};
 use crate::request::rows::{PageRange, Rows};
-use crate::request::{Answer, Call, Headers};
+use crate::request::{Call, Headers, Response};
 
 pub struct Scanner {
     pub rows: Box<dyn Rows>,
@@ -34,7 +34,7 @@ impl Scanner {
     /// 400 if the request does not suit the fields of the list, and the errors of the handler.
     pub async fn open(list: &ListView<'_>) -> Result<Self> {
         let endpoint = list.endpoint;
-        let Answer::List(rows) = (endpoint.handler)(handler_call(list)).await? else {
+        let Response::List(rows) = (endpoint.handler)(handler_call(list)).await? else {
             let status = StatusCode::INTERNAL_SERVER_ERROR;
             return Err(ApiError::plain(status, &list.call.path));
         };
@@ -114,7 +114,7 @@ fn handler_call(list: &ListView) -> Call {
         query: call.query.clone(),
         body: call.body.clone(),
         upload: None,
-        is_table: false,
+        is_csv: false,
         content: call.content,
         accept: call.accept,
         local_reads: call.local_reads,
@@ -125,7 +125,7 @@ fn handler_call(list: &ListView) -> Call {
             max_rows: request.filter.is_empty().then_some(request.limit + 1),
         }),
         read: Some(Arc::clone(&list.state)),
-        shown: Rc::default(),
+        read_index: Rc::default(),
         live: None,
     }
 }

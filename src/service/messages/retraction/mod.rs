@@ -19,7 +19,7 @@ use hearth_state::{Command, State};
 use hearth_xml::Element;
 use tokio::sync::Semaphore;
 
-use self::search::Search;
+use self::search::RetractionSearch;
 use self::version::Version;
 pub use self::version::repeatable;
 use crate::{Service, ServiceError};
@@ -91,7 +91,7 @@ impl Service {
         request: Request,
         ids: Vec<String>,
     ) -> Result<(), RetractionError> {
-        let find = move |search: &Search| -> Result<Vec<Version>, RetractionError> {
+        let find = move |search: &RetractionSearch| -> Result<Vec<Version>, RetractionError> {
             let mut versions = Vec::new();
             for id in &ids {
                 versions.extend(search.own_message(id)?);
@@ -114,7 +114,7 @@ impl Service {
         stanza_id: String,
         notice: Arc<str>,
     ) -> Result<(), RetractionError> {
-        let find = move |search: &Search| search.any_message(&stanza_id);
+        let find = move |search: &RetractionSearch| search.any_message(&stanza_id);
         let tombstones = self.prepare_tombstones(&request, find).await?;
         let retracted = self.local().messages.retracted.clone();
         if tombstones.iter().all(|one| retracted.contains(one.message)) {
@@ -132,12 +132,12 @@ impl Service {
     async fn prepare_tombstones(
         &self,
         request: &Request,
-        find: impl FnOnce(&Search) -> Result<Vec<Version>, RetractionError> + Send + 'static,
+        find: impl FnOnce(&RetractionSearch) -> Result<Vec<Version>, RetractionError> + Send + 'static,
     ) -> Result<Vec<Tombstone>, RetractionError> {
         let _permit = SEARCHES.acquire().await.map_err(ServiceError::internal)?;
         let archive = self.archive(self.read().await?).await?;
         let jid = request.by.bare.clone();
-        let search = Search {
+        let search = RetractionSearch {
             secret: self.room_secret(&archive.state),
             archive,
             conversation: request.conversation.clone(),
@@ -177,7 +177,7 @@ impl Service {
                 room,
             };
             let command = messages::Command::Retract(Box::new(retraction));
-            self.act_alone(Command::Messages(command)).await?;
+            self.execute_as_node(Command::Messages(command)).await?;
         }
         Ok(())
     }

@@ -5,21 +5,21 @@ use std::collections::VecDeque;
 use std::io;
 use std::ops::Range;
 
-use hearth_state::Mark;
+use hearth_state::IndexKey;
 use hearth_store::Order;
 
-use crate::archive::{Archive, Found};
+use crate::archive::{Archive, IndexedMessage};
 
 /// The maximum number of messages that one scan reads.
 pub const MESSAGES_MAX: usize = 20_000;
 /// The maximum number of stanza bytes that one scan reads.
 const BYTES_MAX: usize = 64 << 20;
 /// The number of message numbers fetched from the index at a time.
-const STEP: usize = 256;
+const FETCH_BATCH_SIZE: usize = 256;
 
 pub struct Scan<'a> {
     archive: &'a Archive,
-    marks: &'a [Mark],
+    index_keys: &'a [IndexKey],
     /// The numbers that have not been fetched from the index yet.
     range: Range<u64>,
     order: Order,
@@ -29,10 +29,15 @@ pub struct Scan<'a> {
 }
 
 impl<'a> Scan<'a> {
-    pub fn new(archive: &'a Archive, marks: &'a [Mark], range: Range<u64>, order: Order) -> Self {
+    pub fn new(
+        archive: &'a Archive,
+        index_keys: &'a [IndexKey],
+        range: Range<u64>,
+        order: Order,
+    ) -> Self {
         Self {
             archive,
-            marks,
+            index_keys,
             range,
             order,
             fetched: VecDeque::new(),
@@ -51,7 +56,7 @@ impl<'a> Scan<'a> {
         self.messages_left == 0 || self.bytes_left == 0
     }
 
-    pub fn read(&mut self) -> io::Result<Option<Found>> {
+    pub fn read(&mut self) -> io::Result<Option<IndexedMessage>> {
         while !self.is_exhausted() {
             if self.fetched.is_empty() {
                 self.fetch()?;
@@ -71,8 +76,13 @@ impl<'a> Scan<'a> {
 
     fn fetch(&mut self) -> io::Result<()> {
         let (index, mut numbers) = (&self.archive.index, Vec::new());
-        for mark in self.marks {
-            numbers.extend(index.find(*mark, self.range.clone(), self.order, STEP)?);
+        for index_key in self.index_keys {
+            numbers.extend(index.find(
+                *index_key,
+                self.range.clone(),
+                self.order,
+                FETCH_BATCH_SIZE,
+            )?);
         }
         numbers.sort_unstable();
         numbers.dedup();
@@ -80,7 +90,7 @@ impl<'a> Scan<'a> {
             numbers.reverse();
         }
         // Beyond one batch, an index key may have numbers that are not fetched yet.
-        numbers.truncate(STEP);
+        numbers.truncate(FETCH_BATCH_SIZE);
         match (numbers.last(), self.order) {
             (Some(last), Order::Ascending) => self.range.start = last + 1,
             (Some(last), Order::Descending) => self.range.end = *last,

@@ -8,20 +8,22 @@ use std::io;
 use std::ops::Range;
 
 use hearth_base::jid::{BareJid, Jid, Localpart};
-use hearth_state::Mark;
-use hearth_state::messages::{Archived, Handling, Message, TOGETHER_MAX, author_mark, room_mark};
+use hearth_state::IndexKey;
+use hearth_state::messages::{
+    Archived, Handling, MAX_MESSAGES_PER_COMMAND, Message, find_author_key, room_index_key,
+};
 use hearth_state::rooms::{Address, Room};
 use hearth_store::Order;
 
 use super::scan::Scan;
 use super::version::Version;
 use super::{Conversation, RetractionError};
-use crate::archive::{Archive, ArchiveIds, Found};
+use crate::archive::{Archive, ArchiveIds, IndexedMessage};
 
 /// How many messages apart the copies of one message can be.
-const COPY_DISTANCE: usize = 2 * TOGETHER_MAX;
+const COPY_DISTANCE: usize = 2 * MAX_MESSAGES_PER_COMMAND;
 
-pub struct Search {
+pub struct RetractionSearch {
     pub archive: Archive,
     /// The secret from which stanza ids are derived.
     pub secret: String,
@@ -31,13 +33,13 @@ pub struct Search {
     pub jid: BareJid,
 }
 
-impl Search {
+impl RetractionSearch {
     /// The versions of the user's own message with this stanza id or client id.
     pub fn own_message(&self, id: &str) -> Result<Vec<Version>, RetractionError> {
-        let marks = self.own_marks();
+        let index_keys = self.own_index_keys();
         let mut versions = match self.room_message(id)? {
-            Some(found) => self.versions_of(found, &marks)?,
-            None => self.with_client_id(id, &marks)?,
+            Some(found) => self.versions_of(found, &index_keys)?,
+            None => self.with_client_id(id, &index_keys)?,
         };
         match versions.first() {
             Some(named) if !self.is_own(&named.found) => return Err(RetractionError::NotAuthor),
@@ -58,10 +60,10 @@ impl Search {
         let by_address = || {
             let ((address, room), author) = (self.room()?, found.archived.publisher.as_ref()?);
             let author = Some(author.bare.as_str());
-            Some(room_mark(&address.jid(), room.since, author))
+            Some(room_index_key(&address.jid(), room.since, author))
         };
-        let mark = author_mark(&found.marks).or_else(by_address);
-        Ok(self.versions_of(found, mark.as_slice())?)
+        let index_key = find_author_key(&found.index_keys).or_else(by_address);
+        Ok(self.versions_of(found, index_key.as_slice())?)
     }
 
     fn room(&self) -> Option<(&Address, &Room)> {
@@ -75,7 +77,7 @@ impl Search {
 
     /// The message with this stanza id, if it was sent to this room and not to an earlier one of the
     /// same name.
-    fn room_message(&self, stanza_id: &str) -> io::Result<Option<Found>> {
+    fn room_message(&self, stanza_id: &str) -> io::Result<Option<IndexedMessage>> {
         let messages = &self.archive.state.messages;
         let number = ArchiveIds::new(&self.secret, messages).number(stanza_id);
         let Some((number, (address, room))) = number.zip(self.room()) else {
@@ -84,39 +86,41 @@ impl Search {
         if !messages.archived().contains(&number) {
             return Ok(from_history(address, room, number));
         }
-        let is_of_room = |found: &Found| {
-            let mark = room_mark(&address.jid(), room.since, None);
-            found.marks.contains(&mark) || found.archived.at >= room.created
+        let is_of_room = |found: &IndexedMessage| {
+            let index_key = room_index_key(&address.jid(), room.since, None);
+            found.index_keys.contains(&index_key) || found.archived.at >= room.created
         };
         let found = self.archive.get(number)?;
         Ok(found.filter(|found| self.is_in_conversation(found) && is_of_room(found)))
     }
 
     /// The index keys of the user's messages in the conversation.
-    fn own_marks(&self) -> Vec<Mark> {
+    fn own_index_keys(&self) -> Vec<IndexKey> {
         let archives = &self.archive.state.messages.archives;
-        let mut marks = vec![archives.written(&self.user)];
+        let mut index_keys = vec![archives.author_key(&self.user)];
         match &self.conversation {
             Conversation::Room(_) => {}
-            Conversation::Private(room) => marks.push(archives.mark(&self.user, Some(room))),
+            Conversation::Private(room) => {
+                index_keys.push(archives.index_key(&self.user, Some(room)))
+            }
             // An index key has the JID that the other party had at the time, and either may be
             // renamed.
-            Conversation::Chat(contact) => marks.extend([
-                archives.mark(&self.user, Some(contact)),
-                archives.mark(contact.node().unwrap_or_default(), Some(&self.jid)),
+            Conversation::Chat(contact) => index_keys.extend([
+                archives.index_key(&self.user, Some(contact)),
+                archives.index_key(contact.node().unwrap_or_default(), Some(&self.jid)),
             ]),
         }
-        marks
+        index_keys
     }
 
-    fn is_own(&self, found: &Found) -> bool {
+    fn is_own(&self, found: &IndexedMessage) -> bool {
         let archives = &self.archive.state.messages.archives;
-        found.marks.contains(&archives.written(&self.user))
-            || archives.has_written(&self.user, &found.archived.message, &found.marks)
+        found.index_keys.contains(&archives.author_key(&self.user))
+            || archives.is_author(&self.user, &found.archived.message, &found.index_keys)
     }
 
     /// In a chat this includes what an earlier account with the user's name has sent.
-    fn is_in_conversation(&self, found: &Found) -> bool {
+    fn is_in_conversation(&self, found: &IndexedMessage) -> bool {
         let Message { from, to, .. } = &found.archived.message;
         match &self.conversation {
             Conversation::Room(address) => {
@@ -127,10 +131,11 @@ impl Search {
             }
             Conversation::Chat(contact) => {
                 let archives = &self.archive.state.messages.archives;
-                let received = archives.mark(contact.node().unwrap_or_default(), Some(&from.bare));
+                let received =
+                    archives.index_key(contact.node().unwrap_or_default(), Some(&from.bare));
                 from.domain() == self.jid.domain()
                     && (from.bare == self.jid || self.is_own(found))
-                    && (to.bare == *contact || found.marks.contains(&received))
+                    && (to.bare == *contact || found.index_keys.contains(&received))
             }
         }
     }
@@ -149,20 +154,33 @@ impl Search {
     }
 
     /// All versions of a message, beginning with that message.
-    fn versions_of(&self, found: Found, marks: &[Mark]) -> io::Result<Vec<Version>> {
+    fn versions_of(
+        &self,
+        found: IndexedMessage,
+        index_keys: &[IndexKey],
+    ) -> io::Result<Vec<Version>> {
         let named = Version::new(found);
         let corrected = named.corrects().map(str::to_owned);
         let older = self.archived().start..named.number();
-        let mut older = Scan::new(&self.archive, marks, older, Order::Descending);
+        let mut older = Scan::new(&self.archive, index_keys, older, Order::Descending);
         let mut versions = vec![named];
         self.add_earlier(&mut versions, corrected, &mut older)?;
-        self.add_corrections(&mut versions, marks)?;
+        self.add_corrections(&mut versions, index_keys)?;
         Ok(versions)
     }
 
     /// All versions and copies of the latest message with this client id.
-    fn with_client_id(&self, id: &str, marks: &[Mark]) -> Result<Vec<Version>, RetractionError> {
-        let mut older = Scan::new(&self.archive, marks, self.archived(), Order::Descending);
+    fn with_client_id(
+        &self,
+        id: &str,
+        index_keys: &[IndexKey],
+    ) -> Result<Vec<Version>, RetractionError> {
+        let mut older = Scan::new(
+            &self.archive,
+            index_keys,
+            self.archived(),
+            Order::Descending,
+        );
         let mut versions = Vec::new();
         self.add_earlier(&mut versions, Some(id.to_owned()), &mut older)?;
         if versions.is_empty() && older.is_exhausted() {
@@ -174,7 +192,7 @@ impl Search {
                 versions.push(one);
             }
         }
-        self.add_corrections(&mut versions, marks)?;
+        self.add_corrections(&mut versions, index_keys)?;
         Ok(versions)
     }
 
@@ -198,7 +216,11 @@ impl Search {
     }
 
     /// Adds the corrections that follow the oldest of the versions.
-    fn add_corrections(&self, versions: &mut Vec<Version>, marks: &[Mark]) -> io::Result<()> {
+    fn add_corrections(
+        &self,
+        versions: &mut Vec<Version>,
+        index_keys: &[IndexKey],
+    ) -> io::Result<()> {
         let known: BTreeSet<u64> = versions.iter().map(Version::number).collect();
         let Some(oldest) = known.first() else {
             return Ok(());
@@ -207,7 +229,7 @@ impl Search {
         let ids = ids.flat_map(|one| one.client_ids().chain(one.corrects()));
         let mut ids: BTreeSet<String> = ids.map(str::to_owned).collect();
         let newer = self.archived().start.max(oldest + 1)..self.archived().end;
-        let mut newer = Scan::new(&self.archive, marks, newer, Order::Ascending);
+        let mut newer = Scan::new(&self.archive, index_keys, newer, Order::Ascending);
         while let Some(one) = self.next(&mut newer)? {
             if known.contains(&one.number()) {
                 continue;
@@ -228,7 +250,7 @@ impl Search {
 
 /// A message that has expired from the archive but is still in its room's history. It has no index
 /// keys, so only a moderator can remove it.
-fn from_history(address: &Address, room: &Room, number: u64) -> Option<Found> {
+fn from_history(address: &Address, room: &Room, number: u64) -> Option<IndexedMessage> {
     let entry = room.history.iter().find(|entry| entry.id == number)?;
     let message = Message {
         from: Jid::new(address.jid(), Some(entry.nick.clone())),
@@ -241,9 +263,9 @@ fn from_history(address: &Address, room: &Room, number: u64) -> Option<Found> {
         message,
         publisher: Some(entry.from.clone()),
     };
-    Some(Found {
+    Some(IndexedMessage {
         id: number,
         archived,
-        marks: Vec::new(),
+        index_keys: Vec::new(),
     })
 }

@@ -3,7 +3,7 @@
 use hearth_state::messages::Tombstone;
 use hearth_xml::{Element, StanzaText, ns};
 
-use crate::archive::Found;
+use crate::archive::IndexedMessage;
 
 /// The longest id that a tombstone repeats, in bytes. Clients choose ids, so a longer one could carry
 /// the text that is being removed.
@@ -16,14 +16,15 @@ pub fn repeatable(id: Option<&str>) -> Option<&str> {
 
 /// An archived message with its parsed stanza.
 pub struct Version {
-    pub found: Found,
+    pub found: IndexedMessage,
     stanza: Element,
 }
 
 impl Version {
     /// A stanza that cannot be parsed has no ids, but can still be removed by its stanza id.
-    pub fn new(found: Found) -> Self {
-        let text = StanzaText::of_node(found.archived.message.stanza.to_string()).to_document();
+    pub fn new(found: IndexedMessage) -> Self {
+        let text =
+            StanzaText::from_serialized(found.archived.message.stanza.to_string()).to_document();
         let stanza = Element::stored(&text).unwrap_or_else(|_| Element::new("message", ns::CLIENT));
         Self { found, stanza }
     }
@@ -78,7 +79,7 @@ impl Version {
         Tombstone {
             message: self.found.id,
             archived,
-            marks: self.found.marks,
+            index_keys: self.found.index_keys,
             was_subject,
         }
     }

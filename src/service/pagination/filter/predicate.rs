@@ -50,7 +50,8 @@ impl Filter {
             conditions.push(Condition {
                 field: field.clone(),
                 operator: comparison.operator,
-                operand: operand.map_err(|why| field.error(format!("{} {why}", field.name)))?,
+                operand: operand
+                    .map_err(|reason| field.error(format!("{} {reason}", field.name)))?,
             });
         }
         Ok(Predicate(conditions))

@@ -7,7 +7,7 @@ use hearth_base::jid::Localpart;
 use hearth_base::worker::{Next, Worker};
 
 use super::write::{editable_legacy, legacy_write};
-use super::{is_on, is_read_only, merge, owner, parse_item};
+use super::{is_enabled, is_read_only, merge, owner, parse_item};
 use crate::{Service, ServiceError};
 
 /// How often the leader checks whether the cluster writes format 3.
@@ -17,7 +17,7 @@ const POLL_INTERVAL: Duration = Duration::from_secs(2);
 pub fn start_migration(service: &Arc<Service>) {
     let worker = Worker::leader_only("vcard4-migration").every(POLL_INTERVAL);
     service.spawn_worker(worker, |service| async move {
-        if !is_on(&service.local()) {
+        if !is_enabled(&service.local()) {
             return Ok(Next::Skipped);
         }
         let state = service.read().await?;
@@ -53,7 +53,7 @@ impl Service {
         let Some(merged) = merge::extend_legacy(&legacy, &parse_item(&item)) else {
             return Ok(());
         };
-        let write = legacy_write(&state, user, &merged, self.no_revision(user))?;
-        self.act_alone(write).await.map(drop)
+        let write = legacy_write(&state, user, &merged, self.empty_revision(user))?;
+        self.execute_as_node(write).await.map(drop)
     }
 }

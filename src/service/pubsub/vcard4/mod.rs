@@ -33,7 +33,7 @@ pub const DEFAULT_ACCESS: Setting = Setting::Access(AccessModel::Open);
 
 /// Whether the two formats are one profile. Older releases would show the fields of a restricted node
 /// to everybody as vcard-temp, so the node stays a plain PEP node while one of them can be a member.
-pub fn is_on(state: &State) -> bool {
+pub fn is_enabled(state: &State) -> bool {
     state.nodes.format() >= 3
 }
 
@@ -44,14 +44,19 @@ pub fn address(user: &Localpart) -> Address {
 /// The user whose profile this node shows, if it is such a node.
 pub fn owner<'a>(state: &State, address: &'a Address) -> Option<&'a Localpart> {
     match &address.host {
-        Host::Account(user) if *address.node == *NODE && is_on(state) => Some(user),
+        Host::Account(user) if *address.node == *NODE && is_enabled(state) => Some(user),
         _ => None,
     }
 }
 
 /// The stored node, or the default one.
 pub fn node_or_default(state: &State, address: &Address) -> Node {
-    let default = || Node::new(Config::of(address).with(&[DEFAULT_ACCESS]), Timestamp(0));
+    let default = || {
+        Node::new(
+            Config::default_for(address).with(&[DEFAULT_ACCESS]),
+            Timestamp(0),
+        )
+    };
     let stored = state.pubsub.get(address);
     stored.map_or_else(default, |node| Node::clone(node))
 }
@@ -79,11 +84,11 @@ pub fn shown_node(state: &State, address: &Address) -> Option<Arc<Node>> {
 }
 
 /// Whether `who` may read the vcard-temp fields of a user. Those from LDAP are not the user's to hide.
-pub fn shows_legacy(state: &State, domain: &Domain, user: &Localpart, who: &BareJid) -> bool {
+pub fn shows_legacy(state: &State, domain: &Domain, user: &Localpart, requester: &BareJid) -> bool {
     let address = address(user);
     let node = state.pubsub.get(&address);
-    let node = node.filter(|_| is_on(state) && !is_read_only(state, user));
-    node.is_none_or(|node| admit(state, domain, (&address, node), who).is_ok())
+    let node = node.filter(|_| is_enabled(state) && !is_read_only(state, user));
+    node.is_none_or(|node| admit(state, domain, (&address, node), requester).is_ok())
 }
 
 /// Whether the vcard-temp document comes from LDAP.
@@ -115,10 +120,13 @@ impl Service {
         state: &State,
         user: &Localpart,
     ) -> Result<Option<Published>, ServiceError> {
-        let node = state.pubsub.get(&address(user)).filter(|_| is_on(state));
+        let node = state
+            .pubsub
+            .get(&address(user))
+            .filter(|_| is_enabled(state));
         let item = node.and_then(|node| node.items().last());
         let items = item.into_iter().cloned().collect();
-        Ok(self.published(items).await?.pop())
+        Ok(self.read_payloads(items).await?.pop())
     }
 
     /// The profile of a user as vCard4, if there is one.
@@ -155,7 +163,7 @@ impl Service {
         mut items: Vec<Arc<Item>>,
     ) -> Result<Vec<Published>, ServiceError> {
         let Some(user) = owner(state, address) else {
-            return self.published(items).await;
+            return self.read_payloads(items).await;
         };
         let profile = self.vcard4(state, user).await?;
         let payload = profile.map(|profile| Arc::from(profile.to_string()));

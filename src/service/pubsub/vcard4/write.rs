@@ -11,9 +11,11 @@ use hearth_state::vcards::{Command as Vcard, SplitVcard};
 use hearth_state::{Command, Refusal, State};
 use hearth_xml::Element;
 
-use super::{DEFAULT_ACCESS, NODE, address, is_on, is_read_only, merge, parse_item, parse_legacy};
-use crate::pubsub::{Published, change, photo};
-use crate::users::vcards::OWN_MAX;
+use super::{
+    DEFAULT_ACCESS, NODE, address, is_enabled, is_read_only, merge, parse_item, parse_legacy,
+};
+use crate::pubsub::{Published, item_change, photo};
+use crate::users::vcards::USER_VCARD_MAX;
 use crate::{AuditText, Caller, Service, ServiceError};
 
 /// The maximum number of attempts when another write changes the same profile concurrently.
@@ -22,25 +24,25 @@ const ATTEMPTS: usize = 5;
 /// Extends a vcard-temp write to the stored vCard4 item: fields that it removes or replaces are
 /// removed from the item too, and a deletion empties the node.
 pub fn prune_item(state: &State, stored: Option<&Published>, write: &mut SplitVcard) {
-    let (Some(stored), true) = (stored, is_on(state)) else {
+    let (Some(stored), true) = (stored, is_enabled(state)) else {
         return;
     };
     let node = state.pubsub.get(&address(&write.username));
     let changes = &mut Arc::make_mut(&mut write.vcard.revision).changes;
     let Some(new) = &write.vcard.rest else {
         let items = node.iter().flat_map(|node| node.items());
-        return changes.extend(items.map(|item| change(node, NODE, &item.id, None)));
+        return changes.extend(items.map(|item| item_change(node, NODE, &item.id, None)));
     };
     let old = parse_legacy(state.vcards.get(&write.username).map(AsRef::as_ref));
     let pruned = merge::prune(&parse_item(stored), &old, &parse_legacy(Some(new)));
-    changes.extend(pruned.map(|new| change(node, NODE, &stored.0.id, Some(new.to_string()))));
+    changes.extend(pruned.map(|new| item_change(node, NODE, &stored.0.id, Some(new.to_string()))));
 }
 
 /// The stored vcard-temp document without the placeholder of its photo, which would not survive
 /// serialisation. Readers get the photo at the end instead.
 pub(super) fn editable_legacy(state: &State, user: &Localpart) -> Element {
     let stored = state.vcards.get(user).map(AsRef::as_ref);
-    parse_legacy(photo::put(stored, None).as_deref())
+    parse_legacy(photo::insert(stored, None).as_deref())
 }
 
 impl Service {
@@ -49,7 +51,7 @@ impl Service {
     ///
     /// # Errors
     /// The errors of any publication, [`ServiceError::TooLarge`] if vcard-temp would exceed
-    /// [`OWN_MAX`], or [`Refusal::InDirectory`] if it changes a field that comes from LDAP.
+    /// [`USER_VCARD_MAX`], or [`Refusal::InDirectory`] if it changes a field that comes from LDAP.
     pub async fn publish_vcard4(
         &self,
         caller: &Caller,
@@ -73,8 +75,8 @@ impl Service {
                 let published = self.change_pubsub(PubSub::Publish(publication)).await;
                 return published.map(drop);
             };
-            let change = change(node, NODE, &item.id, Some(item.payload.to_string()));
-            let replaced = change.was;
+            let change = item_change(node, NODE, &item.id, Some(item.payload.to_string()));
+            let replaced = change.expected;
             let revision = Revision {
                 changes: vec![change],
                 session: by.session,
@@ -117,7 +119,7 @@ impl Service {
             let Some(cleared) = cleared.filter(|_| !is_read_only(&state, user)) else {
                 return Ok(());
             };
-            let write = legacy_write(&state, user, &cleared, self.no_revision(user))?;
+            let write = legacy_write(&state, user, &cleared, self.empty_revision(user))?;
             if self.try_edit(caller, user, write).await? {
                 return Ok(());
             }
@@ -147,7 +149,7 @@ impl Service {
         }
     }
 
-    pub(super) fn no_revision(&self, user: &Localpart) -> Revision {
+    pub(super) fn empty_revision(&self, user: &Localpart) -> Revision {
         Revision {
             changes: Vec::new(),
             session: 0,
@@ -163,8 +165,8 @@ impl Service {
         user: &Localpart,
         write: Command,
     ) -> Result<bool, ServiceError> {
-        let text = AuditText::with(format!("edited user {user}"), "set vCard");
-        match self.act(caller, text, write).await {
+        let text = AuditText::with_details(format!("edited user {user}"), "set vCard");
+        match self.execute_audited(caller, text, write).await {
             Err(ServiceError::Refused(Refusal::PreconditionFailed)) => Ok(false),
             done => done.map(|()| true),
         }
@@ -180,12 +182,12 @@ pub(super) fn legacy_write(
 ) -> Result<Command, ServiceError> {
     let (old, new) = (state.vcards.get(user), legacy.to_string());
     // Serialisation alone can lengthen a document that an administrator stored.
-    if new.len() > OWN_MAX && new.len() > editable_legacy(state, user).to_string().len() {
+    if new.len() > USER_VCARD_MAX && new.len() > editable_legacy(state, user).to_string().len() {
         return Err(ServiceError::TooLarge);
     }
     let vcard = Split {
         rest: legacy.children().next().map(|_| new.into()),
-        was: old.map(|old| digest(old)),
+        expected: old.map(|old| digest(old)),
         revision: revision.into(),
     };
     let username = user.clone();

@@ -12,13 +12,13 @@ use hearth_state::users::Command as User;
 use hearth_state::{Command, State};
 use tokio::sync::mpsc;
 
-use self::search::Search;
+use self::search::ErasureSearch;
 use super::exists;
 use crate::{AuditText, Caller, Service, ServiceError};
 
 /// Counts of the data stored for a user.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Belongings {
+pub struct UserDataCounts {
     pub contacts: u64,
     pub groups: u64,
     /// Rooms in which the user has an affiliation.
@@ -28,11 +28,11 @@ pub struct Belongings {
     pub blocked: u64,
     /// Files that the user has uploaded.
     pub files: u64,
-    pub messages: Messages,
+    pub messages: MessageCounts,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Messages {
+pub struct MessageCounts {
     /// Messages that only this user has.
     pub own: u64,
     /// Messages written by the user that others have: in their archives, in rooms, or as offline
@@ -40,7 +40,7 @@ pub struct Messages {
     pub written: u64,
 }
 
-impl Belongings {
+impl UserDataCounts {
     fn of(state: &State, service: &Service, username: &Localpart) -> Self {
         let jid = service.jid(username);
         let affiliate = Affiliate::User(jid.clone());
@@ -51,7 +51,7 @@ impl Belongings {
             private_elements: state.private.of(username).count() as u64,
             blocked: state.blocks.of(username).count() as u64,
             files: state.files.of(username).count() as u64,
-            messages: Messages::default(),
+            messages: MessageCounts::default(),
         }
     }
 }
@@ -61,20 +61,22 @@ impl Service {
     ///
     /// # Errors
     /// [`crate::state::Refusal::UserNotFound`], or the archive cannot be read.
-    pub async fn belongings(
+    pub async fn count_user_data(
         &self,
         username: &Localpart,
-        got_on: impl Fn(),
-    ) -> Result<Belongings, ServiceError> {
+        on_progress: impl Fn(),
+    ) -> Result<UserDataCounts, ServiceError> {
         let state = self.read().await?;
         exists(&state, username)?;
-        let found = Belongings::of(&state, self, username);
+        let found = UserDataCounts::of(&state, self, username);
         let count = async |_| {
-            got_on();
+            on_progress();
             Ok(())
         };
-        let messages = self.search(state, username, true, count).await?;
-        Ok(Belongings { messages, ..found })
+        let messages = self
+            .find_user_messages(state, username, true, count)
+            .await?;
+        Ok(UserDataCounts { messages, ..found })
     }
 
     /// Erases an account, and with `with_written` also the messages its user sent to others.
@@ -87,37 +89,39 @@ impl Service {
         &self,
         caller: &Caller,
         username: Localpart,
-        with_written: bool,
-        got_on: impl Fn(),
-    ) -> Result<Belongings, ServiceError> {
+        include_sent: bool,
+        on_progress: impl Fn(),
+    ) -> Result<UserDataCounts, ServiceError> {
         // An empty erasure is refused while nodes run an old release, so this fails before anything
         // changes.
         self.erase_messages(caller, Vec::new()).await?;
         // Likewise, a dry run fails early if the account cannot be deleted.
-        let trial = caller.nth(1).trying(&*self.read_for(caller).await?);
-        self.delete_user(&trial, username.clone()).await?;
-        let text = AuditText::with(
+        let dry_run = caller.nth(1).into_dry_run(&*self.read_for(caller).await?);
+        self.delete_user(&dry_run, username.clone()).await?;
+        let text = AuditText::with_details(
             format!("locked out user {username}"),
             "until the account is erased",
         );
         let lock = Command::Lockouts(Lockout::Lock(username.clone()));
-        self.act(caller, text, lock).await?;
+        self.execute_audited(caller, text, lock).await?;
         let state = self.read_for(caller).await?;
-        let found = Belongings::of(&state, self, &username);
+        let found = UserDataCounts::of(&state, self, &username);
         let erase = async |batch| {
-            got_on();
+            on_progress();
             self.erase_messages(caller, batch).await
         };
-        let messages = self.search(state, &username, with_written, erase).await?;
+        let messages = self
+            .find_user_messages(state, &username, include_sent, erase)
+            .await?;
         let details = [
             format!("full jid was {}", self.jid(&username)),
             format!("messages that nobody else had = {}", messages.own),
             format!("messages to others = {}", messages.written),
         ];
-        let text = AuditText::with(format!("erased user {username}"), details);
+        let text = AuditText::with_details(format!("erased user {username}"), details);
         let delete = Command::Users(User::Delete(username));
-        self.act(&caller.nth(1), text, delete).await?;
-        Ok(Belongings { messages, ..found })
+        self.execute_audited(&caller.nth(1), text, delete).await?;
+        Ok(UserDataCounts { messages, ..found })
     }
 
     async fn erase_messages(
@@ -126,28 +130,28 @@ impl Service {
         erasures: Vec<Erasure>,
     ) -> Result<(), ServiceError> {
         let erase = Command::Messages(Message::Erase(erasures));
-        self.act_unnoted(caller, erase).await.map(drop)
+        self.execute_privileged(caller, erase).await.map(drop)
     }
 
     /// Finds a user's messages and passes them to `take` in batches.
-    async fn search(
+    async fn find_user_messages(
         &self,
         state: Arc<State>,
         username: &Localpart,
-        with_written: bool,
-        mut take: impl AsyncFnMut(Vec<Erasure>) -> Result<(), ServiceError>,
-    ) -> Result<Messages, ServiceError> {
+        include_sent: bool,
+        mut on_batch: impl AsyncFnMut(Vec<Erasure>) -> Result<(), ServiceError>,
+    ) -> Result<MessageCounts, ServiceError> {
         let (batches, mut found) = mpsc::channel(1);
-        let search = Search {
+        let find_user_messages = ErasureSearch {
             archive: self.archive(state).await?,
             username: username.clone(),
             jid: self.jid(username),
-            with_written,
+            include_sent,
             batches,
         };
-        let searching = tokio::task::spawn_blocking(move || search.run());
+        let searching = tokio::task::spawn_blocking(move || find_user_messages.run());
         while let Some(batch) = found.recv().await {
-            take(batch).await?;
+            on_batch(batch).await?;
         }
         let counted = searching.await.map_err(ServiceError::internal)?;
         counted.map_err(ServiceError::internal)

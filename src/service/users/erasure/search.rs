@@ -5,19 +5,19 @@ use std::io;
 
 use hearth_base::clock::Timestamp;
 use hearth_base::jid::{BareJid, Localpart};
-use hearth_state::messages::{ERASED_MAX, Erasure, Place, archives_with};
+use hearth_state::messages::{Erasure, MAX_ERASURES_PER_COMMAND, MessageLocation, archives_with};
 use hearth_state::rooms::Address;
 use tokio::sync::mpsc::Sender;
 
-use super::Messages;
-use crate::archive::{Archive, Found};
+use super::MessageCounts;
+use crate::archive::{Archive, IndexedMessage};
 
-pub struct Search {
+pub struct ErasureSearch {
     pub archive: Archive,
     pub username: Localpart,
     pub jid: BareJid,
     /// Whether to include messages that the user sent and others have.
-    pub with_written: bool,
+    pub include_sent: bool,
     pub batches: Sender<Vec<Erasure>>,
 }
 
@@ -25,48 +25,48 @@ pub struct Search {
 type Unshared = BTreeMap<(Localpart, BareJid), BTreeSet<Timestamp>>;
 
 /// A search in progress.
-struct Course<'s> {
-    search: &'s Search,
+struct SearchRun<'s> {
+    search: &'s ErasureSearch,
     /// Archive owners by archive number.
     owners: BTreeMap<u64, &'s Localpart>,
     batch: Vec<Erasure>,
-    counts: Messages,
+    counts: MessageCounts,
 }
 
-impl Search {
+impl ErasureSearch {
     /// Runs the search. Blocks on disk I/O.
     ///
     /// # Errors
     /// Reading from disk failed, or the receiver of the batches was dropped.
-    pub fn run(&self) -> io::Result<Messages> {
+    pub fn run(&self) -> io::Result<MessageCounts> {
         let archives = &self.archive.state.messages.archives;
-        let mut course = Course {
+        let mut course = SearchRun {
             search: self,
             owners: archives
                 .iter()
                 .map(|(user, number)| (number, user))
                 .collect(),
             batch: Vec::new(),
-            counts: Messages::default(),
+            counts: MessageCounts::default(),
         };
         course.search_archive()?;
-        course.search_waiting()?;
-        if self.with_written {
-            let said = course.search_histories()?;
-            course.search_elsewhere(&said)?;
+        course.search_offline()?;
+        if self.include_sent {
+            let history_ids = course.search_histories()?;
+            course.search_elsewhere(&history_ids)?;
         }
-        course.pass_on()?;
+        course.flush()?;
         Ok(course.counts)
     }
 }
 
-impl Course<'_> {
+impl SearchRun<'_> {
     fn search_archive(&mut self) -> io::Result<()> {
-        let Search {
+        let ErasureSearch {
             archive, username, ..
         } = self.search;
         let may_have_copies =
-            self.search.with_written && !archive.state.messages.backfill.is_empty();
+            self.search.include_sent && !archive.state.messages.backfill.is_empty();
         let mut unshared = Unshared::new();
         for found in archive.of(username) {
             let found = found?;
@@ -75,19 +75,19 @@ impl Course<'_> {
             let archives = &archive.state.messages.archives;
             if !is_shared {
                 if may_have_copies
-                    && archives.has_written(username, message, &found.marks)
+                    && archives.is_author(username, message, &found.index_keys)
                     && let Some(recipient) = message.to.bare.localpart()
                 {
                     let times = unshared.entry((recipient, message.from.bare.clone()));
                     times.or_default().insert(found.archived.at);
                 }
                 self.counts.own += 1;
-                self.take(&found)?;
-            } else if self.search.with_written
-                && archives.has_written(username, message, &found.marks)
+                self.add_found(&found)?;
+            } else if self.search.include_sent
+                && archives.is_author(username, message, &found.index_keys)
             {
                 self.counts.written += 1;
-                self.take(&found)?;
+                self.add_found(&found)?;
             }
         }
         self.search_copies(&unshared)
@@ -95,7 +95,7 @@ impl Course<'_> {
 
     /// An import stores a message twice if its sender and its recipient got it in different runs.
     fn search_copies(&mut self, unshared: &Unshared) -> io::Result<()> {
-        let Search {
+        let ErasureSearch {
             archive, username, ..
         } = self.search;
         for ((recipient, sender), times) in unshared {
@@ -106,7 +106,7 @@ impl Course<'_> {
                     && self.owners(&found).all(|owner| owner != username)
                 {
                     self.counts.written += 1;
-                    self.take(&found)?;
+                    self.add_found(&found)?;
                 }
             }
         }
@@ -114,14 +114,18 @@ impl Course<'_> {
     }
 
     /// Finds offline messages that are in no archive.
-    fn search_waiting(&mut self) -> io::Result<()> {
+    fn search_offline(&mut self) -> io::Result<()> {
         let archive = &self.search.archive;
-        for id in archive.state.messages.waiting_for(&self.search.username) {
+        for id in archive
+            .state
+            .messages
+            .offline_messages(&self.search.username)
+        {
             if let Some(found) = archive.get(id)?
                 && self.owners(&found).next().is_none()
             {
                 self.counts.own += 1;
-                self.take(&found)?;
+                self.add_found(&found)?;
             }
         }
         Ok(())
@@ -129,20 +133,20 @@ impl Course<'_> {
 
     /// Finds the user's messages in room histories, which may outlive their archive entries.
     fn search_histories(&mut self) -> io::Result<BTreeSet<u64>> {
-        let mut said = BTreeSet::new();
+        let mut history_ids = BTreeSet::new();
         for (address, room) in self.search.archive.state.rooms.iter() {
             let own = room.history.iter();
             for one in own.filter(|one| one.from.bare == self.search.jid) {
-                said.insert(one.id);
+                history_ids.insert(one.id);
                 self.counts.written += 1;
-                self.add(one.id, Some(Place::History(address.clone())))?;
+                self.add(one.id, Some(MessageLocation::History(address.clone())))?;
             }
         }
-        Ok(said)
+        Ok(history_ids)
     }
 
-    fn search_elsewhere(&mut self, said: &BTreeSet<u64>) -> io::Result<()> {
-        let Search {
+    fn search_elsewhere(&mut self, history_ids: &BTreeSet<u64>) -> io::Result<()> {
+        let ErasureSearch {
             archive,
             username,
             jid,
@@ -150,30 +154,30 @@ impl Course<'_> {
         } = self.search;
         for found in archive.written_elsewhere(username, jid) {
             let found = found?;
-            if !said.contains(&found.id) {
+            if !history_ids.contains(&found.id) {
                 self.counts.written += 1;
-                self.take(&found)?;
+                self.add_found(&found)?;
             }
         }
         Ok(())
     }
 
     /// The users who have the message in their archives.
-    fn owners(&self, found: &Found) -> impl Iterator<Item = &Localpart> {
-        archives_with(&found.marks).filter_map(|number| self.owners.get(&number).copied())
+    fn owners(&self, found: &IndexedMessage) -> impl Iterator<Item = &Localpart> {
+        archives_with(&found.index_keys).filter_map(|number| self.owners.get(&number).copied())
     }
 
-    fn take(&mut self, found: &Found) -> io::Result<()> {
+    fn add_found(&mut self, found: &IndexedMessage) -> io::Result<()> {
         self.add(found.id, self.place(found))
     }
 
-    fn place(&self, found: &Found) -> Option<Place> {
+    fn place(&self, found: &IndexedMessage) -> Option<MessageLocation> {
         let state = &self.search.archive.state;
         let message = &found.archived.message;
         let name = message.to.bare.localpart()?;
-        let is_waiting = |user: &&Localpart| state.messages.is_waiting(user, found.id);
+        let is_waiting = |user: &&Localpart| state.messages.is_queued_offline(user, found.id);
         if let Some(user) = self.owners(found).chain([&name]).find(is_waiting) {
-            return Some(Place::Waiting {
+            return Some(MessageLocation::Offline {
                 user: user.clone(),
                 has_body: message.handling.has_body,
             });
@@ -184,22 +188,25 @@ impl Course<'_> {
         };
         let room = state.rooms.get(&address.service, &address.room)?;
         if room.history.iter().any(|one| one.id == found.id) {
-            return Some(Place::History(address));
+            return Some(MessageLocation::History(address));
         }
         let at = found.archived.at;
         let subject = room.subject.as_ref().filter(|subject| subject.at == at)?;
-        (subject.by == message.from.resource).then_some(Place::Subject(address, at))
+        (subject.by == message.from.resource).then_some(MessageLocation::Subject(address, at))
     }
 
-    fn add(&mut self, message: u64, place: Option<Place>) -> io::Result<()> {
-        self.batch.push(Erasure { message, place });
-        match self.batch.len() < ERASED_MAX {
+    fn add(&mut self, message: u64, place: Option<MessageLocation>) -> io::Result<()> {
+        self.batch.push(Erasure {
+            message,
+            location: place,
+        });
+        match self.batch.len() < MAX_ERASURES_PER_COMMAND {
             true => Ok(()),
-            false => self.pass_on(),
+            false => self.flush(),
         }
     }
 
-    fn pass_on(&mut self) -> io::Result<()> {
+    fn flush(&mut self) -> io::Result<()> {
         let batch = std::mem::take(&mut self.batch);
         let sent = self.search.batches.blocking_send(batch);
         sent.map_err(|_| io::ErrorKind::BrokenPipe.into())

@@ -10,9 +10,9 @@ use uuid::Uuid;
 
 use super::{Budget, Cost, Resource as Exceeded, affordable_messages};
 use crate::affiliations::Affiliation;
-use crate::cleanups::{self, SLICE};
-use crate::rooms::{Change, NewRank, RoomEvent, UserOrGroup};
-use crate::testing::{World, arbitrary, name, writing};
+use crate::cleanups::{self, CLEANUP_SLICE_SIZE};
+use crate::rooms::{Change, ModerationAction, RoomEvent, UserOrGroup};
+use crate::testing::{World, arbitrary, empty_with_format, name};
 use crate::{
     Applied, Command, Event, LogEntry, Refusal, Reply, State, blocks, encoding, groups, jobs,
     messages, private, pubsub, rooms, rosters, sessions, users,
@@ -55,7 +55,7 @@ fn define(address: rooms::Address, members: usize) -> rooms::Definition {
     let entry = |number| rooms::AffiliationEntry {
         affiliation: [Affiliation::Owner, Affiliation::Member][usize::from(number > 0)],
         name: UserOrGroup::Jid(user(number).into()),
-        once: true,
+        must_be_unique: true,
     };
     rooms::Definition {
         address,
@@ -71,19 +71,19 @@ fn define(address: rooms::Address, members: usize) -> rooms::Definition {
         modified: None,
         affiliations: (0..=members).map(entry).collect(),
         invite: false,
-        past: None,
+        imported: None,
     }
 }
 
 /// [`ONLINE`] users are in the room `big`, in the group `all`, and subscribed to the node `news`. The
 /// first one owns the room and the node.
-struct Crowd {
+struct LargeState {
     world: World,
     /// The serial of the first user's session.
     serial: u64,
 }
 
-impl Crowd {
+impl LargeState {
     fn new() -> Self {
         let mut world = World::default();
         let Ok(Reply::Number(incarnation)) = world.start_node(NODE).outcome else {
@@ -110,7 +110,7 @@ impl Crowd {
             let Reply::Number(serial) = apply(open.into()) else {
                 unreachable!()
             };
-            let entrant = rooms::Entrant {
+            let entrant = rooms::JoinRequest {
                 session: client(number),
                 serial,
                 nick: nick(number),
@@ -187,7 +187,7 @@ fn invite(by: Option<u64>, names: Vec<UserOrGroup>, reason: String) -> Command {
     invite.into()
 }
 
-fn named(count: usize) -> Vec<UserOrGroup> {
+fn invitees(count: usize) -> Vec<UserOrGroup> {
     let of = |number| Jid::new(user(number % ONLINE), Some(nick(number)));
     (0..count).map(of).map(UserOrGroup::Jid).collect()
 }
@@ -198,7 +198,7 @@ fn message(number: u64, to_room: bool, text: &str) -> messages::NewMessage {
         to: if to_room { room("big").jid() } else { user(1) }.into(),
         stanza: format!("<message><x>{text}</x></message>").into(),
         handling: messages::Handling::default(),
-        room: to_room.then(|| messages::RoomText::Body("hi".into())),
+        room: to_room.then(|| messages::RoomMessageKind::Body("hi".into())),
     }
 }
 
@@ -212,8 +212,8 @@ fn assert_snapshots(state: &State) {
 
 #[test]
 fn many_invitations_with_a_long_reason_are_over_every_budget() {
-    let crowd = Crowd::new();
-    let cost = crowd.cost(&invite(None, named(3000), ">".repeat(140_000)));
+    let fixture = LargeState::new();
+    let cost = fixture.cost(&invite(None, invitees(3000), ">".repeat(140_000)));
     for budget in [Budget::CLIENT, Budget::ADMINISTRATIVE] {
         assert_eq!(budget.check(cost).unwrap_err().resource, Exceeded::Stored);
     }
@@ -221,45 +221,45 @@ fn many_invitations_with_a_long_reason_are_over_every_budget() {
 
 #[test]
 fn the_largest_documented_requests_are_admitted() {
-    let crowd = Crowd::new();
+    let fixture = LargeState::new();
     let new_user = |number| match arbitrary::create(&format!("new{number}")) {
         Command::Users(users::Command::Create(new)) => new,
         _ => unreachable!(),
     };
     let requests = [
-        invite(None, named(10_000), "語".repeat(4000)),
+        invite(None, invitees(10_000), "語".repeat(4000)),
         users::Command::Create((0..10_000).flat_map(new_user).collect()).into(),
         rooms::Command::Define(Box::new(define(room("big"), 19_999))).into(),
-        create_group("everybody", groups::PEOPLE_MAX),
+        create_group("everybody", groups::MAX_GROUP_SIZE),
     ];
     for request in requests {
-        assert_eq!(Budget::ADMINISTRATIVE.check(crowd.cost(&request)), Ok(()));
+        assert_eq!(Budget::ADMINISTRATIVE.check(fixture.cost(&request)), Ok(()));
     }
 }
 
 #[test]
 fn a_burst_of_messages_is_split_into_entries_that_fit() {
-    let crowd = Crowd::new();
+    let fixture = LargeState::new();
     let text = "x".repeat(2000);
     let burst: Vec<_> = (1..=256).map(|n| message(n, true, &text)).collect();
-    let count = affordable_messages(&client(0), &burst, &crowd.world.state).unwrap();
+    let count = affordable_messages(&client(0), &burst, &fixture.world.state).unwrap();
     assert!((2..256).contains(&count), "{count}");
     let send = messages::Command::Send {
         from: client(0),
-        serial: crowd.serial,
+        serial: fixture.serial,
         messages: burst[..count].to_vec(),
         history: 25,
     };
-    assert_eq!(Budget::CLIENT.check(crowd.cost(&send.into())), Ok(()));
+    assert_eq!(Budget::CLIENT.check(fixture.cost(&send.into())), Ok(()));
 
     let huge = [message(1, true, &"x".repeat(250_000))];
-    let over = affordable_messages(&client(0), &huge, &crowd.world.state).unwrap_err();
+    let over = affordable_messages(&client(0), &huge, &fixture.world.state).unwrap_err();
     assert_eq!(over.resource, Exceeded::Sent);
 }
 
 #[test]
 fn a_client_cannot_give_a_node_unlimited_affiliations() {
-    let Crowd { mut world, serial } = Crowd::new();
+    let LargeState { mut world, serial } = LargeState::new();
     world.apply(affiliate(serial, 1..10_000)).outcome.unwrap();
     let refused = world.apply(affiliate(serial, 10_000..10_001)).outcome;
     assert!(matches!(refused, Err(Refusal::TooMany(_))), "{refused:?}");
@@ -272,9 +272,9 @@ fn a_client_cannot_give_a_node_unlimited_affiliations() {
 /// `u0` is in more rosters and rooms than one log entry can clean up.
 fn with_big_account(format: u8) -> World {
     let mut world = World {
-        state: writing(format),
+        state: empty_with_format(format),
     };
-    let count = 2 * SLICE + 10;
+    let count = 2 * CLEANUP_SLICE_SIZE + 10;
     for number in 0..count {
         world.apply(arbitrary::create(&format!("u{number}")));
         let (owner, contact) = (user(number), user(0));
@@ -290,7 +290,7 @@ fn with_big_account(format: u8) -> World {
     world
 }
 
-fn names_u0(state: &State) -> bool {
+fn mentions_u0(state: &State) -> bool {
     let names = |record: &[u8]| record.windows(15).any(|part| part == b"\x0eu0@example.org");
     state.records().any(|(_, record)| names(&record))
 }
@@ -299,8 +299,8 @@ fn names_u0(state: &State) -> bool {
 fn a_big_account_is_deleted_in_slices_and_its_name_is_reserved_meanwhile() {
     let mut world = with_big_account(3);
     let deleted = world.apply(users::Command::Delete(name("u0")));
-    assert!(deleted.outcome.is_ok() && deleted.events.len() <= 2 * SLICE + 1);
-    assert!(!world.state.users.contains("u0") && names_u0(&world.state));
+    assert!(deleted.outcome.is_ok() && deleted.events.len() <= 2 * CLEANUP_SLICE_SIZE + 1);
+    assert!(!world.state.users.contains("u0") && mentions_u0(&world.state));
     assert_snapshots(&world.state);
     let refused = world.apply(arbitrary::create("u0")).outcome;
     assert_eq!(refused, Err(Refusal::CleanupPending("u0".into())));
@@ -308,17 +308,17 @@ fn a_big_account_is_deleted_in_slices_and_its_name_is_reserved_meanwhile() {
     let mut entries = 0;
     while let Some(account) = world.state.cleanups.next().cloned() {
         let applied = world.apply(cleanups::Command::Continue(account));
-        assert!(applied.events.len() <= 2 * SLICE);
+        assert!(applied.events.len() <= 2 * CLEANUP_SLICE_SIZE);
         entries += 1;
     }
     assert_eq!(entries, 2);
-    assert!(!names_u0(&world.state));
+    assert!(!mentions_u0(&world.state));
 
     world.apply(arbitrary::create("u0")).outcome.unwrap();
     world.apply(rooms::Command::Define(Box::new(define(room("new"), 0))));
     world.apply(cleanups::Command::Continue(name("u0")));
     assert!(
-        names_u0(&world.state),
+        mentions_u0(&world.state),
         "a late duplicate must not remove data of the new account"
     );
 }
@@ -332,16 +332,16 @@ fn in_format_2_one_entry_deletes_all_of_an_account() {
         ..delete.into()
     };
     state.apply(state.index + 1, entry).outcome.unwrap();
-    assert!(state.cleanups.next().is_none() && !names_u0(&state));
+    assert!(state.cleanups.next().is_none() && !mentions_u0(&state));
 }
 
 #[test]
 fn a_job_continues_in_the_next_entry_when_its_lines_are_expensive() {
-    let Crowd { mut world, .. } = Crowd::new();
+    let LargeState { mut world, .. } = LargeState::new();
     let line = |number| jobs::Line {
         number,
         requests: Ok(vec![jobs::Request {
-            command: invite(None, named(ONLINE), "x".repeat(8000)),
+            command: invite(None, invitees(ONLINE), "x".repeat(8000)),
             audit: None,
             precondition: None,
         }]),
@@ -350,19 +350,19 @@ fn a_job_continues_in_the_next_entry_when_its_lines_are_expensive() {
     let Ok(Reply::Number(job)) = world.apply(begin_job()).outcome else {
         unreachable!()
     };
-    let piece = jobs::Piece {
+    let piece = jobs::Chunk {
         count: 5,
         lines: encoding::record(&lines).into(),
     };
     let (before, pieces) = (0, vec![piece]);
-    world.apply(jobs::Command::Add(jobs::Addition {
+    world.apply(jobs::Command::Add(jobs::NewChunks {
         job,
-        before,
-        pieces,
+        offset: before,
+        chunks: pieces,
     }));
     world.apply(jobs::Command::Start(job));
     let mut progress = Vec::new();
-    while !world.state.jobs.get(job).unwrap().is_over() {
+    while !world.state.jobs.get(job).unwrap().is_finished() {
         world.apply(jobs::Command::GoOn(job));
         assert_snapshots(&world.state);
         let job = Arc::clone(world.state.jobs.get(job).unwrap());
@@ -372,7 +372,7 @@ fn a_job_continues_in_the_next_entry_when_its_lines_are_expensive() {
 }
 
 fn begin_job() -> Command {
-    Command::from(jobs::Command::Begin(jobs::Beginning {
+    Command::from(jobs::Command::Begin(jobs::NewJob {
         by: "admin".into(),
         authority: crate::Authority::Full,
         stops_at_failure: false,

@@ -3,8 +3,12 @@
 use super::*;
 
 /// The index keys of each message that a command archived.
-fn marks(applied: &Applied) -> Vec<Vec<Mark>> {
-    applied.ledger.iter().map(|put| put.marks.clone()).collect()
+fn index_keys(applied: &Applied) -> Vec<Vec<IndexKey>> {
+    applied
+        .table
+        .iter()
+        .map(|put| put.index_keys.clone())
+        .collect()
 }
 
 #[test]
@@ -24,8 +28,8 @@ fn both_users_find_a_message_and_nobody_else() {
         vec![chat(1, "bob@example.org"), note, transient],
     );
     let archives = &world.state.messages.archives;
-    let mark = |user, contact: Option<&str>| {
-        archives.mark(user, contact.map(|contact| jid(contact).bare).as_ref())
+    let index_key = |user, contact: Option<&str>| {
+        archives.index_key(user, contact.map(|contact| jid(contact).bare).as_ref())
     };
     let (ann, bob) = ("ann@example.org", "bob@example.org");
     let of_both = [
@@ -37,22 +41,22 @@ fn both_users_find_a_message_and_nobody_else() {
     let note = [("ann", None), ("ann", Some(ann))];
     let expected = [&of_both[..], &note, &[]];
     assert_eq!(
-        marks(&sent),
+        index_keys(&sent),
         expected.map(|found| found
             .iter()
-            .map(|(user, with)| mark(user, *with))
+            .map(|(user, with)| index_key(user, *with))
             .collect::<Vec<_>>())
     );
-    assert!(!marks(&sent).concat().contains(&mark("cid", None)));
+    assert!(!index_keys(&sent).concat().contains(&index_key("cid", None)));
 }
 
 #[test]
-fn an_archive_keeps_its_owner() {
+fn an_archive_follows_a_rename_and_is_not_inherited() {
     let (mut world, ann) = world();
     let sent = send(&mut world, ann, vec![chat(1, "bob@example.org")]);
     let has_messages = |world: &World, user| {
-        let own = world.state.messages.archives.mark(user, None);
-        marks(&sent).concat().contains(&own)
+        let own = world.state.messages.archives.index_key(user, None);
+        index_keys(&sent).concat().contains(&own)
     };
     world.rename("bob", "zoe");
     assert!(has_messages(&world, "zoe") && !has_messages(&world, "bob"));
@@ -64,7 +68,7 @@ fn an_archive_keeps_its_owner() {
 }
 
 #[test]
-fn purged_messages_are_gone_and_do_not_wait() {
+fn purged_messages_leave_the_archive_and_the_offline_queue() {
     let (mut world, ann) = world();
     let chats = (1..=5).map(|number| chat(number, "bob@example.org"));
     send(&mut world, ann, chats.collect());
@@ -75,32 +79,32 @@ fn purged_messages_are_gone_and_do_not_wait() {
     world.apply(Command::Purge { before: 99 });
     assert_eq!(world.state.messages.archived(), 6..6);
     let next = send(&mut world, ann, vec![chat(6, "bob@example.org")]);
-    assert_eq!(next.ledger[0].key, 6);
+    assert_eq!(next.table[0].key, 6);
 }
 
-fn erase(world: &mut World, message: u64, place: Option<Place>) {
-    let erase = Command::Erase(vec![Erasure { message, place }]);
+fn erase(world: &mut World, message: u64, location: Option<MessageLocation>) {
+    let erase = Command::Erase(vec![Erasure { message, location }]);
     world.apply(erase).outcome.unwrap();
 }
 
 #[test]
-fn an_erased_message_neither_waits_nor_counts() {
+fn an_erased_message_is_neither_delivered_nor_unread() {
     let (mut world, ann) = world();
     let phone = "bob@example.org/phone";
     let serial = log_in(&mut world, phone).0;
     world.apply(close(phone, serial, 0));
     let chats = (1..=3).map(|number| chat(number, "bob@example.org"));
     send(&mut world, ann, chats.collect());
-    let waiting = || Place::Waiting {
+    let offline = || MessageLocation::Offline {
         user: name("bob"),
         has_body: true,
     };
     for _ in 0..2 {
-        erase(&mut world, 2, Some(waiting()));
+        erase(&mut world, 2, Some(offline()));
     }
     let messages = &world.state.messages;
     assert_eq!(
-        (messages.waiting("bob"), messages.unread("bob")),
+        (messages.offline("bob"), messages.unread("bob")),
         (2, Some(2))
     );
     let serial = open(&mut world, phone);
@@ -112,7 +116,7 @@ fn an_erased_message_neither_waits_nor_counts() {
 }
 
 #[test]
-fn an_author_finds_text_that_no_archive_lists() {
+fn a_transient_message_with_a_body_is_indexed_by_author() {
     let (mut world, ann) = world();
     let typing = NewMessage {
         handling: Handling {
@@ -128,8 +132,8 @@ fn an_author_finds_text_that_no_archive_lists() {
         },
         ..chat(2, "bob@example.org")
     };
-    let found = marks(&send(&mut world, ann, vec![typing, hidden]));
-    let written = world.state.messages.archives.written("ann");
+    let found = index_keys(&send(&mut world, ann, vec![typing, hidden]));
+    let written = world.state.messages.archives.author_key("ann");
     assert_eq!(found, [vec![], vec![written]]);
 }
 
@@ -144,7 +148,7 @@ fn restore(world: &mut World, source: u8, before: u64, texts: &[&str]) -> Result
         } = chat(0, "bob@example.org");
         let from = jid("ann@example.org/old");
         let stanza = stanza.replace("hi", text).into();
-        Restored {
+        ImportedMessage {
             at: Timestamp(1_000),
             message: Message {
                 from,
@@ -152,13 +156,13 @@ fn restore(world: &mut World, source: u8, before: u64, texts: &[&str]) -> Result
                 stanza,
                 handling,
             },
-            waits: true,
-            said: None,
+            is_offline: true,
+            groupchat: None,
         }
     };
-    let restoration = Restoration {
+    let restoration = MessageImportBatch {
         source: [source; 32],
-        before,
+        offset: before,
         messages: texts.iter().map(restored).collect(),
         history: 10,
     };
@@ -166,7 +170,7 @@ fn restore(world: &mut World, source: u8, before: u64, texts: &[&str]) -> Result
 }
 
 #[test]
-fn messages_of_another_server_come_once_and_before_all_others() {
+fn imported_messages_are_stored_once_and_before_all_others() {
     let (mut world, ann) = world();
     assert_eq!(restore(&mut world, 1, 0, &["a", "b"]), Ok(Reply::Count(2)));
     let repeated = restore(&mut world, 1, 0, &["a", "b", "c"]);

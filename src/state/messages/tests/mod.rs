@@ -7,9 +7,9 @@ mod waiting;
 use uuid::Uuid;
 
 use super::*;
-use crate::sessions::{Activity, Command as Session, Named, NewSession, Presence, Received};
+use crate::sessions::{Activity, Command as Session, NewSession, Presence, Received, SessionRef};
 use crate::testing::{World, name};
-use crate::{Applied, Mark, Reply, nodes, users};
+use crate::{Applied, IndexKey, Reply, nodes, users};
 
 const NODE: Uuid = Uuid::from_u128(7);
 
@@ -57,11 +57,11 @@ fn available(world: &mut World, text: &str, serial: u64, priority: i8) -> Vec<u6
         serial,
         presence,
     });
-    let waited = applied.events.into_iter().find_map(|event| match event {
-        Event::MessagesWaited { messages, .. } => Some(messages),
+    let offline = applied.events.into_iter().find_map(|event| match event {
+        Event::OfflineMessagesReady { messages, .. } => Some(messages),
         _ => None,
     });
-    waited.unwrap_or_default()
+    offline.unwrap_or_default()
 }
 
 fn log_in(world: &mut World, text: &str) -> (u64, Vec<u64>) {
@@ -111,7 +111,7 @@ fn refused(applied: &Applied) -> usize {
 }
 
 #[test]
-fn a_repetition_sends_nothing_twice() {
+fn a_repeated_command_sends_nothing_twice() {
     let (mut world, ann) = world();
     let both = || vec![chat(1, "bob@example.org"), chat(4, "bob@example.org")];
     assert_eq!(sent(&send(&mut world, ann, both())).len(), 2);
@@ -122,7 +122,7 @@ fn a_repetition_sends_nothing_twice() {
 }
 
 #[test]
-fn a_session_that_has_ended_sends_nothing_and_is_remembered() {
+fn an_ended_session_cannot_send_but_its_last_message_number_is_kept() {
     let (mut world, ann) = world();
     send(&mut world, ann, vec![chat(3, "bob@example.org")]);
     world.apply(Session::Kick {
@@ -135,7 +135,7 @@ fn a_session_that_has_ended_sends_nothing_and_is_remembered() {
 }
 
 #[test]
-fn who_gets_a_message() {
+fn messages_are_routed_by_address_type_and_priority() {
     let (mut world, ann) = world();
     let (bare, phone) = ("bob@example.org", "bob@example.org/phone");
     log_in(&mut world, phone);

@@ -7,17 +7,17 @@ fn with_messages() -> (World, u64, Vec<Tombstone>) {
     let (mut world, ann) = world();
     let messages = (1..=3).map(|number| chat(number, "bob@example.org"));
     let sent = send(&mut world, ann, messages.collect());
-    let tombstone = |put: LedgerPut| {
+    let tombstone = |put: TablePut| {
         let mut archived: Archived = encoding::decode(&put.value).unwrap();
         archived.message.stanza = "<message><retracted/></message>".into();
         Tombstone {
             message: put.key,
             archived,
-            marks: put.marks,
+            index_keys: put.index_keys,
             was_subject: false,
         }
     };
-    (world, ann, sent.ledger.into_iter().map(tombstone).collect())
+    (world, ann, sent.table.into_iter().map(tombstone).collect())
 }
 
 fn retract(serial: u64, tombstones: &[Tombstone]) -> Command {
@@ -30,24 +30,24 @@ fn retract(serial: u64, tombstones: &[Tombstone]) -> Command {
 }
 
 #[test]
-fn a_message_is_overwritten_once_and_keeps_its_marks() {
+fn a_message_is_overwritten_once_and_keeps_its_index_keys() {
     let (mut world, ann, tombstones) = with_messages();
     let applied = world.apply(retract(ann, &tombstones[1..2]));
-    let [put] = &applied.ledger[..] else {
+    let [put] = &applied.table[..] else {
         panic!("{applied:?}");
     };
     let written: Archived = encoding::decode(&put.value).unwrap();
-    assert_eq!((put.key, &put.marks), (2, &tombstones[1].marks));
+    assert_eq!((put.key, &put.index_keys), (2, &tombstones[1].index_keys));
     assert_eq!(written, tombstones[1].archived);
     assert!(
         world
             .apply(retract(ann, &tombstones[1..2]))
-            .ledger
+            .table
             .is_empty()
     );
     let messages = &world.state.messages;
-    assert!(messages.retracted.from(0).eq([2]));
-    assert_eq!((messages.archived(), messages.waiting("bob")), (1..4, 3));
+    assert!(messages.retracted.iter_from(0).eq([2]));
+    assert_eq!((messages.archived(), messages.offline("bob")), (1..4, 3));
 }
 
 #[test]
@@ -56,11 +56,11 @@ fn a_tombstone_does_not_bring_back_a_purged_or_erased_message() {
     world.apply(Command::Purge { before: 2 });
     world.apply(Command::Erase(vec![Erasure {
         message: 2,
-        place: None,
+        location: None,
     }]));
     tombstones[2].message = 4;
     let applied = world.apply(retract(ann, &tombstones));
-    assert!(applied.outcome.is_ok() && applied.ledger.is_empty());
+    assert!(applied.outcome.is_ok() && applied.table.is_empty());
 }
 
 #[test]
@@ -68,7 +68,7 @@ fn a_retraction_needs_its_session_and_format_3() {
     let (mut world, ann, tombstones) = with_messages();
     let refused = world.apply(retract(ann + 1, &tombstones));
     assert!(matches!(refused.outcome, Err(Refusal::SessionNotFound(_))));
-    assert!(refused.ledger.is_empty());
+    assert!(refused.table.is_empty());
     assert!(encoding::encode(2, &retract(ann, &tombstones)).is_err());
 }
 

@@ -3,11 +3,11 @@
 use super::*;
 
 #[test]
-fn messages_wait_and_one_client_gets_them() {
+fn offline_messages_are_delivered_to_one_client() {
     let (mut world, ann) = world();
     let two = vec![chat(1, "bob@example.org"), chat(2, "bob@example.org")];
     send(&mut world, ann, two);
-    assert_eq!(world.state.messages.waiting("bob"), 2);
+    assert_eq!(world.state.messages.offline("bob"), 2);
     let serial = open(&mut world, "bob@example.org/desk");
     assert!(available(&mut world, "bob@example.org/desk", serial, -1).is_empty());
     assert_eq!(
@@ -18,7 +18,7 @@ fn messages_wait_and_one_client_gets_them() {
 }
 
 #[test]
-fn what_nobody_has_confirmed_waits_again() {
+fn unacknowledged_messages_return_to_the_offline_queue() {
     let (mut world, ann) = world();
     let phone = log_in(&mut world, "bob@example.org/phone").0;
     for number in 1..=4 {
@@ -39,7 +39,7 @@ fn what_nobody_has_confirmed_waits_again() {
 }
 
 #[test]
-fn what_another_client_has_does_not_wait() {
+fn a_message_sent_to_another_client_is_not_queued() {
     let (mut world, ann) = world();
     let [phone, desk] = ["bob@example.org/phone", "bob@example.org/desk"];
     let serials = [phone, desk].map(|text| log_in(&mut world, text).0);
@@ -48,28 +48,28 @@ fn what_another_client_has_does_not_wait() {
     }
     world.apply(close(phone, serials[0], 0));
     assert_eq!(
-        world.state.messages.waiting("bob"),
+        world.state.messages.offline("bob"),
         0,
         "the other one may confirm them"
     );
     world.apply(close(desk, serials[1], 1));
-    assert_eq!(world.state.messages.waiting("bob"), 1);
+    assert_eq!(world.state.messages.offline("bob"), 1);
 }
 
 /// The redelivered messages, by resource.
-fn late(applied: &Applied) -> Vec<(String, Vec<u64>)> {
-    let late = |event: &Event| match event {
-        Event::MessagesWaited { session, messages } => {
+fn redelivered(applied: &Applied) -> Vec<(String, Vec<u64>)> {
+    let redelivered = |event: &Event| match event {
+        Event::OfflineMessagesReady { session, messages } => {
             let resource = session.jid.resource.as_ref().unwrap().to_string();
             Some((resource, messages.clone()))
         }
         _ => None,
     };
-    applied.events.iter().filter_map(late).collect()
+    applied.events.iter().filter_map(redelivered).collect()
 }
 
 #[test]
-fn what_a_client_leaves_behind_reaches_those_in_use() {
+fn unacknowledged_messages_are_redelivered_to_available_clients() {
     let (mut world, ann) = world();
     let [laptop, phone] = ["bob@example.org/laptop", "bob@example.org/phone"];
     let asleep = log_in(&mut world, laptop).0;
@@ -79,15 +79,15 @@ fn what_a_client_leaves_behind_reaches_those_in_use() {
     open(&mut world, "bob@example.org/new");
     send(&mut world, ann, vec![chat(4, "bob@example.org")]);
     let ended = world.apply(close(laptop, asleep, 1));
-    assert_eq!(late(&ended), [("phone".into(), vec![2, 3])]);
-    assert_eq!(world.state.messages.waiting("bob"), 0);
+    assert_eq!(redelivered(&ended), [("phone".into(), vec![2, 3])]);
+    assert_eq!(world.state.messages.offline("bob"), 0);
     // They count as sent: the phone has acknowledged two of three.
     world.apply(close(phone, awake, 2));
     assert_eq!(log_in(&mut world, "bob@example.org/tablet").1, [3]);
 }
 
 #[test]
-fn who_has_a_copy_gets_nothing_twice() {
+fn a_client_with_a_carbon_copy_gets_no_redelivery() {
     let (mut world, ann) = world();
     let [laptop, phone] = ["bob@example.org/laptop", "bob@example.org/phone"];
     let [asleep, awake] = [laptop, phone].map(|text| log_in(&mut world, text).0);
@@ -105,13 +105,13 @@ fn who_has_a_copy_gets_nothing_twice() {
         confirmed: 1,
     }]));
     let ended = world.apply(close(laptop, asleep, 0));
-    assert_eq!(late(&ended), []);
+    assert_eq!(redelivered(&ended), []);
     world.apply(close(phone, awake, 1));
     assert_eq!(log_in(&mut world, "bob@example.org/tablet").1, [2]);
 }
 
 #[test]
-fn a_message_that_waits_is_not_copied_to_who_logs_in() {
+fn an_offline_message_is_not_carbon_copied_to_a_client_that_is_logging_in() {
     let (mut world, ann) = world();
     let phone = "bob@example.org/phone";
     let serial = open(&mut world, phone);
@@ -132,14 +132,14 @@ fn a_message_that_waits_is_not_copied_to_who_logs_in() {
 }
 
 #[test]
-fn what_a_client_has_missed_that_begins_anew_waits_for_it() {
+fn a_replaced_sessions_unacknowledged_messages_go_to_its_successor() {
     let (mut world, ann) = world();
     let phone = "bob@example.org/phone";
     let serial = log_in(&mut world, phone).0;
     let both = vec![chat(1, "bob@example.org"), chat(2, "bob@example.org")];
     send(&mut world, ann, both);
     log_in(&mut world, "bob@example.org/tablet");
-    let named = Named {
+    let named = SessionRef {
         jid: jid(phone),
         serial,
     };
@@ -155,7 +155,7 @@ fn what_a_client_has_missed_that_begins_anew_waits_for_it() {
 }
 
 #[test]
-fn what_a_client_had_confirmed_does_not_wait_when_others_have_ended_its_session() {
+fn a_kicked_sessions_acknowledged_messages_are_not_redelivered() {
     let (mut world, ann) = world();
     let phone = "bob@example.org/phone";
     log_in(&mut world, phone);
@@ -175,7 +175,7 @@ fn what_a_client_had_confirmed_does_not_wait_when_others_have_ended_its_session(
 }
 
 #[test]
-fn what_a_client_has_missed_never_goes_to_a_new_account_of_the_same_name() {
+fn unacknowledged_messages_never_go_to_a_new_account_of_the_same_name() {
     let (mut world, ann) = world();
     for number in [1, 2] {
         log_in(&mut world, "bob@example.org/phone");
@@ -186,13 +186,13 @@ fn what_a_client_has_missed_never_goes_to_a_new_account_of_the_same_name() {
         }
         world.apply(crate::testing::arbitrary::create("bob"));
         let messages = &world.state.messages;
-        assert_eq!((messages.waiting("bob"), messages.unread("bob")), (0, None));
-        assert_eq!(messages.waiting("zoe"), 1);
+        assert_eq!((messages.offline("bob"), messages.unread("bob")), (0, None));
+        assert_eq!(messages.offline("zoe"), 1);
     }
 }
 
 #[test]
-fn messages_that_a_dead_node_did_not_deliver_wait() {
+fn messages_that_a_dead_node_did_not_deliver_are_queued() {
     let (mut world, ann) = world();
     log_in(&mut world, "bob@example.org/phone");
     send(&mut world, ann, vec![chat(1, "bob@example.org")]);
@@ -203,23 +203,23 @@ fn messages_that_a_dead_node_did_not_deliver_wait() {
             incarnation,
         });
     }
-    assert_eq!(world.state.messages.waiting("bob"), 1);
+    assert_eq!(world.state.messages.offline("bob"), 1);
 }
 
 #[test]
-fn a_full_mailbox_refuses_the_newest() {
+fn a_full_offline_queue_refuses_new_messages() {
     let (mut world, ann) = world();
-    for number in 1..=WAITING_MAX as u64 {
+    for number in 1..=MAX_OFFLINE_MESSAGES as u64 {
         send(&mut world, ann, vec![chat(number, "bob@example.org")]);
     }
     let more = send(&mut world, ann, vec![chat(5_000, "bob@example.org")]);
     assert_eq!((refused(&more), sent(&more).len()), (1, 0));
-    assert_eq!(world.state.messages.waiting("bob"), WAITING_MAX);
+    assert_eq!(world.state.messages.offline("bob"), MAX_OFFLINE_MESSAGES);
 }
 
 /// Matches how a live Openfire server counts.
 #[test]
-fn messages_with_text_are_unread_for_who_was_online_before() {
+fn messages_with_a_body_count_as_unread_for_users_who_were_online_before() {
     let (mut world, ann) = world();
     let silent = |number| NewMessage {
         handling: Handling::default(),
@@ -239,26 +239,26 @@ fn messages_with_text_are_unread_for_who_was_online_before() {
 }
 
 #[test]
-fn what_waits_follows_the_account() {
+fn offline_messages_follow_renames_and_deletions() {
     let (mut world, ann) = world();
     send(&mut world, ann, vec![chat(1, "bob@example.org")]);
     world.rename("bob", "zoe");
-    assert_eq!(world.state.messages.waiting("bob"), 0);
-    assert_eq!(world.state.messages.waiting("zoe"), 1);
+    assert_eq!(world.state.messages.offline("bob"), 0);
+    assert_eq!(world.state.messages.offline("zoe"), 1);
     world.apply(users::Command::Delete(name("zoe")));
-    assert_eq!(world.state.messages.waiting("zoe"), 0);
+    assert_eq!(world.state.messages.offline("zoe"), 0);
 }
 
 #[test]
-fn a_new_account_gets_nothing_that_an_old_one_has_not_confirmed() {
+fn deleting_an_account_discards_its_unacknowledged_messages() {
     let (mut world, ann) = world();
     let phone = "bob@example.org/phone";
     log_in(&mut world, phone);
     send(&mut world, ann, vec![chat(1, "bob@example.org")]);
     world.rename("bob", "zoe");
-    assert_eq!(world.state.messages.waiting("zoe"), 1);
+    assert_eq!(world.state.messages.offline("zoe"), 1);
     log_in(&mut world, "zoe@example.org/phone");
     world.apply(users::Command::Delete(name("zoe")));
     let messages = &world.state.messages;
-    assert_eq!((messages.waiting("zoe"), messages.unread("zoe")), (0, None));
+    assert_eq!((messages.offline("zoe"), messages.unread("zoe")), (0, None));
 }

@@ -1,15 +1,15 @@
 //! Tests of which changes in a room are announced to occupants.
 
 use super::*;
-use crate::{Ledger, pubsub};
+use crate::{Table, pubsub};
 
 /// The room `tea`, owned by `ann`, with these occupants.
-fn with_people(people: &[&str]) -> Lobby {
-    let mut lobby = with(definition(&[(Owner, "ann"), (Admin, "bob")]));
-    for who in people {
-        lobby.execute(enter(who, who)).unwrap();
+fn with_occupants(users: &[&str]) -> Fixture {
+    let mut fixture = with(definition(&[(Owner, "ann"), (Admin, "bob")]));
+    for who in users {
+        fixture.execute(enter(who, who)).unwrap();
     }
-    lobby
+    fixture
 }
 
 fn update(who: &str, nick: &str) -> Command {
@@ -21,9 +21,9 @@ fn update(who: &str, nick: &str) -> Command {
 }
 
 #[test]
-fn who_joins_again_is_told_everything_anew() {
-    let mut lobby = with_people(&["cid"]);
-    let mut happens = |command| events(lobby.execute(command).unwrap());
+fn a_rejoin_is_treated_as_a_new_join() {
+    let mut fixture = with_occupants(&["cid"]);
+    let mut happens = |command| events(fixture.execute(command).unwrap());
     let again = happens(enter("cid", "cid"));
     assert!(matches!(&again[..], [RoomEvent::Entered { .. }]));
     let other = happens(update("cid", "cid"));
@@ -31,22 +31,22 @@ fn who_joins_again_is_told_everything_anew() {
 }
 
 #[test]
-fn new_presence_brings_nobody_inside() {
-    let mut lobby = with_people(&["ann", "cid"]);
-    let kick = NewRank::Role(Resource::parse("cid").unwrap(), None);
-    lobby.execute(moderate("ann", kick)).unwrap();
-    let away = lobby.execute(update("cid", "cid"));
+fn a_presence_update_does_not_join_a_room() {
+    let mut fixture = with_occupants(&["ann", "cid"]);
+    let kick = ModerationAction::Role(Resource::parse("cid").unwrap(), None);
+    fixture.execute(moderate("ann", kick)).unwrap();
+    let away = fixture.execute(update("cid", "cid"));
     assert_eq!(away.unwrap_err(), Refusal::NotAnOccupant);
-    lobby.execute(destroy(address(), false)).unwrap();
-    let away = lobby.execute(update("ann", "ann"));
+    fixture.execute(destroy(address(), false)).unwrap();
+    let away = fixture.execute(update("ann", "ann"));
     assert_eq!(away.unwrap_err(), Refusal::NotAnOccupant);
-    assert_eq!(lobby.rooms().len(), 0);
+    assert_eq!(fixture.rooms().len(), 0);
 }
 
 #[test]
-fn new_settings_are_told_whoever_makes_them() {
-    let mut lobby = with_people(&["cid"]);
-    let before = Arc::clone(&lobby.tea().settings);
+fn new_settings_are_announced_whether_set_by_an_owner_or_the_api() {
+    let mut fixture = with_occupants(&["cid"]);
+    let before = Arc::clone(&fixture.tea().settings);
     let logged = Settings {
         log_enabled: true,
         ..Settings::clone(&before)
@@ -56,37 +56,40 @@ fn new_settings_are_told_whoever_makes_them() {
         by: Some(bare("ann")),
         settings: Box::new(logged.clone()),
     };
-    let told = events(lobby.execute(configure.clone()).unwrap());
-    assert_eq!(told, [RoomEvent::Configured(before)]);
-    assert_eq!(events(lobby.execute(configure).unwrap()), []);
+    let emitted = events(fixture.execute(configure.clone()).unwrap());
+    assert_eq!(emitted, [RoomEvent::Configured(before)]);
+    assert_eq!(events(fixture.execute(configure).unwrap()), []);
     let again = definition(&[(Owner, "ann"), (Admin, "bob")]);
-    let told = events(lobby.execute(define(again.clone())).unwrap());
-    assert_eq!(told, [RoomEvent::Configured(Arc::new(logged))]);
-    assert_eq!(events(lobby.execute(define(again)).unwrap()), []);
+    let emitted = events(fixture.execute(define(again.clone())).unwrap());
+    assert_eq!(emitted, [RoomEvent::Configured(Arc::new(logged))]);
+    assert_eq!(events(fixture.execute(define(again)).unwrap()), []);
 }
 
 #[test]
-fn last_words_are_those_of_the_farewell() {
-    let mut lobby = with_people(&["cid", "dan"]);
+fn a_leave_event_carries_the_unavailable_presence() {
+    let mut fixture = with_occupants(&["cid", "dan"]);
     let mut leave = leave("cid");
-    if let Command::Leave { farewell, .. } = &mut leave {
+    if let Command::Leave {
+        presence: farewell, ..
+    } = &mut leave
+    {
         *farewell = "<status>Bye</status>".into();
     }
     let left = |output| match &events(output)[..] {
         [RoomEvent::Left(who, LeaveReason::Left)] => who.presence.to_string(),
         other => panic!("{other:?}"),
     };
-    let said = left(lobby.execute(leave).unwrap());
+    let said = left(fixture.execute(leave).unwrap());
     assert_eq!(said, "<status>Bye</status>");
-    assert_eq!(left(lobby.end_session("dan")), "");
+    assert_eq!(left(fixture.end_session("dan")), "");
 }
 
 /// XEP-0045 §9.8.
 #[test]
-fn a_role_that_somebody_has_already_stops_no_list() {
-    let mut lobby = with_people(&["ann", "bob", "cid"]);
+fn an_unchanged_role_does_not_fail_a_list_of_changes() {
+    let mut fixture = with_occupants(&["ann", "bob", "cid"]);
     let change = |nick: &str| Change {
-        what: NewRank::Role(Resource::parse(nick).unwrap(), Some(Role::Moderator)),
+        action: ModerationAction::Role(Resource::parse(nick).unwrap(), Some(Role::Moderator)),
         reason: None,
     };
     let all = Command::Moderate {
@@ -95,7 +98,7 @@ fn a_role_that_somebody_has_already_stops_no_list() {
         serial: serial("ann"),
         changes: vec![change("bob"), change("cid")],
     };
-    let changed = changes(lobby.execute(all).unwrap());
+    let changed = changes(fixture.execute(all).unwrap());
     assert_eq!(changed, [("cid".to_owned(), None, Ok(Role::Moderator))]);
     let by_server = Command::SetRole {
         address: address(),
@@ -103,20 +106,20 @@ fn a_role_that_somebody_has_already_stops_no_list() {
         role: Some(Role::Moderator),
         reason: None,
     };
-    assert_eq!(changes(lobby.execute(by_server).unwrap()), []);
+    assert_eq!(changes(fixture.execute(by_server).unwrap()), []);
 }
 
 #[test]
-fn who_blocks_a_room_gets_nothing_from_it() {
-    let mut lobby = with_people(&[]);
+fn a_user_who_blocks_a_room_gets_no_invitations() {
+    let mut fixture = with_occupants(&[]);
     for who in ["cid", "dan", "eve"] {
-        lobby.world.apply(create(who)).outcome.unwrap();
+        fixture.world.apply(create(who)).outcome.unwrap();
     }
     let block = blocks::Command::Block {
         username: local("cid"),
         jids: vec![address().jid().into()],
     };
-    lobby.world.apply(block).outcome.unwrap();
+    fixture.world.apply(block).outcome.unwrap();
     let invite = Command::Invite {
         address: address(),
         names: vec![named("Crew"), named("cid"), named("eve")],
@@ -128,7 +131,7 @@ fn who_blocks_a_room_gets_nothing_from_it() {
         (grant(Member, &["cid"], false), &[]),
         (grant(Admin, &["eve"], false), &["eve"]),
     ] {
-        let events = lobby.world.apply(command).events.into_iter();
+        let events = fixture.world.apply(command).events.into_iter();
         let invited = events.filter_map(|event| match event {
             Event::Message(sent) => sent.message.to.node().map(str::to_owned),
             _ => None,
@@ -140,7 +143,7 @@ fn who_blocks_a_room_gets_nothing_from_it() {
 /// XEP-0313 §6.1.1. Neither user learns the other's real JID.
 #[test]
 fn a_private_message_is_in_the_archives_of_both() {
-    let mut lobby = with_people(&["cid", "dan"]);
+    let mut fixture = with_occupants(&["cid", "dan"]);
     let nick = |nick: &str| Jid::new(address().jid(), Some(Resource::parse(nick).unwrap()));
     let whisper = messages::Command::Send {
         from: session("cid"),
@@ -150,11 +153,11 @@ fn a_private_message_is_in_the_archives_of_both() {
             to: nick("dan"),
             stanza: "<message><body>psst</body></message>".into(),
             handling: messages::Handling::default(),
-            room: Some(messages::RoomText::Private),
+            room: Some(messages::RoomMessageKind::Private),
         }],
         history: 9,
     };
-    let applied = lobby.world.apply(whisper);
+    let applied = fixture.world.apply(whisper);
     applied.outcome.unwrap();
     let sent = applied.events.into_iter().filter_map(|event| match event {
         Event::Message(sent) => Some((
@@ -171,20 +174,20 @@ fn a_private_message_is_in_the_archives_of_both() {
     assert_eq!(sent.collect::<Vec<_>>(), expected);
     // One index key for the user's whole archive, and one for the room within it. The recipient's
     // copy also has the author's key.
-    let kept = applied.ledger.iter();
-    let kept = kept.filter(|put| put.ledger == Ledger::Archive);
-    let marks = kept.map(|put| put.marks.len());
-    assert_eq!(marks.collect::<Vec<_>>(), [2, 3]);
+    let kept = applied.table.iter();
+    let kept = kept.filter(|put| put.table == Table::Archive);
+    let key_counts = kept.map(|put| put.index_keys.len());
+    assert_eq!(key_counts.collect::<Vec<_>>(), [2, 3]);
 }
 
 #[test]
-fn a_room_has_its_picture_from_its_owner_and_takes_it_along() {
-    let mut lobby = with_people(&["cid"]);
+fn a_room_avatar_is_set_by_an_owner_and_deleted_with_the_room() {
+    let mut fixture = with_occupants(&["cid"]);
     let picture = |by| {
         let change = pubsub::Change {
             node: pubsub::config::ROOM_VCARD.into(),
             id: "1f".into(),
-            was: None,
+            expected: None,
             payload: Some("<vCard/>".into()),
         };
         let revision = Revision {
@@ -199,17 +202,17 @@ fn a_room_has_its_picture_from_its_owner_and_takes_it_along() {
             revision: revision.into(),
         })
     };
-    let refused = lobby.world.apply(picture("bob")).outcome;
+    let refused = fixture.world.apply(picture("bob")).outcome;
     assert_eq!(refused.unwrap_err(), Refusal::NotPrivileged);
     let changed = |event: &Event| match event {
-        Event::Room { event, .. } => *event == RoomEvent::PictureChanged,
+        Event::Room { event, .. } => *event == RoomEvent::AvatarChanged,
         _ => false,
     };
-    let mut applied = lobby.world.apply(picture("ann"));
+    let mut applied = fixture.world.apply(picture("ann"));
     applied.events.retain(changed);
     assert_eq!(applied.events.len(), 1);
-    let has_one = |lobby: &Lobby| lobby.world.state.pubsub.vcard_of(&address()).is_some();
-    assert!(has_one(&lobby));
-    let ended = lobby.world.apply(destroy(address(), false));
-    assert!(ended.outcome.is_ok() && !has_one(&lobby));
+    let has_one = |fixture: &Fixture| fixture.world.state.pubsub.vcard_of(&address()).is_some();
+    assert!(has_one(&fixture));
+    let ended = fixture.world.apply(destroy(address(), false));
+    assert!(ended.outcome.is_ok() && !has_one(&fixture));
 }

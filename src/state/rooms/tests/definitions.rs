@@ -4,41 +4,41 @@ use super::*;
 
 #[test]
 fn a_definition_creates_a_room_and_then_replaces_it() {
-    let mut lobby = with(definition(&[
+    let mut fixture = with(definition(&[
         (Owner, "ann"),
         (Member, "Crew"),
         (Member, "bob"),
     ]));
-    assert_eq!(lobby.list(Owner), ["ann"]);
-    assert_eq!(lobby.list(Member), ["#Crew", "bob"]);
-    let created = lobby.tea().created;
-    assert_eq!(lobby.tea().modified, created);
+    assert_eq!(fixture.list(Owner), ["ann"]);
+    assert_eq!(fixture.list(Member), ["#Crew", "bob"]);
+    let created = fixture.tea().created;
+    assert_eq!(fixture.tea().modified, created);
 
     let mut again = definition(&[(Owner, "bob"), (Outcast, "eve")]);
     again.settings.natural_name = Some("Tea Room".into());
-    lobby.execute(define(again)).unwrap();
-    assert_eq!(lobby.list(Owner), ["bob"]);
-    assert_eq!(lobby.list(Member), [""; 0]);
-    assert_eq!(lobby.list(Outcast), ["eve"]);
-    assert_eq!(lobby.tea().created, created);
-    assert!(lobby.tea().modified > created);
-    assert_eq!(lobby.rooms().len(), 1);
+    fixture.execute(define(again)).unwrap();
+    assert_eq!(fixture.list(Owner), ["bob"]);
+    assert_eq!(fixture.list(Member), [""; 0]);
+    assert_eq!(fixture.list(Outcast), ["eve"]);
+    assert_eq!(fixture.tea().created, created);
+    assert!(fixture.tea().modified > created);
+    assert_eq!(fixture.rooms().len(), 1);
 }
 
 #[test]
 fn a_definition_can_set_the_dates() {
-    let lobby = with(Definition {
+    let fixture = with(Definition {
         created: Some(Timestamp(5)),
         modified: Some(Timestamp(6)),
         ..definition(&[(Owner, "bob")])
     });
-    let tea = lobby.tea();
+    let tea = fixture.tea();
     assert_eq!((tea.created, tea.modified), (Timestamp(5), Timestamp(6)));
 }
 
 #[test]
 fn a_bad_definition_is_refused() {
-    let mut lobby = Lobby::new();
+    let mut fixture = Fixture::new();
     let twice = [
         (Owner, "ann"),
         (Admin, "bob"),
@@ -65,113 +65,115 @@ fn a_bad_definition_is_refused() {
             Refusal::ServiceNotFound("chat.example.org".into()),
         ),
     ] {
-        assert_eq!(lobby.execute(define(definition)).unwrap_err(), refusal);
+        assert_eq!(fixture.execute(define(definition)).unwrap_err(), refusal);
     }
-    assert_eq!(lobby.rooms().len(), 0);
+    assert_eq!(fixture.rooms().len(), 0);
 }
 
 #[test]
 fn a_missing_service_is_created_with_the_room() {
-    let mut lobby = Lobby::new();
+    let mut fixture = Fixture::new();
     let mut room = Definition {
         service: Some("Chat".into()),
         ..definition(&[(Owner, "ann")])
     };
-    assert_eq!(lobby.execute(define(room.clone())).unwrap().effects, []);
+    assert_eq!(fixture.execute(define(room.clone())).unwrap().effects, []);
     room.address.service = Domain::parse("chat.example.org").unwrap();
     let needed = Effect::ServiceNeeded {
         service: room.address.service.clone(),
         name: "Chat".into(),
     };
-    assert_eq!(lobby.execute(define(room)).unwrap().effects, [needed]);
+    assert_eq!(fixture.execute(define(room)).unwrap().effects, [needed]);
 }
 
 #[test]
 fn a_retired_name_cannot_be_used_again() {
-    let mut lobby = with(definition(&[(Owner, "ann")]));
-    lobby.execute(destroy(address(), true)).unwrap();
-    let again = lobby.execute(define(definition(&[(Owner, "ann")])));
+    let mut fixture = with(definition(&[(Owner, "ann")]));
+    fixture.execute(destroy(address(), true)).unwrap();
+    let again = fixture.execute(define(definition(&[(Owner, "ann")])));
     assert_eq!(again.unwrap_err(), Refusal::RoomForbidden("tea".into()));
 }
 
 #[test]
-fn of_many_definitions_the_good_ones_count() {
-    let mut lobby = Lobby::new();
+fn a_bulk_definition_applies_the_valid_entries() {
+    let mut fixture = Fixture::new();
     let each = Command::DefineEach(vec![
         definition(&[(Owner, "ann")]),
         definition(&[(Owner, "ann"), (Admin, "ann")]),
         definition(&[(Owner, "bob")]),
     ]);
     let twice = Refusal::AffiliatesTwice(vec!["ann@example.org".into()]);
-    let reply = lobby.execute(each).unwrap().reply;
+    let reply = fixture.execute(each).unwrap().reply;
     assert_eq!(reply, Some(Reply::Each(vec![None, Some(twice), None])));
-    assert_eq!(lobby.list(Owner), ["bob"]);
+    assert_eq!(fixture.list(Owner), ["bob"]);
 }
 
 #[test]
 fn a_grant_adds_to_a_list_or_replaces_it() {
-    let mut lobby = with(definition(&[(Owner, "ann"), (Admin, "bob")]));
-    lobby
+    let mut fixture = with(definition(&[(Owner, "ann"), (Admin, "bob")]));
+    fixture
         .execute(grant(Member, &["Crew", "bob", "eve"], false))
         .unwrap();
-    assert_eq!(lobby.list(Admin), [""; 0]);
-    assert_eq!(lobby.list(Member), ["#Crew", "bob", "eve"]);
-    lobby.execute(grant(Member, &["eve", "fay"], true)).unwrap();
-    assert_eq!(lobby.list(Member), ["eve", "fay"]);
-    lobby.execute(grant(Member, &[], true)).unwrap();
-    assert_eq!(lobby.list(Member), [""; 0]);
+    assert_eq!(fixture.list(Admin), [""; 0]);
+    assert_eq!(fixture.list(Member), ["#Crew", "bob", "eve"]);
+    fixture
+        .execute(grant(Member, &["eve", "fay"], true))
+        .unwrap();
+    assert_eq!(fixture.list(Member), ["eve", "fay"]);
+    fixture.execute(grant(Member, &[], true)).unwrap();
+    assert_eq!(fixture.list(Member), [""; 0]);
 }
 
 #[test]
 fn a_grant_invites_those_who_are_new_but_no_outcasts() {
-    let mut lobby = with(definition(&[(Owner, "ann"), (Member, "bob")]));
+    let mut fixture = with(definition(&[(Owner, "ann"), (Member, "bob")]));
     let to = |who: &str| {
         let reason = "You are member of room tea";
         (format!("{who}@example.org"), reason.to_owned())
     };
-    let granted = lobby.execute(grant(Member, &["Crew", "bob", "eve"], false));
+    let granted = fixture.execute(grant(Member, &["Crew", "bob", "eve"], false));
     assert_eq!(invited(granted.unwrap()), ["cid", "dan", "eve"].map(to));
-    let banned = lobby.execute(grant(Outcast, &["eve"], false));
+    let banned = fixture.execute(grant(Outcast, &["eve"], false));
     assert_eq!(invited(banned.unwrap()), []);
 }
 
 #[test]
-fn the_last_owner_stays() {
-    let mut lobby = with(definition(&[(Owner, "ann")]));
+fn the_last_owner_cannot_be_removed() {
+    let mut fixture = with(definition(&[(Owner, "ann")]));
     for command in [
         grant(Admin, &["ann"], false),
         grant(Owner, &[], true),
         revoke(Owner, named("ann")),
     ] {
-        assert_eq!(lobby.execute(command).unwrap_err(), Refusal::LastOwner);
+        assert_eq!(fixture.execute(command).unwrap_err(), Refusal::LastOwner);
     }
-    lobby.execute(grant(Owner, &["Crew"], true)).unwrap();
-    let last = lobby.execute(revoke(Owner, named("Crew")));
+    fixture.execute(grant(Owner, &["Crew"], true)).unwrap();
+    let last = fixture.execute(revoke(Owner, named("Crew")));
     assert_eq!(last.unwrap_err(), Refusal::LastOwner);
-    let former = lobby.execute(revoke(Owner, named("ann")));
+    let former = fixture.execute(revoke(Owner, named("ann")));
     assert_eq!(former.unwrap_err(), Refusal::NotAffiliated("owner".into()));
 }
 
 #[test]
 fn a_room_whose_only_owner_is_deleted_gets_another_one() {
-    let mut lobby = with(definition(&[(Owner, "bob"), (Member, "ann")]));
-    let deleted = lobby.on_effect(Effect::UserDeleted(local("bob")));
+    let mut fixture = with(definition(&[(Owner, "bob"), (Member, "ann")]));
+    let deleted = fixture.on_effect(Effect::UserDeleted(local("bob")));
     let rooms = vec![address()];
     assert_eq!(deleted.effects, [Effect::RoomsOrphaned(rooms.clone())]);
     let owner = bare("ann");
-    lobby.on_effect(Effect::RoomsInherited { rooms, owner });
+    fixture.on_effect(Effect::RoomsInherited { rooms, owner });
     assert_eq!(
-        (lobby.list(Owner), lobby.list(Member)),
+        (fixture.list(Owner), fixture.list(Member)),
         (vec!["ann".into()], vec![])
     );
-    lobby.execute(grant(Owner, &["eve"], false)).unwrap();
-    let deleted = lobby.on_effect(Effect::UserDeleted(local("eve")));
+    fixture.execute(grant(Owner, &["eve"], false)).unwrap();
+    let deleted = fixture.on_effect(Effect::UserDeleted(local("eve")));
     assert_eq!(deleted.effects, []);
 }
 
 #[test]
 fn a_refusal_names_first_the_entity_then_the_service_then_the_room() {
-    let mut lobby = Lobby::new();
+    let mut fixture = Fixture::new();
     let nowhere = Address {
         service: Domain::parse("chat.example.org").unwrap(),
         ..address()
@@ -215,7 +217,7 @@ fn a_refusal_names_first_the_entity_then_the_service_then_the_room() {
             Refusal::RoomNotFound("tea".into()),
         ),
     ] {
-        assert_eq!(lobby.execute(command).unwrap_err(), refusal);
+        assert_eq!(fixture.execute(command).unwrap_err(), refusal);
     }
 }
 
@@ -231,7 +233,7 @@ fn a_definition_invites_all_who_are_new_but_the_creator() {
             ..definition(lists)
         })
     };
-    let mut lobby = Lobby::new();
+    let mut fixture = Fixture::new();
     let first = [
         (Owner, "ann"),
         (Owner, "bob"),
@@ -239,7 +241,7 @@ fn a_definition_invites_all_who_are_new_but_the_creator() {
         (Member, "dan"),
         (Outcast, "eve"),
     ];
-    let created = lobby.execute(inviting(&first)).unwrap();
+    let created = fixture.execute(inviting(&first)).unwrap();
     assert_eq!(
         invited(created),
         [("cid", "admin"), ("bob", "owner"), ("dan", "member")].map(to)
@@ -250,7 +252,7 @@ fn a_definition_invites_all_who_are_new_but_the_creator() {
         (Admin, "dan"),
         (Member, "eve"),
     ];
-    let replaced = lobby.execute(inviting(&second)).unwrap();
+    let replaced = fixture.execute(inviting(&second)).unwrap();
     assert_eq!(
         invited(replaced),
         [("dan", "admin"), ("eve", "member")].map(to)
@@ -261,7 +263,7 @@ fn a_definition_invites_all_who_are_new_but_the_creator() {
 fn an_invitation_is_also_a_message_to_users_of_this_server() {
     let mut tea = definition(&[(Owner, "ann")]);
     tea.settings.password = Some(Password::new("kettle"));
-    let mut lobby = with(tea);
+    let mut fixture = with(tea);
     let away = UserOrGroup::Jid(Jid::parse("zoe@other.example/desk").unwrap());
     let invite = Command::Invite {
         address: address(),
@@ -274,7 +276,7 @@ fn an_invitation_is_also_a_message_to_users_of_this_server() {
         reason: Some("Tea is <served>".into()),
         by: None,
     };
-    let output = lobby.execute(invite).unwrap();
+    let output = fixture.execute(invite).unwrap();
     let message = |effect: &Effect| match effect {
         Effect::MessageOffered(message) => Some((message.to.to_string(), message.stanza.clone())),
         _ => None,

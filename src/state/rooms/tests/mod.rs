@@ -17,19 +17,19 @@ use crate::testing::{World, name as local};
 use crate::{Collection, Report, Step, blocks, groups, messages, services, sessions};
 
 /// Each of these users has one open session.
-const PEOPLE: [&str; 6] = ["ann", "bob", "cid", "dan", "eve", "fay"];
+const USERS: [&str; 6] = ["ann", "bob", "cid", "dan", "eve", "fay"];
 
 /// The chat service `conference`, and the group `Crew` with `cid` and `dan`.
-struct Lobby {
+struct Fixture {
     world: World,
     at: i64,
 }
 
-impl Lobby {
+impl Fixture {
     fn new() -> Self {
         let (mut world, node) = (World::default(), uuid::Uuid::from_u128(7));
         world.start_node(node);
-        for who in PEOPLE {
+        for who in USERS {
             let open = NewSession {
                 jid: session(who),
                 node,
@@ -74,28 +74,28 @@ impl Lobby {
         }
     }
 
-    fn facts(&mut self, command: &Command) -> Facts {
-        let (mut facts, cx) = (Facts::default(), self.cx());
-        let mut questions = Rooms::questions(command);
-        while let Some(question) = questions.pop() {
-            let step = Step::answer(question.collection(), vec![question]);
-            if let Report::Answers(answers) = self.world.state.perform(&cx, step) {
-                for (question, answer) in &answers {
-                    questions.extend(question.follow_up(answer));
+    fn facts(&mut self, command: &Command) -> ReadSet {
+        let (mut reads, cx) = (ReadSet::default(), self.cx());
+        let mut lookups = Rooms::lookups(command);
+        while let Some(lookup) = lookups.pop() {
+            let step = Step::lookup(lookup.collection(), vec![lookup]);
+            if let Report::LookupResults(answers) = self.world.state.perform(&cx, step) {
+                for (lookup, answer) in &answers {
+                    lookups.extend(lookup.follow_up(answer));
                 }
-                facts.extend(answers);
+                reads.extend(answers);
             }
         }
-        facts
+        reads
     }
 
     /// Executes a command of rooms alone, so that its effects can be seen.
     fn execute(&mut self, command: Command) -> Result<Output, Refusal> {
-        let facts = self.facts(&command);
+        let reads = self.facts(&command);
         let before: Vec<_> = self.rooms().records().collect();
         self.at += 1;
         let cx = self.cx();
-        let output = self.world.state.rooms.execute(&cx, command, &facts);
+        let output = self.world.state.rooms.execute(&cx, command, &reads);
         let is_unchanged = || self.rooms().records().eq(before.iter().cloned());
         assert!(
             output.is_ok() || is_unchanged(),
@@ -177,14 +177,14 @@ fn session(name: &str) -> Jid {
 
 /// The log index at which the session was opened.
 fn serial(name: &str) -> u64 {
-    2 + PEOPLE.iter().position(|who| *who == name).unwrap() as u64
+    2 + USERS.iter().position(|who| *who == name).unwrap() as u64
 }
 
 fn definition(lists: &[(Affiliation, &str)]) -> Definition {
     let entry = |(affiliation, who): &(Affiliation, &str)| AffiliationEntry {
         affiliation: *affiliation,
         name: named(who),
-        once: true,
+        must_be_unique: true,
     };
     Definition {
         address: address(),
@@ -199,7 +199,7 @@ fn definition(lists: &[(Affiliation, &str)]) -> Definition {
         modified: None,
         affiliations: lists.iter().map(entry).collect(),
         invite: false,
-        past: None,
+        imported: None,
     }
 }
 
@@ -208,10 +208,10 @@ fn define(definition: Definition) -> Command {
 }
 
 /// A fixture with the room `tea`.
-fn with(definition: Definition) -> Lobby {
-    let mut lobby = Lobby::new();
-    lobby.execute(define(definition)).unwrap();
-    lobby
+fn with(definition: Definition) -> Fixture {
+    let mut fixture = Fixture::new();
+    fixture.execute(define(definition)).unwrap();
+    fixture
 }
 
 fn grant(affiliation: Affiliation, names: &[&str], replace: bool) -> Command {
@@ -246,7 +246,7 @@ fn destroy(address: Address, retire: bool) -> Command {
 fn enter(who: &str, nick: &str) -> Command {
     Command::Enter {
         address: address(),
-        entrant: Entrant {
+        entrant: JoinRequest {
             session: session(who),
             serial: serial(who),
             nick: Resource::parse(nick).unwrap(),
@@ -263,36 +263,44 @@ fn leave(who: &str) -> Command {
     Command::Leave {
         address: address(),
         serial: serial(who),
-        farewell: "".into(),
+        presence: "".into(),
     }
 }
 
-fn moderate(who: &str, what: NewRank) -> Command {
+fn moderate(who: &str, what: ModerationAction) -> Command {
     Command::Moderate {
         address: address(),
         by: session(who),
         serial: serial(who),
-        changes: vec![Change { what, reason: None }],
+        changes: vec![Change {
+            action: what,
+            reason: None,
+        }],
     }
 }
 
 /// An occupant sends a groupchat message, which is assumed to be archived.
-fn say(lobby: &mut Lobby, who: &str, body: &str, keep: u32) -> Result<Output, Refusal> {
-    let speaker = lobby.tea().speaker(serial(who))?.clone();
+fn say(
+    fixture: &mut Fixture,
+    who: &str,
+    body: &str,
+    history_limit: u32,
+) -> Result<Output, Refusal> {
+    let speaker = fixture.tea().speaker(serial(who))?.clone();
     let message = GroupchatMessage {
         id: 1,
         nick: speaker.nick.clone(),
         from: speaker.session.clone(),
         body: body.into(),
-        at: Timestamp(lobby.at),
+        at: Timestamp(fixture.at),
     };
-    Ok(lobby.on_effect(Effect::RoomMessageSent {
+    Ok(fixture.on_effect(Effect::RoomMessageSent {
         address: address(),
         message: Arc::new(message),
         stanza: "<message/>".into(),
         is_subject: false,
         is_transient: false,
-        keep,
+        history_size: history_limit,
     }))
 }
 
@@ -322,7 +330,7 @@ fn invited(output: Output) -> Vec<(String, String)> {
 fn changes(output: Output) -> Vec<(String, Option<Affiliation>, Result<Role, LeaveReason>)> {
     let change = |event| match event {
         RoomEvent::Changed(who) => Some((who.nick.to_string(), who.affiliation, Ok(who.role))),
-        RoomEvent::Left(who, why) => Some((who.nick.to_string(), who.affiliation, Err(why))),
+        RoomEvent::Left(who, reason) => Some((who.nick.to_string(), who.affiliation, Err(reason))),
         _ => None,
     };
     events(output).into_iter().filter_map(change).collect()

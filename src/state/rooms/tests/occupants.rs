@@ -1,13 +1,13 @@
 //! Tests of joining, messaging, moderation and leaving.
 
 use super::*;
-use crate::messages::Place;
+use crate::messages::MessageLocation;
 
 #[test]
 fn only_a_new_subject_is_an_event() {
-    let mut lobby = Lobby::new();
+    let mut fixture = Fixture::new();
     let mut set = |subject: Option<&str>| {
-        let output = lobby.execute(define(Definition {
+        let output = fixture.execute(define(Definition {
             subject: subject.map(Into::into),
             ..definition(&[(Owner, "ann")])
         }));
@@ -23,17 +23,17 @@ fn only_a_new_subject_is_an_event() {
 }
 
 #[test]
-fn only_members_enter_a_room_for_members() {
+fn only_members_can_join_a_members_only_room() {
     let mut tea = definition(&[(Owner, "ann"), (Member, "Crew"), (Outcast, "eve")]);
     tea.settings.members_only = true;
-    let mut lobby = with(tea);
-    let refused = |lobby: &mut Lobby, who| lobby.execute(enter(who, who)).unwrap_err();
-    assert_eq!(refused(&mut lobby, "bob"), Refusal::MembersOnly);
-    assert_eq!(refused(&mut lobby, "eve"), Refusal::Banned);
+    let mut fixture = with(tea);
+    let refused = |fixture: &mut Fixture, who| fixture.execute(enter(who, who)).unwrap_err();
+    assert_eq!(refused(&mut fixture, "bob"), Refusal::MembersOnly);
+    assert_eq!(refused(&mut fixture, "eve"), Refusal::Banned);
     for who in ["cid", "ann"] {
-        lobby.execute(enter(who, who)).unwrap();
+        fixture.execute(enter(who, who)).unwrap();
     }
-    let occupants = lobby.tea().occupants().into_iter();
+    let occupants = fixture.tea().occupants().into_iter();
     let roles: Vec<_> = occupants
         .map(|who| (&*who.nick, who.role, who.affiliation))
         .collect();
@@ -45,26 +45,26 @@ fn only_members_enter_a_room_for_members() {
 fn a_full_room_admits_its_owner_only() {
     let mut tea = definition(&[(Owner, "ann")]);
     tea.settings.max_users = 1;
-    let mut lobby = with(tea);
-    lobby.execute(enter("bob", "Bob")).unwrap();
+    let mut fixture = with(tea);
+    fixture.execute(enter("bob", "Bob")).unwrap();
     assert_eq!(
-        lobby.execute(enter("cid", "Cid")).unwrap_err(),
+        fixture.execute(enter("cid", "Cid")).unwrap_err(),
         Refusal::RoomFull
     );
-    lobby.execute(enter("ann", "Ann")).unwrap();
+    fixture.execute(enter("ann", "Ann")).unwrap();
 }
 
 #[test]
 fn a_nickname_belongs_to_one_user() {
     let mut tea = definition(&[(Owner, "ann")]);
     tea.settings.can_change_nickname = true;
-    let mut lobby = with(tea);
-    lobby.execute(enter("cid", "Cid")).unwrap();
-    let taken = lobby.execute(enter("dan", "Cid")).unwrap_err();
+    let mut fixture = with(tea);
+    fixture.execute(enter("cid", "Cid")).unwrap();
+    let taken = fixture.execute(enter("dan", "Cid")).unwrap_err();
     assert_eq!(taken, Refusal::NicknameTaken("Cid".into()));
-    lobby.execute(enter("dan", "Dan")).unwrap();
-    lobby.execute(enter("cid", "Kid")).unwrap();
-    let nicks: Vec<_> = lobby
+    fixture.execute(enter("dan", "Dan")).unwrap();
+    fixture.execute(enter("cid", "Kid")).unwrap();
+    let nicks: Vec<_> = fixture
         .tea()
         .occupants()
         .into_iter()
@@ -79,21 +79,21 @@ fn a_nickname_belongs_to_one_user() {
 
 #[test]
 fn only_an_occupant_can_leave() {
-    let mut lobby = with(definition(&[(Owner, "ann")]));
-    lobby.execute(enter("ann", "Ann")).unwrap();
-    lobby.execute(leave("ann")).unwrap();
+    let mut fixture = with(definition(&[(Owner, "ann")]));
+    fixture.execute(enter("ann", "Ann")).unwrap();
+    fixture.execute(leave("ann")).unwrap();
     assert_eq!(
-        lobby.execute(leave("ann")).unwrap_err(),
+        fixture.execute(leave("ann")).unwrap_err(),
         Refusal::NotAnOccupant
     );
 }
 
 #[test]
 fn an_older_session_of_the_same_jid_cannot_enter() {
-    let mut lobby = with(definition(&[(Owner, "ann")]));
+    let mut fixture = with(definition(&[(Owner, "ann")]));
     let older = Command::Enter {
         address: address(),
-        entrant: Entrant {
+        entrant: JoinRequest {
             session: session("ann"),
             serial: 1,
             nick: Resource::parse("Ann").unwrap(),
@@ -105,22 +105,22 @@ fn an_older_session_of_the_same_jid_cannot_enter() {
         },
     };
     let refusal = Refusal::SessionNotFound("ann@example.org/phone".into());
-    assert_eq!(lobby.execute(older).unwrap_err(), refusal);
+    assert_eq!(fixture.execute(older).unwrap_err(), refusal);
 }
 
 #[test]
-fn new_affiliations_take_effect_inside() {
+fn new_affiliations_apply_to_current_occupants() {
     let open = |lists: &[(Affiliation, &str)], members_only| {
         let mut definition = definition(lists);
         definition.settings.members_only = members_only;
         definition.settings.moderated = true;
         definition
     };
-    let mut lobby = with(open(&[(Owner, "ann")], false));
+    let mut fixture = with(open(&[(Owner, "ann")], false));
     for who in ["bob", "cid", "eve", "fay"] {
-        lobby.execute(enter(who, who)).unwrap();
+        fixture.execute(enter(who, who)).unwrap();
     }
-    let mut changes = |command| changes(lobby.execute(command).unwrap());
+    let mut changes = |command| changes(fixture.execute(command).unwrap());
     let change = |who: &str, affiliation, role| (who.to_owned(), affiliation, role);
 
     let promoted = changes(grant(Admin, &["bob"], false));
@@ -143,87 +143,87 @@ fn new_affiliations_take_effect_inside() {
         revoked,
         [change("bob", None, Err(LeaveReason::NoLongerMember))]
     );
-    let deleted = lobby.on_effect(Effect::GroupDeleted("Crew".into()));
+    let deleted = fixture.on_effect(Effect::GroupDeleted("Crew".into()));
     let cid = change("cid", None, Err(LeaveReason::NoLongerMember));
     assert_eq!(self::changes(deleted), [cid]);
 }
 
 #[test]
-fn a_room_that_is_not_persistent_ends_with_its_last_occupant() {
+fn a_non_persistent_room_is_destroyed_when_its_last_occupant_leaves() {
     let mut tea = definition(&[(Owner, "ann")]);
     tea.settings.persistent = false;
-    let mut lobby = with(tea);
+    let mut fixture = with(tea);
     for who in ["ann", "bob"] {
-        lobby.execute(enter(who, who)).unwrap();
+        fixture.execute(enter(who, who)).unwrap();
     }
-    lobby.end_session("ann");
-    assert_eq!(lobby.tea().occupants().len(), 1);
-    let events = events(lobby.end_session("bob"));
+    fixture.end_session("ann");
+    assert_eq!(fixture.tea().occupants().len(), 1);
+    let events = events(fixture.end_session("bob"));
     assert_eq!(events.last(), Some(&RoomEvent::Destroyed(vec![])));
-    assert_eq!(lobby.rooms().len(), 0);
+    assert_eq!(fixture.rooms().len(), 0);
 }
 
 #[test]
-fn a_destroyed_room_tells_who_was_inside() {
-    let mut lobby = with(definition(&[(Owner, "ann")]));
-    lobby.execute(enter("bob", "Bob")).unwrap();
-    let events = events(lobby.execute(destroy(address(), false)).unwrap());
+fn the_destroyed_event_lists_the_occupants() {
+    let mut fixture = with(definition(&[(Owner, "ann")]));
+    fixture.execute(enter("bob", "Bob")).unwrap();
+    let events = events(fixture.execute(destroy(address(), false)).unwrap());
     let [RoomEvent::Destroyed(occupants)] = &events[..] else {
         panic!("{events:?}");
     };
     assert_eq!(occupants[0].session, session("bob"));
-    let again = lobby.execute(destroy(address(), false)).unwrap_err();
+    let again = fixture.execute(destroy(address(), false)).unwrap_err();
     assert_eq!(again, Refusal::RoomNotFound("tea".into()));
 }
 
 #[test]
 fn only_an_occupant_can_speak() {
-    let mut lobby = with(definition(&[(Owner, "ann")]));
-    let outside = say(&mut lobby, "bob", "hi", 9);
+    let mut fixture = with(definition(&[(Owner, "ann")]));
+    let outside = say(&mut fixture, "bob", "hi", 9);
     assert_eq!(outside.unwrap_err(), Refusal::NotAnOccupant);
-    lobby.execute(enter("bob", "Bob")).unwrap();
-    say(&mut lobby, "bob", "hi", 9).unwrap();
+    fixture.execute(enter("bob", "Bob")).unwrap();
+    say(&mut fixture, "bob", "hi", 9).unwrap();
 }
 
 #[test]
 fn the_history_is_limited_and_has_no_blank_messages() {
-    let mut lobby = with(definition(&[(Owner, "ann")]));
-    lobby.execute(enter("bob", "Bob")).unwrap();
+    let mut fixture = with(definition(&[(Owner, "ann")]));
+    fixture.execute(enter("bob", "Bob")).unwrap();
     for body in ["1", " ", "2", "3"] {
-        say(&mut lobby, "bob", body, 2).unwrap();
+        say(&mut fixture, "bob", body, 2).unwrap();
     }
-    let bodies: Vec<_> = lobby
+    let bodies: Vec<_> = fixture
         .tea()
         .history
         .iter()
         .map(|message| &*message.body)
         .collect();
     assert_eq!(bodies, ["2", "3"]);
-    say(&mut lobby, "bob", "4", 0).unwrap();
-    assert!(lobby.tea().history.is_empty());
+    say(&mut fixture, "bob", "4", 0).unwrap();
+    assert!(fixture.tea().history.is_empty());
 }
 
 #[test]
 fn visitors_cannot_speak_in_a_moderated_room() {
     let mut tea = definition(&[(Owner, "ann")]);
     tea.settings.moderated = true;
-    let mut lobby = with(tea);
-    lobby.execute(enter("bob", "Bob")).unwrap();
-    let silent = say(&mut lobby, "bob", "hi", 9);
+    let mut fixture = with(tea);
+    fixture.execute(enter("bob", "Bob")).unwrap();
+    let silent = say(&mut fixture, "bob", "hi", 9);
     assert_eq!(silent.unwrap_err(), Refusal::NoVoice);
 }
 
 #[test]
 fn affiliations_follow_their_users() {
-    let mut lobby = with(definition(&[(Owner, "ann"), (Member, "bob")]));
+    let mut fixture = with(definition(&[(Owner, "ann"), (Member, "bob")]));
     let renamed = Effect::UserRenamed {
         from: local("ann"),
         to: local("zoe"),
     };
-    lobby.on_effect(renamed);
-    lobby.on_effect(Effect::UserDeleted(local("bob")));
-    assert_eq!(lobby.list(Owner), ["zoe"]);
-    assert_eq!(lobby.list(Member), [""; 0]);
+    fixture.on_effect(renamed);
+    fixture.on_effect(Effect::UserDeleted(local("bob")));
+    assert_eq!(fixture.list(Owner), ["zoe"]);
+    assert_eq!(fixture.list(Member), [""; 0]);
 }
 
 #[test]
@@ -235,38 +235,38 @@ fn passwords_are_not_printed() {
 proptest::proptest! {
     #[test]
     fn no_sequence_of_commands_breaks_an_index(commands in proptest::collection::vec(crate::rooms::arbitrary::command(), 1..40)) {
-        let mut lobby = Lobby::new();
+        let mut fixture = Fixture::new();
         for command in commands {
-            let _ = lobby.execute(command);
+            let _ = fixture.execute(command);
         }
     }
 }
 
 #[test]
-fn others_learn_only_of_lost_occupants_who_stay_away() {
-    let mut lobby = with(definition(&[(Owner, "ann")]));
+fn only_lost_occupants_who_do_not_rejoin_are_announced() {
+    let mut fixture = with(definition(&[(Owner, "ann")]));
     for who in ["ann", "bob", "eve"] {
-        lobby.execute(enter(who, who)).unwrap();
+        fixture.execute(enter(who, who)).unwrap();
     }
-    let lost = ["bob", "eve"].map(|who| lobby.world.state.sessions.get(&session(who)).unwrap());
+    let lost = ["bob", "eve"].map(|who| fixture.world.state.sessions.get(&session(who)).unwrap());
     let lost = Effect::SessionsEnded {
         departures: Vec::new(),
         sessions: lost.map(Arc::clone).into(),
         reason: sessions::EndReason::NodeGone,
     };
-    assert_eq!(lobby.on_effect(lost).events, []);
+    assert_eq!(fixture.on_effect(lost).events, []);
     assert_eq!(
-        lobby.tea().iter().count(),
+        fixture.tea().iter().count(),
         1,
         "lost occupants are not listed"
     );
-    let since = lobby.rooms().lost_since().unwrap();
+    let since = fixture.rooms().lost_since().unwrap();
     // The nickname of a lost occupant stays reserved.
     let taken = Refusal::NicknameTaken("eve".into());
-    assert_eq!(lobby.execute(enter("fay", "eve")).unwrap_err(), taken);
-    lobby.execute(enter("bob", "bob")).unwrap();
+    assert_eq!(fixture.execute(enter("fay", "eve")).unwrap_err(), taken);
+    fixture.execute(enter("bob", "bob")).unwrap();
     let later = Timestamp(since.0 + 1);
-    let told = lobby.execute(Command::GiveUp(later)).unwrap().events;
+    let emitted = fixture.execute(Command::GiveUp(later)).unwrap().events;
     let left = |event: &Event| match event {
         Event::Room {
             event: RoomEvent::Left(one, reason),
@@ -274,62 +274,65 @@ fn others_learn_only_of_lost_occupants_who_stay_away() {
         } => Some((one.nick.to_string(), *reason)),
         _ => None,
     };
-    let left: Vec<_> = told.iter().filter_map(left).collect();
+    let left: Vec<_> = emitted.iter().filter_map(left).collect();
     assert_eq!(left, [("eve".to_owned(), LeaveReason::NodeGone)]);
-    assert_eq!(lobby.rooms().lost_since(), None);
-    lobby.execute(enter("fay", "eve")).unwrap();
+    assert_eq!(fixture.rooms().lost_since(), None);
+    fixture.execute(enter("fay", "eve")).unwrap();
 }
 
 #[test]
-fn a_room_waits_for_those_who_were_lost_with_their_node() {
+fn a_room_waits_for_occupants_lost_with_their_node() {
     let mut tea = definition(&[(Owner, "ann")]);
     tea.settings.persistent = false;
-    let mut lobby = with(tea);
-    lobby.execute(enter("bob", "Bob")).unwrap();
-    let lost = lobby.world.state.sessions.get(&session("bob")).unwrap();
+    let mut fixture = with(tea);
+    fixture.execute(enter("bob", "Bob")).unwrap();
+    let lost = fixture.world.state.sessions.get(&session("bob")).unwrap();
     let lost = Effect::SessionsEnded {
         departures: Vec::new(),
         sessions: vec![lost.clone()],
         reason: sessions::EndReason::NodeGone,
     };
-    lobby.on_effect(lost);
-    let since = lobby.rooms().abandoned().unwrap();
-    lobby.execute(Command::Expire(since)).unwrap();
-    assert_eq!(lobby.rooms().len(), 1);
+    fixture.on_effect(lost);
+    let since = fixture.rooms().abandoned().unwrap();
+    fixture.execute(Command::Expire(since)).unwrap();
+    assert_eq!(fixture.rooms().len(), 1);
     let later = Timestamp(since.0 + 1);
-    lobby.execute(Command::Expire(later)).unwrap();
-    assert_eq!(lobby.rooms().len(), 0);
+    fixture.execute(Command::Expire(later)).unwrap();
+    assert_eq!(fixture.rooms().len(), 0);
 }
 
 #[test]
-fn a_room_that_becomes_persistent_waits_for_nobody() {
+fn an_abandoned_room_that_becomes_persistent_does_not_expire() {
     let mut tea = definition(&[(Owner, "ann")]);
     tea.settings.persistent = false;
-    let mut lobby = with(tea);
-    lobby.execute(enter("bob", "Bob")).unwrap();
-    let lost = lobby.world.state.sessions.get(&session("bob")).unwrap();
+    let mut fixture = with(tea);
+    fixture.execute(enter("bob", "Bob")).unwrap();
+    let lost = fixture.world.state.sessions.get(&session("bob")).unwrap();
     let lost = Effect::SessionsEnded {
         departures: Vec::new(),
         sessions: vec![lost.clone()],
         reason: sessions::EndReason::NodeGone,
     };
-    lobby.on_effect(lost);
+    fixture.on_effect(lost);
     let kept = definition(&[(Owner, "ann")]);
-    lobby.execute(define(kept)).unwrap();
-    lobby.execute(Command::Expire(Timestamp(i64::MAX))).unwrap();
-    assert_eq!(lobby.rooms().len(), 1);
+    fixture.execute(define(kept)).unwrap();
+    fixture
+        .execute(Command::Expire(Timestamp(i64::MAX)))
+        .unwrap();
+    assert_eq!(fixture.rooms().len(), 1);
 }
 
 /// XEP-0045 §8 and §9.
 #[test]
-fn who_may_change_roles_and_affiliations() {
+fn role_and_affiliation_changes_require_privileges() {
     let lists = [(Owner, "ann"), (Admin, "bob"), (Member, "eve")];
-    let mut lobby = with(definition(&lists));
+    let mut fixture = with(definition(&lists));
     for who in ["ann", "bob", "eve", "fay"] {
-        lobby.execute(enter(who, who)).unwrap();
+        fixture.execute(enter(who, who)).unwrap();
     }
-    let role = |nick: &str, role| NewRank::Role(Resource::parse(nick).unwrap(), role);
-    let affiliation = |who: &str, affiliation| NewRank::Affiliation(bare(who), affiliation);
+    let role = |nick: &str, role| ModerationAction::Role(Resource::parse(nick).unwrap(), role);
+    let affiliation =
+        |who: &str, affiliation| ModerationAction::Affiliation(bare(who), affiliation);
     for (who, what, refusal) in [
         ("eve", role("fay", None), Refusal::NotPrivileged),
         ("bob", role("ann", None), Refusal::NotAllowed),
@@ -360,10 +363,10 @@ fn who_may_change_roles_and_affiliations() {
         ("ann", affiliation("ann", Some(Outcast)), Refusal::OwnBan),
         ("ann", affiliation("ann", None), Refusal::LastOwner),
     ] {
-        let refused = lobby.execute(moderate(who, what.clone())).unwrap_err();
+        let refused = fixture.execute(moderate(who, what.clone())).unwrap_err();
         assert_eq!(refused, refusal, "{who} {what:?}");
     }
-    let mut changes = |who, what| changes(lobby.execute(moderate(who, what)).unwrap());
+    let mut changes = |who, what| changes(fixture.execute(moderate(who, what)).unwrap());
     let muted = changes("bob", role("fay", Some(Role::Visitor)));
     assert_eq!(muted, [("fay".to_owned(), None, Ok(Role::Visitor))]);
     let kicked = changes("bob", role("fay", None));
@@ -374,8 +377,8 @@ fn who_may_change_roles_and_affiliations() {
 }
 
 #[test]
-fn a_room_that_a_client_creates_is_closed_until_it_is_configured() {
-    let mut lobby = Lobby::new();
+fn a_room_that_a_client_creates_is_locked_until_it_is_configured() {
+    let mut fixture = Fixture::new();
     let entering = |who: &str| {
         let mut command = enter(who, who);
         if let Command::Enter { entrant, .. } = &mut command {
@@ -383,37 +386,40 @@ fn a_room_that_a_client_creates_is_closed_until_it_is_configured() {
         }
         command
     };
-    lobby.execute(entering("ann")).unwrap();
-    let early = lobby.execute(entering("bob"));
+    fixture.execute(entering("ann")).unwrap();
+    let early = fixture.execute(entering("bob"));
     assert!(matches!(early, Err(Refusal::RoomNotFound(_))));
     let configure = |who: &str| Command::Configure {
         address: address(),
         by: Some(bare(who)),
         settings: Box::default(),
     };
-    let refused = lobby.execute(configure("bob")).unwrap_err();
+    let refused = fixture.execute(configure("bob")).unwrap_err();
     assert_eq!(refused, Refusal::NotPrivileged);
-    lobby.execute(configure("ann")).unwrap();
-    lobby.execute(entering("bob")).unwrap();
-    assert_eq!(lobby.list(Owner), ["ann"]);
+    fixture.execute(configure("ann")).unwrap();
+    fixture.execute(entering("bob")).unwrap();
+    assert_eq!(fixture.list(Owner), ["ann"]);
 }
 
 #[test]
-fn a_room_forgets_what_is_erased() {
-    let mut lobby = with(Definition {
+fn erased_messages_are_removed_from_history_and_subject() {
+    let mut fixture = with(Definition {
         subject: Some("Green?".into()),
         ..definition(&[(Owner, "ann")])
     });
-    lobby.execute(enter("ann", "Ann")).unwrap();
-    say(&mut lobby, "ann", "hi", 10).unwrap();
-    let since = lobby.tea().subject.as_ref().unwrap().at;
-    let mut forget = |message, place| {
-        let output = lobby.on_effect(Effect::RoomMessageErased { message, place });
-        (lobby.tea().history.len(), events(output))
+    fixture.execute(enter("ann", "Ann")).unwrap();
+    say(&mut fixture, "ann", "hi", 10).unwrap();
+    let since = fixture.tea().subject.as_ref().unwrap().at;
+    let mut forget = |message, location| {
+        let output = fixture.on_effect(Effect::RoomMessageErased {
+            message,
+            place: location,
+        });
+        (fixture.tea().history.len(), events(output))
     };
-    assert_eq!(forget(2, Place::History(address())), (1, vec![]));
-    assert_eq!(forget(1, Place::History(address())), (0, vec![]));
-    let subject = |since| Place::Subject(address(), since);
+    assert_eq!(forget(2, MessageLocation::History(address())), (1, vec![]));
+    assert_eq!(forget(1, MessageLocation::History(address())), (0, vec![]));
+    let subject = |since| MessageLocation::Subject(address(), since);
     assert_eq!(forget(1, subject(Timestamp(5))), (0, vec![]), "a newer one");
     let removed = RoomEvent::SubjectChanged(None);
     assert_eq!(forget(1, subject(since)), (0, vec![removed]));

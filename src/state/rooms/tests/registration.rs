@@ -11,11 +11,11 @@ fn register(who: &str, wanted: Option<&str>) -> Command {
         address: address(),
         user: bare(who),
         nick: wanted.map(nick),
-        question: "<message id='may-he'/>".into(),
+        approval_request: "<message id='may-he'/>".into(),
     })
 }
 
-fn open_room(change: impl FnOnce(&mut Settings)) -> Lobby {
+fn open_room(change: impl FnOnce(&mut Settings)) -> Fixture {
     let mut tea = definition(&[(Owner, "ann"), (Admin, "dan"), (Outcast, "eve")]);
     tea.settings.registration_enabled = true;
     tea.settings.can_change_nickname = true;
@@ -24,80 +24,86 @@ fn open_room(change: impl FnOnce(&mut Settings)) -> Lobby {
 }
 
 #[test]
-fn a_registered_nickname_is_kept_for_its_user() {
-    let mut lobby = open_room(|_| ());
-    lobby.execute(enter("fay", "Fay")).unwrap();
+fn a_registered_nickname_is_reserved_for_its_user() {
+    let mut fixture = open_room(|_| ());
+    fixture.execute(enter("fay", "Fay")).unwrap();
     let taken = |name: &str| Err(Refusal::NicknameTaken(name.into()));
-    let in_use = lobby.execute(register("bob", Some("Fay")));
+    let in_use = fixture.execute(register("bob", Some("Fay")));
     assert_eq!(in_use, taken("Fay"));
-    lobby.execute(register("bob", Some("Bobby"))).unwrap();
-    assert_eq!(lobby.list(Member), ["bob"]);
-    assert_eq!(lobby.execute(enter("cid", "Bobby")), taken("Bobby"));
-    assert_eq!(lobby.execute(enter("fay", "Bobby")), taken("Bobby"));
+    fixture.execute(register("bob", Some("Bobby"))).unwrap();
+    assert_eq!(fixture.list(Member), ["bob"]);
+    assert_eq!(fixture.execute(enter("cid", "Bobby")), taken("Bobby"));
+    assert_eq!(fixture.execute(enter("fay", "Bobby")), taken("Bobby"));
     assert_eq!(
-        lobby.execute(register("cid", Some("Bobby"))),
+        fixture.execute(register("cid", Some("Bobby"))),
         taken("Bobby")
     );
-    lobby.execute(enter("bob", "Other")).unwrap();
-    lobby.execute(enter("bob", "Bobby")).unwrap();
-    lobby.execute(register("bob", None)).unwrap();
-    assert_eq!(lobby.list(Member), [""; 0]);
-    lobby.execute(leave("bob")).unwrap();
-    lobby.execute(enter("cid", "Bobby")).unwrap();
+    fixture.execute(enter("bob", "Other")).unwrap();
+    fixture.execute(enter("bob", "Bobby")).unwrap();
+    fixture.execute(register("bob", None)).unwrap();
+    assert_eq!(fixture.list(Member), [""; 0]);
+    fixture.execute(leave("bob")).unwrap();
+    fixture.execute(enter("cid", "Bobby")).unwrap();
 }
 
 #[test]
 fn an_admin_who_registers_stays_one() {
-    let mut lobby = open_room(|_| ());
-    lobby.execute(register("dan", Some("Danny"))).unwrap();
-    lobby.execute(register("dan", None)).unwrap();
-    assert_eq!(lobby.list(Admin), ["dan"]);
-    assert_eq!(lobby.tea().affiliations.nicks().count(), 0);
+    let mut fixture = open_room(|_| ());
+    fixture.execute(register("dan", Some("Danny"))).unwrap();
+    fixture.execute(register("dan", None)).unwrap();
+    assert_eq!(fixture.list(Admin), ["dan"]);
+    assert_eq!(fixture.tea().affiliations.nicks().count(), 0);
 }
 
 #[test]
 fn a_room_can_refuse_registrations() {
-    let mut lobby = open_room(|_| ());
-    let refused = lobby.execute(register("eve", Some("Eve")));
+    let mut fixture = open_room(|_| ());
+    let refused = fixture.execute(register("eve", Some("Eve")));
     assert_eq!(refused, Err(Refusal::NotAllowed));
-    let mut lobby = open_room(|settings| settings.registration_enabled = false);
-    let refused = lobby.execute(register("bob", Some("Bob")));
+    let mut fixture = open_room(|settings| settings.registration_enabled = false);
+    let refused = fixture.execute(register("bob", Some("Bob")));
     assert_eq!(refused, Err(Refusal::NotAllowed));
 }
 
 #[test]
-fn the_admins_of_a_room_for_members_are_asked() {
-    let mut lobby = open_room(|settings| settings.members_only = true);
-    let output = lobby.execute(register("bob", Some("Bob"))).unwrap();
+fn registration_with_a_members_only_room_needs_admin_approval() {
+    let mut fixture = open_room(|settings| settings.members_only = true);
+    let output = fixture.execute(register("bob", Some("Bob"))).unwrap();
     let asked = output.effects.iter().filter_map(|effect| match effect {
         Effect::MessageOffered(message) => Some((message.to.to_string(), &*message.stanza)),
         _ => None,
     });
-    let question = "<message id='may-he'/>";
+    let approval_request = "<message id='may-he'/>";
     let asked: Vec<_> = asked.collect();
     assert_eq!(
         asked,
         [
-            ("ann@example.org".into(), question),
-            ("dan@example.org".into(), question)
+            ("ann@example.org".into(), approval_request),
+            ("dan@example.org".into(), approval_request)
         ]
     );
-    assert_eq!(lobby.list(Member), [""; 0]);
-    let approve = moderate("dan", NewRank::Affiliation(bare("bob"), Some(Member)));
-    assert_eq!(invited(lobby.execute(approve).unwrap()).len(), 1);
-    let reserve = moderate("dan", NewRank::Nickname(bare("bob"), Some(nick("Bob"))));
-    lobby.execute(reserve).unwrap();
-    assert_eq!(lobby.tea().affiliations.holder("Bob"), Some(&bare("bob")));
+    assert_eq!(fixture.list(Member), [""; 0]);
+    let approve = moderate(
+        "dan",
+        ModerationAction::Affiliation(bare("bob"), Some(Member)),
+    );
+    assert_eq!(invited(fixture.execute(approve).unwrap()).len(), 1);
+    let reserve = moderate(
+        "dan",
+        ModerationAction::Nickname(bare("bob"), Some(nick("Bob"))),
+    );
+    fixture.execute(reserve).unwrap();
+    assert_eq!(fixture.tea().affiliations.holder("Bob"), Some(&bare("bob")));
     // Members can change their nickname without approval.
-    lobby.execute(register("bob", Some("Robert"))).unwrap();
-    assert_eq!(lobby.tea().affiliations.holder("Bob"), None);
+    fixture.execute(register("bob", Some("Robert"))).unwrap();
+    assert_eq!(fixture.tea().affiliations.holder("Bob"), None);
 }
 
 #[test]
-fn a_room_can_insist_on_reserved_nicknames() {
-    let mut lobby = open_room(|settings| settings.login_restricted_to_nickname = true);
-    lobby.execute(register("bob", Some("Bob"))).unwrap();
-    let entered = events(lobby.execute(enter("bob", "Other")).unwrap());
+fn a_room_can_enforce_reserved_nicknames() {
+    let mut fixture = open_room(|settings| settings.login_restricted_to_nickname = true);
+    fixture.execute(register("bob", Some("Bob"))).unwrap();
+    let entered = events(fixture.execute(enter("bob", "Other")).unwrap());
     let [
         RoomEvent::Entered {
             occupant,
@@ -109,14 +115,14 @@ fn a_room_can_insist_on_reserved_nicknames() {
         panic!("{entered:?}")
     };
     assert_eq!(occupant.nick, "Bob");
-    let changed = lobby.execute(enter("bob", "Other"));
+    let changed = fixture.execute(enter("bob", "Other"));
     assert_eq!(changed, Err(Refusal::NicknameFixed));
-    lobby.execute(enter("fay", "Anything")).unwrap();
+    fixture.execute(enter("fay", "Anything")).unwrap();
 }
 
 #[test]
-fn occupants_hear_of_new_affiliations_outside() {
-    let mut lobby = open_room(|_| ());
+fn occupants_are_notified_of_affiliation_changes_of_non_occupants() {
+    let mut fixture = open_room(|_| ());
     let changed = |output| {
         let outside = |event| match event {
             RoomEvent::AffiliationChanged(who, what) => Some((who, what)),
@@ -125,14 +131,14 @@ fn occupants_hear_of_new_affiliations_outside() {
         let all = events(output).into_iter().filter_map(outside);
         all.collect::<Vec<_>>()
     };
-    let unheard = lobby.execute(grant(Member, &["fay"], false)).unwrap();
+    let unheard = fixture.execute(grant(Member, &["fay"], false)).unwrap();
     assert_eq!(changed(unheard), [], "the room has no occupants");
-    lobby.execute(enter("bob", "Bob")).unwrap();
-    let heard = lobby.execute(grant(Member, &["bob", "cid", "fay"], false));
+    fixture.execute(enter("bob", "Bob")).unwrap();
+    let heard = fixture.execute(grant(Member, &["bob", "cid", "fay"], false));
     assert_eq!(changed(heard.unwrap()), [(bare("cid"), Some(Member))]);
-    let heard = lobby.execute(revoke(Member, named("cid"))).unwrap();
+    let heard = fixture.execute(revoke(Member, named("cid"))).unwrap();
     assert_eq!(changed(heard), [(bare("cid"), None)]);
-    let renamed = lobby.on_effect(Effect::UserRenamed {
+    let renamed = fixture.on_effect(Effect::UserRenamed {
         from: local("fay"),
         to: local("flo"),
     });
@@ -141,67 +147,69 @@ fn occupants_hear_of_new_affiliations_outside() {
 }
 
 #[test]
-fn whoever_is_invited_to_a_room_for_members_becomes_one() {
-    let mut lobby = open_room(|settings| settings.members_only = true);
-    lobby.execute(enter("ann", "Ann")).unwrap();
+fn an_occupants_invitation_to_a_members_only_room_grants_membership() {
+    let mut fixture = open_room(|settings| settings.members_only = true);
+    fixture.execute(enter("ann", "Ann")).unwrap();
     let invite = |names: &[&str], by: Option<&str>| Command::Invite {
         address: address(),
         names: names.iter().map(|who| named(who)).collect(),
         reason: None,
         by: by.map(|by| (session(by), serial(by))),
     };
-    lobby.execute(invite(&["bob"], None)).unwrap();
-    assert_eq!(lobby.list(Member), [""; 0], "the API only invites");
-    lobby.execute(invite(&["bob", "eve"], Some("ann"))).unwrap();
+    fixture.execute(invite(&["bob"], None)).unwrap();
+    assert_eq!(fixture.list(Member), [""; 0], "the API only invites");
+    fixture
+        .execute(invite(&["bob", "eve"], Some("ann")))
+        .unwrap();
     assert_eq!(
-        (lobby.list(Member), lobby.list(Outcast)),
+        (fixture.list(Member), fixture.list(Outcast)),
         (vec!["bob".into()], vec!["eve".into()])
     );
-    lobby.execute(enter("bob", "Bob")).unwrap();
+    fixture.execute(enter("bob", "Bob")).unwrap();
 }
 
 #[test]
-fn who_blocks_the_inviter_hears_nothing() {
-    let mut lobby = open_room(|_| {});
-    lobby.execute(enter("ann", "Ann")).unwrap();
-    lobby.world.apply(create("bob")).outcome.unwrap();
+fn a_user_who_blocks_the_inviter_gets_no_invitation() {
+    let mut fixture = open_room(|_| {});
+    fixture.execute(enter("ann", "Ann")).unwrap();
+    fixture.world.apply(create("bob")).outcome.unwrap();
     let block = blocks::Command::Block {
         username: local("bob"),
         jids: vec![bare("ann").into()],
     };
-    lobby.world.apply(block).outcome.unwrap();
+    fixture.world.apply(block).outcome.unwrap();
     let invite = Command::Invite {
         address: address(),
         names: vec![named("bob"), named("cid")],
         reason: Some("Tea?".into()),
         by: Some((session("ann"), serial("ann"))),
     };
-    let told: Vec<_> = invited(lobby.execute(invite).unwrap())
+    let invitees: Vec<_> = invited(fixture.execute(invite).unwrap())
         .into_iter()
         .map(|(to, _)| to)
         .collect();
-    assert_eq!(told, ["cid@example.org"]);
+    assert_eq!(invitees, ["cid@example.org"]);
 }
 
 #[test]
-fn who_joins_or_leaves_a_group_changes_inside_too() {
+fn group_membership_changes_apply_to_occupants() {
     let mut tea = definition(&[(Owner, "ann"), (Member, "Crew")]);
     tea.settings.members_only = true;
-    let mut lobby = with(tea);
-    lobby.execute(enter("cid", "Cid")).unwrap();
-    lobby.execute(enter("dan", "Dan")).unwrap();
-    let applied = lobby.world.apply(groups::Command::Leave {
+    let mut fixture = with(tea);
+    fixture.execute(enter("cid", "Cid")).unwrap();
+    fixture.execute(enter("dan", "Dan")).unwrap();
+    let applied = fixture.world.apply(groups::Command::Leave {
         jid: bare("cid"),
         groups: vec!["Crew".into()],
     });
     let left = applied.events.iter().filter_map(|event| match event {
         Event::Room {
-            event: RoomEvent::Left(who, why),
+            event: RoomEvent::Left(who, reason),
             ..
-        } => Some((&*who.nick, *why)),
+        } => Some((&*who.nick, *reason)),
         _ => None,
     });
     let left: Vec<_> = left.collect();
     assert_eq!(left, [("Cid", LeaveReason::NoLongerMember)]);
-    lobby.check_indexes();
+    fixture.check_indexes();
 }

@@ -17,23 +17,26 @@ enum Step {
 }
 
 fn step() -> impl Strategy<Value = Step> {
-    let who = || select(PEOPLE.to_vec());
+    let who = || select(USERS.to_vec());
     let nick = || select(vec!["Ann", "Bob", "Cid"]);
     let parse = |nick| Resource::parse(nick).unwrap();
     let role = prop::option::of(select(Role::ALL.to_vec()));
     let affiliation = || prop::option::of(select(Affiliation::ALL.to_vec()));
     let rank = prop_oneof![
-        (nick(), role).prop_map(move |(nick, role)| NewRank::Role(parse(nick), role)),
-        (who(), affiliation()).prop_map(|(user, what)| NewRank::Affiliation(bare(user), what)),
-        (who(), nick())
-            .prop_map(move |(user, nick)| NewRank::Nickname(bare(user), Some(parse(nick)))),
+        (nick(), role).prop_map(move |(nick, role)| ModerationAction::Role(parse(nick), role)),
+        (who(), affiliation())
+            .prop_map(|(user, what)| ModerationAction::Affiliation(bare(user), what)),
+        (who(), nick()).prop_map(move |(user, nick)| ModerationAction::Nickname(
+            bare(user),
+            Some(parse(nick))
+        )),
     ];
     let register = (who(), prop::option::of(nick())).prop_map(move |(user, nick)| {
         Command::Register(Registration {
             address: address(),
             user: bare(user),
             nick: nick.map(parse),
-            question: "<message/>".into(),
+            approval_request: "<message/>".into(),
         })
     });
     let command = prop_oneof![
@@ -51,16 +54,21 @@ fn step() -> impl Strategy<Value = Step> {
     ]
 }
 
-fn take(lobby: &mut Lobby, step: Step) -> Result<Output, Refusal> {
+fn run_step(fixture: &mut Fixture, step: Step) -> Result<Output, Refusal> {
     match step {
-        Step::Command(command) => lobby.execute(*command),
-        Step::Say(who) if lobby.rooms().get("conference.example.org", "tea").is_some() => {
-            say(lobby, who, "hi", 3)
+        Step::Command(command) => fixture.execute(*command),
+        Step::Say(who)
+            if fixture
+                .rooms()
+                .get("conference.example.org", "tea")
+                .is_some() =>
+        {
+            say(fixture, who, "hi", 3)
         }
         Step::Say(_) => Ok(Output::default()),
         Step::End(who, reason) => {
-            let session = lobby.world.state.sessions.get(&session(who)).unwrap();
-            Ok(lobby.on_effect(Effect::SessionsEnded {
+            let session = fixture.world.state.sessions.get(&session(who)).unwrap();
+            Ok(fixture.on_effect(Effect::SessionsEnded {
                 departures: Vec::new(),
                 sessions: vec![session.clone()],
                 reason,
@@ -103,7 +111,7 @@ proptest! {
                 }
                 other.world.state.rooms = restored;
             }
-            prop_assert_eq!(take(&mut one, step.clone()), take(&mut other, step));
+            prop_assert_eq!(run_step(&mut one, step.clone()), run_step(&mut other, step));
             check_nicknames(one.rooms());
         }
         prop_assert!(one.rooms().records().eq(other.rooms().records()));

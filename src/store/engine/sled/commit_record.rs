@@ -1,6 +1,6 @@
 //! The commit record, which every batch writes last. If it is on disk, so is the rest of the batch.
 //!
-//! It also carries the small records of [`Space::Meta`], which change with almost every batch.
+//! It also carries the small records of [`Keyspace::Meta`], which change with almost every batch.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -8,9 +8,9 @@ use std::io;
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
-use super::failed;
 use super::record::{self, MAX_RECORD, Record};
-use crate::engine::{Space, damaged};
+use super::to_io_error;
+use crate::engine::{Keyspace, damaged};
 
 /// Sorts before all other keys. sled rewrites this key's leaf with each batch, so it should have
 /// few neighbours: here they are the oldest log entries, which are soon deleted.
@@ -19,7 +19,7 @@ const KEY: &[u8] = &[0];
 const FORMAT: u8 = 1;
 
 /// For each keyspace number, an exclusive upper bound of its keys.
-pub(super) type Ends = BTreeMap<u8, u64>;
+pub(super) type KeyspaceEnds = BTreeMap<u8, u64>;
 
 /// Marks a batch as complete.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -27,15 +27,15 @@ pub(super) struct CommitRecord {
     /// The number of the batch, counted from 1.
     pub batch: u64,
     /// Records at or after these keys belong to an unfinished batch.
-    pub ends: Ends,
-    /// The records of [`Space::Meta`].
+    pub ends: KeyspaceEnds,
+    /// The records of [`Keyspace::Meta`].
     pub meta: BTreeMap<u64, Bytes>,
 }
 
 impl CommitRecord {
     /// The commit record of the newest batch, or an empty one in a new store.
     pub fn read(db: &::sled::Db) -> io::Result<Self> {
-        let Some(stored) = db.get(KEY).map_err(failed)? else {
+        let Some(stored) = db.get(KEY).map_err(to_io_error)? else {
             return Ok(Self::default());
         };
         let Record::Value(bytes) = record::decode(KEY, &stored)? else {
@@ -53,7 +53,7 @@ impl CommitRecord {
     /// Returns its key and its encoding.
     ///
     /// # Errors
-    /// [`Space::Meta`] holds more than fits into a record.
+    /// [`Keyspace::Meta`] holds more than fits into a record.
     pub fn encode(&self) -> io::Result<(&'static [u8], Vec<u8>)> {
         let body = postcard::to_extend(self, vec![FORMAT]).map_err(io::Error::other)?;
         if body.len() > MAX_RECORD {
@@ -67,7 +67,7 @@ impl CommitRecord {
 
     /// The exclusive upper bound of the keyspace's committed keys. It is 0 for a keyspace that no
     /// batch has written to, such as one that is new in this release.
-    pub fn end_of(&self, space: Space) -> u64 {
+    pub fn end_of(&self, space: Keyspace) -> u64 {
         self.ends.get(&(space as u8)).copied().unwrap_or(0)
     }
 }
@@ -81,10 +81,10 @@ mod tests {
 
     /// An upgrade may add a keyspace. A directory of the old release must still open.
     #[test]
-    fn a_space_without_an_end_is_empty() {
+    fn a_keyspace_without_an_end_is_empty() {
         let dir = tempfile::tempdir().unwrap();
         let put = |key| Op::Put {
-            space: Space::Audit,
+            space: Keyspace::Audit,
             key,
             value: Bytes::from_static(b"entry"),
         };
@@ -92,7 +92,7 @@ mod tests {
         let ops = vec![put(0), put(1)];
         engine.write(Batch { ops }).unwrap();
         // As if the keyspace's first batch had been interrupted before its commit record.
-        engine.commit.ends.remove(&(Space::Audit as u8));
+        engine.commit.ends.remove(&(Keyspace::Audit as u8));
         let (key, commit) = engine.commit.encode().unwrap();
         engine.db.db().unwrap().insert(key, commit).unwrap();
         drop(engine);
@@ -100,7 +100,7 @@ mod tests {
         let mut engine = SledEngine::open(dir.path(), 8 << 20).unwrap();
         let all = |engine: &SledEngine| {
             let reader = engine.reader();
-            reader.range(Space::Audit, 0..u64::MAX, Order::Ascending, 9)
+            reader.range(Keyspace::Audit, 0..u64::MAX, Order::Ascending, 9)
         };
         assert_eq!(all(&engine).unwrap(), []);
         engine.write(Batch { ops: vec![put(0)] }).unwrap();

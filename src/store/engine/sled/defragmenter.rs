@@ -17,10 +17,10 @@ use std::thread::{self, JoinHandle};
 
 use sled::{Db, IVec};
 
-use super::failed;
 use super::opening::free_bytes;
 use super::replacement::{self, Replacement};
 use super::synced_db::RECORD_OVERHEAD;
+use super::to_io_error;
 
 /// A smaller file is never defragmented.
 const MIN_LENGTH: u64 = 16 << 20;
@@ -30,14 +30,14 @@ const MAX_AMPLIFICATION: u64 = 3;
 
 /// The expected ratio of a new file's size to that of its records. Measured: 1.3, and up to 2.7
 /// with a writer at full speed.
-const NEW_AMPLIFICATION: u64 = 2;
+const EXPECTED_AMPLIFICATION: u64 = 2;
 
 /// Disk space that a copy leaves free for the writer. Checked after each step.
-const RESERVE: u64 = 16 << 20;
+const RESERVED_SPACE: u64 = 16 << 20;
 
 /// How many records the thread copies before it applies the writer's changes. It tries to leave no
 /// more changed records than this for the writer to copy.
-const STEP: usize = 256;
+const COPY_BATCH: usize = 256;
 
 /// Maximum number of rounds to get that close to the writer.
 const MAX_CATCH_UPS: usize = 16;
@@ -55,7 +55,7 @@ pub(super) struct Defragmenter {
 }
 
 struct Running {
-    task: Arc<Task>,
+    task: Arc<CopyTask>,
     thread: JoinHandle<io::Result<Option<Replacement>>>,
 }
 
@@ -118,7 +118,7 @@ impl Defragmenter {
     }
 
     fn start(&mut self, db: &Arc<Db>, length: u64) -> io::Result<()> {
-        let task = Arc::new(Task {
+        let task = Arc::new(CopyTask {
             db: Arc::clone(db),
             dir: self.dir.clone(),
             changed: Mutex::new(Some(BTreeSet::new())),
@@ -152,33 +152,33 @@ fn due_after(length: u64) -> u64 {
 }
 
 /// What the thread and the writer share.
-struct Task {
+struct CopyTask {
     db: Arc<Db>,
     dir: PathBuf,
     /// The keys of records that may differ in the copy. `None` stops the thread.
     changed: Mutex<Option<BTreeSet<Vec<u8>>>>,
 }
 
-impl Task {
+impl CopyTask {
     /// Copies the records if a file of this length exceeds [`MAX_AMPLIFICATION`].
     fn run(&self, length: u64, cache_bytes: u64) -> io::Result<Option<Replacement>> {
         let Some(used) = self.measure(length / MAX_AMPLIFICATION)? else {
             return Ok(None);
         };
-        self.need_room(used * NEW_AMPLIFICATION)?;
+        self.require_free_space(used * EXPECTED_AMPLIFICATION)?;
         let copy = Replacement::create(&self.dir, cache_bytes)?;
         let mut from = Bound::Unbounded;
         while let Some(last) = self.copy_step(&copy, from)? {
-            self.need_room(0)?;
+            self.require_free_space(0)?;
             // Later steps read the other keys.
             let changed = self.take_changed()?.into_iter();
             self.copy_keys(&copy, changed.take_while(|key| **key <= *last))?;
             from = Bound::Excluded(last);
         }
         for _ in 0..MAX_CATCH_UPS {
-            self.need_room(0)?;
+            self.require_free_space(0)?;
             self.catch_up(&copy)?;
-            if self.changed().as_ref().map_or(0, BTreeSet::len) <= STEP {
+            if self.changed().as_ref().map_or(0, BTreeSet::len) <= COPY_BATCH {
                 break;
             }
         }
@@ -189,7 +189,7 @@ impl Task {
     fn measure(&self, limit: u64) -> io::Result<Option<u64>> {
         let mut used = 0;
         for record in self.db.iter().values() {
-            used += (record.map_err(failed)?.len() + RECORD_OVERHEAD) as u64;
+            used += (record.map_err(to_io_error)?.len() + RECORD_OVERHEAD) as u64;
             if used > limit {
                 return Ok(None);
             }
@@ -202,8 +202,8 @@ impl Task {
     /// Copies the next records and returns the last key. Each step uses a new iterator, because an
     /// iterator keeps the version of a page that it first saw.
     fn copy_step(&self, copy: &Replacement, from: Bound<IVec>) -> io::Result<Option<IVec>> {
-        let next = self.db.range((from, Bound::Unbounded)).take(STEP);
-        let records: Vec<_> = next.collect::<Result<_, _>>().map_err(failed)?;
+        let next = self.db.range((from, Bound::Unbounded)).take(COPY_BATCH);
+        let records: Vec<_> = next.collect::<Result<_, _>>().map_err(to_io_error)?;
         copy.append(&records)?;
         Ok(records.last().map(|(key, _)| key.clone()))
     }
@@ -219,14 +219,14 @@ impl Task {
         copy: &Replacement,
         mut keys: impl Iterator<Item = Vec<u8>>,
     ) -> io::Result<()> {
-        keys.try_for_each(|key| copy.set(&key, self.db.get(&key).map_err(failed)?))
+        keys.try_for_each(|key| copy.set(&key, self.db.get(&key).map_err(to_io_error)?))
     }
 
-    fn need_room(&self, bytes: u64) -> io::Result<()> {
-        let (free, needed) = (free_bytes(&self.dir)? >> 20, (bytes + RESERVE) >> 20);
+    fn require_free_space(&self, bytes: u64) -> io::Result<()> {
+        let (free, needed) = (free_bytes(&self.dir)? >> 20, (bytes + RESERVED_SPACE) >> 20);
         if free < needed {
-            let why = format!("the disk has {free} MiB free, but a copy needs {needed} MiB");
-            return Err(io::Error::new(io::ErrorKind::StorageFull, why));
+            let reason = format!("the disk has {free} MiB free, but a copy needs {needed} MiB");
+            return Err(io::Error::new(io::ErrorKind::StorageFull, reason));
         }
         Ok(())
     }

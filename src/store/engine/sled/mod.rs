@@ -44,7 +44,7 @@ use self::reader::SledReader;
 use self::synced_db::SyncedDb;
 use self::watermark::DurableWatermark;
 use self::write_set::{RecordChanges, WriteSet};
-use super::{Batch, LedgerReader, LogEngine, Op, Space, damaged};
+use super::{Batch, Keyspace, LogEngine, Op, TableReader, damaged};
 
 /// sled's handle, shared with the readers. `None` once the engine is closed.
 type SharedDb = Arc<ArcSwapOption<::sled::Db>>;
@@ -167,16 +167,16 @@ impl LogEngine for SledEngine {
         for op in batch.ops {
             match op {
                 Op::Put {
-                    space: Space::Meta,
+                    space: Keyspace::Meta,
                     key,
                     value,
                 } => drop(meta.insert(key, value)),
                 Op::Delete {
-                    space: Space::Meta,
+                    space: Keyspace::Meta,
                     key,
                 } => drop(meta.remove(&key)),
                 Op::DeleteRange {
-                    space: Space::Meta,
+                    space: Keyspace::Meta,
                     keys,
                 } => meta.retain(|key, _| !keys.contains(key)),
                 Op::Put { space, key, value } => writes.put(space, key, value)?,
@@ -197,11 +197,11 @@ impl LogEngine for SledEngine {
         self.watermark.set(self.commit.batch)
     }
 
-    fn room(&self) -> usize {
-        self.db.room()
+    fn bytes_until_sync(&self) -> usize {
+        self.db.bytes_until_sync()
     }
 
-    fn reader(&self) -> Arc<dyn LedgerReader> {
+    fn reader(&self) -> Arc<dyn TableReader> {
         Arc::new(SledReader::new(self.db.shared(), Arc::clone(&self.layout)))
     }
 
@@ -239,7 +239,7 @@ fn open_sled(dir: &Path, cache_bytes: u64) -> io::Result<::sled::Db> {
             io::ErrorKind::ResourceBusy,
             format!("{} is in use by another process", dir.display()),
         ),
-        other => failed(other),
+        other => to_io_error(other),
     })
 }
 
@@ -249,7 +249,7 @@ fn sync_files(dir: &Path, db: &::sled::Db, is_new: bool) -> io::Result<File> {
     let file = File::open(dir.join("db"))?;
     file.sync_data()?;
     if is_new {
-        db.flush().map_err(failed)?;
+        db.flush().map_err(to_io_error)?;
         file.sync_all()?;
         File::open(dir)?.sync_all()?;
     }
@@ -259,16 +259,16 @@ fn sync_files(dir: &Path, db: &::sled::Db, is_new: bool) -> io::Result<File> {
 /// Deletes what an unfinished batch appended.
 fn delete_uncommitted(db: &mut SyncedDb, commit: &CommitRecord) -> io::Result<()> {
     let stored = db.db()?;
-    for space in Space::ALL {
+    for space in Keyspace::ALL {
         let uncommitted = record::key_range(space, commit.end_of(space)..u64::MAX);
         for key in stored.range(uncommitted).keys() {
-            db.remove(&key.map_err(failed)?)?;
+            db.remove(&key.map_err(to_io_error)?)?;
         }
     }
     Ok(())
 }
 
-fn failed(error: ::sled::Error) -> io::Error {
+fn to_io_error(error: ::sled::Error) -> io::Error {
     match error {
         ::sled::Error::Io(e) => e,
         ::sled::Error::Corruption { .. } => damaged("the log engine found corrupt pages"),

@@ -11,13 +11,13 @@ use super::replacement;
 
 /// What opening may write besides the page table: the rest of one segment, a new segment, and the
 /// node's first entries.
-const ROOM: u64 = 4 << 20;
+const STARTUP_SPACE: u64 = 4 << 20;
 
 /// The page table is smaller than the file by at least this factor.
-const PAGES_PER_LIST: u64 = 64;
+const PAGE_TABLE_RATIO: u64 = 64;
 
 /// The suffix of a page table snapshot that sled is still writing.
-const UNFINISHED: &str = ".generating";
+const UNFINISHED_SUFFIX: &str = ".generating";
 
 /// Call before sled opens `dir`. `has_store` says whether it has files there.
 ///
@@ -28,14 +28,14 @@ pub(super) fn prepare(dir: &Path, has_store: bool) -> io::Result<()> {
     let mut length = 0;
     if has_store {
         delete_unfinished(dir)?;
-        replacement::settle(dir)?;
+        replacement::complete_or_roll_back(dir)?;
         // A killed process may have left data only in the page cache. sled's page table snapshot is
         // synced immediately, and must not refer to pages that a power failure can still lose.
         let file = File::open(dir.join("db"))?;
         file.sync_all()?;
         length = file.metadata()?.len();
     }
-    let needed = ROOM + length / PAGES_PER_LIST;
+    let needed = STARTUP_SPACE + length / PAGE_TABLE_RATIO;
     let free = free_bytes(dir)?;
     if free < needed {
         return Err(io::Error::new(
@@ -61,7 +61,11 @@ pub(super) fn free_bytes(dir: &Path) -> io::Result<u64> {
 fn delete_unfinished(dir: &Path) -> io::Result<()> {
     for file in fs::read_dir(dir)? {
         let file = file?;
-        if file.file_name().to_string_lossy().ends_with(UNFINISHED) {
+        if file
+            .file_name()
+            .to_string_lossy()
+            .ends_with(UNFINISHED_SUFFIX)
+        {
             fs::remove_file(file.path())?;
         }
     }

@@ -9,13 +9,13 @@ use sled::{Db, IVec};
 
 use super::commit_record::CommitRecord;
 use super::record::{self, Chunks, Record};
-use super::{SharedDb, failed};
-use crate::engine::{LedgerReader, Order, Space, closed, damaged, first_in_order};
+use super::{SharedDb, to_io_error};
+use crate::engine::{Keyspace, Order, TableReader, closed, damaged, first_in_order};
 
 /// Maximum value size, in bytes. A larger length means corruption.
 const MAX_VALUE: u64 = 1 << 30;
 
-/// The [`LedgerReader`] of the sled engine.
+/// The [`TableReader`] of the sled engine.
 pub(super) struct SledReader {
     db: SharedDb,
     /// Keeps the writer from moving values between records during a read.
@@ -32,15 +32,18 @@ impl SledReader {
     }
 }
 
-impl LedgerReader for SledReader {
-    fn get(&self, space: Space, key: u64) -> io::Result<Option<Bytes>> {
+impl TableReader for SledReader {
+    fn get(&self, space: Keyspace, key: u64) -> io::Result<Option<Bytes>> {
         let _shared = self.layout.read().unwrap_or_else(PoisonError::into_inner);
         let db = self.db()?;
-        if space == Space::Meta {
+        if space == Keyspace::Meta {
             return Ok(CommitRecord::read(&db)?.meta.remove(&key));
         }
         let mut scan = Scan::new(&db, space, key..key.saturating_add(1), Order::Ascending);
-        match db.get(record::record_key(space, key)).map_err(failed)? {
+        match db
+            .get(record::record_key(space, key))
+            .map_err(to_io_error)?
+        {
             Some(stored) => scan.read_record(key, stored)?,
             None => scan.read_block_before()?,
         }
@@ -49,7 +52,7 @@ impl LedgerReader for SledReader {
 
     fn range(
         &self,
-        space: Space,
+        space: Keyspace,
         keys: Range<u64>,
         order: Order,
         limit: usize,
@@ -59,7 +62,7 @@ impl LedgerReader for SledReader {
         if keys.is_empty() {
             return Ok(Vec::new());
         }
-        if space == Space::Meta {
+        if space == Keyspace::Meta {
             let meta = CommitRecord::read(&db)?.meta;
             let found = meta.into_iter().filter(|(key, _)| keys.contains(key));
             return Ok(first_in_order(found, order, limit));
@@ -71,14 +74,14 @@ impl LedgerReader for SledReader {
 /// A range scan in progress.
 struct Scan<'a> {
     db: &'a Db,
-    space: Space,
+    space: Keyspace,
     keys: Range<u64>,
     order: Order,
     found: Vec<(u64, Bytes)>,
 }
 
 impl<'a> Scan<'a> {
-    fn new(db: &'a Db, space: Space, keys: Range<u64>, order: Order) -> Self {
+    fn new(db: &'a Db, space: Keyspace, keys: Range<u64>, order: Order) -> Self {
         Self {
             db,
             space,
@@ -103,7 +106,7 @@ impl<'a> Scan<'a> {
                 Order::Descending => records.next_back(),
             };
             let Some(next) = next else { break };
-            let (key, stored) = next.map_err(failed)?;
+            let (key, stored) = next.map_err(to_io_error)?;
             if let Some(first) = record::first_key(&key)? {
                 self.read_record(first, stored)?;
             }
@@ -141,11 +144,11 @@ impl<'a> Scan<'a> {
 }
 
 /// The last record of a keyspace that begins before `key`. `None` if that is a chunk.
-pub(super) fn record_before(db: &Db, space: Space, key: u64) -> io::Result<Option<(u64, IVec)>> {
+pub(super) fn record_before(db: &Db, space: Keyspace, key: u64) -> io::Result<Option<(u64, IVec)>> {
     let Some(last) = db.range(record::key_range(space, 0..key)).next_back() else {
         return Ok(None);
     };
-    let (record_key, stored) = last.map_err(failed)?;
+    let (record_key, stored) = last.map_err(to_io_error)?;
     Ok(record::first_key(&record_key)?.map(|first| (first, stored)))
 }
 
@@ -153,7 +156,7 @@ pub(super) fn record_before(db: &Db, space: Space, key: u64) -> io::Result<Optio
 /// match the record, this retries with the newer record.
 fn read_values(
     db: &Db,
-    space: Space,
+    space: Keyspace,
     first: u64,
     mut stored: IVec,
 ) -> io::Result<Vec<Option<Bytes>>> {
@@ -167,7 +170,7 @@ fn read_values(
                 Err(error) => error,
             },
         };
-        match db.get(&record_key).map_err(failed)? {
+        match db.get(&record_key).map_err(to_io_error)? {
             None => return Ok(Vec::new()),
             Some(newest) if newest == stored => return Err(error),
             Some(newest) => stored = newest,
@@ -175,7 +178,7 @@ fn read_values(
     }
 }
 
-fn join_chunks(db: &Db, space: Space, key: u64, chunks: &Chunks) -> io::Result<Bytes> {
+fn join_chunks(db: &Db, space: Keyspace, key: u64, chunks: &Chunks) -> io::Result<Bytes> {
     if chunks.length > MAX_VALUE {
         return Err(damaged(format_args!("a value of {} bytes", chunks.length)));
     }
@@ -184,7 +187,7 @@ fn join_chunks(db: &Db, space: Space, key: u64, chunks: &Chunks) -> io::Result<B
         let chunk_key = record::chunk_key(space, key, chunk);
         let stored = db
             .get(&chunk_key)
-            .map_err(failed)?
+            .map_err(to_io_error)?
             .ok_or_else(|| damaged(format_args!("chunk {chunk} of key {key} is missing")))?;
         match record::decode(&chunk_key, &stored)? {
             Record::Value(bytes) => value.extend_from_slice(&bytes),

@@ -17,7 +17,7 @@ use std::ops::Range;
 
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 
-use crate::engine::{Space, damaged};
+use crate::engine::{Keyspace, damaged};
 
 /// Maximum total size of the values in one record.
 ///
@@ -28,11 +28,11 @@ pub(super) const MAX_RECORD: usize = 4 * 1024;
 /// What a block stores for each value besides its bytes: the length.
 pub(super) const BLOCK_OVERHEAD: usize = 2;
 
-const VALUE: u8 = 1;
-const CHUNKED: u8 = 2;
-const BLOCK: u8 = 3;
+const KIND_VALUE: u8 = 1;
+const KIND_CHUNKED: u8 = 2;
+const KIND_BLOCK: u8 = 3;
 
-const CHECKSUM: usize = 4;
+const CHECKSUM_LEN: usize = 4;
 
 /// A decoded record.
 #[derive(Debug, PartialEq, Eq)]
@@ -65,7 +65,7 @@ impl Chunks {
 }
 
 /// The key of the record that begins with `key`.
-pub(super) fn record_key(space: Space, key: u64) -> Vec<u8> {
+pub(super) fn record_key(space: Keyspace, key: u64) -> Vec<u8> {
     let mut bytes = Vec::with_capacity(13);
     bytes.push(space as u8);
     bytes.extend_from_slice(&key.to_be_bytes());
@@ -73,14 +73,14 @@ pub(super) fn record_key(space: Space, key: u64) -> Vec<u8> {
 }
 
 /// The key of a chunk. Chunks sort after the record that describes them.
-pub(super) fn chunk_key(space: Space, key: u64, chunk: u32) -> Vec<u8> {
+pub(super) fn chunk_key(space: Keyspace, key: u64, chunk: u32) -> Vec<u8> {
     let mut bytes = record_key(space, key);
     bytes.extend_from_slice(&chunk.to_be_bytes());
     bytes
 }
 
 /// The keys of all records that begin within `keys`, and of their chunks.
-pub(super) fn key_range(space: Space, keys: Range<u64>) -> Range<Vec<u8>> {
+pub(super) fn key_range(space: Keyspace, keys: Range<u64>) -> Range<Vec<u8>> {
     record_key(space, keys.start)..record_key(space, keys.end)
 }
 
@@ -98,7 +98,7 @@ pub(super) fn first_key(record_key: &[u8]) -> io::Result<Option<u64>> {
 }
 
 pub(super) fn encode_value(key: &[u8], value: &[u8]) -> Vec<u8> {
-    encode(key, VALUE, value)
+    encode(key, KIND_VALUE, value)
 }
 
 pub(super) fn encode_chunks(key: &[u8], chunks: &Chunks) -> Vec<u8> {
@@ -106,7 +106,7 @@ pub(super) fn encode_chunks(key: &[u8], chunks: &Chunks) -> Vec<u8> {
     body[..4].copy_from_slice(&chunks.count.to_be_bytes());
     body[4..12].copy_from_slice(&chunks.length.to_be_bytes());
     body[12..].copy_from_slice(&chunks.checksum.to_be_bytes());
-    encode(key, CHUNKED, &body)
+    encode(key, KIND_CHUNKED, &body)
 }
 
 /// Prefixes each value with its length plus one; a length of zero stands for a key without a value.
@@ -123,11 +123,11 @@ pub(super) fn encode_block(key: &[u8], values: &[Option<Bytes>]) -> io::Result<V
         body.put_u16(u16::try_from(value.len() + 1).map_err(io::Error::other)?);
         body.put_slice(value);
     }
-    Ok(encode(key, BLOCK, &body))
+    Ok(encode(key, KIND_BLOCK, &body))
 }
 
 fn encode(key: &[u8], kind: u8, body: &[u8]) -> Vec<u8> {
-    let mut record = BytesMut::with_capacity(1 + body.len() + CHECKSUM);
+    let mut record = BytesMut::with_capacity(1 + body.len() + CHECKSUM_LEN);
     record.put_u8(kind);
     record.put_slice(body);
     let sum = checksum(key, &record);
@@ -140,7 +140,7 @@ fn encode(key: &[u8], kind: u8, body: &[u8]) -> Vec<u8> {
 /// # Errors
 /// The record is corrupt, or of a kind that this release does not know.
 pub(super) fn decode(key: &[u8], stored: &[u8]) -> io::Result<Record> {
-    let Some((body, sum)) = stored.split_last_chunk::<CHECKSUM>() else {
+    let Some((body, sum)) = stored.split_last_chunk::<CHECKSUM_LEN>() else {
         return Err(damaged("a record is too short"));
     };
     if checksum(key, body) != u32::from_be_bytes(*sum) {
@@ -150,9 +150,9 @@ pub(super) fn decode(key: &[u8], stored: &[u8]) -> io::Result<Record> {
         )));
     }
     match body.split_first() {
-        Some((&VALUE, value)) => Ok(Record::Value(Bytes::copy_from_slice(value))),
-        Some((&CHUNKED, chunks)) => decode_chunks(chunks),
-        Some((&BLOCK, values)) => decode_block(Bytes::copy_from_slice(values)),
+        Some((&KIND_VALUE, value)) => Ok(Record::Value(Bytes::copy_from_slice(value))),
+        Some((&KIND_CHUNKED, chunks)) => decode_chunks(chunks),
+        Some((&KIND_BLOCK, values)) => decode_block(Bytes::copy_from_slice(values)),
         Some((kind, _)) => Err(damaged(format_args!(
             "record kind {kind} is not known to this release"
         ))),
@@ -197,18 +197,18 @@ mod tests {
 
     #[test]
     fn a_record_is_valid_only_under_its_own_key() {
-        let key = record_key(Space::Log, 7);
+        let key = record_key(Keyspace::Log, 7);
         let stored = encode_value(&key, b"bytes");
         assert_eq!(
             decode(&key, &stored).unwrap(),
             Record::Value(Bytes::from_static(b"bytes"))
         );
-        assert!(decode(&record_key(Space::Log, 8), &stored).is_err());
+        assert!(decode(&record_key(Keyspace::Log, 8), &stored).is_err());
     }
 
     #[test]
-    fn every_flipped_bit_is_noticed() {
-        let key = record_key(Space::Meta, 1);
+    fn every_flipped_bit_is_detected() {
+        let key = record_key(Keyspace::Meta, 1);
         let stored = encode_chunks(&key, &Chunks::of(3, &[7; 9000]));
         for bit in 0..stored.len() * 8 {
             let mut damaged = stored.clone();
@@ -219,7 +219,7 @@ mod tests {
 
     #[test]
     fn a_block_keeps_its_gaps_and_a_short_one_is_damaged() {
-        let key = record_key(Space::Log, 7);
+        let key = record_key(Keyspace::Log, 7);
         let values = [
             Some(Bytes::from_static(b"a")),
             None,
@@ -230,14 +230,14 @@ mod tests {
             decode(&key, &encode_block(&key, &values).unwrap()).unwrap(),
             Record::Block(values.to_vec())
         );
-        assert!(decode(&key, &encode(&key, BLOCK, &[0, 3, 1])).is_err());
-        assert!(decode(&key, &encode(&key, BLOCK, &[0])).is_err());
+        assert!(decode(&key, &encode(&key, KIND_BLOCK, &[0, 3, 1])).is_err());
+        assert!(decode(&key, &encode(&key, KIND_BLOCK, &[0])).is_err());
         assert!(encode_block(&key, &[Some(vec![0; 65_535].into())]).is_err());
     }
 
     #[test]
     fn an_unknown_kind_is_refused() {
-        let key = record_key(Space::Meta, 1);
+        let key = record_key(Keyspace::Meta, 1);
         let error = decode(&key, &encode(&key, 9, b"x")).unwrap_err();
         assert!(error.to_string().contains("kind 9"), "{error}");
     }

@@ -18,13 +18,13 @@ use std::path::{Path, PathBuf};
 
 use sled::{Db, IVec};
 
-use super::{failed, open_sled};
+use super::{open_sled, to_io_error};
 
-const UNFINISHED: &str = "copy";
-const FINISHED: &str = "db.new";
+const COPY_DIR: &str = "copy";
+const NEW_FILE: &str = "db.new";
 
 /// The name prefix of sled's page table snapshots.
-const PAGE_LIST: &str = "snap.";
+const PAGE_TABLE_PREFIX: &str = "snap.";
 
 /// A new sled database that will replace the store's file.
 pub(super) struct Replacement {
@@ -38,7 +38,7 @@ impl Replacement {
     /// Creates an empty replacement for the store in `dir`.
     pub fn create(dir: &Path, cache_bytes: u64) -> io::Result<Self> {
         delete_unfinished(dir)?;
-        let copy = dir.join(UNFINISHED);
+        let copy = dir.join(COPY_DIR);
         Ok(Self {
             dir: dir.to_owned(),
             db: open_sled(&copy, cache_bytes)?,
@@ -66,11 +66,11 @@ impl Replacement {
             Some(record) => self.db.insert(key, record),
             None => self.db.remove(key),
         };
-        before.map(drop).map_err(failed)
+        before.map(drop).map_err(to_io_error)
     }
 
     pub fn sync(&self) -> io::Result<()> {
-        self.db.flush().map_err(failed)?;
+        self.db.flush().map_err(to_io_error)?;
         self.file.sync_data()
     }
 
@@ -82,45 +82,49 @@ impl Replacement {
     /// path only for a blob, and [records are too small](super::record::MAX_RECORD) for one.
     pub fn install(self) -> io::Result<(Db, File)> {
         let dir = &self.dir;
-        fs::rename(dir.join(UNFINISHED).join("db"), dir.join(FINISHED))?;
+        fs::rename(dir.join(COPY_DIR).join("db"), dir.join(NEW_FILE))?;
         File::open(dir)?.sync_all()?;
-        page_lists(dir)?.iter().try_for_each(fs::remove_file)?;
-        settle(dir)?;
+        page_tables(dir)?.iter().try_for_each(fs::remove_file)?;
+        complete_or_roll_back(dir)?;
         Ok((self.db, self.file))
     }
 }
 
 /// Completes or rolls back an interrupted replacement in `dir`. See the table in the module
 /// documentation.
-pub(super) fn settle(dir: &Path) -> io::Result<()> {
-    let (finished, names) = (dir.join(FINISHED), File::open(dir)?);
+pub(super) fn complete_or_roll_back(dir: &Path) -> io::Result<()> {
+    let (finished, dir_file) = (dir.join(NEW_FILE), File::open(dir)?);
     if finished.try_exists()? {
-        names.sync_all()?;
-        if page_lists(dir)?.is_empty() {
+        dir_file.sync_all()?;
+        if page_tables(dir)?.is_empty() {
             fs::rename(finished, dir.join("db"))?;
         } else {
             fs::remove_file(finished)?;
         }
     }
     // Also needed at startup: a process may have been killed just before this line.
-    names.sync_all()?;
+    dir_file.sync_all()?;
     delete_unfinished(dir)
 }
 
 pub(super) fn delete_unfinished(dir: &Path) -> io::Result<()> {
-    match fs::remove_dir_all(dir.join(UNFINISHED)) {
+    match fs::remove_dir_all(dir.join(COPY_DIR)) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
         result => result,
     }
 }
 
-fn page_lists(dir: &Path) -> io::Result<Vec<PathBuf>> {
-    let mut lists = Vec::new();
+fn page_tables(dir: &Path) -> io::Result<Vec<PathBuf>> {
+    let mut paths = Vec::new();
     for file in fs::read_dir(dir)? {
         let file = file?;
-        if file.file_name().to_string_lossy().starts_with(PAGE_LIST) {
-            lists.push(file.path());
+        if file
+            .file_name()
+            .to_string_lossy()
+            .starts_with(PAGE_TABLE_PREFIX)
+        {
+            paths.push(file.path());
         }
     }
-    Ok(lists)
+    Ok(paths)
 }

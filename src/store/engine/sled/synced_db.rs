@@ -10,7 +10,7 @@ use std::fs::File;
 use std::io::{self, Seek, SeekFrom};
 use std::sync::Arc;
 
-use super::{SharedDb, failed};
+use super::{SharedDb, to_io_error};
 use crate::engine::closed;
 
 /// The most that sled may write between two syncs: one segment of its file. With two segments, 1 of
@@ -19,7 +19,7 @@ const MAX_UNSYNCED: usize = 512 * 1024;
 
 /// sled's write amplification for a new record: it rewrites the neighbours, more than once while a
 /// leaf fills up. Measured: 3 to 4.7.
-const WRITE_FACTOR: usize = 4;
+const WRITE_AMPLIFICATION: usize = 4;
 
 /// The space that a record takes besides its bytes.
 pub(super) const RECORD_OVERHEAD: usize = 32;
@@ -61,8 +61,8 @@ impl SyncedDb {
     }
 
     /// How many bytes of records can be inserted before the next sync.
-    pub fn room(&self) -> usize {
-        MAX_UNSYNCED.saturating_sub(self.unsynced) / WRITE_FACTOR
+    pub fn bytes_until_sync(&self) -> usize {
+        MAX_UNSYNCED.saturating_sub(self.unsynced) / WRITE_AMPLIFICATION
     }
 
     /// The length of the file.
@@ -83,13 +83,16 @@ impl SyncedDb {
     /// Inserts a record. A power failure may keep it and lose the next one.
     pub fn insert(&mut self, key: &[u8], record: Vec<u8>) -> io::Result<()> {
         self.sync_before(insert_cost(&record))?;
-        self.db()?.insert(key, record).map(drop).map_err(failed)
+        self.db()?
+            .insert(key, record)
+            .map(drop)
+            .map_err(to_io_error)
     }
 
     /// Deletes a record. After a power failure, later deletions may be lost.
     pub fn remove(&mut self, key: &[u8]) -> io::Result<()> {
         self.sync_before(DELETE_COST)?;
-        self.db()?.remove(key).map(drop).map_err(failed)
+        self.db()?.remove(key).map(drop).map_err(to_io_error)
     }
 
     /// Replaces or deletes (`None`) records atomically.
@@ -110,7 +113,7 @@ impl SyncedDb {
             }
         }
         self.sync_before(cost)?;
-        self.db()?.apply_batch(batch).map_err(failed)?;
+        self.db()?.apply_batch(batch).map_err(to_io_error)?;
         if self.unsynced > MAX_UNSYNCED {
             self.sync()?;
         }
@@ -120,7 +123,7 @@ impl SyncedDb {
     /// Makes everything durable.
     pub fn sync(&mut self) -> io::Result<()> {
         let db = self.db()?;
-        db.flush().map_err(failed)?;
+        db.flush().map_err(to_io_error)?;
         self.file.sync_data()?;
         self.unsynced = 0;
         #[cfg(any(test, feature = "testing"))]
@@ -152,5 +155,5 @@ fn release(db: Option<Arc<::sled::Db>>, file: &File) -> io::Result<()> {
 }
 
 fn insert_cost(record: &[u8]) -> usize {
-    (record.len() + RECORD_OVERHEAD) * WRITE_FACTOR
+    (record.len() + RECORD_OVERHEAD) * WRITE_AMPLIFICATION
 }

@@ -16,12 +16,12 @@ use std::path::Path;
 use crate::engine::damaged;
 
 const FILE: &str = "synced";
-const UNFINISHED: &str = "synced.tmp";
+const TEMP_FILE: &str = "synced.tmp";
 const MAGIC: [u8; 8] = *b"hearthS1";
 /// The distance between the slots, in bytes.
-const SECTOR: u64 = 4096;
+const SECTOR_SIZE: u64 = 4096;
 /// The length of a slot: magic, count, checksum.
-const SLOT: usize = 20;
+const SLOT_LEN: usize = 20;
 
 /// The open watermark file.
 #[derive(Debug)]
@@ -58,7 +58,7 @@ impl DurableWatermark {
 
     /// Creates the file durably, for a store without batches.
     pub fn create(dir: &Path) -> io::Result<Self> {
-        let unfinished = dir.join(UNFINISHED);
+        let unfinished = dir.join(TEMP_FILE);
         let file = OpenOptions::new()
             .read(true)
             .write(true)
@@ -85,12 +85,13 @@ impl DurableWatermark {
 
     /// Records that all batches up to this one are durable.
     pub fn set(&mut self, batches: u64) -> io::Result<()> {
-        let mut bytes = [0; SLOT];
+        let mut bytes = [0; SLOT_LEN];
         bytes[..8].copy_from_slice(&MAGIC);
         bytes[8..16].copy_from_slice(&batches.to_be_bytes());
         let sum = crc32fast::hash(&bytes[..16]);
         bytes[16..].copy_from_slice(&sum.to_be_bytes());
-        self.file.write_all_at(&bytes, self.next_slot * SECTOR)?;
+        self.file
+            .write_all_at(&bytes, self.next_slot * SECTOR_SIZE)?;
         self.next_slot = 1 - self.next_slot;
         self.batches = batches;
         Ok(())
@@ -104,17 +105,17 @@ impl DurableWatermark {
 
 /// The count in a slot; `None` if the slot is torn.
 fn read_slot(file: &File, n: u64) -> io::Result<Option<u64>> {
-    let mut bytes = [0; SLOT];
-    match file.read_exact_at(&mut bytes, n * SECTOR) {
+    let mut bytes = [0; SLOT_LEN];
+    match file.read_exact_at(&mut bytes, n * SECTOR_SIZE) {
         Ok(()) => {}
         Err(error) if error.kind() == io::ErrorKind::UnexpectedEof => return Ok(None),
         Err(error) => return Err(error),
     }
-    let is_whole =
+    let is_intact =
         bytes[..8] == MAGIC && bytes[16..] == crc32fast::hash(&bytes[..16]).to_be_bytes();
     let mut batches = [0; 8];
     batches.copy_from_slice(&bytes[8..16]);
-    Ok(is_whole.then(|| u64::from_be_bytes(batches)))
+    Ok(is_intact.then(|| u64::from_be_bytes(batches)))
 }
 
 #[cfg(test)]
@@ -168,7 +169,7 @@ mod tests {
         let mut watermark = DurableWatermark::create(dir.path()).unwrap();
         watermark.set(7).unwrap();
         watermark.set(8).unwrap();
-        damage(dir.path(), SECTOR + 15);
+        damage(dir.path(), SECTOR_SIZE + 15);
         let mut watermark = DurableWatermark::open(dir.path()).unwrap().unwrap();
         assert_eq!(watermark.batches(), 7);
         watermark.set(9).unwrap();
@@ -184,11 +185,11 @@ mod tests {
     }
 
     #[test]
-    fn a_file_without_a_whole_slot_is_damage() {
+    fn a_file_without_an_intact_slot_is_corrupt() {
         let dir = tempfile::tempdir().unwrap();
         DurableWatermark::create(dir.path()).unwrap();
         damage(dir.path(), 3);
-        damage(dir.path(), SECTOR + 3);
+        damage(dir.path(), SECTOR_SIZE + 3);
         assert_eq!(
             DurableWatermark::open(dir.path()).unwrap_err().kind(),
             io::ErrorKind::InvalidData

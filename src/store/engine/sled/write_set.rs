@@ -9,11 +9,11 @@ use std::ops::Range;
 
 use bytes::Bytes;
 
-use super::commit_record::Ends;
-use super::failed;
+use super::commit_record::KeyspaceEnds;
 use super::reader::record_before;
 use super::record::{self, BLOCK_OVERHEAD, Chunks, MAX_RECORD, Record};
-use crate::engine::Space;
+use super::to_io_error;
+use crate::engine::Keyspace;
 
 /// The changes of a batch so far.
 ///
@@ -22,12 +22,12 @@ use crate::engine::Space;
 /// under other keys. Readers must wait for such a batch: see [`WriteSet::moves_values`].
 pub(super) struct WriteSet<'a> {
     db: &'a ::sled::Db,
-    ends: &'a mut Ends,
+    ends: &'a mut KeyspaceEnds,
     /// Whether every change so far adds a key past the end of its keyspace.
     only_appends: bool,
     moves_values: bool,
     /// Values that need a new record.
-    new_values: BTreeMap<(Space, u64), Bytes>,
+    new_values: BTreeMap<(Keyspace, u64), Bytes>,
     /// Records that are changed, or deleted (`None`), by their keys.
     old_records: BTreeMap<Vec<u8>, Option<Vec<u8>>>,
 }
@@ -50,7 +50,7 @@ impl RecordChanges {
 }
 
 impl<'a> WriteSet<'a> {
-    pub(super) fn new(db: &'a ::sled::Db, ends: &'a mut Ends) -> Self {
+    pub(super) fn new(db: &'a ::sled::Db, ends: &'a mut KeyspaceEnds) -> Self {
         Self {
             db,
             ends,
@@ -62,13 +62,13 @@ impl<'a> WriteSet<'a> {
     }
 
     /// Stores `value` under `key`, replacing any older value.
-    pub(super) fn put(&mut self, space: Space, key: u64, value: Bytes) -> io::Result<()> {
+    pub(super) fn put(&mut self, space: Keyspace, key: u64, value: Bytes) -> io::Result<()> {
         if !self.extend(space, key) {
             // Log replay after a restart writes the same values again.
             if self.stored_value_is(space, key, &value)? {
                 return Ok(());
             }
-            self.dissolve_block_around(space, key)?;
+            self.unpack_block_containing(space, key)?;
             self.delete(space, key..key.saturating_add(1))?;
         }
         self.new_values.insert((space, key), value);
@@ -76,15 +76,15 @@ impl<'a> WriteSet<'a> {
     }
 
     /// Extends the keyspace to include `key`. `false` if `key` was already before its end.
-    fn extend(&mut self, space: Space, key: u64) -> bool {
+    fn extend(&mut self, space: Keyspace, key: u64) -> bool {
         let end = self.ends.entry(space as u8).or_insert(0);
-        let is_behind = key >= *end;
+        let is_past_end = key >= *end;
         *end = key.saturating_add(1).max(*end);
-        is_behind
+        is_past_end
     }
 
     /// Deletes `keys`.
-    pub(super) fn delete(&mut self, space: Space, keys: Range<u64>) -> io::Result<()> {
+    pub(super) fn delete(&mut self, space: Keyspace, keys: Range<u64>) -> io::Result<()> {
         if keys.is_empty() {
             return Ok(());
         }
@@ -97,11 +97,12 @@ impl<'a> WriteSet<'a> {
         // Records do not overlap. So only the first and the last one may hold keys outside the
         // range.
         let outermost = [
-            self.record_with(space, keys.start)?,
-            self.record_with(space, keys.end - 1)?,
+            self.record_containing(space, keys.start)?,
+            self.record_containing(space, keys.end - 1)?,
         ];
         for key in self.db.range(record::key_range(space, keys.clone())).keys() {
-            self.old_records.insert(key.map_err(failed)?.to_vec(), None);
+            self.old_records
+                .insert(key.map_err(to_io_error)?.to_vec(), None);
         }
         for record in outermost {
             if let Some((first, Record::Block(values))) = record {
@@ -111,8 +112,8 @@ impl<'a> WriteSet<'a> {
         Ok(())
     }
 
-    fn stored_value_is(&self, space: Space, key: u64, value: &Bytes) -> io::Result<bool> {
-        Ok(match self.record_with(space, key)? {
+    fn stored_value_is(&self, space: Keyspace, key: u64, value: &Bytes) -> io::Result<bool> {
+        Ok(match self.record_containing(space, key)? {
             Some((_, Record::Value(stored))) => stored == value,
             Some((first, Record::Block(values))) => (first..)
                 .zip(&values)
@@ -122,8 +123,8 @@ impl<'a> WriteSet<'a> {
     }
 
     /// Deletes the block that holds `key`, if any, and keeps its values as new ones.
-    fn dissolve_block_around(&mut self, space: Space, key: u64) -> io::Result<()> {
-        if let Some((first, Record::Block(values))) = self.record_with(space, key)? {
+    fn unpack_block_containing(&mut self, space: Keyspace, key: u64) -> io::Result<()> {
+        if let Some((first, Record::Block(values))) = self.record_containing(space, key)? {
             self.moves_values = true;
             self.old_records
                 .insert(record::record_key(space, first), None);
@@ -138,7 +139,7 @@ impl<'a> WriteSet<'a> {
 
     /// The stored record that holds `key`, as this batch has left it so far, and the first key of
     /// that record.
-    fn record_with(&self, space: Space, key: u64) -> io::Result<Option<(u64, Record)>> {
+    fn record_containing(&self, space: Keyspace, key: u64) -> io::Result<Option<(u64, Record)>> {
         let found = record_before(self.db, space, key.saturating_add(1))?;
         let Some((first, stored)) = found else {
             return Ok(None);
@@ -158,7 +159,7 @@ impl<'a> WriteSet<'a> {
 
     fn delete_from_block(
         &mut self,
-        space: Space,
+        space: Keyspace,
         first: u64,
         mut values: Vec<Option<Bytes>>,
         deleted: &Range<u64>,
@@ -202,7 +203,9 @@ impl<'a> WriteSet<'a> {
 
 /// Values of consecutive keys share a block until it is full. A value that is too large for a
 /// record is split into chunks.
-fn encode_values(values: BTreeMap<(Space, u64), Bytes>) -> io::Result<BTreeMap<Vec<u8>, Vec<u8>>> {
+fn encode_values(
+    values: BTreeMap<(Keyspace, u64), Bytes>,
+) -> io::Result<BTreeMap<Vec<u8>, Vec<u8>>> {
     let mut records = BTreeMap::new();
     let mut values = values.into_iter().peekable();
     while let Some(((space, first), value)) = values.next() {
@@ -231,7 +234,7 @@ fn encode_values(values: BTreeMap<(Space, u64), Bytes>) -> io::Result<BTreeMap<V
 
 fn add_chunks(
     records: &mut BTreeMap<Vec<u8>, Vec<u8>>,
-    space: Space,
+    space: Keyspace,
     key: u64,
     value: &Bytes,
 ) -> Chunks {

@@ -12,18 +12,18 @@ fn bound() -> Login {
         binding(BindingType::Exporter, b"secret, \xff"),
         binding(BindingType::ServerEndPoint, b"hash"),
     ];
-    of(Offer::new(&BOTH, bindings, true))
+    of(SaslOffer::new(&BOTH, bindings, true))
 }
 
 #[test]
-fn only_what_fits_the_account_and_the_connection_is_offered() {
+fn offered_mechanisms_depend_on_the_account_and_the_connection() {
     let offered = |hashes: &[ScramHash], is_bound: bool, is_secure| {
         let binding = ChannelBinding {
             kind: BindingType::Exporter,
             data: vec![1],
         };
         let bindings = if is_bound { vec![binding] } else { Vec::new() };
-        let offer = Offer::new(hashes, bindings, is_secure);
+        let offer = SaslOffer::new(hashes, bindings, is_secure);
         offer.mechanisms().collect::<Vec<_>>()
     };
     let [sha256, sha1] = BOTH;
@@ -35,29 +35,29 @@ fn only_what_fits_the_account_and_the_connection_is_offered() {
     );
     let all = Mechanism::ALL.iter().map(|one| one.name());
     assert_eq!(offered(&BOTH, true, true), all.collect::<Vec<_>>());
-    let mut login = of(Offer::new(&[sha1], Vec::new(), false));
+    let mut login = of(SaslOffer::new(&[sha1], Vec::new(), false));
     for mechanism in ["PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-1-PLUS"] {
         let next = login.receive(&auth(mechanism, "\0ann\0pencil"));
-        assert_eq!(said(&next), "invalid-mechanism");
+        assert_eq!(reply_text(&next), "invalid-mechanism");
     }
 }
 
 /// The response to a login that uses `data` as its channel binding data.
-fn signing(mechanism: &str, header: &str, data: &[u8]) -> Next {
+fn login_with_binding(mechanism: &str, header: &str, data: &[u8]) -> SaslAction {
     let (mut login, bare) = (bound(), "n=ann,r=abc");
     let next = login.receive(&auth(mechanism, &format!("{header}{bare}")));
-    let Next::Credential { hash, .. } = next else {
+    let SaslAction::Credential { hash, .. } = next else {
         return next;
     };
-    let challenge = said(&login.credential(credential(hash), [9; 18]));
+    let challenge = reply_text(&login.credential(credential(hash), [9; 18]));
     let channel = STANDARD.encode([header.as_bytes(), data].concat());
     let last = format!("c={channel},r={}", value(&challenge, "r="));
     login.receive(&response(&prove(hash, "pencil", bare, &challenge, &last)))
 }
 
 /// The error's name from RFC 5802 §7, which is the text of the failure.
-fn scram_error(next: &Next) -> String {
-    let Next::Send(failure) = next else {
+fn scram_error(next: &SaslAction) -> String {
+    let SaslAction::Send(failure) = next else {
         panic!("{next:?}")
     };
     failure.child("text", ns::SASL).unwrap().text().into_owned()
@@ -74,33 +74,39 @@ fn a_login_is_bound_to_its_connection() {
         ("SCRAM-SHA-1-PLUS", "p=tls-server-end-point,,", b"hash"),
         ("SCRAM-SHA-1", "n,,", b""),
     ] {
-        let next = signing(mechanism, header, data);
-        assert!(matches!(next, Next::Locked(_)), "{mechanism} {next:?}");
+        let next = login_with_binding(mechanism, header, data);
+        assert!(
+            matches!(next, SaslAction::Locked(_)),
+            "{mechanism} {next:?}"
+        );
     }
     for (header, data) in [
         ("p=tls-exporter,,", &b"secret of another connection"[..]),
         ("p=tls-exporter,,", b"hash"),
         ("p=tls-exporter,,", b""),
     ] {
-        let next = signing("SCRAM-SHA-256-PLUS", header, data);
-        assert_eq!(said(&next), "not-authorized");
+        let next = login_with_binding("SCRAM-SHA-256-PLUS", header, data);
+        assert_eq!(reply_text(&next), "not-authorized");
         assert_eq!(scram_error(&next), "channel-bindings-dont-match");
     }
 }
 
 #[test]
-fn nobody_can_hide_that_connections_can_be_bound() {
+fn channel_binding_downgrades_are_detected() {
     for mechanism in ["SCRAM-SHA-256", "SCRAM-SHA-1", "SCRAM-SHA-256-PLUS"] {
-        let next = signing(mechanism, "y,,", b"");
+        let next = login_with_binding(mechanism, "y,,", b"");
         assert_eq!(scram_error(&next), "server-does-support-channel-binding");
     }
-    let next = signing("SCRAM-SHA-256-PLUS", "p=tls-unique,,", b"");
+    let next = login_with_binding("SCRAM-SHA-256-PLUS", "p=tls-unique,,", b"");
     assert_eq!(scram_error(&next), "unsupported-channel-binding-type");
     for (mechanism, header) in [
         ("SCRAM-SHA-256-PLUS", "n,,"),
         ("SCRAM-SHA-256", "p=tls-exporter,,"),
         ("SCRAM-SHA-256-PLUS", "p,,"),
     ] {
-        assert_eq!(said(&signing(mechanism, header, b"")), "malformed-request");
+        assert_eq!(
+            reply_text(&login_with_binding(mechanism, header, b"")),
+            "malformed-request"
+        );
     }
 }

@@ -4,7 +4,7 @@ use super::*;
 
 /// A login on an encrypted connection, for a client that does not name its account.
 fn login() -> Login {
-    of(Offer::new(&BOTH, Vec::new(), true).extended(false, false))
+    of(SaslOffer::new(&BOTH, Vec::new(), true).with_sasl2(false, false))
 }
 
 pub fn authenticate(mechanism: &str, message: impl AsRef<[u8]>) -> Element {
@@ -16,8 +16,8 @@ pub fn authenticate(mechanism: &str, message: impl AsRef<[u8]>) -> Element {
 }
 
 /// The condition of a failure.
-pub fn failure(next: &Next) -> &str {
-    let Next::Send(failure) = next else {
+pub fn failure(next: &SaslAction) -> &str {
+    let SaslAction::Send(failure) = next else {
         panic!("{next:?}")
     };
     assert!(failure.is("failure", ns::SASL2), "{failure}");
@@ -26,9 +26,9 @@ pub fn failure(next: &Next) -> &str {
     condition.name()
 }
 
-fn sent(next: Next) -> Element {
+fn sent(next: SaslAction) -> Element {
     match next {
-        Next::Send(element) => element,
+        SaslAction::Send(element) => element,
         other => panic!("{other:?}"),
     }
 }
@@ -38,24 +38,27 @@ fn data(element: &Element) -> String {
 }
 
 /// Runs a SCRAM-SHA-1 exchange up to the response to the proof.
-fn scram(login: &mut Login, more: Option<Element>) -> Next {
+fn scram(login: &mut Login, more: Option<Element>) -> SaslAction {
     let (hash, bare) = (ScramHash::Sha1, "n=ann,r=abc");
     let first = authenticate("SCRAM-SHA-1", format!("n,,{bare}")).with_children(more);
-    assert!(matches!(login.receive(&first), Next::Credential { .. }));
+    assert!(matches!(
+        login.receive(&first),
+        SaslAction::Credential { .. }
+    ));
     let challenge = sent(login.credential(credential(hash), [9; 18]));
     assert!(challenge.is("challenge", ns::SASL2));
     let challenge = data(&challenge);
     let last = last("n,,", &challenge);
     let proof = STANDARD.encode(prove(hash, "pencil", bare, &challenge, &last));
     let next = login.receive(&Element::new("response", ns::SASL2).with_text(proof));
-    assert!(matches!(next, Next::Locked(_)), "{next:?}");
+    assert!(matches!(next, SaslAction::Locked(_)), "{next:?}");
     login.locked(false)
 }
 
 #[test]
-fn the_mechanisms_are_the_same_in_other_elements() {
+fn scram_works_over_sasl2() {
     let mut login = login();
-    let Next::Done(user, success) = scram(&mut login, None) else {
+    let SaslAction::Done(user, success) = scram(&mut login, None) else {
         panic!()
     };
     assert_eq!(user, "ann");
@@ -65,19 +68,19 @@ fn the_mechanisms_are_the_same_in_other_elements() {
 }
 
 #[test]
-fn a_login_keeps_to_the_elements_that_it_began_with() {
+fn the_profile_cannot_change_during_an_exchange() {
     let mut login = login();
     login.receive(&auth("SCRAM-SHA-1", "n,,n=ann,r=abc"));
     login.credential(credential(ScramHash::Sha1), [9; 18]);
     let other = Element::new("response", ns::SASL2).with_text("bg==");
-    assert_eq!(said(&login.receive(&other)), "malformed-request");
+    assert_eq!(reply_text(&login.receive(&other)), "malformed-request");
     let core = Element::new("authenticate", ns::SASL).with_attr("mechanism", "PLAIN");
-    assert_eq!(said(&login.receive(&core)), "malformed-request");
+    assert_eq!(reply_text(&login.receive(&core)), "malformed-request");
     assert!(login.request.is_none());
 }
 
 #[test]
-fn what_a_client_wants_with_its_login_is_checked_first() {
+fn inline_requests_are_validated_before_authentication() {
     let with = |child: Element| {
         let asked = authenticate("PLAIN", "\0ann\0pencil").with_child(child);
         login().receive(&asked)
@@ -95,7 +98,10 @@ fn what_a_client_wants_with_its_login_is_checked_first() {
     ] {
         assert_eq!(failure(&with(bad)), "malformed-request");
     }
-    assert!(matches!(with(tag("Gajim".into())), Next::Password { .. }));
+    assert!(matches!(
+        with(tag("Gajim".into())),
+        SaslAction::Password { .. }
+    ));
     let agent = Element::new("user-agent", ns::SASL2).with_attr("id", "my phone");
     let named = Element::new("authenticate", ns::SASL2).with_attr("mechanism", "PLAIN");
     assert_eq!(
@@ -105,51 +111,55 @@ fn what_a_client_wants_with_its_login_is_checked_first() {
 }
 
 #[test]
-fn nobody_acts_for_another_than_the_stream_names() {
+fn the_authzid_must_match_the_stream_header() {
     let named = |name: &str| {
         let from = BareJid::parse(name).ok();
         let message = "ann@example.org\0ann\0pencil";
         login().from(from).receive(&authenticate("PLAIN", message))
     };
-    assert!(matches!(named("ann@example.org"), Next::Password { .. }));
+    assert!(matches!(
+        named("ann@example.org"),
+        SaslAction::Password { .. }
+    ));
     assert_eq!(failure(&named("bob@example.org")), "invalid-authzid");
 }
 
 #[test]
-fn a_client_makes_better_keys_for_an_account_with_weak_ones() {
+fn a_client_upgrades_a_weak_hash() {
     let upgrade = || Element::new("upgrade", ns::UPGRADE).with_text("UPGR-SCRAM-SHA-256");
-    let weak = || of(Offer::new(&[ScramHash::Sha1], Vec::new(), true).extended(true, false));
+    let weak = || of(SaslOffer::new(&[ScramHash::Sha1], Vec::new(), true).with_sasl2(true, false));
     let mut login = weak();
     let asked = sent(scram(&mut login, Some(upgrade())));
     assert!(asked.is("continue", ns::SASL2));
     assert!(asked.child("additional-data", ns::SASL2).is_some());
     let next = Element::new("next", ns::SASL2).with_attr("task", "UPGR-SCRAM-SHA-256");
-    assert!(matches!(login.receive(&next), Next::Salt));
+    assert!(matches!(login.receive(&next), SaslAction::Salt));
     let salt = sent(login.salt([2; 16], DEFAULT_ITERATIONS));
     let salt = salt.child("salt", ns::SCRAM_UPGRADE).unwrap();
     assert_eq!(salt.attr("iterations"), Some("4096"));
     let salted = salted(ScramHash::Sha256, "pencil", &[2; 16], DEFAULT_ITERATIONS);
     let hash = Element::new("hash", ns::SCRAM_UPGRADE).with_text(STANDARD.encode(salted));
     let data = Element::new("task-data", ns::SASL2).with_child(hash);
-    let Next::Upgrade(keys) = login.receive(&data) else {
+    let SaslAction::Upgrade(keys) = login.receive(&data) else {
         panic!()
     };
     assert_eq!(keys.weak, credential(ScramHash::Sha1));
-    assert!(keys.better.verify("pencil") && !keys.better.verify("pencils"));
-    assert!(matches!(login.upgraded(), Next::Done(..)));
+    assert!(keys.upgraded.verify("pencil") && !keys.upgraded.verify("pencils"));
+    assert!(matches!(login.upgraded(), SaslAction::Done(..)));
     // No upgrade for an account that has strong credentials, or for a client that does not support
     // it.
     assert!(matches!(
         scram(&mut self::login(), Some(upgrade())),
-        Next::Done(..)
+        SaslAction::Done(..)
     ));
-    assert!(matches!(scram(&mut weak(), None), Next::Done(..)));
+    assert!(matches!(scram(&mut weak(), None), SaslAction::Done(..)));
 }
 
 #[test]
-fn all_that_one_request_can_have_is_offered_on_encrypted_connections() {
-    let offer =
-        |is_secure| Offer::new(&[ScramHash::Sha1], Vec::new(), is_secure).extended(true, true);
+fn sasl2_is_only_offered_on_encrypted_connections() {
+    let offer = |is_secure| {
+        SaslOffer::new(&[ScramHash::Sha1], Vec::new(), is_secure).with_sasl2(true, true)
+    };
     assert_eq!(offer(false).feature(&[]), None);
     let next = of(offer(false)).receive(&authenticate("SCRAM-SHA-1", "n,,n=ann,r=abc"));
     assert_eq!(failure(&next), "invalid-mechanism");

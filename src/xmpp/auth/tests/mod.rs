@@ -17,12 +17,12 @@ const HASHES: [(ScramHash, &str); 2] = [
     (ScramHash::Sha256, "SCRAM-SHA-256"),
 ];
 
-fn of(offer: Offer) -> Login {
+fn of(offer: SaslOffer) -> Login {
     Login::new(Domain::parse("example.org").unwrap(), offer)
 }
 
 fn login() -> Login {
-    of(Offer::new(&BOTH, Vec::new(), true))
+    of(SaslOffer::new(&BOTH, Vec::new(), true))
 }
 
 fn auth(mechanism: &str, message: &str) -> Element {
@@ -35,8 +35,10 @@ fn response(message: &str) -> Element {
 }
 
 /// The decoded data that is sent to the client, or the name of the failure condition.
-fn said(next: &Next) -> String {
-    let (Next::Send(element) | Next::End(element, _) | Next::Done(_, element)) = next else {
+fn reply_text(next: &SaslAction) -> String {
+    let (SaslAction::Send(element) | SaslAction::End(element, _) | SaslAction::Done(_, element)) =
+        next
+    else {
         panic!("{next:?}")
     };
     match element.children().next() {
@@ -52,7 +54,7 @@ fn credential(hash: ScramHash) -> Credential {
 }
 
 fn nobody(hash: ScramHash, name: &str) -> Credential {
-    Credential::of_nobody(hash, name, b"secret", DEFAULT_ITERATIONS)
+    Credential::decoy(hash, name, b"secret", DEFAULT_ITERATIONS)
 }
 
 /// The value of an attribute in a SCRAM message.
@@ -77,8 +79,8 @@ fn prove(hash: ScramHash, password: &str, bare: &str, challenge: &str, last: &st
         &salt,
         value(challenge, "i=").parse().unwrap(),
     );
-    let said = format!("{bare},{challenge},{last}");
-    let signature = hash.hmac(&hash.digest(&client_key), said.as_bytes());
+    let auth_message = format!("{bare},{challenge},{last}");
+    let signature = hash.hmac(&hash.digest(&client_key), auth_message.as_bytes());
     let proof: Vec<u8> = client_key
         .iter()
         .zip(signature)
@@ -104,16 +106,22 @@ fn salted(hash: ScramHash, password: &str, salt: &[u8], iterations: u32) -> Vec<
 }
 
 /// Runs a SCRAM exchange up to the response to the proof.
-fn scram(login: &mut Login, shown: Credential, password: &str, header: &str, name: &str) -> Next {
-    let hash = shown.hash();
+fn scram(
+    login: &mut Login,
+    stored: Credential,
+    password: &str,
+    header: &str,
+    name: &str,
+) -> SaslAction {
+    let hash = stored.hash();
     let mechanism = HASHES.iter().find(|(other, _)| *other == hash).unwrap().1;
     let bare = format!("n={name},r=abc,x=ignored");
     let next = login.receive(&auth(mechanism, &format!("{header}{bare}")));
     assert!(
-        matches!(&next, Next::Credential { hash: asked, .. } if *asked == hash),
+        matches!(&next, SaslAction::Credential { hash: asked, .. } if *asked == hash),
         "{next:?}"
     );
-    let challenge = said(&login.credential(shown, [9; 18]));
+    let challenge = reply_text(&login.credential(stored, [9; 18]));
     let last = last(header, &challenge);
     login.receive(&response(&prove(hash, password, &bare, &challenge, &last)))
 }
@@ -127,7 +135,7 @@ fn rfc(hash: ScramHash, salt: &str, nonces: [&str; 2], proof: &str, signature: &
     let credential = Credential::new(&bytes, 4096, &stored_key, &server_key).unwrap();
     let [client, server] = nonces;
     let first = ClientFirst::parse(&format!("n,,n=user,r={client}")).unwrap();
-    let (exchange, challenge) = Exchange::begin(first, credential, server);
+    let (exchange, challenge) = ScramExchange::begin(first, credential, server);
     assert_eq!(challenge, format!("r={client}{server},s={salt},i=4096"));
     let last = format!("c=biws,r={client}{server},p={proof}");
     assert_eq!(exchange.finish(&last), Ok(format!("v={signature}")));
@@ -170,14 +178,14 @@ fn scram_logs_in() {
             let mut login = login();
             let next = scram(&mut login, credential(hash), "pencil", header, "Ann");
             assert!(
-                matches!(&next, Next::Locked(user) if user.as_str() == "ann"),
+                matches!(&next, SaslAction::Locked(user) if user.as_str() == "ann"),
                 "{next:?}"
             );
-            let Next::Done(user, success) = login.locked(false) else {
+            let SaslAction::Done(user, success) = login.locked(false) else {
                 panic!()
             };
             assert!(user.as_str() == "ann" && success.is("success", ns::SASL));
-            assert!(said(&Next::Send(success)).starts_with("v="));
+            assert!(reply_text(&SaslAction::Send(success)).starts_with("v="));
         }
     }
 }
@@ -191,20 +199,20 @@ fn plain_logs_in() {
     ] {
         let mut login = login();
         let next = login.receive(&auth("PLAIN", message));
-        let Next::Password { name, password } = next else {
+        let SaslAction::Password { name, password } = next else {
             panic!("{next:?}")
         };
         assert_eq!((name.as_str(), password.expose()), ("ann", "pencil"));
-        assert!(matches!(login.password(true), Next::Locked(_)));
-        assert!(matches!(login.locked(false), Next::Done(user, _) if user.as_str() == "ann"));
+        assert!(matches!(login.password(true), SaslAction::Locked(_)));
+        assert!(matches!(login.locked(false), SaslAction::Done(user, _) if user.as_str() == "ann"));
     }
 }
 
 #[test]
-fn the_first_message_can_come_later() {
+fn the_initial_response_is_optional() {
     let mut login = login();
     let auth = Element::new("auth", ns::SASL).with_attr("mechanism", "PLAIN");
-    let Next::Send(challenge) = login.receive(&auth) else {
+    let SaslAction::Send(challenge) = login.receive(&auth) else {
         panic!()
     };
     assert_eq!(
@@ -213,7 +221,7 @@ fn the_first_message_can_come_later() {
     );
     assert!(matches!(
         login.receive(&response("\0ann\0pencil")),
-        Next::Password { .. }
+        SaslAction::Password { .. }
     ));
 }
 
@@ -221,13 +229,13 @@ fn the_first_message_can_come_later() {
 #[test]
 fn an_unknown_user_looks_like_a_wrong_password() {
     for (hash, _) in HASHES {
-        for (shown, name) in [(credential(hash), "ann"), (nobody(hash, "eve"), "eve")] {
-            let next = scram(&mut login(), shown, "wrong", "n,,", name);
-            assert_eq!(said(&next), "not-authorized");
+        for (stored, name) in [(credential(hash), "ann"), (nobody(hash, "eve"), "eve")] {
+            let next = scram(&mut login(), stored, "wrong", "n,,", name);
+            assert_eq!(reply_text(&next), "not-authorized");
         }
         // Even an invalid username is indistinguishable.
         let next = scram(&mut login(), nobody(hash, "a b"), "wrong", "n,,", "a b");
-        assert_eq!(said(&next), "not-authorized");
+        assert_eq!(reply_text(&next), "not-authorized");
     }
     for message in [
         "\0ann\0wrong",
@@ -238,18 +246,18 @@ fn an_unknown_user_looks_like_a_wrong_password() {
         let mut login = login();
         assert!(matches!(
             login.receive(&auth("PLAIN", message)),
-            Next::Password { .. }
+            SaslAction::Password { .. }
         ));
-        assert_eq!(said(&login.password(false)), "not-authorized");
+        assert_eq!(reply_text(&login.password(false)), "not-authorized");
     }
 }
 
 /// An invalid username never authenticates, whatever the storage reports.
 #[test]
-fn an_impossible_name_is_nobody() {
+fn an_invalid_username_never_authenticates() {
     let mut login = login();
     login.receive(&auth("PLAIN", "\0a b\0pencil"));
-    assert_eq!(said(&login.password(true)), "not-authorized");
+    assert_eq!(reply_text(&login.password(true)), "not-authorized");
     let next = scram(
         &mut login,
         credential(ScramHash::Sha1),
@@ -257,13 +265,13 @@ fn an_impossible_name_is_nobody() {
         "n,,",
         "a b",
     );
-    assert_eq!(said(&next), "not-authorized");
+    assert_eq!(reply_text(&next), "not-authorized");
 }
 
 /// A bug in ejabberd before 26.07: PLAIN authenticated one user, but the session belonged to
 /// another.
 #[test]
-fn nobody_acts_for_somebody_else() {
+fn an_authzid_of_another_identity_is_rejected() {
     for authzid in [
         "bob@example.org",
         "ann@other.org",
@@ -278,13 +286,17 @@ fn nobody_acts_for_somebody_else() {
             ("SCRAM-SHA-256", format!("y,a={authzid},n=ann,r=abc")),
         ] {
             let next = login().receive(&auth(mechanism, &message));
-            assert_eq!(said(&next), "invalid-authzid", "{mechanism} {authzid}");
+            assert_eq!(
+                reply_text(&next),
+                "invalid-authzid",
+                "{mechanism} {authzid}"
+            );
         }
     }
 }
 
 #[test]
-fn a_locked_account_is_told_to_its_owner_alone() {
+fn a_lockout_is_only_revealed_after_authentication() {
     let mut login = login();
     scram(
         &mut login,
@@ -293,7 +305,7 @@ fn a_locked_account_is_told_to_its_owner_alone() {
         "n,,",
         "ann",
     );
-    assert_eq!(said(&login.locked(true)), "account-disabled");
+    assert_eq!(reply_text(&login.locked(true)), "account-disabled");
     let next = scram(
         &mut login,
         credential(ScramHash::Sha256),
@@ -301,15 +313,15 @@ fn a_locked_account_is_told_to_its_owner_alone() {
         "n,,",
         "ann",
     );
-    assert_eq!(said(&next), "not-authorized");
+    assert_eq!(reply_text(&next), "not-authorized");
 }
 
 /// The response to a final message that was tampered with before the proof was computed, or after.
-fn changed(before: impl Fn(&str) -> String, after: impl Fn(&str) -> String) -> Next {
+fn tampered(before: impl Fn(&str) -> String, after: impl Fn(&str) -> String) -> SaslAction {
     let (hash, bare) = (ScramHash::Sha256, "n=ann,r=abc");
     let mut login = login();
     login.receive(&auth("SCRAM-SHA-256", &format!("n,,{bare}")));
-    let challenge = said(&login.credential(credential(hash), [9; 18]));
+    let challenge = reply_text(&login.credential(credential(hash), [9; 18]));
     let last = before(&last("n,,", &challenge));
     login.receive(&response(&after(&prove(
         hash, "pencil", bare, &challenge, &last,
@@ -317,25 +329,28 @@ fn changed(before: impl Fn(&str) -> String, after: impl Fn(&str) -> String) -> N
 }
 
 #[test]
-fn header_and_nonce_have_to_be_repeated() {
+fn the_gs2_header_and_nonce_must_be_repeated() {
     let same = str::to_owned;
-    assert!(matches!(changed(same, same), Next::Locked(_)));
+    assert!(matches!(tampered(same, same), SaslAction::Locked(_)));
     assert!(matches!(
-        changed(|last| format!("{last},x=ignored"), same),
-        Next::Locked(_)
+        tampered(|last| format!("{last},x=ignored"), same),
+        SaslAction::Locked(_)
     ));
     // The first message had the flag `n` and the final one has `y`, which indicates a man in the
     // middle.
     let other_header = |last: &str| last.replace("c=biws", "c=eSws");
     let other_nonce = |last: &str| last.replace("r=abc", "r=abd");
     let own_nonce_alone = |last: &str| last.split("r=").next().unwrap().to_owned() + "r=abc";
-    assert_eq!(said(&changed(other_header, same)), "not-authorized");
-    assert_eq!(said(&changed(other_nonce, same)), "not-authorized");
-    assert_eq!(said(&changed(own_nonce_alone, same)), "not-authorized");
+    assert_eq!(reply_text(&tampered(other_header, same)), "not-authorized");
+    assert_eq!(reply_text(&tampered(other_nonce, same)), "not-authorized");
+    assert_eq!(
+        reply_text(&tampered(own_nonce_alone, same)),
+        "not-authorized"
+    );
 }
 
 #[test]
-fn the_proof_has_to_be_whole() {
+fn a_proof_of_the_wrong_length_is_rejected() {
     let cut = |proof: &str, size: usize| {
         let (last, proof) = proof.split_once(",p=").unwrap();
         let mut proof = STANDARD.decode(proof).unwrap();
@@ -343,8 +358,8 @@ fn the_proof_has_to_be_whole() {
         format!("{last},p={}", STANDARD.encode(proof))
     };
     for size in [0, 1, 31, 33, 64] {
-        let next = changed(str::to_owned, |proof| cut(proof, size));
-        assert_eq!(said(&next), "not-authorized", "{size}");
+        let next = tampered(str::to_owned, |proof| cut(proof, size));
+        assert_eq!(reply_text(&next), "not-authorized", "{size}");
     }
 }
 
@@ -370,7 +385,7 @@ fn malformed_messages_are_refused() {
     ];
     for message in bad_scram {
         assert_eq!(
-            said(&login().receive(&auth("SCRAM-SHA-1", message))),
+            reply_text(&login().receive(&auth("SCRAM-SHA-1", message))),
             "malformed-request",
             "{message}"
         );
@@ -384,7 +399,7 @@ fn malformed_messages_are_refused() {
         "\0\0\0",
     ] {
         assert_eq!(
-            said(&login().receive(&auth("PLAIN", message))),
+            reply_text(&login().receive(&auth("PLAIN", message))),
             "malformed-request",
             "{message}"
         );
@@ -400,7 +415,7 @@ fn malformed_messages_are_refused() {
         login.receive(&auth("SCRAM-SHA-1", "n,,n=ann,r=abc"));
         login.credential(credential(ScramHash::Sha1), [9; 18]);
         assert_eq!(
-            said(&login.receive(&response(last))),
+            reply_text(&login.receive(&response(last))),
             "malformed-request",
             "{last}"
         );
@@ -408,10 +423,10 @@ fn malformed_messages_are_refused() {
 }
 
 #[test]
-fn the_frame_of_sasl_is_checked() {
+fn encoding_and_mechanism_name_are_validated() {
     let auth = |mechanism: &str, text: &str| {
         let element = Element::new("auth", ns::SASL).with_attr("mechanism", mechanism);
-        said(&login().receive(&element.with_text(text)))
+        reply_text(&login().receive(&element.with_text(text)))
     };
     for text in ["AGFubgBwZW5jaWw", "AGFubgBwZW5jaWw= ", "*", "==", "AA=A"] {
         assert_eq!(auth("PLAIN", text), "incorrect-encoding", "{text}");
@@ -424,7 +439,7 @@ fn the_frame_of_sasl_is_checked() {
 }
 
 #[test]
-fn names_with_commas_are_read() {
+fn escaped_usernames_are_decoded() {
     let first = ClientFirst::parse("n,,n=a=2Cb=3D=3D2C,r=abc").unwrap();
     assert_eq!(first.name, "a,b==2C");
 }
@@ -433,12 +448,15 @@ fn names_with_commas_are_read() {
 fn the_third_failure_ends_the_stream() {
     let mut login = login();
     assert_eq!(
-        said(&login.receive(&Element::new("abort", ns::SASL))),
+        reply_text(&login.receive(&Element::new("abort", ns::SASL))),
         "aborted"
     );
-    assert_eq!(said(&login.receive(&response("n,,"))), "malformed-request");
+    assert_eq!(
+        reply_text(&login.receive(&response("n,,"))),
+        "malformed-request"
+    );
     login.receive(&auth("PLAIN", "\0ann\0wrong"));
-    let Next::End(failure, error) = login.password(false) else {
+    let SaslAction::End(failure, error) = login.password(false) else {
         panic!()
     };
     assert!(failure.child("not-authorized", ns::SASL).is_some());
@@ -446,12 +464,12 @@ fn the_third_failure_ends_the_stream() {
 }
 
 #[test]
-fn a_login_can_be_stopped_and_begun_again() {
+fn a_login_can_be_aborted_and_restarted() {
     let mut login = login();
     login.receive(&auth("SCRAM-SHA-1", "n,,n=ann,r=abc"));
     login.credential(credential(ScramHash::Sha1), [9; 18]);
     assert_eq!(
-        said(&login.receive(&Element::new("abort", ns::SASL))),
+        reply_text(&login.receive(&Element::new("abort", ns::SASL))),
         "aborted"
     );
     let next = scram(
@@ -461,7 +479,7 @@ fn a_login_can_be_stopped_and_begun_again() {
         "n,,",
         "ann",
     );
-    assert!(matches!(next, Next::Locked(_)));
+    assert!(matches!(next, SaslAction::Locked(_)));
     // An unrequested lookup result does not authenticate the client.
-    assert_eq!(said(&login.password(true)), "temporary-auth-failure");
+    assert_eq!(reply_text(&login.password(true)), "temporary-auth-failure");
 }

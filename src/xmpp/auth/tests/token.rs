@@ -1,7 +1,7 @@
 //! Tests of FAST token authentication (XEP-0484).
 
 use hearth_base::clock::Timestamp;
-use hearth_state::devices::{Signed, Token};
+use hearth_state::devices::{Token, TokenBinding};
 
 use super::extensible::{authenticate, failure};
 use super::*;
@@ -9,37 +9,37 @@ use super::*;
 pub const DEVICE: &str = "d4565fa7-4d72-4749-b3d3-740edbf87770";
 const NOW: Timestamp = Timestamp(1000);
 
-fn known(number: u64, text: &str, signed: Signed) -> (Token, Secret) {
+fn known(number: u64, text: &str, signed: TokenBinding) -> (Token, Secret) {
     let token = Token {
         number,
-        signed,
-        ends: Timestamp(2000),
+        binding: signed,
+        expires_at: Timestamp(2000),
         count: Some(3),
     };
     (token, Secret::new(text))
 }
 
-fn sign(token: &str, who: &str, channel: &str) -> Vec<u8> {
-    ScramHash::Sha256.hmac(token.as_bytes(), format!("{who}{channel}").as_bytes())
+fn sign(token: &str, role: &str, channel: &str) -> Vec<u8> {
+    ScramHash::Sha256.hmac(token.as_bytes(), format!("{role}{channel}").as_bytes())
 }
 
 /// The response to a client that presents `token`, when the device has `tokens`.
-fn show(
+fn present(
     mechanism: &str,
     channel: &str,
     token: &str,
     tokens: &[(Token, Secret)],
     fast: Element,
-) -> Next {
+) -> SaslAction {
     let binding = ChannelBinding {
         kind: BindingType::Exporter,
         data: b"this connection".to_vec(),
     };
-    let offer = Offer::new(&BOTH, vec![binding], true).extended(true, true);
+    let offer = SaslOffer::new(&BOTH, vec![binding], true).with_sasl2(true, true);
     let mut login = of(offer);
     let message = [&b"ann\0"[..], &sign(token, "Initiator", channel)].concat();
     let next = login.receive(&authenticate(mechanism, message).with_child(fast));
-    let Next::Tokens { name, device } = &next else {
+    let SaslAction::Tokens { name, device } = &next else {
         return next;
     };
     assert_eq!(
@@ -47,7 +47,7 @@ fn show(
         ("ann", DEVICE)
     );
     match login.tokens(tokens, NOW) {
-        Next::Locked(_) => login.locked(false),
+        SaslAction::Locked(_) => login.locked(false),
         other => other,
     }
 }
@@ -57,14 +57,14 @@ fn fast() -> Element {
 }
 
 #[test]
-fn a_token_that_signs_the_connection_stands_for_the_password() {
+fn a_channel_bound_token_authenticates() {
     let tokens = [
-        known(2, "new", Signed::Exporter),
-        known(1, "old", Signed::Exporter),
+        known(2, "new", TokenBinding::Exporter),
+        known(1, "old", TokenBinding::Exporter),
     ];
     for token in ["new", "old"] {
-        let next = show("HT-SHA-256-EXPR", "this connection", token, &tokens, fast());
-        let Next::Done(user, success) = next else {
+        let next = present("HT-SHA-256-EXPR", "this connection", token, &tokens, fast());
+        let SaslAction::Done(user, success) = next else {
             panic!("{next:?}")
         };
         assert_eq!(user, "ann");
@@ -75,41 +75,41 @@ fn a_token_that_signs_the_connection_stands_for_the_password() {
 }
 
 #[test]
-fn other_tokens_do_not() {
-    let tokens = [known(1, "right", Signed::Exporter)];
+fn wrong_tokens_and_bindings_are_rejected() {
+    let tokens = [known(1, "right", TokenBinding::Exporter)];
     for (mechanism, channel, token) in [
         ("HT-SHA-256-EXPR", "this connection", "wrong"),
         ("HT-SHA-256-EXPR", "another connection", "right"),
         // The token was issued for a mechanism with channel binding.
         ("HT-SHA-256-NONE", "", "right"),
     ] {
-        let next = show(mechanism, channel, token, &tokens, fast());
+        let next = present(mechanism, channel, token, &tokens, fast());
         assert_eq!(failure(&next), "not-authorized", "{mechanism} {channel}");
     }
     for unknown in ["HT-SHA-256-ENDP", "HT-SHA-256-UNIQ"] {
-        let next = show(unknown, "", "right", &tokens, fast());
+        let next = present(unknown, "", "right", &tokens, fast());
         assert_eq!(failure(&next), "invalid-mechanism");
     }
 }
 
 #[test]
 fn the_count_may_repeat_without_early_data() {
-    let tokens = [known(1, "right", Signed::Nothing)];
+    let tokens = [known(1, "right", TokenBinding::Nothing)];
     let counted = |count| {
         let fast = fast().with_attr("count", count);
-        show("HT-SHA-256-NONE", "", "right", &tokens, fast)
+        present("HT-SHA-256-NONE", "", "right", &tokens, fast)
     };
     for count in ["4", "3", "0"] {
-        assert!(matches!(counted(count), Next::Done(..)), "{count}");
+        assert!(matches!(counted(count), SaslAction::Done(..)), "{count}");
     }
 }
 
 #[test]
-fn a_client_learns_that_its_token_has_ended() {
-    let mut ended = known(1, "right", Signed::Nothing);
-    ended.0.ends = NOW;
+fn an_expired_or_revoked_token_is_reported_as_expired() {
+    let mut ended = known(1, "right", TokenBinding::Nothing);
+    ended.0.expires_at = NOW;
     for tokens in [&[ended][..], &[]] {
-        let next = show("HT-SHA-256-NONE", "", "right", tokens, fast());
+        let next = present("HT-SHA-256-NONE", "", "right", tokens, fast());
         assert_eq!(failure(&next), "credentials-expired");
     }
 }

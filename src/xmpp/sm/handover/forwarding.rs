@@ -9,15 +9,15 @@ use uuid::Uuid;
 const MOVED_MAX: usize = 10_000;
 
 #[derive(Debug, Default)]
-pub struct Forwarding {
+pub struct ForwardingTable {
     /// The new node, by stream id.
     nodes: HashMap<u64, Uuid>,
     /// Stream ids in the order in which they moved, oldest first.
     order: VecDeque<u64>,
 }
 
-impl Forwarding {
-    pub fn note(&mut self, stream: u64, node: Uuid) {
+impl ForwardingTable {
+    pub fn insert(&mut self, stream: u64, node: Uuid) {
         if self.nodes.insert(stream, node).is_none() {
             self.order.push_back(stream);
         }
@@ -33,7 +33,7 @@ impl Forwarding {
     }
 
     /// Removes the entry of a session that moves back to this node.
-    pub fn forget(&mut self, stream: u64) {
+    pub fn remove(&mut self, stream: u64) {
         if self.nodes.remove(&stream).is_some() {
             self.order.retain(|other| *other != stream);
         }
@@ -45,14 +45,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_last_sessions_that_have_gone_are_known() {
-        let (mut forwarding, node) = (Forwarding::default(), Uuid::from_u128(1));
+    fn only_the_most_recent_moves_are_remembered() {
+        let (mut forwarding, node) = (ForwardingTable::default(), Uuid::from_u128(1));
         for stream in 0..=MOVED_MAX as u64 {
-            forwarding.note(stream, node);
+            forwarding.insert(stream, node);
         }
         assert_eq!(forwarding.get(0), None);
         assert_eq!(forwarding.get(1), Some(node));
-        forwarding.forget(1);
+        forwarding.remove(1);
         assert_eq!(forwarding.get(1), None);
         assert_eq!(forwarding.nodes.len(), forwarding.order.len());
     }

@@ -18,10 +18,10 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use bytes::Bytes;
-pub use forwarding::Forwarding;
+pub use forwarding::ForwardingTable;
 use hearth_base::jid::Jid;
 use hearth_service::cluster::RelayError;
-use hearth_state::sessions::{Named, Session};
+use hearth_state::sessions::{Session, SessionRef};
 pub use parts::Handovers;
 use serde::{Deserialize, Serialize};
 use tokio::time::sleep;
@@ -31,16 +31,16 @@ use crate::pubsub::Interest;
 use crate::server::Server;
 
 /// The first byte of every handover message, which distinguishes it from a routed stanza.
-pub const MARK: u8 = 0;
+pub const HANDOVER_PREFIX: u8 = 0;
 /// The retry delay when the send queue to a node is full.
-const FULL: Duration = Duration::from_millis(10);
+const QUEUE_FULL_RETRY_DELAY: Duration = Duration::from_millis(10);
 
 /// A message between nodes about a session handover.
 #[derive(Debug, Serialize, Deserialize)]
-enum Word {
+enum HandoverMessage {
     /// This session's node is shutting down and asks the recipient to take it over.
-    Take(Named),
-    Part(parts::Part),
+    Take(SessionRef),
+    Part(parts::HandoverChunk),
     /// The session with this stream id has arrived.
     Arrived(u64),
 }
@@ -52,16 +52,16 @@ pub struct Departure {
     to: Uuid,
     interest: Option<Interest>,
     /// The senders of directed presence to the client.
-    shown: Vec<Jid>,
+    directed_senders: Vec<Jid>,
 }
 
 impl Server {
     /// Handles a handover message from another node.
-    pub fn hear(self: &Arc<Self>, from: Uuid, word: &[u8]) {
-        match postcard::from_bytes(word) {
-            Ok(Word::Take(named)) => self.rescue(from, named),
-            Ok(Word::Part(part)) => self.handovers.add(part),
-            Ok(Word::Arrived(stream)) => self.handovers.confirm(stream),
+    pub fn handle_handover_message(self: &Arc<Self>, from: Uuid, message: &[u8]) {
+        match postcard::from_bytes(message) {
+            Ok(HandoverMessage::Take(named)) => self.accept_offer(from, named),
+            Ok(HandoverMessage::Part(part)) => self.handovers.add(part),
+            Ok(HandoverMessage::Arrived(stream)) => self.handovers.confirm(stream),
             Err(error) => {
                 tracing::warn!(%from, %error, "cannot decode a handover message from another node");
             }
@@ -70,16 +70,16 @@ impl Server {
 
     /// Sends a handover message, waiting for room in the send queue. Returns false if the node is
     /// gone.
-    async fn tell_node_of(&self, node: Uuid, word: &Word) -> bool {
-        let Ok(content) = postcard::to_extend(word, vec![MARK]) else {
+    async fn send_handover_message(&self, node: Uuid, message: &HandoverMessage) -> bool {
+        let Ok(content) = postcard::to_extend(message, vec![HANDOVER_PREFIX]) else {
             return false;
         };
         let content = Bytes::from(content);
         loop {
-            match self.service.send(node, content.clone()) {
+            match self.service.send_to_node(node, content.clone()) {
                 Ok(()) => return true,
                 Err(RelayError::Gone) => return false,
-                Err(RelayError::Full) => sleep(FULL).await,
+                Err(RelayError::Full) => sleep(QUEUE_FULL_RETRY_DELAY).await,
             }
         }
     }
@@ -87,17 +87,17 @@ impl Server {
     /// Applies a session move: releases the client on the old node, or starts dispatching to it on
     /// the new one.
     pub fn relocate(&self, before: &Session, session: &Session) {
-        let here = self.service.parts.node;
+        let here = self.service.deps.node;
         let (stream, user) = (session.stream, &session.jid.bare);
         if before.node == here
-            && let Some(client) = self.client_here(before)
+            && let Some(client) = self.local_client(before)
         {
-            client.is_here.store(false, Ordering::Relaxed);
+            client.is_local.store(false, Ordering::Relaxed);
             self.clients.move_away(stream, session.node);
             let departure = Departure {
                 to: session.node,
                 interest: self.interests.lock().take(user, stream),
-                shown: self.directed.leave(stream),
+                directed_senders: self.directed.remove_recipient(stream),
             };
             let _ = client.departure.set(Box::new(departure)); // a client departs only once
             client.outbox.move_away();
@@ -105,7 +105,7 @@ impl Server {
         if session.node == here
             && let Some(client) = self.clients.get(stream).filter(|one| one.has(session))
         {
-            client.is_here.store(true, Ordering::Relaxed);
+            client.is_local.store(true, Ordering::Relaxed);
             if session.presence.available {
                 self.interests.lock().add(user, client);
             }

@@ -7,29 +7,29 @@ use serde::{Deserialize, Serialize};
 use tokio::sync::{Semaphore, oneshot};
 
 /// The size of a chunk, in bytes.
-const PART: usize = 256 << 10;
+const CHUNK_BYTES: usize = 256 << 10;
 /// The maximum size of a session's encoded state.
 pub const BYTES_MAX: usize = 16 << 20;
 /// How many sessions are taken over concurrently from nodes that are shutting down.
-const TOGETHER: usize = 256;
+const MAX_CONCURRENT_TAKEOVERS: usize = 256;
 
 #[derive(Debug, Serialize, Deserialize)]
-pub struct Part {
+pub struct HandoverChunk {
     stream: u64,
     /// The byte offset of this chunk.
-    at: usize,
+    offset: usize,
     is_last: bool,
     content: Vec<u8>,
 }
 
-impl Part {
+impl HandoverChunk {
     /// Splits a session's encoded state into chunks.
     pub fn all(stream: u64, whole: &[u8]) -> impl Iterator<Item = Self> {
-        let count = whole.chunks(PART).count();
-        let parts = whole.chunks(PART).enumerate();
+        let count = whole.chunks(CHUNK_BYTES).count();
+        let parts = whole.chunks(CHUNK_BYTES).enumerate();
         parts.map(move |(nth, content)| Self {
             stream,
-            at: nth * PART,
+            offset: nth * CHUNK_BYTES,
             is_last: nth + 1 == count,
             content: content.to_vec(),
         })
@@ -38,76 +38,82 @@ impl Part {
 
 #[derive(Debug)]
 pub struct Handovers {
-    table: Mutex<Table>,
+    transfers: Mutex<Transfers>,
     /// Limits concurrent takeovers from nodes that are shutting down.
-    pub places: Semaphore,
+    pub takeover_permits: Semaphore,
 }
 
 #[derive(Debug, Default)]
-struct Table {
+struct Transfers {
     /// Sessions that this node is receiving, by stream id.
-    coming: HashMap<u64, (Vec<u8>, oneshot::Sender<Vec<u8>>)>,
+    incoming: HashMap<u64, (Vec<u8>, oneshot::Sender<Vec<u8>>)>,
     /// Sessions that were sent, until the new node confirms their arrival.
-    left: HashMap<u64, oneshot::Sender<()>>,
+    outgoing: HashMap<u64, oneshot::Sender<()>>,
 }
 
 impl Default for Handovers {
     fn default() -> Self {
         Self {
-            table: Mutex::default(),
-            places: Semaphore::new(TOGETHER),
+            transfers: Mutex::default(),
+            takeover_permits: Semaphore::new(MAX_CONCURRENT_TAKEOVERS),
         }
     }
 }
 
 impl Handovers {
     /// Starts reassembling a session. The receiver yields its state once all chunks have arrived.
-    pub fn whole(&self, stream: u64) -> oneshot::Receiver<Vec<u8>> {
-        let (done, whole) = oneshot::channel();
-        self.lock().coming.insert(stream, (Vec::new(), done));
-        whole
+    pub fn expect_session(&self, stream: u64) -> oneshot::Receiver<Vec<u8>> {
+        let (done, expect_session) = oneshot::channel();
+        self.lock().incoming.insert(stream, (Vec::new(), done));
+        expect_session
     }
 
     /// Stops tracking a session, after it has arrived or the wait was abandoned.
     pub fn forget(&self, stream: u64) {
-        let mut table = self.lock();
-        table.coming.remove(&stream);
-        table.left.remove(&stream);
+        let mut transfers = self.lock();
+        transfers.incoming.remove(&stream);
+        transfers.outgoing.remove(&stream);
     }
 
-    pub fn add(&self, part: Part) {
-        let mut table = self.lock();
-        let Some((mut whole, done)) = table.coming.remove(&part.stream) else {
+    pub fn add(&self, part: HandoverChunk) {
+        let mut transfers = self.lock();
+        let Some((mut expect_session, done)) = transfers.incoming.remove(&part.stream) else {
             return;
         };
         // After a gap or an overflow, the remaining chunks are useless.
-        if part.at != whole.len() || whole.len() + part.content.len() > BYTES_MAX {
+        if part.offset != expect_session.len()
+            || expect_session.len() + part.content.len() > BYTES_MAX
+        {
             return;
         }
-        whole.extend(part.content);
+        expect_session.extend(part.content);
         if part.is_last {
-            let _ = done.send(whole);
+            let _ = done.send(expect_session);
         } else {
-            table.coming.insert(part.stream, (whole, done));
+            transfers
+                .incoming
+                .insert(part.stream, (expect_session, done));
         }
     }
 
     /// A receiver that resolves when the new node confirms the session's arrival.
     pub fn arrival(&self, stream: u64) -> oneshot::Receiver<()> {
         let (arrived, arrival) = oneshot::channel();
-        self.lock().left.insert(stream, arrived);
+        self.lock().outgoing.insert(stream, arrived);
         arrival
     }
 
     pub fn confirm(&self, stream: u64) {
-        if let Some(arrived) = self.lock().left.remove(&stream) {
+        if let Some(arrived) = self.lock().outgoing.remove(&stream) {
             let _ = arrived.send(());
         }
     }
 
     /// Ignores poisoning, because the maps are consistent after every step.
-    fn lock(&self) -> MutexGuard<'_, Table> {
-        self.table.lock().unwrap_or_else(PoisonError::into_inner)
+    fn lock(&self) -> MutexGuard<'_, Transfers> {
+        self.transfers
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
     }
 }
 
@@ -119,15 +125,17 @@ mod tests {
     #[test]
     fn a_session_arrives_whole_or_not_at_all() {
         let handovers = Handovers::default();
-        let whole: Vec<u8> = (0..=PART * 2).map(|at| (at % 251) as u8).collect();
-        let mut arrives = handovers.whole(1);
-        Part::all(1, &whole).for_each(|part| handovers.add(part));
+        let whole: Vec<u8> = (0..=CHUNK_BYTES * 2)
+            .map(|offset| (offset % 251) as u8)
+            .collect();
+        let mut arrives = handovers.expect_session(1);
+        HandoverChunk::all(1, &whole).for_each(|part| handovers.add(part));
         assert_eq!(arrives.try_recv().unwrap(), whole);
-        let mut has_gap = handovers.whole(2);
-        Part::all(2, &whole)
-            .filter(|part| part.at != PART)
+        let mut has_gap = handovers.expect_session(2);
+        HandoverChunk::all(2, &whole)
+            .filter(|part| part.offset != CHUNK_BYTES)
             .for_each(|part| handovers.add(part));
         assert!(has_gap.try_recv().is_err());
-        assert!(handovers.lock().coming.is_empty());
+        assert!(handovers.lock().incoming.is_empty());
     }
 }

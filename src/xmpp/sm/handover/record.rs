@@ -13,27 +13,27 @@ use crate::delivery::outbox::{Item, Outgoing};
 use crate::pubsub::Interest;
 use crate::session::Session;
 use crate::session::clients::Client;
-use crate::session::progress::Progress;
-use crate::sm::{Counts, StreamManagement};
+use crate::session::progress::InFlight;
+use crate::sm::{StreamCounters, StreamManagement};
 
 /// The maximum number of queued stanzas. Only long lists reach it.
-const WAITING_MAX: usize = 20_000;
+const MAX_QUEUED_ITEMS: usize = 20_000;
 
 #[derive(Debug, Serialize, Deserialize)]
-pub struct Record {
+pub struct HandoverRecord {
     /// How many of the client's stanzas have been handled.
     handled: u64,
-    counts: Counts,
+    counts: StreamCounters,
     unacked: Vec<Stanza>,
     /// The items that have not been sent yet, in order.
-    waiting: Vec<Waiting>,
+    queued: Vec<QueuedItem>,
     confirmed: u64,
     has_roster: bool,
-    has_blocks: bool,
+    has_blocklist: bool,
     seen_bookmarks: u64,
     pub interest: Option<Interest>,
     /// The senders of directed presence to the client.
-    pub shown: Vec<Jid>,
+    pub directed_senders: Vec<Jid>,
 }
 
 /// The serialized form of [`Outgoing`].
@@ -46,10 +46,10 @@ struct Stanza {
 
 /// The serialized form of [`Item`].
 #[derive(Debug, Serialize, Deserialize)]
-enum Waiting {
+enum QueuedItem {
     Stanza(Stanza),
     History(Vec<u64>),
-    Waited(Vec<u64>),
+    Offline(Vec<u64>),
 }
 
 impl From<&Outgoing> for Stanza {
@@ -65,45 +65,45 @@ impl From<&Outgoing> for Stanza {
 impl From<Stanza> for Outgoing {
     fn from(one: Stanza) -> Self {
         Self {
-            stanza: Arc::new(StanzaText::of_node(one.text)),
+            stanza: Arc::new(StanzaText::from_serialized(one.text)),
             is_addressed: one.is_addressed,
             is_archived: one.is_archived,
         }
     }
 }
 
-impl From<Waiting> for Item {
-    fn from(waiting: Waiting) -> Self {
-        match waiting {
-            Waiting::Stanza(one) => Self::Stanza(one.into()),
-            Waiting::History(messages) => Self::History(messages),
-            Waiting::Waited(messages) => Self::Waited(messages),
+impl From<QueuedItem> for Item {
+    fn from(queued: QueuedItem) -> Self {
+        match queued {
+            QueuedItem::Stanza(one) => Self::Stanza(one.into()),
+            QueuedItem::History(messages) => Self::History(messages),
+            QueuedItem::Offline(messages) => Self::Offline(messages),
         }
     }
 }
 
-impl Record {
+impl HandoverRecord {
     /// Captures a session's state. Its client receives nothing more from this node.
-    pub async fn pack(session: &Session, progress: &mut Progress) -> Result<Self, StreamError> {
-        progress.wake();
+    pub async fn pack(session: &Session, progress: &mut InFlight) -> Result<Self, StreamError> {
+        progress.set_active();
         let client = &session.client;
-        let mut waiting = Vec::new();
+        let mut queued = Vec::new();
         let items = progress.backlog.take().into_iter();
-        for item in items.chain(client.outbox.pack()) {
+        for item in items.chain(client.outbox.drain_for_handover()) {
             match item {
-                Item::Stanza(one) => waiting.push(Waiting::Stanza((&one).into())),
+                Item::Stanza(one) => queued.push(QueuedItem::Stanza((&one).into())),
                 Item::List(list) => {
-                    let list = list.take(WAITING_MAX + 1);
-                    waiting.extend(list.map(|one| Waiting::Stanza((&one).into())));
+                    let list = list.take(MAX_QUEUED_ITEMS + 1);
+                    queued.extend(list.map(|one| QueuedItem::Stanza((&one).into())));
                 }
-                Item::History(messages) => waiting.push(Waiting::History(messages)),
-                Item::Waited(messages) => waiting.push(Waiting::Waited(messages)),
+                Item::History(messages) => queued.push(QueuedItem::History(messages)),
+                Item::Offline(messages) => queued.push(QueuedItem::Offline(messages)),
                 Item::Notification(one) => {
                     let written = session.notification(one).await?;
-                    waiting.extend(written.map(|one| Waiting::Stanza((&one).into())));
+                    queued.extend(written.map(|one| QueuedItem::Stanza((&one).into())));
                 }
             }
-            if waiting.len() > WAITING_MAX {
+            if queued.len() > MAX_QUEUED_ITEMS {
                 return Err(StreamCondition::ResourceConstraint.into());
             }
         }
@@ -114,44 +114,46 @@ impl Record {
             handled,
             counts: management.counts(),
             unacked: management.unacked().map(Into::into).collect(),
-            waiting,
+            queued,
             confirmed: client.confirmed(),
             has_roster: client.has_roster.load(Ordering::SeqCst),
-            has_blocks: client.has_blocks.load(Ordering::SeqCst),
+            has_blocklist: client.has_blocklist.load(Ordering::SeqCst),
             seen_bookmarks: client.seen_bookmarks.load(Ordering::Relaxed),
             interest: None,
-            shown: Vec::new(),
+            directed_senders: Vec::new(),
         })
     }
 
     /// Encodes the record: a format byte, then the content in that format. `None` if it is too
     /// large.
     pub fn encode(&self, format: u8) -> Option<Vec<u8>> {
-        let bytes = formats::within(format, || postcard::to_extend(self, vec![format]));
+        let bytes = formats::with_format(format, || postcard::to_extend(self, vec![format]));
         bytes.ok().filter(|bytes| bytes.len() <= BYTES_MAX)
     }
 
     pub fn decode(bytes: &[u8]) -> Option<Self> {
         let (format, content) = bytes.split_first()?;
-        formats::within(*format, || postcard::from_bytes(content)).ok()
+        formats::with_format(*format, || postcard::from_bytes(content)).ok()
     }
 
     /// Restores the session's state on the new node.
-    pub fn unpack(self, client: &Client) -> Progress {
+    pub fn unpack(self, client: &Client) -> InFlight {
         client.confirm(self.confirmed);
         client.has_roster.store(self.has_roster, Ordering::SeqCst);
-        client.has_blocks.store(self.has_blocks, Ordering::SeqCst);
+        client
+            .has_blocklist
+            .store(self.has_blocklist, Ordering::SeqCst);
         let seen = self.seen_bookmarks;
         client.seen_bookmarks.store(seen, Ordering::Relaxed);
         let unacked = self.unacked.into_iter().map(Into::into);
         let management = StreamManagement::resumed(self.counts, unacked.collect());
-        let mut progress = Progress {
+        let mut progress = InFlight {
             received: self.handled,
             management: Some(Box::new(management)),
-            ..Progress::default()
+            ..InFlight::default()
         };
-        let waiting = self.waiting.into_iter().map(Into::into);
-        progress.backlog.add(waiting.collect());
+        let queued = self.queued.into_iter().map(Into::into);
+        progress.backlog.push_back(queued.collect());
         progress
     }
 }
@@ -163,31 +165,31 @@ mod tests {
     use crate::session::clients::Clients;
 
     #[test]
-    fn a_client_goes_on_where_it_was() {
+    fn a_session_survives_encoding_and_decoding() {
         let stanza = |text: &str, is_archived| Stanza {
             text: text.to_owned(),
             is_addressed: false,
             is_archived,
         };
-        let record = Record {
+        let record = HandoverRecord {
             handled: 9,
-            counts: Counts { base: 2, acked: 5 },
+            counts: StreamCounters { base: 2, acked: 5 },
             unacked: vec![stanza("<message id='1'/>", true), stanza("<iq/>", false)],
-            waiting: vec![
-                Waiting::Stanza(stanza("<presence/>", false)),
-                Waiting::Waited(vec![7]),
+            queued: vec![
+                QueuedItem::Stanza(stanza("<presence/>", false)),
+                QueuedItem::Offline(vec![7]),
             ],
             confirmed: 3,
             has_roster: true,
-            has_blocks: false,
+            has_blocklist: false,
             seen_bookmarks: 4,
             interest: None,
-            shown: vec![Jid::parse("bob@example.org/pc").unwrap()],
+            directed_senders: vec![Jid::parse("bob@example.org/pc").unwrap()],
         };
         let bytes = record.encode(formats::NEWEST).unwrap();
         let clients = Arc::new(Clients::default());
         let client = clients.add();
-        let mut progress = Record::decode(&bytes).unwrap().unpack(&client);
+        let mut progress = HandoverRecord::decode(&bytes).unwrap().unpack(&client);
         assert_eq!((progress.handled(), client.confirmed()), (9, 3));
         assert!(client.has_roster.load(Ordering::SeqCst));
         assert_eq!(progress.backlog.take().len(), 2);
@@ -204,6 +206,6 @@ mod tests {
             .map(|one| one.stanza.as_str())
             .collect();
         assert_eq!(left, ["<iq/>"]);
-        assert!(Record::decode(&[]).is_none());
+        assert!(HandoverRecord::decode(&[]).is_none());
     }
 }

@@ -2,40 +2,40 @@
 
 use std::time::Duration;
 
-use hearth_state::sessions::Named;
+use hearth_state::sessions::SessionRef;
 use hearth_xml::StreamCondition;
 use tokio::time::{sleep, timeout};
 use uuid::Uuid;
 
-use super::parts::Part;
-use super::record::Record;
-use super::{Departure, Word};
-use crate::connection::channel::Stop;
+use super::parts::HandoverChunk;
+use super::record::HandoverRecord;
+use super::{Departure, HandoverMessage};
+use crate::connection::channel::StreamEnd;
 use crate::server::Server;
 use crate::session::Session;
-use crate::session::progress::Progress;
+use crate::session::progress::InFlight;
 
 /// How long to wait for the client's pending messages to be committed before the handover.
-const LAST_MESSAGES: Duration = Duration::from_secs(2);
+const FINAL_COMMIT_TIMEOUT: Duration = Duration::from_secs(2);
 /// How long the new node may take to receive the session.
-const ARRIVAL: Duration = Duration::from_secs(3);
+const TRANSFER_TIMEOUT: Duration = Duration::from_secs(3);
 /// How long to wait for the client to resume on another node by itself.
-const COMING: Duration = Duration::from_secs(1);
+const CLIENT_RESUME_TIMEOUT: Duration = Duration::from_secs(1);
 /// How long a node may take to claim a session that was offered to it.
-const ASKING: Duration = Duration::from_secs(2);
+const OFFER_TIMEOUT: Duration = Duration::from_secs(2);
 /// How many times a session is offered, to one node after another.
-const ASKED: usize = 3;
+const MAX_OFFERS: usize = 3;
 
 impl Server {
     /// The nodes that can take over sessions from this one.
-    pub fn others(&self) -> Vec<Uuid> {
+    pub fn handover_candidates(&self) -> Vec<Uuid> {
         let state = self.service.local();
         if state.nodes.format() < 2 {
             return Vec::new();
         }
         let nodes = state.nodes.iter().map(|member| member.node);
         nodes
-            .filter(|node| *node != self.service.parts.node)
+            .filter(|node| *node != self.service.deps.node)
             .collect()
     }
 }
@@ -44,67 +44,76 @@ impl Session {
     /// Asks another node to take over the session, because this one is shutting down.
     /// `may_reconnect` is true if the client has just lost its connection. Returns how the session
     /// ends here.
-    pub async fn find_successor(&self, comes_soon: bool) -> Stop {
-        if comes_soon && let Ok(stop) = timeout(COMING, self.ended()).await {
+    pub async fn find_successor(&self, may_reconnect: bool) -> StreamEnd {
+        if may_reconnect && let Ok(stop) = timeout(CLIENT_RESUME_TIMEOUT, self.ended()).await {
             return stop;
         }
-        let others = self.server.others();
+        let others = self.server.handover_candidates();
         let first = usize::try_from(self.serial).unwrap_or_default() % others.len().max(1);
-        for node in others.iter().cycle().skip(first).take(ASKED) {
-            let take = Word::Take(Named {
+        for node in others.iter().cycle().skip(first).take(MAX_OFFERS) {
+            let take = HandoverMessage::Take(SessionRef {
                 jid: self.jid.clone(),
                 serial: self.serial,
             });
-            let asked = async {
-                self.server.tell_node_of(*node, &take).await;
-                sleep(ASKING).await;
+            let offered = async {
+                self.server.send_handover_message(*node, &take).await;
+                sleep(OFFER_TIMEOUT).await;
             };
             tokio::select! {
                 biased;
                 stop = self.ended() => return stop,
-                () = asked => {}
+                () = offered => {}
             }
         }
         StreamCondition::SystemShutdown.into()
     }
 
     /// Waits until the session has ended or moved to another node.
-    async fn ended(&self) -> Stop {
+    async fn ended(&self) -> StreamEnd {
         loop {
             match self.client.outbox.ended().await {
-                Stop::Leaving => {} // already being handled
+                StreamEnd::ShuttingDown => {} // already being handled
                 stop => return stop,
             }
         }
     }
 
     /// Sends the session state to the session's new node.
-    pub async fn hand_over(self, mut progress: Progress) {
+    pub async fn hand_over(self, mut progress: InFlight) {
         // Messages that are not committed in time stay unacknowledged, so the client resends them.
-        let _ = timeout(LAST_MESSAGES, self.finish_messages(&mut progress)).await;
+        let _ = timeout(
+            FINAL_COMMIT_TIMEOUT,
+            self.commit_pending_messages(&mut progress),
+        )
+        .await;
         let arrived = match self.client.departure.get() {
             Some(departure) => self.send_to(departure, &mut progress).await,
             None => None,
         };
         if arrived.is_none() {
             tracing::debug!(jid = %self.jid, "a session was lost during its handover to another node");
-            self.bounce(&mut progress);
+            self.bounce_unacked(&mut progress);
         }
     }
 
-    async fn send_to(&self, departure: &Departure, progress: &mut Progress) -> Option<()> {
-        let mut record = Record::pack(self, progress).await.ok()?;
+    async fn send_to(&self, departure: &Departure, progress: &mut InFlight) -> Option<()> {
+        let mut record = HandoverRecord::pack(self, progress).await.ok()?;
         let server = &self.server;
         let interest = progress.interest.take();
         record.interest = interest.or_else(|| departure.interest.clone());
-        record.shown = server.directed.leave(self.client.stream);
-        record.shown.extend(departure.shown.iter().cloned());
-        let whole = record.encode(server.service.local().nodes.format())?;
+        record.directed_senders = server.directed.remove_recipient(self.client.stream);
+        record
+            .directed_senders
+            .extend(departure.directed_senders.iter().cloned());
+        let encoded = record.encode(server.service.local().nodes.format())?;
         let stream = self.client.stream;
         let arrival = server.handovers.arrival(stream);
-        let arrived = timeout(ARRIVAL, async {
-            for part in Part::all(stream, &whole) {
-                if !server.tell_node_of(departure.to, &Word::Part(part)).await {
+        let arrived = timeout(TRANSFER_TIMEOUT, async {
+            for part in HandoverChunk::all(stream, &encoded) {
+                if !server
+                    .send_handover_message(departure.to, &HandoverMessage::Part(part))
+                    .await
+                {
                     return None;
                 }
             }

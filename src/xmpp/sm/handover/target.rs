@@ -8,27 +8,27 @@ use std::time::Duration;
 use hearth_base::jid::Jid;
 use hearth_service::ServiceError;
 use hearth_service::rosters::visibility::watched;
-use hearth_state::sessions::{self, Named};
+use hearth_state::sessions::{self, SessionRef};
 use tokio::time::sleep;
 use uuid::Uuid;
 
-use super::Word;
-use super::record::Record;
-use crate::connection::channel::Stop;
+use super::HandoverMessage;
+use super::record::HandoverRecord;
+use crate::connection::channel::StreamEnd;
 use crate::presence::unavailable;
 use crate::pubsub::due;
 use crate::server::Server;
 use crate::session::Session;
-use crate::session::clients::{Bound, Client, Listed};
-use crate::session::progress::Progress;
+use crate::session::clients::{BoundClient, Client, RegisteredClient};
+use crate::session::progress::InFlight;
 
 /// How long to wait for the session state from the old node.
-const PATIENCE: Duration = Duration::from_secs(5);
+const STATE_TRANSFER_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Resolves if an incoming session ends with an error. Never resolves if it moves on to another
 /// node first.
-async fn over(client: &Client) {
-    if !matches!(client.outbox.ended().await, Stop::Error(_)) {
+async fn session_ended(client: &Client) {
+    if !matches!(client.outbox.ended().await, StreamEnd::Error(_)) {
         std::future::pending::<()>().await;
     }
 }
@@ -41,46 +41,51 @@ impl Server {
         session: &Arc<sessions::Session>,
     ) -> Option<Arc<Client>> {
         // Spawned, because the caller may be cancelled in the meantime.
-        let taking = Arc::clone(self).take(Arc::clone(session));
+        let taking = Arc::clone(self).move_session_here(Arc::clone(session));
         self.runtime.spawn(taking).await.ok().flatten()
     }
 
     /// Takes over a session from a node that is shutting down.
-    pub(super) fn rescue(self: &Arc<Self>, from: Uuid, named: Named) {
+    pub(super) fn accept_offer(self: &Arc<Self>, from: Uuid, named: SessionRef) {
         let server = Arc::clone(self);
         self.runtime.spawn(async move {
-            let _place = server.handovers.places.acquire().await;
+            let _permit = server.handovers.takeover_permits.acquire().await;
             let state = server.service.local();
             let session = state.sessions.get(&named.jid);
-            let is_it =
+            let is_match =
                 |one: &&Arc<sessions::Session>| one.serial == named.serial && one.node == from;
-            if let Some(session) = session.filter(is_it).filter(|_| !server.is_stopping()) {
-                Arc::clone(&server).take(Arc::clone(session)).await;
+            if let Some(session) = session.filter(is_match).filter(|_| !server.is_stopping()) {
+                Arc::clone(&server)
+                    .move_session_here(Arc::clone(session))
+                    .await;
             }
         });
     }
 
-    async fn take(self: Arc<Self>, session: Arc<sessions::Session>) -> Option<Arc<Client>> {
+    async fn move_session_here(
+        self: Arc<Self>,
+        session: Arc<sessions::Session>,
+    ) -> Option<Arc<Client>> {
         let (stream, jid) = (session.stream, session.jid.clone());
-        let listed = self.clients.add_moving(&session)?;
-        let whole = self.handovers.whole(stream);
+        let registered = self.clients.add_moving(&session)?;
+        let encoded = self.handovers.expect_session(stream);
         let moved = self.service.move_session(&session).await;
         let arrived = match &moved {
             Ok(()) => tokio::select! {
                 biased;
-                whole = whole => whole.ok(),
-                () = over(&listed) => None,
-                () = self.service.lost(session.node) => None,
-                () = sleep(PATIENCE) => None,
+                encoded = encoded => encoded.ok(),
+                () = session_ended(&registered) => None,
+                () = self.service.wait_unreachable(session.node) => None,
+                () = sleep(STATE_TRANSFER_TIMEOUT) => None,
             },
             Err(_) => None,
         };
         self.handovers.forget(stream);
-        let record = arrived.and_then(|whole| Record::decode(&whole));
+        let record = arrived.and_then(|encoded| HandoverRecord::decode(&encoded));
         match (record, moved) {
-            (Some(record), _) => Some(self.go_on(&session, listed, record).await),
+            (Some(record), _) => Some(self.restore_session(&session, registered, record).await),
             // The session has already moved on, and the next node will end it.
-            (None, Ok(())) if listed.departure.get().is_some() => None,
+            (None, Ok(())) if registered.departure.get().is_some() => None,
             (None, Ok(())) => {
                 // It is unknown what the client has received. Its messages remain in the replicated
                 // state.
@@ -97,16 +102,19 @@ impl Server {
     }
 
     /// Restores the session on this node, detached until its client resumes it.
-    async fn go_on(
+    async fn restore_session(
         self: &Arc<Self>,
         session: &sessions::Session,
-        listed: Listed,
-        mut record: Record,
+        registered: RegisteredClient,
+        mut record: HandoverRecord,
     ) -> Arc<Client> {
         // Events are only dispatched to the client once the dispatcher has seen the move.
-        self.all_told().await;
-        let client = Arc::clone(&listed);
-        let (interest, shown) = (record.interest.take(), std::mem::take(&mut record.shown));
+        self.wait_until_dispatched().await;
+        let client = Arc::clone(&registered);
+        let (interest, directed_senders) = (
+            record.interest.take(),
+            std::mem::take(&mut record.directed_senders),
+        );
         let mut progress = record.unpack(&client);
         let own = &session.jid.bare;
         let restore = |interest| self.interests.lock().restore(own, client.stream, interest);
@@ -116,21 +124,21 @@ impl Server {
             None
         });
         if let Some(gained) = gained.flatten() {
-            let people = Box::new(watched(&self.service.local(), own));
-            let missed = due(&self.service, own, gained, people);
+            let publishers = Box::new(watched(&self.service.local(), own));
+            let missed = due(&self.service, own, gained, publishers);
             client.outbox.push_notifications(Box::new(missed));
         }
-        shown
+        directed_senders
             .iter()
-            .for_each(|sender| self.keep_shown(sender, &client));
-        self.begin_asleep(session, listed, progress);
-        let arrived = Word::Arrived(client.stream);
-        self.tell_node_of(session.node, &arrived).await;
+            .for_each(|sender| self.restore_directed_presence(sender, &client));
+        self.spawn_detached(session, registered, progress);
+        let arrived = HandoverMessage::Arrived(client.stream);
+        self.send_handover_message(session.node, &arrived).await;
         client
     }
 
     /// Restores directed presence from a sender that may have gone offline in the meantime.
-    fn keep_shown(&self, sender: &Jid, client: &Client) {
+    fn restore_directed_presence(&self, sender: &Jid, client: &Client) {
         self.directed.add(sender, client.stream, &self.clients);
         if self.service.local().sessions.get(sender).is_none() {
             self.directed.remove(sender, client.stream);
@@ -138,13 +146,13 @@ impl Server {
         }
     }
 
-    fn begin_asleep(
+    fn spawn_detached(
         self: &Arc<Self>,
         session: &sessions::Session,
-        client: Listed,
-        progress: Progress,
+        client: RegisteredClient,
+        progress: InFlight,
     ) {
-        let bound = Bound {
+        let bound = BoundClient {
             client,
             jid: session.jid.clone(),
             serial: session.serial,
@@ -153,8 +161,8 @@ impl Server {
             return; // every session has a user
         };
         // The client's address is set when it resumes.
-        let nowhere = IpAddr::V4(Ipv4Addr::UNSPECIFIED);
-        let session = Session::new(Arc::clone(self), user, nowhere, bound);
+        let unspecified = IpAddr::V4(Ipv4Addr::UNSPECIFIED);
+        let session = Session::new(Arc::clone(self), user, unspecified, bound);
         self.runtime.spawn(session.run(None, progress));
     }
 }

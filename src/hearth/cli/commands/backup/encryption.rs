@@ -109,7 +109,7 @@ impl<W: Write> Write for Output<W> {
 ///
 /// # Errors
 /// No key matches, or the input cannot be read.
-pub fn opened(
+pub fn decrypt_if_needed(
     mut input: impl Read + 'static,
     identity: Option<&Path>,
 ) -> Result<Box<dyn Read>, Failure> {

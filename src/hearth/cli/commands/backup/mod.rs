@@ -13,20 +13,20 @@ use data_encoding::HEXLOWER;
 use hearth_service::backup::{BackupReader, Inspection};
 use rustix::process::setpriority_process;
 use serde_json::Value;
-use target::Target;
+use target::OutputFile;
 
-use crate::cli::connect_options::Place;
+use crate::cli::connect_options::ConnectOptions;
 use crate::cli::output::Output;
 use crate::cli::progress::Progress;
-use crate::cli::request::{path, question};
+use crate::cli::request::{build_request, path};
 use crate::cli::verb::{Target as Endpoint, get, post};
 use crate::cli::{Failure, Status, refusal};
 
 /// The nice value of the command (nice(2)).
-const NICER: i32 = 19;
+const NICENESS: i32 = 19;
 
-pub const READ: Endpoint = get("/backup").own();
-pub const NOTE: Endpoint = post("/backup").own();
+pub const DOWNLOAD_TARGET: Endpoint = get("/backup").own();
+pub const RECORD_TARGET: Endpoint = post("/backup").own();
 
 /// Back up a running cluster.
 ///
@@ -52,7 +52,7 @@ pub struct Backup {
     #[arg(long, value_name = "COUNT", value_parser = clap::value_parser!(u32).range(1..))]
     keep: Option<u32>,
     #[command(flatten)]
-    place: Place,
+    place: ConnectOptions,
     #[command(flatten)]
     output: Output,
 }
@@ -87,7 +87,7 @@ impl Source {
     ///
     /// # Errors
     /// The file is not a backup, or this release cannot read it.
-    pub fn open(&self, what: &'static str) -> Result<Inspection<impl Read + use<>>, Failure> {
+    pub fn open(&self, label: &'static str) -> Result<Inspection<impl Read + use<>>, Failure> {
         let named = |error: &dyn std::fmt::Display| self.named(error);
         let (file, size): (Box<dyn Read>, _) = match self.file == Path::new("-") {
             true => (Box::new(io::stdin()), None),
@@ -97,8 +97,8 @@ impl Source {
                 (Box::new(file), Some(size))
             }
         };
-        let file = Progress::new(file, what, size);
-        let file = encryption::opened(file, self.identity.as_deref());
+        let file = Progress::new(file, label, size);
+        let file = encryption::decrypt_if_needed(file, self.identity.as_deref());
         let reader = BackupReader::open(file.map_err(|error| named(&error))?);
         Ok(Inspection::new(reader.map_err(|error| named(&error))?))
     }
@@ -126,27 +126,33 @@ impl Backup {
         let recipients = encryption::recipients(&self.recipient)?;
         let client = self.place.client()?;
         // Lower the priority, since the node may be serving clients on the same machine.
-        let _ = setpriority_process(None, NICER);
-        let out = encryption::Output::new(Target::open(file)?, &recipients)?;
-        let answer = client.send(&question(READ, &path(READ, |_| None)?)?)?;
-        let input = Progress::new(answer.success()?.reader(), "backing up", None);
+        let _ = setpriority_process(None, NICENESS);
+        let out = encryption::Output::new(OutputFile::open(file)?, &recipients)?;
+        let response = client.send(&build_request(
+            DOWNLOAD_TARGET,
+            &path(DOWNLOAD_TARGET, |_| None)?,
+        )?)?;
+        let input = Progress::new(response.success()?.reader(), "backing up", None);
         let out = RefCell::new(out);
-        let mut inspection = Inspection::new(BackupReader::open(Copying { input, out: &out })?);
+        let mut inspection = Inspection::new(BackupReader::open(TeeReader { input, out: &out })?);
         // Everything read here is also written out. Only a valid backup gets its final name.
         inspection.try_for_each(|record| record.map(drop))?;
         let missing = inspection.missing_files();
-        let mut known = contents(inspection);
+        let mut summary = contents(inspection);
         let written = out.into_inner().finish()?.finish()?;
         if missing > 0 {
             // It does not count as the last backup, and older ones may have the missing files.
             if let Some(written) = written {
-                known.insert(0, ("file", written.to_string_lossy().into()));
-                let _ = show(&self.output, known); // a closed pipe must not hide the exit code
+                summary.insert(0, ("file", written.to_string_lossy().into()));
+                let _ = show(&self.output, summary); // a closed pipe must not hide the exit code
             }
             return Err(incomplete(missing));
         }
-        let noted = client.send(&question(NOTE, &path(NOTE, |_| None)?)?);
-        if let Err(error) = noted.and_then(crate::cli::client::Answer::success) {
+        let recorded = client.send(&build_request(
+            RECORD_TARGET,
+            &path(RECORD_TARGET, |_| None)?,
+        )?);
+        if let Err(error) = recorded.and_then(crate::cli::client::ApiResponse::success) {
             eprintln!(
                 "hearth: the backup is complete, but the cluster could not record it: {error}"
             );
@@ -157,8 +163,8 @@ impl Backup {
         if let Some(count) = self.keep {
             target::keep_newest(&written, count.try_into()?)?;
         }
-        known.insert(0, ("file", written.to_string_lossy().into()));
-        show(&self.output, known)
+        summary.insert(0, ("file", written.to_string_lossy().into()));
+        show(&self.output, summary)
     }
 }
 
@@ -181,16 +187,16 @@ pub fn incomplete(missing: usize) -> Failure {
     let text = format!(
         "the backup is incomplete: it lacks {missing} of the uploaded files, because the node had no intact copy. Everything else can be restored. `hearth file list --unavailable` lists the files that no node has"
     );
-    refusal(Status::Unwell, text)
+    refusal(Status::Unhealthy, text)
 }
 
 /// A reader that also writes everything it reads to `out`.
-struct Copying<'o, R, W> {
+struct TeeReader<'o, R, W> {
     input: R,
     out: &'o RefCell<W>,
 }
 
-impl<R: Read, W: Write> Read for Copying<'_, R, W> {
+impl<R: Read, W: Write> Read for TeeReader<'_, R, W> {
     fn read(&mut self, buf: &mut [u8]) -> io::Result<usize> {
         let n = self.input.read(buf)?;
         self.out.borrow_mut().write_all(&buf[..n])?;

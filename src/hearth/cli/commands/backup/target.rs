@@ -16,17 +16,17 @@ use crate::cli::{Failure, Status, refusal};
 
 /// The temporary name of a backup in a directory. The next backup overwrites one left by a killed
 /// run.
-const UNFINISHED: &str = ".hearth.unfinished";
+const TEMP_NAME: &str = ".hearth.unfinished";
 
 /// An output file that is deleted on drop unless it was finished.
-pub struct Target {
+pub struct OutputFile {
     file: File,
     /// The temporary and the final path. `None` if the output is not a regular file, such as a
     /// pipe.
     names: Option<(PathBuf, PathBuf)>,
 }
 
-impl Target {
+impl OutputFile {
     /// If `path` is a directory, the file gets a timestamped name in it.
     ///
     /// # Errors
@@ -50,7 +50,7 @@ impl Target {
         let (unfinished, path) = match fs::metadata(path) {
             Ok(found) if found.is_dir() => {
                 let name = file_name(Timestamp::now());
-                (path.join(UNFINISHED), path.join(name))
+                (path.join(TEMP_NAME), path.join(name))
             }
             // Renaming over a device or a pipe would destroy it.
             Ok(found) if !found.is_file() => {
@@ -103,7 +103,7 @@ impl Target {
     }
 }
 
-impl Drop for Target {
+impl Drop for OutputFile {
     fn drop(&mut self) {
         if let Some((unfinished, _)) = &self.names {
             let _ = fs::remove_file(unfinished); // the next backup replaces it
@@ -111,7 +111,7 @@ impl Drop for Target {
     }
 }
 
-impl Write for Target {
+impl Write for OutputFile {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         let named = |error: io::Error| match &self.names {
             Some((_, path)) => io::Error::new(error.kind(), format!("{}: {error}", path.display())),
@@ -139,7 +139,7 @@ pub fn keep_newest(backup: &Path, count: usize) -> io::Result<()> {
     let mut all = Vec::new();
     for entry in fs::read_dir(folder(backup))? {
         let entry = entry?;
-        if is_own_name(&entry.file_name().to_string_lossy()) {
+        if is_generated_name(&entry.file_name().to_string_lossy()) {
             all.push(entry.path());
         }
     }
@@ -149,7 +149,7 @@ pub fn keep_newest(backup: &Path, count: usize) -> io::Result<()> {
 }
 
 /// Whether `name` has the format of [`file_name`].
-fn is_own_name(name: &str) -> bool {
+fn is_generated_name(name: &str) -> bool {
     let is_like = |(found, wanted): (char, char)| match wanted {
         '0' => found.is_ascii_digit(),
         _ => found == wanted,
@@ -177,14 +177,14 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("b");
         fs::write(&path, "the old one").unwrap();
-        let mut target = Target::open(&path).unwrap();
+        let mut target = OutputFile::open(&path).unwrap();
         target.write_all(b"half").unwrap();
-        assert!(Target::open(&path).is_err(), "two concurrent writers");
+        assert!(OutputFile::open(&path).is_err(), "two concurrent writers");
         drop(target);
         assert_eq!(fs::read(&path).unwrap(), b"the old one");
         assert_eq!(names(dir.path()), ["b"]);
         fs::write(dir.path().join(".b.unfinished"), "left by a killed one").unwrap();
-        let mut target = Target::open(&path).unwrap();
+        let mut target = OutputFile::open(&path).unwrap();
         target.write_all(b"new").unwrap();
         assert_eq!(target.finish().unwrap(), Some(path.clone()));
         assert_eq!(fs::read(&path).unwrap(), b"new");
@@ -194,15 +194,15 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_file_is_not_replaced() {
-        let mut target = Target::open(Path::new("/dev/null")).unwrap();
+    fn a_device_is_not_replaced() {
+        let mut target = OutputFile::open(Path::new("/dev/null")).unwrap();
         target.write_all(b"x").unwrap();
         assert_eq!(target.finish().unwrap(), None);
         assert!(!fs::metadata("/dev/null").unwrap().is_file());
     }
 
     #[test]
-    fn only_own_names_are_deleted_and_the_newest_stay() {
+    fn only_old_backups_with_generated_names_are_deleted() {
         let dir = tempfile::tempdir().unwrap();
         let others = ["hearth-by-hand.backup", "notes"];
         let own = |day: i64| file_name(Timestamp(day * 86_400_000));

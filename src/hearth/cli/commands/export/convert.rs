@@ -7,7 +7,7 @@ use std::io::{self, BufRead, Write};
 
 use clap::ValueEnum;
 use data_encoding::BASE64;
-use hearth_service::export::SERVER;
+use hearth_service::export::SERVER_NS;
 use hearth_service::pubsub::bookmark_list;
 use quick_xml::escape::unescape;
 use quick_xml::events::{BytesStart, Event};
@@ -88,7 +88,7 @@ impl<R: BufRead> Converter<R> {
     fn header(&self, out: &mut impl Write) -> io::Result<()> {
         write!(
             out,
-            "<?xml version='1.0' encoding='UTF-8'?>\n<server-data xmlns='urn:xmpp:pie:0' xmlns:h='{SERVER}'><host jid='{}'>",
+            "<?xml version='1.0' encoding='UTF-8'?>\n<server-data xmlns='urn:xmpp:pie:0' xmlns:h='{SERVER_NS}'><host jid='{}'>",
             self.domain
         )
     }

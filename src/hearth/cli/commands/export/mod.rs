@@ -11,17 +11,17 @@ use std::path::{Path, PathBuf};
 use clap::Args;
 
 use self::convert::{Converter, Omitted, Server};
-use super::backup::target::Target as NewFile;
-use crate::cli::connect_options::Place;
+use super::backup::target::OutputFile as NewFile;
+use crate::cli::connect_options::ConnectOptions;
 use crate::cli::output::Output;
 use crate::cli::progress::Progress;
-use crate::cli::request::{path, question};
+use crate::cli::request::{build_request, path};
 use crate::cli::verb::{Target, get};
 use crate::cli::{Failure, Status, refusal};
 
-pub const READ: Target = get("/export").own();
+pub const EXPORT_TARGET: Target = get("/export").own();
 /// The file name used when the target is a directory.
-const NAME: &str = "hearth.xml";
+const DEFAULT_FILE_NAME: &str = "hearth.xml";
 
 /// Export everything that another server can use: accounts with their password hashes, rosters,
 /// messages, groups, rooms and settings.
@@ -38,7 +38,7 @@ pub struct Export {
     #[arg(long = "for", value_name = "SERVER")]
     server: Option<Server>,
     #[command(flatten)]
-    place: Place,
+    place: ConnectOptions,
     #[command(flatten)]
     output: Output,
 }
@@ -51,11 +51,16 @@ impl Export {
             return Err(refusal(Status::Usage, text));
         }
         let client = self.place.client()?;
-        let ask = || client.ask(&question(READ, &path(READ, |_| None)?)?);
-        let download = || Ok::<_, Failure>(Progress::new(ask()?.reader(), "exporting", None));
+        let fetch = || {
+            client.execute(&build_request(
+                EXPORT_TARGET,
+                &path(EXPORT_TARGET, |_| None)?,
+            )?)
+        };
+        let download = || Ok::<_, Failure>(Progress::new(fetch()?.reader(), "exporting", None));
         let Some(server) = self.server else {
             let Some(file) = file else {
-                return self.output.copy(ask()?.reader());
+                return self.output.copy(fetch()?.reader());
             };
             let mut file = create(&file)?;
             io::copy(&mut download()?, &mut file)?;
@@ -91,7 +96,7 @@ impl Export {
 
 fn create(path: &Path) -> Result<NewFile, Failure> {
     match path.is_dir() {
-        true => NewFile::open(&path.join(NAME)),
+        true => NewFile::open(&path.join(DEFAULT_FILE_NAME)),
         false => NewFile::open(path),
     }
 }

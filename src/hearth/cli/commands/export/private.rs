@@ -26,14 +26,14 @@ impl PrivateStorage {
 
     /// Adds an item of the bookmarks node.
     pub fn add_bookmark(&mut self, room: &str, payload: &str) {
-        self.rooms.extend(bookmark_list::old_form(room, payload));
+        self.rooms.extend(bookmark_list::to_legacy(room, payload));
     }
 
     pub fn write(self, out: &mut impl Write) -> io::Result<()> {
         let list = if self.rooms.is_empty() {
             self.list.unwrap_or_default()
         } else {
-            bookmark_list::put(self.list.as_deref(), self.rooms)
+            bookmark_list::build_list(self.list.as_deref(), self.rooms)
         };
         let content = self.elements + list.as_str();
         if content.is_empty() {

@@ -4,7 +4,7 @@ use hearth_base::clock::Timestamp;
 use hearth_base::secrets::Verifier;
 
 use super::*;
-use crate::permissions::Rights;
+use crate::permissions::Permissions;
 use crate::vcards;
 
 pub(super) fn setup(input: Input) -> Vec<Command> {
@@ -38,21 +38,21 @@ fn profile(input: Input) -> users::Changes {
     }
 }
 
-fn directory_users(prefix: &str, input: Input) -> users::Renewal {
-    let person = |number| users::Person {
+fn directory_users(prefix: &str, input: Input) -> users::SyncBatch {
+    let person = |number| users::DirectoryUser {
         username: numbered(prefix, number),
         name: Some(input.share()),
         email: None,
         entry: users::Entry {
             dn: format!("uid={prefix}{number}").into(),
-            password: "1".into(),
+            password_changed: "1".into(),
             ..users::Entry::default()
         },
         vcard: None,
     };
-    users::Renewal {
-        people: input.list(person),
-        adopts: true,
+    users::SyncBatch {
+        users: input.list(person),
+        adopts_local: true,
     }
 }
 
@@ -61,10 +61,10 @@ fn user_builders() -> Vec<Builder> {
         |input| {
             let new = |number| users::NewUser {
                 username: numbered("new", number),
-                given: format!("new{number}"),
+                raw_username: format!("new{number}"),
                 name: Some(input.share()),
                 email: None,
-                verifier: Verifier::nobody(4096),
+                verifier: Verifier::dummy(4096),
                 properties: Vec::new(),
             };
             users::Command::Create(input.list(new)).into()
@@ -77,7 +77,7 @@ fn user_builders() -> Vec<Builder> {
             Command::from(users::Command::Rename {
                 from: name("u0"),
                 to: name("renamed"),
-                given: "renamed".into(),
+                raw_username: "renamed".into(),
                 changes: profile(input),
             })
         },
@@ -85,27 +85,31 @@ fn user_builders() -> Vec<Builder> {
             let user = users::User {
                 name: Some(input.share()),
                 email: None,
-                verifier: Verifier::nobody(4096),
+                verifier: Verifier::dummy(4096),
                 created: Timestamp(5),
                 modified: Timestamp(6),
                 properties: Box::default(),
-                rights: None,
+                permissions: None,
                 entry: None,
             };
             let accounts = input.list(|number| (numbered("u", number), user.clone()));
             let replaces = true;
-            users::Command::Put(users::Transfer { accounts, replaces }).into()
+            users::Command::Put(users::AccountImport { accounts, replaces }).into()
         },
         |input| {
             let (jid, rights) = (user(0), Some(rights(input)));
-            users::Command::Entrust(users::Trust { jid, rights }).into()
+            users::Command::Entrust(users::Delegation {
+                jid,
+                permissions: rights,
+            })
+            .into()
         },
         |input| users::Command::Renew(directory_users("u", input)).into(),
         |input| users::Command::Miss(input.list(|number| numbered("synced", number))).into(),
         |input| {
-            Command::from(users::Command::Remember(users::Verified {
+            Command::from(users::Command::Remember(users::VerifiedPassword {
                 username: name("synced0"),
-                password: input.text(),
+                password_changed: input.text(),
                 verifier: None,
                 outdated: None,
             }))
@@ -113,10 +117,10 @@ fn user_builders() -> Vec<Builder> {
     ]
 }
 
-pub(super) fn rights(input: Input) -> Rights {
-    Rights {
+pub(super) fn rights(input: Input) -> Permissions {
+    Permissions {
         addresses: input.text(),
-        ..Rights::default()
+        ..Permissions::default()
     }
 }
 
@@ -133,8 +137,8 @@ fn group_names(input: Input) -> Vec<String> {
     input.list(|number| format!("g{number}"))
 }
 
-fn directory_group(number: usize, input: Input, members: usize) -> groups::Renewed {
-    groups::Renewed {
+fn directory_group(number: usize, input: Input, members: usize) -> groups::SyncedGroup {
+    groups::SyncedGroup {
         name: format!("synced{number}").into(),
         dn: format!("cn=synced{number}").into(),
         description: Some(input.share()),
@@ -187,7 +191,7 @@ fn replace_roster(owner: &str, input: Input) -> Command {
         subscription: rosters::Subscription::of(true, true),
         ..rosters::Contact::default()
     };
-    let roster = rosters::List {
+    let roster = rosters::ImportedRoster {
         owner: name(owner),
         contacts: input.others().map(|one| (one, entry.clone())).collect(),
         requests: vec![(user(COUNT_MAX + 1), input.share())],
@@ -198,7 +202,7 @@ fn replace_roster(owner: &str, input: Input) -> Command {
 fn split(input: Input, node: &str) -> pubsub::Split {
     pubsub::Split {
         rest: Some(input.share()),
-        was: None,
+        expected: None,
         revision: pubsub_nodes::revision(input, node),
     }
 }

@@ -41,15 +41,15 @@ fn archived(input: Input) -> messages::Message {
 }
 
 fn restore(input: Input, before: u64) -> Command {
-    let restored = messages::Restored {
+    let restored = messages::ImportedMessage {
         at: Timestamp(1),
         message: archived(input),
-        waits: true,
-        said: None,
+        is_offline: true,
+        groupchat: None,
     };
-    Command::from(messages::Command::Restore(messages::Restoration {
+    Command::from(messages::Command::Restore(messages::MessageImportBatch {
         source: [0; 32],
-        before,
+        offset: before,
         messages: vec![restored; input.count],
         history: 25,
     }))
@@ -63,7 +63,7 @@ fn retract(input: Input) -> Command {
             message: archived(input),
             publisher: None,
         },
-        marks: Vec::new(),
+        index_keys: Vec::new(),
         was_subject: true,
     };
     let notice = messages::ModerationNotice {
@@ -92,7 +92,7 @@ fn message_builders() -> Vec<Builder> {
         |input| {
             let erasure = |number| messages::Erasure {
                 message: number as u64 + 1,
-                place: Some(messages::Place::Waiting {
+                location: Some(messages::MessageLocation::Offline {
                     user: name("u1"),
                     has_body: false,
                 }),
@@ -137,7 +137,7 @@ fn session_builders() -> Vec<Builder> {
             sessions::Command::Received(sessions::Received { user, messages }).into()
         },
         |input| {
-            let seen = |jid: BareJid| sessions::Seen {
+            let seen = |jid: BareJid| sessions::LastSeen {
                 user: jid.localpart().unwrap(),
                 at: Timestamp(1),
             };
@@ -146,9 +146,9 @@ fn session_builders() -> Vec<Builder> {
     ]
 }
 
-fn moderate(input: Input, what: fn(usize) -> NewRank) -> Command {
+fn moderate(input: Input, what: fn(usize) -> ModerationAction) -> Command {
     let change = |number| Change {
-        what: what(number),
+        action: what(number),
         reason: (number == 0).then(|| input.text()),
     };
     Command::from(rooms::Command::Moderate {
@@ -212,13 +212,13 @@ fn room_builders() -> Vec<Builder> {
                 invite: true,
             }))
         },
-        |input| invite(Some(input.serial), named(input.count), input.text()),
+        |input| invite(Some(input.serial), invitees(input.count), input.text()),
         |input| {
             let groups = input.list(|number| UserOrGroup::Group(format!("synced{number}")));
             invite(None, groups, input.text())
         },
         |input| {
-            let entrant = rooms::Entrant {
+            let entrant = rooms::JoinRequest {
                 session: client(0),
                 serial: input.serial,
                 nick: nick(0),
@@ -235,7 +235,7 @@ fn room_builders() -> Vec<Builder> {
             Command::from(rooms::Command::Leave {
                 address: room("big"),
                 serial: input.serial,
-                farewell: input.text(),
+                presence: input.text(),
             })
         },
         |input| {
@@ -243,18 +243,22 @@ fn room_builders() -> Vec<Builder> {
                 address: room("big"),
                 user: user(1),
                 nick: Some(nick(1)),
-                question: input.text(),
+                approval_request: input.text(),
             }))
         },
         |input| {
             moderate(input, |one| {
-                NewRank::Role(nick(1 + one % 7), Some(ROLES[one % 2]))
+                ModerationAction::Role(nick(1 + one % 7), Some(ROLES[one % 2]))
             })
         },
-        |input| moderate(input, |one| NewRank::Affiliation(user(1 + one), None)),
         |input| {
             moderate(input, |one| {
-                NewRank::Nickname(user(1 + one), Some(nick(1 + one)))
+                ModerationAction::Affiliation(user(1 + one), None)
+            })
+        },
+        |input| {
+            moderate(input, |one| {
+                ModerationAction::Nickname(user(1 + one), Some(nick(1 + one)))
             })
         },
         |input| {

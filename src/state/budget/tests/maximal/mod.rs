@@ -93,9 +93,9 @@ fn builders() -> Vec<Builder> {
 
 /// These have no estimate, because they must always be possible. The state's limits keep them within the budget.
 fn removals() -> Vec<Builder> {
-    fn order(input: Input) -> pubsub::Order {
+    fn order(input: Input) -> pubsub::OwnerRequest {
         let (address, by) = (node(), Some(actor(input.serial)));
-        pubsub::Order { address, by }
+        pubsub::OwnerRequest { address, by }
     }
     vec![
         |_| users::Command::Delete(name("u0")).into(),
@@ -130,13 +130,13 @@ fn removals() -> Vec<Builder> {
 }
 
 /// A [`LargeState`] with something for every command to change.
-fn populated() -> Crowd {
-    let mut crowd = Crowd::new();
-    assert_eq!(crowd.world.state.index, CROWD_ENTRIES);
+fn populated() -> LargeState {
+    let mut fixture = LargeState::new();
+    assert_eq!(fixture.world.state.index, CROWD_ENTRIES);
     let input = Input {
         count: SETUP_COUNT,
         text: SETUP_COUNT,
-        serial: crowd.serial,
+        serial: fixture.serial,
     };
     let areas = [
         system::setup(),
@@ -146,10 +146,10 @@ fn populated() -> Crowd {
     ];
     for command in areas.concat() {
         let kind = kind(&command);
-        let outcome = crowd.world.apply(command).outcome;
+        let outcome = fixture.world.apply(command).outcome;
         assert!(outcome.is_ok(), "{kind}: {outcome:?}");
     }
-    crowd
+    fixture
 }
 
 /// The command's collection and variant, such as `Users::Create`.
@@ -182,8 +182,8 @@ fn seeded_runner() -> TestRunner {
 }
 
 /// The largest fraction of `input` whose command the budget admits.
-fn largest_admitted(crowd: &Crowd, build: Builder, input: Input) -> Input {
-    let admits = |input: &Input| Budget::CLIENT.check(crowd.cost(&build(*input))).is_ok();
+fn largest_admitted(fixture: &LargeState, build: Builder, input: Input) -> Input {
+    let admits = |input: &Input| Budget::CLIENT.check(fixture.cost(&build(*input))).is_ok();
     if admits(&input) {
         return input;
     }
@@ -193,7 +193,7 @@ fn largest_admitted(crowd: &Crowd, build: Builder, input: Input) -> Input {
     match steps.partition_point(admits).checked_sub(1) {
         Some(step) => steps[step],
         None if input.count * input.text == 1 => input,
-        None => largest_admitted(crowd, build, steps[0]),
+        None => largest_admitted(fixture, build, steps[0]),
     }
 }
 
@@ -214,9 +214,9 @@ fn sent_bytes(applied: &Applied, state: &State) -> usize {
                 _ => reason,
             }
         }
-        Event::PubSub(notice) => match &notice.news {
-            pubsub::News::Published(Some((_, payload))) => {
-                payload.len() * notice.node.subscribers().min(state.sessions.len())
+        Event::PubSub(notice) => match &notice.change {
+            pubsub::NodeChange::Published(Some((_, payload))) => {
+                payload.len() * notice.node.subscriber_count().min(state.sessions.len())
             }
             _ => 0,
         },
@@ -230,9 +230,9 @@ fn sent_bytes(applied: &Applied, state: &State) -> usize {
 fn apply_within(world: &mut World, command: Command, allowed: Cost) -> (Applied, Vec<String>) {
     let entry = LogEntry::from(arbitrary::command(command.clone()));
     let applied = world.apply(command);
-    let stored = applied.ledger.iter().map(|put| put.value.len()).sum();
+    let stored = applied.table.iter().map(|put| put.value.len()).sum();
     let sent = sent_bytes(&applied, &world.state);
-    let outputs = applied.events.len() + applied.ledger.len();
+    let outputs = applied.events.len() + applied.table.len();
     // Small commands write a few entries that the estimate ignores, such as those of the feed.
     let storable = (allowed.stored_bytes + (64 << 10)).min(Budget::CLIENT.0.stored_bytes);
     let used = [
@@ -251,15 +251,15 @@ fn apply_within(world: &mut World, command: Command, allowed: Cost) -> (Applied,
 }
 
 /// Applies the largest command that both the budget and the state accept to a copy of the state.
-fn check_maximal(crowd: &Crowd, build: Builder, input: Input) -> Result<(), String> {
-    let mut input = largest_admitted(crowd, build, input);
+fn check_maximal(fixture: &LargeState, build: Builder, input: Input) -> Result<(), String> {
+    let mut input = largest_admitted(fixture, build, input);
     loop {
         let command = build(input);
-        let cost = crowd.cost(&command);
+        let cost = fixture.cost(&command);
         Budget::CLIENT
             .check(cost)
             .map_err(|over| over.to_string())?;
-        let state = crowd.world.state.clone();
+        let state = fixture.world.state.clone();
         let mut world = World { state };
         println!("    {input:?}, {cost:?}");
         let (applied, exceeded) = apply_within(&mut world, command, cost);
@@ -293,8 +293,8 @@ fn every_kind_of_command_is_maximised_or_has_a_fixed_size() {
 
 #[test]
 fn maximal_commands_stay_within_their_estimates_and_can_be_snapshotted() {
-    let crowd = populated();
-    let (mut runner, serial) = (seeded_runner(), crowd.serial);
+    let fixture = populated();
+    let (mut runner, serial) = (seeded_runner(), fixture.serial);
     let mut failures = Vec::new();
     for build in builders() {
         let mixed = (2..=COUNT_MAX, 2..=TEXT_MAX).new_tree(&mut runner).unwrap();
@@ -313,7 +313,7 @@ fn maximal_commands_stay_within_their_estimates_and_can_be_snapshotted() {
             (mixed.current(), has_list && has_text),
         ];
         for (shape, _) in shapes.into_iter().filter(|(_, applies)| *applies) {
-            if let Err(failure) = check_maximal(&crowd, build, sized(shape)) {
+            if let Err(failure) = check_maximal(&fixture, build, sized(shape)) {
                 failures.push(format!("{}: {failure}", kind(&smallest)));
             }
         }
@@ -323,14 +323,14 @@ fn maximal_commands_stay_within_their_estimates_and_can_be_snapshotted() {
 
 #[test]
 fn removing_something_large_stays_within_the_budget() {
-    let crowd = populated();
+    let fixture = populated();
     let input = Input {
         count: 1,
         text: 1,
-        serial: crowd.serial,
+        serial: fixture.serial,
     };
     for build in removals() {
-        let (command, state) = (build(input), crowd.world.state.clone());
+        let (command, state) = (build(input), fixture.world.state.clone());
         let (kind, mut world) = (kind(&command), World { state });
         let (applied, exceeded) = apply_within(&mut world, command, Budget::CLIENT.0);
         assert!(exceeded.is_empty(), "{kind}: {exceeded:?}");
@@ -341,17 +341,17 @@ fn removing_something_large_stays_within_the_budget() {
 
 #[test]
 fn random_commands_stay_within_their_estimates_and_can_be_snapshotted() {
-    let mut crowd = Crowd::new();
+    let mut fixture = LargeState::new();
     let commands = prop::collection::vec(arbitrary::any_command(), 1000);
     let mut admitted = 0;
     for command in commands.new_tree(&mut seeded_runner()).unwrap().current() {
-        let (kind, cost) = (kind(&command), crowd.cost(&command));
+        let (kind, cost) = (kind(&command), fixture.cost(&command));
         if Budget::CLIENT.check(cost).is_ok() {
-            let (_, exceeded) = apply_within(&mut crowd.world, command, cost);
+            let (_, exceeded) = apply_within(&mut fixture.world, command, cost);
             assert!(exceeded.is_empty(), "{kind}: {exceeded:?}");
             admitted += 1;
         }
     }
     assert!(admitted > 990, "{admitted}");
-    assert_snapshots(&crowd.world.state);
+    assert_snapshots(&fixture.world.state);
 }

@@ -22,7 +22,7 @@ pub(super) fn revision(input: Input, node: &str) -> Arc<pubsub::Revision> {
     let change = |number: usize| pubsub::Change {
         node: node.into(),
         id: number.to_string().into(),
-        was: None,
+        expected: None,
         payload: Some(input.share()),
     };
     Arc::new(pubsub::Revision {
@@ -53,7 +53,7 @@ fn settings(input: Input) -> Vec<pubsub::Setting> {
 }
 
 fn restore(input: Input) -> Command {
-    let item = |number: usize| pubsub::Restored {
+    let item = |number: usize| pubsub::ImportedItem {
         id: number.to_string().into(),
         payload: input.share(),
         at: Timestamp(1),
@@ -62,7 +62,7 @@ fn restore(input: Input) -> Command {
     let owner = (user(0), pubsub::Affiliation::Owner);
     let member = |jid| (jid, pubsub::Affiliation::Member);
     let subscribed = |jid: BareJid| (jid.into(), pubsub::Subscription::Subscribed);
-    Command::from(pubsub::Command::Restore(pubsub::Restoration {
+    Command::from(pubsub::Command::Restore(pubsub::NodeImport {
         address: node(),
         created: Timestamp(1),
         settings: vec![pubsub::Setting::MaxItems(LIMITS.items)],
@@ -105,8 +105,8 @@ pub(super) fn builders() -> Vec<Builder> {
                 address: node(),
                 by: actor(input.serial),
                 jid: client(0),
-                is_close: false,
-                question: input.text(),
+                has_roster_access: false,
+                approval_request: input.text(),
                 limits: LIMITS,
             }))
         },

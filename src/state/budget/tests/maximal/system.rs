@@ -1,7 +1,7 @@
 //! Sized commands for properties, chat services, API keys, webhooks, jobs, devices and files.
 
 use hearth_base::clock::Timestamp;
-use hearth_base::position::{Life, Position};
+use hearth_base::position::{Epoch, Position};
 
 use super::*;
 use crate::{Authority, devices, files, keys, properties, services, webhooks};
@@ -55,7 +55,7 @@ fn create_key(name: &str, input: Input) -> Command {
 
 fn position() -> Position {
     Position {
-        life: Life::of(Uuid::nil()),
+        life: Epoch::of(Uuid::nil()),
         index: 1,
         event: None,
     }
@@ -87,7 +87,7 @@ fn upload(input: Input, id: u8) -> Command {
         id: files::FileId([id; 16]),
         owner: name("u0"),
         name: input.text(),
-        kind: input.text(),
+        media_type: input.text(),
         size: 1,
         hash: files::FileHash([id; 32]),
         uploaded: Timestamp(1),
@@ -108,21 +108,21 @@ fn add_lines(input: Input) -> Command {
             precondition: None,
         }]),
     };
-    let piece = |number| jobs::Piece {
+    let piece = |number| jobs::Chunk {
         count: 1,
         lines: encoding::record(&vec![line(number)]).into(),
     };
-    Command::from(jobs::Command::Add(jobs::Addition {
+    Command::from(jobs::Command::Add(jobs::NewChunks {
         job: JOB,
-        before: 0,
-        pieces: input.list(piece),
+        offset: 0,
+        chunks: input.list(piece),
     }))
 }
 
 fn expect_errors(input: Input) -> Command {
     let expected = jobs::ExpectedError {
         refusal: Refusal::UserNotFound("nobody".into()),
-        error: jobs::Flaw {
+        error: jobs::LineError {
             status: 404,
             exception: "UserNotFoundException".into(),
             message: input.share(),
@@ -171,23 +171,23 @@ pub(super) fn builders() -> Vec<Builder> {
         |input| {
             let (id, by) = (WEBHOOK, Authority::Full);
             Command::from(webhooks::Command::Update {
-                named: webhooks::Named { id, by },
+                target: webhooks::WebhookRef { id, by },
                 settings: webhook(input),
                 position: None,
             })
         },
         |input| {
             let failure = webhooks::Failure {
-                why: input.share(),
-                times: 1,
-                next: Timestamp(1),
+                reason: input.share(),
+                attempts: 1,
+                retry_at: Timestamp(1),
             };
             let progress = |_| webhooks::Progress {
                 id: WEBHOOK,
                 tag: WEBHOOK,
-                standing: webhooks::Standing {
+                status: webhooks::DeliveryStatus {
                     failure: Some(failure.clone()),
-                    ..webhooks::Standing::at(position())
+                    ..webhooks::DeliveryStatus::at(position())
                 },
             };
             webhooks::Command::Advance(input.list(progress)).into()
@@ -199,10 +199,10 @@ pub(super) fn builders() -> Vec<Builder> {
                 id: Uuid::from_u128(1),
                 software: Some(input.text()),
                 name: Some(input.text()),
-                shown: None,
-                given: None,
+                presented: None,
+                issued: None,
             };
-            Command::from(devices::Command::LogIn(devices::Visit {
+            Command::from(devices::Command::LogIn(devices::SessionlessLogin {
                 user: name("u0"),
                 login,
                 session: Some(input.serial),

@@ -34,23 +34,27 @@ impl Snapshot {
 
 /// Clones are handles to the same snapshots.
 #[derive(Clone, Debug, Default)]
-pub struct Marks(Arc<Mutex<Vec<Snapshot>>>);
+pub struct PinnedSnapshots(Arc<Mutex<Vec<Snapshot>>>);
 
-impl Marks {
+impl PinnedSnapshots {
     pub fn add(&self, state: State) {
-        self.tidy(state.index);
-        let mut all = self.all();
-        if all.len() >= COUNT_MAX {
-            let read = all.iter().filter(|one| one.last_read.is_some()).count();
+        self.prune(state.index);
+        let mut snapshots = self.snapshots();
+        if snapshots.len() >= COUNT_MAX {
+            let read = snapshots
+                .iter()
+                .filter(|snapshot| snapshot.last_read.is_some())
+                .count();
             let evicts_read = read > PROTECTED_MAX;
-            let candidates = all.iter().enumerate();
-            let candidates = candidates.filter(|(_, one)| one.last_read.is_some() == evicts_read);
-            let oldest = candidates.min_by_key(|(_, one)| one.last_used());
+            let candidates = snapshots.iter().enumerate();
+            let candidates =
+                candidates.filter(|(_, snapshot)| snapshot.last_read.is_some() == evicts_read);
+            let oldest = candidates.min_by_key(|(_, snapshot)| snapshot.last_used());
             if let Some(position) = oldest.map(|(position, _)| position) {
-                all.remove(position);
+                snapshots.remove(position);
             }
         }
-        all.push(Snapshot {
+        snapshots.push(Snapshot {
             state: Arc::new(state),
             pinned: Instant::now(),
             last_read: None,
@@ -58,15 +62,15 @@ impl Marks {
     }
 
     /// Drops the snapshots that have expired now that this index is applied.
-    pub fn tidy(&self, index: u64) {
+    pub fn prune(&self, index: u64) {
         self.expire(index, Instant::now());
     }
 
     fn expire(&self, index: u64, now: Instant) {
-        self.all().retain(|one| {
-            now <= one.last_used() + IDLE_TIMEOUT
-                && now <= one.pinned + AGE_MAX
-                && index <= one.state.index + LAG_MAX
+        self.snapshots().retain(|snapshot| {
+            now <= snapshot.last_used() + IDLE_TIMEOUT
+                && now <= snapshot.pinned + AGE_MAX
+                && index <= snapshot.state.index + LAG_MAX
         });
     }
 
@@ -77,7 +81,9 @@ impl Marks {
 
     /// As [`Self::get`], if it was pinned so recently that a new list can share it.
     pub fn get_recent(&self, index: u64) -> Option<Arc<State>> {
-        self.find(index, |one| one.pinned.elapsed() <= SHARED_AGE_MAX)
+        self.find(index, |snapshot| {
+            snapshot.pinned.elapsed() <= SHARED_AGE_MAX
+        })
     }
 
     /// As [`Self::get`], for the next page of a list. This restarts the idle timeout and protects
@@ -87,20 +93,22 @@ impl Marks {
     }
 
     fn read_at(&self, index: u64, now: Instant) -> Option<Arc<State>> {
-        self.find(index, |one| {
-            one.last_read = Some(now);
+        self.find(index, |snapshot| {
+            snapshot.last_read = Some(now);
             true
         })
     }
 
     fn find(&self, index: u64, accept: impl FnOnce(&mut Snapshot) -> bool) -> Option<Arc<State>> {
-        let mut all = self.all();
-        let found = all.iter_mut().find(|one| one.state.index == index)?;
+        let mut snapshots = self.snapshots();
+        let found = snapshots
+            .iter_mut()
+            .find(|snapshot| snapshot.state.index == index)?;
         accept(found).then(|| Arc::clone(&found.state))
     }
 
     /// Ignores poisoning: no change can leave the list half updated.
-    fn all(&self) -> MutexGuard<'_, Vec<Snapshot>> {
+    fn snapshots(&self) -> MutexGuard<'_, Vec<Snapshot>> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
@@ -109,32 +117,36 @@ impl Marks {
 mod tests {
     use super::*;
 
-    fn pin(marks: &Marks, index: u64) {
-        marks.add(State {
+    fn pin(snapshots: &PinnedSnapshots, index: u64) {
+        snapshots.add(State {
             index,
             ..State::default()
         });
     }
 
-    fn pinned(marks: &Marks) -> Vec<u64> {
-        marks.all().iter().map(|one| one.state.index).collect()
+    fn pinned(marks: &PinnedSnapshots) -> Vec<u64> {
+        marks
+            .snapshots()
+            .iter()
+            .map(|snapshot| snapshot.state.index)
+            .collect()
     }
 
     #[test]
     fn a_snapshot_that_is_being_read_outlives_newer_ones() {
-        let marks = Marks::default();
+        let marks = PinnedSnapshots::default();
         pin(&marks, 1);
         assert!(marks.read(1).is_some());
         (2..=1000).for_each(|index| pin(&marks, index));
         let expected: Vec<u64> = [1].into_iter().chain(874..=1000).collect();
         assert_eq!(pinned(&marks), expected);
-        marks.tidy(999 + LAG_MAX);
+        marks.prune(999 + LAG_MAX);
         assert_eq!(pinned(&marks), [999, 1000]);
     }
 
     #[test]
     fn snapshots_that_were_read_leave_room_for_new_ones() {
-        let marks = Marks::default();
+        let marks = PinnedSnapshots::default();
         for index in 1..=200 {
             pin(&marks, index);
             marks.read(index);
@@ -146,7 +158,7 @@ mod tests {
 
     #[test]
     fn reading_extends_the_life_of_a_snapshot_up_to_a_limit() {
-        let marks = Marks::default();
+        let marks = PinnedSnapshots::default();
         (1..=2).for_each(|index| pin(&marks, index));
         let start = Instant::now();
         let minute = |minutes: u64| start + Duration::from_secs(60 * minutes);
