@@ -14,7 +14,7 @@ pub fn certificates(ca: Option<&Path>) -> Result<TlsConfig, String> {
     let system = || CA_BUNDLE_PATHS.map(Path::new).into_iter();
     let file = ca
         .or_else(|| system().find(|file| file.exists()))
-        .ok_or("no system CA bundle was found")?;
+        .ok_or("this system has no certificates to trust")?;
     let pem = std::fs::read(file).map_err(|error| format!("{}: {error}", file.display()))?;
     let certs: Vec<_> = parse_pem(&pem)
         .filter_map(|item| match item {
@@ -23,7 +23,7 @@ pub fn certificates(ca: Option<&Path>) -> Result<TlsConfig, String> {
         })
         .collect();
     if certs.is_empty() {
-        return Err(format!("{} contains no PEM certificate", file.display()));
+        return Err(format!("{} has no certificate in PEM", file.display()));
     }
     let provider = Arc::new(rustls::crypto::ring::default_provider());
     Ok(TlsConfig::builder()

@@ -323,7 +323,7 @@ mod tests {
                 "localhost",
                 2999,
                 false,
-                "its certificate was not issued by a CA that this node trusts",
+                "its certificate was issued by nobody whom this node trusts",
             ),
         ] {
             assert_eq!(connect_result(name, year, is_trusted).await, expected);

@@ -12,16 +12,16 @@ use super::filter::BadFilter;
 pub enum LdapError {
     #[error("no connection: {0}")]
     Connection(io::Error),
-    #[error("the request timed out")]
+    #[error("no answer in time")]
     Timeout,
     /// The server's certificate failed verification.
     #[error("its certificate {0}")]
     Certificate(String),
     #[error("no TLS: {0}")]
     Tls(String),
-    #[error("its response is not valid LDAP")]
+    #[error("what it answers is no LDAP")]
     Malformed,
-    #[error("a response is too large")]
+    #[error("an answer is too large")]
     TooLarge,
     #[error("not a search filter: {0}")]
     Filter(String),
@@ -69,9 +69,7 @@ impl LdapError {
             CertificateError::NotValidForName | CertificateError::NotValidForNameContext { .. } => {
                 "is for another name".into()
             }
-            CertificateError::UnknownIssuer => {
-                "was not issued by a CA that this node trusts".into()
-            }
+            CertificateError::UnknownIssuer => "was issued by nobody whom this node trusts".into(),
             cause if cause.to_string().contains("CaUsedAsEndEntity") => {
                 "is a CA certificate (basicConstraints CA:TRUE), not a server certificate".into()
             }

@@ -18,7 +18,7 @@ pub fn tls_config(file: Option<&Path>) -> io::Result<Arc<ClientConfig>> {
     let mut system = CA_BUNDLE_PATHS.iter().map(Path::new);
     let file = file.or_else(|| system.find(|file| file.exists()));
     let file = file.ok_or_else(|| {
-        let reason = "no system CA bundle was found; set directory.ca in the configuration";
+        let reason = "this system has no certificates to trust; name a file with directory.ca in the configuration";
         io::Error::other(reason)
     })?;
     let with_path = |reason: String| io::Error::other(format!("{}: {reason}", file.display()));

@@ -143,7 +143,7 @@ impl Dialer {
 }
 
 fn timed_out() -> io::Error {
-    io::Error::new(io::ErrorKind::TimedOut, "connection timed out")
+    io::Error::new(io::ErrorKind::TimedOut, "no answer in time")
 }
 
 /// The other end of an incoming connection.

@@ -215,7 +215,7 @@ fn the_commands_show_and_change_the_cluster() {
                 SECRET,
             );
             assert!(!done, "the cluster cannot go on: {output}");
-            if output.contains("would not form a quorum") {
+            if output.contains("would be no majority") {
                 Ok(())
             } else {
                 Err(output)

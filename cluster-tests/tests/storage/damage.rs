@@ -306,7 +306,7 @@ fn a_damaged_file_is_reported_in_one_line() {
     );
     assert_refused(
         &|dir| cut(snapshot(dir), length(&snapshot(dir)) - 1),
-        "a snapshot ends too soon",
+        "the snapshot is truncated",
     );
     assert_refused(
         &|dir| {

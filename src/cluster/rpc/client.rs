@@ -291,7 +291,7 @@ pub async fn within<T>(
 ) -> Result<T, Status> {
     match timeout(limit, call).await {
         Ok(response) => response.map(Response::into_inner),
-        Err(_) => Err(Status::deadline_exceeded("the request timed out")),
+        Err(_) => Err(Status::deadline_exceeded("no answer in time")),
     }
 }
 

@@ -62,7 +62,7 @@ pub enum CsvError {
         "line {0} has more cells than there are columns: a cell with a separator in it must be in quotes"
     )]
     TooLong(u64),
-    #[error("the list has more than {MAX_USERS} users")]
+    #[error("the list has more than {MAX_USERS} people")]
     TooMany,
     #[error("{0}")]
     Broken(String),

@@ -67,7 +67,7 @@ pub async fn create(call: Call) -> Result<Response> {
 pub async fn update(call: Call) -> Result<Response> {
     let (body, name): (ApiKeyRequest, _) = (read_json(&call)?, call.param(0));
     if body.name.as_deref().is_some_and(|other| other != name) {
-        return Err(ApiError::illegal("An API key cannot be renamed", name));
+        return Err(ApiError::illegal("A key keeps its name", name));
     }
     // Concurrent updates by two administrators could leave the key with permissions that neither
     // intended.

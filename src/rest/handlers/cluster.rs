@@ -78,7 +78,7 @@ fn node_parameter(call: &Call, parameter: &str) -> Result<Option<u64>> {
 
 fn parse_node_id(call: &Call, text: &str) -> Result<u64> {
     text.parse()
-        .map_err(|_| ApiError::illegal("A node ID must be a number", &call.path))
+        .map_err(|_| ApiError::illegal("A node is named by its number", &call.path))
 }
 
 fn cluster_status(overview: &Overview, verdict: &Verdict) -> ClusterStatus {

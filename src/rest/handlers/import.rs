@@ -26,14 +26,12 @@ fn import(call: &Call) -> Result<Import> {
     let text = |name| call.query.get(name).unwrap_or_default();
     let id = HEXLOWER_PERMISSIVE.decode(text("id").as_bytes()).ok();
     let id = id.and_then(|id| id.try_into().ok());
-    let id = id
-        .ok_or_else(|| ApiError::illegal("id must be a SHA-256 hash in hexadecimal", text("id")))?;
+    let id = id.ok_or_else(|| ApiError::illegal("id is a SHA-256 in hexadecimal", text("id")))?;
     let before = match text("before") {
         "" => Some(0),
         number => number.parse().ok(),
     };
-    let before =
-        before.ok_or_else(|| ApiError::illegal("before must be a number", text("before")))?;
+    let before = before.ok_or_else(|| ApiError::illegal("before is a number", text("before")))?;
     Ok(Import {
         id,
         replaces: call.query.flag("replace"),

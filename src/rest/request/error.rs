@@ -147,7 +147,7 @@ impl From<ServiceError> for ApiError {
             },
             // The write may have been applied: the client should check rather than repeat it.
             ServiceError::Refused(Refusal::TooLate) => {
-                unavailable("The request took too long and may have been applied")
+                unavailable("The request took too long and may have been carried out")
             }
             ServiceError::Refused(refusal) => {
                 Self::conflict("NotAllowedException", refusal.to_string(), "")

@@ -213,7 +213,7 @@ fn tag_list(request: &HttpRequest, name: &header::HeaderName) -> Result<Option<T
 }
 
 fn unreadable(name: &header::HeaderName) -> ApiError {
-    let message = format!("{name} must be * or up to {TAGS_MAX} tags in double quotes");
+    let message = format!("{name} takes * or up to {TAGS_MAX} tags in double quotes");
     ApiError::illegal(message, name.as_str())
 }
 

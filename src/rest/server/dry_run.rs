@@ -26,7 +26,7 @@ pub async fn resolve_caller(
         return Ok(caller);
     }
     if !endpoint.supports_dry_run {
-        let message = "This endpoint does not support dry runs";
+        let message = "This cannot be tried";
         return Err(ApiError::illegal(message, DRY_RUN));
     }
     let state = service.read_for(&caller).await?;

@@ -22,7 +22,7 @@ pub fn key(request: &HttpRequest, caller: &str, body: &[u8]) -> Result<Option<Id
     };
     if value.is_empty() || value.len() > MAX_KEY_BYTES {
         return Err(ApiError::illegal(
-            format!("An Idempotency-Key must be 1 to {MAX_KEY_BYTES} bytes long"),
+            format!("An Idempotency-Key has 1 to {MAX_KEY_BYTES} bytes"),
             "Idempotency-Key",
         ));
     }

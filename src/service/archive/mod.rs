@@ -122,7 +122,7 @@ impl Service {
     pub async fn archive(&self, state: Arc<State>) -> Result<Archive, ServiceError> {
         let index = &self.deps.archive_index;
         if !index.is_ready().await {
-            let reason = "the archive index is still being built";
+            let reason = "the index of the archive is being made";
             return Err(ServiceError::Temporary(reason.into()));
         }
         let index = Arc::new(index.clone());

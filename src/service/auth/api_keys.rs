@@ -167,7 +167,7 @@ fn delegated_admin(caller: &Caller) -> Option<Localpart> {
 fn check_name(name: &str) -> Result<(), Invalid> {
     let is_legal = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '-';
     if name.is_empty() || name.len() > NAME_MAX || name == "self" || !name.chars().all(is_legal) {
-        let rule = "a name must have 1 to 32 characters: lowercase letters, digits and -; self is reserved";
+        let rule = "a name has 1 to 32 characters: small letters, digits and -; self is no name";
         return Err(Invalid::Key(rule));
     }
     Ok(())

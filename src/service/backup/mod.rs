@@ -82,8 +82,7 @@ impl Service {
 
     /// The error for a node that is at its limit of concurrent backups.
     pub(super) fn too_many_backups() -> ServiceError {
-        let reason =
-            "This node is at its limit of concurrent backups. Try another node, or try again later";
+        let reason = "This node makes as many backups as it can. Ask another one, or later";
         ServiceError::Temporary(reason.into())
     }
 

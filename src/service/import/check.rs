@@ -113,7 +113,7 @@ fn element(text: &str, max_bytes: usize, what: &'static str) -> Checked<Element>
         )));
     }
     let read = Element::stored(text);
-    read.map_err(|_| invalid(format!("{what} is not well-formed XML")))
+    read.map_err(|_| invalid(format!("{what} is no XML")))
 }
 
 /// Parses the vCard of a user or a room.
@@ -121,7 +121,7 @@ pub fn vcard_element(text: &str) -> Checked<Element> {
     let vcard = element(text.trim(), VCARD_MAX, "the vCard")?;
     match vcard.is("vCard", ns::VCARD) {
         true => Ok(vcard),
-        false => Err(invalid("the element is not a vCard")),
+        false => Err(invalid("the vCard is another element")),
     }
 }
 
@@ -168,7 +168,7 @@ pub fn node(node: Node, limits: Limits, now: Timestamp) -> Checked<NodeImport> {
         None => Host::Service,
     };
     if !is_node_name(&node.name) || !node.items.iter().all(|item| is_node_name(&item.id)) {
-        return Err(invalid("a node name or an item id is empty or too long"));
+        return Err(invalid("a node or an item has no name, or a very long one"));
     }
     let mut settings = node.settings;
     if !node.items.is_empty() {
@@ -367,8 +367,7 @@ const ADDRESSES_NS: &str = "http://jabber.org/protocol/address";
 pub fn message(message: Message, server: &Domain) -> Checked<ImportedMessage> {
     let (from, to) = (jid(&message.from)?, jid(&message.to)?);
     let stanza = client_element(&message.stanza).filter(|one| one.is("message", ns::CLIENT));
-    let mut stanza =
-        stanza.ok_or_else(|| invalid("the message is not a well-formed XML stanza"))?;
+    let mut stanza = stanza.ok_or_else(|| invalid("the message is no XML"))?;
     let is_ours = |by: Option<&str>| {
         by.is_none_or(|by| by == server.as_str() || by.ends_with(&format!(".{server}")))
     };

@@ -175,16 +175,14 @@ impl Service {
     ) -> Result<ImportResult, ServiceError> {
         let own = self.domain().as_str();
         if beginning.domain != own {
-            let (source_domain, reason) = (
-                &beginning.domain,
-                "and accounts cannot be migrated to another domain",
-            );
+            let (source_domain, reason) =
+                (&beginning.domain, "and names cannot move to another domain");
             let reason =
                 format!("this cluster serves {own}, the other server {source_domain}, {reason}");
             return Err(Invalid::Import(reason).into());
         }
         if beginning.messages > 0 && !state.messages.can_restore(&import.id) {
-            let reason = "the archive already has other messages, so older ones cannot be imported: skip the parts messages and history";
+            let reason = "the archive has other messages already, and takes no older ones: leave out the parts messages and history";
             return Err(Invalid::Import(reason.into()).into());
         }
         let summary = format!("{}{}", history::BEGIN_SUMMARY, beginning.source);

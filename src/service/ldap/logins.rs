@@ -104,7 +104,7 @@ impl Service {
         let permit = self.directory.permits.acquire().await;
         let _permit = permit.map_err(ServiceError::internal)?;
         if self.directory.backing_off() {
-            let why = "the directory was unreachable a moment ago";
+            let why = "the directory has not answered a moment ago";
             return Ok(Err(DirectoryError::Setting(why.into())));
         }
         let settings = match Settings::read(state) {

@@ -116,7 +116,7 @@ pub enum DirectoryError {
     /// A property is missing or invalid. The string names it.
     #[error("{0}")]
     Setting(String),
-    #[error("cannot load the trusted CA certificates: {0}")]
+    #[error("no certificates to trust: {0}")]
     Trust(io::Error),
     #[error("{server}: {why}")]
     Server { server: String, why: LdapError },
@@ -140,13 +140,13 @@ fn no_servers() -> DirectoryError {
 
 impl From<DirectoryError> for ServiceError {
     fn from(error: DirectoryError) -> Self {
-        Self::Temporary(format!("cannot query the directory: {error}"))
+        Self::Temporary(format!("the directory cannot be asked: {error}"))
     }
 }
 
 /// The error for a directory that is not configured.
 fn not_configured() -> DirectoryError {
-    let why = "no directory is configured: set ldap.host to its servers";
+    let why = "no directory is set: ldap.host has to name its servers";
     DirectoryError::Setting(why.into())
 }
 

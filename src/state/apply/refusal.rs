@@ -18,7 +18,7 @@ pub enum Refusal {
     /// The request may have been executed before, but its outcome is forgotten.
     #[error("the request comes too late to be executed")]
     TooLate,
-    #[error("the precondition failed")]
+    #[error("the precondition is false")]
     PreconditionFailed,
     #[error("there are too many {0}")]
     TooMany(String),
@@ -28,7 +28,7 @@ pub enum Refusal {
     AdministratorsOnly,
     #[error("the API key was deleted or has expired")]
     KeyRevoked,
-    #[error("the caller cannot grant more permissions than they have")]
+    #[error("nobody can give more rights than he has")]
     BeyondRights,
     #[error("no such API key: {0}")]
     KeyNotFound(String),
@@ -65,7 +65,7 @@ pub enum Refusal {
     /// name.
     #[error("shared group: {0}")]
     SharedGroup(String),
-    #[error("roster is full: {0}")]
+    #[error("contact list is full: {0}")]
     RosterFull(Localpart),
 
     /// Only full JIDs of this server's domain can have a session.
@@ -141,17 +141,17 @@ pub enum Refusal {
     #[error("the caller lacks the scope {0}")]
     #[serde(serialize_with = "Since::<2>::variant")]
     LacksScope(Scope),
-    #[error("the delegated administrator's permissions were revoked or have expired")]
+    #[error("the rights of the assistant were taken away or have ended")]
     #[serde(serialize_with = "Since::<2>::unit")]
     NoAssistant,
-    #[error("already has all permissions as an administrator: {0}")]
+    #[error("can do everything as an administrator: {0}")]
     #[serde(serialize_with = "Since::<2>::variant")]
     IsAdministrator(String),
     /// The text is the distinguished name of the entry.
-    #[error("this is managed by the LDAP directory; change it there: {0}")]
+    #[error("this comes from the company's directory; change it there: {0}")]
     #[serde(serialize_with = "Since::<2>::variant")]
     InDirectory(String),
-    #[error("is an administrator through the group {0}; remove the user from it")]
+    #[error("is an administrator by the group {0}; take the user out of it")]
     #[serde(serialize_with = "Since::<2>::variant")]
     AdministratorByGroup(String),
     #[error("there is no such webhook: {0}")]

@@ -155,7 +155,7 @@ impl<G: RaftMember> MembershipAdmin<G> {
             .within(QUORUM_TIMEOUT, confirmed_read_index(&self.group))
             .await
             .flatten();
-        confirmed.ok_or_else(|| temporary("this node cannot confirm its leadership"))?;
+        confirmed.ok_or_else(|| temporary("this node is not sure to lead"))?;
         if self.group.raft_status().change == MembershipChange::None {
             Ok(())
         } else {
@@ -188,7 +188,7 @@ impl<G: RaftMember> MembershipAdmin<G> {
         let (term, now) = (self.group.raft_status().term, self.group.now());
         if now.saturating_sub(self.heartbeats.leader_since(term, now)) <= EXIT_TIMEOUT {
             return Err(temporary(
-                "the new leader has not received every heartbeat yet",
+                "the new leader has not heard of every process yet",
             ));
         }
         if self.heartbeats.has_other_process(member, process_id, now) {
@@ -405,7 +405,7 @@ impl<G: RaftMember> MembershipAdmin<G> {
         let _ = self.group.within(RESPONSIVE_WINDOW, enough).await;
         let silent = |silent| {
             temporary(format!(
-                "without node {id} the reachable voters would not form a quorum; unreachable: {silent:?}"
+                "without node {id} the voters that answer would be no majority; silent: {silent:?}"
             ))
         };
         self.silent_without(id).map_err(silent)
@@ -513,7 +513,7 @@ impl<G: RaftMember> MembershipAdmin<G> {
             .group
             .within(QUORUM_TIMEOUT / 2, self.wait_for_new_leader())
             .await
-            .ok_or_else(|| temporary("no other node has become the leader yet"))?;
+            .ok_or_else(|| temporary("no other node leads yet"))?;
         tracing::info!(to, leader, "transferred leadership");
         Ok(leader)
     }

@@ -147,7 +147,7 @@ pub fn kinds(types: &str) -> Result<Vec<Kind>> {
     let kind = |name: &str| {
         Kind::from_name(name).ok_or_else(|| {
             let known = Kind::ALL.map(|(_, name, _)| name).join(", ");
-            ApiError::illegal(format!("types must be a list of: {known}"), name)
+            ApiError::illegal(format!("types has some of these: {known}"), name)
         })
     };
     types.split(',').map(str::trim).map(kind).collect()

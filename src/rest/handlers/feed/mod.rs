@@ -101,7 +101,7 @@ pub fn position(text: &str) -> Result<Option<Position>> {
     if text.is_empty() {
         return Ok(None);
     }
-    let bad = |_| ApiError::illegal("This is not a valid position in the change feed", text);
+    let bad = |_| ApiError::illegal("This is no position in the changes", text);
     text.parse().map(Some).map_err(bad)
 }
 
@@ -119,6 +119,6 @@ fn number(
     let number = text.parse().ok().filter(|number| range.contains(number));
     number.ok_or_else(|| {
         let (min, max) = (range.start(), range.end());
-        ApiError::illegal(format!("{name} must be a number from {min} to {max}"), text)
+        ApiError::illegal(format!("{name} is a number from {min} to {max}"), text)
     })
 }

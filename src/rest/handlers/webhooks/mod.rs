@@ -139,7 +139,7 @@ fn map_error(error: ServiceError, call: &Call) -> ApiError {
     map(error, |error| match error {
         ServiceError::Refused(Refusal::WebhookNotFound(_)) => Some(not_found(call)),
         ServiceError::Refused(Refusal::TooMany(_)) => {
-            let message = "The limit of 100 webhooks has been reached";
+            let message = "There are 100 webhooks already";
             Some(ApiError::conflict("TooManyException", message, "webhooks"))
         }
         ServiceError::Invalid(Invalid::Webhook(reason)) => Some(ApiError::illegal(*reason, "")),

@@ -58,7 +58,7 @@ impl Resolver for FilteringResolver {
         match found.iter().find(|found| !self.allows(found.ip())) {
             Some(found) => {
                 let message = format!(
-                    "{} is not a public address and is not in webhooks.allow",
+                    "{} is no public address, and not in webhooks.allow",
                     found.ip()
                 );
                 Err(ureq::Error::Other(message.into()))
