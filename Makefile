@@ -53,7 +53,7 @@ down: ## Stop those containers; their data stays
 format:
 	$(CARGO) fmt --all --check
 
-verify: format ## Check format, lints, documentation, licences and imports; writes nothing but build output
+verify: format deny ## Check format, lints, documentation, licences and imports; writes nothing but build output
 	$(CARGO) clippy --workspace --all-targets --locked --quiet -- -D warnings
 	cp Cargo.lock cluster-tests/fuzz/Cargo.lock
 	$(CARGO) clippy --manifest-path cluster-tests/fuzz/Cargo.toml --target-dir $(TARGET) --quiet -- -D warnings
@@ -93,6 +93,13 @@ lint: $(CLIENTS)/.installed ## Check the Python files with ruff and the shell sc
 	    grep -rIlE --exclude-dir={node_modules,target} --exclude='*.'{md,py,rs} '^#!.*[/ ](ba)?sh$$' .ci cluster-tests deploy | xargs shellcheck; \
 	else \
 	    echo 'make lint: shellcheck is not installed' | tee -a $(SKIPPED); \
+	fi
+
+deny: ## Check the licences and sources of all dependencies with cargo-deny (deny.toml)
+	@if $(CARGO) deny --version >/dev/null 2>&1; then \
+	    $(CARGO) deny --workspace --locked check licenses bans sources; \
+	else \
+	    mkdir -p $(TARGET) && echo 'make deny: cargo-deny is not installed' | tee -a $(SKIPPED); \
 	fi
 
 unit: build ## The Rust tests alone: units, properties, and the real binary from outside

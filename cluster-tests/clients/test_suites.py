@@ -7,7 +7,7 @@ import subprocess
 import pytest
 
 SCRIPT = pathlib.Path(__file__).parents[2] / ".ci/suites"
-STEPS = {"format", "lint", "build", "simulation", "clients", "unit"}
+STEPS = {"format", "lint", "deny", "build", "simulation", "clients", "unit"}
 # A stand-in for make that records its target, and fails for those in FAILING.
 MAKE = """#!/usr/bin/env bash
 echo "$2" >>"$(dirname "$0")/ran"
@@ -38,4 +38,4 @@ def test_a_failure_stops_no_other_suite_and_is_named_at_the_end(tmp_path, failin
 
 def test_no_tests_run_on_a_stale_binary(tmp_path):
     status, _, ran = run_suites(tmp_path, ["build"])
-    assert (status, ran) == (1, {"format", "lint", "build"})
+    assert (status, ran) == (1, {"format", "lint", "deny", "build"})

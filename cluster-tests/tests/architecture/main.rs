@@ -1,12 +1,11 @@
-//! Rules for the repository that the compiler does not check: imports, purity of the state, links,
-//! licences and generated code.
+//! Rules for the repository that the compiler does not check: imports, purity of the state, links
+//! and generated code.
 //!
 //! Each rule is also tested with a bad example.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic)]
 
 mod generated;
-mod layers;
-mod licences;
+mod imports;
 mod links;
 mod purity;
 mod source;
