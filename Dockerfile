@@ -1,13 +1,16 @@
-# The image of a node: one static binary, the CA certificates that it trusts, and the two directories that it writes to.
+# The image of a node: one static binary, the CA certificates that it trusts, its licences, and the two directories that it writes to.
 #
 # `docker build .` needs nothing but this repository. `make image` puts a binary that was built here into the last stage alone.
 FROM rust:1-alpine AS build
-RUN apk add --no-cache build-base ca-certificates
+RUN apk add --no-cache build-base ca-certificates python3
 WORKDIR /hearth
 COPY . .
+# The context has no .git directory. For the commit in `hearth --version`, pass --build-arg HEARTH_COMMIT=$(git rev-parse --short HEAD).
+ARG HEARTH_COMMIT
 RUN cargo build --profile dist --locked --bin hearth
 RUN mkdir -p /image/data /image/secret && strip --strip-debug -o /image/hearth target/dist/hearth
 RUN install -D -m 644 /etc/ssl/certs/ca-certificates.crt /image/etc/ssl/certs/ca-certificates.crt
+RUN install -D -m 644 LICENSE /image/usr/share/doc/hearth/LICENSE && deploy/notices.py >/image/usr/share/doc/hearth/THIRD-PARTY-NOTICES
 
 FROM scratch
 COPY --from=build --chown=10001:10001 /image/ /

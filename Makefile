@@ -37,6 +37,9 @@ cluster: ## Start three nodes that are one cluster, on ./data/cluster, with thei
 image: ## Make the image hearth, of a static binary alone; pulls nothing where there is cargo
 	CARGO=$(CARGO) deploy/image.sh hearth
 
+archive: image ## Pack the static binary of that image and its licences into a release archive in target
+	deploy/archive.sh $(TARGET)/image $(TARGET)
+
 deb: ## Make a Debian package of this version in target; checks it where lintian is installed
 	$(CARGO) build --profile dist --locked --bin hearth
 	$(TARGET)/dist/hearth man --help >/dev/null

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Makes a Debian package of the binary $1 in the folder $2, and prints its path.
 #
+# The binary must be built from this checkout, whose Cargo.lock determines the third-party notices (needs cargo and Python 3).
 # DEBFULLNAME and DEBEMAIL name the maintainer, DPKG_DEB_COMPRESSOR_TYPE and _LEVEL how it is compressed (see dpkg-deb(1)).
 set -euo pipefail
 cd "$(dirname "$0")/.."
@@ -22,6 +23,7 @@ for unit in hearth.service hearth-backup.service hearth-backup.timer; do
 done
 put 644 deploy/debian/needrestart.conf etc/needrestart/conf.d/hearth.conf
 put 644 deploy/debian/copyright usr/share/doc/hearth/copyright
+deploy/notices.py | gzip -9n >"$doc/THIRD-PARTY-NOTICES.gz"
 put 644 deploy/debian/lintian-overrides usr/share/lintian/overrides/hearth
 for example in haproxy.cfg grafana.json alerts.yml; do
     put 644 "deploy/$example" "usr/share/doc/hearth/examples/$example"
@@ -42,7 +44,7 @@ if "$hearth" man --help >/dev/null 2>&1; then
 fi
 
 # A release candidate is older than the release.
-version=$("$hearth" --version | cut -d' ' -f2 | sed 's/-/~/')-1
+version=$("$hearth" --version | awk 'NR == 1 { print $2 }' | sed 's/-/~/')-1
 maintainer="${DEBFULLNAME:-The Hearth maintainers} <${DEBEMAIL:-hearth@localhost}>"
 export SOURCE_DATE_EPOCH=${SOURCE_DATE_EPOCH:-$(git log -1 --format=%ct 2>/dev/null || date +%s)}
 gzip -9nc CHANGELOG.md >"$doc/changelog.gz"

@@ -7,7 +7,9 @@ cd "$(dirname "$0")/.."
 image=$1 cargo=${CARGO:-cargo}
 
 if ! command -v "$cargo" >/dev/null; then
-    exec docker build --tag "$image" .
+    # The build context has no .git directory.
+    commit=${HEARTH_COMMIT:-$(git rev-parse --short=7 HEAD 2>/dev/null || true)}
+    exec docker build ${commit:+--build-arg "HEARTH_COMMIT=$commit"} --tag "$image" .
 fi
 
 bundle=${CA_BUNDLE:-/etc/ssl/certs/ca-certificates.crt}
@@ -35,6 +37,8 @@ context=$built/image
 rm -rf "$context"
 mkdir -p "$context"/{data,secret}
 install -D -m 644 "$bundle" "$context/etc/ssl/certs/ca-certificates.crt"
+install -D -m 644 LICENSE "$context/usr/share/doc/hearth/LICENSE"
+deploy/notices.py "$target" >"$context/usr/share/doc/hearth/THIRD-PARTY-NOTICES"
 strip --strip-debug -o "$context/hearth" "$built/$target/dist/hearth"
 # The last stage, with the context in place of the stage that builds.
 sed -n '/^FROM scratch/,$p' Dockerfile | sed 's|--from=build \(.*\) /image/ /|\1 . /|' | docker build --tag "$image" --file - "$context"

@@ -3,6 +3,7 @@
 import os
 import pathlib
 import re
+import shutil
 import ssl
 import subprocess
 
@@ -11,7 +12,8 @@ BUNDLE = "etc/ssl/certs/ca-certificates.crt"
 
 # Stand-ins, so that the script needs neither a release build nor a Docker daemon.
 STUBS = {
-    "cargo": 'out="$CARGO_TARGET_DIR/${*: -1}/dist"; mkdir -p "$out"; cp /bin/true "$out/hearth"',
+    "cargo": f'[ "$1" = build ] || PATH="{os.environ["PATH"]}" exec "{shutil.which("cargo")}" "$@"; '
+    'out="$CARGO_TARGET_DIR/${*: -1}/dist"; mkdir -p "$out"; cp /bin/true "$out/hearth"',
     "rustup": "true",
     "docker": 'cat >"$CARGO_TARGET_DIR/Dockerfile"; cp -a "${*: -1}" "$CARGO_TARGET_DIR/context"',
 }
