@@ -1,0 +1,80 @@
+# Builds the release files for a version tag and attaches them to a draft release. See "Releases" in CONTRIBUTING.md.
+name: Release
+
+on:
+  push:
+    tags: ["v[0-9]+.[0-9]+.[0-9]+*"]
+
+permissions:
+  contents: read
+
+jobs:
+  build:
+    name: make ${{ matrix.target }}
+    # The Debian package needs at least the glibc version that it was built with, so this is an older image than CI uses.
+    runs-on: ubuntu-22.04
+    timeout-minutes: 90
+    strategy:
+      matrix:
+        target: [archive, deb]
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - name: Check that the tag matches the version in Cargo.toml
+        run: |
+          version=$(cargo metadata --format-version 1 --no-deps | jq -er '.packages[] | select(.name == "hearth") | .version')
+          if [ "$GITHUB_REF_NAME" != "v$version" ]; then
+            echo "The tag is $GITHUB_REF_NAME, but Cargo.toml has version $version." >&2
+            exit 1
+          fi
+          echo "VERSION=$version" >>"$GITHUB_ENV"
+          mkdir dist
+      - name: Build the static binary and the image
+        if: matrix.target == 'archive'
+        run: |
+          sudo apt-get update -qq
+          sudo apt-get install -qq -y --no-install-recommends musl-tools
+          rustup target add x86_64-unknown-linux-musl
+          make archive
+          mv target/hearth-*.tar.gz dist
+          docker tag hearth "hearth:$VERSION"
+          docker run --rm "hearth:$VERSION" --version
+          docker save --output "dist/hearth-$VERSION-x86_64-image.tar" "hearth:$VERSION"
+          gzip dist/*-image.tar
+      - name: Build the Debian package
+        if: matrix.target == 'deb'
+        env:
+          DEBFULLNAME: ${{ vars.DEBFULLNAME }}
+          DEBEMAIL: ${{ vars.DEBEMAIL }}
+        run: |
+          make deb
+          # GitHub would rename the "~" of a pre-release after its checksum has been recorded.
+          package=$(basename target/hearth_*.deb)
+          mv "target/$package" "dist/${package//\~/-}"
+          sudo apt-get install -qq -y ./dist/hearth_*.deb
+          hearth --version
+      - uses: actions/upload-artifact@v4
+        with:
+          name: ${{ matrix.target }}
+          path: dist
+          if-no-files-found: error
+
+  draft:
+    name: Draft the release
+    needs: build
+    runs-on: ubuntu-24.04
+    timeout-minutes: 15
+    permissions:
+      contents: write
+    steps:
+      - uses: actions/download-artifact@v5
+        with:
+          merge-multiple: true
+      - env:
+          GH_TOKEN: ${{ github.token }}
+          GH_REPO: ${{ github.repository }}
+        run: |
+          sha256sum hearth* >SHA256SUMS
+          gh release create "$GITHUB_REF_NAME" --draft --verify-tag --title "Hearth ${GITHUB_REF_NAME#v}" \
+            --notes 'See CHANGELOG.md for the changes and the upgrade notes.' hearth* SHA256SUMS
