@@ -124,15 +124,18 @@ fuzz-api: build $(CLIENTS)/.installed ## Throw generated requests at every endpo
 RELEASE := 9f64f86
 OLD ?= $(TARGET)/released/$(RELEASE)/hearth
 
-upgrade-test: build $(OLD) $(CLIENTS)/.installed ## Upgrade a cluster of the last release node by node, under load (OLD, its binary)
+# Empty if the binary is neither given nor built, and its commit is missing, as in a shallow clone.
+HAS_RELEASE := $(or $(filter-out file,$(origin OLD)),$(wildcard $(OLD)),$(shell git rev-parse --quiet --verify '$(RELEASE)^{commit}' 2>/dev/null))
+
+upgrade-test: $(if $(HAS_RELEASE),build $(OLD) $(CLIENTS)/.installed) ## Upgrade a cluster of the last release node by node, under load (OLD, its binary)
+ifneq ($(HAS_RELEASE),)
 	OLD=$(abspath $(OLD)) HEARTH_BIN=$(TARGET)/debug/hearth $(PYTEST) -q -s cluster-tests/clients/test_{upgrade,divergence,file_durability}.py -k 'test_upgrade or last or old_leader'
+else
+	@mkdir -p $(TARGET) && echo 'make upgrade-test: skipped, because this checkout lacks commit $(RELEASE); run `git fetch --unshallow`' | tee -a $(SKIPPED)
+endif
 
 $(TARGET)/released/%/hearth:
-	rm -rf $(@D) && git worktree prune
-	git worktree add --detach $(@D)/source $*
-	cd $(@D)/source && env -u RUSTC_WORKSPACE_WRAPPER -u CLIPPY_ARGS $(CARGO) build --locked --bin hearth --target-dir $(@D)/target
-	cp $(@D)/target/debug/hearth $@
-	git worktree remove --force $(@D)/source && rm -rf $(@D)/target
+	CARGO='$(CARGO)' .ci/build-release $* $(TARGET) $@
 
 $(CLIENTS)/.installed: cluster-tests/clients/requirements.txt
 	rm -rf $(CLIENTS)
