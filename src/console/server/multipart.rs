@@ -1,14 +1,19 @@
 //! Receives a `multipart/form-data` upload (RFC 7578), streaming the file to disk.
 
+use std::convert::Infallible;
 use std::path::Path;
+use std::sync::mpsc;
+use std::task::Poll;
 use std::time::Duration;
 
 use actix_web::HttpRequest;
 use actix_web::http::{StatusCode, header};
 use actix_web::web::Payload;
-use futures_util::StreamExt;
+use bytes::Bytes;
+use futures_util::{FutureExt, Stream, StreamExt, stream};
 use hearth_base::telemetry::metrics::process::disk;
 use hearth_migrate::scratch;
+use multer::{Field, Multipart};
 use tokio::fs::File;
 use tokio::io::AsyncWriteExt;
 use tokio::time::timeout;
@@ -48,73 +53,52 @@ pub fn has_file(request: &HttpRequest) -> bool {
 pub async fn receive(
     call: &mut Call,
     request: &HttpRequest,
-    mut payload: Payload,
+    payload: Payload,
     file_field: &str,
 ) -> Result<UploadedFile> {
     let is_own_form = origin::is_same_origin(call.service(), request);
     let is_own = |fields: &Fields| {
         is_own_form && is_signed(&call.viewer.token, CSRF_PURPOSE, "", fields.get("token"))
     };
-    let broken = || PageError::invalid("The upload was incomplete. Try again.");
-    let mut parts = MultipartParser::new(&boundary(request).ok_or_else(broken)?);
-    let (mut fields, mut file) = (Fields::default(), None::<(String, File, u64)>);
-    let (mut name, mut value, mut is_file) = (String::new(), Vec::new(), false);
-    while let Ok(Some(chunk)) = timeout(READ_TIMEOUT, payload.next()).await {
-        parts.add(&chunk.map_err(|_| broken())?);
-        while let Some(found) = parts.take().ok_or_else(broken)? {
-            match found {
-                MultipartEvent::Begin(head) => {
-                    is_file = head.name == file_field;
-                    if is_file {
-                        if !is_own(&fields) {
-                            let text = "This form comes from another site or from an earlier login. Reload the page and try again.";
-                            return Err(PageError::new(StatusCode::FORBIDDEN, text));
-                        }
-                        let created = scratch::create().map_err(|error| storage_error(&error))?;
-                        file = Some((head.file, File::from_std(created), 0));
-                    }
-                    name = head.name;
-                }
-                MultipartEvent::Bytes(bytes) if is_file => {
-                    if let Some((_, file, size)) = &mut file {
-                        let before = *size;
-                        *size += bytes.len() as u64;
-                        if before / DISK_CHECK_BYTES != *size / DISK_CHECK_BYTES || before == 0 {
-                            check_space(*size)?;
-                        }
-                        file.write_all(&bytes)
-                            .await
-                            .map_err(|error| storage_error(&error))?;
-                    }
-                }
-                MultipartEvent::Bytes(bytes) => {
-                    value.extend(bytes);
-                    if value.len() > MAX_TEXT_SIZE {
-                        return Err(broken());
-                    }
-                }
-                MultipartEvent::End if is_file => {}
-                MultipartEvent::End => {
-                    let value = std::mem::take(&mut value);
-                    fields.add(
-                        std::mem::take(&mut name),
-                        String::from_utf8_lossy(&value).into(),
-                    );
-                }
-            }
-        }
-        if parts.is_finished {
-            call.form = fields;
-            return finish(file).await;
+    let mut reader = FormReader::new(payload, boundary(request).ok_or_else(incomplete)?);
+    let (mut fields, mut file) = (Fields::default(), None);
+    while let Some(mut part) = reader.next_part().await? {
+        let name = part.name().ok_or_else(incomplete)?.to_owned();
+        if name != file_field {
+            fields.add(name, reader.text(&mut part).await?);
+        } else if is_own(&fields) {
+            let file_name = part.file_name().unwrap_or_default().to_owned();
+            file = Some((file_name, store(&mut reader, &mut part).await?));
+        } else {
+            let text = "This form comes from another site or from an earlier login. Reload the page and try again.";
+            return Err(PageError::new(StatusCode::FORBIDDEN, text));
         }
     }
-    Err(broken())
+    call.form = fields;
+    file.ok_or_else(|| PageError::invalid("No file was uploaded."))
 }
 
-async fn finish(file: Option<(String, File, u64)>) -> Result<UploadedFile> {
-    let (name, mut file, _) = file.ok_or_else(|| PageError::invalid("No file was uploaded."))?;
+/// Streams a part to a temporary file.
+async fn store(reader: &mut FormReader<Payload>, part: &mut Field<'_>) -> Result<std::fs::File> {
+    let mut file = File::from_std(scratch::create().map_err(|error| storage_error(&error))?);
+    let mut size = 0_u64;
+    while let Some(chunk) = reader.next_chunk(part).await? {
+        let before = size;
+        size += chunk.len() as u64;
+        let is_first = before == 0 && size > 0;
+        if is_first || before / DISK_CHECK_BYTES != size / DISK_CHECK_BYTES {
+            check_space(size)?;
+        }
+        file.write_all(&chunk)
+            .await
+            .map_err(|error| storage_error(&error))?;
+    }
     file.flush().await.map_err(|error| storage_error(&error))?;
-    Ok((name, file.into_std().await))
+    Ok(file.into_std().await)
+}
+
+fn incomplete() -> PageError {
+    PageError::invalid("The upload was incomplete. Try again.")
 }
 
 fn storage_error(error: &std::io::Error) -> PageError {
@@ -135,109 +119,88 @@ fn check_space(size: u64) -> Result<()> {
 
 fn boundary(request: &HttpRequest) -> Option<String> {
     let kind = request.headers().get(header::CONTENT_TYPE)?.to_str().ok()?;
-    let (_, boundary) = kind
-        .strip_prefix("multipart/form-data")?
-        .split_once("boundary=")?;
-    let boundary = boundary.split(';').next()?.trim().trim_matches('"');
-    (1..=70)
-        .contains(&boundary.len())
-        .then(|| boundary.to_owned())
+    let boundary = multer::parse_boundary(kind).ok()?;
+    (1..=70).contains(&boundary.len()).then_some(boundary)
 }
 
-/// The headers of a part.
-#[derive(Debug, PartialEq, Eq)]
-struct PartHeaders {
-    name: String,
-    /// The file name; empty if the part is not a file.
-    file: String,
+/// Feeds a request body to `multer`, one chunk whenever the parser cannot continue.
+///
+/// The parser cannot own the body: it requires `Send`, which [`Payload`] is not, and it would
+/// buffer a part's headers without a limit.
+struct FormReader<S> {
+    body: S,
+    input: mpsc::Sender<Bytes>,
+    parser: Multipart<'static>,
 }
 
-#[derive(Debug, PartialEq, Eq)]
-enum MultipartEvent {
-    Begin(PartHeaders),
-    Bytes(Vec<u8>),
-    End,
-}
-
-/// An incremental multipart parser.
-struct MultipartParser {
-    /// The delimiter before each part and after the last one.
-    delimiter: Vec<u8>,
-    buffer: Vec<u8>,
-    is_inside: bool,
-    is_finished: bool,
-}
-
-impl MultipartParser {
-    fn new(boundary: &str) -> Self {
+impl<S, E> FormReader<S>
+where
+    S: Stream<Item = std::result::Result<Bytes, E>> + Unpin,
+{
+    fn new(body: S, boundary: String) -> Self {
+        let (input, chunks) = mpsc::channel::<Bytes>();
+        // No waker is needed, because the parser is polled again after every `feed`.
+        let chunks = stream::poll_fn(move |_| match chunks.try_recv() {
+            Ok(chunk) => Poll::Ready(Some(Ok::<_, Infallible>(chunk))),
+            Err(_) => Poll::Pending,
+        });
+        let parser = Multipart::new(chunks, boundary);
         Self {
-            delimiter: format!("\r\n--{boundary}").into_bytes(),
-            buffer: b"\r\n".to_vec(), // the first delimiter has no leading CRLF
-            is_inside: false,
-            is_finished: false,
+            body,
+            input,
+            parser,
         }
     }
 
-    fn add(&mut self, bytes: &[u8]) {
-        self.buffer.extend_from_slice(bytes);
+    /// The next part. The previous one must have been read to its end and dropped.
+    async fn next_part(&mut self) -> Result<Option<Field<'static>>> {
+        let mut size = 0;
+        loop {
+            if let Some(part) = self.parser.next_field().now_or_never() {
+                return part.map_err(|_| incomplete());
+            }
+            if size > MAX_TEXT_SIZE {
+                return Err(incomplete());
+            }
+            size += self.feed().await?;
+        }
     }
 
-    /// The next event, if enough input is buffered. The outer `None` means malformed input.
-    fn take(&mut self) -> Option<Option<MultipartEvent>> {
-        if self.is_finished {
-            return Some(None);
+    /// The next bytes of a part, or `None` at its end.
+    async fn next_chunk(&mut self, part: &mut Field<'_>) -> Result<Option<Bytes>> {
+        loop {
+            if let Some(chunk) = part.chunk().now_or_never() {
+                return chunk.map_err(|_| incomplete());
+            }
+            self.feed().await?;
         }
-        let delimiter = self.delimiter.len();
-        if !self.is_inside {
-            return self.begin();
-        }
-        if self.buffer.starts_with(&self.delimiter) {
-            self.is_inside = false;
-            return Some(Some(MultipartEvent::End));
-        }
-        let found = self
-            .buffer
-            .windows(delimiter)
-            .position(|bytes| bytes == self.delimiter);
-        let end = found.unwrap_or_else(|| self.buffer.len().saturating_sub(delimiter - 1));
-        if end == 0 {
-            return Some(None);
-        }
-        let rest = self.buffer.split_off(end);
-        let bytes = std::mem::replace(&mut self.buffer, rest);
-        Some(Some(MultipartEvent::Bytes(bytes)))
     }
 
-    /// Reads a delimiter and the headers of the part that follows.
-    fn begin(&mut self) -> Option<Option<MultipartEvent>> {
-        const END: &[u8] = b"\r\n\r\n";
-        let delimiter = self.delimiter.len();
-        if self.buffer.len() < delimiter + 2 {
-            return Some(None);
+    /// The value of a part that is not a file.
+    async fn text(&mut self, part: &mut Field<'_>) -> Result<String> {
+        let mut value = Vec::new();
+        while let Some(chunk) = self.next_chunk(part).await? {
+            value.extend_from_slice(&chunk);
+            if value.len() > MAX_TEXT_SIZE {
+                return Err(incomplete());
+            }
         }
-        let behind = self.buffer.strip_prefix(&*self.delimiter)?;
-        if behind.starts_with(b"--") {
-            self.is_finished = true;
-            return Some(None);
-        }
-        let Some(end) = behind.windows(END.len()).position(|bytes| bytes == END) else {
-            return (behind.len() <= MAX_TEXT_SIZE).then_some(None);
+        Ok(String::from_utf8_lossy(&value).into_owned())
+    }
+
+    /// Passes the next chunk of the body to the parser and returns its size.
+    async fn feed(&mut self) -> Result<usize> {
+        let Ok(Some(Ok(chunk))) = timeout(READ_TIMEOUT, self.body.next()).await else {
+            return Err(incomplete());
         };
-        let head = String::from_utf8_lossy(&behind[..end]).into_owned();
-        self.buffer.drain(..delimiter + end + END.len());
-        self.is_inside = true;
-        let value = |name: &str| {
-            let (_, rest) = head.split_once(&format!("; {name}=\""))?;
-            // Browsers write a quote in a name as %22.
-            rest.split('"').next().map(str::to_owned)
-        };
-        let name = value("name")?;
-        let file = value("filename").unwrap_or_default();
-        Some(Some(MultipartEvent::Begin(PartHeaders { name, file })))
+        let size = chunk.len();
+        self.input.send(chunk).map_err(|_| incomplete())?;
+        Ok(size)
     }
 }
 
 #[cfg(test)]
+#[allow(clippy::unwrap_used)]
 mod tests {
     use proptest::prelude::*;
 
@@ -245,19 +208,34 @@ mod tests {
 
     /// The names and bodies of the parts, or `None` if the form is malformed or incomplete.
     fn read<'b>(chunks: impl Iterator<Item = &'b [u8]>) -> Option<Vec<(String, Vec<u8>)>> {
-        let mut parts = MultipartParser::new("b0");
-        let mut all = Vec::new();
-        for chunk in chunks {
-            parts.add(chunk);
-            while let Some(found) = parts.take()? {
-                match (found, all.last_mut()) {
-                    (MultipartEvent::Begin(head), _) => all.push((head.name, Vec::new())),
-                    (MultipartEvent::Bytes(more), Some((_, bytes))) => bytes.extend(more),
-                    _ => {}
-                }
+        let body = chunks.map(|chunk| Ok::<_, Infallible>(Bytes::copy_from_slice(chunk)));
+        let mut reader = FormReader::new(stream::iter(body), "b0".to_owned());
+        let runtime = tokio::runtime::Builder::new_current_thread()
+            .enable_time()
+            .build()
+            .unwrap();
+        runtime.block_on(async {
+            let mut all = Vec::new();
+            while let Some(mut part) = reader.next_part().await.ok()? {
+                let name = part.name()?.to_owned();
+                all.push((name, reader.text(&mut part).await.ok()?.into_bytes()));
             }
-        }
-        parts.is_finished.then_some(all)
+            Some(all)
+        })
+    }
+
+    #[test]
+    fn headers_and_values_are_limited() {
+        let is_accepted = |name_size: usize, value_size: usize| {
+            let (name, value) = ("n".repeat(name_size), "v".repeat(value_size));
+            let form = format!(
+                "--b0\r\nContent-Disposition: form-data; name=\"{name}\"\r\n\r\n{value}\r\n--b0--\r\n"
+            );
+            read(form.as_bytes().chunks(16 << 10)).is_some()
+        };
+        assert!(is_accepted(1, MAX_TEXT_SIZE));
+        assert!(!is_accepted(1, MAX_TEXT_SIZE + 1));
+        assert!(!is_accepted(2 * MAX_TEXT_SIZE, 1));
     }
 
     proptest! {
