@@ -1,7 +1,9 @@
-//! Writes the text format of Prometheus, version 0.0.4.
+//! Collects the metrics of one scrape and encodes them in the Prometheus text format.
 
-use std::fmt::Write;
 use std::sync::LazyLock;
+
+use prometheus::TextEncoder;
+use prometheus::proto::{Counter, Gauge, LabelPair, Metric, MetricFamily, MetricType};
 
 use super::Histogram;
 use super::instruments::to_f64;
@@ -37,18 +39,31 @@ fn described(line: &'static str) -> Option<MetricDescription> {
     })
 }
 
+fn description(name: &str) -> Option<&'static MetricDescription> {
+    DESCRIPTIONS.iter().find(|described| described.name == name)
+}
+
 #[derive(Debug, Default)]
 pub struct Page {
-    text: String,
-    /// The metric whose `HELP` and `TYPE` lines were written last.
-    current_metric: &'static str,
+    /// In the order in which they were first written.
+    families: Vec<MetricFamily>,
 }
 
 impl Page {
-    /// Writes a value. All values of one metric must follow each other.
+    /// Writes the value of a counter or a gauge, whichever `docs/metrics.md` says it is.
     pub fn value(&mut self, name: &'static str, labels: &[(&str, &str)], value: f64) {
-        self.heading(name);
-        self.sample(name, "", labels, value);
+        let mut metric = Metric::default();
+        if description(name).is_some_and(|described| described.kind == "counter") {
+            let mut counter = Counter::default();
+            counter.set_value(value);
+            metric.set_counter(counter);
+            self.add(name, MetricType::COUNTER, labels, metric);
+        } else {
+            let mut gauge = Gauge::default();
+            gauge.set_value(value);
+            metric.set_gauge(gauge);
+            self.add(name, MetricType::GAUGE, labels, metric);
+        }
     }
 
     /// Like [`Self::value`], for an integer.
@@ -68,61 +83,42 @@ impl Page {
         labels: &[(&str, &str)],
         histogram: &Histogram,
     ) {
-        self.heading(name);
-        let sum = histogram.sum();
-        let buckets = histogram.buckets();
-        for (bound, count) in &buckets {
-            let bound = if bound.is_finite() {
-                bound.to_string()
-            } else {
-                "+Inf".to_owned()
-            };
-            let labels = [labels, &[("le", bound.as_str())]].concat();
-            self.sample(name, "_bucket", &labels, to_f64(*count));
-        }
-        self.sample(name, "_sum", labels, sum);
-        self.sample(
-            name,
-            "_count",
-            labels,
-            to_f64(buckets.last().map_or(0, |(_, count)| *count)),
-        );
+        self.add(name, MetricType::HISTOGRAM, labels, histogram.snapshot());
     }
 
     pub fn finish(self) -> String {
-        self.text
+        // Encoding fails only for a family without a name or without values.
+        TextEncoder::new()
+            .encode_to_string(&self.families)
+            .unwrap_or_default()
     }
 
-    fn heading(&mut self, name: &'static str) {
-        if self.current_metric == name {
+    fn add(&mut self, name: &str, kind: MetricType, labels: &[(&str, &str)], mut metric: Metric) {
+        metric.set_label(labels.iter().copied().map(label_pair).collect());
+        if let Some(family) = self
+            .families
+            .iter_mut()
+            .rfind(|family| family.name() == name)
+        {
+            family.mut_metric().push(metric);
             return;
         }
-        self.current_metric = name;
-        if let Some(described) = DESCRIPTIONS.iter().find(|described| described.name == name) {
-            let _ = write!(
-                self.text,
-                "# HELP {name} {}\n# TYPE {name} {}\n",
-                described.help, described.kind
-            );
+        let mut family = MetricFamily::default();
+        family.set_name(name.to_owned());
+        family.set_field_type(kind);
+        if let Some(described) = description(name) {
+            family.set_help(described.help.to_owned());
         }
-    }
-
-    fn sample(&mut self, name: &str, suffix: &str, labels: &[(&str, &str)], value: f64) {
-        self.text.push_str(name);
-        self.text.push_str(suffix);
-        for (at, (label, text)) in labels.iter().enumerate() {
-            let before = if at == 0 { '{' } else { ',' };
-            let _ = write!(self.text, "{before}{label}=\"{}\"", escaped(text));
-        }
-        let after = if labels.is_empty() { "" } else { "}" };
-        let _ = writeln!(self.text, "{after} {value}");
+        family.set_metric(vec![metric]);
+        self.families.push(family);
     }
 }
 
-fn escaped(text: &str) -> String {
-    text.replace('\\', "\\\\")
-        .replace('"', "\\\"")
-        .replace('\n', "\\n")
+fn label_pair((name, value): (&str, &str)) -> LabelPair {
+    let mut pair = LabelPair::default();
+    pair.set_name(name.to_owned());
+    pair.set_value(value.to_owned());
+    pair
 }
 
 #[cfg(test)]
