@@ -110,7 +110,7 @@ def test_the_disruption_budget_keeps_a_quorum_at_any_replica_count():
 
 def test_the_image_is_pinned_to_this_version():
     (image,) = yaml.safe_load((FOLDER / "kustomization.yaml").read_text())["images"]
-    assert image["newTag"] == tomllib.loads((FOLDER.parents[1] / "Cargo.toml").read_text())["package"]["version"]
+    assert image["newTag"] == tomllib.loads((FOLDER.parents[1] / "Cargo.toml").read_text())["workspace"]["package"]["version"]
 
 
 def test_the_certificate_lines_of_the_configuration_name_the_mounted_secret():

@@ -20,4 +20,4 @@ labels:
 images:
   - name: hearth
     newName: hearth
-    newTag: 0.1.0
+    newTag: 0.3.0

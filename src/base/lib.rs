@@ -19,5 +19,6 @@ pub mod stanza;
 pub mod system;
 pub mod telemetry;
 pub mod userref;
+pub mod version;
 pub mod worker;
 pub mod xml;

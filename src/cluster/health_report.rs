@@ -9,6 +9,7 @@ use std::collections::BTreeSet;
 
 use hearth_base::clock::{self, Timestamp};
 use hearth_base::telemetry::health::{Check, Finding, Severity, expires_soon};
+use hearth_base::version;
 use hearth_raft::NodeId;
 
 use super::checksums::{Comparison, compare};
@@ -81,7 +82,7 @@ impl Verdict {
             let Some(report) = &member.report else {
                 continue;
             };
-            versions.insert(report.version.as_str());
+            versions.insert(version::without_commit(&report.version));
             let problems = node_findings(report, now).map(|finding| Problem {
                 finding,
                 node: Some((member.id, name.clone())),
@@ -392,6 +393,12 @@ mod tests {
             headline(2, |all| all[1].report = None),
             "Critical: no quorum, this node reaches 1 of 2 voters."
         );
+    }
+
+    #[test]
+    fn builds_of_the_same_release_cause_no_warning() {
+        let verdict = verdict(3, |all| second(all).version.push_str("+abc1234"));
+        assert!(verdict.problems.is_empty());
     }
 
     #[test]

@@ -54,6 +54,7 @@ pub struct MemberStatus {
 /// The status that a node reports about itself.
 #[derive(Clone, Debug, Default)]
 pub struct NodeReport {
+    /// Its release and commit, such as `0.3.0+abc1234`.
     pub version: String,
     /// The oldest and the newest store format that it may use.
     pub formats: [u32; 2],
@@ -181,7 +182,7 @@ impl Cluster {
         StatusResponse {
             uuid: identity.uuid.into_bytes().to_vec().into(),
             node: identity.node_id,
-            version: env!("CARGO_PKG_VERSION").to_owned(),
+            version: hearth_base::version::with_commit(),
             oldest_format: self.own.formats.0.into(),
             newest_format: self.own.formats.1.into(),
             term: metrics.current_term,

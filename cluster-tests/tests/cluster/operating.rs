@@ -136,6 +136,8 @@ fn the_commands_show_and_change_the_cluster() {
     );
     let listed = successful_output(&cluster, last, &["nodes"]);
     assert_eq!(listed.lines().count(), 4, "{listed}");
+    let with_commit = concat!(env!("CARGO_PKG_VERSION"), "+");
+    assert_eq!(listed.matches(with_commit).count(), 3, "{listed}");
     let json: serde_json::Value =
         serde_json::from_str(&successful_output(&cluster, last, &["nodes", "--json"])).unwrap();
     assert_eq!(json.as_array().map(Vec::len), Some(3), "{json}");

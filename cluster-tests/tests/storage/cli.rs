@@ -5,6 +5,8 @@ use std::os::unix::fs::PermissionsExt;
 use std::process::{Command, Output};
 
 use cluster_tests::Node;
+use cluster_tests::browser::Browser;
+use cluster_tests::metrics::Scrape;
 use cluster_tests::node::{binary, serve};
 
 fn run(arguments: &[&str]) -> Output {
@@ -50,6 +52,28 @@ fn help_names_every_command_and_flag() {
         stdout_and_stderr(&run(&["--version"]))
             .0
             .starts_with("hearth ")
+    );
+}
+
+#[test]
+fn the_command_the_metric_and_the_console_show_the_same_version_and_commit() {
+    let version = env!("CARGO_PKG_VERSION");
+    let (out, _) = stdout_and_stderr(&run(&["--version"]));
+    let rest = out.strip_prefix(&format!("hearth {version} ("));
+    let commit = rest.and_then(|rest| rest.strip_suffix(")\n")).unwrap();
+    assert!(!commit.is_empty(), "{out}");
+
+    let node = Node::start();
+    let page = Scrape::of(&node.address);
+    let labels = &page.metrics["hearth_build_info"].series[0].labels;
+    for (name, value) in [("version", version), ("commit", commit)] {
+        let label = (name.to_owned(), value.to_owned());
+        assert!(labels.contains(&label), "{labels:?}");
+    }
+    let about = Browser::logged_in(&node).page("about");
+    assert!(
+        about.contains(&format!("Hearth {version} ({commit})")),
+        "{about}"
     );
 }
 

@@ -17,7 +17,7 @@ pub enum LogFormat {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Log {
-    /// A level, or a list such as `info,hearth::raft=debug`. The environment variable `HEARTH_LOG`
+    /// A level, or a list such as `info,hearth_raft=debug`. The environment variable `HEARTH_LOG`
     /// takes precedence.
     pub filter: String,
     pub format: LogFormat,

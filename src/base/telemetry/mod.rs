@@ -4,6 +4,7 @@
 
 pub mod health;
 pub mod journal;
+mod legacy_targets;
 pub mod metrics;
 mod rate_limit;
 pub mod recent;
@@ -66,7 +67,7 @@ fn filter(variable: Option<&str>, log: &Log) -> Result<Targets, TelemetryError> 
         Some(text) if !text.trim().is_empty() => (FILTER_VARIABLE, text),
         _ => ("log.filter", log.filter.as_str()),
     };
-    format!("{BASE_FILTER},{text}")
+    format!("{BASE_FILTER},{}", legacy_targets::translate(text))
         .parse()
         .map_err(|error| TelemetryError::BadFilter {
             from,
@@ -167,6 +168,14 @@ mod tests {
         assert_eq!(style(LogFormat::Auto, false), OutputStyle::Json);
         assert_eq!(style(LogFormat::Human, false), OutputStyle::Plain);
         assert_eq!(style(LogFormat::Json, true), OutputStyle::Json);
+    }
+
+    #[test]
+    fn a_filter_with_legacy_targets_selects_the_crates() {
+        let targets = filter(Some("info,hearth::raft=debug"), &Log::default()).unwrap();
+        assert!(targets.would_enable("hearth_raft::node", &Level::DEBUG));
+        assert!(targets.would_enable("hearth_store::writer", &Level::DEBUG));
+        assert!(!targets.would_enable("hearth_rest::server", &Level::DEBUG));
     }
 
     #[test]

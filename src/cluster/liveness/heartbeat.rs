@@ -93,7 +93,7 @@ impl<G: RaftMember> HeartbeatSender<G> {
             applied: self.group.applied(),
             oldest_format: own.formats.0.into(),
             newest_format: own.formats.1.into(),
-            version: env!("CARGO_PKG_VERSION").to_owned(),
+            version: hearth_base::version::with_commit(),
             draining: own.is_draining(),
             process: process().into_bytes().to_vec().into(),
             clock: Some(Timestamp::local_now().0),

@@ -231,7 +231,7 @@ impl<G: RaftMember> Reconciler<G> {
             at,
             applied: self.group.applied(),
             formats: self.own.formats,
-            version: env!("CARGO_PKG_VERSION").to_owned(),
+            version: hearth_base::version::with_commit(),
             draining: self.own.is_draining(),
             clock_ahead: Some(0),
         }

@@ -1,6 +1,7 @@
 //! The About page: version and node configuration.
 
 use hearth_base::scopes::Area;
+use hearth_base::version;
 use maud::html;
 
 use super::PageContent;
@@ -13,7 +14,7 @@ pub async fn show(call: &Call) -> Result<PageContent> {
     let (config, state) = (call.service().config(), &call.state);
     let setup = toml::to_string(config).unwrap_or_default();
     let main = html! {
-        h1 { "Hearth " (env!("CARGO_PKG_VERSION")) }
+        h1 { "Hearth " (version::display()) }
         p { "The Openfire REST API and XMPP, served by a cluster. Free software under the Apache License 2.0." }
         dl.facts {
             div { dt { "Domain" } dd { (call.service().domain()) } }

@@ -87,7 +87,9 @@ impl Verb {
             self.target.route().map(|(_, endpoint)| endpoint.takes),
         );
         let name = name.split(' ').next_back().unwrap_or(name);
-        let mut command = Command::new(name).about(self.about);
+        let mut command = Command::new(name)
+            .aliases(self.aliases.iter().copied())
+            .about(self.about);
         let has_file = match takes {
             Some(RequestKind::Vcard) => true,
             Some(RequestKind::Entity(_) | RequestKind::Bulk(_)) => self.only.is_empty(),
@@ -265,9 +267,13 @@ fn parameter(parameter: &Parameter) -> Arg {
         "username" => "user".to_owned(),
         "startTime" => "since".to_owned(),
         "endTime" => "until".to_owned(),
+        "most" => "max-removals".to_owned(),
         name => kebab(name),
     };
-    let arg = Arg::new(query_id(parameter.name)).long(long);
+    let mut arg = Arg::new(query_id(parameter.name)).long(long);
+    if parameter.name == "most" {
+        arg = arg.alias("most");
+    }
     match (parameter.kind, parameter.name) {
         (_, "startTime" | "endTime") => {
             let about = match parameter.name {

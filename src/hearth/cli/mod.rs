@@ -28,11 +28,12 @@ use failure::{Failure, Status, exit_code, refusal};
 use hearth_base::config::{Config, ConfigError};
 use hearth_base::jid::Domain;
 use hearth_base::telemetry::journal;
+use hearth_base::version;
 use resources::RESOURCES;
 
 /// Hearth: the Openfire REST API on a cluster without a single point of failure.
 #[derive(Debug, Parser)]
-#[command(name = "hearth", version, about)]
+#[command(name = "hearth", version = version::display(), about)]
 struct Cli {
     #[command(subcommand)]
     command: Command,
@@ -160,6 +161,9 @@ fn command() -> clap::Command {
 
 /// Runs the command line of this process.
 pub fn run() -> ExitCode {
+    if let Some(commit) = option_env!("HEARTH_BUILD_COMMIT") {
+        version::set_commit(commit);
+    }
     process::panics::install_hook();
     match dispatch(&command().get_matches()) {
         Ok(()) => ExitCode::SUCCESS,

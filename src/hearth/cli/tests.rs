@@ -1,4 +1,4 @@
-//! Checks that the commands and options in the documentation exist.
+//! Checks that the commands and options in the documentation exist, and that former names work.
 #![allow(clippy::unwrap_used, clippy::panic)]
 
 use std::fs;
@@ -57,4 +57,49 @@ fn the_documentation_names_commands_that_exist() {
         }
     }
     assert!(count > 50, "only {count} commands");
+}
+
+#[test]
+fn former_names_are_aliases_of_the_current_ones() {
+    let parse = |typed: &str| {
+        let matches = command().try_get_matches_from(words(&format!("hearth {typed}")));
+        matches.unwrap_or_else(|error| panic!("{typed}\n{error}"))
+    };
+    for (former, current) in [
+        ("contact list ann", "roster list ann"),
+        ("directory renew", "directory sync"),
+        (
+            "user appoint ann --administrator",
+            "user grant ann --administrator",
+        ),
+        ("user dismiss ann", "user revoke ann"),
+        ("user rights", "user permissions"),
+        ("user end-device ann 1", "user revoke-device ann 1"),
+        ("user end-devices ann", "user revoke-devices ann"),
+        ("session end ann", "session close ann"),
+        (
+            "user import a.csv --most 9",
+            "user import a.csv --max-removals 9",
+        ),
+        (
+            "import a.sql --without rooms",
+            "import a.sql --exclude rooms",
+        ),
+    ] {
+        assert_eq!(parse(former), parse(current), "{former}");
+    }
+}
+
+#[test]
+fn the_help_lists_no_aliases() {
+    let mut pending = vec![command()];
+    while let Some(next) = pending.pop() {
+        let name = next.get_name();
+        assert_eq!(next.get_visible_aliases().count(), 0, "{name}");
+        for option in next.get_arguments() {
+            let aliases = option.get_visible_aliases().unwrap_or_default();
+            assert!(aliases.is_empty(), "{name}: {aliases:?}");
+        }
+        pending.extend(next.get_subcommands().cloned());
+    }
 }

@@ -82,6 +82,8 @@ type Run = fn(&CommandContext, &Verb, &ArgMatches) -> Result<(), Failure>;
 pub struct Verb {
     /// One word, or two such as `affiliation add`.
     pub name: &'static str,
+    /// Former names of the last word, which still work but are not in the help.
+    pub aliases: &'static [&'static str],
     pub about: &'static str,
     pub target: Target,
     /// Other endpoints that this command covers.
@@ -117,6 +119,7 @@ impl Verb {
     const fn new(name: &'static str, about: &'static str, target: Target) -> Self {
         Self {
             name,
+            aliases: &[],
             about,
             target,
             also: &[],
@@ -133,6 +136,7 @@ impl Verb {
     }
 
     with! {
+        aliases: &'static [&'static str],
         also: &'static [Target],
         named: &'static [&'static str],
         only: &'static [&'static str],
@@ -178,6 +182,8 @@ pub const fn verb(name: &'static str, about: &'static str, target: Target) -> Ve
 pub struct Resource {
     /// In the singular.
     pub name: &'static str,
+    /// Former names, which still work but are not in the help.
+    pub aliases: &'static [&'static str],
     pub about: &'static str,
     pub verbs: &'static [Verb],
 }
@@ -187,6 +193,7 @@ impl Resource {
     /// word.
     pub fn command(&self) -> Command {
         let mut command = Command::new(self.name)
+            .aliases(self.aliases.iter().copied())
             .about(self.about)
             .subcommand_required(true)
             .arg_required_else_help(true);

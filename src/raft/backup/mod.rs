@@ -38,7 +38,7 @@ pub enum BackupError {
     Inconsistent(String),
     #[error(
         "the backup comes from release {0}, whose format this release ({this}) does not know; use that release or a newer one",
-        this = env!("CARGO_PKG_VERSION")
+        this = hearth_base::version::VERSION
     )]
     NewerFormat(String),
     #[error(transparent)]

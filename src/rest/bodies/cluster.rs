@@ -96,7 +96,7 @@ pub struct ClusterMember {
     pub applied: Option<u64>,
     /// How many entries of the longest log it has not applied yet.
     pub lag: Option<u64>,
-    /// The version of its binary.
+    /// The version and commit of its binary, such as `0.3.0+abc1234`.
     pub version: Option<String>,
     /// The oldest and the newest storage format that it may use.
     pub formats: Option<[u32; 2]>,

@@ -71,7 +71,7 @@ impl DocumentBuilder {
             "openapi": VERSION,
             "info": {
                 "title": title,
-                "version": env!("CARGO_PKG_VERSION"),
+                "version": hearth_base::version::VERSION,
                 "description": self.about(&format!("# {title}")),
             },
             "servers": [{ "url": server }],

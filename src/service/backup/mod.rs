@@ -65,7 +65,7 @@ impl Service {
         }
         let time = Timestamp::now();
         let head = BackupHeader {
-            release: env!("CARGO_PKG_VERSION").to_owned(),
+            release: hearth_base::version::VERSION.to_owned(),
             format: state.nodes.format(),
             cluster: self.deps.backups.cluster,
             index: state.index,

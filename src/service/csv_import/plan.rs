@@ -216,7 +216,7 @@ impl Plan {
         let max_removals = max_removals.unwrap_or_else(|| MIN_REMOVAL_LIMIT.max(all / 10));
         if count > max_removals {
             let reason = format!(
-                "{count} of {all} users would be locked or deleted, and the limit is {max_removals}; if the list is correct, raise it with --most {count} (most={count} in the API)"
+                "{count} of {all} users would be locked or deleted, and the limit is {max_removals}; if the list is correct, raise it with --max-removals {count} (most={count} in the API)"
             );
             return Err(Invalid::csv_import(reason));
         }

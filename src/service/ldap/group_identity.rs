@@ -117,7 +117,7 @@ impl SyncRun<'_> {
             .count();
         if !self.is_confirmed && is_mass_rename(known, due.len(), self.threshold_percent()) {
             self.summary.held.push(format!(
-                "{} of {known} groups have a new name: check ldap.groupNameField, or rename them with hearth directory renew --confirm",
+                "{} of {known} groups have a new name: check ldap.groupNameField, or rename them with hearth directory sync --confirm",
                 due.len()
             ));
             return Ok(());

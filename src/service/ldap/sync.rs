@@ -281,7 +281,7 @@ impl SyncRun<'_> {
             _ => "replace the accounts that have no id with empty ones",
         };
         self.summary.held.push(format!(
-            "{count} of {known} users have a new username: check ldap.usernameField and ldap.usernameSuffix, or {action} with hearth directory renew --confirm"
+            "{count} of {known} users have a new username: check ldap.usernameField and ldap.usernameSuffix, or {action} with hearth directory sync --confirm"
         ));
         self.renames.clear();
         self.replacements = 0;

@@ -26,7 +26,7 @@ impl IqRequest<'_> {
         let text = |name, text: &str| Element::new(name, ns::VERSION).with_text(text);
         let query = Element::new("query", ns::VERSION)
             .with_child(text("name", caps::NAME))
-            .with_child(text("version", env!("CARGO_PKG_VERSION")));
+            .with_child(text("version", hearth_base::version::VERSION));
         Ok(Some(query))
     }
 

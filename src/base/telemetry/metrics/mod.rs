@@ -117,7 +117,10 @@ impl Bound {
 pub fn write(page: &mut Page) {
     page.value(
         "hearth_build_info",
-        &[("version", env!("CARGO_PKG_VERSION"))],
+        &[
+            ("version", crate::version::VERSION),
+            ("commit", crate::version::commit()),
+        ],
         1.0,
     );
     for bound in Bound::ALL {

@@ -76,7 +76,7 @@ impl Address {
             .max_redirects(0)
             .proxy(None)
             .allow_non_standard_methods(true)
-            .user_agent(concat!("hearth/", env!("CARGO_PKG_VERSION")))
+            .user_agent(hearth_base::version::user_agent())
             // vCards are XML only.
             .accept("application/json, application/xml;q=0.5");
         if is_tls {

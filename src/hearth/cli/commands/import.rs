@@ -50,8 +50,8 @@ pub struct Import {
     #[arg(long, value_name = "PART,…", value_delimiter = ',')]
     only: Vec<Part>,
     /// Skip these parts.
-    #[arg(long, value_name = "PART,…", value_delimiter = ',')]
-    without: Vec<Part>,
+    #[arg(long, alias = "without", value_name = "PART,…", value_delimiter = ',')]
+    exclude: Vec<Part>,
     /// Overwrite existing accounts, groups and other data that differ from the dump.
     #[arg(long, conflicts_with = "check")]
     replace: bool,
@@ -105,7 +105,7 @@ impl Import {
             parsed.map_err(|error| format!("{}: {error}", file.display()).into())
         };
         Ok(Options {
-            parts: Parts::new(&self.only, &self.without),
+            parts: Parts::new(&self.only, &self.exclude),
             security: self.security_xml.as_ref().map(security).transpose()?,
             api_access: self.api_access,
         })

@@ -18,6 +18,7 @@ const PAGE_SIZE: usize = 1000;
 
 pub static AUDIT: Resource = Resource {
     name: "audit",
+    aliases: &[],
     about: "Read the security audit log",
     verbs: VERBS,
 };

@@ -12,6 +12,7 @@ use crate::cli::verb::{Column, ConfirmPolicy, Resource, Target, Verb, delete, ge
 
 pub static CLUSTER: Resource = Resource {
     name: "cluster",
+    aliases: &[],
     about: "Inspect and manage a running cluster",
     verbs: VERBS,
 };

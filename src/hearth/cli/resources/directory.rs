@@ -13,6 +13,7 @@ use crate::cli::{Failure, Status, prompt, refusal};
 
 pub static DIRECTORY: Resource = Resource {
     name: "directory",
+    aliases: &[],
     about: "Check and sync the LDAP directory",
     verbs: VERBS,
 };
@@ -26,10 +27,11 @@ static VERBS: &[Verb] = &[
     .more(arguments)
     .run(check),
     verb(
-        "renew",
+        "sync",
         "Sync users and groups now instead of waiting for the next periodic sync",
         post("/directory/renewal").own(),
     )
+    .aliases(&["renew"])
     .run(sync),
 ];
 

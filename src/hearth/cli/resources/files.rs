@@ -4,6 +4,7 @@ use crate::cli::verb::{ConfirmPolicy, Resource, Verb, delete, get, verb};
 
 pub static FILES: Resource = Resource {
     name: "file",
+    aliases: &[],
     about: "List and delete uploaded files",
     verbs: VERBS,
 };

@@ -8,6 +8,7 @@ const MEMBER: &str = "/users/{username}/groups/{groupName}";
 
 pub static GROUPS: Resource = Resource {
     name: "group",
+    aliases: &[],
     about: "Manage groups of users",
     verbs: VERBS,
 };

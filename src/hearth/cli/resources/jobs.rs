@@ -42,6 +42,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(500);
 
 pub static JOBS: Resource = Resource {
     name: "job",
+    aliases: &[],
     about: "Submit and monitor bulk jobs",
     verbs: VERBS,
 };

@@ -17,6 +17,7 @@ const KEY: &str = "/keys/{name}";
 
 pub static API_KEYS: Resource = Resource {
     name: "key",
+    aliases: &[],
     about: "Manage scoped, expiring API keys",
     verbs: VERBS,
 };

@@ -4,6 +4,7 @@ use crate::cli::verb::{ConfirmPolicy, Resource, Verb, get, post, verb};
 
 pub static MESSAGES: Resource = Resource {
     name: "message",
+    aliases: &[],
     about: "Send announcements, and count offline messages",
     verbs: VERBS,
 };

@@ -33,7 +33,7 @@ use super::verb::Resource;
 pub static RESOURCES: &[&Resource] = &[
     &users::USERS,
     &groups::GROUPS,
-    &rosters::CONTACTS,
+    &rosters::ROSTERS,
     &vcards::VCARDS,
     &pubsub::PUBSUB,
     &rooms::CHAT_ROOMS,

@@ -18,10 +18,11 @@ const ADMINISTRATOR: &str = "administrator";
 const NEVER: &str = "never";
 
 pub const LIST: Verb = verb(
-    "rights",
+    "permissions",
     "List administrators and delegated administrators with their permissions",
     get("/rights").own(),
 )
+.aliases(&["rights"])
 .columns(&[
     ("USER", "username"),
     ("ADMINISTRATOR", ADMINISTRATOR),
@@ -31,18 +32,20 @@ pub const LIST: Verb = verb(
 ]);
 
 pub const GRANT: Verb = verb(
-    "appoint",
+    "grant",
     "Make a user an administrator, or a delegated administrator limited to --scope",
     put(RIGHTS).own(),
 )
+.aliases(&["appoint"])
 .more(arguments)
 .run(grant);
 
 pub const REVOKE: Verb = verb(
-    "dismiss",
+    "revoke",
     "Revoke the administrative permissions of users",
     delete(RIGHTS).own(),
 )
+.aliases(&["dismiss"])
 .for_each();
 
 /// The options for scopes, expiry and allowed addresses.

@@ -16,6 +16,7 @@ const PROPERTY: &str = "/system/properties/{propertyKey}";
 
 pub static SYSTEM_PROPERTIES: Resource = Resource {
     name: "property",
+    aliases: &[],
     about: "Manage system properties: settings that all nodes share",
     verbs: VERBS,
 };

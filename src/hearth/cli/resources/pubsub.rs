@@ -7,6 +7,7 @@ const ITEM: &str = "/pubsub/{owner}/{node}/{item}";
 
 pub static PUBSUB: Resource = Resource {
     name: "pubsub",
+    aliases: &[],
     about: "Inspect and remove PubSub and PEP data: bookmarks, avatars, keys and more",
     verbs: VERBS,
 };

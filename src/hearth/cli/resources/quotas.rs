@@ -4,6 +4,7 @@ use crate::cli::verb::{Resource, Verb, get, verb};
 
 pub static QUOTAS: Resource = Resource {
     name: "quota",
+    aliases: &[],
     about: "Show per-account quotas and their largest consumers",
     verbs: VERBS,
 };

@@ -14,6 +14,7 @@ const BULK: &str = "/chatrooms/bulk";
 
 pub static CHAT_ROOMS: Resource = Resource {
     name: "room",
+    aliases: &[],
     about: "Manage chat rooms",
     verbs: VERBS,
 };

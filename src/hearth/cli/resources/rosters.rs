@@ -1,4 +1,4 @@
-//! `hearth contact`: manages a user's roster.
+//! `hearth roster`: manages a user's roster.
 
 use clap::ArgMatches;
 use serde_json::Value;
@@ -13,8 +13,9 @@ use crate::cli::{Failure, Status, refusal};
 const ROSTER: &str = "/users/{username}/roster";
 const CONTACT: &str = "/users/{username}/roster/{rosterJid}";
 
-pub static CONTACTS: Resource = Resource {
-    name: "contact",
+pub static ROSTERS: Resource = Resource {
+    name: "roster",
+    aliases: &["contact"],
     about: "Manage a user's roster (contact list)",
     verbs: VERBS,
 };

@@ -6,6 +6,7 @@ const SERVICES: &str = "/chatservices";
 
 pub static CHAT_SERVICES: Resource = Resource {
     name: "service",
+    aliases: &[],
     about: "Manage chat services, which hold rooms",
     verbs: VERBS,
 };

@@ -11,6 +11,7 @@ const OF_USER: &str = "/sessions/{username}";
 
 pub static SESSIONS: Resource = Resource {
     name: "session",
+    aliases: &[],
     about: "List and close the sessions of XMPP clients",
     verbs: VERBS,
 };
@@ -29,10 +30,11 @@ static VERBS: &[Verb] = &[
         get("/system/statistics/sessions"),
     ),
     verb(
-        "end",
+        "close",
         "Close all sessions of users, or one by its full JID",
         delete(OF_USER),
     )
+    .aliases(&["end"])
     .also(&[ONE])
     .for_each()
     .run(close),

@@ -12,6 +12,7 @@ const ONE_GROUP: &str = "/users/{username}/groups/{groupName}";
 
 pub static USERS: Resource = Resource {
     name: "user",
+    aliases: &[],
     about: "Manage accounts",
     verbs: VERBS,
 };
@@ -87,16 +88,18 @@ static VERBS: &[Verb] = &[
         ("SESSION", "session"),
     ]),
     verb(
-        "end-device",
+        "revoke-device",
         "Revoke devices of a user: their sessions are closed, and they need the password again",
         delete("/users/{username}/devices/{id}").own(),
     )
+    .aliases(&["end-device"])
     .for_each(),
     verb(
-        "end-devices",
+        "revoke-devices",
         "Revoke all devices of users",
         delete(DEVICES).own(),
     )
+    .aliases(&["end-devices"])
     .for_each(),
     verb("groups", "List the groups of a user", get(GROUPS)).columns(&[("GROUP", "")]),
     verb("join", "Add a user to groups", post(GROUPS))

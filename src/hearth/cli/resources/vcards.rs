@@ -6,6 +6,7 @@ const VCARD: &str = "/users/{username}/vcard";
 
 pub static VCARDS: Resource = Resource {
     name: "vcard",
+    aliases: &[],
     about: "Manage vCards",
     verbs: VERBS,
 };

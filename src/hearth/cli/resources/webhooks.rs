@@ -19,6 +19,7 @@ const ONE: &str = "/webhooks/{webhook}";
 
 pub static WEBHOOKS: Resource = Resource {
     name: "webhook",
+    aliases: &[],
     about: "Manage webhooks, which push change events to a URL",
     verbs: VERBS,
 };

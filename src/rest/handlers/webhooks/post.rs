@@ -85,7 +85,7 @@ pub fn agent(config: &Webhooks) -> Result<Agent, String> {
         .proxy(None)
         .max_idle_connections(0) // a pooled connection would skip the address check
         .timeout_global(Some(DELIVERY_TIMEOUT))
-        .user_agent(concat!("hearth/", env!("CARGO_PKG_VERSION")))
+        .user_agent(hearth_base::version::user_agent())
         .tls_config(trust::certificates(config.ca.as_deref())?)
         .build();
     let connector = ().chain(TcpConnector::default()).chain(RustlsConnector::default());
