@@ -48,6 +48,26 @@ pub fn listen(address: SocketAddr) -> io::Result<TcpListener> {
     })
 }
 
+/// Listens on the `configured` address, or else on `default`. If the default cannot be used, it
+/// returns `None` and logs a warning that ends with `purpose`.
+///
+/// # Errors
+/// The configured address cannot be used.
+pub fn listen_optional(
+    configured: Option<SocketAddr>,
+    default: SocketAddr,
+    purpose: &str,
+) -> io::Result<Option<TcpListener>> {
+    match listen(configured.unwrap_or(default)) {
+        Ok(listener) => Ok(Some(listener)),
+        Err(error) if configured.is_some() => Err(error),
+        Err(error) => {
+            tracing::warn!("{error}: set another port to {purpose}");
+            Ok(None)
+        }
+    }
+}
+
 /// Calls `start` on a new thread with an actix system, and runs the future that it returns. Returns
 /// the other value of `start`.
 ///

@@ -1,7 +1,7 @@
 //! Slot requests for HTTP file upload (XEP-0363).
 
 use hearth_base::jid::BareJid;
-use hearth_service::files::{SlotError, file_url, max_file_size};
+use hearth_service::files::{self, SlotError, file_url, max_file_size};
 use hearth_state::State;
 use hearth_state::files::FileRefusal;
 use hearth_xml::Element;
@@ -10,11 +10,28 @@ use hearth_xml::ns;
 
 use super::iq::{IqRequest, IqResult, IqTarget};
 use crate::caps::{identity, info};
+use crate::server::Server;
 use crate::session::Session;
 use crate::stanza_error::{StanzaCondition, StanzaError};
 
 /// The service's name in service discovery.
 pub const NAME: &str = "File Upload";
+
+impl Server {
+    /// The base URL of all files. `None` if clients cannot reach a file upload port.
+    pub fn files_url(&self, state: &State) -> Option<String> {
+        let domain = self.service.domain();
+        files::service(state, domain)?;
+        files::url(state, domain, self.files_port)
+    }
+
+    /// The JID of the upload service, if it is offered to clients.
+    pub fn file_service(&self) -> Option<BareJid> {
+        let state = self.service.local();
+        self.files_url(&state)?;
+        files::service(&state, self.service.domain())
+    }
+}
 
 /// The service's features and its maximum file size.
 pub fn service_info(state: &State) -> Element {

@@ -38,7 +38,6 @@ mod csi;
 mod delivery;
 mod disco;
 mod extdisco;
-mod files;
 mod http_upload;
 mod iq;
 mod last_activity;

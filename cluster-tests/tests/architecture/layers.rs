@@ -5,7 +5,7 @@ use std::fs;
 
 use super::source::repository;
 
-const PROTOCOLS: [&str; 3] = ["console", "rest", "xmpp"];
+const PROTOCOLS: [&str; 4] = ["console", "files", "rest", "xmpp"];
 const ALLOWED: [&str; 6] = ["base", "http", "migrate", "service", "state", "xml"];
 
 fn forbidden_dependencies(manifest: &str) -> Vec<&str> {

@@ -18,6 +18,7 @@ use hearth_base::secrets::Secret;
 use hearth_base::system;
 use hearth_cluster::{Cluster, Gauges, LocalNode, OpenraftGroup, Proposer, Reads};
 use hearth_console::{Console, ConsoleRouter};
+use hearth_files::{FileListener, FileServer, FileServerError};
 use hearth_http::HttpService;
 use hearth_raft::OpenError;
 use hearth_rest::routes::Base;
@@ -46,6 +47,8 @@ pub enum StartError {
     Certificate(#[from] CertificateError),
     #[error(transparent)]
     Xmpp(#[from] XmppError),
+    #[error(transparent)]
+    Files(#[from] FileServerError),
     #[error("cannot start: {0}")]
     Thread(#[from] std::io::Error),
     #[error(transparent)]
@@ -80,6 +83,8 @@ pub struct Node {
     /// Serves RPCs from other nodes; `None` for a standalone node.
     listener: Option<AbortOnDrop>,
     xmpp: Option<Xmpp>,
+    /// Runs only together with XMPP, whose certificate it uses.
+    files: Option<FileServer>,
 }
 
 struct AbortOnDrop(JoinHandle<()>);
@@ -104,6 +109,7 @@ struct Ports {
     rest: TcpListener,
     startup_server: StartupServer,
     xmpp: Listeners,
+    files: Option<FileListener>,
 }
 
 impl Node {
@@ -117,6 +123,7 @@ impl Node {
             startup_server: StartupServer::start(rest.try_clone()?)?,
             rest,
             xmpp: Listeners::bind(&config)?,
+            files: FileListener::bind(&config)?,
         };
         let actors = Arc::new(Actors::start()?);
         tracing::info!(data_dir = %config.data_dir.display(), "opening the data directory");
@@ -195,10 +202,14 @@ impl Node {
         };
         register_watchdog_checks(&hearth, raft.clone(), actors);
         start_workers(&hearth);
-        let xmpp = if hearth.config().xmpp.enabled {
-            Some(Xmpp::start(&hearth, ports.xmpp, updates)?)
+        let (xmpp, files) = if hearth.config().xmpp.enabled {
+            let files_port = ports.files.as_ref().map(FileListener::port);
+            let xmpp = Xmpp::start(&hearth, ports.xmpp, files_port, updates)?;
+            let start = |listener| FileServer::start(&hearth, listener, xmpp.https_acceptor());
+            let files = ports.files.map(start).transpose()?;
+            (Some(xmpp), files)
         } else {
-            None
+            (None, None)
         };
         ports.startup_server.stop().await;
         let console = hearth.config().console.enabled;
@@ -221,6 +232,7 @@ impl Node {
             console,
             console_server,
             xmpp,
+            files,
             listener: members_listener,
         })
     }
@@ -256,7 +268,13 @@ impl Node {
     pub async fn stop(self) -> std::io::Result<()> {
         self.hearth.deps.cluster.set_draining(true).await;
         if let Some(xmpp) = self.xmpp {
-            xmpp.stop().await;
+            let files = self.files;
+            let stop_files = async move {
+                if let Some(files) = files {
+                    files.stop().await;
+                }
+            };
+            xmpp.stop(stop_files).await;
         }
         self.hearth.feed.stop();
         if let Some(console) = &self.console {
@@ -287,7 +305,7 @@ fn start_workers(service: &Arc<Service>) {
     hearth_service::pubsub::start_migration(service);
     hearth_service::pubsub::vcard4::start_migration(service);
     hearth_service::ldap::start_sync(service);
-    hearth_rest::handlers::webhooks::start_delivery(service);
+    hearth_service::webhooks::start_delivery(service);
 }
 
 /// Binds the CLI's Unix socket. The node also runs without it.

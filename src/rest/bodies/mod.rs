@@ -17,12 +17,9 @@ pub mod permissions;
 pub mod privacy;
 pub mod webhooks;
 
-use std::borrow::Cow;
-
-use hearth_base::clock::Timestamp;
+pub use hearth_service::DateTime;
 pub use lists::JsonList;
-use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
-use serde::{Serialize, Serializer};
+use schemars::{JsonSchema, Schema, SchemaGenerator};
 
 /// The type of a JSON body, as the routing table names it.
 #[derive(Clone, Copy, Debug)]
@@ -36,29 +33,5 @@ impl JsonType {
     /// Adds the type to the generator's definitions, and returns a reference to it.
     pub fn register(self, generator: &mut SchemaGenerator) -> Schema {
         (self.0)(generator)
-    }
-}
-
-/// A timestamp that is written in RFC 3339 form.
-#[derive(Clone, Copy, Debug)]
-pub struct DateTime(pub Timestamp);
-
-impl Serialize for DateTime {
-    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        serializer.serialize_str(&self.0.to_stamp())
-    }
-}
-
-impl JsonSchema for DateTime {
-    fn inline_schema() -> bool {
-        true
-    }
-
-    fn schema_name() -> Cow<'static, str> {
-        "DateTime".into()
-    }
-
-    fn json_schema(_: &mut SchemaGenerator) -> Schema {
-        json_schema!({ "type": "string", "format": "date-time" })
     }
 }

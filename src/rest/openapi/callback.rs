@@ -1,11 +1,11 @@
 //! Webhook deliveries, described as a callback of `POST /webhooks`.
 
+use hearth_service::webhooks::WebhookDelivery;
 use serde_json::{Value, json};
 
 use super::schemas::Schemas;
 use super::{content, headers};
 use crate::bodies::JsonType;
-use crate::bodies::changes::WebhookDelivery;
 
 /// The headers of Standard Webhooks.
 const HEADERS: [(&str, &str); 3] = [

@@ -9,7 +9,10 @@
 //! reader can resume on any of them.
 
 mod auth_snapshot;
+mod batch;
+mod event;
 mod expiry;
+mod filter;
 mod recent;
 #[cfg(test)]
 mod roster_tests;
@@ -21,6 +24,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 pub use auth_snapshot::AuthSnapshot;
+pub use batch::Batch;
+pub use event::{ChangeEvent, ChangesLostEvent, Gap};
+pub use filter::Filter;
 use hearth_base::clock::Timestamp;
 use hearth_base::position::{Epoch, Position};
 use hearth_state::State;

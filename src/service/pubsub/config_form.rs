@@ -1,91 +1,71 @@
-//! Node configuration as a data form (XEP-0060 §16.4.3, §16.4.4).
+//! Node configuration as a data form (XEP-0060 §16.4.3, §16.4.4): the field names, their values,
+//! and parsing. XMPP clients and XEP-0227 files use the same fields.
 
-use hearth_state::pubsub::{AccessModel, Config, Node, PublishModel, SendLast, Setting, UNLIMITED};
-use hearth_xml::forms::{NotABoolean, Submitted, field_with_options, parse_bool, result_form};
+use hearth_state::pubsub::{AccessModel, Config, PublishModel, SendLast, Setting, UNLIMITED};
+use hearth_xml::forms::{NotABoolean, Submitted, parse_bool};
 use hearth_xml::{Element, ns};
 
 use super::names::{from_name, name};
 
-/// A boolean setting: its field name, label, getter and constructor.
-type BooleanSetting = (
-    &'static str,
-    &'static str,
-    fn(&Config) -> bool,
-    fn(bool) -> Setting,
-);
+/// A boolean setting: its field name, getter and constructor.
+type BooleanSetting = (&'static str, fn(&Config) -> bool, fn(bool) -> Setting);
 
-const BOOLEAN_SETTINGS: [BooleanSetting; 9] = [
+const BOOLEAN_SETTINGS: [BooleanSetting; 7] = [
+    (PERSIST_ITEMS, |config| config.persists, Setting::Persists),
     (
-        "pubsub#persist_items",
-        "Items are kept",
-        |config| config.persists,
-        Setting::Persists,
-    ),
-    (
-        "pubsub#deliver_notifications",
-        "Subscribers are notified",
+        DELIVER_NOTIFICATIONS,
         |config| config.notifies,
         Setting::Notifies,
     ),
     (
-        "pubsub#deliver_payloads",
-        "Notifications have the payloads",
+        DELIVER_PAYLOADS,
         |config| config.includes_payloads,
         Setting::IncludesPayloads,
     ),
     (
-        "pubsub#notify_config",
-        "Subscribers are told of a new configuration",
+        NOTIFY_CONFIG,
         |config| config.notifies_config,
         Setting::NotifiesConfig,
     ),
     (
-        "pubsub#notify_delete",
-        "Subscribers are told when the node is deleted",
+        NOTIFY_DELETE,
         |config| config.notifies_delete,
         Setting::NotifiesDelete,
     ),
     (
-        "pubsub#notify_retract",
-        "Subscribers are told when items are removed",
+        NOTIFY_RETRACT,
         |config| config.notifies_retract,
         Setting::NotifiesRetract,
     ),
     (
-        "pubsub#subscribe",
-        "People can subscribe",
+        SUBSCRIBE,
         |config| config.has_subscribers,
         Setting::HasSubscribers,
     ),
-    (
-        NOTIFICATION_TYPE,
-        "",
-        |config| config.is_headline,
-        Setting::IsHeadline,
-    ),
-    (
-        ITEM_REPLY,
-        "",
-        |config| config.names_publisher,
-        Setting::NamesPublisher,
-    ),
 ];
 /// These two boolean settings have named values. The first name means true.
-const NOTIFICATION_TYPE: &str = "pubsub#notification_type";
-const ITEM_REPLY: &str = "pubsub#itemreply";
+pub const NOTIFICATION_TYPE: &str = "pubsub#notification_type";
+pub const ITEM_REPLY: &str = "pubsub#itemreply";
 const NOTIFICATION_TYPES: [&str; 2] = ["headline", "normal"];
 const ITEM_REPLIES: [&str; 2] = ["publisher", "none"];
 
-const TITLE: &str = "pubsub#title";
-const DESCRIPTION: &str = "pubsub#description";
-const TYPE: &str = "pubsub#type";
-const MAX_ITEMS: &str = "pubsub#max_items";
-const MAX_PAYLOAD: &str = "pubsub#max_payload_size";
-const ACCESS: &str = "pubsub#access_model";
-const GROUPS: &str = "pubsub#roster_groups_allowed";
-const PUBLISH: &str = "pubsub#publish_model";
-const SEND_LAST: &str = "pubsub#send_last_published_item";
-const NODE_TYPE: &str = "pubsub#node_type";
+pub const TITLE: &str = "pubsub#title";
+pub const DESCRIPTION: &str = "pubsub#description";
+pub const TYPE: &str = "pubsub#type";
+pub const MAX_ITEMS: &str = "pubsub#max_items";
+pub const MAX_PAYLOAD: &str = "pubsub#max_payload_size";
+pub const ACCESS: &str = "pubsub#access_model";
+pub const GROUPS: &str = "pubsub#roster_groups_allowed";
+pub const PUBLISH: &str = "pubsub#publish_model";
+pub const SEND_LAST: &str = "pubsub#send_last_published_item";
+pub const NODE_TYPE: &str = "pubsub#node_type";
+pub const PERSIST_ITEMS: &str = "pubsub#persist_items";
+pub const DELIVER_NOTIFICATIONS: &str = "pubsub#deliver_notifications";
+pub const DELIVER_PAYLOADS: &str = "pubsub#deliver_payloads";
+pub const NOTIFY_CONFIG: &str = "pubsub#notify_config";
+pub const NOTIFY_DELETE: &str = "pubsub#notify_delete";
+pub const NOTIFY_RETRACT: &str = "pubsub#notify_retract";
+pub const SUBSCRIBE: &str = "pubsub#subscribe";
 /// Collection nodes are not supported.
 const LEAF: &str = "leaf";
 
@@ -212,162 +192,92 @@ pub fn parse_lenient(form: Submitted) -> Vec<Setting> {
 /// A configuration as a submitted form: only the fields that have values, without labels or
 /// options.
 pub fn submission(config: &Config) -> Element {
-    let offered = form(config, "submit");
-    let fields = offered.children().filter_map(|field| {
-        let values = field.children().filter(|child| child.name() == "value");
-        let mut values = values.filter(|value| !value.text().is_empty()).peekable();
+    let fields = fields(config).into_iter().filter_map(|field| {
+        let values = field.values.into_iter().filter(|value| !value.is_empty());
+        let mut values = values
+            .map(|value| Element::new("value", ns::DATA).with_text(value))
+            .peekable();
         values.peek()?;
-        let name = field.attr("var")?;
-        let written = Element::new("field", ns::DATA).with_attr("var", name);
-        Some(written.with_children(values.cloned()))
+        let written = Element::new("field", ns::DATA).with_attr("var", field.name);
+        Some(written.with_children(values))
     });
     Element::new("x", ns::DATA)
         .with_attr("type", "submit")
         .with_children(fields)
 }
 
-/// The configuration form. `kind` is `form` for one to fill in, or `result`.
-pub fn form(config: &Config, kind: &'static str) -> Element {
-    let texts = config.texts();
-    let groups: Vec<&str> = texts.groups.iter().map(AsRef::as_ref).collect();
-    let names = |names: &[&'static str]| names.to_vec();
-    let of = |is_first, values: [&'static str; 2]| if is_first { values[0] } else { values[1] };
-    let choice = |name, label, value: &str, options: Vec<&str>| {
-        field_with_options(name, "list-single", label, &[value], &options)
-    };
-    let fields = [
-        field_with_options("FORM_TYPE", "hidden", "", &[ns::PUBSUB_CONFIG], &[]),
-        field_with_options(TITLE, "text-single", "Name", &[&texts.title], &[]),
-        field_with_options(
-            DESCRIPTION,
-            "text-single",
-            "Description",
-            &[&texts.description],
-            &[],
-        ),
-        field_with_options(
-            TYPE,
-            "text-single",
-            "Kind of payload",
-            &[&texts.payload_type],
-            &[],
-        ),
-        field_with_options(
-            MAX_ITEMS,
-            "text-single",
-            "The most items",
-            &[&limit(config.max_items)],
-            &[],
-        ),
-        field_with_options(
-            MAX_PAYLOAD,
-            "text-single",
-            "The largest payload, in bytes",
-            &[&limit(config.max_payload)],
-            &[],
-        ),
-        choice(NODE_TYPE, "The type of the node", LEAF, vec![LEAF]),
-        choice(
-            ACCESS,
-            "Who can subscribe and read",
-            name(&ACCESS_MODELS, &config.access),
-            ACCESS_MODELS.iter().map(|(name, _)| *name).collect(),
-        ),
-        field_with_options(
-            GROUPS,
-            "text-multi",
-            "Groups of the roster that can",
-            &groups,
-            &[],
-        ),
-        choice(
-            PUBLISH,
-            "Who can publish",
-            name(&PUBLISH_MODELS, &config.publish),
-            PUBLISH_MODELS.iter().map(|(name, _)| *name).collect(),
-        ),
-        choice(
-            SEND_LAST,
-            "When the newest item is sent",
-            name(&SEND_LAST_ITEM, &config.send_last),
-            SEND_LAST_ITEM.iter().map(|(name, _)| *name).collect(),
-        ),
-        choice(
-            NOTIFICATION_TYPE,
-            "The type of notifications",
-            of(config.is_headline, NOTIFICATION_TYPES),
-            names(&NOTIFICATION_TYPES),
-        ),
-        choice(
-            ITEM_REPLY,
-            "Whom items name",
-            of(config.names_publisher, ITEM_REPLIES),
-            names(&ITEM_REPLIES),
-        ),
-    ];
-    let switches = BOOLEAN_SETTINGS
-        .iter()
-        .filter(|(_, label, ..)| !label.is_empty());
-    let switches = switches.map(|(name, label, get, _)| {
-        let value = if get(config) { "1" } else { "0" };
-        field_with_options(name, "boolean", label, &[value], &[])
-    });
-    Element::new("x", ns::DATA)
-        .with_attr("type", kind)
-        .with_children(fields)
-        .with_children(switches)
+/// A field of the configuration form, with its current values.
+pub struct ConfigField {
+    pub name: &'static str,
+    /// The XEP-0004 field type.
+    pub kind: &'static str,
+    pub values: Vec<String>,
+    /// The values that a `list-single` field accepts.
+    pub options: Vec<&'static str>,
 }
 
-/// The node metadata, visible to everyone who can discover the node (§5.4).
-pub fn metadata(node: &Node) -> Element {
-    let (config, texts) = (&node.config, node.config.texts());
-    let field = |name, text: String| (name, "text-single", vec![text]);
-    let access = name(&ACCESS_MODELS, &config.access);
-    let publish = name(&PUBLISH_MODELS, &config.publish);
-    let metadata = [
-        field(TITLE, texts.title.into()),
-        field(DESCRIPTION, texts.description.into()),
-        field(TYPE, texts.payload_type.into()),
-        field(ACCESS, access.into()),
-        field(PUBLISH, publish.into()),
-        field(MAX_ITEMS, limit(config.max_items)),
-        field("pubsub#creation_date", node.created.to_stamp()),
-        field(
-            "pubsub#num_subscribers",
-            node.subscriber_count().to_string(),
-        ),
+impl ConfigField {
+    fn single(name: &'static str, kind: &'static str, value: &str) -> Self {
+        Self {
+            name,
+            kind,
+            values: vec![value.to_owned()],
+            options: Vec::new(),
+        }
+    }
+
+    fn text(name: &'static str, value: &str) -> Self {
+        Self::single(name, "text-single", value)
+    }
+
+    fn choice<T: PartialEq>(field: &'static str, all: &[(&'static str, T)], value: &T) -> Self {
+        Self {
+            options: all.iter().map(|(option, _)| *option).collect(),
+            ..Self::single(field, "list-single", name(all, value))
+        }
+    }
+
+    /// A boolean setting with named values.
+    fn either(name: &'static str, [yes, no]: [&'static str; 2], value: bool) -> Self {
+        Self::choice(name, &[(yes, true), (no, false)], &value)
+    }
+}
+
+/// The fields of a configuration, in the order of the form.
+pub fn fields(config: &Config) -> Vec<ConfigField> {
+    let texts = config.texts();
+    let mut fields = vec![
+        ConfigField::single("FORM_TYPE", "hidden", ns::PUBSUB_CONFIG),
+        ConfigField::text(TITLE, &texts.title),
+        ConfigField::text(DESCRIPTION, &texts.description),
+        ConfigField::text(TYPE, &texts.payload_type),
+        ConfigField::text(MAX_ITEMS, &limit(config.max_items)),
+        ConfigField::text(MAX_PAYLOAD, &limit(config.max_payload)),
+        ConfigField::choice(NODE_TYPE, &[(LEAF, ())], &()),
+        ConfigField::choice(ACCESS, &ACCESS_MODELS, &config.access),
+        ConfigField {
+            name: GROUPS,
+            kind: "text-multi",
+            values: texts.groups.iter().map(ToString::to_string).collect(),
+            options: Vec::new(),
+        },
+        ConfigField::choice(PUBLISH, &PUBLISH_MODELS, &config.publish),
+        ConfigField::choice(SEND_LAST, &SEND_LAST_ITEM, &config.send_last),
+        ConfigField::either(NOTIFICATION_TYPE, NOTIFICATION_TYPES, config.is_headline),
+        ConfigField::either(ITEM_REPLY, ITEM_REPLIES, config.names_publisher),
     ];
-    result_form(ns::PUBSUB_METADATA, metadata)
+    fields.extend(BOOLEAN_SETTINGS.iter().map(|&(name, get, _)| {
+        ConfigField::single(name, "boolean", if get(config) { "1" } else { "0" })
+    }));
+    fields
 }
 
 #[cfg(test)]
 #[allow(clippy::unwrap_used)]
 mod tests {
-    use hearth_state::pubsub::{Address, Host};
+    use hearth_xml::forms::field_with_options;
 
     use super::*;
-
-    #[test]
-    fn a_configuration_survives_a_form_round_trip() {
-        let mut config = Config::default_for(&Address::new(Host::Service, "tea"));
-        for setting in [
-            Setting::Title("Tea".into()),
-            Setting::Groups(vec!["Crew".into(), "Staff".into()]),
-            Setting::MaxItems(7),
-            Setting::Access(AccessModel::Roster),
-            Setting::IsHeadline(false),
-            Setting::NamesPublisher(true),
-            Setting::NotifiesRetract(false),
-        ] {
-            config.set(&setting);
-            let written =
-                Element::new("configure", ns::PUBSUB_OWNER).with_child(form(&config, "submit"));
-            let read = settings(Submitted::within(&written).unwrap(), true).unwrap();
-            assert!(config.meets(&read), "{setting:?}");
-            let other = Config::default_for(&Address::new(Host::Service, "tea")).with(&read);
-            assert_eq!(other, config, "{setting:?}");
-        }
-    }
 
     #[test]
     fn an_unknown_precondition_is_not_met() {

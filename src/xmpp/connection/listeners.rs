@@ -1,14 +1,14 @@
 //! Binds the XMPP ports, and starts and stops the XMPP server.
 
 use std::io;
-use std::net::{SocketAddr, TcpListener};
+use std::net::TcpListener;
 use std::sync::Arc;
 use std::time::Duration;
 
 use hearth_base::config::{self, Config};
 use hearth_base::system;
 use hearth_base::telemetry::metrics::xmpp::ClientTransport;
-use hearth_http::HttpService;
+use hearth_http::{HttpService, TlsAcceptorFactory};
 use hearth_service::{Service, Updates};
 use tokio::runtime::{Builder, Handle, Runtime};
 use tokio::time::timeout;
@@ -17,7 +17,6 @@ use super::certificate::CertificateError;
 use super::tls::Tls;
 use super::websocket::WebSocketService;
 use crate::delivery::{dispatcher, routing};
-use crate::files;
 use crate::server::Server;
 use crate::session::maintenance;
 
@@ -44,7 +43,6 @@ pub enum XmppError {
 #[derive(Debug, Default)]
 pub struct Listeners {
     clients: Vec<(TcpListener, ClientTransport)>,
-    files: Option<TcpListener>,
 }
 
 impl Listeners {
@@ -53,7 +51,7 @@ impl Listeners {
     /// # Errors
     /// An explicitly configured address cannot be bound.
     pub fn bind(config: &Config) -> Result<Self, ListenError> {
-        let (xmpp, files) = (&config.xmpp, &config.files);
+        let xmpp = &config.xmpp;
         if !xmpp.enabled {
             return Ok(Self::default());
         }
@@ -71,37 +69,17 @@ impl Listeners {
         ];
         let mut clients = Vec::new();
         for (configured, default, transport_kind) in ports {
-            let listener = bind(configured, default, "serve XMPP clients")?;
+            let listener = system::listen_optional(configured, default, "serve XMPP clients");
+            let listener = listener.map_err(ListenError)?;
             clients.extend(listener.map(|listener| (listener, transport_kind)));
         }
-        let files = bind(
-            files.listen,
-            config::Files::DEFAULT_LISTEN,
-            "let clients upload files",
-        )?;
-        Ok(Self { clients, files })
-    }
-}
-
-fn bind(
-    configured: Option<SocketAddr>,
-    default: SocketAddr,
-    purpose: &str,
-) -> Result<Option<TcpListener>, ListenError> {
-    match system::listen(configured.unwrap_or(default)) {
-        Ok(listener) => Ok(Some(listener)),
-        Err(error) if configured.is_some() => Err(ListenError(error)),
-        Err(error) => {
-            tracing::warn!("{error}: set another port to {purpose}");
-            Ok(None)
-        }
+        Ok(Self { clients })
     }
 }
 
 /// The running XMPP server.
 pub struct Xmpp {
     server: Arc<Server>,
-    files: Option<hearth_http::Server>,
     _threads: ClientRuntime,
 }
 
@@ -136,22 +114,21 @@ impl Drop for ClientRuntime {
 
 impl Xmpp {
     /// Serves clients on these ports. `updates` delivers the events of applied log entries.
+    /// `files_port` is the port of this node's file server, for the URLs of upload slots.
     ///
     /// # Errors
     /// The certificate cannot be used, or no thread can be started.
     pub fn start(
         service: &Arc<Service>,
         listeners: Listeners,
+        files_port: Option<u16>,
         updates: Updates,
     ) -> Result<Self, XmppError> {
         let tls = Tls::new(service.config(), service.domain())?;
         let threads = ClientRuntime::start(service.config().xmpp.worker_threads())?;
         let runtime = threads.handle.clone();
         let service = Arc::clone(service);
-        let files = listeners.files.as_ref().map(TcpListener::local_addr);
-        let files = files.transpose()?;
-        let port = files.map(|address| address.port());
-        let server = Arc::new(Server::new(service, tls, port, runtime.clone()));
+        let server = Arc::new(Server::new(service, tls, files_port, runtime.clone()));
         runtime.spawn(dispatcher::run(Arc::clone(&server), updates));
         runtime.spawn(routing::receive(Arc::clone(&server)));
         maintenance::start(&server, &runtime);
@@ -169,15 +146,8 @@ impl Xmpp {
                 transport_kind.name()
             );
         }
-        let files_server = listeners
-            .files
-            .map(|listener| files::listen(&server, listener));
-        if let Some(address) = files {
-            tracing::info!("serving files on {address}");
-        }
         Ok(Self {
             server,
-            files: files_server.transpose()?,
             _threads: threads,
         })
     }
@@ -187,8 +157,16 @@ impl Xmpp {
         Arc::new(WebSocketService(Arc::clone(&self.server)))
     }
 
+    /// Accepts HTTPS connections with the certificate that XMPP clients get, also after a reload.
+    pub fn https_acceptor(&self) -> TlsAcceptorFactory {
+        let server = Arc::clone(&self.server);
+        Arc::new(move || server.tls.for_https())
+    }
+
     /// Closes all client streams and stops. Resumable sessions are handed over to other nodes.
-    pub async fn stop(self) {
+    ///
+    /// `meanwhile` runs while the streams close, and completes before this server stops.
+    pub async fn stop(self, meanwhile: impl Future<Output = ()>) {
         self.server.set_stopping();
         for client in self.server.clients.all() {
             client.outbox.stop();
@@ -198,13 +176,8 @@ impl Xmpp {
             false => SHUTDOWN_TIMEOUT + HANDOVER_TIMEOUT,
         };
         let (clients, admission) = (&self.server.clients, &self.server.admission);
-        let files = async {
-            if let Some(files) = self.files {
-                files.stop().await;
-            }
-        };
         let gone = async { tokio::join!(clients.wait_until_empty(), admission.wait_for_logins()) };
-        let (gone, ()) = tokio::join!(timeout(time, gone), files);
+        let (gone, ()) = tokio::join!(timeout(time, gone), meanwhile);
         if gone.is_err() {
             // The remaining clients are not reading, or no node has taken them over.
             let left = clients.len();
@@ -232,10 +205,8 @@ mod tests {
         let _taken = TcpListener::bind(config::Xmpp::DEFAULT_LISTEN);
         let mut config = Config::default();
         config.xmpp.tls_listen = Some("127.0.0.1:0".parse().unwrap());
-        config.files.listen = config.xmpp.tls_listen;
         let bound = Listeners::bind(&config).unwrap();
         assert!(matches!(bound.clients[..], [(_, ClientTransport::Tls)]));
-        assert!(bound.files.is_some());
         config.xmpp.listen = Some(config::Xmpp::DEFAULT_LISTEN);
         let error = Listeners::bind(&config).unwrap_err();
         assert!(error.to_string().contains("127.0.0.1:5222"), "{error}");

@@ -1,13 +1,14 @@
 //! Creating, configuring, purging and deleting nodes (XEP-0060 §8.1 to §8.5).
 
 use hearth_service::pubsub::access::may_create;
-use hearth_service::pubsub::config_form::{form, settings};
+use hearth_service::pubsub::config_form::settings;
 use hearth_service::pubsub::vcard4::DEFAULT_ACCESS;
 use hearth_state::pubsub::{Address, Command, Config, Configuration, Creation, Host, OwnerRequest};
 use hearth_xml::Element;
 use hearth_xml::forms::Submitted;
 use hearth_xml::ns;
 
+use super::forms::form;
 use super::{NAME_MAX, NodeRequest, new_name};
 use crate::iq::IqResult;
 use crate::stanza_error::StanzaCondition;

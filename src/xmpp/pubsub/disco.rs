@@ -2,12 +2,12 @@
 
 use std::sync::Arc;
 
-use hearth_service::pubsub::config_form::metadata;
 use hearth_state::State;
 use hearth_state::pubsub::{Address, Fault, Host, Node};
 use hearth_xml::Element;
 use hearth_xml::ns;
 
+use super::forms::metadata;
 use super::readable;
 use crate::caps::{identity, info};
 use crate::rsm;

@@ -5,7 +5,6 @@ use std::sync::Arc;
 
 use hearth_base::jid::{BareJid, Jid};
 use hearth_service::pubsub::access::admit;
-use hearth_service::pubsub::config_form::form;
 use hearth_service::pubsub::vcard4;
 use hearth_service::rosters::visibility::{is_granted, watchers};
 use hearth_state::blocks::StanzaKind;
@@ -16,6 +15,7 @@ use hearth_state::{Event, State};
 use hearth_xml::Element;
 use hearth_xml::ns;
 
+use super::forms::form;
 use super::interests::{InterestTable, InterestedClient};
 use super::notifications::{ContactIter, ItemNotification, Notification, due, message};
 use super::subscribers::subscription;

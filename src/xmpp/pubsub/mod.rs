@@ -10,6 +10,7 @@ mod configuration;
 mod disco;
 mod dispatch;
 mod errors;
+mod forms;
 mod interests;
 pub(crate) mod items;
 mod notifications;

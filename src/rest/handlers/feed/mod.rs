@@ -1,19 +1,18 @@
 //! The change feed: `/hearth/v1/changes`, as a long poll or as server-sent events.
 
-mod batch;
-mod event;
 mod stream;
+mod types;
 
 use std::time::Duration;
 
 use actix_web::http::StatusCode;
-pub use batch::Batch;
-pub use event::{Filter, kinds, lost_event};
 use hearth_base::position::Position;
-use hearth_service::feed::{FollowError, Reader};
+use hearth_service::feed::{Batch, ChangeEvent, Filter, FollowError, Reader};
 use tokio::time::{Instant, sleep_until};
+pub use types::kinds;
+use types::requested_filter;
 
-use crate::bodies::changes::{ChangeBatch, ChangeEvent};
+use crate::bodies::changes::{ChangeBatch, ChangesLostError};
 use crate::request::error::{ApiError, Result};
 use crate::request::{Call, Response};
 
@@ -36,7 +35,7 @@ pub async fn read(call: Call) -> Result<Response> {
 }
 
 async fn poll(call: Call) -> Result<Response> {
-    let filter = Filter::of(&call)?;
+    let filter = requested_filter(&call)?;
     let limit = number(&call, "limit", LIMIT.0, 1..=LIMIT.1)?;
     let wait = number(&call, "wait", 0, 0..=WAIT_MAX)?;
     let until = Instant::now() + Duration::from_secs(wait as u64);
@@ -55,7 +54,7 @@ async fn poll(call: Call) -> Result<Response> {
         }
         Err(FollowError::PositionExpired(lost)) => Ok(Response::json(
             StatusCode::GONE,
-            &event::expired(&lost, &after),
+            &ChangesLostError::new(&lost, &after),
         )),
         Err(FollowError::Service(error)) => Err(error.into()),
     }

@@ -9,14 +9,16 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures_util::{StreamExt, stream};
 use hearth_base::position::Position;
-use hearth_service::feed::{AuthSnapshot, FollowError, PositionExpired, Reader};
+use hearth_service::feed::{
+    AuthSnapshot, ChangesLostEvent, Filter, FollowError, PositionExpired, Reader,
+};
 use hearth_service::{Caller, Service, ServiceError};
 use serde_json::json;
 use tokio::sync::OwnedSemaphorePermit;
 use tokio::time::{Instant, sleep_until};
 
-use super::event::{Filter, lost_event};
 use super::position;
+use super::types::requested_filter;
 use crate::bodies::changes::{StreamData, StreamPosition};
 use crate::request::error::{ApiError, Result};
 use crate::request::{Call, Response};
@@ -40,7 +42,7 @@ struct EventStream {
 /// Streams the changes after `Last-Event-ID`, or else after `after`: a reconnecting browser sends
 /// both, and `after` is stale.
 pub async fn open(call: Call) -> Result<Response> {
-    let filter = Filter::of(&call)?;
+    let filter = requested_filter(&call)?;
     let live = call.live.as_ref();
     let last = live.and_then(|live| live.last_event.as_deref());
     let after = call.query.get("after").unwrap_or_default();
@@ -54,7 +56,10 @@ pub async fn open(call: Call) -> Result<Response> {
     let mut first = "retry: 1000\n".to_owned();
     let reader = match call.service.follow(position(requested)?).await {
         Err(FollowError::PositionExpired(lost)) => {
-            first += &frame(&lost.now, &StreamData::Lost(lost_event(&lost, requested)));
+            first += &frame(
+                &lost.now,
+                &StreamData::Lost(ChangesLostEvent::new(&lost, requested)),
+            );
             call.service.follow(Some(lost.now)).await
         }
         found => found,
@@ -157,7 +162,7 @@ impl EventStream {
         self.reader = self.service.follow(Some(lost.now)).await.ok()?;
         Some(frame(
             &lost.now,
-            &StreamData::Lost(lost_event(lost, &requested)),
+            &StreamData::Lost(ChangesLostEvent::new(lost, &requested)),
         ))
     }
 }

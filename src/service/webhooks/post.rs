@@ -7,7 +7,6 @@
 use std::net::IpAddr;
 use std::time::{Duration, SystemTime};
 
-use actix_web::http::header::HttpDate;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use hearth_base::addresses::{AddressList, is_public};
@@ -124,7 +123,7 @@ pub fn post(
 /// The seconds to wait for a `Retry-After` that is a number or a date (RFC 9110 §10.2.3).
 fn retry_after(value: &str, now: Timestamp) -> Option<u64> {
     value.parse().ok().or_else(|| {
-        let date = SystemTime::from(value.parse::<HttpDate>().ok()?);
+        let date = httpdate::parse_http_date(value).ok()?;
         let date = date.duration_since(SystemTime::UNIX_EPOCH).ok()?.as_secs();
         Some(date.saturating_sub(u64::try_from(now.seconds()).ok()?))
     })

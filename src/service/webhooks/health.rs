@@ -1,9 +1,10 @@
 //! The health check for webhooks that receive no events.
 
 use hearth_base::clock::Timestamp;
-use hearth_service::Service;
-use hearth_service::webhooks::WebhookStatus;
 use hearth_state::State;
+
+use super::WebhookStatus;
+use crate::Service;
 
 /// The longest delay of a delivery that is not reported, in seconds.
 const MAX_DELAY: u64 = 600;

@@ -1,13 +1,8 @@
 //! The JSON API for managing webhooks: `/hearth/v1/webhooks`.
 
-mod delivery;
-mod health;
-mod post;
-
 use std::time::Duration;
 
 use actix_web::http::StatusCode;
-pub use delivery::start_delivery;
 use hearth_base::clock::Timestamp;
 use hearth_service::webhooks::WebhookStatus;
 use hearth_service::{Invalid, Service, ServiceError};

@@ -14,9 +14,6 @@ use hearth_base::ids::random_bytes;
 use hearth_base::position::Position;
 use hearth_base::telemetry::health::Check;
 use hearth_base::worker::{Next, RunResult, Task, Worker};
-use hearth_service::feed::{FollowError, PositionExpired, Reader};
-use hearth_service::webhooks::WebhookStatus;
-use hearth_service::{Service, ServiceError};
 use hearth_state::webhooks::{Command as Change, DeliveryStatus, Failure, Progress, Webhook};
 use hearth_state::{Command, State};
 use serde_json::json;
@@ -25,10 +22,12 @@ use tokio::task::JoinHandle;
 use tokio::time::sleep;
 use ureq::Agent;
 
+use super::WebhookStatus;
+use super::body::{WebhookDelivery, WebhookEvent};
 use super::health::problems;
 use super::post::{ReceiverResponse, agent, post};
-use crate::bodies::changes::{WebhookDelivery, WebhookEvent};
-use crate::handlers::feed::{Batch, Filter, lost_event};
+use crate::feed::{Batch, ChangesLostEvent, Filter, FollowError, PositionExpired, Reader};
+use crate::{Service, ServiceError};
 
 /// How often delivery progress is committed to the Raft log.
 const PROGRESS_INTERVAL: Duration = Duration::from_secs(1);
@@ -62,6 +61,7 @@ impl Sender {
     }
 }
 
+/// Starts the worker that delivers events while this node is the leader.
 pub fn start_delivery(service: &Arc<Service>) {
     let task = Dispatcher {
         service: Arc::clone(service),
@@ -234,7 +234,7 @@ impl Delivery {
                 let now = batch_end.filter(is_retry).unwrap_or(lost.now);
                 let lost = PositionExpired { now, ..lost };
                 self.commit_batch(now).await?;
-                let event = WebhookEvent::Lost(lost_event(&lost, &position.to_string()));
+                let event = WebhookEvent::Lost(ChangesLostEvent::new(&lost, &position.to_string()));
                 let next = DeliveryStatus::at(lost.now);
                 let happened = Timestamp::now();
                 self.send(&lost.now.to_string(), vec![event], next, happened)

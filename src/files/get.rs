@@ -12,7 +12,7 @@ use hearth_base::telemetry::metrics::xmpp::FILES_SENT;
 use hearth_service::Service;
 
 use super::headers::{FILE_HEADERS, RequestedRange, disposition, etag, parse_range};
-use super::{error_response, id};
+use super::request::{error_response, id};
 
 pub async fn handle(service: &Service, request: &HttpRequest) -> HttpResponse {
     let not_found = || {

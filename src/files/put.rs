@@ -17,7 +17,7 @@ use hearth_state::Refusal;
 use hearth_state::files::FileRefusal;
 use tokio::time::{Instant, timeout_at};
 
-use super::{error_response, id, token_in_path};
+use super::request::{error_response, id, token_in_path};
 
 /// The minimum upload rate: this many bytes per [`PROGRESS_WINDOW`]. There is no overall timeout.
 const MIN_BYTES_PER_WINDOW: usize = 64 * 1024;

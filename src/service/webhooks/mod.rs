@@ -1,12 +1,19 @@
 //! Webhook management: validation, secrets, and the identity under which a webhook reads the change
 //! feed.
 
+mod body;
+mod delivery;
+mod health;
+mod post;
+
 use std::net::{IpAddr, Ipv4Addr};
 use std::sync::Arc;
 use std::time::Duration;
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
+pub use body::{WebhookDelivery, WebhookEvent};
+pub use delivery::start_delivery;
 use hearth_base::clock::Timestamp;
 use hearth_base::position::{Epoch, Position};
 use hearth_base::secrets::Secret;
@@ -148,7 +155,7 @@ impl Service {
 
     /// The caller on whose behalf a webhook reads: its owner, with the owner's current permissions.
     /// `None` if the owner has lost access.
-    pub fn webhook_caller(&self, webhook: &Webhook, state: &State) -> Option<Caller> {
+    fn webhook_caller(&self, webhook: &Webhook, state: &State) -> Option<Caller> {
         let Owner {
             name,
             authority,

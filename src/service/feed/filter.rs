@@ -1,19 +1,12 @@
-//! Change events in the CloudEvents 1.0 format. They name the changed item and never include its
-//! content.
+//! Turns feed entries into the change events that a caller may see.
 
-use actix_web::http::StatusCode;
 use hearth_base::position::{Epoch, Position};
 use hearth_base::scopes::{Area, Scope};
-use hearth_service::feed::{PositionExpired, UnreadEntry};
-use hearth_service::{Caller, ServiceError};
 use hearth_state::changes::{ChangeKind, Entry, ItemChange, Kind};
 
-use crate::bodies::DateTime;
-use crate::bodies::changes::{ChangeEvent, ChangesLostError, ChangesLostEvent, Gap};
-use crate::request::Call;
-use crate::request::error::{ApiError, Result};
-
-const CLOUDEVENTS_VERSION: &str = "1.0";
+use super::UnreadEntry;
+use super::event::{CLOUDEVENTS_VERSION, ChangeEvent, source};
+use crate::{Caller, DateTime};
 
 /// The events that a caller has requested and is permitted to see.
 pub struct Filter {
@@ -25,36 +18,6 @@ pub struct Filter {
 }
 
 impl Filter {
-    /// The filter of a request. Without `types`, it selects all kinds that the caller may read.
-    ///
-    /// # Errors
-    /// 400 for an unknown type, 403 if the caller may not read it, 503 if the cluster's storage
-    /// format does not support it yet.
-    pub fn of(call: &Call) -> Result<Self> {
-        let (query, caller) = (&call.query, &call.caller);
-        let types = query.get("types").filter(|types| !types.is_empty());
-        let kinds = types.map_or_else(|| Ok(Vec::new()), kinds)?;
-        let is_missing = |scope: &Scope| !caller.has_scope(*scope);
-        let missing = kinds.iter().map(|kind| kind.scope()).find(is_missing);
-        if let Some(scope) = missing {
-            let message = format!("{} lacks the scope {scope}", caller.name);
-            return Err(ApiError {
-                message: message.into(),
-                ..ApiError::plain(StatusCode::FORBIDDEN, "")
-            });
-        }
-        let format = call.service.local().nodes.format();
-        if let Some(kind) = kinds.iter().find(|kind| kind.first_format() > format) {
-            let reason = format!(
-                "The feed has {} events from storage format {} on, which is written once all nodes run a release that knows it",
-                kind.name(),
-                kind.first_format()
-            );
-            return Err(ServiceError::Temporary(reason).into());
-        }
-        Ok(Self::permitted(&kinds, caller))
-    }
-
     /// Selects those of `kinds` that the caller may currently read. An empty `kinds` means all.
     pub fn permitted(kinds: &[Kind], caller: &Caller) -> Self {
         let all = Kind::ALL.into_iter().map(|(kind, ..)| kind);
@@ -104,7 +67,7 @@ impl Filter {
         let mut event = ChangeEvent {
             specversion: CLOUDEVENTS_VERSION,
             id: position.to_string(),
-            source: format!("/hearth/{epoch}"),
+            source: source(epoch),
             kind: format!("{kind}.{change}"),
             subject,
             time: DateTime(entry.at),
@@ -136,47 +99,5 @@ impl Filter {
             }
         }
         event
-    }
-}
-
-/// Parses a comma-separated list of item kinds.
-///
-/// # Errors
-/// 400 if there is no such kind.
-pub fn kinds(types: &str) -> Result<Vec<Kind>> {
-    let kind = |name: &str| {
-        Kind::from_name(name).ok_or_else(|| {
-            let known = Kind::ALL.map(|(_, name, _)| name).join(", ");
-            ApiError::illegal(format!("types has some of these: {known}"), name)
-        })
-    };
-    types.split(',').map(str::trim).map(kind).collect()
-}
-
-/// The error for changes that have expired. `requested` is the position that the client asked for.
-pub fn expired(expired: &PositionExpired, requested: &str) -> ChangesLostError {
-    ChangesLostError {
-        exception: "GoneException",
-        message: "These changes are no longer kept",
-        gap: gap(expired, requested),
-    }
-}
-
-/// The same as an event, after which the reader continues from the current position.
-pub fn lost_event(lost: &PositionExpired, requested: &str) -> ChangesLostEvent {
-    ChangesLostEvent {
-        specversion: CLOUDEVENTS_VERSION,
-        id: lost.now.to_string(),
-        source: format!("/hearth/{}", lost.now.life),
-        kind: "changes.lost",
-        gap: gap(lost, requested),
-    }
-}
-
-fn gap(lost: &PositionExpired, requested: &str) -> Gap {
-    Gap {
-        resource: requested.to_owned(),
-        oldest: lost.oldest.to_string(),
-        now: lost.now.to_string(),
     }
 }

@@ -2,11 +2,11 @@
 
 use hearth_base::clock::Timestamp;
 use hearth_base::position::Position;
-use hearth_service::feed::{FollowError, Reader};
 use serde_json::json;
 
-use super::event::Filter;
-use crate::bodies::changes::ChangeEvent;
+use super::event::ChangeEvent;
+use super::filter::Filter;
+use super::{FollowError, Reader};
 
 /// A batch of events, limited by count and by size.
 pub struct Batch {

@@ -1,0 +1,54 @@
+//! The `types` parameter, which selects the kinds of events.
+
+use actix_web::http::StatusCode;
+use hearth_base::scopes::Scope;
+use hearth_service::ServiceError;
+use hearth_service::feed::Filter;
+use hearth_state::changes::Kind;
+
+use crate::request::Call;
+use crate::request::error::{ApiError, Result};
+
+/// The filter of a request. Without `types`, it selects all kinds that the caller may read.
+///
+/// # Errors
+/// 400 for an unknown type, 403 if the caller may not read it, 503 if the cluster's storage
+/// format does not support it yet.
+pub fn requested_filter(call: &Call) -> Result<Filter> {
+    let (query, caller) = (&call.query, &call.caller);
+    let types = query.get("types").filter(|types| !types.is_empty());
+    let kinds = types.map_or_else(|| Ok(Vec::new()), kinds)?;
+    let is_missing = |scope: &Scope| !caller.has_scope(*scope);
+    let missing = kinds.iter().map(|kind| kind.scope()).find(is_missing);
+    if let Some(scope) = missing {
+        let message = format!("{} lacks the scope {scope}", caller.name);
+        return Err(ApiError {
+            message: message.into(),
+            ..ApiError::plain(StatusCode::FORBIDDEN, "")
+        });
+    }
+    let format = call.service.local().nodes.format();
+    if let Some(kind) = kinds.iter().find(|kind| kind.first_format() > format) {
+        let reason = format!(
+            "The feed has {} events from storage format {} on, which is written once all nodes run a release that knows it",
+            kind.name(),
+            kind.first_format()
+        );
+        return Err(ServiceError::Temporary(reason).into());
+    }
+    Ok(Filter::permitted(&kinds, caller))
+}
+
+/// Parses a comma-separated list of item kinds.
+///
+/// # Errors
+/// 400 if there is no such kind.
+pub fn kinds(types: &str) -> Result<Vec<Kind>> {
+    let kind = |name: &str| {
+        Kind::from_name(name).ok_or_else(|| {
+            let known = Kind::ALL.map(|(_, name, _)| name).join(", ");
+            ApiError::illegal(format!("types has some of these: {known}"), name)
+        })
+    };
+    types.split(',').map(str::trim).map(kind).collect()
+}
