@@ -26,8 +26,7 @@ use serde::ser::{Serialize, Serializer};
 /// The oldest readable format.
 pub const OLDEST: u8 = 1;
 
-/// The newest format that is read and written. Tests have one more with the same contents, to test
-/// upgrades.
+/// The newest format that is read and written.
 pub const NEWEST: u8 = 3;
 
 thread_local! {

@@ -1,5 +1,20 @@
-//! Primitives shared by every layer: JIDs and names, ids, secrets, the clock, XML, threads and
-//! workers.
+//! Primitives shared by all other crates. This crate depends on none of them.
+//!
+//! ```text
+//! config                  the configuration of a node
+//! telemetry               logging, metrics and health checks
+//! worker, system          background tasks; TCP listeners, uptime and threads
+//! jid, escape             JIDs (RFC 7622) and JID escaping (XEP-0106)
+//! groupjid, userref       references to groups and users
+//! secrets, ids            password hashes and secrets; random ids and salts
+//! scopes                  what an API key can do
+//! addresses               IP address lists, and client addresses behind proxies
+//! clock, iso_date         timestamps, the wall clock and ISO 8601 dates
+//! formats                 versioning of the storage and wire formats
+//! position                log positions as API clients see them
+//! xml, document, stanza   XML as text: escaping, stored documents and stored stanzas
+//! single_line             escapes untrusted text that must stay on one line
+//! ```
 
 pub mod addresses;
 pub mod clock;

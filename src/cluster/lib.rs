@@ -1,18 +1,22 @@
 //! Clustering: membership, liveness, leadership, and reads and writes from any node.
 //!
 //! ```text
-//! client       writes to the log, and linearizable reads, from any node
-//! liveness     heartbeats and the quorum lease, leader failover, a node's startup and shutdown
-//! membership   creating and joining a cluster, and the leader's part in it: plan, reconciler, admin
-//! rpc          calls to other nodes
-//! quota        cluster-wide request limits
-//! relay        node-to-node messages outside the log
-//! files        uploaded files, which are not in the log either: transfer, inventory, the guard on membership changes
-//! raft_group   what the code above needs from Raft; openraft_group implements it, and so does the simulation
-//! server       calls from other nodes
-//! status       the cluster as operators see it
-//! restart      which node can be restarted next
-//! comparison   whether the nodes have the same data
+//! handle           `Cluster`, which starts, stops and exposes all of the following
+//! client           writes to the log, and linearizable reads, from any node
+//! liveness         heartbeats, the quorum lease, leader failover, a node's startup and shutdown
+//! membership       bootstrap, joins, removals, voter promotion and leadership transfer
+//! local_node       this node's identity as announced to its peers
+//! rpc, server      RPCs to and from other nodes
+//! relay            best-effort messages between nodes, outside the log
+//! files, uploads   replication and receipt of uploaded files, which are not in the log either
+//! rate_limit       cluster-wide rate limits
+//! raft_group       traits for what the cluster logic needs from Raft, peers and time
+//! openraft_group   implements them with openraft and gRPC; the simulation in `tests` has its own
+//!                  implementation
+//! status, gauges   the cluster's status for operators and for metrics
+//! health_report    health checks for the whole cluster
+//! checksums        compares the state checksums of the nodes
+//! restart          picks the next node of a rolling restart
 //! ```
 //!
 //! A standalone node is a Raft group with one voter, and runs the same code.

@@ -3,7 +3,7 @@
 //! Chat states and client-to-client requests need not survive a node failure, and would cost a log
 //! entry each. Such messages ("parcels") may be lost, but they stay in order and never overtake the
 //! log entries that the sender had applied. Node failures are reported through the log
-//! ([`crate::state::Event::NodeDown`]).
+//! ([`hearth_state::Event::NodeDown`]).
 
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};

@@ -2,6 +2,17 @@
 //!
 //! Each service handles its own paths and knows nothing of the others, so the REST API, the metrics
 //! and other protocols over HTTP can share one address.
+//!
+//! ```text
+//! server          listens, enforces limits, and routes each request to its service
+//! local           the Unix socket, authenticated by peer credentials
+//! connections     closes idle connections
+//! body, reading   request and response bodies; reading one within size and time limits
+//! stream          rewrites bytes between the socket and the HTTP parser
+//! target          percent-encodes what clients leave unescaped in the request target
+//! refusal         explains the error responses that actix-http sends on its own
+//! trust           the CA certificates for outgoing HTTPS requests
+//! ```
 
 mod body;
 mod connections;

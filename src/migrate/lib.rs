@@ -3,6 +3,24 @@
 //! A file is read twice. The first pass produces the report of what it contains and what cannot be
 //! migrated. The second pass streams it as import lines, so memory use does not grow with the
 //! archive.
+//!
+//! ```text
+//! input, kind             decompresses and decodes a file, and detects its format
+//! sql, hsqldb, row        read SQL dumps and Openfire's embedded database as table rows
+//! openfire, passwords     convert Openfire's tables and passwords to import lines
+//! xep0227                 reads XEP-0227 exports
+//! account_data, privacy   PubSub nodes, documents and privacy lists of accounts
+//! merge                   emits messages in chronological order, without duplicates
+//! spool, scratch          external merge sort and temporary files
+//! parts                   the parts of an import that can be selected or skipped
+//! report, problem         the migration report; errors in reading a dump
+//! encoding_check          detects text that was decoded with the wrong character encoding
+//! submission              sends import lines to a cluster in batches
+//! csv_users               parses CSV user lists
+//! json_lines              recognizes a common mistake in job files
+//! ```
+//!
+//! `hearth_service::import` turns the import lines into commands.
 
 mod account_data;
 pub mod csv_users;

@@ -1,11 +1,29 @@
-//! The replicated log: Raft, its storage, and applying committed entries to the replicated state.
+//! The replicated log: connects openraft to the store, the network and the actors.
 //!
 //! ```text
-//! openraft ── append, vote, committed, purge ──▶ log_store ──▶ writer (one thread) ──▶ storage
-//!          ── committed entries ──▶ state_machine ──▶ the replica (see `actors`)
-//!                                        ├─ table writes ───▶ tables ───▶ writer
-//!                                        │                       └─ messages by user ──▶ index
+//! openraft ── append, vote, purge ──▶ log_store ──▶ writer and engine (hearth_store)
+//!          ── RPCs ──▶ network ──▶ server, on another node
+//!          ── committed entries ──▶ state_machine ──▶ the replica (hearth_actors)
+//!                                        ├─ table writes ──▶ tables and index (hearth_store)
 //!                                        └─ frozen state ──▶ snapshot (a file)
+//! ```
+//!
+//! ```text
+//! start, node               starts the Raft node; the handle to the running node
+//! data_dir, identity        opens the data directory; the node's identity in `node.json`
+//! types, codec              openraft's type configuration; the encoding of its records
+//! log_store                 the vote and the log entries
+//! state_machine, progress   applies committed entries; lets readers wait for an index
+//! snapshot                  the newest snapshot, as a file
+//! compaction, retention     when to take a snapshot, and how much log to keep after it
+//! network, server           Raft RPCs to and from other nodes
+//! address, peer_addresses   the addresses of the members
+//! election_hints            hints from vote requests that an election may be needed
+//! backup                    writes and restores backups
+//! recovery                  disaster recovery after quorum is permanently lost
+//! divergence                stops a node whose committed entries the leader does not have
+//! crash_loop, entry_info    finds the entry at which a node keeps crashing; describes entries for
+//!                           operators
 //! ```
 
 mod address;

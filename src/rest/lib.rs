@@ -1,8 +1,17 @@
 //! The Openfire REST API, and the other endpoints on its port.
 //!
-//! [`routes`] lists every path. [`server`] runs each request through the same checks in the same
-//! order and calls the handler of its route. A handler reads the body, calls the service layer,
-//! maps its errors, and builds the response. Each resource has one file of handlers.
+//! A handler reads the body, calls the service layer, maps its errors, and builds the response.
+//!
+//! ```text
+//! routes        every path, with its methods, bodies and handlers
+//! server        runs each request through the same checks, then calls its handler
+//! request       the request that a handler receives, and the response that it returns
+//! handlers      one module for each resource
+//! entities      bodies that exist in XML and JSON, byte-compatible with Openfire
+//! bodies        bodies that exist only in JSON
+//! openapi       generates the OpenAPI documents from the routes
+//! userservice   the legacy User Service
+//! ```
 
 mod bodies;
 pub mod entities;

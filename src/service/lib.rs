@@ -1,8 +1,29 @@
 //! The service layer: every operation that the server offers, shared by all protocols.
 //!
-//! An action validates its input, resolves everything nondeterministic (times, ids, salts,
-//! defaults), proposes one command and returns the outcome. It does not know which protocol called
-//! it.
+//! An operation is a method of [`Service`]. It validates its input, resolves everything
+//! nondeterministic (times, ids, salts, defaults), proposes one command and returns the outcome. It
+//! does not know which protocol called it.
+//!
+//! ```text
+//! service, caller, error       the `Service` type, who calls it, and its errors
+//! writes                       routes commands to the log, a dry run or a recorder
+//! auth                         passwords, API keys, device tokens, lockouts and permissions
+//! users, groups, rosters       accounts, groups and rosters
+//! privacy                      privacy lists and blocklists
+//! sessions                     client sessions and greetings
+//! messages, archive            sending and retracting messages; the archive (MAM)
+//! rooms                        multi-user chat (MUC)
+//! pubsub                       PubSub and PEP, avatars and bookmarks
+//! files, stun_turn             HTTP file upload; STUN/TURN servers
+//! search                       user and room search
+//! ldap                         directory sync and logins
+//! feed, webhooks               the change feed and its events; webhooks and their delivery
+//! jobs                         bulk jobs
+//! import, csv_import, export   import from other servers, CSV user import, XEP-0227 export
+//! properties, quotas, audit    system properties, per-account quotas, the audit log
+//! cluster, backup              cluster administration, health checks and metrics; backups
+//! pagination                   filtering, sorting and pagination of lists
+//! ```
 
 pub mod archive;
 pub mod audit;

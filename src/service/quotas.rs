@@ -1,6 +1,6 @@
 //! Per-account quotas: the limits in effect, and who uses how much.
 //!
-//! The replicated state does the accounting and the enforcement; see [`crate::state::quotas`].
+//! The replicated state does the accounting and the enforcement; see [`hearth_state::quotas`].
 
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;

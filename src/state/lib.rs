@@ -9,6 +9,28 @@
 //! - A [`Transaction`] applies one log entry: it decides which collection does what, and in which
 //!   order.
 //! - [`State`] holds all collections. Snapshots and checksums are built from its records.
+//!
+//! ```text
+//! apply                how an entry is applied: commands, lookups, effects, events and refusals
+//! replicated_state     `State` and its checksum
+//! encoding, requests   the encoding of entries and records; request deduplication
+//! budget, quotas       the cost limit of one entry; per-account quotas
+//! permissions          what a delegated administrator or an API key can do
+//! affiliations         affiliations with a room
+//! diff, util           old and new values for the audit log; shared data structures
+//! testing              test support for this crate and the crates above it
+//! ```
+//!
+//! The other modules are the collections:
+//!
+//! ```text
+//! accounts         users, lockouts, devices, vcards, private (XML storage), cleanups (of deleted
+//!                  accounts)
+//! contacts         groups, rosters, blocks (privacy lists and blocklists)
+//! messaging        sessions, messages, services (MUC), rooms, pubsub, files
+//! administration   properties, keys (API keys), logins (console), audit, nodes (of the cluster)
+//! automation       changes (the change feed), webhooks, jobs
+//! ```
 
 /// The list of all collections. It passes `$then!` one line for each: field and module name, type,
 /// and number.

@@ -1,4 +1,22 @@
-//! x
+//! A node's local storage: the key-value engine under the Raft log, the on-disk tables, and
+//! uploaded files.
+//!
+//! The tables hold data that the replicated state refers to but does not keep in memory: audit
+//! entries, archived messages, PubSub payloads and the change feed.
+//!
+//! ```text
+//! engine                   the ordered key-value store, on sled or in memory
+//! writer                   the single thread that writes to the engine, with group commit
+//! tables                   reads and writes of the tables
+//! index, index_keys        the archive (MAM) index, and the keys that are stored with a message
+//! expiry, expired_ranges   delete old records, and track those that may still be on disk
+//! erasure                  deletes erased messages
+//! sweeper                  garbage collection of PubSub payloads
+//! deletion, throttle       throttled deletion of key ranges; throttling of background work
+//! files                    content-addressed storage of uploaded files
+//! file_ownership           keeps the files of a data directory owned by its owner
+//! testing                  test support for this crate and the crates above it
+//! ```
 
 pub mod deletion;
 pub mod engine;

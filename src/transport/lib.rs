@@ -2,6 +2,13 @@
 //!
 //! `make proto` generates the message code from `proto/`. Every connection uses mutual TLS 1.3; see
 //! [`Credentials`].
+//!
+//! ```text
+//! connections, resolver         HTTP/2 over mutual TLS; a caching DNS resolver
+//! credentials, names            node certificates, derived from the cluster's secret, and their
+//!                               names
+//! raft, cluster, files, relay   the generated messages and gRPC services
+//! ```
 
 mod connections;
 mod credentials;

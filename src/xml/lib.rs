@@ -1,7 +1,19 @@
 //! Sans-I/O XMPP stream parser and serialiser. The owner of a connection feeds bytes to a reader
 //! and sends what the writers produce. All parsing limits are enforced here.
 //!
-//! This layer sits below the protocol, because stanzas are also stored and come from other servers.
+//! This crate is separate from `hearth_xmpp` because stanzas are also stored and imported from
+//! other servers.
+//!
+//! ```text
+//! reader, websocket        parse a stream over TCP or WebSocket (RFC 7395)
+//! document, tree, limits   incremental parsing, namespace resolution and limits
+//! large_document           streams documents that are larger than memory
+//! element, text            the element tree and its serialiser
+//! header, features         stream headers and stream features
+//! errors, reply            stream errors, stanza errors and replies to stanzas
+//! forms                    data forms (XEP-0004)
+//! ns, names                namespace constants; a macro for enums with protocol names
+//! ```
 
 mod document;
 mod element;

@@ -2,30 +2,42 @@
 //! 7395).
 //!
 //! ```text
-//! connection   listeners, accept, admission, proxy_protocol, tls, certificate, websocket
-//!              wire ─▶ channel: parses bytes into elements; pace: rate limits
-//! login        negotiation: authentication (login), binding, inline
-//! session      session, sending, progress, clients, connection, upkeep; stream_management, resumption,
-//!              handover; client_state
-//!              stanzas: dispatch by stanza type; consistency: reads of up-to-date state
-//! delivery     messages ─▶ submission ─▶ the log ─▶ dispatcher ─▶ delivery, carbons ─▶ outbox ─▶ backlog
-//!              retraction: tombstones for retracted messages
-//!              routing: client-to-client stanzas that bypass the Raft log
-//! presence     presence, directed; rosters, blocking (with privacy lists): pushes when a list changes
-//! requests     iq, with one file per protocol; forms, pages, caps
-//! files        HTTP file upload (XEP-0363)
-//! rooms        multi-user chat (XEP-0045), with its own IQs, messages and presence
+//! server              the state shared by all connections of a node
+//! connection          listeners, TLS, WebSocket, limits and stream negotiation
+//! auth                SASL, SASL2, FAST and resource binding
+//! session             the task of a session, which dispatches its stanzas
+//! sm, csi             stream management (XEP-0198); client state indication (XEP-0352)
+//! delivery            messages into the Raft log, and events from it to clients
+//! carbons, mam        message carbons (XEP-0280); the archive (XEP-0313)
+//! retraction          message retraction (XEP-0424)
+//! presence, roster    presence, subscriptions and rosters (RFC 6121)
+//! blocking, privacy   blocklists (XEP-0191); privacy lists (XEP-0016)
+//! muc                 multi-user chat (XEP-0045)
+//! pubsub              PubSub (XEP-0060) and PEP (XEP-0163)
+//! iq                  dispatches IQ requests to their handlers
+//! disco, caps         service discovery (XEP-0030); entity capabilities (XEP-0115)
+//! adhoc               service administration (XEP-0133)
+//! http_upload         upload slots (XEP-0363); `hearth_files` serves the files
+//! extdisco            STUN/TURN servers (XEP-0215)
+//! last_activity       last activity (XEP-0012)
+//! private_storage     private XML storage (XEP-0049)
+//! register            in-band registration (XEP-0077)
+//! search, vcard       user search (XEP-0055); vCards (XEP-0054)
+//! rsm, stanza_error   result set management (XEP-0059); stanza errors
 //! ```
 //!
-//! [`stream`] and `login` are sans-I/O state machines. The other modules own the connections and
-//! run on dedicated threads, so that a burst to thousands of clients does not delay the Raft log.
+//! The parser in `hearth_xml` and the SASL state machine in `auth` are sans-I/O. The other modules
+//! own the connections and run on dedicated threads, so that a burst to thousands of clients does
+//! not delay the Raft log.
 //!
 //! # Adding an IQ handler
 //!
-//! 1. `stream/ns.rs`: its namespace.
-//! 2. `iq/<subject>.rs`: a method of `Request`. It calls the service and returns the result's payload.
-//! 3. `iq/mod.rs`: a line in `dispatch`.
-//! 4. `caps.rs` or `iq/disco.rs`: the feature, if clients must discover it.
+//! 1. `src/xml/ns.rs`: its namespace.
+//! 2. `<protocol>.rs` in this crate, declared below: a method of `IqRequest`. It calls the service
+//!    layer and returns the result's payload.
+//! 3. `iq/mod.rs`: a line in `IqRequest::dispatch`.
+//! 4. `caps.rs` (the server) or `disco/mod.rs` (accounts and services): the feature, if clients
+//!    must discover it.
 //! 5. `cluster-tests/clients`: a test with a client that sends the request.
 
 mod adhoc;

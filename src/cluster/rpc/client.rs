@@ -24,7 +24,7 @@ use uuid::Uuid;
 use super::proposals::ProposalStream;
 use crate::raft_group::RaftCallError;
 
-/// The maximum message size in bytes; see [`crate::state::budget::Budget::ADMINISTRATIVE`].
+/// The maximum message size in bytes; see [`hearth_state::budget::Budget::ADMINISTRATIVE`].
 pub const MAX_MESSAGE_BYTES: usize = 64 * 1024 * 1024;
 /// The flow-control window of a connection for files, in bytes.
 const FILE_WINDOW: u32 = 1024 * 1024;

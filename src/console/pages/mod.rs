@@ -1,7 +1,24 @@
-//! The table of all console pages, with their handlers and required permissions.
+//! The console's pages. This file is the table of all pages, with their handlers and required
+//! permissions.
 //!
 //! Authorization never depends on matching path patterns. Every page requires a login, a delegated
 //! administrator also needs the scope in the table, and no page exists outside it.
+//!
+//! ```text
+//! login, overview, search, about   login and logout, the home page, global search, the version
+//! users, user                      the user list, and one account
+//! roster, devices, permissions     tabs of a user's page; permission forms
+//! groups, group, shared_groups     the group list, one group, and its shared roster settings
+//! rooms, room                      the room list, and one room
+//! sessions, announce               client sessions; broadcasts
+//! pubsub, files, avatar, quotas    PubSub nodes, uploaded files, avatar images, quotas
+//! directory, ldap_managed          the LDAP directory, and what it manages
+//! csv_import, csv_report           CSV user import
+//! import, import_report            migration from Openfire
+//! api_keys, webhooks, jobs         API keys, webhooks and bulk jobs
+//! cluster, node, health            the cluster, one node, and health checks
+//! settings, audit, backup          system properties, the audit log, and downloads
+//! ```
 
 mod about;
 mod announce;

@@ -1,4 +1,11 @@
 //! Building blocks that the pages share.
+//!
+//! ```text
+//! layout            the navigation bar, flash messages and footer
+//! listing           paginated lists
+//! confirm, errors   the confirmation page; console errors
+//! chart, format     sparklines; numbers, sizes and times
+//! ```
 
 pub(crate) mod chart;
 pub(crate) mod confirm;

@@ -125,7 +125,7 @@ impl Service {
     /// password again.
     ///
     /// # Errors
-    /// [`crate::state::Refusal::UserNotFound`], or the cluster is unavailable.
+    /// [`hearth_state::Refusal::UserNotFound`], or the cluster is unavailable.
     pub async fn revoke_devices(
         &self,
         caller: &Caller,

@@ -10,7 +10,7 @@ impl Service {
     /// Locks an account and ends its sessions.
     ///
     /// # Errors
-    /// [`crate::state::Refusal::UserNotFound`], or the cluster is unavailable.
+    /// [`hearth_state::Refusal::UserNotFound`], or the cluster is unavailable.
     pub async fn lock_user(
         &self,
         caller: &Caller,
@@ -25,7 +25,7 @@ impl Service {
     }
 
     /// # Errors
-    /// [`crate::state::Refusal::UserNotFound`], or the cluster is unavailable.
+    /// [`hearth_state::Refusal::UserNotFound`], or the cluster is unavailable.
     pub async fn unlock_user(
         &self,
         caller: &Caller,

@@ -1,4 +1,16 @@
-//! Authentication and authorization: passwords, API keys, device tokens, lockouts and permissions.
+//! Authentication and authorization, for all protocols.
+//!
+//! ```text
+//! logins                    user authentication: passwords, SCRAM credentials and hash upgrades
+//! credentials               authentication of API callers
+//! console_logins            login sessions of the console
+//! api_keys, key_usage       API keys, and when they were last used
+//! devices                   devices and their FAST tokens (XEP-0484)
+//! permissions               grants and revokes administrative permissions
+//! hasher, password_policy   password hashing on a thread pool; the password policy
+//! failed_logins, throttle   count, audit and throttle failed logins
+//! lockouts                  account lockouts
+//! ```
 
 pub(crate) mod api_keys;
 pub mod console_logins;

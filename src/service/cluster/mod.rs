@@ -1,4 +1,12 @@
-//! Cluster administration: status, leadership transfer, node removal and draining.
+//! Cluster administration and monitoring. This file has status, leadership transfer, node removal
+//! and draining.
+//!
+//! ```text
+//! health          liveness and readiness probes
+//! health_checks   health checks for operators
+//! metrics         Prometheus metrics
+//! nodes           cluster status in the terms of Openfire's API
+//! ```
 
 pub mod health;
 mod health_checks;

@@ -139,7 +139,7 @@ impl RefusedRow {
 }
 
 impl Service {
-    /// Updates the accounts to match the list. `got_on` is called after each account.
+    /// Updates the accounts to match the list. `on_progress` is called after each account.
     ///
     /// # Errors
     /// The removal limit would be exceeded, or the cluster is unavailable. The same list can be

@@ -86,7 +86,7 @@ impl Service {
     /// Exports all data stored about a user, without passwords.
     ///
     /// # Errors
-    /// [`crate::state::Refusal::UserNotFound`], the cluster is unavailable, or this node is busy
+    /// [`hearth_state::Refusal::UserNotFound`], the cluster is unavailable, or this node is busy
     /// with other downloads.
     pub async fn export_user(
         &self,

@@ -73,7 +73,7 @@ macro_rules! only {
 }
 
 impl Service {
-    /// Imports some lines. `got_on` is called after each batch.
+    /// Imports some lines. `on_progress` is called after each batch.
     ///
     /// # Errors
     /// The import has not started or cannot start on this cluster, or the cluster is unavailable.

@@ -27,7 +27,7 @@ impl Service {
     /// Stops a job, leaving its remaining lines unexecuted. A finished job is removed instead.
     ///
     /// # Errors
-    /// [`crate::state::Refusal::JobNotFound`], or the cluster is unavailable.
+    /// [`hearth_state::Refusal::JobNotFound`], or the cluster is unavailable.
     pub async fn stop_job(&self, caller: &Caller, job: u64) -> Result<(), ServiceError> {
         let state = self.read_for(caller).await?;
         let is_over = state.jobs.get(job).is_some_and(|job| job.is_finished());

@@ -1,9 +1,10 @@
 //! Users and groups from an LDAP directory, including Active Directory.
 //!
 //! - [`settings`] reads the system properties `ldap.*`, which are those of Openfire.
-//! - [`person`], [`template`] and [`groups`] map entries to accounts and groups.
+//! - [`user_entry`], [`template`] and [`groups`] map entries to accounts and groups.
 //! - [`identity`] and [`group_identity`] link them to entries across renames and reused names.
-//! - [`last_sync`] syncs the state with the directory every few minutes, on the leader.
+//! - [`sync`] syncs the state with the directory; [`sync_worker`] runs it every few minutes, on the
+//!   leader.
 //! - [`logins`] verifies passwords against the directory, on the client's node.
 //! - [`warnings`] collects what works but is probably not intended.
 //! - [`check`] tests the whole setup step by step, for operators.

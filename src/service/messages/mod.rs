@@ -1,4 +1,8 @@
 //! Messages: server broadcasts, messages between users, and relaying between nodes.
+//!
+//! ```text
+//! retraction   retraction by the author (XEP-0424) or by a moderator (XEP-0425)
+//! ```
 
 pub mod retraction;
 

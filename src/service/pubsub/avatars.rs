@@ -95,7 +95,7 @@ impl Service {
     /// Without a photo, the avatar is removed.
     ///
     /// # Errors
-    /// [`crate::state::Refusal::UserNotFound`], or the cluster is unavailable.
+    /// [`hearth_state::Refusal::UserNotFound`], or the cluster is unavailable.
     pub(crate) async fn replace_vcard(
         &self,
         caller: &Caller,
@@ -148,7 +148,7 @@ impl Service {
     /// Removes a user's avatar, as an administrator. The rest of the vCard is kept.
     ///
     /// # Errors
-    /// [`Refusal::UserNotFound`](crate::state::Refusal::UserNotFound), or the cluster is
+    /// [`Refusal::UserNotFound`](hearth_state::Refusal::UserNotFound), or the cluster is
     /// unavailable.
     pub async fn remove_avatar(
         &self,

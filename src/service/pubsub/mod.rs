@@ -1,6 +1,6 @@
 //! PubSub and PEP services: reading published items, and removing items and nodes.
 //!
-//! Nodes and items are in the state: see [`PubSub`](crate::state::pubsub::PubSub). Only payloads are
+//! Nodes and items are in the state: see [`PubSub`](hearth_state::pubsub::PubSub). Only payloads are
 //! on disk.
 
 pub mod access;
@@ -43,7 +43,7 @@ impl Service {
     /// Executes a user's PubSub command. It is not audited.
     ///
     /// # Errors
-    /// A [`Fault`](crate::state::pubsub::Fault) or another refusal, or the cluster is unavailable.
+    /// A [`Fault`](hearth_state::pubsub::Fault) or another refusal, or the cluster is unavailable.
     pub async fn change_pubsub(&self, command: PubSub) -> Result<Reply, ServiceError> {
         self.execute_as_node(Command::PubSub(command)).await
     }
@@ -72,7 +72,7 @@ impl Service {
     /// Removes a node with everything in it, as an administrator.
     ///
     /// # Errors
-    /// [`Fault::NoNode`](crate::state::pubsub::Fault::NoNode), or the cluster is unavailable.
+    /// [`Fault::NoNode`](hearth_state::pubsub::Fault::NoNode), or the cluster is unavailable.
     pub async fn remove_pubsub_node(
         &self,
         caller: &Caller,
@@ -87,8 +87,8 @@ impl Service {
     /// Removes items of a node, as an administrator. Subscribers are notified.
     ///
     /// # Errors
-    /// [`Fault::NoNode`](crate::state::pubsub::Fault::NoNode) or
-    /// [`Fault::NoItem`](crate::state::pubsub::Fault::NoItem), or the cluster is unavailable.
+    /// [`Fault::NoNode`](hearth_state::pubsub::Fault::NoNode) or
+    /// [`Fault::NoItem`](hearth_state::pubsub::Fault::NoItem), or the cluster is unavailable.
     pub async fn remove_pubsub_items(
         &self,
         caller: &Caller,

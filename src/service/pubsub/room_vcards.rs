@@ -107,7 +107,7 @@ impl Service {
     /// Removes a room's vCard and avatar, as an administrator.
     ///
     /// # Errors
-    /// [`Fault::NoNode`](crate::state::pubsub::Fault::NoNode), or the cluster is unavailable.
+    /// [`Fault::NoNode`](hearth_state::pubsub::Fault::NoNode), or the cluster is unavailable.
     pub async fn remove_room_vcard(
         &self,
         caller: &Caller,

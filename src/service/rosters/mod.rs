@@ -1,4 +1,8 @@
 //! Rosters: a user's contacts, including those from shared groups.
+//!
+//! ```text
+//! visibility   who may see whose presence, by rosters, shared groups and privacy lists
+//! ```
 
 pub mod visibility;
 

@@ -1,4 +1,9 @@
-//! Administrative closing of user sessions.
+//! Client sessions. This file closes them on behalf of an administrator.
+//!
+//! ```text
+//! connections   the lifecycle of a session in the replicated state
+//! greetings     the message of the day and the welcome message
+//! ```
 
 pub(crate) mod connections;
 pub mod greetings;

@@ -1,4 +1,12 @@
-//! User accounts.
+//! User accounts and the data that they own.
+//!
+//! ```text
+//! lookup            substring search for users
+//! vcards            vCards (XEP-0054)
+//! private_storage   private XML storage (XEP-0049)
+//! deletion          finishes the deletion of large accounts
+//! erasure           erases an account with its data and messages (GDPR)
+//! ```
 
 pub mod deletion;
 pub mod erasure;

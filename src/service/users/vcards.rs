@@ -13,7 +13,7 @@ impl Service {
     /// avatar.
     ///
     /// # Errors
-    /// [`crate::state::Refusal::UserNotFound`], or the cluster is unavailable.
+    /// [`hearth_state::Refusal::UserNotFound`], or the cluster is unavailable.
     pub async fn set_vcard(
         &self,
         caller: &Caller,

@@ -1,4 +1,18 @@
 //! How a log entry is applied: commands, their lookups and effects, and the checks around them.
+//!
+//! ```text
+//! transaction         the steps of applying one entry, in order
+//! proposal, command   what an entry contains
+//! collection          the interface that every collection implements
+//! lookups             how a command reads other collections
+//! effect              how a change propagates to other collections
+//! event               changes that clients may need to be notified of
+//! authority           checks the caller's permissions
+//! precondition        entity tags and conditional requests
+//! ldap_ownership      rejects changes to data that the LDAP directory owns
+//! refusal             why a command was refused
+//! summary             describes an entry for operators
+//! ```
 
 pub(crate) mod authority;
 pub(crate) mod collection;

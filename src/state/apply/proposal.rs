@@ -44,7 +44,7 @@ pub struct Proposal {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct LogEntry {
     /// The format that it is written in. Its rules decide what the entry does: see
-    /// [`Context::format`](super::Context::format).
+    /// [`Context::format`](crate::Context::format).
     #[serde(skip)]
     pub format: u8,
     /// How far the proposing node had applied the log. An entry that comes much later may be a

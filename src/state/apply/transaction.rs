@@ -11,7 +11,7 @@
 //! the feed gets one merged entry for all lines.
 //!
 //! A [`Transaction`] yields one [`Step`] at a time and takes its result. The owner of the
-//! collections executes the steps: [`super::State`] directly, the actors through messages.
+//! collections executes the steps: [`crate::State`] directly, the actors through messages.
 
 use std::collections::VecDeque;
 

@@ -34,7 +34,7 @@ pub enum Command {
     #[serde(serialize_with = "Since::<2>::variant")]
     SetSubscriptions(SubscriptionChanges),
     /// An owner changes affiliations. The reply has the refusal, if any, of each change
-    /// ([`Reply::Each`](crate::state::Reply::Each)).
+    /// ([`Reply::Each`](crate::Reply::Each)).
     #[serde(serialize_with = "Since::<2>::variant")]
     SetAffiliations(AffiliationChanges),
     /// Imports a node from another server, or more of its items.

@@ -51,7 +51,7 @@ pub fn message_cost(message: &Message) -> u64 {
 
 /// Charges `user` for the messages that a room or node sends on their behalf: invitations and
 /// approval requests. The command must have declared the lookup
-/// [`Question::DailyUsage`](crate::state::Question::DailyUsage).
+/// [`Lookup::DailyUsage`](crate::Lookup::DailyUsage).
 pub fn charge_notifications(
     cx: &Context,
     reads: &ReadSet,

@@ -12,7 +12,7 @@ use super::{LastSeen, Move, NewSession, Presence};
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub enum Command {
-    /// Opens a session. Replies with its serial ([`crate::state::Reply::Number`]).
+    /// Opens a session. Replies with its serial ([`crate::Reply::Number`]).
     Open(NewSession),
     /// The client has sent presence.
     Presence {

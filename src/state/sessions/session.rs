@@ -85,7 +85,7 @@ pub struct Session {
     /// Whether the client has enabled message carbons (XEP-0280).
     pub carbons: bool,
     /// The number of the last message that the client has sent through the log, or 0. See
-    /// [`NewMessage::number`](crate::state::messages::NewMessage::number).
+    /// [`NewMessage::number`](crate::messages::NewMessage::number).
     pub last_message: u64,
     pub deliveries: Deliveries,
     /// The name of the active privacy list (XEP-0016).

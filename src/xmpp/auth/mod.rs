@@ -1,6 +1,18 @@
-//! The server side of SASL (RFC 6120 §6) and SASL2 (XEP-0388), as a sans-I/O state machine. It
-//! returns the lookups that it needs and the caller supplies their results, so it is independent of
-//! storage and easy to test.
+//! Client authentication and resource binding.
+//!
+//! This file is the server side of SASL (RFC 6120 §6) and SASL2 (XEP-0388), as a sans-I/O state
+//! machine. It returns the lookups that it needs and the caller supplies their results, so it is
+//! independent of storage and easy to test.
+//!
+//! ```text
+//! authenticate         drives the state machine and performs its lookups
+//! offer, sasl          the offered mechanisms and features; the XML encoding of SASL
+//! plain, scram, fast   the mechanisms: PLAIN, SCRAM and FAST tokens (XEP-0484)
+//! channel_binding      SCRAM channel binding
+//! scram_upgrade        hash upgrade (XEP-0480)
+//! bind                 resource binding (RFC 6120 §7)
+//! request, bind2       parse and execute the inline requests of SASL2, such as Bind 2 (XEP-0386)
+//! ```
 
 mod authenticate;
 mod bind;

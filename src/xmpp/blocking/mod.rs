@@ -1,4 +1,10 @@
 //! Blocklists (XEP-0191) and privacy lists (XEP-0016): pushes, and the check of outgoing stanzas.
+//!
+//! ```text
+//! iq   the blocking command (XEP-0191)
+//! ```
+//!
+//! The requests for privacy lists are in [`crate::privacy`].
 
 mod iq;
 

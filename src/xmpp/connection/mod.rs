@@ -1,4 +1,15 @@
-//! An authenticated client connection, with its admission permit and metrics guard.
+//! Client connections, from the listening socket to an authenticated [`Connection`].
+//!
+//! ```text
+//! listeners, accept       bind the ports, and serve each connection in its own task
+//! admission, rate_limit   connection limits; per-client limits on stanzas and bytes
+//! proxy_protocol          the PROXY protocol, versions 1 and 2
+//! tls, certificate        TLS for clients, and loading its certificate
+//! channel_binding         TLS channel binding data for SASL
+//! websocket               XMPP over WebSocket (RFC 7395)
+//! transport, channel      TCP, TLS or WebSocket, and the XML stream on top of it
+//! negotiation             stream negotiation: TLS, authentication and resource binding
+//! ```
 
 mod accept;
 pub(crate) mod admission;

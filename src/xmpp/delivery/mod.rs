@@ -1,4 +1,18 @@
-//! Delivers committed messages to the clients on this node.
+//! The path of a stanza from sender to recipient. This file delivers committed messages to the
+//! clients on this node.
+//!
+//! ```text
+//! messages ─▶ submission ─▶ Raft log ─▶ dispatcher ─▶ outbox ─▶ backlog ─▶ client
+//! ```
+//!
+//! ```text
+//! messages     handles messages from clients
+//! submission   batches one client's messages and proposes them
+//! dispatcher   dispatches state machine events to clients, in log order
+//! outbox       the bounded outgoing queue of one client
+//! backlog      the ordered items that are waiting to be written to a client
+//! routing      routes stanzas that bypass the Raft log
+//! ```
 
 pub(crate) mod backlog;
 pub(crate) mod dispatcher;

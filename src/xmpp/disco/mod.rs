@@ -1,5 +1,11 @@
 //! Service discovery (XEP-0030) for the server, its services and accounts. Only features that work
 //! are advertised.
+//!
+//! ```text
+//! contact_addresses   the server's contact addresses (XEP-0157)
+//! ```
+//!
+//! The server's own features are listed in [`crate::caps`].
 
 pub(crate) mod contact_addresses;
 

@@ -2,6 +2,13 @@
 //!
 //! Every request gets a prompt response, which is an error if no handler exists, because clients
 //! may block until it arrives.
+//!
+//! ```text
+//! server_info   ping, software version and entity time
+//! ```
+//!
+//! The other handlers are in the module of their protocol. The crate documentation says how to add
+//! one.
 
 mod server_info;
 

@@ -1,4 +1,9 @@
-//! Roster results and roster pushes (RFC 6121 §2).
+//! Rosters (RFC 6121 §2). This file builds roster results and roster pushes.
+//!
+//! ```text
+//! iq              roster get and roster set
+//! shared_groups   Openfire's request for the shared groups in a user's roster
+//! ```
 
 mod iq;
 mod shared_groups;

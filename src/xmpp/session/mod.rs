@@ -1,4 +1,13 @@
-//! The task of a client session: handles stanzas in order until either side ends the session.
+//! Client sessions. The task of a session handles stanzas in order until either side ends it.
+//!
+//! ```text
+//! stanzas             dispatches stanzas to their handlers by type
+//! consistency         read barriers: which stanzas wait for up-to-date state
+//! sending, fairness   write a client's backlog; schedule the sending of long lists
+//! progress            the in-flight state between the server and one client
+//! clients             the registry of this node's clients
+//! maintenance         periodic maintenance, and fencing of sessions
+//! ```
 
 pub(crate) mod clients;
 mod consistency;

@@ -1,5 +1,10 @@
-//! Stream management state (XEP-0198): acknowledgement counters, the unacknowledged queue and
-//! resumption ids.
+//! Stream management (XEP-0198). This file has its state: acknowledgement counters, the
+//! unacknowledged queue and resumption ids.
+//!
+//! ```text
+//! resumption   the session's side: acknowledgements, detaching and resumption
+//! handover     moves a session to another node
+//! ```
 
 pub(crate) mod handover;
 pub(crate) mod resumption;

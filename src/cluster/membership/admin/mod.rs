@@ -99,7 +99,7 @@ impl<G: RaftMember> MembershipAdmin<G> {
         }
     }
 
-    /// See [`Cluster::await_members`](crate::cluster::Cluster::await_members).
+    /// See [`Cluster::await_members`](crate::Cluster::await_members).
     pub fn await_members(&self, members: usize) {
         self.awaited_members.store(members, Ordering::Relaxed);
     }

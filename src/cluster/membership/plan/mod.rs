@@ -22,7 +22,7 @@ const MAX_TRANSFER_LAG: u64 = 100;
 /// A node is responsive if its last heartbeat is no older than this.
 pub const RESPONSIVE_WINDOW: Duration = Duration::from_secs(2);
 /// A node that has been silent for this long has missed a heartbeat; see
-/// [`crate::cluster::liveness::heartbeat`].
+/// [`crate::liveness::heartbeat`].
 pub const MISSED_HEARTBEAT_AFTER: Duration = Duration::from_millis(600);
 /// The backoff after a leadership transfer. It doubles with each failed transfer.
 const TRANSFER_BACKOFF: Duration = Duration::from_secs(30);
@@ -90,13 +90,13 @@ pub enum Action {
 /// The timeouts behind the leader's decisions.
 #[derive(Clone, Copy, Debug)]
 pub struct Timeouts {
-    /// See [`crate::config::Cluster::fence_after_ms`].
+    /// See [`hearth_base::config::Cluster::fence_after_ms`].
     pub fence: Duration,
-    /// See [`crate::config::Cluster::down_after_ms`].
+    /// See [`hearth_base::config::Cluster::down_after_ms`].
     pub down: Duration,
-    /// See [`crate::config::Cluster::transfer_after_ms`].
+    /// See [`hearth_base::config::Cluster::transfer_after_ms`].
     pub transfer: Duration,
-    /// See [`crate::config::Cluster::remove_after_s`]; `None` is never.
+    /// See [`hearth_base::config::Cluster::remove_after_s`]; `None` is never.
     pub remove: Option<Duration>,
 }
 

@@ -194,7 +194,7 @@ impl Server {
         ));
     }
 
-    /// Handles a join request, as [`crate::cluster::ClusterService`] does.
+    /// Handles a join request, as [`crate::ClusterService`] does.
     pub async fn join_here(self: Arc<Self>, request: JoinRequest) -> Result<JoinResponse, String> {
         let process = &self.process;
         process

@@ -57,10 +57,10 @@ impl UserDataCounts {
 }
 
 impl Service {
-    /// Counts what an erasure would delete. `got_on` is called periodically.
+    /// Counts what an erasure would delete. `on_progress` is called periodically.
     ///
     /// # Errors
-    /// [`crate::state::Refusal::UserNotFound`], or the archive cannot be read.
+    /// [`hearth_state::Refusal::UserNotFound`], or the archive cannot be read.
     pub async fn count_user_data(
         &self,
         username: &Localpart,
@@ -79,7 +79,7 @@ impl Service {
         Ok(UserDataCounts { messages, ..found })
     }
 
-    /// Erases an account, and with `with_written` also the messages its user sent to others.
+    /// Erases an account, and with `include_sent` also the messages its user sent to others.
     /// Returns counts of what was deleted. An interrupted erasure can be retried: the account is
     /// deleted last, and is locked until then.
     ///
