@@ -13,7 +13,7 @@ const LINE_BYTES_MAX: usize = 256 << 10;
 /// Potentially large documents, spooled in their original order.
 pub type Documents = Spool<(), Line>;
 
-/// Passes the documents to `take`.
+/// Passes the documents to `sink`.
 pub fn emit(documents: Documents, sink: &mut dyn FnMut(Line) -> Result<()>) -> Result<()> {
     documents.sorted()?.try_for_each(|document| sink(document?))
 }
@@ -46,7 +46,7 @@ impl AccountData {
         Ok(self.documents.push((), document)?)
     }
 
-    /// Passes all nodes and documents to `take`.
+    /// Passes all nodes and documents to `sink`.
     pub fn emit(self, sink: &mut dyn FnMut(Line) -> Result<()>) -> Result<()> {
         let mut items = self.items.sorted()?.peekable();
         for (number, node) in (0..).zip(self.nodes) {

@@ -136,10 +136,10 @@ impl Dump {
         })
     }
 
-    /// Passes all objects to `take`, dependencies first and messages in chronological order.
+    /// Passes all objects to `sink`, dependencies first and messages in chronological order.
     ///
     /// # Errors
-    /// The dump has changed since the first pass, or `take` fails.
+    /// The dump has changed since the first pass, or `sink` fails.
     pub fn emit(self, wrap: ReaderWrapper, sink: &mut dyn FnMut(Line) -> Result<()>) -> Result<()> {
         match self.contents {
             DumpContents::Openfire(openfire, kind) => openfire.emit(&self.path, &kind, wrap, sink),

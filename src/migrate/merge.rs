@@ -55,7 +55,7 @@ impl SpooledMessage {
 /// Sorted by time, then by the source server's sequence number.
 pub type MessageSpool = Spool<(i64, i64), SpooledMessage>;
 
-/// Passes the deduplicated messages to `take`.
+/// Passes the deduplicated messages to `sink`.
 pub fn emit(messages: MessageSpool, sink: &mut dyn FnMut(Line) -> Result<()>) -> Result<()> {
     let mut held: VecDeque<SpooledMessage> = VecDeque::new();
     for next in messages.sorted()? {

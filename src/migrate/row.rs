@@ -51,7 +51,7 @@ impl Row {
     }
 }
 
-/// Removes characters that XML cannot contain, and truncates to `most` characters.
+/// Removes characters that XML cannot contain, and truncates to `max_chars` characters.
 pub fn sanitized(text: &str, max_chars: usize) -> String {
     let chars = text.chars().filter(|c| is_allowed(*c));
     chars.take(max_chars).collect()

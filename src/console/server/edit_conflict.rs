@@ -15,7 +15,7 @@ use super::request::Call;
 /// The form field that holds the entity tag.
 const VERSION_FIELD: &str = "version";
 
-/// The hidden version field. After a conflict it also shows `now`, the stored value in readable
+/// The hidden version field. After a conflict it also shows `current`, the stored value in readable
 /// form.
 pub fn version_field(call: &Call, item: &Item, current: &str) -> Markup {
     let tag = call.state.tag(&call.service().tag_key(), item);

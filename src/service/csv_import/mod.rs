@@ -193,10 +193,10 @@ impl Service {
         Ok(summary)
     }
 
-    /// Converts the list to job lines and passes them to `take` in order, without executing them.
+    /// Converts the list to job lines and passes them to `on_line` in order, without executing them.
     ///
     /// # Errors
-    /// As [`Service::import_csv_users`], or an error from `take`.
+    /// As [`Service::import_csv_users`], or an error from `on_line`.
     pub async fn csv_import_job_lines(
         &self,
         caller: &Caller,

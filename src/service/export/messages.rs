@@ -60,7 +60,7 @@ impl Account<'_> {
         xml.close("result")
     }
 
-    /// Writes the full stanza with `more` appended to its children. The archive stores it without
+    /// Writes the full stanza with `extra` appended to its children. The archive stores it without
     /// addresses.
     fn message(&self, xml: &mut XmlWriter, message: &Message, extra: &str) -> io::Result<()> {
         let stanza = self.redacted(&message.stanza);

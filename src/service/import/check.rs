@@ -104,7 +104,7 @@ pub fn service(service: ChatService, server: &Domain) -> Checked<(Domain, MucSer
     Ok((domain, service))
 }
 
-/// Parses one XML element of at most `most` bytes.
+/// Parses one XML element of at most `max_bytes` bytes.
 fn element(text: &str, max_bytes: usize, what: &'static str) -> Checked<Element> {
     if text.len() > max_bytes {
         return Err(invalid(format!(

@@ -102,7 +102,7 @@ fn masked(state: &State, key: &str, value: String, mask: bool) -> String {
     value
 }
 
-/// A changed property that takes effect only after a restart. `then` is the state at the node's
+/// A changed property that takes effect only after a restart. `at_start` is the state at the node's
 /// start.
 pub fn awaiting_restart(at_start: &State, current: &State) -> Option<&'static str> {
     let has_changed = |key: &str| effective_value(at_start, key) != effective_value(current, key);

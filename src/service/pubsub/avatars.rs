@@ -52,7 +52,7 @@ impl Service {
     }
 
     /// A user's vCard, or `None` if they have published neither a vCard nor an avatar. The avatar
-    /// is included as its photo if `shows_photo` is set.
+    /// is included as its photo if `include_photo` is set.
     ///
     /// # Errors
     /// [`ServiceError::Internal`] if the disk fails.

@@ -179,7 +179,7 @@ pub(super) mod tests {
         Viewer { jid, is_user }
     }
 
-    /// A reference implementation of [`Groups::through`] that uses no index.
+    /// A reference implementation of [`Groups::roster_group_names`] that uses no index.
     fn expected(groups: &Groups, viewer: Viewer<'_>, user: &BareJid) -> Vec<Arc<str>> {
         let is_in = |group: &Arc<Group>| group.role(viewer.jid).is_some();
         let is_visible = |group: &Group| {

@@ -83,7 +83,7 @@ pub fn shown_node(state: &State, address: &Address) -> Option<Arc<Node>> {
     ))
 }
 
-/// Whether `who` may read the vcard-temp fields of a user. Those from LDAP are not the user's to hide.
+/// Whether `requester` may read the vcard-temp fields of a user. Those from LDAP are not the user's to hide.
 pub fn shows_legacy(state: &State, domain: &Domain, user: &Localpart, requester: &BareJid) -> bool {
     let address = address(user);
     let node = state.pubsub.get(&address);

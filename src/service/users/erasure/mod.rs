@@ -133,7 +133,7 @@ impl Service {
         self.execute_privileged(caller, erase).await.map(drop)
     }
 
-    /// Finds a user's messages and passes them to `take` in batches.
+    /// Finds a user's messages and passes them to `on_batch` in batches.
     async fn find_user_messages(
         &self,
         state: Arc<State>,
