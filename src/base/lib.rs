@@ -11,6 +11,7 @@
 //! addresses               IP address lists, and client addresses behind proxies
 //! clock, iso_date         timestamps, the wall clock and ISO 8601 dates
 //! formats                 versioning of the storage and wire formats
+//! version                 the version of this build
 //! position                log positions as API clients see them
 //! xml, document, stanza   XML as text: escaping, stored documents and stored stanzas
 //! single_line             escapes untrusted text that must stay on one line

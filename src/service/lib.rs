@@ -23,6 +23,7 @@
 //! properties, quotas, audit    system properties, per-account quotas, the audit log
 //! cluster, backup              cluster administration, health checks and metrics; backups
 //! pagination                   filtering, sorting and pagination of lists
+//! date_time                    timestamps in JSON bodies
 //! ```
 
 pub mod archive;
