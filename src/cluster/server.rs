@@ -10,8 +10,8 @@ use hearth_base::telemetry::recent;
 use hearth_raft::{Identity, NodeId, Payload};
 use hearth_transport::cluster::cluster_server::{Cluster as Calls, ClusterServer};
 use hearth_transport::cluster::{
-    Answer, DrainRequest, DrainResponse, HeartbeatRequest, HeartbeatResponse, JoinRequest,
-    JoinResponse, Answers, PingRequest, PingResponse, ProbeRequest, ProbeResponse, Proposals,
+    Answer, Answers, DrainRequest, DrainResponse, HeartbeatRequest, HeartbeatResponse, JoinRequest,
+    JoinResponse, PingRequest, PingResponse, ProbeRequest, ProbeResponse, Proposals,
     ReadIndexRequest, ReadIndexResponse, RemoveRequest, RemoveResponse, ShareRequest,
     ShareResponse, StatusRequest, StatusResponse, SuspectsRequest, SuspectsResponse,
     TransferRequest, TransferResponse, join_response,
@@ -332,11 +332,7 @@ async fn serve_proposals(
         tokio::spawn(async move {
             let mut batches = written.ready_chunks(MAX_BATCH_SIZE);
             while let Some(batch) = batches.next().await {
-                if answers
-                    .send(Answers { answers: batch })
-                    .await
-                    .is_err()
-                {
+                if answers.send(Answers { answers: batch }).await.is_err() {
                     return;
                 }
             }

@@ -1,11 +1,11 @@
-//! Rules for the repository that the compiler does not check: imports, purity of the state, links
-//! and generated code.
+//! Repository rules that the compiler does not check: dependencies of the protocol crates,
+//! determinism of the state, links and generated code.
 //!
 //! Each rule is also tested with a bad example.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic)]
 
 mod generated;
-mod imports;
+mod layers;
 mod links;
 mod purity;
 mod source;
