@@ -314,6 +314,26 @@ def test_clients_make_accounts_only_where_that_is_allowed(node):
         node.api("DELETE", "/users/new")
 
 
+def test_only_an_iq_set_registers_and_a_password_change_normalises_the_username(node):
+    query = "<query xmlns='jabber:iq:register'><username>{}</username><password>{}</password></query>"
+    for key in ("register.inband", "register.password"):
+        assert node.api("POST", "/system/properties", json={"key": key, "value": "true"}).status_code == 201
+    try:
+        for kind, end in (("type='result'", "</stream:stream>"), ("", "<bad-request")):
+            client = Raw(node).start_tls()
+            client.send(HEADER).until("</stream:features>")
+            client.send(f"<iq {kind} id='r'>{query.format('uninvited', 'secret')}</iq>").until(end)
+            assert node.api("GET", "/users/uninvited").status_code == 404
+        create_user(node, "dora")
+        client = Raw(node).start_tls().login("dora")
+        client.send(f"<iq type='set' id='p'>{query.format('Dora', 'another secret')}</iq>")
+        assert client.expect("iq", id="p").get("type") == "result"
+    finally:
+        for key in ("register.inband", "register.password"):
+            node.api("DELETE", f"/system/properties/{key}")
+        node.api("DELETE", "/users/dora")
+
+
 def test_the_sessions_of_a_dead_node_end_everywhere():
     async def run(nodes):
         clients = [Client(user) for user in ("ann", "bob")]

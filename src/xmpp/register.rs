@@ -3,6 +3,7 @@
 
 use std::net::IpAddr;
 
+use hearth_base::jid::Localpart;
 use hearth_base::secrets::Secret;
 use hearth_service::properties::{PASSWORD_CHANGE, REGISTRATION};
 use hearth_service::users::Account;
@@ -38,10 +39,12 @@ pub async fn handle_pre_auth(
     if !stanza.is("iq", ns::CLIENT) || !REGISTRATION.get(&service.local()) {
         return None;
     }
-    if stanza.attr("type") == Some("get") {
-        return Some(result(stanza).with_child(registration_form()));
-    }
-    match create(service, address, query).await {
+    let created = match stanza.attr("type") {
+        Some("get") => return Some(result(stanza).with_child(registration_form())),
+        Some("set") => create(service, address, query).await,
+        _ => Err(StanzaCondition::BadRequest.into()),
+    };
+    match created {
         Ok(()) => Some(result(stanza)),
         Err(error) => error.reply_to(stanza),
     }
@@ -114,7 +117,7 @@ impl IqRequest<'_> {
     async fn change_password(&self) -> IqResult {
         let (username, password) = credentials(self.payload)?;
         let session = self.session;
-        if username != *session.user {
+        if !Localpart::parse(&username).is_ok_and(|name| name == session.user) {
             return Err(StanzaCondition::Forbidden.into());
         }
         let account = Account {
