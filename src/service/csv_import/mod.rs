@@ -271,6 +271,8 @@ impl Service {
         summary: &mut Taken,
         on_progress: &impl Fn(),
     ) -> Result<(), ServiceError> {
+        // A refused name may belong to an account that somebody else has just created.
+        let mut joining = Vec::new();
         for batch in new.chunks(CREATE_BATCH_SIZE) {
             let accounts = batch.iter().map(|one| one.account.clone()).collect();
             let created = self
@@ -287,15 +289,19 @@ impl Service {
                     }
                 };
                 match why {
-                    None => summary.created.push(one.name.to_string()),
+                    None => {
+                        summary.created.push(one.name.to_string());
+                        if !one.groups.is_empty() {
+                            joining.push((one.line, one.name.clone(), one.groups.clone()));
+                        }
+                    }
                     Some(why) => summary.refuse(one.line, &one.name, why),
                 }
             }
         }
-        let joining = new.into_iter().filter(|one| !one.groups.is_empty());
-        let joining = joining.map(|one| async move {
-            let joined = self.join_groups(caller, &one.name, one.groups).await;
-            Ok::<_, ServiceError>((one.line, one.name, refusal(joined)?))
+        let joining = joining.into_iter().map(|(line, name, groups)| async move {
+            let joined = self.join_groups(caller, &name, groups).await;
+            Ok::<_, ServiceError>((line, name, refusal(joined)?))
         });
         let joined: Vec<_> = stream::iter(joining)
             .buffered(CONCURRENT_CHANGES)
