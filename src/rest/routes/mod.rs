@@ -3,11 +3,20 @@
 //! Both request routing and the OpenAPI documents use these tables, so the two always agree. Each
 //! area of the API has its own table.
 
+mod api_keys;
+mod audit;
+mod backup;
+mod cluster;
+mod directory;
+mod documents;
 mod endpoint;
+mod feed;
 pub(crate) mod find;
+mod jobs;
 mod pubsub;
 mod quotas;
 mod rooms;
+mod sessions;
 mod system;
 mod users;
 
@@ -46,14 +55,32 @@ impl Base {
         }
     }
 
+    /// Its routes, in the order of the OpenAPI document.
     pub fn routes(self) -> impl Iterator<Item = &'static Route> {
         let tables = match self {
-            Self::Openfire => vec![users::ROUTES, rooms::ROUTES, system::ROUTES],
+            Self::Openfire => vec![
+                users::ROUTES,
+                rooms::ROUTES,
+                system::ROUTES,
+                sessions::ROUTES,
+                audit::ROUTES,
+                cluster::ROUTES,
+                documents::ROUTES,
+            ],
             Self::Hearth => vec![
                 users::OWN_ROUTES,
                 pubsub::OWN_ROUTES,
                 quotas::OWN_ROUTES,
-                system::OWN_ROUTES,
+                documents::ROUTES,
+                cluster::OWN_ROUTES,
+                feed::OWN_ROUTES,
+                audit::OWN_ROUTES,
+                backup::OWN_ROUTES,
+                jobs::OWN_ROUTES,
+                cluster::REMOVAL_ROUTES,
+                sessions::OWN_ROUTES,
+                api_keys::OWN_ROUTES,
+                directory::OWN_ROUTES,
             ],
         };
         tables.into_iter().flatten()

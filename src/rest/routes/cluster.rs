@@ -1,0 +1,125 @@
+//! The routes of the cluster's status, leadership and membership.
+
+use hearth_base::scopes::Area;
+
+use super::endpoint::{Parameter, boolean, delete, get, handler, integer, post, section};
+use super::{Route, Section};
+use crate::handlers::{cluster, nodes};
+use crate::{bodies, entities};
+
+const CLUSTERING: Section = section("Clustering", Area::Cluster);
+const NODE: Parameter = integer(
+    "node",
+    "The id of the node; the default is the node that receives the request",
+);
+const CHECKSUM: Parameter = boolean(
+    "checksum",
+    "Whether each node computes a checksum of its state",
+);
+
+pub static ROUTES: &[Route] = &[
+    Route {
+        path: "/clustering/nodes",
+        endpoints: &[get(
+            CLUSTERING,
+            "List the nodes of the cluster",
+            handler!(nodes::list),
+        )
+        .gives::<entities::ClusterNodes>()
+        .keyed_by("nodeID")],
+    },
+    Route {
+        path: "/clustering/nodes/{nodeId}",
+        endpoints: &[get(
+            CLUSTERING,
+            "Read a node of the cluster",
+            handler!(nodes::get),
+        )
+        .gives::<entities::ClusterNode>()
+        .refusals(&[404])],
+    },
+    Route {
+        path: "/clustering/status",
+        endpoints: &[get(
+            CLUSTERING,
+            "Read this node's clustering status",
+            handler!(nodes::status),
+        )
+        .gives::<entities::Clustering>()],
+    },
+];
+
+/// Routes that only Hearth has.
+pub static OWN_ROUTES: &[Route] = &[
+    Route {
+        path: "/cluster",
+        endpoints: &[get(
+            CLUSTERING,
+            "Read the status and health of the cluster",
+            handler!(cluster::overview),
+        )
+        .gives_json::<bodies::cluster::ClusterStatus>()
+        .query(&[CHECKSUM])],
+    },
+    Route {
+        path: "/cluster/nodes",
+        endpoints: &[get(
+            CLUSTERING,
+            "List the members of the cluster",
+            handler!(cluster::nodes),
+        )
+        .gives_json::<bodies::cluster::ClusterMembers>()
+        .query(&[CHECKSUM])
+        .keyed_by("id")],
+    },
+    Route {
+        path: "/cluster/transfer",
+        endpoints: &[post(
+            CLUSTERING,
+            "Transfer the Raft leadership",
+            handler!(cluster::transfer),
+        )
+        .without_dry_run()
+        .success(200)
+        .gives_json::<bodies::cluster::LeadershipTransfer>()
+        .query(&[integer(
+            "to",
+            "The id of the new leader; the default is the voter with the longest log",
+        )])],
+    },
+    Route {
+        path: "/cluster/drain",
+        endpoints: &[
+            post(
+                CLUSTERING,
+                "Drain a node before stopping it",
+                handler!(cluster::drain),
+            )
+            .without_dry_run()
+            .success(200)
+            .query(&[NODE]),
+            delete(
+                CLUSTERING,
+                "Return a drained node to service",
+                handler!(cluster::undrain),
+            )
+            .without_dry_run()
+            .query(&[NODE]),
+        ],
+    },
+];
+
+/// The removal of a node, which only Hearth has.
+pub static REMOVAL_ROUTES: &[Route] = &[Route {
+    path: "/cluster/nodes/{id}",
+    endpoints: &[delete(
+        CLUSTERING,
+        "Remove a node from the cluster permanently",
+        handler!(cluster::remove),
+    )
+    .query(&[boolean(
+        "force",
+        "Remove it even if uploaded files are left on too few nodes",
+    )])
+    .without_dry_run()],
+}];
