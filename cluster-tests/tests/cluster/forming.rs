@@ -8,6 +8,7 @@ use crate::{CONFIG, WAIT_TIMEOUT};
 
 const BOOTSTRAP_LOG_LINE: &str = "creating a cluster";
 const WAITING_LOG_LINE: &str = "waiting for";
+const TWO_SEEDS_LOG_LINE: &str = "seeds; 2 are there";
 
 fn bootstrap_count(cluster: &Cluster) -> usize {
     (0..cluster.size())
@@ -29,6 +30,18 @@ fn await_waiting_log_line(cluster: &Cluster, node: usize) {
             }
         },
     );
+}
+
+/// Waits until the founder has seen two seeds and decided whether to create the cluster.
+fn await_founder_decision(cluster: &Cluster, founder: usize) {
+    wait_for("the founder to see two seeds", WAIT_TIMEOUT, || {
+        let log = cluster.log(founder);
+        if log.contains(TWO_SEEDS_LOG_LINE) || log.contains(BOOTSTRAP_LOG_LINE) {
+            Ok(())
+        } else {
+            Err(log)
+        }
+    });
 }
 
 fn id(cluster: &Cluster) -> String {
@@ -57,7 +70,12 @@ fn a_cluster_forms_once_in_any_order() {
         cluster.launch(*node);
         await_waiting_log_line(&cluster, *node);
     }
-    std::thread::sleep(Duration::from_secs(1));
+    if order[0] == founder {
+        await_founder_decision(&cluster, founder);
+    } else {
+        // The second node has probed the first before it logged. Neither is the founder.
+        std::thread::sleep(Duration::from_secs(1));
+    }
     assert_eq!(
         bootstrap_count(&cluster),
         0,
