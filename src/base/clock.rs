@@ -12,6 +12,11 @@ use chrono::{DateTime, SecondsFormat};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+/// 24 hours. Days are counted in UTC, which has no daylight saving time.
+pub const DAY: Duration = Duration::from_secs(24 * 3600);
+/// [`DAY`] in milliseconds, the unit of a [`Timestamp`].
+pub const DAY_MS: i64 = DAY.as_millis() as i64;
+
 /// How far the local clock may differ from cluster time, in milliseconds.
 const MAX_CLOCK_SKEW_MS: i64 = 2_000;
 
@@ -31,6 +36,17 @@ pub fn monotonic() -> i64 {
 
 fn millis(span: Duration) -> i64 {
     i64::try_from(span.as_millis()).unwrap_or(i64::MAX)
+}
+
+/// The number of seconds in the unit of a duration such as `90s`, `10m`, `2h` or `1d`.
+pub fn unit_seconds(unit: &str) -> Option<i64> {
+    match unit {
+        "s" => Some(1),
+        "m" => Some(60),
+        "h" => Some(3600),
+        "d" => Some(DAY_MS / 1000),
+        _ => None,
+    }
 }
 
 /// Records the current cluster time.
@@ -168,6 +184,13 @@ mod tests {
         ] {
             assert_eq!(own.unless_far_from(Timestamp(agreed)), Timestamp(time));
         }
+    }
+
+    #[test]
+    fn durations_have_four_units() {
+        let seconds = ["s", "m", "h", "d"].map(unit_seconds);
+        assert_eq!(seconds, [1, 60, 3600, 86_400].map(Some));
+        assert_eq!(["", "w", "D"].map(unit_seconds), [None; 3]);
     }
 
     #[test]

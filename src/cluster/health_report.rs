@@ -311,13 +311,13 @@ pub fn display_names(nodes: &[NodeLocation]) -> Vec<String> {
 mod tests {
     use std::time::Duration;
 
+    use hearth_base::clock::DAY;
     use hearth_base::worker::WorkerStatus;
     use uuid::Uuid;
 
     use super::*;
 
     const NOW: Timestamp = Timestamp(1_800_000_000_000);
-    const DAY: Duration = Duration::from_secs(24 * 3600);
 
     type Change = fn(&mut Vec<MemberStatus>);
 

@@ -33,7 +33,6 @@ pub mod membership;
 mod openraft_group;
 pub mod raft_group;
 mod rate_limit;
-#[allow(dead_code)]
 mod relay;
 pub mod restart;
 mod rpc;
@@ -54,8 +53,6 @@ pub use membership::admin::AdminError;
 pub use openraft_group::OpenraftGroup;
 pub use raft_group::RaftCallError;
 pub use rate_limit::Quota;
-// `Cluster::send` and `Cluster::receive` are for the XMPP layer.
-#[allow(unused_imports)]
 pub use relay::{Delivery, RelayError, RelayService};
 pub use rpc::client::PeerClient;
 pub use server::ClusterService;

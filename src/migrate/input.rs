@@ -3,7 +3,7 @@
 
 use std::io::{self, BufRead, BufReader, Read};
 
-use encoding_rs::{Decoder, UTF_16BE, UTF_16LE};
+use encoding_rs::{Decoder, Encoding, UTF_8};
 use flate2::read::MultiGzDecoder;
 
 const BUFFER_BYTES: usize = 256 << 10;
@@ -37,14 +37,9 @@ impl Input {
             inner = Box::new(BufReader::with_capacity(BUFFER_BYTES, unpacked));
         }
         let start = inner.fill_buf()?;
-        let (bom_len, encoding) = match start {
-            [0xef, 0xbb, 0xbf, ..] => (3, None),
-            [0xff, 0xfe, ..] => (2, Some(UTF_16LE)),
-            [0xfe, 0xff, ..] => (2, Some(UTF_16BE)),
-            _ => (0, None),
-        };
+        let (encoding, bom_len) = Encoding::for_bom(start).unwrap_or((UTF_8, 0));
         inner.consume(bom_len);
-        if let Some(encoding) = encoding {
+        if encoding != UTF_8 {
             let decoded = Utf16Decoder {
                 inner,
                 decoder: encoding.new_decoder_without_bom_handling(),

@@ -46,9 +46,8 @@ mod xep0227;
 use std::fs::File;
 use std::io::Read;
 use std::path::{Path, PathBuf};
-use std::time::Duration;
 
-use hearth_base::clock::Timestamp;
+use hearth_base::clock::{DAY, Timestamp};
 use hearth_base::config::Xmpp;
 use hearth_service::import::line::Line;
 use hearth_state::audit::ImportId;
@@ -58,8 +57,6 @@ pub use passwords::SecurityFile;
 pub use problem::{DumpError, Result};
 pub use report::{Lines, Report, Section};
 pub use submission::Batch;
-
-const DAY: Duration = Duration::from_secs(24 * 3600);
 
 /// Wraps the file while it is read, for progress reporting.
 pub type ReaderWrapper<'w> = &'w dyn Fn(File) -> Box<dyn Read>;

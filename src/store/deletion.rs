@@ -6,11 +6,10 @@
 use std::io;
 use std::ops::Range;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
-
-use tokio::time::sleep;
+use std::time::Instant;
 
 use super::engine::{Keyspace, Op, Order, TableReader};
+use super::throttle::pause_after_deletion;
 use super::writer::Writer;
 
 /// Maximum number of records deleted in one step.
@@ -19,10 +18,6 @@ const STEP_RECORDS_MAX: u64 = 256;
 const STEP_BYTES_MAX: usize = 4 * 1024 * 1024;
 /// How many records are read into memory at a time.
 const READ_BATCH: usize = 4;
-
-/// The pause after a step, as a multiple of the time that the step took.
-const PAUSE_FACTOR: u32 = 2;
-const MAX_PAUSE: Duration = Duration::from_millis(100);
 
 /// Deletes records from one keyspace.
 pub struct RangeDeleter {
@@ -49,7 +44,7 @@ impl RangeDeleter {
         self.writer
             .write_lazily(vec![Op::DeleteRange { space, keys }])
             .await?;
-        sleep((started.elapsed() * PAUSE_FACTOR).min(MAX_PAUSE)).await;
+        pause_after_deletion(started).await;
         Ok(end)
     }
 }

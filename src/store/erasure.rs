@@ -5,27 +5,23 @@
 //! again, because log replay may have written some back.
 
 use std::io;
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use bytes::Bytes;
 use hearth_base::worker::{self, Next, RunResult, Task};
 use hearth_state::messages::Erased;
 use tokio::sync::watch;
-use tokio::time::sleep;
 
 use super::engine::{Keyspace, Op, TableReader};
 use super::expired_ranges::ErasedMessages;
 use super::index::ArchiveIndex;
 use super::index_keys;
 use super::tables::Tables;
+use super::throttle::pause_after_deletion;
 use super::writer::Writer;
 
 /// How many messages are deleted in one step.
 const STEP_MESSAGES_MAX: usize = 256;
-
-/// The pause after a step, as a multiple of the time that the step took.
-const PAUSE_FACTOR: u32 = 2;
-const MAX_PAUSE: Duration = Duration::from_millis(100);
 
 /// The background task that deletes erased messages.
 pub struct Eraser {
@@ -100,7 +96,7 @@ async fn delete_all(
             let removed = tokio::task::spawn_blocking(remove_from_index).await;
             removed.map_err(io::Error::other)??;
         }
-        sleep((started.elapsed() * PAUSE_FACTOR).min(MAX_PAUSE)).await;
+        pause_after_deletion(started).await;
     }
 }
 

@@ -9,14 +9,14 @@
 
 use std::io;
 use std::ops::Range;
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use hearth_base::worker::{self, Next, RunResult, Task};
 use tokio::sync::watch;
-use tokio::time::sleep;
 
 use super::engine::{Keyspace, Op, Order, TableReader};
 use super::tables::Tables;
+use super::throttle::pause_after_deletion;
 use super::writer::Writer;
 
 /// How many payloads are read in one step. Each may be several hundred kilobytes.
@@ -25,10 +25,6 @@ const READ_BATCH: usize = 16;
 const SNAPSHOTS_PER_PASS: usize = 16;
 /// The minimum number of older payloads checked per snapshot.
 const SLICE_MIN: usize = 4096;
-
-/// The pause after a step, as a multiple of the time that the step took.
-const PAUSE_FACTOR: u32 = 2;
-const MAX_PAUSE: Duration = Duration::from_millis(100);
 
 /// The payloads that a snapshot refers to.
 #[derive(Clone, Debug, Default)]
@@ -133,7 +129,7 @@ impl Sweeper {
                 self.tables.deletions_allowed().await;
                 self.writer.write_lazily(unused).await?;
             }
-            sleep((started.elapsed() * PAUSE_FACTOR).min(MAX_PAUSE)).await;
+            pause_after_deletion(started).await;
         }
         Ok(Some(keys.start))
     }

@@ -1,5 +1,5 @@
-//! Throttles background work, so that a node keeps serving clients while it helps another one catch
-//! up.
+//! Throttles background work, so that a node keeps serving clients while it deletes old data or
+//! helps another node catch up.
 //!
 //! There is no direct signal that clients need the disk or the CPU. But the work takes longer when
 //! they do, so a pause proportional to the work adapts by itself.
@@ -8,6 +8,16 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 const MAX_PAUSE: Duration = Duration::from_millis(500);
+
+/// The pause after a deletion step, as a multiple of the time that the step took.
+const DELETION_PAUSE_FACTOR: u32 = 2;
+const MAX_DELETION_PAUSE: Duration = Duration::from_millis(100);
+
+/// Pauses after one step of a background deletion, which began at `started`.
+pub(crate) async fn pause_after_deletion(started: Instant) {
+    let pause = started.elapsed() * DELETION_PAUSE_FACTOR;
+    tokio::time::sleep(pause.min(MAX_DELETION_PAUSE)).await;
+}
 
 /// Pauses after each unit of work.
 pub struct Throttle {

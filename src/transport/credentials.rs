@@ -13,7 +13,7 @@ use std::sync::Arc;
 
 use arc_swap::{ArcSwap, ArcSwapOption};
 use chrono::{DateTime, Datelike, Duration, Utc};
-use hearth_base::clock::Timestamp;
+use hearth_base::clock::{DAY_MS, Timestamp};
 use hearth_base::ids::random_bytes;
 use hearth_base::secrets::Secret;
 use rcgen::{
@@ -212,8 +212,7 @@ pub(super) fn node_of(certificate: &CertificateDer<'_>) -> Option<NodeName> {
 /// A certificate issued in the future is due immediately: the clock was wrong at the time, and
 /// peers may reject it.
 fn is_renewal_due(issued: Timestamp, now: Timestamp) -> bool {
-    issued > now
-        || now.millis().saturating_sub(issued.millis()) > RENEW_AFTER_DAYS * 24 * 3600 * 1000
+    issued > now || now.millis().saturating_sub(issued.millis()) > RENEW_AFTER_DAYS * DAY_MS
 }
 
 fn authority_key(secret: &Secret) -> Result<KeyPair, CredentialsError> {
@@ -321,7 +320,7 @@ mod tests {
 
     #[test]
     fn a_certificate_is_renewed_long_before_it_expires() {
-        let days = |days: i64| Timestamp(days * 24 * 3600 * 1000);
+        let days = |days: i64| Timestamp(days * DAY_MS);
         assert!(!is_renewal_due(days(100), days(100 + RENEW_AFTER_DAYS)));
         assert!(is_renewal_due(days(100), days(101 + RENEW_AFTER_DAYS)));
         assert!(is_renewal_due(days(100), days(99)));

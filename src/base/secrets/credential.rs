@@ -123,7 +123,8 @@ impl Credential {
         salt_size: u8,
     ) -> Self {
         let salt = usize::from(salt_size);
-        let mut bytes = ScramHash::Sha256.hmac(secret, format!("{hash:?} {name}").as_bytes());
+        let input = format!("{} {name}", decoy_label(hash));
+        let mut bytes = ScramHash::Sha256.hmac(secret, input.as_bytes());
         while bytes.len() < salt {
             bytes.extend(ScramHash::Sha256.hmac(secret, &bytes));
         }
@@ -196,6 +197,15 @@ impl fmt::Debug for Credential {
     }
 }
 
+/// Part of the HMAC input of a decoy's salt. Changing a label changes the salts of unknown users
+/// only, which reveals who has an account.
+fn decoy_label(hash: ScramHash) -> &'static str {
+    match hash {
+        ScramHash::Sha1 => "Sha1",
+        ScramHash::Sha256 => "Sha256",
+    }
+}
+
 /// Computes `StoredKey` and `ServerKey`.
 fn keys(hash: ScramHash, text: &str, salt: &[u8], iterations: u32) -> (Vec<u8>, Vec<u8>) {
     keys_from_salted(hash, &hash.salted(text.as_bytes(), salt, iterations))
@@ -245,5 +255,16 @@ impl TryFrom<Unchecked> for Credential {
             salt_size,
             bytes,
         })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_labels_in_decoy_salts_are_stable() {
+        assert_eq!(decoy_label(ScramHash::Sha1), "Sha1");
+        assert_eq!(decoy_label(ScramHash::Sha256), "Sha256");
     }
 }

@@ -1,6 +1,6 @@
 //! The API keys page, which also lists administrators.
 
-use hearth_base::clock::Timestamp;
+use hearth_base::clock::{DAY_MS, Timestamp};
 use hearth_state::keys::Key;
 use hearth_state::permissions::Permissions;
 use maud::{Markup, html};
@@ -14,7 +14,7 @@ use crate::ui::errors::{PageError, Result};
 use crate::ui::format::{ago, count, id};
 
 /// The default lifetime of a new key, in milliseconds.
-const DEFAULT_KEY_LIFETIME_MS: i64 = 365 * 24 * 60 * 60 * 1000;
+const DEFAULT_KEY_LIFETIME_MS: i64 = 365 * DAY_MS;
 
 pub async fn show(call: &Call) -> Result<PageContent> {
     let keys: Vec<_> = call.state.keys.iter().collect();

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use chrono::DateTime;
-use hearth_base::clock::Timestamp;
+use hearth_base::clock::{DAY, Timestamp};
 use hearth_base::jid::Localpart;
 use hearth_base::scopes::{Area, Scope};
 use hearth_service::auth::credentials::is_admin;
@@ -18,8 +18,6 @@ use crate::server::fields::link;
 use crate::server::request::Call;
 use crate::ui::errors::{PageError, Result};
 use crate::ui::format::day;
-
-const DAY: Duration = Duration::from_secs(24 * 60 * 60);
 
 /// The console's labels for the scope areas.
 const AREAS: [(Area, &str); Area::ALL.len()] = [

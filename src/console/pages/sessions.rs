@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use hearth_base::clock::unit_seconds;
 use hearth_base::jid::{Jid, Localpart};
 use hearth_service::pagination::FieldType;
 use hearth_state::sessions::{Session, Show};
@@ -220,11 +221,8 @@ impl SessionFilter {
 fn millis(text: &str) -> Option<i64> {
     let digits = text.trim_end_matches(|c: char| !c.is_ascii_digit());
     let seconds = match &text[digits.len()..] {
-        "s" => 1,
-        "" | "m" | "min" => 60,
-        "h" => 3600,
-        "d" => 86_400,
-        _ => return None,
+        "" | "min" => 60,
+        unit => unit_seconds(unit)?,
     };
     digits.parse::<i64>().ok()?.checked_mul(seconds * 1000)
 }

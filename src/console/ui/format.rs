@@ -1,7 +1,7 @@
 //! Human-readable formatting of numbers, sizes and times.
 
 use chrono::DateTime;
-use hearth_base::clock::Timestamp;
+use hearth_base::clock::{DAY_MS, Timestamp};
 use maud::{Markup, html};
 
 /// `1048702` as `1,048,702`.
@@ -51,7 +51,7 @@ fn formatted(at: Timestamp, format: &str) -> String {
 
 /// A time in UTC, with the date unless it is today.
 pub fn time(at: Timestamp) -> Markup {
-    let day = |at: Timestamp| at.0.div_euclid(24 * 60 * 60 * 1000);
+    let day = |at: Timestamp| at.0.div_euclid(DAY_MS);
     let format = match day(Timestamp::now()) - day(at) {
         0 => "%H:%M",
         -1..300 => "%-d %b, %H:%M",

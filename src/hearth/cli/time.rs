@@ -1,7 +1,7 @@
 //! Parses time arguments.
 
 use chrono::{DateTime, NaiveDate, NaiveTime};
-use hearth_base::clock::Timestamp;
+use hearth_base::clock::{Timestamp, unit_seconds};
 
 /// Parses a date, an RFC 3339 timestamp, or a relative time such as `12h` into Unix seconds.
 ///
@@ -21,13 +21,7 @@ fn seconds_at(now: i64, text: &str) -> Option<i64> {
         return Some(day.and_time(NaiveTime::MIN).and_utc().timestamp());
     }
     let (number, unit) = text.split_at_checked(text.len().checked_sub(1)?)?;
-    let unit = match unit {
-        "s" => 1,
-        "m" => 60,
-        "h" => 3600,
-        "d" => 86_400,
-        _ => return None,
-    };
+    let unit = unit_seconds(unit)?;
     let ago = number.parse::<u32>().ok()?;
     now.checked_sub(i64::from(ago).checked_mul(unit)?)
 }

@@ -5,6 +5,7 @@
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 
+use hearth_base::clock::DAY_MS;
 use hearth_base::jid::{BareJid, Domain, Jid};
 use hearth_base::xml::{EscapeContext, escaped};
 use hearth_service::import::check;
@@ -16,8 +17,6 @@ use super::{Openfire, normalize_username};
 use crate::merge::{MessageDigest, SpooledMessage};
 use crate::parts::{Part, Parts};
 use crate::row::{Row, sanitized};
-
-const DAY_MS: i64 = 24 * 3600 * 1000;
 
 #[derive(Default)]
 pub struct Messages {

@@ -5,7 +5,7 @@ use std::io;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use hearth_base::clock::Timestamp;
+use hearth_base::clock::{DAY, Timestamp};
 use hearth_base::worker::{Next, Worker};
 use hearth_state::messages::{
     Command as Messages, Erasure, MAX_CLOCK_JUMP_MS, MAX_ERASURES_PER_COMMAND, Segment,
@@ -17,7 +17,6 @@ use super::timeline::Timeline;
 use crate::{Service, ServiceError};
 
 const RETENTION_INTERVAL: Duration = Duration::from_secs(3600);
-const DAY: Duration = Duration::from_secs(24 * 3600);
 /// How far the clock may be ahead of the newest messages and still be trusted.
 const MAX_CLOCK_SKEW: Duration = Duration::from_millis(MAX_CLOCK_JUMP_MS.unsigned_abs());
 

@@ -1,6 +1,6 @@
 //! Audit log retention: expires old entries if a system property sets a retention period.
 
-use hearth_base::clock::Timestamp;
+use hearth_base::clock::{DAY_MS, Timestamp};
 use hearth_state::audit::{Audit, Command as Audited, Link};
 use hearth_state::{Command, Item, Precondition, Tags};
 use hearth_store::TableReader;
@@ -8,8 +8,6 @@ use hearth_store::TableReader;
 use super::{AuditError, MAX_CLOCK_SKEW_MS, chunk, damaged, newest};
 use crate::properties::AUDIT_DAYS;
 use crate::{Service, ServiceError};
-
-const DAY: i64 = 24 * 3600 * 1000;
 
 impl Service {
     /// Expires the entries that are older than the retention period at this time.
@@ -21,7 +19,7 @@ impl Service {
         let state = self.local();
         let days = Some(i64::from(AUDIT_DAYS.get(&state))).filter(|days| *days > 0);
         let Some(days) = days else { return Ok(()) };
-        let before = at.0.saturating_sub(days.saturating_mul(DAY));
+        let before = at.0.saturating_sub(days.saturating_mul(DAY_MS));
         let (table, audit) = (self.deps.tables.clone(), state.audit.clone());
         let find = move || last_before(&*table, &audit, before);
         let found = tokio::task::spawn_blocking(find).await;

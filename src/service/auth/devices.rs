@@ -7,7 +7,7 @@
 use std::sync::Arc;
 
 use data_encoding::BASE64URL_NOPAD;
-use hearth_base::clock::Timestamp;
+use hearth_base::clock::{DAY_MS, Timestamp};
 use hearth_base::ids::random_bytes;
 use hearth_base::jid::Localpart;
 use hearth_base::secrets::{ScramHash, Secret};
@@ -23,7 +23,6 @@ use crate::properties::TOKEN_DAYS;
 use crate::{AuditText, Caller, Service, ServiceError};
 
 const HOUR: i64 = 60 * 60 * 1000;
-const DAY: i64 = 24 * HOUR;
 
 /// A token and its secret.
 pub type KnownToken = (Token, Secret);
@@ -34,7 +33,7 @@ impl Service {
         let state = self.local();
         let days = Some(TOKEN_DAYS.get(&state)).filter(|days| *days > 0);
         days.filter(|_| state.nodes.format() >= 2)
-            .map(|days| days * DAY)
+            .map(|days| days * DAY_MS)
     }
 
     /// The tokens of a device, possibly including expired ones.
@@ -72,7 +71,7 @@ impl Service {
         let is_fixed = state.properties.has_directory()
             && entry.is_some_and(|entry| !entry.shows_password_changes());
         let is_old = |token: &&Token| {
-            !is_fixed && token.expires_at.0 - now.0 < lifetime - DAY.min(lifetime / 4)
+            !is_fixed && token.expires_at.0 - now.0 < lifetime - DAY_MS.min(lifetime / 4)
         };
         let ends = Timestamp(now.0 + lifetime);
         let signed = wanted.or_else(|| used.filter(is_old).map(|token| token.binding))?;
@@ -145,15 +144,20 @@ impl Service {
 }
 
 fn text(state: &State, username: &str, device: Uuid, token: &Token) -> Secret {
-    let Token {
-        number,
-        binding: signed,
-        ..
-    } = token;
-    let about = format!("token {number} {signed:?} of {device} {username}");
+    let (number, binding) = (token.number, binding_label(token.binding));
+    let about = format!("token {number} {binding} of {device} {username}");
     let key = state.properties.cluster_key().as_bytes();
     let bytes = ScramHash::Sha256.hmac(key, about.as_bytes());
     Secret::new(BASE64URL_NOPAD.encode(&bytes))
+}
+
+/// Part of the HMAC input of a token's secret. Changing a label invalidates issued tokens.
+fn binding_label(binding: TokenBinding) -> &'static str {
+    match binding {
+        TokenBinding::Exporter => "Exporter",
+        TokenBinding::ServerEndPoint => "ServerEndPoint",
+        TokenBinding::Nothing => "Nothing",
+    }
 }
 
 /// Whether the login has to be replicated, because it changes which tokens are valid or shows that
@@ -171,4 +175,19 @@ fn needs_recording(device: Option<&Device>, login: &DeviceLogin, session: Option
     login.issued.is_some()
         || login.presented.as_ref().is_some_and(changes)
         || session.is_some_and(is_unknown)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_labels_in_token_secrets_are_stable() {
+        assert_eq!(binding_label(TokenBinding::Exporter), "Exporter");
+        assert_eq!(
+            binding_label(TokenBinding::ServerEndPoint),
+            "ServerEndPoint"
+        );
+        assert_eq!(binding_label(TokenBinding::Nothing), "Nothing");
+    }
 }

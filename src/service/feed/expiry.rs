@@ -3,15 +3,13 @@
 use std::io;
 use std::sync::Arc;
 
-use hearth_base::clock::Timestamp;
+use hearth_base::clock::{DAY_MS, Timestamp};
 use hearth_state::Command;
 use hearth_state::changes::{Changes, Command as Change, Entry, FeedEntryId};
 use hearth_store::{Keyspace, Order, TableReader};
 
 use crate::properties::{FEED_DAYS, FEED_ENTRIES};
 use crate::{Service, ServiceError};
-
-const DAY: i64 = 24 * 3600 * 1000;
 
 impl Service {
     /// Expires the entries that exceed the age or count limit at this time.
@@ -22,7 +20,7 @@ impl Service {
         let state = self.local();
         let days = Some(FEED_DAYS.get(&state)).filter(|days| *days >= 0);
         let before = days.map_or(i64::MIN, |days| {
-            at.0.saturating_sub(days.saturating_mul(DAY))
+            at.0.saturating_sub(days.saturating_mul(DAY_MS))
         });
         let max_entries = u64::try_from(FEED_ENTRIES.get(&state)).unwrap_or(u64::MAX);
         let (table, changes) = (Arc::clone(&self.deps.tables), state.changes.clone());

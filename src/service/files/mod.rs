@@ -14,9 +14,8 @@ mod upload;
 use std::cmp::Reverse;
 use std::fmt::Display;
 use std::sync::Arc;
-use std::time::Duration;
 
-use hearth_base::clock::Timestamp;
+use hearth_base::clock::{DAY, Timestamp};
 use hearth_base::jid::{BareJid, Domain};
 pub use hearth_cluster::StoreFileError;
 use hearth_state::files::{Command as Change, File, FileId, Limits};
@@ -40,7 +39,6 @@ const NAME_ENCODE_SET: &AsciiSet = &NON_ALPHANUMERIC
     .remove(b'_')
     .remove(b'~');
 
-const DAY: Duration = Duration::from_secs(24 * 3600);
 /// The maximum number of files expired by one log entry.
 const EXPIRY_BATCH_SIZE: usize = 1000;
 

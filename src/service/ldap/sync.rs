@@ -5,9 +5,8 @@
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::time::Duration;
 
-use hearth_base::clock::Timestamp;
+use hearth_base::clock::{DAY, Timestamp};
 use hearth_base::jid::Localpart;
 use hearth_ldap::{Connection, LdapError, Server};
 use hearth_state::users::{Command as User, DirectoryUser, Entry, EntryRename, SyncBatch};
@@ -24,7 +23,6 @@ use crate::auth::credentials::is_admin;
 use crate::properties::{LDAP_LEAVERS_PERCENT, LDAP_REMOVAL_DAYS};
 use crate::{AuditText, Caller, Service, ServiceError};
 
-const DAY: Duration = Duration::from_secs(24 * 3600);
 /// The maximum number of users in one command, and their approximate maximum size in bytes.
 const BATCH_SIZE: usize = 256;
 const BATCH_BYTES: usize = 256 << 10;

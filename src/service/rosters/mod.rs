@@ -156,7 +156,8 @@ pub fn version(state: &State, owner: &BareJid, max_items: usize) -> Option<Strin
             pending_out: asked,
             pre_approved: approved,
         } = contact;
-        let flags = format!("{subscription:?} {asked} {approved} {}", groups.len());
+        let subscription = version_label(subscription);
+        let flags = format!("{subscription} {asked} {approved} {}", groups.len());
         let own = groups.iter().map(|group| &**group);
         let groups = own.chain(shared_groups.iter().map(|title| &**title));
         let nickname = nickname.as_deref().unwrap_or_default();
@@ -166,6 +167,17 @@ pub fn version(state: &State, owner: &BareJid, max_items: usize) -> Option<Strin
         }
     }
     Some(BASE64URL_NOPAD.encode(&digest.finalize()[..15]))
+}
+
+/// Part of the hash input of a roster version. Changing a label makes clients download their
+/// rosters again.
+fn version_label(subscription: Subscription) -> &'static str {
+    match subscription {
+        Subscription::None => "None",
+        Subscription::To => "To",
+        Subscription::From => "From",
+        Subscription::Both => "Both",
+    }
 }
 
 impl Service {
@@ -448,6 +460,14 @@ mod tests {
             )
         };
         contacts(&world.state, &owner).map(line).collect()
+    }
+
+    #[test]
+    fn the_labels_in_roster_versions_are_stable() {
+        assert_eq!(version_label(Subscription::None), "None");
+        assert_eq!(version_label(Subscription::To), "To");
+        assert_eq!(version_label(Subscription::From), "From");
+        assert_eq!(version_label(Subscription::Both), "Both");
     }
 
     #[test]

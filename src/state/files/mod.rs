@@ -10,10 +10,9 @@ use std::collections::BTreeSet;
 use std::fmt;
 use std::str::FromStr;
 use std::sync::Arc;
-use std::time::Duration;
 
 use data_encoding::HEXLOWER;
-use hearth_base::clock::Timestamp;
+use hearth_base::clock::{DAY, Timestamp};
 use hearth_base::formats::Since;
 use hearth_base::jid::Localpart;
 use imbl::OrdMap;
@@ -22,8 +21,6 @@ use serde::{Deserialize, Serialize};
 use super::encoding::{self, DecodeError};
 use super::util::multimap::MultiMap;
 use super::{Collection, Context, Effect, Lookup, Output, ReadSet, Records, Refusal, Reply};
-
-const DAY: Duration = Duration::from_secs(24 * 3600);
 
 /// The random part of a file's URL. Anyone who knows it can read the file, so it is never logged.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]

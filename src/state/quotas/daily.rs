@@ -1,14 +1,12 @@
 //! The daily quota for messages.
 
-use hearth_base::clock::Timestamp;
+use hearth_base::clock::{DAY_MS, Timestamp};
 use hearth_base::jid::{Jid, Localpart};
 use serde::{Deserialize, Serialize};
 
 use super::{Quota, text_bytes};
 use crate::messages::Message;
 use crate::{Context, Effect, Output, ReadSet, Refusal};
-
-const DAY_MILLIS: i64 = 24 * 60 * 60 * 1000;
 
 /// Bytes charged for each message in addition to its text, for its keys in the archive.
 const MESSAGE_OVERHEAD: u64 = 128;
@@ -26,7 +24,7 @@ impl DailyUsage {
     /// these must not reset the counter. Any other day does, so a clock that was far ahead cannot
     /// lock an account out.
     fn at(self, time: Timestamp) -> Self {
-        let day = time.0.div_euclid(DAY_MILLIS);
+        let day = time.0.div_euclid(DAY_MS);
         match self.day == day || self.day == day + 1 {
             true => self,
             false => Self { day, bytes: 0 },
@@ -78,7 +76,7 @@ mod tests {
     use super::*;
 
     fn on(day: i64) -> Timestamp {
-        Timestamp(day * DAY_MILLIS + 1)
+        Timestamp(day * DAY_MS + 1)
     }
 
     #[test]

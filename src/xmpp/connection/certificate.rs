@@ -191,11 +191,10 @@ impl Certificate {
 mod tests {
     use std::os::unix::fs::symlink;
 
+    use hearth_base::clock::DAY;
     use rcgen::{CertificateParams, KeyPair};
 
     use super::*;
-
-    const DAY: Duration = Duration::from_secs(24 * 3600);
 
     /// A certificate for `example.org` that is valid in 2024 and 2025.
     fn files(dir: &Path) -> [PathBuf; 2] {

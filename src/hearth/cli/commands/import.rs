@@ -3,11 +3,10 @@
 use std::fs::File;
 use std::io::Read;
 use std::path::PathBuf;
-use std::time::Duration;
 
 use clap::Args;
 use data_encoding::HEXLOWER;
-use hearth_base::clock::Timestamp;
+use hearth_base::clock::{DAY, Timestamp};
 use hearth_migrate::{Batch, Dump, DumpError, Options, Part, Parts, Report, SecurityFile};
 use hearth_service::import::ImportResult;
 
@@ -23,7 +22,6 @@ pub const IMPORT_TARGET: Target = post("/import").own();
 const PROPERTY: Target = get("/system/properties/{propertyKey}");
 /// The media type of newline-delimited JSON.
 const NDJSON: &str = "application/x-ndjson";
-const DAY: Duration = Duration::from_secs(24 * 3600);
 
 /// Import accounts with their passwords, rosters, groups, rooms and messages.
 ///

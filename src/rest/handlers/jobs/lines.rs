@@ -4,6 +4,7 @@ use std::future::ready;
 use std::pin::pin;
 
 use bytes::Bytes;
+use encoding_rs::{Encoding, UTF_8};
 use futures_util::{StreamExt, stream};
 use hearth_migrate::json_lines::reject_array;
 use hearth_service::jobs::{JobUpload, Simulation, UploadDigest};
@@ -18,8 +19,6 @@ use crate::server::job_line::JobLine;
 
 /// How many lines are prepared concurrently for each thread that hashes passwords.
 const LINES_PER_THREAD: usize = 2;
-/// PowerShell and some editors begin a UTF-8 file with this.
-const BYTE_ORDER_MARK: &[u8] = b"\xEF\xBB\xBF";
 
 /// A line that has passed its handler.
 enum Prepared {
@@ -94,8 +93,12 @@ pub async fn read(call: &Call, upload: Upload, intake: &mut JobUpload<'_>) -> Re
     Ok(())
 }
 
+/// PowerShell and some editors begin a UTF-8 file with a byte order mark.
 fn without_bom(line: &[u8]) -> &[u8] {
-    line.strip_prefix(BYTE_ORDER_MARK).unwrap_or(line)
+    match Encoding::for_bom(line) {
+        Some((encoding, length)) if encoding == UTF_8 => &line[length..],
+        _ => line,
+    }
 }
 
 /// Sends a line to its handler, which validates it and hashes passwords, and collects its commands.
