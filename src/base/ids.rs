@@ -90,14 +90,12 @@ mod tests {
 
     #[test]
     fn every_character_is_equally_likely() {
-        let letters: Vec<char> = (0..=255).filter_map(letter).collect();
-        assert_eq!(letters.len(), 4 * 62);
+        let chars: Vec<char> = (0..=255).filter_map(letter).collect();
+        assert_eq!(chars.len(), 4 * 62);
         assert!(
-            SECRET_ALPHABET.iter().all(|&l| letters
+            SECRET_ALPHABET
                 .iter()
-                .filter(|&&c| c == char::from(l))
-                .count()
-                == 4)
+                .all(|&l| chars.iter().filter(|&&c| c == char::from(l)).count() == 4)
         );
     }
 

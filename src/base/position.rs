@@ -36,7 +36,7 @@ impl fmt::Display for Epoch {
 /// A position in the Raft log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Position {
-    pub life: Epoch,
+    pub epoch: Epoch,
     /// After the log entry with this index.
     pub index: u64,
     /// After this event of the log entry, which may have more.
@@ -52,7 +52,7 @@ impl Position {
 
 impl fmt::Display for Position {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}-{}", self.life, self.index)?;
+        write!(f, "{}-{}", self.epoch, self.index)?;
         match self.event {
             Some(event) => write!(f, "-{event}"),
             None => Ok(()),
@@ -69,10 +69,10 @@ impl FromStr for Position {
 
     fn from_str(text: &str) -> Result<Self, BadPosition> {
         let mut parts = text.split('-');
-        let life = parts.next().map(str::as_bytes);
-        let life = life.and_then(|life| life.try_into().ok());
-        let life: [u8; EPOCH_LEN] = life.ok_or(BadPosition)?;
-        if !life.iter().all(u8::is_ascii_alphanumeric) {
+        let epoch = parts.next().map(str::as_bytes);
+        let epoch = epoch.and_then(|epoch| epoch.try_into().ok());
+        let epoch: [u8; EPOCH_LEN] = epoch.ok_or(BadPosition)?;
+        if !epoch.iter().all(u8::is_ascii_alphanumeric) {
             return Err(BadPosition);
         }
         let index = number(parts.next().ok_or(BadPosition)?)?;
@@ -80,7 +80,7 @@ impl FromStr for Position {
         match parts.next() {
             Some(_) => Err(BadPosition),
             None => Ok(Self {
-                life: Epoch(life),
+                epoch: Epoch(epoch),
                 index,
                 event,
             }),
@@ -101,16 +101,16 @@ mod tests {
 
     #[test]
     fn a_position_round_trips() {
-        let life = Epoch::of(Uuid::from_u128(7));
+        let epoch = Epoch::of(Uuid::from_u128(7));
         for event in [None, Some(0), Some(12)] {
             let position = Position {
-                life,
+                epoch,
                 index: 1_048_612,
                 event,
             };
             assert_eq!(position.to_string().parse(), Ok(position));
         }
-        assert_ne!(life, Epoch::of(Uuid::from_u128(8)));
+        assert_ne!(epoch, Epoch::of(Uuid::from_u128(8)));
     }
 
     #[test]

@@ -167,8 +167,8 @@ impl Calls for ClusterService {
                 .await
                 .map(Response::new);
         }
-        let answer = cluster.admin.handle_join(request).await;
-        answer
+        let response = cluster.admin.handle_join(request).await;
+        response
             .map(Response::new)
             .map_err(|error| Status::unavailable(error.to_string()))
     }
@@ -180,11 +180,11 @@ impl Calls for ClusterService {
         request: Request<Streaming<Proposals>>,
     ) -> RpcResult<Self::ProposeStream> {
         let (cluster, _) = self.for_member(&request)?;
-        let (answers, outgoing) = mpsc::channel(RESPONSE_QUEUE_CAPACITY);
+        let (responses, outgoing) = mpsc::channel(RESPONSE_QUEUE_CAPACITY);
         tokio::spawn(serve_proposals(
             cluster.group.clone(),
             request.into_inner(),
-            answers,
+            responses,
         ));
         Ok(Response::new(Box::pin(
             ReceiverStream::new(outgoing).map(Ok),
@@ -308,7 +308,7 @@ async fn is_duplicate_process(group: &OpenraftGroup, request: &JoinRequest) -> b
 async fn serve_proposals(
     group: OpenraftGroup,
     mut incoming: Streaming<Proposals>,
-    answers: mpsc::Sender<Answers>,
+    responses: mpsc::Sender<Answers>,
 ) {
     while let Ok(Some(message)) = incoming.message().await {
         let (tickets, payloads): (Vec<u64>, Vec<Payload>) = message
@@ -328,11 +328,11 @@ async fn serve_proposals(
                     .map(|written| written.log_id.index);
                 Answer { ticket, index }
             });
-        let answers = answers.clone();
+        let responses = responses.clone();
         tokio::spawn(async move {
             let mut batches = written.ready_chunks(MAX_BATCH_SIZE);
             while let Some(batch) = batches.next().await {
-                if answers.send(Answers { answers: batch }).await.is_err() {
+                if responses.send(Answers { answers: batch }).await.is_err() {
                     return;
                 }
             }

@@ -117,7 +117,7 @@ fn status(reason: &UploadError<UploadAborted>) -> StatusCode {
             | ReceiveError::Stream(UploadAborted::Broken) => StatusCode::BAD_REQUEST,
         },
         UploadError::Refused(ServiceError::Refused(refusal)) => match refusal {
-            Refusal::File(FileRefusal::Taken) => StatusCode::CONFLICT,
+            Refusal::File(FileRefusal::AlreadyExists) => StatusCode::CONFLICT,
             Refusal::File(FileRefusal::Full) => StatusCode::INSUFFICIENT_STORAGE,
             Refusal::File(FileRefusal::DailyQuotaExceeded(_)) => StatusCode::PAYLOAD_TOO_LARGE,
             _ => StatusCode::FORBIDDEN,

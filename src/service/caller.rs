@@ -124,10 +124,7 @@ impl Caller {
     /// Whether the caller has this scope. Only delegated administrators and API keys are
     /// restricted.
     pub fn has_scope(&self, scope: Scope) -> bool {
-        let idempotency_key = self
-            .api_key
-            .as_ref()
-            .map(|(_, idempotency_key)| &idempotency_key.rights);
+        let idempotency_key = self.api_key.as_ref().map(|(_, key)| &key.permissions);
         let permissions = idempotency_key.or(self.delegated_permissions.as_deref());
         permissions.is_none_or(|permissions| permissions.allows(scope))
     }

@@ -39,7 +39,7 @@ impl std::fmt::Debug for Digest {
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Key {
-    pub rights: Permissions,
+    pub permissions: Permissions,
     pub created: Timestamp,
     secret: Digest,
     /// The secret before the last rotation, and until when it stays valid.
@@ -88,7 +88,7 @@ impl Key {
 pub enum Command {
     Create {
         name: String,
-        rights: Permissions,
+        permissions: Permissions,
         secret: Digest,
         /// See [`Key::by`].
         #[serde(with = "Since::<2>")]
@@ -96,7 +96,7 @@ pub enum Command {
     },
     Update {
         name: String,
-        rights: Permissions,
+        permissions: Permissions,
         #[serde(with = "Since::<2>")]
         by: Option<Localpart>,
     },
@@ -152,7 +152,7 @@ impl Keys {
     /// inherit them.
     fn expire_held_by(&mut self, by: &Localpart, at: Timestamp) {
         self.change_held_by(by, |key| {
-            key.rights.expire(at);
+            key.permissions.expire(at);
             key.transfer_to(None);
         });
     }
@@ -187,12 +187,12 @@ impl Collection for Keys {
             }
             Command::Create {
                 name,
-                rights,
+                permissions,
                 secret,
                 by,
             } => {
                 let key = Key {
-                    rights,
+                    permissions,
                     created: cx.at,
                     secret,
                     previous: None,
@@ -202,12 +202,16 @@ impl Collection for Keys {
                 };
                 self.by_name.insert(name, Arc::new(key));
             }
-            Command::Update { name, rights, by } => self.change(name, |key| {
+            Command::Update {
+                name,
+                permissions,
+                by,
+            } => self.change(name, |key| {
                 // A delegated administrator who reactivates an expired key becomes its holder.
-                if by.is_none() || key.rights.is_expired(cx.at) {
+                if by.is_none() || key.permissions.is_expired(cx.at) {
                     key.transfer_to(by);
                 }
-                key.rights = rights;
+                key.permissions = permissions;
             })?,
             Command::Rotate {
                 name,
@@ -237,8 +241,10 @@ impl Collection for Keys {
 
     fn on_effect(&mut self, cx: &Context, effect: Effect) -> Output {
         match effect {
-            Effect::PermissionsGranted { user, rights } => {
-                self.change_held_by(&user, |key| key.rights.restrict_to(&rights, cx.at));
+            Effect::PermissionsGranted { user, permissions } => {
+                self.change_held_by(&user, |key| {
+                    key.permissions.restrict_to(&permissions, cx.at)
+                });
             }
             Effect::UserLocked(user) => self.change_held_by(&user, |key| key.is_paused = true),
             Effect::UserUnlocked(user) => self.change_held_by(&user, |key| key.is_paused = false),
@@ -295,8 +301,8 @@ pub mod arbitrary {
         let by = || prop::option::of(Just(name("ann")));
         prop_oneof![
             2 => (key(), permissions(), secret(), by())
-                .prop_map(|(name, rights, secret, by)| Command::Create { name, rights, secret, by }),
-            1 => (key(), permissions(), by()).prop_map(|(name, rights, by)| Command::Update { name, rights, by }),
+                .prop_map(|(name, permissions, secret, by)| Command::Create { name, permissions, secret, by }),
+            1 => (key(), permissions(), by()).prop_map(|(name, permissions, by)| Command::Update { name, permissions, by }),
             1 => (key(), secret(), (0..9_i64).prop_map(Timestamp), by())
                 .prop_map(|(name, secret, until, by)| Command::Rotate { name, secret, until, by }),
             1 => key().prop_map(Command::Delete),

@@ -284,7 +284,7 @@ pub mod arbitrary {
 
     fn position() -> impl Strategy<Value = Position> {
         (0..9_u64, prop::option::of(0..3_u32)).prop_map(|(index, event)| Position {
-            life: Epoch::of(Uuid::nil()),
+            epoch: Epoch::of(Uuid::nil()),
             index,
             event,
         })
@@ -355,8 +355,12 @@ mod tests {
     use crate::testing::World;
 
     fn at(index: u64) -> Position {
-        let (life, event) = (Epoch::of(Uuid::nil()), None);
-        Position { life, index, event }
+        let (epoch, event) = (Epoch::of(Uuid::nil()), None);
+        Position {
+            epoch,
+            index,
+            event,
+        }
     }
 
     fn created(world: &mut World, authority: Authority) -> u64 {

@@ -217,7 +217,7 @@ mod tests {
 
     #[test]
     fn only_the_newest_stanza_per_key_is_kept_in_order() {
-        let presence_key = |who: &str, id| format!("<presence from='{who}' id='{id}'/>");
+        let presence_key = |from: &str, id| format!("<presence from='{from}' id='{id}'/>");
         let item = |node: &str, id, version| {
             let item =
                 format!("<items node='{node}'><item id='{id}'><a>{version}</a></item></items>");

@@ -39,7 +39,7 @@ impl IqRequest<'_> {
     /// Handles a query, or a request for the query form.
     pub async fn archive(&self) -> IqResult {
         self.require_own_archive()?;
-        self.own_archive().answer(self.is_set).await
+        self.own_archive().handle(self.is_set).await
     }
 
     /// The oldest and the newest message.
@@ -96,7 +96,7 @@ pub struct ArchiveRequest<'r> {
 }
 
 impl ArchiveRequest<'_> {
-    pub async fn answer(self, is_set: bool) -> IqResult {
+    pub async fn handle(self, is_set: bool) -> IqResult {
         if !is_set {
             return Ok(Some(Element::new("query", ns::MAM).with_child(form())));
         }
@@ -158,8 +158,8 @@ impl From<ArchiveError> for StanzaError {
         let condition = match &error {
             ArchiveError::Unknown => StanzaCondition::ItemNotFound,
             ArchiveError::TooMany => StanzaCondition::PolicyViolation,
-            ArchiveError::Damaged(why) => {
-                tracing::error!(%why, "cannot read a message archive");
+            ArchiveError::Damaged(reason) => {
+                tracing::error!(%reason, "cannot read a message archive");
                 return StanzaCondition::InternalServerError.into();
             }
         };

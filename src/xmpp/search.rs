@@ -76,7 +76,9 @@ impl IqRequest<'_> {
             domain: service.domain().clone(),
             has_form,
         };
-        let found = service.run_search(move |state| request.answer(state)).await;
+        let found = service
+            .run_search(move |state| request.execute(state))
+            .await;
         found?.map(Some)
     }
 }
@@ -150,7 +152,7 @@ struct SearchRequest {
 }
 
 impl SearchRequest {
-    fn answer(&self, state: &State) -> Result<Element, StanzaError> {
+    fn execute(&self, state: &State) -> Result<Element, StanzaError> {
         let found = self.search.run(state);
         let found = found.map(|(name, user)| (name.clone(), user));
         let name = |id: &str| Localpart::parse(id).ok();

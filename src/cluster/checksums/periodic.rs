@@ -124,9 +124,9 @@ mod tests {
     use super::*;
 
     /// One letter for the checksum of each of the nodes 1, 2, ...; `-` if it has reported none.
-    fn diverged_of(letters: &str, before: &[NodeId]) -> Vec<NodeId> {
+    fn diverged_of(pattern: &str, before: &[NodeId]) -> Vec<NodeId> {
         let checksum = |letter: u8| (letter != b'-').then(|| Bytes::from(vec![letter]));
-        let checksums = (1..).zip(letters.bytes().map(checksum)).collect();
+        let checksums = (1..).zip(pattern.bytes().map(checksum)).collect();
         Vec::from_iter(diverged(&checksums, &before.iter().copied().collect()))
     }
 

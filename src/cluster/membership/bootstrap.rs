@@ -172,7 +172,7 @@ impl JoiningNode {
 
     /// How many members a new cluster must have before it writes the format of this node.
     fn awaited(&self, statuses: &[(usize, SeedStatus)]) -> usize {
-        let formats = statuses.iter().filter_map(|(_, answer)| match answer {
+        let formats = statuses.iter().filter_map(|(_, status)| match status {
             SeedStatus::NoCluster(_, format) => Some(*format),
             _ => None,
         });
@@ -287,11 +287,11 @@ impl JoiningNode {
             format: self.format.into(),
             ..JoinRequest::default()
         };
-        let answer = match within(JOIN_TIMEOUT, seed(dialer, via).join(request)).await {
-            Ok(answer) => answer.result,
+        let response = match within(JOIN_TIMEOUT, seed(dialer, via).join(request)).await {
+            Ok(response) => response.result,
             Err(status) => return Ok(Err(status.message().to_owned())),
         };
-        match answer {
+        match response {
             Some(join_response::Result::Joined(joined)) => {
                 let cluster =
                     Uuid::from_slice(&joined.cluster).map_err(|error| error.to_string())?;

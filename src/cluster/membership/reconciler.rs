@@ -219,8 +219,8 @@ impl<G: RaftMember> Reconciler<G> {
         };
         let others = view.members.iter().filter(|member| member.id != view.me);
         let pings = others.filter(is_due).map(|member| async {
-            let answer = self.group.within(PING_TIMEOUT, self.group.ping(member.id));
-            let refused = answer.await == Some(Err(io::ErrorKind::ConnectionRefused));
+            let ping = self.group.within(PING_TIMEOUT, self.group.ping(member.id));
+            let refused = ping.await == Some(Err(io::ErrorKind::ConnectionRefused));
             refused.then_some(member.id)
         });
         join_all(pings).await.into_iter().flatten().collect()

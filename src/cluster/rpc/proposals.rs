@@ -77,11 +77,11 @@ impl ProposalStream {
 /// Runs until the stream fails. Callers that are still waiting then get a retryable error.
 async fn run(mut client: ClusterClient<Channel>, mut queue: mpsc::Receiver<PendingProposal>) {
     let (out, outgoing) = mpsc::channel(MAX_QUEUED_MESSAGES);
-    let answers = match client.propose(ReceiverStream::new(outgoing)).await {
-        Ok(answers) => answers.into_inner(),
+    let responses = match client.propose(ReceiverStream::new(outgoing)).await {
+        Ok(responses) => responses.into_inner(),
         Err(status) => return tracing::debug!(?status, "cannot send proposals"),
     };
-    if let Err(status) = exchange(&mut queue, &out, answers).await {
+    if let Err(status) = exchange(&mut queue, &out, responses).await {
         tracing::debug!(%status, "the stream of proposals broke");
     }
 }
@@ -89,7 +89,7 @@ async fn run(mut client: ClusterClient<Channel>, mut queue: mpsc::Receiver<Pendi
 async fn exchange(
     queue: &mut mpsc::Receiver<PendingProposal>,
     out: &mpsc::Sender<Proposals>,
-    mut answers: Streaming<Answers>,
+    mut responses: Streaming<Answers>,
 ) -> Result<(), Status> {
     let (mut waiting, mut tickets, mut batch) = (HashMap::<u64, Waiter>::new(), 0_u64, Vec::new());
     loop {
@@ -102,7 +102,7 @@ async fn exchange(
                     out.send(message).await.map_err(|_| Status::unavailable("the stream of proposals is closed"))?;
                 }
             }
-            received = answers.message() => {
+            received = responses.message() => {
                 let received = received?.ok_or_else(|| Status::unavailable("the leader ended the stream of proposals"))?;
                 for Answer { ticket, index } in received.answers {
                     let waiter = waiting.remove(&ticket);

@@ -38,16 +38,16 @@ pub async fn show(call: &Call) -> Result<PageContent> {
 }
 
 fn row(call: &Call, name: &str, key: &Key) -> Markup {
-    let rights = &key.rights;
-    let scopes = rights.scopes.iter().map(ToString::to_string);
+    let permissions = &key.permissions;
+    let scopes = permissions.scopes.iter().map(ToString::to_string);
     html! {
         tr id=(call.row(id("key", name))) {
             td.keep { b { (name) } @if let Some(by) = &key.by { br; span.quiet { "by " (by) } } }
-            td { (scopes.collect::<Vec<_>>().join(", ")) @if !rights.addresses.is_empty() { br; span.quiet { "from " (rights.addresses) } } }
+            td { (scopes.collect::<Vec<_>>().join(", ")) @if !permissions.addresses.is_empty() { br; span.quiet { "from " (permissions.addresses) } } }
             td {
-                @match rights.expires {
+                @match permissions.expires {
                     _ if key.is_paused => span.bad { "paused: the user is locked" },
-                    Some(end) if rights.is_expired(Timestamp::now()) => span.bad { "expired " (last_day(end)) },
+                    Some(end) if permissions.is_expired(Timestamp::now()) => span.bad { "expired " (last_day(end)) },
                     Some(end) => (last_day(end)),
                     None => "no expiry",
                 }
@@ -63,9 +63,9 @@ fn administrators(call: &Call) -> Markup {
     let admins = call.state.properties.distinct_admins(domain);
     let admins = admins.map(|jid| (jid.to_string(), jid.local_user(domain), "everything".into()));
     let delegated_admins = call.state.users.delegated_admins();
-    let delegated_admins = delegated_admins.map(|(name, rights)| {
+    let delegated_admins = delegated_admins.map(|(name, permissions)| {
         let jid = call.service().jid(name);
-        (jid.to_string(), Some(name.clone()), describe(rights))
+        (jid.to_string(), Some(name.clone()), describe(permissions))
     });
     html! {
         div.scroll { table {
@@ -101,12 +101,15 @@ pub async fn new(call: &Call) -> Result<PageContent> {
 
 /// Creates a key and shows its secret, which is never shown again.
 pub async fn create(call: &Call) -> Result<FormOutcome> {
-    let (name, rights, caller) = (
+    let (name, permissions, caller) = (
         call.form.get("name").trim(),
         parse_form(call)?,
         call.caller(),
     );
-    let secret = call.service().create_key(&caller, name, rights).await?;
+    let secret = call
+        .service()
+        .create_key(&caller, name, permissions)
+        .await?;
     let main = html! {
         h1 { "The API key " (name) }
         p { b { "Copy it now. It is not shown again." } }
@@ -141,5 +144,5 @@ pub async fn act(call: &Call) -> Result<FormOutcome> {
         button: "Revoke the key",
         cancel_url: "keys".into(),
     };
-    Ok(question.ask(call))
+    Ok(question.render(call))
 }

@@ -12,7 +12,7 @@ use base64::engine::general_purpose::STANDARD;
 use encoding_rs::Encoding;
 use hearth_base::jid::Localpart;
 use hearth_migrate::csv_users::{CsvUserList, GeneratedPasswords, encoding_for_label};
-use hearth_service::csv_import::{AbsentUserPolicy, CsvImportOptions, CsvUser, Taken};
+use hearth_service::csv_import::{AbsentUserPolicy, CsvImportOptions, CsvImportSummary, CsvUser};
 use hearth_service::{Caller, ServiceError};
 use maud::{Markup, html};
 use tokio::runtime::Handle;
@@ -64,7 +64,7 @@ enum Step {
     /// The number of users processed so far.
     Running(Arc<AtomicUsize>),
     /// The outcome.
-    Finished(Arc<std::result::Result<Taken, ServiceError>>),
+    Finished(Arc<std::result::Result<CsvImportSummary, ServiceError>>),
 }
 
 /// An uploaded and parsed CSV file.
@@ -76,7 +76,7 @@ struct CsvUpload {
     /// How the file was read, with sample rows.
     description: Vec<String>,
     warnings: Vec<String>,
-    preview: Taken,
+    preview: CsvImportSummary,
     /// The passwords generated for new users, as CSV.
     passwords: String,
 }
@@ -260,10 +260,11 @@ async fn read(call: &mut Call, request: &HttpRequest, payload: Payload) -> Resul
         .transpose()
         .map_err(PageError::invalid)?;
     let max_bytes = call.service().config().limits.bulk_body_bytes;
-    let staff = tokio::task::spawn_blocking(move || parse_file(file, max_bytes, encoding)).await;
-    let staff = staff.map_err(|error| PageError::invalid(error.to_string()))??;
-    let description = staff.description();
-    let mut users = staff.users;
+    let user_list =
+        tokio::task::spawn_blocking(move || parse_file(file, max_bytes, encoding)).await;
+    let user_list = user_list.map_err(|error| PageError::invalid(error.to_string()))??;
+    let description = user_list.description();
+    let mut users = user_list.users;
     let generated = GeneratedPasswords::fill(&mut users)
         .map_err(|error| PageError::invalid(error.to_string()))?;
     let caller = Caller {
@@ -280,9 +281,9 @@ async fn read(call: &mut Call, request: &HttpRequest, payload: Payload) -> Resul
         name,
         users,
         rules,
-        ignored: staff.ignored,
+        ignored: user_list.ignored,
         description,
-        warnings: staff.warnings,
+        warnings: user_list.warnings,
         preview,
         passwords,
     })

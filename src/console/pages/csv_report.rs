@@ -1,6 +1,6 @@
 //! Renders the report of a CSV user import.
 
-use hearth_service::csv_import::Taken;
+use hearth_service::csv_import::CsvImportSummary;
 use maud::{Markup, html};
 
 use crate::ui::format::{count, number};
@@ -12,7 +12,7 @@ const MAX_ROWS: usize = 100;
 type Line<'t> = (&'static str, &'static str, &'t str, String);
 
 /// Renders the result or the preview of an import. Rejections and removals come first.
-pub fn outcome(report: &Taken) -> Markup {
+pub fn outcome(report: &CsvImportSummary) -> Markup {
     let refused = report.refused.iter().map(|one| {
         let reason = match one.line {
             0 => one.why.clone(),

@@ -140,7 +140,7 @@ pub async fn remove(call: &Call, owner: Option<&Localpart>) -> Result<FormOutcom
             fields: [fields, vec![("file", text)]].concat(),
             button: "Remove it",
         };
-        return Ok(question.ask(call));
+        return Ok(question.render(call));
     }
     call.service().remove_file(&call.caller(), number).await?;
     let text = format!("The file {} was removed.", file.name);

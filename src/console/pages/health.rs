@@ -82,7 +82,9 @@ pub fn next_to_restart(overview: &Overview) -> Result<&MemberStatus, String> {
         );
     }
     let candidate = |member: &MemberStatus| Candidate {
-        seniority: member.seniority.and_then(|place| u64::try_from(place).ok()),
+        seniority: member
+            .seniority
+            .and_then(|seniority| u64::try_from(seniority).ok()),
         voter: member.voter,
         reachable: member.report.is_some(),
         draining: member.report.as_ref().is_some_and(|own| own.draining),

@@ -154,7 +154,7 @@ pub async fn act(call: &Call) -> Result<FormOutcome> {
             button: "Stop the job",
             cancel_url: "jobs".into(),
         };
-        return Ok(question.ask(call));
+        return Ok(question.render(call));
     }
     call.service().stop_job(&call.caller(), job).await?;
     let text = match is_over {

@@ -48,7 +48,7 @@ fn details(call: &Call, member: &MemberStatus) -> Markup {
         dl.facts {
             div { dt { "Address" } dd.mono { (member.address.as_deref().unwrap_or("none (standalone)")) } }
             div { dt { "Up since" } dd { @if let Some(up) = up { (time(up.joined)) } @else { "down" } } }
-            div { dt { "Seniority" } dd { (member.seniority.map_or_else(|| "–".into(), |place| place.to_string())) } }
+            div { dt { "Seniority" } dd { (member.seniority.map_or_else(|| "–".into(), |seniority| seniority.to_string())) } }
             div { dt { "Sessions" } dd { (number(call.state.sessions.len_on(member.uuid) as u64)) } }
             @if let Some(own) = report {
                 div { dt { "Applied" } dd { "entry " (number(own.applied)) } }

@@ -27,7 +27,7 @@ pub async fn show(call: &Call) -> Result<PageContent> {
             Some(overview) => (health(call, overview)),
             None => h1 { "Overview" },
         }
-        @if let Some(rights) = &call.viewer.operator.permissions { p { "You are a delegated administrator: " (describe(rights)) "." } }
+        @if let Some(permissions) = &call.viewer.operator.permissions { p { "You are a delegated administrator: " (describe(permissions)) "." } }
         (figures(call))
         @if let Some(overview) = &overview {
             h2 { "Nodes" a href="cluster#next" { "Next node to restart" } }

@@ -66,7 +66,7 @@ pub fn of_user(call: &Call, name: &Localpart, user: &User) -> Markup {
             }
         } @else {
             @match &user.permissions {
-                Some(rights) => p { (name) " is a delegated administrator: " (describe(rights)) "." },
+                Some(permissions) => p { (name) " is a delegated administrator: " (describe(permissions)) "." },
                 None => p { (name) " has no administrative permissions." },
             }
             div.tools {
@@ -83,10 +83,10 @@ pub fn of_user(call: &Call, name: &Localpart, user: &User) -> Markup {
 }
 
 /// Describes the scopes and their expiry.
-pub fn describe(rights: &Permissions) -> String {
-    let scopes = rights.scopes.iter().map(Scope::to_string);
+pub fn describe(permissions: &Permissions) -> String {
+    let scopes = permissions.scopes.iter().map(Scope::to_string);
     let scopes = scopes.collect::<Vec<_>>().join(", ");
-    let until = rights.expires.map(last_day);
+    let until = permissions.expires.map(last_day);
     until.map_or_else(
         || scopes.clone(),
         |until| format!("{scopes}, until {until}"),
@@ -197,13 +197,13 @@ pub async fn act(call: &Call, name: &Localpart) -> Result<FormOutcome> {
             ))
         }
         _ => {
-            let rights = parse_form(call)?;
+            let permissions = parse_form(call)?;
             let text = format!(
                 "{name} is a delegated administrator: {}.",
-                describe(&rights)
+                describe(&permissions)
             );
             service
-                .set_delegated_permissions(&caller, name, Some(rights))
+                .set_delegated_permissions(&caller, name, Some(permissions))
                 .await?;
             Ok(FormOutcome::flash(page, text))
         }

@@ -205,7 +205,9 @@ fn owners(node: &Node) -> String {
     let owners = node
         .affiliations()
         .filter(|(_, what)| *what == Affiliation::Owner);
-    let owners = owners.map(|(who, _)| who.as_str()).take(MAX_OWNERS_SHOWN);
+    let owners = owners
+        .map(|(owner, _)| owner.as_str())
+        .take(MAX_OWNERS_SHOWN);
     owners.collect::<Vec<_>>().join(", ")
 }
 
@@ -298,5 +300,5 @@ fn confirm_removal(
         button: "Remove it",
         cancel_url: view.link(&node),
     };
-    question.ask(call)
+    question.render(call)
 }

@@ -201,22 +201,22 @@ fn affiliations(call: &Call, jid: &BareJid, room: &Room) -> Markup {
     const MAX_ROWS: usize = 500;
     let server = call.service().domain();
     let all = room.affiliations.in_order();
-    let about = |who: &str, affiliation: Affiliation| {
+    let about = |affiliate: &str, affiliation: Affiliation| {
         [
             ("name", jid.to_string()),
             ("tab", "people".into()),
-            ("who", who.to_owned()),
+            ("who", affiliate.to_owned()),
             ("affiliation", affiliation.as_str().to_owned()),
         ]
     };
     html! {
         div.scroll { table {
             thead { tr { th { "User or group" } th { "Affiliation" } th { span.unseen { "Actions" } } } }
-            tbody { @for (who, affiliation) in all.iter().take(MAX_ROWS) {
-                @let who = who.jid(server);
-                @let fields = about(&who, *affiliation);
+            tbody { @for (affiliate, affiliation) in all.iter().take(MAX_ROWS) {
+                @let affiliate = affiliate.jid(server);
+                @let fields = about(&affiliate, *affiliation);
                 @let fields = fields.each_ref().map(|(name, value)| (*name, value.as_str()));
-                tr { td { (who) } td { (affiliation.as_str()) } td { (call.action_button("room", "revoke", &fields, "Remove")) } }
+                tr { td { (affiliate) } td { (affiliation.as_str()) } td { (call.action_button("room", "revoke", &fields, "Remove")) } }
             } }
         } }
         (call.form("tools", "room", "grant", html! {
@@ -277,7 +277,7 @@ pub async fn act(call: &Call) -> Result<FormOutcome> {
     let room = NamedRoom::new(jid.domain(), name, call.service().domain());
     let page = link("room", &[("name", &jid), ("tab", call.form.get("tab"))]);
     let (service, caller) = (call.service(), call.caller());
-    let who = call.form.get("who");
+    let target = call.form.get("who");
     let affiliation = || {
         let raw = call.form.get("affiliation");
         let known = Affiliation::ALL.into_iter().find(|one| one.as_str() == raw);
@@ -293,34 +293,34 @@ pub async fn act(call: &Call) -> Result<FormOutcome> {
                 invite: false,
             };
             service
-                .grant_affiliation(&caller, &room, options, &[AffiliateName::Any(who)])
+                .grant_affiliation(&caller, &room, options, &[AffiliateName::Any(target)])
                 .await?;
             Ok(FormOutcome::flash(
                 page,
-                format!("{who} is {} of {name}.", options.affiliation.as_str()),
+                format!("{target} is {} of {name}.", options.affiliation.as_str()),
             ))
         }
         "invite" => {
             let reason = Some(call.form.get("why")).filter(|reason| !reason.is_empty());
-            let invited = [who.to_owned()];
+            let invited = [target.to_owned()];
             service
                 .invite(&caller, &room, &invited, reason.map(Into::into))
                 .await?;
             Ok(FormOutcome::flash(
                 page,
-                format!("{who} is invited to {name}."),
+                format!("{target} is invited to {name}."),
             ))
         }
         "revoke" => {
             let old = affiliation()?;
             service
-                .revoke_affiliation(&caller, &room, old, AffiliateName::Any(who))
+                .revoke_affiliation(&caller, &room, old, AffiliateName::Any(target))
                 .await?;
-            let text = format!("{who} is no longer {} of {name}.", old.as_str());
+            let text = format!("{target} is no longer {} of {name}.", old.as_str());
             let fields = [
                 ("name", jid.as_str()),
                 ("tab", "people"),
-                ("who", who),
+                ("who", target),
                 ("affiliation", old.as_str()),
             ];
             Ok(FormOutcome::flash(page, text).with_undo("Undo", "room", "grant", &fields))
@@ -370,13 +370,13 @@ async fn set_role(call: &Call, room: &NamedRoom<'_>, page: String) -> Result<For
     }
     let role = Role::from_name(call.form.get("role"));
     let reason = Some(call.form.get("reason")).filter(|reason| !reason.is_empty());
-    let who = count(nicks.len(), "occupant", "occupants");
+    let occupants = count(nicks.len(), "occupant", "occupants");
     call.service()
         .set_roles(&call.caller(), room, nicks, role, reason.map(Into::into))
         .await?;
     let text = match role {
-        Some(role) => format!("New role for {who}: {}.", role.as_str()),
-        None => format!("Removed {who} from the room."),
+        Some(role) => format!("New role for {occupants}: {}.", role.as_str()),
+        None => format!("Removed {occupants} from the room."),
     };
     Ok(FormOutcome::flash(page, text))
 }

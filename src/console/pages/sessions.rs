@@ -258,7 +258,7 @@ fn confirm_close(call: &Call, selected: &[&str]) -> FormOutcome {
         button: "Close the sessions",
         cancel_url: "sessions".into(),
     };
-    question.ask(call)
+    question.render(call)
 }
 
 async fn close(call: &Call, selected: &[&str]) -> Result<FormOutcome> {

@@ -150,5 +150,5 @@ pub async fn act(call: &Call) -> Result<FormOutcome> {
         button: "Delete it",
         cancel_url: "webhooks".into(),
     };
-    Ok(question.ask(call))
+    Ok(question.render(call))
 }

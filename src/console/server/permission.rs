@@ -77,11 +77,11 @@ impl Call {
     }
 
     fn has(&self, need: RequiredPermission) -> bool {
-        let who = &self.viewer.operator;
+        let operator = &self.viewer.operator;
         match need {
             RequiredPermission::Nothing => true,
-            RequiredPermission::Scope(scope) => who.has_scope(scope),
-            RequiredPermission::Administrator => who.permissions.is_none(),
+            RequiredPermission::Scope(scope) => operator.has_scope(scope),
+            RequiredPermission::Administrator => operator.permissions.is_none(),
         }
     }
 

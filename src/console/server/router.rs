@@ -74,12 +74,16 @@ impl HttpService for ConsoleRouter {
     }
 
     fn handle(&self, request: HttpRequest, payload: Payload) -> LocalBoxFuture<'_, HttpResponse> {
-        Box::pin(self.0.answer(request, payload))
+        Box::pin(self.0.handle_request(request, payload))
     }
 }
 
 impl Console {
-    async fn answer(self: &Arc<Self>, request: HttpRequest, payload: Payload) -> HttpResponse {
+    async fn handle_request(
+        self: &Arc<Self>,
+        request: HttpRequest,
+        payload: Payload,
+    ) -> HttpResponse {
         let client = origin::client(&self.service, &request);
         if !origin::is_allowed_host(&self.service, &request) {
             return error_page(

@@ -22,7 +22,7 @@ pub struct Confirmation<'q> {
 }
 
 impl Confirmation<'_> {
-    pub fn ask(self, call: &Call) -> FormOutcome {
+    pub fn render(self, call: &Call) -> FormOutcome {
         let (page, action) = self.form;
         let main = html! {
             h1 { (self.title) "?" }

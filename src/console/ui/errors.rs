@@ -60,9 +60,9 @@ impl From<ServiceError> for PageError {
                     "The cluster did not respond in time. You can safely resubmit the form: it is applied only once.",
                 )
             },
-            ServiceError::Temporary(why) => Self::new(
+            ServiceError::Temporary(reason) => Self::new(
                 StatusCode::SERVICE_UNAVAILABLE,
-                format!("Temporarily unavailable: {why}. Try again."),
+                format!("Temporarily unavailable: {reason}. Try again."),
             ),
             ServiceError::OverBudget(over) => {
                 Self::invalid(format!("Nothing was changed: {over}."))
@@ -74,16 +74,16 @@ impl From<ServiceError> for PageError {
                 StatusCode::SERVICE_UNAVAILABLE,
                 "Nothing was changed: this node is too busy. Try again in a moment.",
             ),
-            ServiceError::Internal(why) => internal(&why),
+            ServiceError::Internal(reason) => internal(&reason),
         }
     }
 }
 
 /// Logs the error and shows the user only a reference number that matches the log line.
-fn internal(why: &str) -> PageError {
+fn internal(reason: &str) -> PageError {
     let number = ids::random_bytes::<4>().map_or(0, u32::from_be_bytes);
     let number = format!("{number:08x}");
-    tracing::error!(number, why, "a console request failed");
+    tracing::error!(number, reason, "a console request failed");
     let text = format!("Internal error. For details, search this node's log for {number}.");
     PageError::new(StatusCode::INTERNAL_SERVER_ERROR, text)
 }

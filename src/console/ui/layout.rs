@@ -117,14 +117,12 @@ fn flash_message(call: &Call, message: Message) -> Markup {
 
 fn page_footer(call: &Call) -> Markup {
     let Viewer {
-        operator: who,
-        theme,
-        ..
+        operator, theme, ..
     } = &call.viewer;
-    let own_page = link("user", &[("name", &who.name)]);
+    let own_page = link("user", &[("name", &operator.name)]);
     html! {
         footer {
-            span { "Logged in as " (call.anchor(&own_page, who.name.as_str())) " at " b { (call.service().deps.host) } }
+            span { "Logged in as " (call.anchor(&own_page, operator.name.as_str())) " at " b { (call.service().deps.host) } }
             span.quiet { "Times are in UTC" }
             span.choices {
                 a href="about" { "About" }

@@ -56,9 +56,9 @@ impl<'c> Pages<'c> {
         if let Some(after) = &after {
             request = request.with(&format!("after={after}"));
         }
-        let answer = self.client.execute(&request)?;
-        let link = answer.header(header::LINK);
-        let body = answer.text()?;
+        let response = self.client.execute(&request)?;
+        let link = response.header(header::LINK);
+        let body = response.text()?;
         let (head, items, tail) = split(&body).ok_or("the node's response is not a list")?;
         let count = serde_json::from_str::<Vec<IgnoredAny>>(&format!("[{items}]"))?.len();
         self.remaining = self.remaining.saturating_sub(count);

@@ -64,7 +64,7 @@ fn send(
 ) -> Result<ApiResponse, Failure> {
     let (_, endpoint) = route(verb.target)?;
     let mut request = build_request(verb.target, &path(verb.target, names)?)?;
-    request.path += &given_query(endpoint, matches);
+    request.path += &query_from_args(endpoint, matches);
     if !matches!(endpoint.takes, RequestKind::Nothing) {
         let (body, tag) = body(shell, verb, matches)?;
         (request.body, request.if_match) = (Some(body), tag);
@@ -81,11 +81,11 @@ fn run_once(
     let (_, endpoint) = route(verb.target)?;
     let is_paginated = endpoint
         .page_parameters()
-        .any(|page| is_given(matches, &query_id(page.name)));
+        .any(|page| is_specified(matches, &query_id(page.name)));
     if is_paginated && !verb.columns.is_empty() {
         return list_pages(shell, verb, matches, names);
     }
-    let answer = send(shell, verb, matches, names)?;
+    let response = send(shell, verb, matches, names)?;
     match endpoint.gives {
         ResponseKind::Nothing if verb.many => Ok(()),
         ResponseKind::Nothing => {
@@ -93,22 +93,22 @@ fn run_once(
             shell.done(verb, &first.unwrap_or_default());
             Ok(())
         }
-        ResponseKind::Vcard if answer.status() == 204 => {
+        ResponseKind::Vcard if response.status() == 204 => {
             Err(refusal(Status::NotFound, "there is no vCard"))
         }
-        ResponseKind::Vcard => shell.output.copy(answer.reader()),
+        ResponseKind::Vcard => shell.output.copy(response.reader()),
         ResponseKind::Entity(_)
         | ResponseKind::Json(_)
         | ResponseKind::Changes
         | ResponseKind::Download
             if verb.columns.is_empty() =>
         {
-            shell.output.record(answer.reader())
+            shell.output.record(response.reader())
         }
         ResponseKind::Entity(_)
         | ResponseKind::Json(_)
         | ResponseKind::Changes
-        | ResponseKind::Download => shell.output.list(answer.reader(), verb.columns),
+        | ResponseKind::Download => shell.output.list(response.reader(), verb.columns),
     }
 }
 
@@ -171,10 +171,10 @@ pub fn encoded(text: &str) -> String {
 /// # Errors
 /// There is no such endpoint.
 pub fn query(target: Target, matches: &ArgMatches) -> Result<String, Failure> {
-    Ok(given_query(route(target)?.1, matches))
+    Ok(query_from_args(route(target)?.1, matches))
 }
 
-fn given_query(endpoint: &Endpoint, matches: &ArgMatches) -> String {
+fn query_from_args(endpoint: &Endpoint, matches: &ArgMatches) -> String {
     query_of(parameters(endpoint), matches)
 }
 
@@ -182,7 +182,7 @@ fn query_of(parameters: impl Iterator<Item = &'static Parameter>, matches: &ArgM
     let mut query = String::new();
     for parameter in parameters {
         let id = query_id(parameter.name);
-        if !is_given(matches, &id) {
+        if !is_specified(matches, &id) {
             continue;
         }
         let value = match (parameter.kind, parameter.name) {
@@ -196,7 +196,7 @@ fn query_of(parameters: impl Iterator<Item = &'static Parameter>, matches: &ArgM
     query
 }
 
-fn is_given(matches: &ArgMatches, id: &str) -> bool {
+fn is_specified(matches: &ArgMatches, id: &str) -> bool {
     matches!(matches.try_contains_id(id), Ok(true))
         && matches.value_source(id) == Some(ValueSource::CommandLine)
 }
@@ -259,7 +259,7 @@ fn field_value(
         };
         return Ok(password.map(Value::from));
     }
-    if !is_given(matches, id) {
+    if !is_specified(matches, id) {
         return Ok(None);
     }
     Ok(match field.kind {
@@ -313,9 +313,9 @@ pub fn current(
     };
     let mut request = build_request(target, &path(target, |id| text(matches, id))?)?;
     request.path += &query(target, matches)?;
-    let answer = shell.client.execute(&request)?;
-    let tag = answer.header(header::ETAG);
-    let mut value: Value = answer.json()?;
+    let response = shell.client.execute(&request)?;
+    let tag = response.header(header::ETAG);
+    let mut value: Value = response.json()?;
     if let Some(fields) = value.as_object_mut() {
         fields.remove("modificationDate"); // the server sets it
     }

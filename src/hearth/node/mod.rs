@@ -55,8 +55,8 @@ pub enum StartError {
     Actors(#[from] FatalError),
     #[error(transparent)]
     Open(#[from] OpenError),
-    #[error("the data directory belongs to the domain {stored}, not to {asked}")]
-    Domain { stored: String, asked: String },
+    #[error("the data directory belongs to the domain {stored}, not to {configured}")]
+    Domain { stored: String, configured: String },
     #[error("{0}")]
     Secret(String),
     #[error("this node cannot join a cluster: {0}")]

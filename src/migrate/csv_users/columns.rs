@@ -341,6 +341,6 @@ fn fold_header(header: &str) -> String {
 
 /// Lowercases a text and drops everything but letters and digits.
 pub fn fold(name: &str) -> String {
-    let letters = name.chars().filter(|c| c.is_alphanumeric());
-    letters.flat_map(char::to_lowercase).collect()
+    let chars = name.chars().filter(|c| c.is_alphanumeric());
+    chars.flat_map(char::to_lowercase).collect()
 }

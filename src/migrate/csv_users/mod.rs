@@ -150,23 +150,23 @@ impl CsvUserList {
     pub fn write(users: &[CsvUser]) -> Vec<u8> {
         let header = "\u{feff}username,name,email,password,status,username derived from,groups\n";
         let (mut out, mut line) = (header.to_owned(), 2);
-        for person in users {
-            while line < person.line {
+        for user in users {
+            while line < user.line {
                 out.push('\n');
                 line += 1;
             }
-            let groups = person.groups.as_deref().map(row::join_groups);
+            let groups = user.groups.as_deref().map(row::join_groups);
             let cells = [
-                Some(person.username.as_str()),
-                person.name.as_deref(),
-                person.email.as_deref(),
-                person.password.as_ref().map(Secret::expose),
-                Some(if person.is_inactive {
+                Some(user.username.as_str()),
+                user.name.as_deref(),
+                user.email.as_deref(),
+                user.password.as_ref().map(Secret::expose),
+                Some(if user.is_inactive {
                     "inactive"
                 } else {
                     "active"
                 }),
-                person.derived_from.as_deref(),
+                user.derived_from.as_deref(),
                 groups.as_deref(),
             ];
             let row = cells.map(|cell| quoted(cell.unwrap_or_default())).join(",") + "\n";

@@ -25,15 +25,15 @@ impl GeneratedPasswords {
     /// The operating system's random number generator fails.
     pub fn fill(users: &mut [CsvUser]) -> Result<Self, NoRandomness> {
         // A user may have several rows, and they must agree on the password.
-        let with_password = users.iter().filter(|person| person.password.is_some());
+        let with_password = users.iter().filter(|user| user.password.is_some());
         let with_password: HashSet<String> = with_password.filter_map(username).collect();
         let mut generated: HashMap<String, String> = HashMap::new();
-        for person in users {
-            let Some(name) = username(person).filter(|name| !with_password.contains(name)) else {
+        for user in users {
+            let Some(name) = username(user).filter(|name| !with_password.contains(name)) else {
                 continue;
             };
             let password = generated.get(&name).cloned().map_or_else(generate, Ok)?;
-            person.password = Some(Secret::new(&*password));
+            user.password = Some(Secret::new(&*password));
             generated.insert(name, password);
         }
         Ok(Self(generated))
@@ -52,8 +52,8 @@ impl GeneratedPasswords {
     }
 }
 
-fn username(person: &CsvUser) -> Option<String> {
-    let name = person.username.split('@').next()?;
+fn username(user: &CsvUser) -> Option<String> {
+    let name = user.username.split('@').next()?;
     Some(Localpart::parse(name).ok()?.to_string())
 }
 

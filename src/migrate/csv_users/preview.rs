@@ -21,13 +21,13 @@ pub struct SampleRow {
 }
 
 impl SampleRow {
-    fn new(person: &CsvUser) -> Self {
+    fn new(user: &CsvUser) -> Self {
         Self {
-            line: person.line,
-            username: person.username.clone(),
-            name: person.name.clone().unwrap_or_default(),
-            email: person.email.clone().unwrap_or_default(),
-            groups: person.groups.clone().unwrap_or_default(),
+            line: user.line,
+            username: user.username.clone(),
+            name: user.name.clone().unwrap_or_default(),
+            email: user.email.clone().unwrap_or_default(),
+            groups: user.groups.clone().unwrap_or_default(),
         }
     }
 

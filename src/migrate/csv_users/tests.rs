@@ -7,16 +7,16 @@ use super::*;
 /// The username, name, email, password and groups of each row.
 fn parsed(bytes: &[u8]) -> Vec<String> {
     let list = CsvUserList::read(bytes, None).unwrap();
-    let line = |person: &CsvUser| {
+    let line = |user: &CsvUser| {
         let text = |text: &Option<String>| text.clone().unwrap_or_default();
-        let password = person
+        let password = user
             .password
             .as_ref()
             .map(Secret::expose)
             .unwrap_or_default();
-        let groups = person.groups.clone().unwrap_or_default().join("+");
-        let (name, email) = (text(&person.name), text(&person.email));
-        format!("{}/{name}/{email}/{password}/{groups}", person.username)
+        let groups = user.groups.clone().unwrap_or_default().join("+");
+        let (name, email) = (text(&user.name), text(&user.email));
+        format!("{}/{name}/{email}/{password}/{groups}", user.username)
     };
     list.users.iter().map(line).collect()
 }
@@ -94,7 +94,7 @@ fn the_canonical_form_round_trips() {
     assert_eq!(parsed(&written), parsed(PLAIN.as_bytes()));
     let lines = |bytes: &[u8]| {
         let users = CsvUserList::read(bytes, None).unwrap().users;
-        users.iter().map(|person| person.line).collect::<Vec<_>>()
+        users.iter().map(|user| user.line).collect::<Vec<_>>()
     };
     let sparse = b"Staff\r\n\r\nuser;name\r\nann;Ann\r\n\r\n;\r\nbob;\r\n";
     assert_eq!(lines(sparse), [4, 7]);

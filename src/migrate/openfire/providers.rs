@@ -121,13 +121,13 @@ impl Openfire {
     pub(super) fn report_unsupported_providers(&mut self, domain: &Domain) {
         self.begin_part(Part::Users);
         if let Some(classes) = self.unsupported_providers("user") {
-            let who = if self.names.is_empty() {
+            let subject = if self.names.is_empty() {
                 "those"
             } else {
                 "some"
             };
             let reason = format!(
-                "{who} of {domain} are not in this database but elsewhere ({classes}), which Hearth cannot query: create them in Hearth with passwords, then import their data"
+                "{subject} of {domain} are not in this database but elsewhere ({classes}), which Hearth cannot query: create them in Hearth with passwords, then import their data"
             );
             self.report.require_decision("accounts", reason);
         } else if self.names.is_empty() && !self.is_in_directory() {

@@ -29,7 +29,7 @@ impl Contacts {
     pub fn record(&mut self, mut row: Row) {
         let number = |column| row.number(column).unwrap_or(-1);
         let (id, sub) = (number("rosterid"), number("sub"));
-        let (asks, is_asked) = (number("ask") == 0, number("recv") == 1);
+        let (pending_out, pending_in) = (number("ask") == 0, number("recv") == 1);
         let subscription = match sub {
             0 => Subscription::None,
             1 => Subscription::To,
@@ -40,10 +40,10 @@ impl Contacts {
         let owner = row.take("username").unwrap_or_default();
         let jid = row.take("jid").unwrap_or_default();
         let list = self.lists.entry(owner).or_default();
-        if is_asked && !subscription.has_from() {
+        if pending_in && !subscription.has_from() {
             let stanza = row.take("stanza").unwrap_or_default();
             list.push((id, Entry::Request(jid.clone(), stanza)));
-            if !asks && subscription == Subscription::None {
+            if !pending_out && subscription == Subscription::None {
                 return; // only a pending request, not a roster item
             }
         }
@@ -52,7 +52,7 @@ impl Contacts {
             nickname: row.text("nick").map(|nick| sanitized(nick, NICKNAME_MAX)),
             groups: Vec::new(),
             subscription,
-            asked: asks,
+            asked: pending_out,
             approved: false,
         };
         list.push((id, Entry::Contact(contact)));

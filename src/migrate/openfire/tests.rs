@@ -221,9 +221,9 @@ fn a_room_is_imported_before_its_vcard() {
             "vCards of 1 rooms: these rooms are gone",
         ],
     );
-    let place = |is_it: fn(&Line) -> bool| lines.iter().position(is_it);
-    let room = place(|line| matches!(line, Line::Room(_)));
-    let vcard = place(|line| match line {
+    let index_of = |is_it: fn(&Line) -> bool| lines.iter().position(is_it);
+    let room = index_of(|line| matches!(line, Line::Room(_)));
+    let vcard = index_of(|line| match line {
         Line::RoomVcard(vcard) => vcard.room.room == "lobby" && vcard.xml.contains("R0lGODlh"),
         _ => false,
     });

@@ -122,7 +122,7 @@ proptest! {
     fn a_stray_line_never_drops_a_row_silently(
         names in proptest::collection::vec("[a-z]{1,5}", 1..5),
         foreign in prop::sample::select(vec!["pg_dump: dumping contents of table \"public.ofuser\"", "Connection closed", "\u{1b}[0m"]),
-        place: prop::sample::Index,
+        position: prop::sample::Index,
     ) {
         let values: Values = names.into_iter().map(|name| (name, None)).collect();
         for (dump, is_mysql) in [
@@ -131,7 +131,7 @@ proptest! {
             (as_mysql(&values).replace("),(", "),\n("), true),
         ] {
             let mut lines: Vec<&str> = dump.lines().collect();
-            lines.insert(place.index(lines.len()), foreign);
+            lines.insert(position.index(lines.len()), foreign);
             let dump = lines.join("\n");
             if let Ok(read) = rows(dump.as_bytes(), is_mysql) {
                 prop_assert_eq!(read.0.len(), values.len(), "{}", dump);

@@ -6,7 +6,7 @@ use std::path::Path;
 use hearth_base::clock::Timestamp;
 use hearth_base::jid::{Domain, Jid, Localpart};
 use hearth_base::secrets::{Credential, ScramHash, Secret};
-use hearth_service::export::{JSON_NS, PERSON_NS};
+use hearth_service::export::{JSON_NS, PERSONAL_DATA_NS};
 use hearth_service::import::check;
 use hearth_service::import::line::{Account, Contact, Line, Roster, Seen};
 use hearth_service::pubsub::vcard4;
@@ -240,7 +240,7 @@ impl Accounts {
         };
         let text = |name| {
             element
-                .child(name, PERSON_NS)
+                .child(name, PERSONAL_DATA_NS)
                 .map(|text| text.text().into_owned())
         };
         let stamp = |name| element.attr(name).and_then(parse_time);
@@ -436,7 +436,7 @@ impl ExportVisitor for Accounts {
             }
             ("user", name, namespace) => match (name, namespace) {
                 ("scram-credentials", SCRAM) => self.add_credential(owner, &part),
-                ("person", PERSON_NS) => self.add_account_details(owner, &part),
+                ("person", PERSONAL_DATA_NS) => self.add_account_details(owner, &part),
                 ("query", ns::ROSTER) | ("presence", _) => self.roster(owner, &part),
                 ("query", ns::PRIVACY) => self.privacy(owner, &part),
                 ("vCard", ns::VCARD) => {

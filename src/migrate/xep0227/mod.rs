@@ -112,11 +112,11 @@ fn read(path: &Path, wrap: ReaderWrapper, visitor: &mut impl ExportVisitor) -> R
 
 /// Reads a file, and returns the names of the files that it includes.
 fn read_file(input: impl Read, visitor: &mut impl ExportVisitor) -> Result<Vec<String>> {
-    let mut pieces = XmlChunkReader::new(input, is_large);
+    let mut chunks = XmlChunkReader::new(input, is_large);
     let (mut ancestors, mut owner, mut included) =
         (Vec::<Element>::new(), String::new(), Vec::new());
-    while let Some(piece) = pieces.read()? {
-        match piece {
+    while let Some(chunk) = chunks.read()? {
+        match chunk {
             XmlChunk::Begin(element) => {
                 if element.name() == "host" {
                     visitor.host(element.attr("jid").unwrap_or_default())?;

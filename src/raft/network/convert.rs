@@ -91,13 +91,13 @@ pub fn from_append_request(
 }
 
 pub fn append_response(result: StreamAppendResult<TypeConfig>) -> wire::AppendResponse {
-    use wire::append_response::Result as Answer;
+    use wire::append_response::Result as WireResult;
     let outcome = match result {
-        Ok(last) => Answer::Matched(wire::Matched {
+        Ok(last) => WireResult::Matched(wire::Matched {
             last: last.map(log_id),
         }),
-        Err(StreamAppendError::Conflict(at)) => Answer::Conflict(log_id(at)),
-        Err(StreamAppendError::HigherVote(other)) => Answer::Higher(vote(&other)),
+        Err(StreamAppendError::Conflict(at)) => WireResult::Conflict(log_id(at)),
+        Err(StreamAppendError::HigherVote(other)) => WireResult::Higher(vote(&other)),
     };
     wire::AppendResponse {
         result: Some(outcome),
@@ -107,12 +107,14 @@ pub fn append_response(result: StreamAppendResult<TypeConfig>) -> wire::AppendRe
 pub fn from_append_response(
     response: wire::AppendResponse,
 ) -> Result<StreamAppendResult<TypeConfig>, Status> {
-    use wire::append_response::Result as Answer;
+    use wire::append_response::Result as WireResult;
     Ok(
         match response.result.ok_or_else(|| missing("the result"))? {
-            Answer::Matched(matched) => Ok(matched.last.map(from_log_id)),
-            Answer::Conflict(at) => Err(StreamAppendError::Conflict(from_log_id(at))),
-            Answer::Higher(other) => Err(StreamAppendError::HigherVote(from_vote(Some(other))?)),
+            WireResult::Matched(matched) => Ok(matched.last.map(from_log_id)),
+            WireResult::Conflict(at) => Err(StreamAppendError::Conflict(from_log_id(at))),
+            WireResult::Higher(other) => {
+                Err(StreamAppendError::HigherVote(from_vote(Some(other))?))
+            }
         },
     )
 }

@@ -3,7 +3,7 @@
 use std::borrow::Cow;
 
 use hearth_migrate::csv_users::{CsvUserList, SampleRow};
-use hearth_service::csv_import::Taken;
+use hearth_service::csv_import::CsvImportSummary;
 use hearth_service::import::line::Line;
 use schemars::generate::SchemaSettings;
 use schemars::{JsonSchema, Schema, SchemaGenerator};
@@ -13,7 +13,7 @@ use serde::Serialize;
 #[derive(Serialize, JsonSchema)]
 pub struct CsvImportResult {
     #[serde(flatten)]
-    pub taken: Taken,
+    pub taken: CsvImportSummary,
     #[serde(flatten)]
     pub parsing: CsvParsing,
 }
@@ -36,14 +36,14 @@ pub struct CsvParsing {
 }
 
 impl From<&CsvUserList> for CsvParsing {
-    fn from(staff: &CsvUserList) -> Self {
+    fn from(user_list: &CsvUserList) -> Self {
         Self {
-            columns: staff.columns.clone(),
-            ignored: staff.ignored.clone(),
-            encoding: staff.encoding,
-            separator: staff.separator,
-            warnings: staff.warnings.clone(),
-            sample: staff.sample(),
+            columns: user_list.columns.clone(),
+            ignored: user_list.ignored.clone(),
+            encoding: user_list.encoding,
+            separator: user_list.separator,
+            warnings: user_list.warnings.clone(),
+            sample: user_list.sample(),
         }
     }
 }

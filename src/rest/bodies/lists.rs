@@ -7,7 +7,7 @@ use super::cluster::{ClusterMember, ClusterMembers};
 use super::devices::{Device, Devices};
 use super::jobs::{Job, JobFailure, JobFailures, Jobs};
 use super::keys::{ApiKey, ApiKeys};
-use super::permissions::{RightsList, UserRights};
+use super::permissions::{PermissionsList, UserPermissions};
 use super::webhooks::{Webhook, Webhooks};
 
 pub trait JsonList {
@@ -35,7 +35,7 @@ json_list!(ApiKeys, keys, ApiKey);
 json_list!(Devices, devices, Device);
 json_list!(JobFailures, failures, JobFailure);
 json_list!(Jobs, jobs, Job);
-json_list!(RightsList, rights, UserRights);
+json_list!(PermissionsList, rights, UserPermissions);
 json_list!(Webhooks, webhooks, Webhook);
 
 impl JsonList for ClusterMembers {

@@ -10,7 +10,8 @@ use super::DateTime;
 /// Makes a user an administrator, or a delegated administrator with scopes.
 #[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-pub struct RightsRequest {
+#[schemars(rename = "RightsRequest")]
+pub struct PermissionsRequest {
     /// Whether the user becomes an administrator. It cannot be combined with `scopes`.
     #[serde(default)]
     pub administrator: bool,
@@ -29,13 +30,15 @@ pub struct RightsRequest {
 
 /// All administrators and delegated administrators.
 #[derive(Serialize, JsonSchema)]
-pub struct RightsList {
-    pub rights: Vec<UserRights>,
+#[schemars(rename = "RightsList")]
+pub struct PermissionsList {
+    pub rights: Vec<UserPermissions>,
 }
 
 /// An administrator or a delegated administrator.
 #[derive(Serialize, JsonSchema)]
-pub struct UserRights {
+#[schemars(rename = "UserRights")]
+pub struct UserPermissions {
     /// The username, or the JID of an administrator of another domain.
     pub username: String,
     /// Whether the user may do everything. Administrators have no scopes.
@@ -56,11 +59,14 @@ pub struct Grant {
 }
 
 impl From<&Permissions> for Grant {
-    fn from(rights: &Permissions) -> Self {
-        let addresses = rights.addresses.split(", ").filter(|one| !one.is_empty());
+    fn from(permissions: &Permissions) -> Self {
+        let addresses = permissions
+            .addresses
+            .split(", ")
+            .filter(|one| !one.is_empty());
         Self {
-            scopes: rights.scopes.iter().map(ToString::to_string).collect(),
-            expires: rights.expires.map(DateTime),
+            scopes: permissions.scopes.iter().map(ToString::to_string).collect(),
+            expires: permissions.expires.map(DateTime),
             addresses: addresses.map(str::to_owned).collect(),
         }
     }

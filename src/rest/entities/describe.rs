@@ -43,34 +43,34 @@ macro_rules! readable {
 macro_rules! entity {
     (
         $(#[doc = $doc:literal])+
-        pub struct $name:ident $(<$life:lifetime>)? ($root:literal $(, $other:literal)*) {
+        pub struct $name:ident $(<$lifetime:lifetime>)? ($root:literal $(, $other:literal)*) {
             $(
                 $(#[doc = $field_doc:literal])+
-                $field:ident: $type:ty => $place:expr
+                $field:ident: $type:ty => $spec:expr
             ),* $(,)?
         }
     ) => {
         $crate::entities::describe::entity! {
             $(#[doc = $doc])+
-            pub struct $name $(<$life>)? ($root $(, $other)*) {
-                $($(#[doc = $field_doc])+ $field: $type => $place,)*
+            pub struct $name $(<$lifetime>)? ($root $(, $other)*) {
+                $($(#[doc = $field_doc])+ $field: $type => $spec,)*
             }
             json { $($field),* }
         }
     };
     (
         $(#[doc = $doc:literal])+
-        pub struct $name:ident $(<$life:lifetime>)? ($root:literal $(, $other:literal)*) {
+        pub struct $name:ident $(<$lifetime:lifetime>)? ($root:literal $(, $other:literal)*) {
             $(
                 $(#[doc = $field_doc:literal])+
-                $field:ident: $type:ty => $place:expr
+                $field:ident: $type:ty => $spec:expr
             ),* $(,)?
         }
         json { $($ordered:ident),* $(,)? }
     ) => {
         $(#[doc = $doc])+
         #[derive(Clone, Debug, Default, PartialEq, Eq)]
-        pub struct $name $(<$life>)? {
+        pub struct $name $(<$lifetime>)? {
             $($(#[doc = $field_doc])+ pub $field: $type,)*
         }
 
@@ -87,62 +87,62 @@ macro_rules! entity {
 
             /// The wire mapping of each field, by field name.
             #[allow(non_upper_case_globals)]
-            mod places {
+            mod field_specs {
                 #[allow(unused_imports)]
                 use $crate::entities::field_spec::{FieldSpec, attribute, bare, element, wrapped};
-                $(pub const $field: FieldSpec = $place;)*
+                $(pub const $field: FieldSpec = $spec;)*
             }
 
-            impl $(<$life>)? Entity for $name $(<$life>)? {
+            impl $(<$lifetime>)? Entity for $name $(<$lifetime>)? {
                 const XML_ROOT: &'static str = $root;
                 const OTHER_ROOTS: &'static [&'static str] = &[$($other),*];
                 const NAME: &'static str = stringify!($name);
-                const PLACES: &'static [FieldSpec] = &[$(places::$field),*];
+                const FIELD_SPECS: &'static [FieldSpec] = &[$(field_specs::$field),*];
 
                 fn write_xml_fields(&self, name: &str, fields: Selection, out: &mut XmlWriter) {
                     out.open(name);
-                    $(if fields.has(places::$field.name) {
-                        self.$field.write_xml(&places::$field, out);
+                    $(if fields.has(field_specs::$field.name) {
+                        self.$field.write_xml(&field_specs::$field, out);
                     })*
                     out.close(name);
                 }
 
                 fn write_json_fields(&self, fields: Selection, out: &mut JsonWriter) {
                     out.begin_object();
-                    $(if fields.has(places::$ordered.name) {
-                        self.$ordered.write_json(&places::$ordered, out);
+                    $(if fields.has(field_specs::$ordered.name) {
+                        self.$ordered.write_json(&field_specs::$ordered, out);
                     })*
                     out.end_object();
                 }
 
                 fn field_type(name: &str) -> Option<FieldType> {
-                    $(if name == places::$field.name {
-                        return places::$field.field_type.or(Some(<$type as Field>::TYPE));
+                    $(if name == field_specs::$field.name {
+                        return field_specs::$field.field_type.or(Some(<$type as Field>::TYPE));
                     })*
                     None
                 }
 
                 fn field_value(&self, name: &str, key: Option<&str>) -> FieldValue<'_> {
-                    $(if name == places::$field.name {
+                    $(if name == field_specs::$field.name {
                         return Field::value(&self.$field, key);
                     })*
                     FieldValue::Null
                 }
 
                 fn read_xml(element: &Element) -> Result<Self, FieldError> {
-                    Ok(Self { $($field: Shape::read_xml(&places::$field, element)?,)* })
+                    Ok(Self { $($field: Shape::read_xml(&field_specs::$field, element)?,)* })
                 }
 
                 fn read_json(node: &Node) -> Result<Self, FieldError> {
-                    Ok(Self { $($field: Shape::read_json(&places::$field, node)?,)* })
+                    Ok(Self { $($field: Shape::read_json(&field_specs::$field, node)?,)* })
                 }
 
                 fn schema() -> serde_json::Value {
                     let mut object = schema::object($root, concat!($($doc, "\n"),+));
                     $(
                         let described = concat!($($field_doc, "\n"),+);
-                        object["properties"][places::$field.name] =
-                            <$type as Shape>::schema(&places::$field, described);
+                        object["properties"][field_specs::$field.name] =
+                            <$type as Shape>::schema(&field_specs::$field, described);
                     )*
                     object
                 }
@@ -157,14 +157,14 @@ macro_rules! list {
         $(#[doc = $doc:literal])+
         pub struct $name:ident($root:literal) {
             $(#[doc = $field_doc:literal])+
-            $field:ident: $type:ty => $place:expr
+            $field:ident: $type:ty => $spec:expr
         } of $item:ty
     ) => {
         $crate::entities::describe::entity! {
             $(#[doc = $doc])+
             pub struct $name($root) {
                 $(#[doc = $field_doc])+
-                $field: $type => $place
+                $field: $type => $spec
             }
         }
 
@@ -173,7 +173,7 @@ macro_rules! list {
             const ITEMS: $crate::entities::field_spec::FieldSpec = {
                 #[allow(unused_imports)]
                 use $crate::entities::field_spec::bare;
-                $place
+                $spec
             };
         }
     };

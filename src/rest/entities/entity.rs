@@ -38,7 +38,7 @@ pub trait Entity: Default {
     /// Its name among OpenAPI's schemas.
     const NAME: &'static str;
     /// The wire mappings of its fields, in XML order.
-    const PLACES: &'static [FieldSpec];
+    const FIELD_SPECS: &'static [FieldSpec];
 
     /// Writes the selected fields as an element called `name`.
     fn write_xml_fields(&self, name: &str, fields: Selection, out: &mut XmlWriter);
@@ -154,14 +154,14 @@ pub fn read_top<E: Entity>(node: &Node) -> Result<E, FieldError> {
     let node = without_root::<E>(node);
     match node.value {
         Json::Object(_) => E::read_json(node),
-        Json::List(_) if matches!(E::PLACES, [only] if only.is_bare()) => E::read_json(node),
+        Json::List(_) if matches!(E::FIELD_SPECS, [only] if only.is_bare()) => E::read_json(node),
         _ => Err(FieldError::new("The body must be an object", node.at)),
     }
 }
 
 /// COMPAT(openfire): some documented examples wrap the object in the name of the XML root.
 fn without_root<E: Entity>(node: &Node) -> &Node {
-    let is_field = |name: &str| E::PLACES.iter().any(|place| place.name == name);
+    let is_field = |name: &str| E::FIELD_SPECS.iter().any(|spec| spec.name == name);
     match &node.value {
         Json::Object(members) => match members.as_slice() {
             [(name, inner)] if name == E::XML_ROOT && !is_field(name) => match inner.value {

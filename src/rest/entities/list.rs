@@ -63,8 +63,8 @@ macro_rules! text {
                 Ok(element.text.clone().into())
             }
 
-            fn read_json_item(place: &FieldSpec, node: &Node) -> Result<Self, FieldError> {
-                read_text(place, node).map(Into::into)
+            fn read_json_item(spec: &FieldSpec, node: &Node) -> Result<Self, FieldError> {
+                read_text(spec, node).map(Into::into)
             }
 
             fn stands_alone(value: &Json) -> bool {

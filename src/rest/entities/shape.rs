@@ -240,24 +240,24 @@ macro_rules! always {
         impl Shape for $type {
 
             #[inline(always)]
-            fn write_xml(&self, place: &FieldSpec, out: &mut XmlWriter) {
-                Some(*self).write_xml(place, out);
+            fn write_xml(&self, spec: &FieldSpec, out: &mut XmlWriter) {
+                Some(*self).write_xml(spec, out);
             }
 
-            fn write_json(&self, place: &FieldSpec, out: &mut JsonWriter) {
-                Some(*self).write_json(place, out);
+            fn write_json(&self, spec: &FieldSpec, out: &mut JsonWriter) {
+                Some(*self).write_json(spec, out);
             }
 
-            fn read_xml(place: &FieldSpec, parent: &Element) -> Result<Self, FieldError> {
-                Option::read_xml(place, parent).map(Option::unwrap_or_default)
+            fn read_xml(spec: &FieldSpec, parent: &Element) -> Result<Self, FieldError> {
+                Option::read_xml(spec, parent).map(Option::unwrap_or_default)
             }
 
-            fn read_json(place: &FieldSpec, parent: &Node) -> Result<Self, FieldError> {
-                Option::read_json(place, parent).map(Option::unwrap_or_default)
+            fn read_json(spec: &FieldSpec, parent: &Node) -> Result<Self, FieldError> {
+                Option::read_json(spec, parent).map(Option::unwrap_or_default)
             }
 
-            fn schema(place: &FieldSpec, description: &str) -> Value {
-                Option::<Self>::schema(place, description)
+            fn schema(spec: &FieldSpec, description: &str) -> Value {
+                Option::<Self>::schema(spec, description)
             }
         }
     )*};

@@ -35,7 +35,7 @@ pub async fn list(call: Call) -> Result<Response> {
     let state = call.state().await?;
     let (_, room) = room(&call, &state)?;
     let affiliates = room.affiliations.list(affiliation(list)).into_iter();
-    let jids = affiliates.map(|who| who.jid(call.service.domain()));
+    let jids = affiliates.map(|affiliate| affiliate.jid(call.service.domain()));
     Ok(list_response(list, jids.collect(), call.accept))
 }
 

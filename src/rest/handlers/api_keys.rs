@@ -125,10 +125,10 @@ fn requested_permissions(body: ApiKeyRequest, name: &str) -> Result<Permissions>
 }
 
 fn entity(name: &str, key: &Key) -> ApiKey {
-    let rate = key.rights.rate;
+    let rate = key.permissions.rate;
     ApiKey {
         name: name.to_owned(),
-        grant: Grant::from(&key.rights),
+        grant: Grant::from(&key.permissions),
         rate: rate.map(|Rate { requests, seconds }| RateLimit { requests, seconds }),
         created: DateTime(key.created),
         used: key.last_used.map(DateTime),

@@ -9,17 +9,17 @@ use serde_json::Value;
 
 use super::api_keys;
 use super::users::{local_user, not_found, unknown_user};
-use crate::bodies::permissions::{Grant, RightsList, RightsRequest, UserRights};
+use crate::bodies::permissions::{Grant, PermissionsList, PermissionsRequest, UserPermissions};
 use crate::request::error::{ApiError, Result, map};
 use crate::request::{Call, DONE, Response};
 
 /// `GET /hearth/v1/rights`
 pub async fn list(call: Call) -> Result<Response> {
     let (state, domain) = (call.state().await?, call.service.domain());
-    let of = |username: String, administrator: bool, rights: &Permissions| UserRights {
+    let of = |username: String, administrator: bool, permissions: &Permissions| UserPermissions {
         username,
         administrator,
-        grant: Grant::from(rights),
+        grant: Grant::from(permissions),
     };
     let administrators = state.properties.distinct_admins(domain).map(|jid| {
         let user = jid.local_user(domain);
@@ -27,19 +27,20 @@ pub async fn list(call: Call) -> Result<Response> {
         of(name, true, &Permissions::default())
     });
     let delegates = state.users.delegated_admins();
-    let delegates = delegates.map(|(name, rights)| of(name.to_string(), false, rights));
+    let delegates = delegates.map(|(name, permissions)| of(name.to_string(), false, permissions));
     let rights = administrators.chain(delegates).collect();
-    Ok(Response::json_list(RightsList { rights }))
+    Ok(Response::json_list(PermissionsList { rights }))
 }
 
 /// `PUT /hearth/v1/users/{username}/rights`
 pub async fn grant(call: Call) -> Result<Response> {
-    let (body, raw_username): (RightsRequest, _) = (api_keys::read_json(&call)?, call.param(0));
+    let (body, raw_username): (PermissionsRequest, _) =
+        (api_keys::read_json(&call)?, call.param(0));
     let (name, caller) = (local_user(&call, unknown_user)?, &call.caller);
     let done = if !body.administrator {
-        let rights = parse(&body.scopes, &body.expires, &body.addresses, raw_username)?;
+        let permissions = parse(&body.scopes, &body.expires, &body.addresses, raw_username)?;
         call.service
-            .set_delegated_permissions(caller, &name, Some(rights))
+            .set_delegated_permissions(caller, &name, Some(permissions))
             .await
     } else if !body.scopes.is_empty() {
         let message = "An administrator can do everything, and needs no scopes";

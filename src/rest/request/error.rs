@@ -138,9 +138,9 @@ impl From<ServiceError> for ApiError {
             ServiceError::Refused(
                 refusal @ (Refusal::AdministratorsOnly
                 | Refusal::KeyRevoked
-                | Refusal::NoAssistant
+                | Refusal::DelegationRevoked
                 | Refusal::LacksScope(_)
-                | Refusal::BeyondRights),
+                | Refusal::ExceedsOwnPermissions),
             ) => Self {
                 message: refusal.to_string().into(),
                 ..Self::plain(StatusCode::FORBIDDEN, "")
@@ -158,16 +158,16 @@ impl From<ServiceError> for ApiError {
                 ..Self::plain(StatusCode::PAYLOAD_TOO_LARGE, "")
             },
             ServiceError::TooLarge => Self::plain(StatusCode::PAYLOAD_TOO_LARGE, ""),
-            ServiceError::Unavailable(why) => {
+            ServiceError::Unavailable(reason) => {
                 if let Some(left_out) = LIMIT.due() {
-                    tracing::warn!(%why, left_out, "responded with 503: the cluster is unavailable");
+                    tracing::warn!(%reason, left_out, "responded with 503: the cluster is unavailable");
                 }
                 unavailable("The cluster cannot answer now")
             }
-            ServiceError::Temporary(why) => unavailable(why),
+            ServiceError::Temporary(reason) => unavailable(reason),
             ServiceError::Overloaded => unavailable("Too many requests are waiting already"),
-            ServiceError::Internal(why) => {
-                tracing::error!(why, "responded with 500");
+            ServiceError::Internal(reason) => {
+                tracing::error!(reason, "responded with 500");
                 Self::plain(StatusCode::INTERNAL_SERVER_ERROR, "")
             }
         }

@@ -14,7 +14,7 @@ const USERS: Section = section("Users", Area::Users);
 const GROUPS: Section = section("User Group", Area::Groups);
 const MEMBERSHIPS: Section = section("Users", Area::Groups);
 const ROSTERS: Section = section("Users", Area::Rosters);
-const RIGHTS: Section = section("Users", Area::Keys);
+const PERMISSIONS: Section = section("Users", Area::Keys);
 const DEVICES: Section = section("Users", Area::Sessions);
 const FILES: Section = section("Files", Area::Users);
 const PRIVACY: Section = section("Users", Area::Privacy);
@@ -238,14 +238,14 @@ pub static OWN_ROUTES: &[Route] = &[
         path: "/users/{username}/rights",
         endpoints: &[
             put(
-                RIGHTS,
+                PERMISSIONS,
                 "Make a user an administrator, or a delegated administrator with scopes",
                 handler!(permissions::grant),
             )
-            .takes_json::<bodies::permissions::RightsRequest>()
+            .takes_json::<bodies::permissions::PermissionsRequest>()
             .refusals(&[404, 409]),
             delete(
-                RIGHTS,
+                PERMISSIONS,
                 "Revoke a user's administrative permissions",
                 handler!(permissions::revoke),
             )
@@ -255,11 +255,11 @@ pub static OWN_ROUTES: &[Route] = &[
     Route {
         path: "/rights",
         endpoints: &[get(
-            RIGHTS,
+            PERMISSIONS,
             "List administrators and delegated administrators with their permissions",
             handler!(permissions::list),
         )
-        .gives_json::<bodies::permissions::RightsList>()
+        .gives_json::<bodies::permissions::PermissionsList>()
         .keyed_by_non_unique("username")],
     },
     Route {

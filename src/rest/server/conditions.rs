@@ -53,8 +53,8 @@ impl Conditions {
             matches: tag_list(request, &header::IF_MATCH)?,
             none_matches: tag_list(request, &header::IF_NONE_MATCH)?,
         };
-        let is_asked = conditions != Self::default() || is_bearer(request);
-        Ok(is_asked.then_some(conditions))
+        let is_requested = conditions != Self::default() || is_bearer(request);
+        Ok(is_requested.then_some(conditions))
     }
 
     /// Parses the values of the two headers.
@@ -70,7 +70,7 @@ impl Conditions {
             matches: read(matches, &header::IF_MATCH)?,
             none_matches: read(none_matches, &header::IF_NONE_MATCH)?,
         };
-        Ok(Some(conditions).filter(|asked| *asked != Self::default()))
+        Ok(Some(conditions).filter(|parsed| *parsed != Self::default()))
     }
 
     /// Attaches the precondition to a write.
@@ -177,19 +177,19 @@ fn text(version: Option<Tag>, body: &[u8]) -> String {
 async fn buffer(response: Response) -> Response {
     let Response::Stream {
         content_type,
-        chunks: mut pieces,
+        mut chunks,
     } = response
     else {
         return response;
     };
     let mut bytes = BytesMut::new();
-    while let Some(chunk) = pieces.next().await {
+    while let Some(chunk) = chunks.next().await {
         bytes.extend_from_slice(&chunk);
         if bytes.len() > TAGGED_MAX {
-            let pieces = stream::iter([bytes.freeze()]).chain(pieces).boxed_local();
+            let chunks = stream::iter([bytes.freeze()]).chain(chunks).boxed_local();
             return Response::Stream {
                 content_type,
-                chunks: pieces,
+                chunks,
             };
         }
     }

@@ -72,7 +72,7 @@ mod tests {
 
     #[test]
     fn a_misspelled_parameter_is_rejected() {
-        let asked = |query: &str| is_requested(&Query::parse(query)).ok();
+        let requested = |query: &str| is_requested(&Query::parse(query)).ok();
         for (query, expected) in [
             ("", Some(false)),
             ("search=dryRun&laundry=1", Some(false)),
@@ -81,15 +81,15 @@ mod tests {
             ("dryRun=True&dryRun=true", Some(true)),
             ("dryRun=true&dryRun=false", None),
         ] {
-            assert_eq!(asked(query), expected, "{query}");
+            assert_eq!(requested(query), expected, "{query}");
         }
         for name in [
             "dryrun", "dry_run", "dry-run", "DryRun", "dry", "+dryRun", "isDryRun",
         ] {
-            assert_eq!(asked(&format!("{name}=true")), None, "{name}");
+            assert_eq!(requested(&format!("{name}=true")), None, "{name}");
         }
         for value in ["", "=", "=1", "=yes", "=treu", "=true+"] {
-            assert_eq!(asked(&format!("dryRun{value}")), None, "{value}");
+            assert_eq!(requested(&format!("dryRun{value}")), None, "{value}");
         }
     }
 }

@@ -53,7 +53,10 @@ pub(super) async fn check_rate(
     {
         return Ok(());
     }
-    match (key.rights.rate, service.check_rate_limit(name, key).await) {
+    match (
+        key.permissions.rate,
+        service.check_rate_limit(name, key).await,
+    ) {
         (Some(rate), Some(wait)) => Err(rate_limit_error(rate, wait, path)),
         _ => Ok(()),
     }

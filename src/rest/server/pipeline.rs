@@ -51,13 +51,13 @@ impl HttpService for Api {
                 }
                 _ => &request_metrics::UNMATCHED,
             };
-            let answer = match target {
+            let response = match target {
                 Some(target) => self.handle(&request, &heads, payload, target).await,
                 None => Err(ApiError::plain(StatusCode::NOT_FOUND, &heads.path)),
             };
-            let answer = answer.unwrap_or_else(|error| error_response(&error, &heads));
-            meter.record(started, &answer);
-            answer
+            let response = response.unwrap_or_else(|error| error_response(&error, &heads));
+            meter.record(started, &response);
+            response
         })
     }
 }

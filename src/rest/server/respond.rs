@@ -71,8 +71,8 @@ pub fn with_headers(status: StatusCode) -> HttpResponseBuilder {
 }
 
 /// `applied` is the last log index that a local read reflects.
-pub fn respond((answer, tag): Tagged, applied: Option<u64>, heads: &RequestInfo) -> HttpResponse {
-    let status = match &answer {
+pub fn respond((reply, tag): Tagged, applied: Option<u64>, heads: &RequestInfo) -> HttpResponse {
+    let status = match &reply {
         Response::Empty(status) | Response::Body { status, .. } => *status,
         Response::Stream { .. }
         | Response::List(_)
@@ -87,7 +87,7 @@ pub fn respond((answer, tag): Tagged, applied: Option<u64>, heads: &RequestInfo)
         response.insert_header((header::ETAG, tag));
         response.insert_header((header::ACCESS_CONTROL_EXPOSE_HEADERS, "etag"));
     }
-    let mut response = match answer {
+    let mut response = match reply {
         Response::Empty(_) => response.finish(),
         Response::List(rows) => return respond((rows.into_response(), None), applied, heads),
         Response::Body {
@@ -97,15 +97,15 @@ pub fn respond((answer, tag): Tagged, applied: Option<u64>, heads: &RequestInfo)
         } => response.content_type(content_type).body(bytes),
         Response::Stream {
             content_type,
-            chunks: pieces,
+            chunks,
         } => {
-            let pieces = pieces.map(Ok::<_, Infallible>);
-            response.content_type(content_type).streaming(pieces)
+            let chunks = chunks.map(Ok::<_, Infallible>);
+            response.content_type(content_type).streaming(chunks)
         }
-        Response::EventStreamRequest(pieces) => {
+        Response::EventStreamRequest(chunks) => {
             response.insert_header(("x-accel-buffering", "no")); // nginx would buffer the events
-            let pieces = pieces.map(Ok::<_, Infallible>);
-            response.content_type("text/event-stream").streaming(pieces)
+            let chunks = chunks.map(Ok::<_, Infallible>);
+            response.content_type("text/event-stream").streaming(chunks)
         }
         Response::Download(Download {
             name,

@@ -53,11 +53,11 @@ impl HttpService for Starting {
     }
 
     fn handle(&self, request: HttpRequest, _: Payload) -> LocalBoxFuture<'_, HttpResponse> {
-        Box::pin(ready(answer(&RequestInfo::of(&request))))
+        Box::pin(ready(starting_response(&RequestInfo::of(&request))))
     }
 }
 
-fn answer(heads: &RequestInfo) -> HttpResponse {
+fn starting_response(heads: &RequestInfo) -> HttpResponse {
     let path = heads.path.strip_prefix(Base::Openfire.path());
     let path = path.unwrap_or_default();
     if path == "/system/liveness" || path.starts_with("/system/liveness/") {

@@ -133,8 +133,8 @@ impl From<ServiceError> for Reply {
                     ..Self::error(StatusCode::SERVICE_UNAVAILABLE, Code::Unavailable)
                 }
             }
-            ServiceError::Internal(why) => {
-                tracing::error!(why, "answered 500");
+            ServiceError::Internal(reason) => {
+                tracing::error!(reason, "answered 500");
                 Self::error(StatusCode::INTERNAL_SERVER_ERROR, Code::Internal)
             }
         }

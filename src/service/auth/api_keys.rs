@@ -44,7 +44,7 @@ impl Service {
             AuditText::with_details(format!("created API key {name}"), describe(&permissions));
         let create = Change::Create {
             name: name.to_owned(),
-            rights: permissions,
+            permissions,
             secret: Digest::of(secret.expose()),
             by: delegated_admin(caller),
         };
@@ -70,7 +70,7 @@ impl Service {
         let by = delegated_admin(caller);
         let update = Change::Update {
             name,
-            rights: permissions,
+            permissions,
             by,
         };
         self.execute_audited(caller, text, Command::Keys(update))
@@ -116,7 +116,7 @@ impl Service {
     pub fn verify_key(&self, state: &State, offered: &str, from: IpAddr) -> Option<NamedKey> {
         let (name, _) = offered.strip_prefix(PREFIX)?.split_once('_')?;
         let (key, now) = (state.keys.get(name)?, Timestamp::now());
-        let is_usable = !key.is_paused && key.rights.is_valid(now, from);
+        let is_usable = !key.is_paused && key.permissions.is_valid(now, from);
         let is_valid = is_usable && key.accepts(&Digest::of(offered), now);
         is_valid.then(|| (name.to_owned(), Arc::clone(key)))
     }
@@ -124,7 +124,7 @@ impl Service {
     /// Counts a request against the key's cluster-wide rate limit. Returns the time to wait if the
     /// limit is reached.
     pub async fn check_rate_limit(&self, name: &str, key: &Key) -> Option<Duration> {
-        let rate = key.rights.rate?;
+        let rate = key.permissions.rate?;
         let quota = Quota {
             requests: rate.requests,
             window: Duration::from_secs(rate.seconds.into()),

@@ -79,7 +79,8 @@ pub struct CsvImportOptions {
 
 /// What a CSV import changed, or would change.
 #[derive(Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub struct Taken {
+#[schemars(rename = "Taken")]
+pub struct CsvImportSummary {
     /// The users who were created.
     pub created: Vec<String>,
     /// The users who were updated.
@@ -129,11 +130,11 @@ pub struct RefusedRow {
 }
 
 impl RefusedRow {
-    fn row(row: &CsvUser, why: impl Into<String>) -> Self {
+    fn row(row: &CsvUser, reason: impl Into<String>) -> Self {
         Self {
             line: row.line,
             username: row.username.clone(),
-            why: why.into(),
+            why: reason.into(),
         }
     }
 }
@@ -150,7 +151,7 @@ impl Service {
         rows: Vec<CsvUser>,
         options: CsvImportOptions,
         on_progress: impl Fn(),
-    ) -> Result<Taken, ServiceError> {
+    ) -> Result<CsvImportSummary, ServiceError> {
         check_scopes(caller, &rows)?;
         // An idempotency key covers a single command, and an import is idempotent without one.
         let caller = &Caller {
@@ -159,12 +160,12 @@ impl Service {
         };
         let state = self.read_for(caller).await?;
         let mut plan = Plan::new(&state, self, rows, options)?;
-        let mut summary = Taken {
+        let mut summary = CsvImportSummary {
             same: plan.same,
             absent: plan.absent,
             refused: std::mem::take(&mut plan.refused),
             notices: std::mem::take(&mut plan.notices),
-            ..Taken::default()
+            ..CsvImportSummary::default()
         };
         self.create_csv_users(caller, plan.new, &mut summary, &on_progress)
             .await?;
@@ -176,18 +177,18 @@ impl Service {
             false => self.delete_user(caller, name).await,
         };
         let leaving = plan.leaving.into_iter().map(|name| async {
-            let why = refusal(leave(name.clone()).await)?;
+            let reason = refusal(leave(name.clone()).await)?;
             on_progress();
-            Ok::<_, ServiceError>((name, why))
+            Ok::<_, ServiceError>((name, reason))
         });
         let left: Vec<_> = stream::iter(leaving)
             .buffered(CONCURRENT_CHANGES)
             .try_collect()
             .await?;
-        for (name, why) in left {
-            match why {
+        for (name, reason) in left {
+            match reason {
                 None => summary.left.push(name.to_string()),
-                Some(why) => summary.refuse(0, &name, why),
+                Some(reason) => summary.refuse(0, &name, reason),
             }
         }
         Ok(summary)
@@ -268,7 +269,7 @@ impl Service {
         &self,
         caller: &Caller,
         new: Vec<NewUser>,
-        summary: &mut Taken,
+        summary: &mut CsvImportSummary,
         on_progress: &impl Fn(),
     ) -> Result<(), ServiceError> {
         // A refused name may belong to an account that somebody else has just created.
@@ -281,21 +282,21 @@ impl Service {
             // One refused account fails the whole batch, so each is then created separately.
             let is_one_refused = refusal(created)?.is_some();
             for one in batch {
-                let why = match is_one_refused {
+                let reason = match is_one_refused {
                     false => None,
                     true => {
                         let account = vec![one.account.clone()];
                         refusal(self.create_users(caller, account).await)?
                     }
                 };
-                match why {
+                match reason {
                     None => {
                         summary.created.push(one.name.to_string());
                         if !one.groups.is_empty() {
                             joining.push((one.line, one.name.clone(), one.groups.clone()));
                         }
                     }
-                    Some(why) => summary.refuse(one.line, &one.name, why),
+                    Some(reason) => summary.refuse(one.line, &one.name, reason),
                 }
             }
         }
@@ -307,9 +308,9 @@ impl Service {
             .buffered(CONCURRENT_CHANGES)
             .try_collect()
             .await?;
-        for (line, name, why) in joined {
-            if let Some(why) = why {
-                summary.refuse(line, &name, why);
+        for (line, name, reason) in joined {
+            if let Some(reason) = reason {
+                summary.refuse(line, &name, reason);
             }
         }
         Ok(())
@@ -319,24 +320,24 @@ impl Service {
         &self,
         caller: &Caller,
         changes: Vec<UserUpdate>,
-        summary: &mut Taken,
+        summary: &mut CsvImportSummary,
         on_progress: &impl Fn(),
     ) -> Result<(), ServiceError> {
         let changing = changes.into_iter().map(|change| async move {
             let (line, name, descriptions) =
                 (change.line, change.name.to_string(), change.descriptions());
-            let why = refusal(self.change_one(caller, change).await)?;
+            let reason = refusal(self.change_one(caller, change).await)?;
             on_progress();
-            Ok::<_, ServiceError>((line, name, descriptions, why))
+            Ok::<_, ServiceError>((line, name, descriptions, reason))
         });
         let changed: Vec<_> = stream::iter(changing)
             .buffered(CONCURRENT_CHANGES)
             .try_collect()
             .await?;
-        for (line, username, changes, why) in changed {
-            match why {
+        for (line, username, changes, reason) in changed {
+            match reason {
                 None => summary.changed.push(ChangedUser { username, changes }),
-                Some(why) => summary.refuse(line, &username, why),
+                Some(reason) => summary.refuse(line, &username, reason),
             }
         }
         Ok(())
@@ -361,12 +362,12 @@ impl Service {
     }
 }
 
-impl Taken {
-    fn refuse(&mut self, line: u64, username: &str, why: String) {
+impl CsvImportSummary {
+    fn refuse(&mut self, line: u64, username: &str, reason: String) {
         self.refused.push(RefusedRow {
             line,
             username: username.to_owned(),
-            why,
+            why: reason,
         });
     }
 }
@@ -383,7 +384,7 @@ fn job_line(
 ) -> Result<Line, ServiceError> {
     let requests = match refusal(done)? {
         None => Ok(recorder.take()),
-        Some(why) => Err(line_error(why, name.to_owned())),
+        Some(reason) => Err(line_error(reason, name.to_owned())),
     };
     Ok(Line { number, requests })
 }
@@ -406,7 +407,7 @@ fn refusal(done: Result<(), ServiceError>) -> Result<Option<String>, ServiceErro
         Ok(()) => Ok(None),
         Err(
             error @ ServiceError::Refused(
-                Refusal::KeyRevoked | Refusal::NoAssistant | Refusal::LacksScope(_),
+                Refusal::KeyRevoked | Refusal::DelegationRevoked | Refusal::LacksScope(_),
             ),
         ) => Err(error),
         Err(error @ (ServiceError::Refused(_) | ServiceError::Invalid(_))) => {
@@ -417,7 +418,7 @@ fn refusal(done: Result<(), ServiceError>) -> Result<Option<String>, ServiceErro
 }
 
 impl Invalid {
-    fn csv_import(why: impl Into<String>) -> Self {
-        Self::Import(why.into())
+    fn csv_import(reason: impl Into<String>) -> Self {
+        Self::Import(reason.into())
     }
 }

@@ -2,12 +2,12 @@
 
 use std::fmt;
 
-use super::{Notices, Taken};
+use super::{CsvImportSummary, Notices};
 
 /// The maximum number of names shown per section.
 const SHOWN_MAX: usize = 20;
 
-impl Taken {
+impl CsvImportSummary {
     /// Whether the import creates, updates and removes no user.
     pub fn changes_nothing(&self) -> bool {
         self.created.is_empty() && self.changed.is_empty() && self.left.is_empty()
@@ -35,7 +35,7 @@ impl fmt::Display for Notices {
     }
 }
 
-impl fmt::Display for Taken {
+impl fmt::Display for CsvImportSummary {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let changed = self.changed.iter();
         let changed = changed.map(|one| format!("{}: {}", one.username, one.changes.join(", ")));

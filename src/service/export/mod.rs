@@ -22,7 +22,7 @@ use hearth_state::{Command, State, audit};
 use hearth_store::TableReader;
 
 use self::account::Account;
-pub use self::personal::PERSON_NS;
+pub use self::personal::PERSONAL_DATA_NS;
 pub use self::server::{JSON_NS, SERVER_NS};
 use self::xml::XmlWriter;
 use super::archive::Archive;

@@ -16,7 +16,7 @@ use crate::auth::credentials::is_admin;
 use crate::files::file_url;
 
 /// The XML namespace of this data.
-pub const PERSON_NS: &str = "urn:hearth:person:0";
+pub const PERSONAL_DATA_NS: &str = "urn:hearth:person:0";
 
 pub fn write(account: &Account, xml: &mut XmlWriter) -> io::Result<()> {
     let state = account.state();
@@ -25,7 +25,7 @@ pub fn write(account: &Account, xml: &mut XmlWriter) -> io::Result<()> {
     let user = state.users.get(account.username);
     let time = |at: Option<Timestamp>| at.map(Timestamp::to_stamp).unwrap_or_default();
     let attributes = [
-        ("xmlns", PERSON_NS),
+        ("xmlns", PERSONAL_DATA_NS),
         ("created", &*time(user.map(|user| user.created))),
         ("modified", &*time(user.map(|user| user.modified))),
         ("locked", &*time(since)),

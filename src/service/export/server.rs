@@ -108,10 +108,10 @@ fn name(address: &Address, domain: &Domain) -> RoomName {
 
 fn room(address: &Address, room: &StoredRoom, domain: &Domain) -> Room {
     let affiliations = room.affiliations.in_order().into_iter();
-    let affiliated = affiliations.map(|(who, affiliation)| Affiliated {
-        jid: who.jid(domain),
+    let affiliated = affiliations.map(|(affiliate, affiliation)| Affiliated {
+        jid: affiliate.jid(domain),
         affiliation,
-        nickname: match who {
+        nickname: match affiliate {
             Affiliate::User(jid) => room.affiliations.nick(jid).map(ToString::to_string),
             Affiliate::Group(_) => None,
         },
@@ -160,7 +160,7 @@ fn nodes(
         created: Some(stored.created),
         settings: stored.config.settings(),
         affiliations: affiliations
-            .map(|(who, affiliation)| (who.to_string(), affiliation))
+            .map(|(jid, affiliation)| (jid.to_string(), affiliation))
             .collect(),
         subscriptions: subscriptions
             .map(|(jid, subscription)| (jid.to_string(), subscription))

@@ -107,13 +107,13 @@ fn source() -> ExportSource {
     }
 }
 
-fn export_xml(source: &ExportSource, who: &[&str], secrets: bool) -> String {
+fn export_xml(source: &ExportSource, usernames: &[&str], secrets: bool) -> String {
     let contents = ExportOptions {
         secrets,
         is_personal: !secrets,
         server: secrets,
     };
-    let (mut out, names) = (Vec::new(), who.iter().map(|who| name(who)));
+    let (mut out, names) = (Vec::new(), usernames.iter().map(|username| name(username)));
     let names: Vec<Localpart> = names.collect();
     write(&mut out, source, names.iter(), contents).unwrap();
     let text = String::from_utf8(out).unwrap();

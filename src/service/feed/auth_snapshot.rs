@@ -45,7 +45,7 @@ impl Service {
     /// Whether the caller's permissions have not expired.
     pub fn has_unexpired_permissions(&self, caller: &Caller) -> bool {
         let now = Timestamp::now();
-        let key = caller.api_key.as_ref().map(|(_, key)| &key.rights);
+        let key = caller.api_key.as_ref().map(|(_, key)| &key.permissions);
         let permissions = key.or(caller.delegated_permissions.as_deref());
         permissions.is_none_or(|permissions| !permissions.is_expired(now))
     }

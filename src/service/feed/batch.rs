@@ -57,7 +57,7 @@ impl Batch {
         reader: &mut Reader,
         filter: &Filter,
     ) -> Result<usize, FollowError> {
-        let (found, epoch) = (reader.next().await?, reader.position().life);
+        let (found, epoch) = (reader.next().await?, reader.position().epoch);
         for news in &found {
             let entry = &*news.entry;
             for (offset, _, event) in filter.events(epoch, news) {

@@ -93,7 +93,7 @@ impl ChangesLostEvent {
         Self {
             specversion: CLOUDEVENTS_VERSION,
             id: lost.now.to_string(),
-            source: source(lost.now.life),
+            source: source(lost.now.epoch),
             kind: "changes.lost",
             gap: Gap::new(lost, requested),
         }

@@ -44,7 +44,7 @@ impl Filter {
         wanted.map(move |(offset, touch)| {
             let event = u32::try_from(offset).unwrap_or(u32::MAX);
             let position = Position {
-                life: epoch,
+                epoch,
                 index: entry.index,
                 event: Some(entry.offset.saturating_add(event)),
             };
@@ -53,7 +53,7 @@ impl Filter {
     }
 
     fn event(&self, position: Position, entry: &Entry, touch: &ItemChange) -> ChangeEvent {
-        let (kind, epoch) = (touch.kind.name(), position.life);
+        let (kind, epoch) = (touch.kind.name(), position.epoch);
         let change = match touch.change_kind {
             ChangeKind::Created => "created",
             ChangeKind::Updated => "updated",

@@ -126,7 +126,7 @@ impl Service {
     /// The position of this log index.
     pub fn position(&self, index: u64) -> Position {
         Position {
-            life: Epoch::of(self.deps.backups.cluster),
+            epoch: Epoch::of(self.deps.backups.cluster),
             index,
             event: None,
         }
@@ -146,7 +146,7 @@ impl Service {
         let now = self.position(state.index);
         let position = after.unwrap_or(now);
         let lost = || FollowError::PositionExpired(self.too_old(&state));
-        if position.life != now.life || position.order() > now.order() {
+        if position.epoch != now.epoch || position.order() > now.order() {
             return Err(lost());
         }
         let (table, changes) = (Arc::clone(&self.deps.tables), state.changes.clone());

@@ -74,7 +74,7 @@ proptest! {
             let events = roster_events(&world.apply(command.clone()));
             for (owner, roster) in all_rosters(&world.state) {
                 let has_changed = before.get(&owner).is_some_and(|old| *old != roster);
-                let has_event = events.iter().any(|(name, deed)| *name == owner || *deed == ChangeKind::Invalidated);
+                let has_event = events.iter().any(|(name, change_kind)| *name == owner || *change_kind == ChangeKind::Invalidated);
                 prop_assert!(has_event || !has_changed, "no event for {} after {:?}", owner, command);
             }
         }

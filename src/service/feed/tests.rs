@@ -80,8 +80,16 @@ fn cursor(
     index: u64,
     event: Option<u32>,
 ) -> Option<(u64, usize)> {
-    let life = Epoch::of(Uuid::nil());
-    let found = cursor_after(table, changes, &Position { life, index, event });
+    let epoch = Epoch::of(Uuid::nil());
+    let found = cursor_after(
+        table,
+        changes,
+        &Position {
+            epoch,
+            index,
+            event,
+        },
+    );
     found.unwrap().map(|cursor| (cursor.number, cursor.skip))
 }
 

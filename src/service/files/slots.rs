@@ -102,7 +102,7 @@ fn free_at(state: &State, fault: FileRefusal, size: u64) -> Option<Timestamp> {
     match fault {
         FileRefusal::DailyQuotaExceeded(until) => Some(until),
         FileRefusal::Full => space_available_at(state, size),
-        FileRefusal::Taken => None,
+        FileRefusal::AlreadyExists => None,
     }
 }
 

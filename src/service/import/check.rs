@@ -175,8 +175,8 @@ pub fn node(node: Node, limits: Limits, now: Timestamp) -> Checked<NodeImport> {
         // The source server persisted these items, whatever the node's configuration says.
         settings.push(Setting::Persists(true));
     }
-    let affiliation = |(who, what): (String, _)| Ok((jid(&who)?.into_bare(), what));
-    let subscription = |(who, how): (String, _)| Ok((jid(&who)?, how));
+    let affiliation = |(address, what): (String, _)| Ok((jid(&address)?.into_bare(), what));
+    let subscription = |(address, how): (String, _)| Ok((jid(&address)?, how));
     let item = |item: super::line::Item| {
         let publisher = item.publisher.as_deref().map(jid).transpose()?;
         Ok(pubsub::ImportedItem {
@@ -320,15 +320,18 @@ pub fn room(room: Room, server: &Domain) -> Checked<Definition> {
     let mut nicks = Vec::new();
     let mut affiliations = Vec::new();
     for one in room.affiliations {
-        let who = jid(&one.jid)?;
-        let name = groupjid::decode(&who);
+        let affiliate = jid(&one.jid)?;
+        let name = groupjid::decode(&affiliate);
         let nick = one.nickname.filter(|nick| !nick.is_empty());
         if let Some(nick) = nick.and_then(|nick| Resource::parse(&nick).ok()) {
-            nicks.push((who.bare.clone(), nick));
+            nicks.push((affiliate.bare.clone(), nick));
         }
         affiliations.push(AffiliationEntry {
             affiliation: one.affiliation,
-            name: name.map_or_else(|| UserOrGroup::Jid(who.bare.into()), UserOrGroup::Group),
+            name: name.map_or_else(
+                || UserOrGroup::Jid(affiliate.bare.into()),
+                UserOrGroup::Group,
+            ),
             must_be_unique: false,
         });
     }

@@ -252,6 +252,7 @@ fn has_same_affiliations(old: &StoredRoom, new: &Definition) -> bool {
     });
     let wanted: HashMap<_, _> = wanted.collect();
     let present = old.affiliations.in_order();
-    let is_same = |(who, rank): &(&Affiliate, Affiliation)| wanted.get(*who) == Some(rank);
+    let is_same =
+        |(affiliate, rank): &(&Affiliate, Affiliation)| wanted.get(*affiliate) == Some(rank);
     present.len() == wanted.len() && present.iter().all(is_same)
 }

@@ -12,7 +12,10 @@ const CHUNKS_PER_WINDOW: u32 = 32;
 /// The maximum number of lines in one chunk of this caller's job. A chunk runs only when all of its
 /// lines are charged, so a key with a low rate gets small chunks.
 pub(super) fn max_chunk_lines(caller: &Caller, max: usize) -> usize {
-    let rate = caller.api_key.as_ref().and_then(|(_, key)| key.rights.rate);
+    let rate = caller
+        .api_key
+        .as_ref()
+        .and_then(|(_, key)| key.permissions.rate);
     let lines = rate.and_then(|rate| usize::try_from(rate.requests / CHUNKS_PER_WINDOW).ok());
     lines.map_or(max, |lines| lines.clamp(1, max))
 }

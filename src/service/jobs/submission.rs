@@ -35,7 +35,7 @@ pub struct JobUpload<'s> {
     known: u64,
     lines: Vec<Line>,
     size: usize,
-    pieces: Vec<Chunk>,
+    chunks: Vec<Chunk>,
     /// By line number, for the lines that have not been sent yet.
     expected: Vec<(u64, ExpectedError)>,
     pacer: Pacer,
@@ -91,7 +91,7 @@ impl<'s> JobUpload<'s> {
             known,
             lines: Vec::new(),
             size: 0,
-            pieces: Vec::new(),
+            chunks: Vec::new(),
             expected: Vec::new(),
             pacer: Pacer::default(),
             digest: UploadDigest::default(),
@@ -168,8 +168,8 @@ impl<'s> JobUpload<'s> {
         if self.expected.len() >= CHUNK_LINES {
             self.send_expected().await?;
         }
-        let buffered_bytes: usize = self.pieces.iter().map(|piece| piece.lines.len()).sum();
-        match buffered_bytes >= ENTRY_BYTES || self.pieces.len() >= ENTRY_CHUNKS_MAX {
+        let buffered_bytes: usize = self.chunks.iter().map(|chunk| chunk.lines.len()).sum();
+        match buffered_bytes >= ENTRY_BYTES || self.chunks.len() >= ENTRY_CHUNKS_MAX {
             true => self.send().await,
             false => Ok(()),
         }
@@ -205,7 +205,7 @@ impl<'s> JobUpload<'s> {
             DecodeError::NeedsFormat(_) => ServiceError::Temporary(error.to_string()),
             error => ServiceError::internal(error),
         })?;
-        self.pieces.push(Chunk {
+        self.chunks.push(Chunk {
             count: lines.len() as u64,
             lines: encoded.into(),
         });
@@ -214,12 +214,12 @@ impl<'s> JobUpload<'s> {
 
     async fn send(&mut self) -> Result<(), ServiceError> {
         self.send_expected().await?;
-        let pieces = std::mem::take(&mut self.pieces);
-        let count: u64 = pieces.iter().map(|piece| piece.count).sum();
+        let chunks = std::mem::take(&mut self.chunks);
+        let count: u64 = chunks.iter().map(|chunk| chunk.count).sum();
         let add = Change::Add(NewChunks {
             job: self.job,
             offset: self.sent,
-            chunks: pieces,
+            chunks,
         });
         self.commit(Step::Added(self.sent + count), add).await?;
         self.sent += count;

@@ -119,14 +119,14 @@ impl Service {
             let name = host_port(server);
             let mut connection = match Connection::open(server, &trust).await {
                 Ok(connection) => connection,
-                Err(why) => {
-                    let step = match why {
+                Err(error) => {
+                    let step = match error {
                         LdapError::Certificate(_) | LdapError::Tls(_) => "certificate",
                         _ => "connection",
                     };
                     check.bad(
                         step,
-                        format!("{name}: {why}. {}", connection_advice(&why, server)),
+                        format!("{name}: {error}. {}", connection_advice(&error, server)),
                     );
                     continue;
                 }
@@ -148,9 +148,9 @@ impl Service {
                     check.good("reader", format!("{name} lets in {bind_dn}"));
                     first.get_or_insert(connection);
                 }
-                Err(why) => {
+                Err(error) => {
                     let bind_advice = "Set ldap.adminDN to the full DN of an entry that may read users and groups, and ldap.adminPassword to its password";
-                    check.bad("reader", format!("{name}: {why}. {bind_advice}"));
+                    check.bad("reader", format!("{name}: {error}. {bind_advice}"));
                 }
             }
         }
@@ -186,20 +186,20 @@ impl Service {
                 );
                 return check.bad(STEP, says);
             }
-            Err(why) => return check.bad(STEP, why.to_string()),
+            Err(error) => return check.bad(STEP, error.to_string()),
         };
-        let dn = &found.person.entry.dn;
+        let dn = &found.user.entry.dn;
         let state = self.local();
-        let account = state.users.get(&found.person.username);
+        let account = state.users.get(&found.user.username);
         let account = account.and_then(|user| user.entry.as_ref());
-        if account.is_some_and(|account| account.is_different_user(&found.person.entry)) {
+        if account.is_some_and(|account| account.is_different_user(&found.user.entry)) {
             let says = format!(
                 "{dn} is a different person than the owner of the account {name}, and cannot log in until that account is deleted"
             );
             return check.bad(STEP, says);
         }
         match bind(connection, dn, password).await {
-            Ok(None) if found.person.entry.disabled => {
+            Ok(None) if found.user.entry.disabled => {
                 check.bad(
                     STEP,
                     format!("the password of {dn} is right, but the account is disabled there"),
@@ -238,29 +238,29 @@ async fn check_users(settings: &Settings, connection: &mut Connection, check: &m
                 match user_entry::read(settings, &entry, Timestamp::now()) {
                     Ok(found) => {
                         warnings.add_user(&found);
-                        if !found.person.entry.shows_password_changes() {
+                        if !found.user.entry.shows_password_changes() {
                             undetectable += 1;
-                            first_undetectable.get_or_insert_with(|| found.person.username.clone());
+                            first_undetectable.get_or_insert_with(|| found.user.username.clone());
                         }
-                        has_names |= found.person.name.is_some();
-                        has_mail |= found.person.email.is_some();
+                        has_names |= found.user.name.is_some();
+                        has_mail |= found.user.email.is_some();
                         if names.len() < MAX_EXAMPLES {
-                            names.push(found.person.username.to_string());
+                            names.push(found.user.username.to_string());
                         }
                     }
-                    Err(why) => {
+                    Err(reason) => {
                         unusable += 1;
-                        first_reason.get_or_insert(why);
+                        first_reason.get_or_insert(reason);
                     }
                 }
             }
             warnings.add_referrals(results.references);
             Ok::<(), LdapError>(())
         };
-        if let Err(why) = search.await {
+        if let Err(error) = search.await {
             check.bad(
                 STEP,
-                format!("below {base}: {why}. {}", search_advice(&why)),
+                format!("below {base}: {error}. {}", search_advice(&error)),
             );
             return false;
         }
@@ -344,10 +344,10 @@ async fn check_groups(settings: &Settings, connection: &mut Connection, check: &
             }
             Ok::<(), LdapError>(())
         };
-        if let Err(why) = search.await {
+        if let Err(error) = search.await {
             check.bad(
                 STEP,
-                format!("below {base}: {why}. {}", search_advice(&why)),
+                format!("below {base}: {error}. {}", search_advice(&error)),
             );
             return false;
         }
@@ -373,15 +373,15 @@ async fn check_groups(settings: &Settings, connection: &mut Connection, check: &
 }
 
 /// What to change if a server cannot be reached.
-fn connection_advice(why: &LdapError, server: &Server) -> String {
+fn connection_advice(error: &LdapError, server: &Server) -> String {
     const WRONG_TLS_MODE: &str = "Mostly the port is that of the other kind: set ldap.startTlsEnabled to true and ldap.sslEnabled to false for port 389, and the other way round for port 636";
-    match why {
-        LdapError::Connection(why) if why.kind() == ErrorKind::UnexpectedEof => WRONG_TLS_MODE.into(),
+    match error {
+        LdapError::Connection(error) if error.kind() == ErrorKind::UnexpectedEof => WRONG_TLS_MODE.into(),
         LdapError::Connection(_) | LdapError::Timeout => "Check ldap.host and ldap.port, and any firewall in between: TLS usually uses port 636, StartTLS port 389".into(),
-        LdapError::Certificate(why) if why.contains("another name") => {
+        LdapError::Certificate(detail) if detail.contains("another name") => {
             format!("Set ldap.host to a name in the certificate's subjectAltName, or issue a certificate that lists {} there. The common name (CN) is ignored", server.host)
         }
-        LdapError::Certificate(why) if why.contains("nobody") => "Name a file with the certificate of its issuer: directory.ca in the configuration of every node".into(),
+        LdapError::Certificate(detail) if detail.contains("nobody") => "Name a file with the certificate of its issuer: directory.ca in the configuration of every node".into(),
         LdapError::Certificate(_) => "The directory server needs a new certificate".into(),
         LdapError::Tls(_) | LdapError::Malformed => WRONG_TLS_MODE.into(),
         LdapError::Refused(_) => "The server offers no StartTLS: set ldap.sslEnabled to true, with port 636".into(),
@@ -390,8 +390,8 @@ fn connection_advice(why: &LdapError, server: &Server) -> String {
 }
 
 /// What to change if a search for users or groups fails.
-fn search_advice(why: &LdapError) -> &'static str {
-    let LdapError::Refused(outcome) = why else {
+fn search_advice(error: &LdapError) -> &'static str {
+    let LdapError::Refused(outcome) = error else {
         return "The connection broke; try again, or set ldap.readTimeout higher";
     };
     match outcome.code {

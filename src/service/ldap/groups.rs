@@ -171,20 +171,20 @@ impl SyncRun<'_> {
             };
             let old = self.state.groups.get(name);
             let new = self.members_of(at, found, &index_by_dn);
-            let people = old.map(|old| old.members().cloned().collect::<BTreeSet<_>>());
-            let people = people.unwrap_or_default();
+            let old_members = old.map(|old| old.members().cloned().collect::<BTreeSet<_>>());
+            let old_members = old_members.unwrap_or_default();
             let entry = old.and_then(|old| old.entry.as_ref());
             let is_same = entry.is_some_and(|entry| {
                 entry.missing_since.is_none() && *entry.dn == *group.dn && entry.id == group.id
             }) && old.is_some_and(|old| old.description == group.description);
-            if !is_same || new != people {
+            if !is_same || new != old_members {
                 changes.push(SyncedGroup {
                     name: Arc::clone(name),
                     dn: group.dn.as_str().into(),
                     id: group.id,
                     description: group.description.clone(),
-                    joined: new.difference(&people).cloned().collect(),
-                    left: people.difference(&new).cloned().collect(),
+                    joined: new.difference(&old_members).cloned().collect(),
+                    left: old_members.difference(&new).cloned().collect(),
                 });
             }
         }
@@ -204,14 +204,14 @@ impl SyncRun<'_> {
             .groups
             .as_ref()
             .is_some_and(|groups| groups.flattens);
-        let (mut people, mut seen, mut open) = (BTreeSet::new(), HashSet::from([at]), vec![at]);
+        let (mut members, mut seen, mut open) = (BTreeSet::new(), HashSet::from([at]), vec![at]);
         while let Some(group) = open.pop().and_then(|at| all.get(at)) {
             for member in &group.members {
                 let name = match member {
                     Member::User(name) => self.names.get(name),
                     Member::Entry(key) => self.usernames_by_dn.get(key),
                 };
-                people.extend(name.map(|name| self.service.jid(name)));
+                members.extend(name.map(|name| self.service.jid(name)));
                 let inner = match member {
                     Member::Entry(key) if flattens => index_by_dn.get(key),
                     _ => None,
@@ -219,7 +219,7 @@ impl SyncRun<'_> {
                 open.extend(inner.filter(|inner| seen.insert(**inner)));
             }
         }
-        people
+        members
     }
 
     /// The number of memberships in directory groups, and how many of them would be removed.
@@ -311,8 +311,8 @@ impl SyncRun<'_> {
     }
 }
 
-fn names(people: &[BareJid]) -> String {
-    let names: Vec<&str> = people.iter().filter_map(BareJid::node).collect();
+fn names(members: &[BareJid]) -> String {
+    let names: Vec<&str> = members.iter().filter_map(BareJid::node).collect();
     names.join(", ")
 }
 

@@ -8,7 +8,7 @@ use hearth_state::{Command, State};
 use sha2::{Digest, Sha256};
 
 use super::settings::Settings;
-use super::user_entry::Found;
+use super::user_entry::UserEntry;
 use crate::{AuditText, Caller, Service, ServiceError};
 
 /// The id of an entry: a hash of the first id attribute that it has.
@@ -52,19 +52,19 @@ impl Bindings {
 
     /// Gives `found` the username that its account has now. Returns the rename that is due if the
     /// entry no longer has that name.
-    pub fn resolve(&self, state: &State, found: &mut Found) -> Option<EntryRename> {
-        let person = &mut found.person;
-        let unbound = self.unbound_at(&person.entry.dn);
+    pub fn resolve(&self, state: &State, found: &mut UserEntry) -> Option<EntryRename> {
+        let user = &mut found.user;
+        let unbound = self.unbound_at(&user.entry.dn);
         if let Some(name) = unbound.filter(|name| found.usernames.contains(name)) {
-            person.username = name.clone();
+            user.username = name.clone();
         }
-        let id = person.entry.id?;
-        let namesake = state.users.get(&person.username);
+        let id = user.entry.id?;
+        let namesake = state.users.get(&user.username);
         if namesake.and_then(|user| user.entry.as_ref()?.id) == Some(id) {
             return None;
         }
         let from = self.by_id.get(&id)?.clone();
-        let to = std::mem::replace(&mut person.username, from.clone());
+        let to = std::mem::replace(&mut user.username, from.clone());
         (!found.usernames.contains(&from)).then_some(EntryRename { id, from, to })
     }
 }

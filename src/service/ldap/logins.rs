@@ -32,7 +32,7 @@ const CACHE_TIMEOUT: Duration = Duration::from_secs(2);
 enum Attempt {
     NoEntry,
     Denied(Verdict),
-    Accepted(Box<user_entry::Found>, IpAddr),
+    Accepted(Box<user_entry::UserEntry>, IpAddr),
     /// The server works, but failed on the bind of this user.
     BindFailed(LdapError),
 }
@@ -104,8 +104,8 @@ impl Service {
         let permit = self.directory.permits.acquire().await;
         let _permit = permit.map_err(ServiceError::internal)?;
         if self.directory.backing_off() {
-            let why = "the directory has not answered a moment ago";
-            return Ok(Err(DirectoryError::Setting(why.into())));
+            let reason = "the directory has not answered a moment ago";
+            return Ok(Err(DirectoryError::Setting(reason.into())));
         }
         let settings = match Settings::read(state) {
             Ok(Some(settings)) => settings,
@@ -114,9 +114,9 @@ impl Service {
         };
         let verdict = match self.try_servers(&settings, name, entry, password).await {
             Err(error) => return Ok(Err(error)),
-            Ok(Attempt::BindFailed(why)) => {
+            Ok(Attempt::BindFailed(error)) => {
                 let server = format!("bind of {name}");
-                return Ok(Err(DirectoryError::Server { server, why }));
+                return Ok(Err(DirectoryError::Server { server, error }));
             }
             Ok(Attempt::NoEntry) => entry.map(|_| Verdict::Rejected),
             Ok(Attempt::Denied(verdict)) => Some(verdict),
@@ -125,7 +125,7 @@ impl Service {
                 let Some(entry) = entry else {
                     return Ok(Ok(Some(self.provision(&caller, *found).await?)));
                 };
-                if has_newer_password(entry, &found.person.entry) {
+                if has_newer_password(entry, &found.user.entry) {
                     let recorded = self.record_password_change(&caller, name, *found, password);
                     if let Err(error) = recorded.await {
                         tracing::warn!(user = %name, %error, "cannot record a password change before the next LDAP sync");
@@ -189,13 +189,11 @@ impl Service {
     ) -> Result<Attempt, DirectoryError> {
         let mut connection = self.open_directory(settings, server).await?;
         let found = look_up(&mut connection, settings, name, entry).await;
-        let Some(found) = found.map_err(|why| DirectoryError::at(server, why))? else {
+        let Some(found) = found.map_err(|error| DirectoryError::at(server, error))? else {
             return Ok(Attempt::NoEntry);
         };
-        match bind(&mut connection, &found.person.entry.dn, password).await {
-            Ok(None) if found.person.entry.disabled => {
-                Ok(Attempt::Denied(Verdict::AccountDisabled))
-            }
+        match bind(&mut connection, &found.user.entry.dn, password).await {
+            Ok(None) if found.user.entry.disabled => Ok(Attempt::Denied(Verdict::AccountDisabled)),
             Ok(None) => Ok(Attempt::Accepted(Box::new(found), connection.peer)),
             Ok(Some(denial)) => {
                 tracing::info!(user = %name, reason = %denial.reason, "the directory refused a login");
@@ -204,7 +202,7 @@ impl Service {
             Err(LdapError::Refused(outcome)) if !outcome.is_outage() => {
                 Ok(Attempt::BindFailed(LdapError::Refused(outcome)))
             }
-            Err(why) => Err(DirectoryError::at(server, why)),
+            Err(error) => Err(DirectoryError::at(server, error)),
         }
     }
 
@@ -212,18 +210,18 @@ impl Service {
     async fn provision(
         &self,
         caller: &Caller,
-        mut found: user_entry::Found,
+        mut found: user_entry::UserEntry,
     ) -> Result<Verdict, ServiceError> {
-        let (state, name) = (self.read().await?, found.person.username.clone());
+        let (state, name) = (self.read().await?, found.user.username.clone());
         if let Some(rename) = Bindings::of(&state).resolve(&state, &mut found) {
-            found.person.username = name.clone();
+            found.user.username = name.clone();
             self.rename_entry(caller, rename).await?;
         }
-        if found.person.username != name {
+        if found.user.username != name {
             // The entry has several usernames, and its account has another one of them.
             return Ok(Verdict::Rejected);
         }
-        let id = found.person.entry.id;
+        let id = found.user.entry.id;
         let text = AuditText::new(format!("{name} came from the directory"));
         self.sync_user(caller, text, found).await?;
         // Another account may have taken the name in the meantime.
@@ -238,7 +236,7 @@ impl Service {
         &self,
         caller: &Caller,
         name: &Localpart,
-        mut found: user_entry::Found,
+        mut found: user_entry::UserEntry,
         password: &Secret,
     ) -> Result<(), ServiceError> {
         let state = self.read().await?;
@@ -250,7 +248,7 @@ impl Service {
             return Ok(());
         };
         // Only a sync may reopen an account: a login also finds entries outside the search filter.
-        if entry.is_locked() || !has_newer_password(entry, &found.person.entry) {
+        if entry.is_locked() || !has_newer_password(entry, &found.user.entry) {
             return Ok(());
         }
         // Active Directory accepts the old password for a while. The sync must end such a session.
@@ -258,7 +256,7 @@ impl Service {
         if entry.verified.is_some() && hasher.verify(cached, password.clone()).await? {
             return Ok(());
         }
-        found.person.username = name.clone();
+        found.user.username = name.clone();
         let text = AuditText::new(format!("the password of {name} changed in the directory"));
         self.sync_user(caller, text, found).await?;
         // The new credentials are cached next, against this node's copy of the entry.
@@ -367,7 +365,7 @@ pub(super) async fn find(
     connection: &mut Connection,
     settings: &Settings,
     name: &Localpart,
-) -> Result<Option<user_entry::Found>, LdapError> {
+) -> Result<Option<user_entry::UserEntry>, LdapError> {
     let filter = settings.filter_for_user(name);
     for base in &settings.bases {
         let search = settings.search_users(base, &filter);
@@ -375,7 +373,7 @@ pub(super) async fn find(
         let mut found = None;
         while let Some(entry) = results.next().await? {
             let read = user_entry::read(settings, &entry, Timestamp::now()).ok();
-            let Some(read) = read.filter(|read| read.person.username == *name) else {
+            let Some(read) = read.filter(|read| read.user.username == *name) else {
                 continue;
             };
             if found.replace(read).is_some() {
@@ -395,13 +393,13 @@ async fn look_up(
     settings: &Settings,
     name: &Localpart,
     account: Option<&Entry>,
-) -> Result<Option<user_entry::Found>, LdapError> {
+) -> Result<Option<user_entry::UserEntry>, LdapError> {
     let found = find(connection, settings, name).await?;
     let Some(account) = account else {
         return Ok(found);
     };
-    let is_own = |found: &user_entry::Found| {
-        let entry = &found.person.entry;
+    let is_own = |found: &user_entry::UserEntry| {
+        let entry = &found.user.entry;
         let has_same_id = account.id.is_some() && account.id == entry.id;
         has_same_id || (found.usernames.contains(name) && !account.is_different_user(entry))
     };
@@ -422,7 +420,7 @@ async fn look_up(
                 let read = user_entry::read(settings, &entry, Timestamp::now()).ok();
                 found = found.or(read.filter(is_own));
             }
-            Err(why) if why.is_server_failure() => return Err(why),
+            Err(error) if error.is_server_failure() => return Err(error),
             Ok(None) | Err(_) => return Ok(found),
         }
     }

@@ -119,19 +119,19 @@ pub enum DirectoryError {
     Setting(String),
     #[error("no certificates to trust: {0}")]
     Trust(io::Error),
-    #[error("{server}: {why}")]
-    Server { server: String, why: LdapError },
+    #[error("{server}: {error}")]
+    Server { server: String, error: LdapError },
 }
 
 impl DirectoryError {
-    fn at(server: &Server, why: LdapError) -> Self {
+    fn at(server: &Server, error: LdapError) -> Self {
         let server = host_port(server);
-        Self::Server { server, why }
+        Self::Server { server, error }
     }
 
     /// Whether to repeat the operation on the next server.
     fn is_server_failure(&self) -> bool {
-        matches!(self, Self::Server { why, .. } if why.is_server_failure())
+        matches!(self, Self::Server { error, .. } if error.is_server_failure())
     }
 }
 
@@ -147,8 +147,8 @@ impl From<DirectoryError> for ServiceError {
 
 /// The error for a directory that is not configured.
 fn not_configured() -> DirectoryError {
-    let why = "no directory is set: ldap.host has to name its servers";
-    DirectoryError::Setting(why.into())
+    let reason = "no directory is set: ldap.host has to name its servers";
+    DirectoryError::Setting(reason.into())
 }
 
 /// A server as `host:port`.
@@ -176,12 +176,12 @@ impl Service {
         server: &Server,
     ) -> Result<Connection, DirectoryError> {
         let opened = Connection::open(server, &self.trust()?).await;
-        let mut connection = opened.map_err(|why| DirectoryError::at(server, why))?;
+        let mut connection = opened.map_err(|error| DirectoryError::at(server, error))?;
         if let Some((dn, password)) = &settings.bind_credentials {
             let bound = connection.bind(dn, password.expose()).await;
-            bound.map_err(|why| DirectoryError::Server {
+            bound.map_err(|error| DirectoryError::Server {
                 server: format!("{}, as {dn}", host_port(server)),
-                why,
+                error,
             })?;
         }
         Ok(connection)

@@ -292,7 +292,7 @@ fn servers(state: &State, hosts: &str) -> Result<Vec<Server>, DirectoryError> {
         Duration::from_millis(millis.unwrap_or(property.default_value()).unsigned_abs())
     };
     let connect_time = timeout(&properties::LDAP_CONNECT_TIMEOUT);
-    let answer_time = timeout(&properties::LDAP_READ_TIMEOUT);
+    let response_timeout = timeout(&properties::LDAP_READ_TIMEOUT);
     let hosts = hosts.split([',', ' ', '\t', '\n', '\r']);
     let server = |host: &str| {
         let (host, port) = address(host, port);
@@ -306,7 +306,7 @@ fn servers(state: &State, hosts: &str) -> Result<Vec<Server>, DirectoryError> {
             port,
             security,
             connect_timeout: connect_time,
-            response_timeout: answer_time,
+            response_timeout,
         })
     };
     hosts.filter(|host| !host.is_empty()).map(server).collect()

@@ -223,16 +223,15 @@ impl Service {
         &self,
         caller: &Caller,
         text: AuditText,
-        found: user_entry::Found,
+        found: user_entry::UserEntry,
     ) -> Result<(), ServiceError> {
-        let mut person = found.person;
-        self.map_vcard(&mut person, found.vcard).await?;
-        let (people, adopts) = (vec![person], false);
-        let renew = User::Renew(SyncBatch {
-            users: people,
-            adopts_local: adopts,
+        let mut user = found.user;
+        self.map_vcard(&mut user, found.vcard).await?;
+        let command = User::Renew(SyncBatch {
+            users: vec![user],
+            adopts_local: false,
         });
-        self.execute_audited(caller, text, Command::Users(renew))
+        self.execute_audited(caller, text, Command::Users(command))
             .await
     }
 }
@@ -249,12 +248,10 @@ impl SyncRun<'_> {
             let search = settings.search_users(base, &filter);
             let mut results = connection.search(search).await.map_err(failed)?;
             while let Some(entry) = results.next().await.map_err(failed)? {
-                if let Some(mut usernames_by_dn) = self.process_entry(&bindings, &entry) {
-                    self.service
-                        .map_vcard(&mut usernames_by_dn.person, usernames_by_dn.vcard)
-                        .await?;
-                    self.bytes += encoding::record(&usernames_by_dn.person).len();
-                    self.batch.push(usernames_by_dn.person);
+                if let Some(mut found) = self.process_entry(&bindings, &entry) {
+                    self.service.map_vcard(&mut found.user, found.vcard).await?;
+                    self.bytes += encoding::record(&found.user).len();
+                    self.batch.push(found.user);
                 }
                 if self.batch.len() >= BATCH_SIZE || self.bytes >= BATCH_BYTES {
                     self.flush().await?;
@@ -341,26 +338,23 @@ impl SyncRun<'_> {
         &mut self,
         bindings: &Bindings,
         entry: &hearth_ldap::Entry,
-    ) -> Option<user_entry::Found> {
+    ) -> Option<user_entry::UserEntry> {
         let read = user_entry::read(self.settings, entry, Timestamp::now());
-        let taken = read.and_then(|usernames_by_dn| self.admit(bindings, usernames_by_dn));
+        let taken = read.and_then(|found| self.admit(bindings, found));
         taken.unwrap_or_else(|reason| {
             self.summary.record_skipped(reason);
             None
         })
     }
 
-    /// Like [`SyncRun::take`]. The error says why the entry gets no account.
+    /// Like [`SyncRun::process_entry`]. The error says why the entry gets no account.
     fn admit(
         &mut self,
         bindings: &Bindings,
-        mut usernames_by_dn: user_entry::Found,
-    ) -> Result<Option<user_entry::Found>, String> {
-        let rename = bindings.resolve(&self.state, &mut usernames_by_dn);
-        let (name, new) = (
-            &usernames_by_dn.person.username,
-            &usernames_by_dn.person.entry,
-        );
+        mut found: user_entry::UserEntry,
+    ) -> Result<Option<user_entry::UserEntry>, String> {
+        let rename = bindings.resolve(&self.state, &mut found);
+        let (name, new) = (&found.user.username, &found.user.entry);
         let old = self.state.users.get(name);
         let former = old.and_then(|old| old.entry.as_ref());
         if former.is_some_and(|former| former.is_different_user(new)) {
@@ -388,8 +382,8 @@ impl SyncRun<'_> {
         }
         self.usernames_by_dn.insert(dn::key(&new.dn), name.clone());
         self.renames.extend(rename);
-        self.warnings.add_user(&usernames_by_dn);
-        if let Some(sid) = &usernames_by_dn.primary_group {
+        self.warnings.add_user(&found);
+        if let Some(sid) = &found.primary_group {
             let members = self.primary_groups.entry(sid.clone()).or_default();
             members.push(name.clone());
         }
@@ -404,7 +398,7 @@ impl SyncRun<'_> {
                 && shows_photo
         };
         let needs_update = replaced.is_none() && !former.is_some_and(is_unchanged);
-        Ok(needs_update.then_some(usernames_by_dn))
+        Ok(needs_update.then_some(found))
     }
 
     async fn flush(&mut self) -> Result<(), ServiceError> {
@@ -413,7 +407,7 @@ impl SyncRun<'_> {
         if sync_users.is_empty() {
             return Ok(());
         }
-        let is_new = |person: &&DirectoryUser| !self.state.users.contains(&person.username);
+        let is_new = |user: &&DirectoryUser| !self.state.users.contains(&user.username);
         let (new, changed): (Vec<&DirectoryUser>, Vec<&DirectoryUser>) =
             sync_users.iter().partition(is_new);
         let names = |sync_users: &[&DirectoryUser]| {
@@ -432,13 +426,13 @@ impl SyncRun<'_> {
         self.summary.came += new.len();
         self.summary.changed += changed.len();
         let adopts = self.settings.adopts;
-        let renew = User::Renew(SyncBatch {
+        let command = User::Renew(SyncBatch {
             users: sync_users,
             adopts_local: adopts,
         });
         let text = AuditText::with_details(summary, lines);
         self.service
-            .execute_audited(&self.caller, text, Command::Users(renew))
+            .execute_audited(&self.caller, text, Command::Users(command))
             .await
     }
 

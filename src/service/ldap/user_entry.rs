@@ -37,8 +37,8 @@ const UNIX_EPOCH_WINDOWS_MS: i64 = 11_644_473_600_000;
 
 /// A user read from the directory, with their vCard.
 #[derive(Debug)]
-pub struct Found {
-    pub person: DirectoryUser,
+pub struct UserEntry {
+    pub user: DirectoryUser,
     pub vcard: Option<String>,
     /// All values of the username attribute. LDAP gives them no order.
     pub usernames: Vec<Localpart>,
@@ -82,7 +82,7 @@ pub fn read(
     settings: &Settings,
     entry: &hearth_ldap::Entry,
     now: Timestamp,
-) -> Result<Found, String> {
+) -> Result<UserEntry, String> {
     let raw_username = entry.text(&settings.username);
     let raw_username =
         raw_username.ok_or_else(|| format!("{} has no {}", entry.dn, settings.username))?;
@@ -94,7 +94,7 @@ pub fn read(
     };
     let vcard = settings.vcard.as_ref().map(|vcard| vcard.render(entry));
     let password = PASSWORD_CHANGED.iter().find_map(|name| entry.text(name));
-    let mut person = DirectoryUser {
+    let mut user = DirectoryUser {
         username,
         name: truncate(&settings.name.render(entry)),
         email: entry.text(&settings.email).and_then(truncate),
@@ -110,11 +110,11 @@ pub fn read(
         },
         vcard: None,
     };
-    person.entry.digest = digest(&person, vcard.as_deref());
+    user.entry.digest = digest(&user, vcard.as_deref());
     let is_active_directory =
         !entry.values(SID).is_empty() || settings.username.eq_ignore_ascii_case("sAMAccountName");
-    Ok(Found {
-        person,
+    Ok(UserEntry {
+        user,
         vcard,
         usernames: usernames(settings, entry),
         primary_group: primary_group(entry),
@@ -178,18 +178,18 @@ fn is_disabled(entry: &hearth_ldap::Entry, now: Timestamp) -> bool {
 }
 
 /// A digest of the synced fields, used to detect changes.
-fn digest(person: &DirectoryUser, vcard: Option<&str>) -> [u8; 16] {
+fn digest(user: &DirectoryUser, vcard: Option<&str>) -> [u8; 16] {
     let Entry {
         dn,
         password_changed: password,
         disabled,
         ..
-    } = &person.entry;
+    } = &user.entry;
     let texts = [
         Some(&**dn),
         Some(password),
-        person.name.as_deref(),
-        person.email.as_deref(),
+        user.name.as_deref(),
+        user.email.as_deref(),
         vcard,
     ];
     let mut digest = Sha256::new_with_prefix([u8::from(*disabled)]);

@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 
 use super::settings::Settings;
-use super::user_entry::Found;
+use super::user_entry::UserEntry;
 
 /// Active Directory refers to these partitions in every search from the domain root. They hold no users.
 const SYSTEM_PARTITIONS: [&str; 3] = [
@@ -22,8 +22,8 @@ pub struct Warnings {
 }
 
 impl Warnings {
-    pub fn add_user(&mut self, found: &Found) {
-        self.without_id += usize::from(found.person.entry.id.is_none());
+    pub fn add_user(&mut self, found: &UserEntry) {
+        self.without_id += usize::from(found.user.entry.id.is_none());
         self.without_account_control += usize::from(found.lacks_account_control);
         self.computers += usize::from(found.is_computer);
     }

@@ -30,12 +30,12 @@ pub struct SortedListId {
 impl SortedListId {
     /// `request` describes the path, parameters, encoding and order.
     pub fn new(snapshot: u64, request: String, caller: &Caller) -> Self {
-        let key = caller.api_key.as_ref().map(|(_, key)| &key.rights);
-        let rights = key.or(caller.delegated_permissions.as_deref()).cloned();
+        let key = caller.api_key.as_ref().map(|(_, key)| &key.permissions);
+        let permissions = key.or(caller.delegated_permissions.as_deref()).cloned();
         Self {
             snapshot,
             request,
-            caller: (caller.name.clone(), caller.authority.clone(), rights),
+            caller: (caller.name.clone(), caller.authority.clone(), permissions),
         }
     }
 }

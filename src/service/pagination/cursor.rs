@@ -151,7 +151,7 @@ impl Service {
     /// The token that continues a list in the snapshot of this log index.
     pub fn cursor_token(&self, index: u64, position: Cursor, digest: &str) -> String {
         let cursor = Cursor {
-            life: self.position(0).life.to_string(),
+            life: self.position(0).epoch.to_string(),
             index,
             digest: digest.to_owned(),
             ..position
@@ -161,7 +161,7 @@ impl Service {
 
     /// The snapshot of the previous page, if this node still has it. Reading it keeps it pinned.
     pub fn snapshot_of(&self, cursor: &Cursor) -> Option<Arc<State>> {
-        let is_known = cursor.life == self.position(0).life.to_string();
+        let is_known = cursor.life == self.position(0).epoch.to_string();
         let cluster = &self.deps.cluster;
         is_known
             .then(|| cluster.pinned_snapshot(cursor.index))

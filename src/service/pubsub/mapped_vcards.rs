@@ -12,7 +12,7 @@ use super::photo::{self, Photo};
 use crate::{Service, ServiceError};
 
 impl Service {
-    /// Fills in what a sync does to the vCard and the avatar of `person`. `mapped` is `None` without a
+    /// Fills in what a sync does to the vCard and the avatar of `directory_user`. `mapped` is `None` without a
     /// mapping. Formats before 3 cannot store the user's own vCard and avatar, so those are
     /// overwritten.
     ///
@@ -20,15 +20,15 @@ impl Service {
     /// [`ServiceError::Internal`] if the disk fails.
     pub(crate) async fn map_vcard(
         &self,
-        person: &mut DirectoryUser,
+        directory_user: &mut DirectoryUser,
         mapped: Option<String>,
     ) -> Result<(), ServiceError> {
-        let (state, user) = (self.local(), &person.username);
+        let (state, user) = (self.local(), &directory_user.username);
         let can_keep = state.nodes.format() >= 3;
         let former = state.users.get(user).and_then(|user| user.entry.as_deref());
         let Some(mapped) = mapped else {
             let former = former.filter(|former| former.has_vcard && can_keep);
-            person.vcard = former.map(|former| {
+            directory_user.vcard = former.map(|former| {
                 Arc::new(Split {
                     rest: former.own_vcard.clone(),
                     expected: None,
@@ -39,16 +39,16 @@ impl Service {
         };
         let (mut split, photo) = self.split_directory_vcard(&state, user, mapped);
         if can_keep && former.is_none_or(|former| !former.has_vcard) {
-            person.entry.own_vcard = state.vcards.get(user).cloned();
+            directory_user.entry.own_vcard = state.vcards.get(user).cloned();
         }
         let former_photo = former.and_then(|former| former.photo.as_ref());
         if can_keep && photo.is_some() && state.vcards.photo(user) != former_photo {
-            person.entry.own_photo = self.own_photo(&state, user).await?;
+            directory_user.entry.own_photo = self.own_photo(&state, user).await?;
         }
         if let Some(former) = former.filter(|_| photo.is_none()) {
             split.revision = self.restore_photo(&state, user, former);
         }
-        (person.vcard, person.entry.photo) = (Some(split.into()), photo);
+        (directory_user.vcard, directory_user.entry.photo) = (Some(split.into()), photo);
         Ok(())
     }
 

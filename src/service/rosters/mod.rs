@@ -153,11 +153,11 @@ pub fn version(state: &State, owner: &BareJid, max_items: usize) -> Option<Strin
             nickname,
             groups,
             subscription,
-            pending_out: asked,
+            pending_out,
             pre_approved: approved,
         } = contact;
         let subscription = version_label(subscription);
-        let flags = format!("{subscription} {asked} {approved} {}", groups.len());
+        let flags = format!("{subscription} {pending_out} {approved} {}", groups.len());
         let own = groups.iter().map(|group| &**group);
         let groups = own.chain(shared_groups.iter().map(|title| &**title));
         let nickname = nickname.as_deref().unwrap_or_default();

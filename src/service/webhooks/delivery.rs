@@ -321,9 +321,9 @@ impl Delivery {
             let agent: Agent = agent(&config)?;
             post(&agent, &webhook, &id, &body)
         };
-        let answer = tokio::task::spawn_blocking(send).await;
-        let answer = answer.unwrap_or_else(|error| Err(error.to_string()));
-        let (why, retry_after) = match answer {
+        let result = tokio::task::spawn_blocking(send).await;
+        let result = result.unwrap_or_else(|error| Err(error.to_string()));
+        let (reason, retry_after) = match result {
             Ok(ReceiverResponse {
                 status: 200..=299, ..
             }) => {
@@ -339,9 +339,9 @@ impl Delivery {
                     .send_modify(|status_tx| status_tx.is_disabled = true);
                 return;
             }
-            Ok(answer) => (
-                format!("the receiver answered {}", answer.status),
-                answer.retry_after,
+            Ok(response) => (
+                format!("the receiver answered {}", response.status),
+                response.retry_after,
             ),
             Err(error) => (error, None),
         };
@@ -355,7 +355,7 @@ impl Delivery {
             let backoff = backoff(times, retry_after, random);
             let next = Timestamp::now().later(backoff);
             status_tx.failure = Some(Failure {
-                reason: why,
+                reason,
                 attempts: times,
                 retry_at: next,
             });

@@ -99,7 +99,7 @@ impl Service {
         let current = state.webhooks.get(id);
         let current = current.filter(|webhook| webhook.is_managed_by(&caller.authority));
         resolve_authorization(&mut settings, current.map(|webhook| &webhook.settings))?;
-        let is_old = |webhook: &Arc<Webhook>| webhook.status.position.life != self.epoch();
+        let is_old = |webhook: &Arc<Webhook>| webhook.status.position.epoch != self.epoch();
         let now = || state.webhooks.get(id).filter(|webhook| is_old(webhook));
         let position = after.or_else(|| now().map(|_| self.position(state.index)));
         let text = AuditText::new(format!("changed webhook {id} to {}", settings.url));
@@ -150,7 +150,7 @@ impl Service {
     }
 
     fn epoch(&self) -> Epoch {
-        self.position(0).life
+        self.position(0).epoch
     }
 
     /// The caller on whose behalf a webhook reads: its owner, with the owner's current permissions.
@@ -187,7 +187,7 @@ impl Service {
         if webhook.status.is_disabled {
             return WebhookStatus::Disabled;
         }
-        if webhook.status.position.life != self.epoch() {
+        if webhook.status.position.epoch != self.epoch() {
             return WebhookStatus::StaleEpoch;
         }
         match self.webhook_caller(webhook, state) {

@@ -115,7 +115,7 @@ impl Authority {
             || granted_permissions(command, reads)
                 .is_some_and(|permissions| !own.covers(permissions))
         {
-            return Err(Refusal::BeyondRights);
+            return Err(Refusal::ExceedsOwnPermissions);
         }
         Ok(())
     }
@@ -131,13 +131,13 @@ impl Authority {
             Self::Full | Self::Anonymous => return Ok(None),
             Self::Key(name) => {
                 let key = reads.key(name).filter(|key| !key.is_paused);
-                (key.map(|key| &key.rights), Refusal::KeyRevoked)
+                (key.map(|key| &key.permissions), Refusal::KeyRevoked)
             }
             Self::DelegatedAdmin(name) => {
                 let user = reads.user(name).filter(|_| !reads.is_locked(name));
                 (
                     user.and_then(|user| user.permissions.as_deref()),
-                    Refusal::NoAssistant,
+                    Refusal::DelegationRevoked,
                 )
             }
         };
@@ -261,10 +261,12 @@ fn granted_permissions<'c>(command: &'c Command, reads: &'c ReadSet) -> Option<&
     match command {
         Command::Users(users::Command::Entrust(trust)) => trust.permissions.as_ref(),
         Command::Keys(
-            keys::Command::Create { rights, .. } | keys::Command::Update { rights, .. },
-        ) => Some(rights),
+            keys::Command::Create { permissions, .. } | keys::Command::Update { permissions, .. },
+        ) => Some(permissions),
         // The caller who rotates a key learns its secret.
-        Command::Keys(keys::Command::Rotate { name, .. }) => reads.key(name).map(|key| &key.rights),
+        Command::Keys(keys::Command::Rotate { name, .. }) => {
+            reads.key(name).map(|key| &key.permissions)
+        }
         _ => None,
     }
 }

@@ -124,11 +124,11 @@ pub trait Collection: Clone + Default + Send + Sync + 'static {
         formats::with_format(cx.format, || match task {
             Task::Lookup(lookups) => {
                 let resolve = |lookup| {
-                    let answer = match &lookup {
+                    let result = match &lookup {
                         Lookup::Content(item) => LookupResult::Content(self.content(item)),
                         lookup => self.lookup(lookup),
                     };
-                    (lookup, answer)
+                    (lookup, result)
                 };
                 Report::LookupResults(lookups.into_iter().map(resolve).collect())
             }

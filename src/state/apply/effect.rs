@@ -51,7 +51,7 @@ pub enum Effect {
     /// A delegated administrator has these permissions from now on.
     PermissionsGranted {
         user: Localpart,
-        rights: Arc<Permissions>,
+        permissions: Arc<Permissions>,
     },
     SessionsEnded {
         sessions: Vec<Arc<Session>>,
@@ -156,7 +156,7 @@ pub enum Effect {
     /// A message that a room's history still holds has been erased.
     RoomMessageErased {
         message: u64,
-        place: MessageLocation,
+        location: MessageLocation,
     },
     /// Messages to a room were replaced with tombstones.
     RoomMessagesRetracted {

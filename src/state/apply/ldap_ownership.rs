@@ -174,11 +174,11 @@ mod tests {
         }
     }
 
-    fn sync(world: &mut World, person: DirectoryUser) {
-        let people = vec![person];
+    fn sync(world: &mut World, user: DirectoryUser) {
+        let users = vec![user];
         let adopts = false;
         let user_sync = SyncBatch {
-            users: people,
+            users,
             adopts_local: adopts,
         };
         world.apply(Users::Renew(user_sync)).outcome.unwrap();
@@ -316,16 +316,16 @@ mod tests {
             settings: Vec::new(),
             limits,
         };
-        let mut person = mira(Entry {
+        let mut user = mira(Entry {
             photo: Some(Arc::clone(&photo)),
             ..Entry::default()
         });
-        person.vcard = Some(Arc::new(Split {
+        user.vcard = Some(Arc::new(Split {
             rest: None,
             expected: None,
             revision: revision.into(),
         }));
-        sync(&mut world, person);
+        sync(&mut world, user);
         assert_eq!(world.state.vcards.photo("mira"), Some(&photo));
         let address = Address::of_account(&name("mira"), AVATAR_DATA);
         let delete = PubSub::Delete(OwnerRequest { address, by: None });
@@ -407,9 +407,9 @@ mod tests {
         assert_eq!(world.state.users.get("mira").unwrap().verifier, credentials);
         sync(&mut world, mira(Entry::default()));
         assert_eq!(stored(&world), (true, true), "nothing new");
-        let mut person = mira(Entry::default());
-        person.entry.password_changed = "2".into();
-        sync(&mut world, person);
+        let mut user = mira(Entry::default());
+        user.entry.password_changed = "2".into();
+        sync(&mut world, user);
         assert_eq!(stored(&world), (false, false));
         world.apply(verified("1")).outcome.unwrap();
         assert_eq!(stored(&world), (false, false), "that was the old one");
@@ -418,9 +418,9 @@ mod tests {
     #[test]
     fn a_local_account_keeps_its_name_and_without_a_directory_all_are_local() {
         let mut world = world();
-        let mut person = mira(Entry::default());
-        person.username = name("bot");
-        sync(&mut world, person);
+        let mut user = mira(Entry::default());
+        user.username = name("bot");
+        sync(&mut world, user);
         assert!(world.state.users.get("bot").unwrap().entry.is_none());
         let delete = Properties::Delete {
             key: DIRECTORY.into(),

@@ -29,7 +29,7 @@ pub enum Refusal {
     #[error("the API key was deleted or has expired")]
     KeyRevoked,
     #[error("nobody can give more rights than he has")]
-    BeyondRights,
+    ExceedsOwnPermissions,
     #[error("no such API key: {0}")]
     KeyNotFound(String),
     #[error("API key exists: {0}")]
@@ -143,7 +143,7 @@ pub enum Refusal {
     LacksScope(Scope),
     #[error("the rights of the assistant were taken away or have ended")]
     #[serde(serialize_with = "Since::<2>::unit")]
-    NoAssistant,
+    DelegationRevoked,
     #[error("can do everything as an administrator: {0}")]
     #[serde(serialize_with = "Since::<2>::variant")]
     IsAdministrator(String),

@@ -43,10 +43,10 @@ impl AffectedRosters {
 
     /// The events for the feed.
     pub fn into_output(self, has_account: impl Fn(&Localpart) -> bool) -> Output {
-        let touch = |name, deed| ItemChange {
+        let touch = |name, change_kind| ItemChange {
             kind: Kind::Rosters,
             name,
-            change_kind: deed,
+            change_kind,
         };
         let touched = match self {
             Self::All => vec![touch(String::new(), ChangeKind::Invalidated)],

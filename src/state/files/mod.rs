@@ -85,7 +85,7 @@ pub struct Limits {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
 pub enum FileRefusal {
     #[error("another file has this address")]
-    Taken,
+    AlreadyExists,
     #[error("there is no room for more files")]
     Full,
     /// The daily quota has room again at this time.
@@ -199,7 +199,7 @@ impl Files {
             return if is_same {
                 Ok(())
             } else {
-                Err(FileRefusal::Taken.into())
+                Err(FileRefusal::AlreadyExists.into())
             };
         }
         self.admit(&file.owner, file.size, &limits, cx.at)?;

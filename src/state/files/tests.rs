@@ -62,7 +62,7 @@ fn a_file_that_is_sent_again_counts_once() {
     assert_eq!(world.state.files.bytes(), 10);
     assert_eq!(
         add(&mut world, "bob", 1, 10, 0),
-        Err(FileRefusal::Taken.into())
+        Err(FileRefusal::AlreadyExists.into())
     );
 }
 

@@ -124,7 +124,7 @@ mod tests {
         is_new
             && match group_change.affected_contacts(user) {
                 None => false,
-                Some(AffectedContacts::Only(people)) => people.contains(other),
+                Some(AffectedContacts::Only(contacts)) => contacts.contains(other),
                 // The roster already covers the currently visible contacts and those that the user
                 // added.
                 Some(AffectedContacts::WholeRoster(mut before)) => {

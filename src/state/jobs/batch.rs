@@ -75,7 +75,7 @@ impl Batch {
         // The submitter has lost their authority, so all remaining lines would fail too.
         let is_revoked = matches!(
             failure,
-            Failure::Refused(Refusal::KeyRevoked | Refusal::NoAssistant)
+            Failure::Refused(Refusal::KeyRevoked | Refusal::DelegationRevoked)
         );
         self.progress.is_stopped = self.stops_at_failure || is_revoked;
         self.progress.failures.push((line, failure));

@@ -102,7 +102,7 @@ fn a_job_stops_when_its_api_key_is_deleted() {
     let create = Key::Create {
         by: None,
         name: "portal".into(),
-        rights: Permissions {
+        permissions: Permissions {
             scopes: ["users:write".parse().unwrap()].into(),
             ..Permissions::default()
         },

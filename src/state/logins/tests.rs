@@ -59,12 +59,9 @@ fn logout_lockout_deletion_demotion_and_password_change_end_a_login() {
 #[test]
 fn a_delegated_administrators_login_depends_on_their_permissions_not_the_admin_list() {
     let mut world = World::with_users(&["ann", "bob"]);
-    let set_permissions = |world: &mut World, rights| {
+    let set_permissions = |world: &mut World, permissions| {
         let jid = BareJid::parse("ann@example.org").unwrap();
-        let set_permissions = users::Command::Entrust(users::Delegation {
-            jid,
-            permissions: rights,
-        });
+        let set_permissions = users::Command::Entrust(users::Delegation { jid, permissions });
         world.apply(set_permissions).outcome.unwrap();
     };
     set_permissions(&mut world, Some(Permissions::default()));

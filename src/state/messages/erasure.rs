@@ -62,10 +62,9 @@ impl Messages {
                 Some(MessageLocation::Offline { user, has_body }) => {
                     self.remove_offline(&user, message, has_body)
                 }
-                Some(location) => output.effects.push(Effect::RoomMessageErased {
-                    message,
-                    place: location,
-                }),
+                Some(location) => output
+                    .effects
+                    .push(Effect::RoomMessageErased { message, location }),
                 None => {}
             }
         }

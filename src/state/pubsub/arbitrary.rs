@@ -165,14 +165,14 @@ fn restoration() -> impl Strategy<Value = Command> {
         at: Timestamp(at),
         publisher: publisher.map(|jid| jid.bare),
     });
-    let people = (
+    let participants = (
         vec((jid(), affiliation()), 0..3),
         vec((jid(), subscription()), 0..3),
     );
     (
         address(),
         settings(),
-        people,
+        participants,
         vec(item, 0..4),
         any::<bool>(),
     )

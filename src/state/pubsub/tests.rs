@@ -155,9 +155,9 @@ fn limits_are_enforced() {
 fn an_owner_approves_subscriptions_under_the_authorize_model() {
     let mut world = World::with_users(&["ann", "bob", "cid", "dee"]);
     let address = service_node(&mut world, vec![Setting::Access(AccessModel::Authorize)]);
-    let asked = subscribe(&mut world, &address, "bob");
+    let output = subscribe(&mut world, &address, "bob");
     let waits = |event: &Event| matches!(event, Event::Message(sent) if sent.message.to == Jid::from(actor("ann").user));
-    assert!(asked.events.iter().any(waits), "ann is asked: {asked:?}");
+    assert!(output.events.iter().any(waits), "ann is asked: {output:?}");
     assert_eq!(
         fault(subscribe(&mut world, &address, "bob")),
         Fault::Pending

@@ -71,7 +71,10 @@ fn affiliate(
     pubsub::Command::SetAffiliations(pubsub::AffiliationChanges {
         address: address.clone(),
         by: Some(actor(by)),
-        changes: changes.iter().map(|(who, to)| (jid(who), *to)).collect(),
+        changes: changes
+            .iter()
+            .map(|(username, to)| (jid(username), *to))
+            .collect(),
     })
 }
 
@@ -102,8 +105,8 @@ fn define_tea(owner: &str) -> rooms::Command {
 }
 
 fn moderate(by: &str, changes: &[(&str, Option<Affiliation>)]) -> rooms::Command {
-    let change = |(who, to): &(&str, Option<Affiliation>)| rooms::Change {
-        action: rooms::ModerationAction::Affiliation(jid(who), *to),
+    let change = |(username, to): &(&str, Option<Affiliation>)| rooms::Change {
+        action: rooms::ModerationAction::Affiliation(jid(username), *to),
         reason: None,
     };
     rooms::Command::Moderate {

@@ -245,7 +245,9 @@ impl Collection for Rooms {
                 stanza,
                 history_size: keep,
             } => self.record_moderation(&address, &notice, stanza, keep),
-            Effect::RoomMessageErased { message, place } => self.erase_message(message, &place),
+            Effect::RoomMessageErased { message, location } => {
+                self.erase_message(message, &location)
+            }
             Effect::RoomMessageRestored {
                 address,
                 message,

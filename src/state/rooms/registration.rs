@@ -98,10 +98,13 @@ fn request_approval(
     // Occupants may be admins through a group.
     let inside = room.iter().filter(|one| is_admin(one.affiliation));
     let inside = inside.map(|one| &one.session.bare);
-    let listed = room.affiliations.affiliates().filter_map(|who| match who {
-        Affiliate::User(user) if is_admin(room.affiliations.of(who)) => Some(user),
-        _ => None,
-    });
+    let listed = room
+        .affiliations
+        .affiliates()
+        .filter_map(|affiliate| match affiliate {
+            Affiliate::User(user) if is_admin(room.affiliations.of(affiliate)) => Some(user),
+            _ => None,
+        });
     let admins: BTreeSet<&BareJid> = inside.chain(listed).collect();
     let admins = admins.into_iter();
     let local_admins = admins.filter(|admin| admin.local_user(&cx.domain).is_some());

@@ -226,7 +226,7 @@ impl From<&Room> for StoredRoom {
             created: room.created,
             modified: room.modified,
             affiliations: affiliations
-                .map(|(who, what)| (who.clone(), what))
+                .map(|(affiliate, what)| (affiliate.clone(), what))
                 .collect(),
             nicks: room
                 .affiliations

@@ -429,17 +429,20 @@ fn a_blocked_users_subscription_request_is_dropped() {
 fn pending_requests_are_limited() {
     let mut world = world();
     for n in 0..REQUESTS_MAX {
-        let stranger = user(&format!("u{n}"));
+        let requester = user(&format!("u{n}"));
         let rosters = &mut world.state.rosters;
-        rosters.set_request(&name("bob"), &stranger, Some("".into()));
+        rosters.set_request(&name("bob"), &requester, Some("".into()));
     }
-    let ask = Command::Send {
+    let subscribe = Command::Send {
         owner: user("ann"),
         contact: user("bob"),
         stanza: SubscriptionStanza::Subscribe,
         children: None,
     };
-    assert!(matches!(apply(&mut world, ask), Err(Refusal::TooMany(_))));
+    assert!(matches!(
+        apply(&mut world, subscribe),
+        Err(Refusal::TooMany(_))
+    ));
 }
 
 #[test]
@@ -468,9 +471,9 @@ proptest! {
             for (one, other) in [("ann", "bob"), ("bob", "ann")] {
                 let entry = contact(&world, one, other).unwrap_or_default();
                 let theirs = contact(&world, other, one).unwrap_or_default();
-                let asked = world.state.rosters.request(other, &user(one)).is_some();
+                let has_request = world.state.rosters.request(other, &user(one)).is_some();
                 prop_assert_eq!(entry.subscription.has_to(), theirs.subscription.has_from());
-                prop_assert_eq!(entry.pending_out, asked);
+                prop_assert_eq!(entry.pending_out, has_request);
                 prop_assert!(!(entry.pending_out && entry.subscription.has_to()));
                 prop_assert!(!(entry.pre_approved && entry.subscription.has_from()));
             }

@@ -138,9 +138,9 @@ pub fn effect() -> impl Strategy<Value = Effect> {
         names().prop_map(Effect::PasswordChanged),
         names().prop_map(Effect::UserUnlocked),
         names().prop_map(Effect::DelegationRevoked),
-        (names(), permissions()).prop_map(|(user, rights)| Effect::PermissionsGranted {
+        (names(), permissions()).prop_map(|(user, permissions)| Effect::PermissionsGranted {
             user,
-            rights: Arc::new(rights),
+            permissions: Arc::new(permissions),
         }),
         Just(Effect::AdminsChanged {
             before: Vec::new(),
@@ -206,7 +206,7 @@ pub fn effect() -> impl Strategy<Value = Effect> {
             author: None,
         }),
         (1..20_u64, messages::arbitrary::location())
-            .prop_map(|(message, place)| Effect::RoomMessageErased { message, place }),
+            .prop_map(|(message, location)| Effect::RoomMessageErased { message, location }),
         (sessions::arbitrary::jid(), 1..20_u64)
             .prop_map(|(from, last)| Effect::MessagesAccepted { from, last }),
         (names(), 1..20_u64).prop_map(|(user, id)| Effect::MessagesReceived {
@@ -360,12 +360,12 @@ fn user() -> impl Strategy<Value = users::Command> {
         }),
         1 => (prop::collection::vec(account(), 1..3), any::<bool>())
             .prop_map(|(accounts, replaces)| users::Command::Put(users::AccountImport { accounts, replaces })),
-        1 => (names(), prop::option::of(permissions())).prop_map(|(username, rights)| {
+        1 => (names(), prop::option::of(permissions())).prop_map(|(username, permissions)| {
             let jid = BareJid::new(Some(&username), &Domain::parse("example.org").unwrap());
-            users::Command::Entrust(users::Delegation { jid, permissions: rights })
+            users::Command::Entrust(users::Delegation { jid, permissions  })
         }),
         1 => (prop::collection::vec(directory_user(), 1..3), any::<bool>())
-            .prop_map(|(people, adopts)| users::Command::Renew(users::SyncBatch { users: people, adopts_local: adopts })),
+            .prop_map(|(users, adopts)| users::Command::Renew(users::SyncBatch { users , adopts_local: adopts })),
         1 => (names(), names(), 0..2_u8)
             .prop_map(|(from, to, id)| users::Command::RenameEntry(users::EntryRename { id: [id; 16], from, to })),
         1 => prop::collection::vec(names(), 1..3).prop_map(users::Command::Miss),
@@ -418,14 +418,14 @@ fn job() -> impl Strategy<Value = jobs::Command> {
         }]),
     });
     let add = (1..9_u64, prop::collection::vec(line, 1..3)).prop_map(|(job, lines)| {
-        let piece = jobs::Chunk {
+        let chunk = jobs::Chunk {
             count: lines.len() as u64,
             lines: encoding::encode(2, &lines).unwrap().into(),
         };
         jobs::Command::Add(jobs::NewChunks {
             job,
             offset: 0,
-            chunks: vec![piece],
+            chunks: vec![chunk],
         })
     });
     let begin = any::<bool>().prop_map(|stops_at_failure| {

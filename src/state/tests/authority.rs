@@ -25,7 +25,7 @@ fn apply(world: &mut World, authority: Authority, command: impl Into<Command>) -
     world.state.apply(index, proposal.into()).outcome
 }
 
-fn rights(areas: &[Area]) -> Permissions {
+fn permissions(areas: &[Area]) -> Permissions {
     let scope = |area: &Area| Scope {
         area: *area,
         writes: true,
@@ -36,21 +36,18 @@ fn rights(areas: &[Area]) -> Permissions {
     }
 }
 
-fn create(name: &str, rights: Permissions) -> Keys {
+fn create(name: &str, permissions: Permissions) -> Keys {
     Keys::Create {
         name: name.into(),
-        rights,
+        permissions,
         secret: Digest::of(name),
         by: None,
     }
 }
 
-fn delegate(username: &str, rights: Option<Permissions>) -> Users {
+fn delegate(username: &str, permissions: Option<Permissions>) -> Users {
     let jid = BareJid::parse(&format!("{username}@example.org")).unwrap();
-    Users::Entrust(Delegation {
-        jid,
-        permissions: rights,
-    })
+    Users::Entrust(Delegation { jid, permissions })
 }
 
 /// Ann is an administrator and Bob is not. The key `root` and the delegated administrator Zed have
@@ -63,11 +60,17 @@ fn world() -> World {
     };
     world.apply(admins).outcome.unwrap();
     let all = Area::ALL.map(|(area, _)| area);
-    world.apply(create("root", rights(&all))).outcome.unwrap();
-    let few = rights(&[Area::Keys, Area::Users]);
+    world
+        .apply(create("root", permissions(&all)))
+        .outcome
+        .unwrap();
+    let few = permissions(&[Area::Keys, Area::Users]);
     world.apply(create("few", few.clone())).outcome.unwrap();
-    for (name, rights) in [("zed", rights(&all)), ("kim", few)] {
-        world.apply(delegate(name, Some(rights))).outcome.unwrap();
+    for (name, permissions) in [("zed", permissions(&all)), ("kim", few)] {
+        world
+            .apply(delegate(name, Some(permissions)))
+            .outcome
+            .unwrap();
     }
     world
 }
@@ -180,9 +183,9 @@ fn callers_cannot_grant_more_than_their_own_permissions() {
 
 fn assert_cannot_escalate(caller: &Authority) {
     let mut world = world();
-    let update = |name: &str, rights| Keys::Update {
+    let update = |name: &str, permissions| Keys::Update {
         name: name.into(),
-        rights,
+        permissions,
         by: None,
     };
     let rotate = |name: &str| Keys::Rotate {
@@ -191,7 +194,7 @@ fn assert_cannot_escalate(caller: &Authority) {
         until: Timestamp(0),
         by: None,
     };
-    let more = || rights(&[Area::Users, Area::Rooms]);
+    let more = || permissions(&[Area::Users, Area::Rooms]);
     for attempt in [
         create("new", more()).into(),
         update("few", more()).into(),
@@ -202,14 +205,14 @@ fn assert_cannot_escalate(caller: &Authority) {
         rename("zed", "zoe"),
     ] {
         let outcome = apply(&mut world, caller.clone(), attempt.clone());
-        assert_eq!(outcome, Err(Refusal::BeyondRights), "{attempt:?}");
+        assert_eq!(outcome, Err(Refusal::ExceedsOwnPermissions), "{attempt:?}");
     }
     for harmless in [
-        create("new", rights(&[Area::Users])).into(),
+        create("new", permissions(&[Area::Users])).into(),
         rotate("few").into(),
-        update("root", rights(&[Area::Users])).into(),
+        update("root", permissions(&[Area::Users])).into(),
         Keys::Delete("root".into()).into(),
-        delegate("bob", Some(rights(&[Area::Users]))).into(),
+        delegate("bob", Some(permissions(&[Area::Users]))).into(),
         new_password("kim"),
     ] {
         let outcome = apply(&mut world, caller.clone(), harmless.clone());
@@ -222,12 +225,12 @@ fn a_restricted_key_can_only_create_restricted_keys() {
     let limited = Permissions {
         expires: Some(Timestamp(100)),
         addresses: "10.0.0.0/8, ::1".into(),
-        ..rights(&[Area::Keys])
+        ..permissions(&[Area::Keys])
     };
     let with = |expires: Option<i64>, addresses: &str| Permissions {
         expires: expires.map(Timestamp),
         addresses: addresses.into(),
-        ..rights(&[Area::Keys])
+        ..permissions(&[Area::Keys])
     };
     assert!(limited.covers(&with(Some(100), "10.1.0.0/16")));
     for more in [
@@ -247,11 +250,11 @@ fn an_expired_or_deleted_key_is_refused() {
     let write = || set("harmless");
     let at = 1_700_000_000_000; // as in `arbitrary::command`
     for (name, expires) in [("old", at), ("new", at + 1)] {
-        let rights = Permissions {
+        let permissions = Permissions {
             expires: Some(Timestamp(expires)),
-            ..rights(&[Area::Properties])
+            ..permissions(&[Area::Properties])
         };
-        world.apply(create(name, rights)).outcome.unwrap();
+        world.apply(create(name, permissions)).outcome.unwrap();
     }
     let mut by = |name: &str| apply(&mut world, Authority::Key(name.into()), write());
     assert_eq!(by("old"), Err(Refusal::KeyRevoked));
@@ -282,7 +285,7 @@ fn a_former_delegated_admin_is_refused() {
             "kim",
             Some(Permissions {
                 expires: Some(Timestamp(1)),
-                ..rights(&[Area::Users])
+                ..permissions(&[Area::Users])
             }),
         )
         .into(),
@@ -294,7 +297,7 @@ fn a_former_delegated_admin_is_refused() {
         assert_eq!(done, Ok(Reply::Done));
         world.apply(end.clone()).outcome.unwrap();
         let refused = apply(&mut world, kim(), arbitrary::create("dee"));
-        assert_eq!(refused, Err(Refusal::NoAssistant), "{end:?}");
+        assert_eq!(refused, Err(Refusal::DelegationRevoked), "{end:?}");
     }
 }
 
@@ -308,7 +311,7 @@ fn a_key_loses_the_permissions_that_its_delegated_creator_loses() {
     });
     let ends: [(Vec<Command>, _); 7] = [
         (
-            vec![delegate("kim", Some(rights(&[Area::Keys]))).into()],
+            vec![delegate("kim", Some(permissions(&[Area::Keys]))).into()],
             Some(lacks),
         ),
         (
@@ -331,7 +334,7 @@ fn a_key_loses_the_permissions_that_its_delegated_creator_loses() {
         let mut world = world();
         let own = Keys::Create {
             name: "own".into(),
-            rights: rights(&[Area::Users, Area::Keys]),
+            permissions: permissions(&[Area::Users, Area::Keys]),
             secret: Digest::of("own"),
             by: Some(name("kim")),
         };
@@ -345,7 +348,7 @@ fn a_key_loses_the_permissions_that_its_delegated_creator_loses() {
         // An administrator can take ownership of the key.
         let update = Keys::Update {
             name: "own".into(),
-            rights: rights(&[Area::Users]),
+            permissions: permissions(&[Area::Users]),
             by: None,
         };
         world.apply(update).outcome.unwrap();
@@ -359,7 +362,7 @@ fn an_administrator_key_outlives_a_delegated_admin_who_updated_it() {
     let mut world = world();
     let update = Keys::Update {
         name: "few".into(),
-        rights: rights(&[Area::Users]),
+        permissions: permissions(&[Area::Users]),
         by: Some(name("kim")),
     };
     world.apply(update).outcome.unwrap();
@@ -372,7 +375,7 @@ fn an_administrator_key_outlives_a_delegated_admin_who_updated_it() {
 #[test]
 fn an_administrator_cannot_be_a_delegated_admin() {
     let mut world = world();
-    let refused = world.apply(delegate("ann", Some(rights(&[Area::Users]))));
+    let refused = world.apply(delegate("ann", Some(permissions(&[Area::Users]))));
     let is_one = Refusal::IsAdministrator("ann".into());
     assert_eq!(refused.outcome, Err(is_one));
     world.apply(grant_admin("kim")).outcome.unwrap();

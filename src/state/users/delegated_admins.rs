@@ -27,10 +27,7 @@ impl Users {
     pub(super) fn delegate(
         &mut self,
         cx: &Context,
-        Delegation {
-            jid,
-            permissions: rights,
-        }: Delegation,
+        Delegation { jid, permissions }: Delegation,
         reads: &ReadSet,
     ) -> Result<Output, Refusal> {
         let username = jid.local_user(&cx.domain);
@@ -39,14 +36,14 @@ impl Users {
         if reads.is(&Lookup::IsAdmin(jid)) {
             return Err(Refusal::IsAdministrator(username.to_string()));
         }
-        user.permissions = rights.map(Arc::new);
-        let rights = user.permissions.clone();
+        user.permissions = permissions.map(Arc::new);
+        let permissions = user.permissions.clone();
         self.by_name.insert(username.clone(), Arc::new(user));
-        Ok(Output::with_effect(match rights {
+        Ok(Output::with_effect(match permissions {
             None => Effect::DelegationRevoked(username),
-            Some(rights) => Effect::PermissionsGranted {
+            Some(permissions) => Effect::PermissionsGranted {
                 user: username,
-                rights,
+                permissions,
             },
         }))
     }

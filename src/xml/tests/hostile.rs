@@ -101,13 +101,13 @@ fn invalid_utf_8_is_refused() {
         b"\xe9 ",
     ];
     for bytes in bad {
-        let places = [
+        let contexts = [
             ["<a>", "</a>"],
             ["<a b='", "'/>"],
             ["<a", "/>"],
             ["<a ", "='b'/>"],
         ];
-        for [before, after] in places {
+        for [before, after] in contexts {
             let stanza = [before.as_bytes(), bytes, after.as_bytes()].concat();
             assert_eq!(refused(&stanza), UnsupportedEncoding, "{before}{bytes:x?}");
         }

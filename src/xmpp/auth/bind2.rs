@@ -115,11 +115,11 @@ impl Negotiation<'_> {
             Err(error) => return Ok(Err(sasl_failure(&error))),
         };
         let mut progress = InFlight::default();
-        let answer = self
+        let reply = self
             .bound_element(&user, &bound_element, &bind, &mut progress)
             .await;
-        let success = with_authorization_identifier(success, bound_element.jid.to_string())
-            .with_child(answer);
+        let success =
+            with_authorization_identifier(success, bound_element.jid.to_string()).with_child(reply);
         self.channel.set_limits(&Limits::AFTER_LOGIN);
         self.channel.put(&success);
         // A client that is offered stream management again enables it twice, which fails.

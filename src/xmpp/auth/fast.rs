@@ -129,7 +129,7 @@ impl Login {
         }
         let own = tokens.iter().filter(|(one, _)| one.binding == proof.signed);
         let mut matching = own.filter_map(|(one, text)| Some((*one, proof.verify(text)?)));
-        let (token, answer) = matching.next().ok_or(SaslFailure::NotAuthorized)?;
+        let (token, responder_proof) = matching.next().ok_or(SaslFailure::NotAuthorized)?;
         if token.expires_at <= now {
             return Err(SaslFailure::CredentialsExpired);
         }
@@ -145,6 +145,6 @@ impl Login {
         if let Some(device) = &mut request.device {
             device.presented = Some(shown);
         }
-        Ok(self.authenticated(user, answer, None))
+        Ok(self.authenticated(user, responder_proof, None))
     }
 }

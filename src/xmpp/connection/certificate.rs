@@ -32,11 +32,11 @@ pub enum CertificateError {
     NoCertificate(PathBuf),
     #[error("there is no key in {}: it needs one in PEM, without a password", .0.display())]
     NoKey(PathBuf),
-    #[error("the key in {} does not match the first certificate in {}: {why}; use the key that the certificate was issued for, and put the server's certificate before its chain", key.display(), cert.display())]
+    #[error("the key in {} does not match the first certificate in {}: {error}; use the key that the certificate was issued for, and put the server's certificate before its chain", key.display(), cert.display())]
     KeyMismatch {
         cert: PathBuf,
         key: PathBuf,
-        why: rustls::Error,
+        error: rustls::Error,
     },
     #[error("cannot generate a certificate for XMPP clients: {0}")]
     GenerationFailed(#[from] rcgen::Error),
@@ -116,10 +116,10 @@ impl Certificate {
                 key: Arc::new(certified),
                 file: cert.to_owned(),
             })
-            .map_err(|why| CertificateError::KeyMismatch {
+            .map_err(|error| CertificateError::KeyMismatch {
                 cert: cert.to_owned(),
                 key: key.to_owned(),
-                why,
+                error,
             })
     }
 

@@ -85,7 +85,7 @@ const SEARCH_REQUESTS: [(&str, &str); 4] = [
 
 /// Handles an IQ stanza, or forwards it to another client. Results and errors get no response. The
 /// only results that the server reads are those of its capability queries.
-pub async fn answer(session: &Session, stanza: &Element, to: Option<Jid>) -> Option<Element> {
+pub async fn handle_iq(session: &Session, stanza: &Element, to: Option<Jid>) -> Option<Element> {
     if let Some(to) = to.as_ref().filter(|to| is_client(session, to)) {
         return forward(session, stanza, to);
     }
@@ -93,11 +93,11 @@ pub async fn answer(session: &Session, stanza: &Element, to: Option<Jid>) -> Opt
         session.handle_caps_result(stanza);
         return None;
     }
-    let answer = respond(session, stanza, to).await;
+    let outcome = respond(session, stanza, to).await;
     if stanza.attr("type") == Some("set") {
         session.server.wait_until_dispatched().await;
     }
-    match answer {
+    match outcome {
         Ok(payload) => result_response(session, stanza, payload),
         Err(error) => error.reply_to(stanza),
     }
@@ -111,12 +111,12 @@ pub fn result_response(
     payload: Option<Element>,
 ) -> Option<Element> {
     let is_page = payload.as_ref().is_some_and(|one| one.is("fin", ns::MAM));
-    let answer = result(stanza).with_children(payload);
+    let reply = result(stanza).with_children(payload);
     if !is_page {
-        return Some(answer);
+        return Some(reply);
     }
-    let answer = StanzaText::addressed(&answer);
-    session.client.outbox.push(Outgoing::new(answer.into()));
+    let reply = StanzaText::addressed(&reply);
+    session.client.outbox.push(Outgoing::new(reply.into()));
     None
 }
 
@@ -233,7 +233,7 @@ impl IqRequest<'_> {
             ("vCard", ns::VCARD) => self.vcard().await,
             ("vcard", ns::VCARD4) => match self.host() {
                 Some(host) => {
-                    pubsub::answer_vcard4(self.session, host, self.payload, self.is_set).await
+                    pubsub::handle_vcard4_iq(self.session, host, self.payload, self.is_set).await
                 }
                 None => unknown(),
             },
@@ -256,7 +256,9 @@ impl IqRequest<'_> {
             ("services", ns::EXTDISCO) => self.relays(),
             ("credentials", ns::EXTDISCO) => self.relay_login(),
             ("pubsub", ns::PUBSUB | ns::PUBSUB_OWNER) => match self.host() {
-                Some(host) => pubsub::answer(self.session, host, self.payload, self.is_set).await,
+                Some(host) => {
+                    pubsub::handle_iq(self.session, host, self.payload, self.is_set).await
+                }
                 None => unknown(),
             },
             _ => unknown(),
@@ -327,8 +329,8 @@ impl From<ServiceError> for StanzaError {
             ServiceError::Unavailable(_)
             | ServiceError::Temporary(_)
             | ServiceError::Overloaded => StanzaCondition::ResourceConstraint,
-            ServiceError::Internal(why) => {
-                tracing::error!(%why, "a request of an XMPP client failed");
+            ServiceError::Internal(reason) => {
+                tracing::error!(%reason, "a request of an XMPP client failed");
                 StanzaCondition::InternalServerError
             }
         };

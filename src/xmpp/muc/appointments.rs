@@ -26,7 +26,7 @@ pub fn fields(room: &Room) -> impl Iterator<Item = Element> {
 
 fn users(room: &Room, rank: Affiliation) -> impl Iterator<Item = &BareJid> {
     let all = room.affiliations.list(rank).into_iter();
-    all.filter_map(|who| match who {
+    all.filter_map(|affiliate| match affiliate {
         Affiliate::User(user) => Some(user),
         Affiliate::Group(_) => None,
     })

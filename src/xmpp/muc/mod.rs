@@ -31,7 +31,7 @@ pub use messages::send;
 pub use occupant::with_jid;
 use occupant::{id_element, occupant_id};
 pub use presence::{leave_all, set};
-pub use requests::answer;
+pub use requests::handle_iq;
 
 use super::blocking::check_recipient;
 use super::session::Session;

@@ -31,7 +31,7 @@ const SERVICE_FEATURES: &[&str] = &[
 ];
 
 /// Handles or forwards an IQ. Results and errors are routed to the occupant they are addressed to.
-pub async fn answer(session: &Session, to: &Jid, stanza: &Element) -> Option<Element> {
+pub async fn handle_iq(session: &Session, to: &Jid, stanza: &Element) -> Option<Element> {
     let is_request = matches!(stanza.attr("type"), Some("get" | "set"));
     let answered = match (&to.resource, is_request) {
         (Some(_), _) => to_occupant(session, to, stanza, is_request).await,
@@ -68,7 +68,7 @@ async fn respond(session: &Session, to: &Jid, stanza: &Element) -> IqResult {
         }
         ("query", ns::DISCO_ITEMS, false) => disco::items(session, &state, to, payload).map(Some),
         ("search", ns::ROOM_SEARCH, false) if is_room_search_enabled(&state) => {
-            search::answer(session, to, payload).await
+            search::handle_iq(session, to, payload).await
         }
         ("vCard", ns::VCARD, false) if has_vcards(&state) => vcard::get(session, &state, to).await,
         ("vCard", ns::VCARD, true) if has_vcards(&state) => {
@@ -99,7 +99,7 @@ async fn respond(session: &Session, to: &Jid, stanza: &Element) -> IqResult {
                 shows_senders,
             };
             match name {
-                "query" => request.answer(is_set).await,
+                "query" => request.handle(is_set).await,
                 "metadata" if !is_set => request.metadata().await,
                 _ => Err(StanzaCondition::BadRequest.into()),
             }

@@ -60,21 +60,21 @@ impl Session {
     }
 
     /// Handles the result of a capabilities query.
-    pub fn handle_caps_result(&self, answer: &Element) {
-        let id = answer
+    pub fn handle_caps_result(&self, iq: &Element) {
+        let id = iq
             .attr("id")
             .and_then(|id| id.strip_prefix(CAPS_QUERY_PREFIX));
-        let (Some(caps_key), Some(info)) = (id, answer.child("query", ns::DISCO_INFO)) else {
+        let (Some(caps_key), Some(info)) = (id, iq.child("query", ns::DISCO_INFO)) else {
             return;
         };
         let text = hash_input(info);
-        let answer = (caps_key, notify_nodes(&text), is_verified(caps_key, &text));
+        let resolved = (caps_key, notify_nodes(&text), is_verified(caps_key, &text));
         let (own, stream) = (&self.jid.bare, self.client.stream);
         let gained = self
             .server
             .interests
             .lock()
-            .resolve_caps(own, stream, answer);
+            .resolve_caps(own, stream, resolved);
         if let Some(gained) = gained {
             self.catch_up(gained);
         }

@@ -317,8 +317,8 @@ mod tests {
             CapsLookup::Unknown
         );
         assert!(table.of(&ann)[0].wants_own("mood") && !table.of(&ann)[0].wants("mood"));
-        let answer = (&*caps_key, names(&["mood", "tune"]), true);
-        let gained = table.resolve_caps(&ann, client.stream, answer).unwrap();
+        let resolved = (&*caps_key, names(&["mood", "tune"]), true);
+        let gained = table.resolve_caps(&ann, client.stream, resolved).unwrap();
         assert!(table.of(&ann)[0].wants("mood") && !table.of(&ann)[0].wants_own("other"));
         // From contacts: the missed items, or the last one. Later ones are delivered live.
         assert_eq!(got(&gained, &[3, 4], false), [4]);
@@ -341,8 +341,8 @@ mod tests {
             table.add(&ann, Arc::clone(client));
         }
         table.advertise_caps(&ann, one.stream, &caps_key);
-        let answer = (&*caps_key, names(&["mood"]), true);
-        table.resolve_caps(&ann, one.stream, answer).unwrap();
+        let resolved = (&*caps_key, names(&["mood"]), true);
+        table.resolve_caps(&ann, one.stream, resolved).unwrap();
         assert_eq!(
             table.advertise_caps(&ann, one.stream, &caps_key),
             CapsLookup::Unchanged

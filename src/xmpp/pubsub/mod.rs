@@ -30,7 +30,7 @@ use hearth_xml::Element;
 use hearth_xml::ns;
 pub use interests::{Interest, Interests};
 pub use notifications::{Notification, due};
-pub use vcard4::answer_iq as answer_vcard4;
+pub use vcard4::handle_iq as handle_vcard4_iq;
 
 use super::delivery::messages::MessageOutcome;
 use super::iq::IqResult;
@@ -62,12 +62,12 @@ pub async fn handle_authorization_message(
         _ => return None,
     };
     let decided = subscribers::handle_authorization(session, host, message).await;
-    let answer = match decided {
+    let reply = match decided {
         Ok(false) => return None,
         Ok(true) => None,
         Err(error) => error.reply_to(message),
     };
-    Some(MessageOutcome::Done(answer))
+    Some(MessageOutcome::Done(reply))
 }
 
 /// The node, if the client may read it. A PEP node that the client may not see appears not to
@@ -116,7 +116,7 @@ pub struct NodeRequest<'r> {
 }
 
 /// Handles an IQ with a `<pubsub/>` payload.
-pub async fn answer(session: &Session, host: Host, payload: &Element, is_set: bool) -> IqResult {
+pub async fn handle_iq(session: &Session, host: Host, payload: &Element, is_set: bool) -> IqResult {
     let operation = payload.children().next();
     let operation = operation.ok_or(StanzaCondition::BadRequest)?;
     if let (Host::Account(name), Some(BOOKMARKS | AVATAR_DATA | AVATAR_METADATA)) =

@@ -22,7 +22,7 @@ use crate::session::Session;
 use crate::stanza_error::{StanzaCondition, StanzaError};
 
 /// Handles the IQ protocol, which XEP-0292 had before version 0.12.
-pub async fn answer_iq(session: &Session, host: Host, vcard: &Element, is_set: bool) -> IqResult {
+pub async fn handle_iq(session: &Session, host: Host, vcard: &Element, is_set: bool) -> IqResult {
     let (state, address) = (session.service().local(), Address::new(host, NODE));
     let user = vcard4::owner(&state, &address).ok_or(StanzaCondition::ServiceUnavailable)?;
     if !is_set {
@@ -141,7 +141,8 @@ impl Server {
         let address = vcard4::address(user);
         let same_entry = later.iter().take_while(|(index, _)| *index == id.index);
         let mut same_entry = same_entry.map(|(_, event)| event).peekable();
-        let is_photo = matches!(same_entry.peek(), Some(Event::AvatarChanged(who)) if who == user);
+        let is_photo =
+            matches!(same_entry.peek(), Some(Event::AvatarChanged(owner)) if owner == user);
         // A change to the stored item has its own notification.
         let is_notified = same_entry
             .any(|event| matches!(event, Event::PubSub(other) if other.address == address));

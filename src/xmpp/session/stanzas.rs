@@ -82,7 +82,7 @@ impl Session {
                     Err(error) => MessageOutcome::Done(error.reply_to(&stanza)),
                 },
             },
-            "iq" => MessageOutcome::Done(iq::answer(self, &stanza, to).await),
+            "iq" => MessageOutcome::Done(iq::handle_iq(self, &stanza, to).await),
             "presence" => MessageOutcome::Done(presence::handle_presence(self, &stanza).await),
             _ => return Err(StreamCondition::UnsupportedStanzaType.into()),
         })
@@ -105,7 +105,7 @@ impl Session {
                 remove_forged(&mut stanza, &self.jid);
                 muc::send(self, to, stanza, number).await
             }
-            "iq" => MessageOutcome::Done(muc::answer(self, &to, &stanza).await),
+            "iq" => MessageOutcome::Done(muc::handle_iq(self, &to, &stanza).await),
             "presence" => {
                 let set = muc::set(self, &to, &stanza).await;
                 MessageOutcome::Done(set.err().and_then(|error| error.reply_to(&stanza)))

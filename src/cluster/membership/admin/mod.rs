@@ -463,9 +463,13 @@ impl<G: RaftMember> MembershipAdmin<G> {
 
     /// Waits for the node's next heartbeat, which proves that it has not died since the last one.
     async fn confirm_alive(&self, id: NodeId) -> Result<(), AdminError> {
-        let asked = self.group.now();
+        let requested_at = self.group.now();
         let next_heartbeat = async {
-            while self.heartbeats.of(id).is_none_or(|last| last.at < asked) {
+            while self
+                .heartbeats
+                .of(id)
+                .is_none_or(|last| last.at < requested_at)
+            {
                 self.group.backoff().await;
             }
         };

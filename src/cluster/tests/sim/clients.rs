@@ -75,11 +75,11 @@ impl Client {
 
     /// Creates a user. The name is unique, so any outcome other than success is a violation.
     async fn create(&self) {
-        let given = format!("u{}", self.rng.draw());
-        let username = Localpart::parse(&given).unwrap();
+        let raw_username = format!("u{}", self.rng.draw());
+        let username = Localpart::parse(&raw_username).unwrap();
         let user = NewUser {
             username,
-            raw_username: given,
+            raw_username,
             name: None,
             email: None,
             verifier: Verifier::dummy(4096),

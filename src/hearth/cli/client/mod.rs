@@ -152,14 +152,14 @@ impl Client {
     /// # Errors
     /// No node can be reached, or the response is an error.
     pub fn execute(&self, api_request: &ApiRequest) -> Result<ApiResponse, Failure> {
-        let answer = self.send(api_request)?;
+        let response = self.send(api_request)?;
         let is_local = matches!(self.nodes.first(), Some((Address::Socket(_), _)));
-        if answer.status() != 503 || !is_local || !api_request.is_read() {
-            return answer.success();
+        if response.status() != 503 || !is_local || !api_request.is_read() {
+            return response.success();
         }
         let local_read = api_request.with("consistency=local");
         let Ok(local_read) = self.send(&local_read).and_then(ApiResponse::success) else {
-            return answer.success();
+            return response.success();
         };
         let index = local_read.header(APPLIED).unwrap_or_default();
         eprintln!(
@@ -183,8 +183,8 @@ impl Client {
         let (mut busy, mut unreached, mut status) = (None, Vec::new(), Status::Unavailable);
         for (address, agent) in &self.nodes {
             match self.send_to(address, agent, api_request, key.as_deref()) {
-                Ok(answer) if answer.status() == 503 => busy = Some(answer),
-                Ok(answer) => return Ok(answer),
+                Ok(response) if response.status() == 503 => busy = Some(response),
+                Ok(response) => return Ok(response),
                 Err(error) => {
                     if is_denied(&error) {
                         status = Status::NotAllowed;

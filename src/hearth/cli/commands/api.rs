@@ -28,7 +28,7 @@ pub struct Api {
     #[arg(long)]
     dry_run: bool,
     #[command(flatten)]
-    place: ConnectOptions,
+    connection: ConnectOptions,
 }
 
 impl Api {
@@ -46,7 +46,7 @@ impl Api {
             ..ApiRequest::new(method, path)
         };
         let response = self
-            .place
+            .connection
             .client()?
             .with_dry_run(self.dry_run)
             .execute(&request)?;

@@ -129,7 +129,7 @@ fn test(context: &Context, output: &Output) -> Result<(), Failure> {
             ..context.clone()
         };
         let response = connect_options::connect(&one)?.get("/hearth/v1/cluster/nodes");
-        let answer = match response {
+        let status = match response {
             Ok(_) => "good".to_owned(),
             Err(error) => {
                 let message = error.to_string();
@@ -137,7 +137,7 @@ fn test(context: &Context, output: &Output) -> Result<(), Failure> {
                 message
             }
         };
-        rows.push(json!({ "address": address, "answer": answer }));
+        rows.push(json!({ "address": address, "answer": status }));
     }
     let is_good = rows.iter().any(|row| row["answer"] == "good");
     let rows = serde_json::Value::Array(rows).to_string();

@@ -61,7 +61,7 @@ pub struct Import {
     #[arg(long, conflicts_with = "check")]
     yes: bool,
     #[command(flatten)]
-    place: ConnectOptions,
+    connection: ConnectOptions,
     #[command(flatten)]
     output: Output,
 }
@@ -70,7 +70,7 @@ impl Import {
     pub fn run(self) -> Result<(), Failure> {
         let mut dump = Dump::read(&self.dump, self.options()?, &self.with_progress("reading"))?;
         if !self.check {
-            let client = self.place.client()?;
+            let client = self.connection.client()?;
             dump.report.apply_remedies(|key| property(&client, key));
             self.confirm(&dump.report)?;
             let done = self.deliver(&client, dump)?;
@@ -82,7 +82,7 @@ impl Import {
         }
         let is_undecided = dump.report.is_undecided();
         if self.against_cluster {
-            let done = self.deliver(&self.place.client()?, dump)?;
+            let done = self.deliver(&self.connection.client()?, dump)?;
             self.show_done(&done)?;
             return match done.kinds.values().any(|tally| tally.is_changed()) {
                 true => Err("the dump and the cluster differ".into()),
@@ -186,8 +186,8 @@ fn warn_about_retention(oldest: Timestamp, days: u32) {
 /// A property of the cluster, masked if it is a secret. `None` if it is unset or cannot be read.
 fn property(client: &Client, key: &str) -> Option<String> {
     let path = path(PROPERTY, |_| Some(key.to_owned())).ok()?;
-    let answer = client.execute(&build_request(PROPERTY, &path).ok()?).ok()?;
-    let property: serde_json::Value = answer.json().ok()?;
+    let response = client.execute(&build_request(PROPERTY, &path).ok()?).ok()?;
+    let property: serde_json::Value = response.json().ok()?;
     property.get("value")?.as_str().map(str::to_owned)
 }
 

@@ -42,12 +42,12 @@ pub struct Watch {
     #[command(flatten)]
     output: Output,
     #[command(flatten)]
-    place: ConnectOptions,
+    connection: ConnectOptions,
 }
 
 impl Watch {
     pub fn run(self) -> Result<(), Failure> {
-        let client = self.place.client()?;
+        let client = self.connection.client()?;
         let mut after = self.after.clone().unwrap_or_default();
         let (mut has_begun, mut is_waiting) = (false, false);
         loop {

@@ -90,11 +90,11 @@ const NODES: &[Column] = &[
 ];
 
 fn transfer(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
-    let answer = request::fetch(shell, verb, matches)?;
+    let response = request::fetch(shell, verb, matches)?;
     if !shell.output.is_human_readable() {
-        return shell.output.record(answer.reader());
+        return shell.output.record(response.reader());
     }
-    let answer: Value = answer.json()?;
-    let message = format!("node {} leads", text("", &answer["leader"]));
+    let response: Value = response.json()?;
+    let message = format!("node {} leads", text("", &response["leader"]));
     shell.output.copy(message.as_bytes())
 }

@@ -9,7 +9,7 @@ use clap::{Arg, ArgMatches, value_parser};
 use encoding_rs::Encoding;
 use hearth_base::clock::Timestamp;
 use hearth_migrate::csv_users::{CsvUserList, GeneratedPasswords, encoding_for_label};
-use hearth_service::csv_import::Taken;
+use hearth_service::csv_import::CsvImportSummary;
 
 use crate::cli::Failure;
 use crate::cli::arguments::query_id;
@@ -57,7 +57,7 @@ fn import(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(
         content_type: "text/csv",
         bytes: CsvUserList::write(&users),
     });
-    let preview: Taken = shell.client.execute(&request.with("dryRun=true"))?.json()?;
+    let preview: CsvImportSummary = shell.client.execute(&request.with("dryRun=true"))?.json()?;
     if shell.client.is_dry_run() || preview.changes_nothing() {
         return show(shell, &preview);
     }
@@ -80,7 +80,7 @@ fn send(shell: &CommandContext, request: &ApiRequest) -> Result<(), Failure> {
     show(shell, &shell.client.execute(request)?.json()?)
 }
 
-fn show(shell: &CommandContext, report: &Taken) -> Result<(), Failure> {
+fn show(shell: &CommandContext, report: &CsvImportSummary) -> Result<(), Failure> {
     match shell.output.is_human_readable() {
         true => shell
             .output
@@ -108,17 +108,17 @@ pub fn read(
     file: &Path,
     bytes: &[u8],
 ) -> Result<CsvUserList, Failure> {
-    let staff = CsvUserList::read(bytes, encoding(matches)?);
-    let staff = staff.map_err(|error| format!("{}: {error}", file.display()))?;
+    let user_list = CsvUserList::read(bytes, encoding(matches)?);
+    let user_list = user_list.map_err(|error| format!("{}: {error}", file.display()))?;
     let mut lines = Vec::new();
-    if !shell.output.is_quiet() || !staff.warnings.is_empty() {
-        lines = staff.description();
+    if !shell.output.is_quiet() || !user_list.warnings.is_empty() {
+        lines = user_list.description();
     }
-    if !staff.ignored.is_empty() {
-        lines.push(format!("Ignored columns: {}", staff.ignored.join(", ")));
+    if !user_list.ignored.is_empty() {
+        lines.push(format!("Ignored columns: {}", user_list.ignored.join(", ")));
     }
     lines.extend(
-        staff
+        user_list
             .warnings
             .iter()
             .map(|warning| format!("hearth: warning: {warning}")),
@@ -127,7 +127,7 @@ pub fn read(
         // The file's text must not control the terminal.
         eprintln!("{}", line.replace(char::is_control, " "));
     }
-    Ok(staff)
+    Ok(user_list)
 }
 
 /// Writes passwords to a file that only the caller can read. It never overwrites a file, which

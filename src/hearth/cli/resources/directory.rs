@@ -67,14 +67,14 @@ fn check(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<()
         login = json!({ "username": username, "password": password });
     }
     let request = request.json(&login);
-    let answer: Value = shell.client.execute(&request)?.json()?;
+    let report: Value = shell.client.execute(&request)?.json()?;
     match shell.output.is_human_readable() {
         true => shell
             .output
-            .copy(format_steps(&answer["steps"]).as_bytes())?,
-        false => shell.output.record(answer.to_string().as_bytes())?,
+            .copy(format_steps(&report["steps"]).as_bytes())?,
+        false => shell.output.record(report.to_string().as_bytes())?,
     }
-    match answer["good"] == true {
+    match report["good"] == true {
         true => Ok(()),
         // The printed steps already explain the failure.
         false => Err(refusal(Status::Unhealthy, "")),

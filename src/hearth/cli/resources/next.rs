@@ -49,7 +49,7 @@ pub fn run(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<
         let overview = shell
             .client
             .execute(&request)
-            .and_then(|answer| answer.json::<Value>());
+            .and_then(|response| response.json::<Value>());
         let reason = match overview.map(|overview| choose(&overview, before)) {
             Ok(Choice::Node(node)) => {
                 let node = Value::Array(vec![node]).to_string();
@@ -128,9 +128,9 @@ mod tests {
     use super::*;
 
     fn cluster() -> Value {
-        let node = |id: u64, place: u64| {
+        let node = |id: u64, seniority: u64| {
             json!({
-                "id": id, "place": place, "joinedTime": place * 1000, "voter": true,
+                "id": id, "place": seniority, "joinedTime": seniority * 1000, "voter": true,
                 "up": true, "reachable": true, "draining": false, "lag": 0,
             })
         };

@@ -9,7 +9,7 @@ use crate::cli::request::{build_request, path, text, texts};
 use crate::cli::shell::CommandContext;
 use crate::cli::verb::{Verb, delete, get, put, verb};
 
-const RIGHTS: &str = "/users/{username}/rights";
+const PERMISSIONS_PATH: &str = "/users/{username}/rights";
 
 pub const SCOPES: &str = "scopes";
 pub const EXPIRES: &str = "expires";
@@ -34,7 +34,7 @@ pub const LIST: Verb = verb(
 pub const GRANT: Verb = verb(
     "grant",
     "Make a user an administrator, or a delegated administrator limited to --scope",
-    put(RIGHTS).own(),
+    put(PERMISSIONS_PATH).own(),
 )
 .aliases(&["appoint"])
 .more(arguments)
@@ -43,7 +43,7 @@ pub const GRANT: Verb = verb(
 pub const REVOKE: Verb = verb(
     "revoke",
     "Revoke the administrative permissions of users",
-    delete(RIGHTS).own(),
+    delete(PERMISSIONS_PATH).own(),
 )
 .aliases(&["dismiss"])
 .for_each();

@@ -40,7 +40,7 @@ pub fn resolve(configured: Option<&Domain>, state: &State) -> Result<Domain, Sta
         (Some(stored), Some(configured)) if is_in_use(&stored) || !is_in_use(configured) => {
             Err(StartError::Domain {
                 stored: stored.to_string(),
-                asked: configured.to_string(),
+                configured: configured.to_string(),
             })
         }
         (_, Some(configured)) => Ok(configured.clone()),

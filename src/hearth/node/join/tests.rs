@@ -1,7 +1,7 @@
 //! Several nodes in one process, over real connections.
 #![allow(clippy::unwrap_used)]
 
-use std::net::{SocketAddr, TcpListener as Taken, TcpStream};
+use std::net::{SocketAddr, TcpListener as StdTcpListener, TcpStream};
 use std::ops::Deref;
 use std::path::Path;
 use std::sync::atomic::{AtomicU16, Ordering};
@@ -31,7 +31,7 @@ fn free_address() -> SocketAddr {
     loop {
         let address =
             SocketAddr::from(([127, 0, 0, 1], first + NEXT.fetch_add(1, Ordering::Relaxed)));
-        if Taken::bind(address).is_ok() {
+        if StdTcpListener::bind(address).is_ok() {
             return address;
         }
     }
@@ -182,7 +182,7 @@ async fn a_starting_node_does_not_look_like_a_new_one() {
     let cluster = before.raft.identity().cluster_id;
     before.stop().await;
     // A seed that accepts connections but never responds, which slows down the starting node.
-    let silent_seed = Taken::bind("127.0.0.1:0").unwrap();
+    let silent_seed = StdTcpListener::bind("127.0.0.1:0").unwrap();
     let config = config(
         dir.path(),
         listen,
@@ -284,7 +284,7 @@ async fn relayed_messages_arrive_in_order_and_after_the_state_of_their_sender() 
     for round in 0..20_u8 {
         let value = round.to_string();
         proposer.propose(set(&value)).await.unwrap().unwrap();
-        let payloads = [0, 1, 2].map(|place| Bytes::from(vec![round, place]));
+        let payloads = [0, 1, 2].map(|position| Bytes::from(vec![round, position]));
         for payload in &payloads {
             from.cluster.send(receiver, payload.clone()).unwrap();
         }

@@ -121,7 +121,7 @@ impl EventStream {
                         if text.len() >= CHUNK_BYTES {
                             break;
                         }
-                        let epoch = self.reader.position().life;
+                        let epoch = self.reader.position().epoch;
                         for (_, id, event) in self.filter.events(epoch, &news) {
                             text += &frame(&id, &StreamData::Change(event));
                         }

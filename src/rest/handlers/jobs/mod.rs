@@ -96,7 +96,7 @@ fn is_resumable(error: &ApiError, call: &Call) -> bool {
 async fn complete_dry_run(call: &Call, intake: &mut JobUpload<'_>) -> Result<()> {
     let max_wait = call.service.config().limits.request_timeout() / 2;
     let key = call.caller.api_key.as_ref();
-    let rate = key.and_then(|(_, key)| key.rights.rate);
+    let rate = key.and_then(|(_, key)| key.permissions.rate);
     while let Some(wait) = intake.run_next_chunk().await? {
         if let Some(rate) = rate.filter(|_| wait > max_wait) {
             return Err(rate_limit_error(rate, wait, &call.path));

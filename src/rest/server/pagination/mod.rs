@@ -43,7 +43,7 @@ pub async fn read(endpoint: &Endpoint, call: Call) -> Result<Response> {
     let Some(request) = PageRequest::of(endpoint, &call)? else {
         return Ok(match (endpoint.handler)(call).await? {
             Response::List(rows) => rows.into_response(),
-            answer => answer,
+            response => response,
         });
     };
     let (newest, service) = (call.state().await?, &call.service);

@@ -168,10 +168,10 @@ impl SearchRun<'_> {
     }
 
     fn add_found(&mut self, found: &IndexedMessage) -> io::Result<()> {
-        self.add(found.id, self.place(found))
+        self.add(found.id, self.locate(found))
     }
 
-    fn place(&self, found: &IndexedMessage) -> Option<MessageLocation> {
+    fn locate(&self, found: &IndexedMessage) -> Option<MessageLocation> {
         let state = &self.search.archive.state;
         let message = &found.archived.message;
         let name = message.to.bare.localpart()?;
@@ -195,11 +195,8 @@ impl SearchRun<'_> {
         (subject.by == message.from.resource).then_some(MessageLocation::Subject(address, at))
     }
 
-    fn add(&mut self, message: u64, place: Option<MessageLocation>) -> io::Result<()> {
-        self.batch.push(Erasure {
-            message,
-            location: place,
-        });
+    fn add(&mut self, message: u64, location: Option<MessageLocation>) -> io::Result<()> {
+        self.batch.push(Erasure { message, location });
         match self.batch.len() < MAX_ERASURES_PER_COMMAND {
             true => Ok(()),
             false => self.flush(),

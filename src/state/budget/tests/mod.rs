@@ -350,15 +350,15 @@ fn a_job_continues_in_the_next_entry_when_its_lines_are_expensive() {
     let Ok(Reply::Number(job)) = world.apply(begin_job()).outcome else {
         unreachable!()
     };
-    let piece = jobs::Chunk {
+    let chunk = jobs::Chunk {
         count: 5,
         lines: encoding::record(&lines).into(),
     };
-    let (before, pieces) = (0, vec![piece]);
+    let (before, chunks) = (0, vec![chunk]);
     world.apply(jobs::Command::Add(jobs::NewChunks {
         job,
         offset: before,
-        chunks: pieces,
+        chunks,
     }));
     world.apply(jobs::Command::Start(job));
     let mut progress = Vec::new();

@@ -143,8 +143,8 @@ fn a_replaced_sessions_unacknowledged_messages_go_to_its_successor() {
         jid: jid(phone),
         serial,
     };
-    let asked = world.apply(Session::Replace(named));
-    assert!(matches!(&asked.events[..], [Event::SessionReplaced(old)] if old.serial == serial));
+    let applied = world.apply(Session::Replace(named));
+    assert!(matches!(&applied.events[..], [Event::SessionReplaced(old)] if old.serial == serial));
     world.apply(Session::Replaced(Activity {
         jid: jid(phone),
         serial,

@@ -6,14 +6,14 @@ use crate::{Table, pubsub};
 /// The room `tea`, owned by `ann`, with these occupants.
 fn with_occupants(users: &[&str]) -> Fixture {
     let mut fixture = with(definition(&[(Owner, "ann"), (Admin, "bob")]));
-    for who in users {
-        fixture.execute(enter(who, who)).unwrap();
+    for username in users {
+        fixture.execute(enter(username, username)).unwrap();
     }
     fixture
 }
 
-fn update(who: &str, nick: &str) -> Command {
-    let mut command = enter(who, nick);
+fn update(username: &str, nick: &str) -> Command {
+    let mut command = enter(username, nick);
     if let Command::Enter { entrant, .. } = &mut command {
         entrant.is_update = true;
     }
@@ -76,7 +76,7 @@ fn a_leave_event_carries_the_unavailable_presence() {
         *farewell = "<status>Bye</status>".into();
     }
     let left = |output| match &events(output)[..] {
-        [RoomEvent::Left(who, LeaveReason::Left)] => who.presence.to_string(),
+        [RoomEvent::Left(occupant, LeaveReason::Left)] => occupant.presence.to_string(),
         other => panic!("{other:?}"),
     };
     let said = left(fixture.execute(leave).unwrap());
@@ -112,8 +112,8 @@ fn an_unchanged_role_does_not_fail_a_list_of_changes() {
 #[test]
 fn a_user_who_blocks_a_room_gets_no_invitations() {
     let mut fixture = with_occupants(&[]);
-    for who in ["cid", "dan", "eve"] {
-        fixture.world.apply(create(who)).outcome.unwrap();
+    for username in ["cid", "dan", "eve"] {
+        fixture.world.apply(create(username)).outcome.unwrap();
     }
     let block = blocks::Command::Block {
         username: local("cid"),

@@ -127,9 +127,9 @@ fn a_grant_adds_to_a_list_or_replaces_it() {
 #[test]
 fn a_grant_invites_those_who_are_new_but_no_outcasts() {
     let mut fixture = with(definition(&[(Owner, "ann"), (Member, "bob")]));
-    let to = |who: &str| {
+    let to = |username: &str| {
         let reason = "You are member of room tea";
-        (format!("{who}@example.org"), reason.to_owned())
+        (format!("{username}@example.org"), reason.to_owned())
     };
     let granted = fixture.execute(grant(Member, &["Crew", "bob", "eve"], false));
     assert_eq!(invited(granted.unwrap()), ["cid", "dan", "eve"].map(to));
@@ -223,9 +223,9 @@ fn a_refusal_names_first_the_entity_then_the_service_then_the_room() {
 
 #[test]
 fn a_definition_invites_all_who_are_new_but_the_creator() {
-    let to = |(who, what): (&str, &str)| {
+    let to = |(username, what): (&str, &str)| {
         let reason = format!("You are {what} of room tea");
-        (format!("{who}@example.org"), reason)
+        (format!("{username}@example.org"), reason)
     };
     let inviting = |lists: &[(Affiliation, &str)]| {
         define(Definition {

@@ -29,9 +29,9 @@ impl Fixture {
     fn new() -> Self {
         let (mut world, node) = (World::default(), uuid::Uuid::from_u128(7));
         world.start_node(node);
-        for who in USERS {
+        for username in USERS {
             let open = NewSession {
-                jid: session(who),
+                jid: session(username),
                 node,
                 incarnation: 1,
                 stream: 1,
@@ -79,11 +79,11 @@ impl Fixture {
         let mut lookups = Rooms::lookups(command);
         while let Some(lookup) = lookups.pop() {
             let step = Step::lookup(lookup.collection(), vec![lookup]);
-            if let Report::LookupResults(answers) = self.world.state.perform(&cx, step) {
-                for (lookup, answer) in &answers {
-                    lookups.extend(lookup.follow_up(answer));
+            if let Report::LookupResults(results) = self.world.state.perform(&cx, step) {
+                for (lookup, result) in &results {
+                    lookups.extend(lookup.follow_up(result));
                 }
-                reads.extend(answers);
+                reads.extend(results);
             }
         }
         reads
@@ -112,8 +112,8 @@ impl Fixture {
         output
     }
 
-    fn end_session(&mut self, who: &str) -> Output {
-        let session = self.world.state.sessions.get(&session(who)).unwrap();
+    fn end_session(&mut self, username: &str) -> Output {
+        let session = self.world.state.sessions.get(&session(username)).unwrap();
         self.on_effect(Effect::SessionsEnded {
             departures: Vec::new(),
             sessions: vec![session.clone()],
@@ -141,7 +141,7 @@ impl Fixture {
 
     /// The local parts of users, and groups with a `#`.
     fn list(&self, affiliation: Affiliation) -> Vec<String> {
-        let name = |who: &Affiliate| match who {
+        let name = |affiliate: &Affiliate| match affiliate {
             Affiliate::User(jid) => jid.node().unwrap_or_default().to_owned(),
             Affiliate::Group(name) => format!("#{name}"),
         };
@@ -177,13 +177,13 @@ fn session(name: &str) -> Jid {
 
 /// The log index at which the session was opened.
 fn serial(name: &str) -> u64 {
-    2 + USERS.iter().position(|who| *who == name).unwrap() as u64
+    2 + USERS.iter().position(|username| *username == name).unwrap() as u64
 }
 
 fn definition(lists: &[(Affiliation, &str)]) -> Definition {
-    let entry = |(affiliation, who): &(Affiliation, &str)| AffiliationEntry {
+    let entry = |(affiliation, username): &(Affiliation, &str)| AffiliationEntry {
         affiliation: *affiliation,
-        name: named(who),
+        name: named(username),
         must_be_unique: true,
     };
     Definition {
@@ -218,7 +218,7 @@ fn grant(affiliation: Affiliation, names: &[&str], replace: bool) -> Command {
     Command::Grant(Grant {
         address: address(),
         affiliation,
-        names: names.iter().map(|who| named(who)).collect(),
+        names: names.iter().map(|username| named(username)).collect(),
         replace,
         invite: true,
     })
@@ -243,12 +243,12 @@ fn destroy(address: Address, retire: bool) -> Command {
     }
 }
 
-fn enter(who: &str, nick: &str) -> Command {
+fn enter(username: &str, nick: &str) -> Command {
     Command::Enter {
         address: address(),
         entrant: JoinRequest {
-            session: session(who),
-            serial: serial(who),
+            session: session(username),
+            serial: serial(username),
             nick: Resource::parse(nick).unwrap(),
             presence: "".into(),
             password: None,
@@ -259,19 +259,19 @@ fn enter(who: &str, nick: &str) -> Command {
     }
 }
 
-fn leave(who: &str) -> Command {
+fn leave(username: &str) -> Command {
     Command::Leave {
         address: address(),
-        serial: serial(who),
+        serial: serial(username),
         presence: "".into(),
     }
 }
 
-fn moderate(who: &str, what: ModerationAction) -> Command {
+fn moderate(username: &str, what: ModerationAction) -> Command {
     Command::Moderate {
         address: address(),
-        by: session(who),
-        serial: serial(who),
+        by: session(username),
+        serial: serial(username),
         changes: vec![Change {
             action: what,
             reason: None,
@@ -282,11 +282,11 @@ fn moderate(who: &str, what: ModerationAction) -> Command {
 /// An occupant sends a groupchat message, which is assumed to be archived.
 fn say(
     fixture: &mut Fixture,
-    who: &str,
+    username: &str,
     body: &str,
     history_limit: u32,
 ) -> Result<Output, Refusal> {
-    let speaker = fixture.tea().speaker(serial(who))?.clone();
+    let speaker = fixture.tea().speaker(serial(username))?.clone();
     let message = GroupchatMessage {
         id: 1,
         nick: speaker.nick.clone(),
@@ -329,8 +329,14 @@ fn invited(output: Output) -> Vec<(String, String)> {
 /// The changed occupants with their affiliation, and their new role or the reason for leaving.
 fn changes(output: Output) -> Vec<(String, Option<Affiliation>, Result<Role, LeaveReason>)> {
     let change = |event| match event {
-        RoomEvent::Changed(who) => Some((who.nick.to_string(), who.affiliation, Ok(who.role))),
-        RoomEvent::Left(who, reason) => Some((who.nick.to_string(), who.affiliation, Err(reason))),
+        RoomEvent::Changed(occupant) => Some((
+            occupant.nick.to_string(),
+            occupant.affiliation,
+            Ok(occupant.role),
+        )),
+        RoomEvent::Left(occupant, reason) => {
+            Some((occupant.nick.to_string(), occupant.affiliation, Err(reason)))
+        }
         _ => None,
     };
     events(output).into_iter().filter_map(change).collect()

@@ -27,15 +27,16 @@ fn only_members_can_join_a_members_only_room() {
     let mut tea = definition(&[(Owner, "ann"), (Member, "Crew"), (Outcast, "eve")]);
     tea.settings.members_only = true;
     let mut fixture = with(tea);
-    let refused = |fixture: &mut Fixture, who| fixture.execute(enter(who, who)).unwrap_err();
+    let refused =
+        |fixture: &mut Fixture, username| fixture.execute(enter(username, username)).unwrap_err();
     assert_eq!(refused(&mut fixture, "bob"), Refusal::MembersOnly);
     assert_eq!(refused(&mut fixture, "eve"), Refusal::Banned);
-    for who in ["cid", "ann"] {
-        fixture.execute(enter(who, who)).unwrap();
+    for username in ["cid", "ann"] {
+        fixture.execute(enter(username, username)).unwrap();
     }
     let occupants = fixture.tea().occupants().into_iter();
     let roles: Vec<_> = occupants
-        .map(|who| (&*who.nick, who.role, who.affiliation))
+        .map(|occupant| (&*occupant.nick, occupant.role, occupant.affiliation))
         .collect();
     let cid = ("cid", Role::Participant, Some(Member));
     assert_eq!(roles, [cid, ("ann", Role::Moderator, Some(Owner))]);
@@ -68,7 +69,7 @@ fn a_nickname_belongs_to_one_user() {
         .tea()
         .occupants()
         .into_iter()
-        .map(|who| &*who.nick)
+        .map(|occupant| &*occupant.nick)
         .collect();
     assert_eq!(
         nicks,
@@ -117,11 +118,11 @@ fn new_affiliations_apply_to_current_occupants() {
         definition
     };
     let mut fixture = with(open(&[(Owner, "ann")], false));
-    for who in ["bob", "cid", "eve", "fay"] {
-        fixture.execute(enter(who, who)).unwrap();
+    for username in ["bob", "cid", "eve", "fay"] {
+        fixture.execute(enter(username, username)).unwrap();
     }
     let mut changes = |command| changes(fixture.execute(command).unwrap());
-    let change = |who: &str, affiliation, role| (who.to_owned(), affiliation, role);
+    let change = |username: &str, affiliation, role| (username.to_owned(), affiliation, role);
 
     let promoted = changes(grant(Admin, &["bob"], false));
     assert_eq!(promoted, [change("bob", Some(Admin), Ok(Role::Moderator))]);
@@ -153,8 +154,8 @@ fn a_non_persistent_room_is_destroyed_when_its_last_occupant_leaves() {
     let mut tea = definition(&[(Owner, "ann")]);
     tea.settings.persistent = false;
     let mut fixture = with(tea);
-    for who in ["ann", "bob"] {
-        fixture.execute(enter(who, who)).unwrap();
+    for username in ["ann", "bob"] {
+        fixture.execute(enter(username, username)).unwrap();
     }
     fixture.end_session("ann");
     assert_eq!(fixture.tea().occupants().len(), 1);
@@ -245,10 +246,17 @@ proptest::proptest! {
 #[test]
 fn only_lost_occupants_who_do_not_rejoin_are_announced() {
     let mut fixture = with(definition(&[(Owner, "ann")]));
-    for who in ["ann", "bob", "eve"] {
-        fixture.execute(enter(who, who)).unwrap();
+    for username in ["ann", "bob", "eve"] {
+        fixture.execute(enter(username, username)).unwrap();
     }
-    let lost = ["bob", "eve"].map(|who| fixture.world.state.sessions.get(&session(who)).unwrap());
+    let lost = ["bob", "eve"].map(|username| {
+        fixture
+            .world
+            .state
+            .sessions
+            .get(&session(username))
+            .unwrap()
+    });
     let lost = Effect::SessionsEnded {
         departures: Vec::new(),
         sessions: lost.map(Arc::clone).into(),
@@ -327,13 +335,13 @@ fn an_abandoned_room_that_becomes_persistent_does_not_expire() {
 fn role_and_affiliation_changes_require_privileges() {
     let lists = [(Owner, "ann"), (Admin, "bob"), (Member, "eve")];
     let mut fixture = with(definition(&lists));
-    for who in ["ann", "bob", "eve", "fay"] {
-        fixture.execute(enter(who, who)).unwrap();
+    for username in ["ann", "bob", "eve", "fay"] {
+        fixture.execute(enter(username, username)).unwrap();
     }
     let role = |nick: &str, role| ModerationAction::Role(Resource::parse(nick).unwrap(), role);
     let affiliation =
-        |who: &str, affiliation| ModerationAction::Affiliation(bare(who), affiliation);
-    for (who, what, refusal) in [
+        |username: &str, affiliation| ModerationAction::Affiliation(bare(username), affiliation);
+    for (username, what, refusal) in [
         ("eve", role("fay", None), Refusal::NotPrivileged),
         ("bob", role("ann", None), Refusal::NotAllowed),
         ("bob", role("ann", Some(Role::Visitor)), Refusal::NotAllowed),
@@ -363,10 +371,12 @@ fn role_and_affiliation_changes_require_privileges() {
         ("ann", affiliation("ann", Some(Outcast)), Refusal::OwnBan),
         ("ann", affiliation("ann", None), Refusal::LastOwner),
     ] {
-        let refused = fixture.execute(moderate(who, what.clone())).unwrap_err();
-        assert_eq!(refused, refusal, "{who} {what:?}");
+        let refused = fixture
+            .execute(moderate(username, what.clone()))
+            .unwrap_err();
+        assert_eq!(refused, refusal, "{username} {what:?}");
     }
-    let mut changes = |who, what| changes(fixture.execute(moderate(who, what)).unwrap());
+    let mut changes = |username, what| changes(fixture.execute(moderate(username, what)).unwrap());
     let muted = changes("bob", role("fay", Some(Role::Visitor)));
     assert_eq!(muted, [("fay".to_owned(), None, Ok(Role::Visitor))]);
     let kicked = changes("bob", role("fay", None));
@@ -379,8 +389,8 @@ fn role_and_affiliation_changes_require_privileges() {
 #[test]
 fn a_room_that_a_client_creates_is_locked_until_it_is_configured() {
     let mut fixture = Fixture::new();
-    let entering = |who: &str| {
-        let mut command = enter(who, who);
+    let entering = |username: &str| {
+        let mut command = enter(username, username);
         if let Command::Enter { entrant, .. } = &mut command {
             entrant.create = Some(Box::default());
         }
@@ -389,9 +399,9 @@ fn a_room_that_a_client_creates_is_locked_until_it_is_configured() {
     fixture.execute(entering("ann")).unwrap();
     let early = fixture.execute(entering("bob"));
     assert!(matches!(early, Err(Refusal::RoomNotFound(_))));
-    let configure = |who: &str| Command::Configure {
+    let configure = |username: &str| Command::Configure {
         address: address(),
-        by: Some(bare(who)),
+        by: Some(bare(username)),
         settings: Box::default(),
     };
     let refused = fixture.execute(configure("bob")).unwrap_err();
@@ -411,10 +421,7 @@ fn erased_messages_are_removed_from_history_and_subject() {
     say(&mut fixture, "ann", "hi", 10).unwrap();
     let since = fixture.tea().subject.as_ref().unwrap().at;
     let mut forget = |message, location| {
-        let output = fixture.on_effect(Effect::RoomMessageErased {
-            message,
-            place: location,
-        });
+        let output = fixture.on_effect(Effect::RoomMessageErased { message, location });
         (fixture.tea().history.len(), events(output))
     };
     assert_eq!(forget(2, MessageLocation::History(address())), (1, vec![]));

@@ -6,10 +6,10 @@ fn nick(text: &str) -> Resource {
     Resource::parse(text).unwrap()
 }
 
-fn register(who: &str, wanted: Option<&str>) -> Command {
+fn register(username: &str, wanted: Option<&str>) -> Command {
     Command::Register(Registration {
         address: address(),
-        user: bare(who),
+        user: bare(username),
         nick: wanted.map(nick),
         approval_request: "<message id='may-he'/>".into(),
     })
@@ -69,14 +69,14 @@ fn a_room_can_refuse_registrations() {
 fn registration_with_a_members_only_room_needs_admin_approval() {
     let mut fixture = open_room(|settings| settings.members_only = true);
     let output = fixture.execute(register("bob", Some("Bob"))).unwrap();
-    let asked = output.effects.iter().filter_map(|effect| match effect {
+    let notified = output.effects.iter().filter_map(|effect| match effect {
         Effect::MessageOffered(message) => Some((message.to.to_string(), &*message.stanza)),
         _ => None,
     });
     let approval_request = "<message id='may-he'/>";
-    let asked: Vec<_> = asked.collect();
+    let notified: Vec<_> = notified.collect();
     assert_eq!(
-        asked,
+        notified,
         [
             ("ann@example.org".into(), approval_request),
             ("dan@example.org".into(), approval_request)
@@ -125,7 +125,7 @@ fn occupants_are_notified_of_affiliation_changes_of_non_occupants() {
     let mut fixture = open_room(|_| ());
     let changed = |output| {
         let outside = |event| match event {
-            RoomEvent::AffiliationChanged(who, what) => Some((who, what)),
+            RoomEvent::AffiliationChanged(affiliate, what) => Some((affiliate, what)),
             _ => None,
         };
         let all = events(output).into_iter().filter_map(outside);
@@ -152,7 +152,7 @@ fn an_occupants_invitation_to_a_members_only_room_grants_membership() {
     fixture.execute(enter("ann", "Ann")).unwrap();
     let invite = |names: &[&str], by: Option<&str>| Command::Invite {
         address: address(),
-        names: names.iter().map(|who| named(who)).collect(),
+        names: names.iter().map(|username| named(username)).collect(),
         reason: None,
         by: by.map(|by| (session(by), serial(by))),
     };
@@ -204,9 +204,9 @@ fn group_membership_changes_apply_to_occupants() {
     });
     let left = applied.events.iter().filter_map(|event| match event {
         Event::Room {
-            event: RoomEvent::Left(who, reason),
+            event: RoomEvent::Left(occupant, reason),
             ..
-        } => Some((&*who.nick, *reason)),
+        } => Some((&*occupant.nick, *reason)),
         _ => None,
     });
     let left: Vec<_> = left.collect();

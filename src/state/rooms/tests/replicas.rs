@@ -17,21 +17,21 @@ enum Step {
 }
 
 fn step() -> impl Strategy<Value = Step> {
-    let who = || select(USERS.to_vec());
+    let username = || select(USERS.to_vec());
     let nick = || select(vec!["Ann", "Bob", "Cid"]);
     let parse = |nick| Resource::parse(nick).unwrap();
     let role = prop::option::of(select(Role::ALL.to_vec()));
     let affiliation = || prop::option::of(select(Affiliation::ALL.to_vec()));
     let rank = prop_oneof![
         (nick(), role).prop_map(move |(nick, role)| ModerationAction::Role(parse(nick), role)),
-        (who(), affiliation())
+        (username(), affiliation())
             .prop_map(|(user, what)| ModerationAction::Affiliation(bare(user), what)),
-        (who(), nick()).prop_map(move |(user, nick)| ModerationAction::Nickname(
+        (username(), nick()).prop_map(move |(user, nick)| ModerationAction::Nickname(
             bare(user),
             Some(parse(nick))
         )),
     ];
-    let register = (who(), prop::option::of(nick())).prop_map(move |(user, nick)| {
+    let register = (username(), prop::option::of(nick())).prop_map(move |(user, nick)| {
         Command::Register(Registration {
             address: address(),
             user: bare(user),
@@ -40,34 +40,39 @@ fn step() -> impl Strategy<Value = Step> {
         })
     });
     let command = prop_oneof![
-        6 => (who(), nick()).prop_map(|(who, nick)| enter(who, nick)),
-        1 => who().prop_map(leave),
-        3 => (who(), rank).prop_map(|(who, rank)| moderate(who, rank)),
+        6 => (username(), nick()).prop_map(|(username, nick)| enter(username, nick)),
+        1 => username().prop_map(leave),
+        3 => (username(), rank).prop_map(|(username, rank)| moderate(username, rank)),
         2 => register,
         2 => arbitrary::command(),
     ];
     let reasons = vec![sessions::EndReason::Closed, sessions::EndReason::NodeGone];
     prop_oneof![
         8 => command.prop_map(|command| Step::Command(Box::new(command))),
-        3 => who().prop_map(Step::Say),
-        1 => (who(), select(reasons)).prop_map(|(who, reason)| Step::End(who, reason)),
+        3 => username().prop_map(Step::Say),
+        1 => (username(), select(reasons)).prop_map(|(username, reason)| Step::End(username, reason)),
     ]
 }
 
 fn run_step(fixture: &mut Fixture, step: Step) -> Result<Output, Refusal> {
     match step {
         Step::Command(command) => fixture.execute(*command),
-        Step::Say(who)
+        Step::Say(username)
             if fixture
                 .rooms()
                 .get("conference.example.org", "tea")
                 .is_some() =>
         {
-            say(fixture, who, "hi", 3)
+            say(fixture, username, "hi", 3)
         }
         Step::Say(_) => Ok(Output::default()),
-        Step::End(who, reason) => {
-            let session = fixture.world.state.sessions.get(&session(who)).unwrap();
+        Step::End(username, reason) => {
+            let session = fixture
+                .world
+                .state
+                .sessions
+                .get(&session(username))
+                .unwrap();
             Ok(fixture.on_effect(Effect::SessionsEnded {
                 departures: Vec::new(),
                 sessions: vec![session.clone()],

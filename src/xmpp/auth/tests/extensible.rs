@@ -82,8 +82,8 @@ fn the_profile_cannot_change_during_an_exchange() {
 #[test]
 fn inline_requests_are_validated_before_authentication() {
     let with = |child: Element| {
-        let asked = authenticate("PLAIN", "\0ann\0pencil").with_child(child);
-        login().receive(&asked)
+        let request = authenticate("PLAIN", "\0ann\0pencil").with_child(child);
+        login().receive(&request)
     };
     let fast = |count| Element::new("fast", ns::FAST).with_attr("count", count);
     let tag = |tag: String| {
@@ -129,9 +129,9 @@ fn a_client_upgrades_a_weak_hash() {
     let upgrade = || Element::new("upgrade", ns::UPGRADE).with_text("UPGR-SCRAM-SHA-256");
     let weak = || of(SaslOffer::new(&[ScramHash::Sha1], Vec::new(), true).with_sasl2(true, false));
     let mut login = weak();
-    let asked = sent(scram(&mut login, Some(upgrade())));
-    assert!(asked.is("continue", ns::SASL2));
-    assert!(asked.child("additional-data", ns::SASL2).is_some());
+    let continuation = sent(scram(&mut login, Some(upgrade())));
+    assert!(continuation.is("continue", ns::SASL2));
+    assert!(continuation.child("additional-data", ns::SASL2).is_some());
     let next = Element::new("next", ns::SASL2).with_attr("task", "UPGR-SCRAM-SHA-256");
     assert!(matches!(login.receive(&next), SaslAction::Salt));
     let salt = sent(login.salt([2; 16], DEFAULT_ITERATIONS));

@@ -118,7 +118,7 @@ fn scram(
     let bare = format!("n={name},r=abc,x=ignored");
     let next = login.receive(&auth(mechanism, &format!("{header}{bare}")));
     assert!(
-        matches!(&next, SaslAction::Credential { hash: asked, .. } if *asked == hash),
+        matches!(&next, SaslAction::Credential { hash: requested, .. } if *requested == hash),
         "{next:?}"
     );
     let challenge = reply_text(&login.credential(stored, [9; 18]));

@@ -68,9 +68,9 @@ fn a_channel_bound_token_authenticates() {
             panic!("{next:?}")
         };
         assert_eq!(user, "ann");
-        let answer = success.child("additional-data", ns::SASL2).unwrap().text();
+        let responder_proof = success.child("additional-data", ns::SASL2).unwrap().text();
         let expected = sign(token, "Responder", "this connection");
-        assert_eq!(STANDARD.decode(answer.as_ref()).unwrap(), expected);
+        assert_eq!(STANDARD.decode(responder_proof.as_ref()).unwrap(), expected);
     }
 }
 

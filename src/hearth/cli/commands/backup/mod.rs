@@ -52,7 +52,7 @@ pub struct Backup {
     #[arg(long, value_name = "COUNT", value_parser = clap::value_parser!(u32).range(1..))]
     keep: Option<u32>,
     #[command(flatten)]
-    place: ConnectOptions,
+    connection: ConnectOptions,
     #[command(flatten)]
     output: Output,
 }
@@ -124,7 +124,7 @@ impl Backup {
             return Err(refusal(Status::Usage, text));
         }
         let recipients = encryption::recipients(&self.recipient)?;
-        let client = self.place.client()?;
+        let client = self.connection.client()?;
         // Lower the priority, since the node may be serving clients on the same machine.
         let _ = setpriority_process(None, NICENESS);
         let out = encryption::Output::new(OutputFile::open(file)?, &recipients)?;

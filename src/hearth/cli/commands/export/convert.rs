@@ -277,6 +277,6 @@ fn attribute(tag: &BytesStart, name: &str) -> io::Result<Option<String>> {
     Ok(found.map(|attribute| attribute.value.into_owned()))
 }
 
-fn invalid(why: impl std::fmt::Display) -> io::Error {
-    io::Error::other(format!("cannot read the export from the node: {why}"))
+fn invalid(reason: impl std::fmt::Display) -> io::Error {
+    io::Error::other(format!("cannot read the export from the node: {reason}"))
 }

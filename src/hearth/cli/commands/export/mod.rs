@@ -38,7 +38,7 @@ pub struct Export {
     #[arg(long = "for", value_name = "SERVER")]
     server: Option<Server>,
     #[command(flatten)]
-    place: ConnectOptions,
+    connection: ConnectOptions,
     #[command(flatten)]
     output: Output,
 }
@@ -50,7 +50,7 @@ impl Export {
             let text = "Prosody reads one file per account: name a directory for them";
             return Err(refusal(Status::Usage, text));
         }
-        let client = self.place.client()?;
+        let client = self.connection.client()?;
         let fetch = || {
             client.execute(&build_request(
                 EXPORT_TARGET,

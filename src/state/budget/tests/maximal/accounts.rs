@@ -39,7 +39,7 @@ fn profile(input: Input) -> users::Changes {
 }
 
 fn directory_users(prefix: &str, input: Input) -> users::SyncBatch {
-    let person = |number| users::DirectoryUser {
+    let directory_user = |number| users::DirectoryUser {
         username: numbered(prefix, number),
         name: Some(input.share()),
         email: None,
@@ -51,7 +51,7 @@ fn directory_users(prefix: &str, input: Input) -> users::SyncBatch {
         vcard: None,
     };
     users::SyncBatch {
-        users: input.list(person),
+        users: input.list(directory_user),
         adopts_local: true,
     }
 }
@@ -97,12 +97,8 @@ fn user_builders() -> Vec<Builder> {
             users::Command::Put(users::AccountImport { accounts, replaces }).into()
         },
         |input| {
-            let (jid, rights) = (user(0), Some(rights(input)));
-            users::Command::Entrust(users::Delegation {
-                jid,
-                permissions: rights,
-            })
-            .into()
+            let (jid, permissions) = (user(0), Some(permissions(input)));
+            users::Command::Entrust(users::Delegation { jid, permissions }).into()
         },
         |input| users::Command::Renew(directory_users("u", input)).into(),
         |input| users::Command::Miss(input.list(|number| numbered("synced", number))).into(),
@@ -117,7 +113,7 @@ fn user_builders() -> Vec<Builder> {
     ]
 }
 
-pub(super) fn rights(input: Input) -> Permissions {
+pub(super) fn permissions(input: Input) -> Permissions {
     Permissions {
         addresses: input.text(),
         ..Permissions::default()

@@ -47,7 +47,7 @@ fn service(input: Input) -> (Domain, services::MucService) {
 fn create_key(name: &str, input: Input) -> Command {
     Command::from(keys::Command::Create {
         name: name.into(),
-        rights: accounts::rights(input),
+        permissions: accounts::permissions(input),
         secret: keys::Digest::of(name),
         by: None,
     })
@@ -55,7 +55,7 @@ fn create_key(name: &str, input: Input) -> Command {
 
 fn position() -> Position {
     Position {
-        life: Epoch::of(Uuid::nil()),
+        epoch: Epoch::of(Uuid::nil()),
         index: 1,
         event: None,
     }
@@ -108,14 +108,14 @@ fn add_lines(input: Input) -> Command {
             precondition: None,
         }]),
     };
-    let piece = |number| jobs::Chunk {
+    let chunk = |number| jobs::Chunk {
         count: 1,
         lines: encoding::record(&vec![line(number)]).into(),
     };
     Command::from(jobs::Command::Add(jobs::NewChunks {
         job: JOB,
         offset: 0,
-        chunks: input.list(piece),
+        chunks: input.list(chunk),
     }))
 }
 
@@ -163,7 +163,7 @@ pub(super) fn builders() -> Vec<Builder> {
         |input| {
             Command::from(keys::Command::Update {
                 name: "portal".into(),
-                rights: accounts::rights(input),
+                permissions: accounts::permissions(input),
                 by: None,
             })
         },
