@@ -58,6 +58,27 @@ def test_retry_after_can_be_a_date(receiver):
     assert node.stop() == 0
 
 
+def test_the_command_line_never_takes_the_receiver_for_the_cluster(receiver):
+    node = Node(allowing(receiver)).serving()
+    environment = {**os.environ, "HEARTH_URL": node.url, "HEARTH_API_SECRET": SECRET}
+
+    def webhook(*arguments):
+        return subprocess.run([os.environ["HEARTH_BIN"], "webhook", *arguments], env=environment, capture_output=True, text=True, timeout=60, check=False)
+
+    def stored():
+        (only,) = node.api("GET", "/webhooks", own=True).json()["webhooks"]
+        return only
+
+    assert webhook("create", receiver.url, "--types", "users", "--url", node.url).returncode == 0
+    assert stored()["url"] == receiver.url
+    assert webhook("edit", str(stored()["id"]), "--receiver", f"{receiver.url}/other").returncode == 0
+    refused = webhook("edit", str(stored()["id"]), "--url", receiver.url)
+    assert refused.returncode == 2 and "--receiver" in refused.stderr
+    assert stored()["url"] == f"{receiver.url}/other"
+    assert not receiver.deliveries
+    assert node.stop() == 0
+
+
 def test_the_authorization_header_is_sent_and_never_shown(receiver):
     node = Node(allowing(receiver)).serving()
     environment = {**os.environ, "HEARTH_URL": node.url, "HEARTH_API_SECRET": SECRET}
@@ -78,7 +99,7 @@ def test_the_authorization_header_is_sent_and_never_shown(receiver):
     assert "hunter2" not in shown.text + node.api("GET", "/logs/security").text + "".join(node.log)
     assert edit("--types", "users,groups") == 0
     assert header_for("bob") == "Bearer hunter2"
-    assert edit("--url", f"{receiver.url}/other") != 0
+    assert edit("--receiver", f"{receiver.url}/other") == 1
     assert node.api("PUT", path, own=True, json={"url": receiver.url, "authorization": "a\r\nb: c"}).status_code == 400
     assert edit("--authorization-file", "-", text="Basic YTpi\n") == 0
     assert header_for("cid") == "Basic YTpi"

@@ -1,10 +1,11 @@
 //! Checks that every API endpoint has a command.
 
-use clap::ValueEnum;
+use clap::{Arg, Args, Command, ValueEnum};
 
 use super::RESOURCES;
 use crate::cli::commands::health::{LIVE, Part, READY};
 use crate::cli::commands::{backup, export, import, watch};
+use crate::cli::connect_options::ConnectOptions;
 use crate::cli::verb::{Base, Target, get};
 
 /// The OpenAPI documents, which are fetched with `hearth api`.
@@ -64,5 +65,23 @@ fn every_command_calls_an_endpoint_that_exists() {
 fn all_command_definitions_are_valid() {
     for resource in RESOURCES {
         resource.command().debug_assert();
+    }
+}
+
+/// clap would merge such an argument with the global option, and the command would go elsewhere.
+#[test]
+fn no_argument_has_the_id_of_a_connection_option() {
+    let connection = ConnectOptions::augment_args(Command::new("connection"));
+    for verb in RESOURCES.iter().flat_map(|resource| resource.verbs) {
+        let command = verb.command();
+        for option in connection.get_arguments() {
+            let mut ids = command.get_arguments().map(Arg::get_id);
+            assert!(
+                ids.all(|id| id != option.get_id()),
+                "{}: {}",
+                verb.name,
+                option.get_id()
+            );
+        }
     }
 }

@@ -5,7 +5,6 @@ use std::path::PathBuf;
 use clap::{Arg, ArgAction, ArgMatches, value_parser};
 use serde_json::{Map, Value, json};
 
-use crate::cli::Failure;
 use crate::cli::client::Body;
 use crate::cli::prompt;
 use crate::cli::request::{build_request, current, path, text, texts};
@@ -13,6 +12,7 @@ use crate::cli::shell::CommandContext;
 use crate::cli::verb::{
     Column, ConfirmPolicy, Resource, Target, Verb, delete, get, post, put, verb,
 };
+use crate::cli::{Failure, Status, refusal};
 
 const ALL: &str = "/webhooks";
 const ONE: &str = "/webhooks/{webhook}";
@@ -37,7 +37,7 @@ static VERBS: &[Verb] = &[
         "Create a webhook, and print its secret once",
         post(ALL).own(),
     )
-    .named(&[URL])
+    .named(&[RECEIVER])
     .more(types)
     .run(create),
     verb("edit", "Change a webhook, and re-enable it", put(ONE).own())
@@ -64,6 +64,8 @@ const COLUMNS: &[Column] = &[
 ];
 
 const URL: &str = "url";
+/// Not `url`, which is the global option for the cluster's address.
+const RECEIVER: &str = "receiver";
 const URL_HEAD: &str = "URL";
 const TYPES: &str = "types";
 const AFTER: &str = "after";
@@ -90,10 +92,10 @@ fn types() -> Vec<Arg> {
 }
 
 fn edit_arguments() -> Vec<Arg> {
-    let url = Arg::new(URL)
-        .long(URL)
+    let url = Arg::new(RECEIVER)
+        .long(RECEIVER)
         .value_name(URL_HEAD)
-        .help("The new URL");
+        .help("Deliver events to this URL");
     let remove = Arg::new(NO_AUTHORIZATION)
         .long(NO_AUTHORIZATION)
         .action(ArgAction::SetTrue)
@@ -117,8 +119,8 @@ fn overlap() -> Vec<Arg> {
 
 /// Applies the options to a request body.
 fn apply_options(body: &mut Map<String, Value>, matches: &ArgMatches) -> Result<(), Failure> {
-    for field in [URL, AFTER] {
-        if let Some(text) = text(matches, field) {
+    for (field, argument) in [(URL, RECEIVER), (AFTER, AFTER)] {
+        if let Some(text) = text(matches, argument) {
             body.insert(field.to_owned(), text.into());
         }
     }
@@ -171,6 +173,11 @@ fn create(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(
 }
 
 fn edit(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
+    // Taking a receiver for the cluster would send it the API secret.
+    if text(matches, URL).is_some() {
+        let text = "--url is ambiguous here: set the webhook's URL with --receiver, and the cluster's with HEARTH_URL or --context";
+        return Err(refusal(Status::Usage, text));
+    }
     let mut body: Map<String, Value> =
         serde_json::from_value(current(shell, verb, matches)?.value)?;
     body.retain(|field, _| [URL, TYPES].contains(&field.as_str()));
