@@ -6,6 +6,7 @@ import time
 import types
 
 import pytest
+import requests
 
 from balancer import TRUSTING, balanced, needs_haproxy
 from conftest import PATIENCE, SECRET, create_user, eventually, start_cluster
@@ -167,3 +168,18 @@ def test_a_drained_node_keeps_its_connections_and_gets_no_new_ones(nodes, balanc
     finally:
         nodes[0].api("DELETE", "/cluster/drain", own=True)
     wait_for_status(balancer, 0, "UP")
+
+
+def test_a_browser_stays_on_one_node_while_api_requests_are_spread(balancer):
+    def requests_per_node():
+        return [int(balancer.server("nodes", number)["stot"]) for number in range(3)]
+
+    def nodes_used(path):
+        before = requests_per_node()
+        for _ in range(9):
+            assert requests.get(balancer.url + path, timeout=PATIENCE).ok
+        return sum(now > then for now, then in zip(requests_per_node(), before, strict=True))
+
+    eventually(lambda: all(balancer.server("nodes", number)["status"] == "UP" for number in range(3)), "all nodes")
+    assert nodes_used("/console/login") == 1
+    assert nodes_used("/plugins/restapi/v1/system/readiness") == 3

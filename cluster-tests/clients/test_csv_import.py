@@ -3,11 +3,13 @@
 import csv
 import json
 import os
+import re
 import subprocess
 
 import pytest
+import requests
 
-from conftest import PASSWORD, SECRET, Node, create_user
+from conftest import PASSWORD, SECRET, Node, create_user, eventually
 from web_browser import WebBrowser
 from xmpp_client import Raw
 
@@ -221,3 +223,26 @@ def test_the_console_offers_encodings_and_shows_sample_rows(node, tmp_path):
         assert "1 new groups: Ops" in browser.text()
     finally:
         browser.close()
+
+
+def test_the_console_imports_only_the_file_that_was_previewed(node):
+    console = requests.Session()
+    console.headers["Origin"] = node.url
+
+    def hidden(page, action=None):
+        forms = (dict(re.findall(r'type="hidden" name="(\w+)" value="([^"]*)"', form)) for form in page.text.split("<form")[1:])
+        return next(fields for fields in forms if fields.get("do") == action)
+
+    def preview(username):
+        return console.post(url, data={**send, "absent": "stay"}, files={"list": ("users.csv", f"username\n{username}\n")})
+
+    login = console.get(f"{node.url}/console/login")
+    console.post(login.url, data={**hidden(login), "name": "admin", "password": PASSWORD})
+    url = f"{node.url}/console/user-list"
+    send = hidden(console.get(url), "send")
+    first, second = preview("dora"), preview("emil")
+    assert "does not have that upload" in console.get(first.url).text
+    assert "does not have that upload" in console.post(url, data=hidden(first, "import")).text
+    assert [node.api("GET", f"/users/{name}").status_code for name in ("dora", "emil")] == [404, 404]
+    console.post(url, data=hidden(second, "import"))
+    eventually(lambda: node.api("GET", "/users/emil").status_code == 200, "the previewed user")

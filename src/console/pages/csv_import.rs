@@ -10,6 +10,7 @@ use actix_web::web::Payload;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use encoding_rs::Encoding;
+use hearth_base::ids::random_uuid;
 use hearth_base::jid::Localpart;
 use hearth_migrate::csv_users::{CsvUserList, GeneratedPasswords, encoding_for_label};
 use hearth_service::csv_import::{AbsentUserPolicy, CsvImportOptions, CsvImportSummary, CsvUser};
@@ -29,6 +30,9 @@ const PAGE: &str = "user-list";
 const TITLE: &str = "Import users from CSV";
 /// The maximum number of imports that this node keeps, one per uploading user.
 const MAX_IMPORTS: usize = 8;
+/// The query parameter and form field that identify an upload.
+const UPLOAD_ID: &str = "upload";
+const UPLOAD_MISSING: &str = "This node does not have that upload: it was replaced, or a load balancer sent it to another node. Upload the file again, at the address of one node if this keeps happening.";
 
 /// The selectable encodings: the WHATWG label and a description.
 const ENCODINGS: &[(&str, &str)] = &[
@@ -69,6 +73,8 @@ enum Step {
 
 /// An uploaded and parsed CSV file.
 struct CsvUpload {
+    /// Ties the Import button to the file that was previewed.
+    id: String,
     name: String,
     users: Vec<CsvUser>,
     rules: CsvImportOptions,
@@ -107,7 +113,13 @@ impl CsvImports {
 }
 
 pub async fn show(call: &Call) -> Result<PageContent> {
-    let main = match call.console.csv_imports.step(&call.viewer.operator.name) {
+    let step = call.console.csv_imports.step(&call.viewer.operator.name);
+    let is_missing = |id| !matches!(&step, Step::Previewed(list) if list.id == id);
+    let main = match step.clone() {
+        _ if call.query.find(UPLOAD_ID).is_some_and(is_missing) => html! {
+            p.warn { (UPLOAD_MISSING) }
+            (upload_form(call))
+        },
         Step::Idle => upload_form(call),
         Step::Previewed(list) => preview(call, &list),
         step => html! {
@@ -162,7 +174,12 @@ fn preview(call: &Call, list: &CsvUpload) -> Markup {
                 a href=(href) download="passwords.csv" { "Save the new passwords" } }
         }
         div.tools {
-            @if !list.preview.changes_nothing() { (call.form("act", PAGE, "import", call.button("main", "Import"))) }
+            @if !list.preview.changes_nothing() {
+                (call.form("act", PAGE, "import", html! {
+                    input type="hidden" name=(UPLOAD_ID) value=(list.id);
+                    (call.button("main", "Import"))
+                }))
+            }
             (call.action_button(PAGE, "forget", &[], "Choose another file"))
         }
     }
@@ -192,7 +209,7 @@ pub async fn act(call: &Call) -> Result<FormOutcome> {
             lists.set(uploader, Step::Idle);
             Ok(FormOutcome::flash(PAGE, "The uploaded file was discarded."))
         }
-        ("import", Step::Previewed(list)) => {
+        ("import", Step::Previewed(list)) if list.id == call.form.get(UPLOAD_ID) => {
             let (console, caller, uploader) =
                 (Arc::clone(&call.console), call.caller(), uploader.clone());
             let done = Arc::new(AtomicUsize::new(0));
@@ -218,20 +235,19 @@ pub async fn act(call: &Call) -> Result<FormOutcome> {
             })?;
             Ok(FormOutcome::flash(PAGE, "The import was started."))
         }
-        _ => Err(PageError::invalid(
-            "No file was uploaded to this node. Upload it again.",
-        )),
+        _ => Err(PageError::invalid(UPLOAD_MISSING)),
     }
 }
 
 /// Handles the CSV upload form.
 pub async fn take(call: &mut Call, request: &HttpRequest, payload: Payload) -> Result<FormOutcome> {
     let list = read(call, request, payload).await?;
+    let preview = format!("{PAGE}?{UPLOAD_ID}={}", list.id);
     let step = Step::Previewed(Arc::new(list));
     call.console
         .csv_imports
         .set(&call.viewer.operator.name, step);
-    Ok(FormOutcome::flash(PAGE, "Nothing is changed yet."))
+    Ok(FormOutcome::flash(preview, "Nothing is changed yet."))
 }
 
 async fn read(call: &mut Call, request: &HttpRequest, payload: Payload) -> Result<CsvUpload> {
@@ -277,7 +293,9 @@ async fn read(call: &mut Call, request: &HttpRequest, payload: Payload) -> Resul
         .import_csv_users(&dry_run, users.clone(), rules, || ());
     let preview = preview.await?;
     let passwords = generated.to_csv(&preview.created);
+    let id = random_uuid().map_err(|error| PageError::invalid(error.to_string()))?;
     Ok(CsvUpload {
+        id: id.to_string(),
         name,
         users,
         rules,

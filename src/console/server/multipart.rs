@@ -28,6 +28,8 @@ use crate::ui::errors::{PageError, Result};
 const MAX_FILE_SIZE: u64 = 64 << 30;
 /// The maximum size of a part's headers and of a non-file value, in bytes.
 const MAX_TEXT_SIZE: usize = 256 << 10;
+/// The maximum number of parts in a form.
+const MAX_PARTS: usize = 64;
 /// How long the browser may go without sending data.
 const READ_TIMEOUT: Duration = Duration::from_secs(60);
 /// The disk size divided by this must stay free.
@@ -131,6 +133,7 @@ struct FormReader<S> {
     body: S,
     input: mpsc::Sender<Bytes>,
     parser: Multipart<'static>,
+    parts: usize,
 }
 
 impl<S, E> FormReader<S>
@@ -149,6 +152,7 @@ where
             body,
             input,
             parser,
+            parts: 0,
         }
     }
 
@@ -157,7 +161,12 @@ where
         let mut size = 0;
         loop {
             if let Some(part) = self.parser.next_field().now_or_never() {
-                return part.map_err(|_| incomplete());
+                let part = part.map_err(|_| incomplete())?;
+                self.parts += usize::from(part.is_some());
+                return match self.parts > MAX_PARTS {
+                    true => Err(PageError::invalid("The form has too many fields.")),
+                    false => Ok(part),
+                };
             }
             if size > MAX_TEXT_SIZE {
                 return Err(incomplete());
@@ -222,6 +231,17 @@ mod tests {
             }
             Some(all)
         })
+    }
+
+    #[test]
+    fn the_number_of_parts_is_limited() {
+        let part = "--b0\r\nContent-Disposition: form-data; name=\"a\"\r\n\r\nb\r\n";
+        let count = |parts| {
+            let body = part.repeat(parts) + "--b0--\r\n";
+            read([body.as_bytes()].into_iter()).map(|all| all.len())
+        };
+        assert_eq!(count(MAX_PARTS), Some(MAX_PARTS));
+        assert_eq!(count(MAX_PARTS + 1), None);
     }
 
     #[test]
