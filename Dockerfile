@@ -1,6 +1,6 @@
-# The image of a node: one static binary, the CA certificates that it trusts, its licences, and the two directories that it writes to.
+# The node image: a static binary, CA certificates, licences, and the two writable directories.
 #
-# `docker build .` needs nothing but this repository. `make image` puts a binary that was built here into the last stage alone.
+# `docker build .` needs only this repository. `make image` builds the binary on the host and uses only the last stage.
 FROM rust:1-alpine AS build
 RUN apk add --no-cache build-base ca-certificates python3
 WORKDIR /hearth
@@ -17,8 +17,8 @@ COPY --from=build --chown=10001:10001 /image/ /
 USER 10001:10001
 VOLUME /data
 EXPOSE 5222 5223 5443 9090 5275
-# Only whether this node goes on: what fails on all nodes at once, such as a property that waits for a restart, must not have all of
-# them replaced together.
+# Checks only for a deadlock. The full liveness check can fail on all nodes at once, for example when a property change needs a
+# restart, and they must not all be replaced together.
 HEALTHCHECK --interval=5s --timeout=6s --start-period=60s CMD ["/hearth", "health", "--part", "deadlock"]
 ENTRYPOINT ["/hearth"]
 CMD ["serve", "--data-dir", "/data", "--rest-listen", "0.0.0.0:9090", \

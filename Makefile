@@ -1,4 +1,4 @@
-# The one door to everything that is done with this repository. `make` alone lists what it can do.
+# Entry point for building, testing and packaging. `make` without a target lists the targets.
 .DEFAULT_GOAL := help
 .DELETE_ON_ERROR:
 SHELL := bash
@@ -13,44 +13,44 @@ TARGET := $(abspath $(or $(CARGO_TARGET_DIR),target))
 CLIENTS := $(TARGET)/clients
 PYTEST := $(CLIENTS)/bin/python -B -m pytest -p no:cacheprovider
 
-# Where cargo-nextest is not there, cargo's own runner does the same, slower.
+# Without cargo-nextest, fall back to the slower `cargo test`.
 NEXTEST := $(shell $(CARGO) nextest --version >/dev/null 2>&1 && echo yes)
 RUN_TESTS := $(if $(NEXTEST),$(CARGO) nextest run,$(CARGO) test --no-fail-fast)
 
 # Only `make proto` needs the protobuf code generator.
 PACKAGES := --workspace --exclude generate-proto --locked
 
-# Every target with a description is a command, not a file.
+# Every target with a description is phony.
 .PHONY: $(shell awk -F: '/^[a-z-]+:.*## / { print $$1 }' $(firstword $(MAKEFILE_LIST)))
 
-help: ## List what can be done
+help: ## List the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "make %-13s %s\n", $$1, $$2 }' $(firstword $(MAKEFILE_LIST))
 
 run: ## Start a node on ./data, with the API at http://127.0.0.1:9090 and XMPP at port 5222
 	@echo 'XMPP clients: log in as admin@localhost at 127.0.0.1, port 5222, and accept the certificate ./data/xmpp-cert.pem.'
 	$(CARGO) run --profile quick --locked --bin hearth -- serve --data-dir ./data
 
-cluster: ## Start three nodes that are one cluster, on ./data/cluster, with their APIs at ports 9091 to 9093
+cluster: ## Start a three-node cluster on ./data/cluster, with the API on ports 9091 to 9093
 	$(CARGO) build --profile quick --locked --bin hearth
 	deploy/cluster.sh $(TARGET)/quick/hearth
 
-image: ## Make the image hearth, of a static binary alone; pulls nothing where there is cargo
+image: ## Build the container image hearth from a static binary; pulls nothing if cargo is installed
 	CARGO=$(CARGO) deploy/image.sh hearth
 
 archive: image ## Pack the static binary of that image and its licences into a release archive in target
 	deploy/archive.sh $(TARGET)/image $(TARGET)
 
-deb: ## Make a Debian package of this version in target; checks it where lintian is installed
+deb: ## Build a Debian package in target, and check it with lintian if installed
 	$(CARGO) build --profile dist --locked --bin hearth
 	$(TARGET)/dist/hearth man --help >/dev/null
 	package=$$(deploy/deb.sh $(TARGET)/dist/hearth $(TARGET)); \
 	echo "$$package"; \
 	! command -v lintian >/dev/null || lintian --allow-root --fail-on error,warning "$$package"
 
-up: image ## Start three containers that are one cluster of that image, with their APIs at ports 9091 to 9093
+up: image ## Start a three-node cluster in containers, with the API on ports 9091 to 9093
 	$(COMPOSE) up --detach
 
-down: ## Stop those containers; their data stays
+down: ## Stop the containers and keep their data
 	$(COMPOSE) down
 
 format:
@@ -63,12 +63,12 @@ verify: format deny ## Check format, lints, documentation, licences and imports;
 	RUSTDOCFLAGS='-D warnings -A rustdoc::private_intra_doc_links' $(CARGO) doc --workspace --no-deps --document-private-items --locked --quiet
 	$(RUN_TESTS) $(PACKAGES) --test architecture
 
-fix: ## Mend what can be mended without a thought: format and simple lints
+fix: ## Apply formatting and automatic lint fixes
 	$(CARGO) fmt --all
 	$(CARGO) clippy --workspace --all-targets --fix --allow-dirty --allow-staged
 	$(CARGO) fmt --all
 
-proto: ## Generate the code of the messages between nodes from proto/
+proto: ## Generate the Rust code for the protobuf messages in proto/
 	$(CARGO) run --package generate-proto
 
 # Clippy compiles our own code for the tests, so that nothing is compiled a second time for the lints.
@@ -76,17 +76,17 @@ TESTS := build test unit simulation clients pictures fuzz-api upgrade-test soak 
 $(TESTS): export RUSTC_WORKSPACE_WRAPPER := clippy-driver
 $(TESTS): export CLIPPY_ARGS := -Dwarnings__CLIPPY_HACKERY__
 
-# With the tests, whose dependencies ask some crates for more features: without them these would be built twice.
-build: ## Build the binaries that the tests start, and the tests
+# Includes the tests, because dev dependencies enable extra features and some crates would otherwise be built twice.
+build: ## Build the binaries and the tests
 	$(CARGO) build $(PACKAGES) --bins --tests
 
-# Tests write here that this machine cannot run, and why.
+# Tests that cannot run on this machine record the reason in this file.
 export SKIPPED := $(TARGET)/skipped.txt
 
-# The test that simulates a cluster. `make test` runs it beside the others.
+# The cluster simulation test. `make test` runs it in parallel with the others.
 SIMULATION := hundreds_of_seeds
 
-test: ## Everything: format, lints, clients of others, unit tests, the API over HTTP
+test: ## Run the format check, lints, third-party client tests and Rust tests
 	@mkdir -p $(TARGET) && : > $(SKIPPED)
 	@MAKE='$(MAKE)' .ci/suites $(TARGET)/test-output
 
@@ -105,29 +105,29 @@ deny: ## Check the licences and sources of all dependencies with cargo-deny (den
 	    mkdir -p $(TARGET) && echo 'make deny: cargo-deny is not installed' | tee -a $(SKIPPED); \
 	fi
 
-unit: build ## The Rust tests alone: units, properties, and the real binary from outside
+unit: build ## Run only the Rust tests: unit, property and integration tests
 	$(RUN_TESTS) $(PACKAGES) $(if $(WITHOUT_SIMULATION),$(if $(NEXTEST),-E 'not test($(SIMULATION))',-- --skip $(SIMULATION)))
 
-simulation: ## Simulate a cluster from a few hundred seeds
+simulation: ## Run the cluster simulation with a few hundred seeds
 	$(CARGO) test $(PACKAGES) --lib -- $(SIMULATION)
 
-clients: build $(CLIENTS)/.installed ## Drive a real server with clients that others wrote
+clients: build $(CLIENTS)/.installed ## Test a real server with third-party clients
 	HEARTH_BIN=$(TARGET)/debug/hearth $(PYTEST) -q -n auto --maxprocesses 4 --dist loadfile cluster-tests/clients
 
-pictures: build $(CLIENTS)/.installed ## Take the pictures of the console for the documentation (Chromium)
+pictures: build $(CLIENTS)/.installed ## Take the console screenshots for the documentation (Chromium)
 	HEARTH_BIN=$(TARGET)/debug/hearth $(CLIENTS)/bin/python -B cluster-tests/clients/pictures.py docs/console
 
-fuzz-api: build $(CLIENTS)/.installed ## Throw generated requests at every endpoint for long (EXAMPLES, SEED)
+fuzz-api: build $(CLIENTS)/.installed ## Fuzz every API endpoint with generated requests (EXAMPLES, SEED)
 	HEARTH_BIN=$(TARGET)/debug/hearth EXAMPLES=$(or $(EXAMPLES),400) SEED=$(or $(SEED),random) $(PYTEST) cluster-tests/clients/test_document.py
 
-# The last release. Its binary can also be given.
+# The commit of the last release. Set OLD to use an existing binary instead.
 RELEASE := 9f64f86
 OLD ?= $(TARGET)/released/$(RELEASE)/hearth
 
 # Empty if the binary is neither given nor built, and its commit is missing, as in a shallow clone.
 HAS_RELEASE := $(or $(filter-out file,$(origin OLD)),$(wildcard $(OLD)),$(shell git rev-parse --quiet --verify '$(RELEASE)^{commit}' 2>/dev/null))
 
-upgrade-test: $(if $(HAS_RELEASE),build $(OLD) $(CLIENTS)/.installed) ## Upgrade a cluster of the last release node by node, under load (OLD, its binary)
+upgrade-test: $(if $(HAS_RELEASE),build $(OLD) $(CLIENTS)/.installed) ## Test a rolling upgrade from the last release under load (OLD names its binary)
 ifneq ($(HAS_RELEASE),)
 	OLD=$(abspath $(OLD)) HEARTH_BIN=$(TARGET)/debug/hearth $(PYTEST) -q -s cluster-tests/clients/test_{upgrade,divergence,file_durability}.py -k 'test_upgrade or last or old_leader'
 else
@@ -143,35 +143,35 @@ $(CLIENTS)/.installed: cluster-tests/clients/requirements.txt
 	$(CLIENTS)/bin/python -m pip install --quiet --disable-pip-version-check --require-hashes --only-binary :all: --requirement $<
 	touch $@
 
-bench: ## Measure; prints a table (BENCH names measures, such as "publish directory")
+bench: ## Run the benchmarks (BENCH selects some, such as "publish directory")
 	$(CARGO) build --profile dist $(PACKAGES) --bins
 	$(CARGO) run --profile dist --locked --package cluster-tests --bin bench -- $(BENCH)
 
 bench-cluster: export ETCD_BENCH_DIR := $(TARGET)/etcd
-bench-cluster: ## Measure three nodes against three of etcd, and in failures; prints a table (Go)
+bench-cluster: ## Benchmark a three-node cluster against etcd, including failover (Go)
 	$(GO) build -C cluster-tests/etcd -o $(ETCD_BENCH_DIR)/load .
 	$(GO) build -C cluster-tests/etcd -o $(ETCD_BENCH_DIR)/etcd go.etcd.io/etcd/server/v3
 	$(CARGO) build --profile dist $(PACKAGES) --bins
 	$(CARGO) run --profile dist --locked --package cluster-tests --bin bench -- $(or $(BENCH),cluster kills freezes steady catch-up)
 
-soak: build ## The tests that take too long for every day
+soak: build ## Run the long-running tests
 	$(RUN_TESTS) $(PACKAGES) $(if $(NEXTEST),--run-ignored only,-- --ignored)
 
-sim: ## Simulate a cluster from very many seeds (SEEDS)
+sim: ## Run the cluster simulation with many seeds (SEEDS)
 	HEARTH_SIM_SEEDS=$(or $(SEEDS),10000) $(CARGO) test $(PACKAGES) --lib -- --nocapture $(SIMULATION)
 
-power-cut: build ## Cut the power of loaded nodes again and again (root and loop devices)
+power-cut: build ## Simulate repeated power failures under load (needs root and loop devices)
 	$(CARGO) test $(PACKAGES) --test storage --test cluster -- --ignored --nocapture power_cuts
 
-damage: build ## Damage the files of a node in a thousand ways
+damage: build ## Test recovery from corrupted data files
 	$(CARGO) test $(PACKAGES) --test storage -- --ignored --nocapture damage
 
-fuzz: ## Fuzz every reader of foreign bytes (SECONDS_EACH, TARGETS)
+fuzz: ## Fuzz every parser of untrusted input (SECONDS_EACH, TARGETS)
 	cluster-tests/fuzz/run
 
 conformance: ## Run the published XMPP conformance suite (Java, Maven, port 5222; ONLY=Class.method)
 	$(CARGO) build --locked --bin hearth
 	cluster-tests/conformance/run $(TARGET)/debug/hearth
 
-clean: ## Remove what was built
+clean: ## Remove the build output
 	$(CARGO) clean

@@ -1,9 +1,8 @@
-# Three nodes, started by `docker compose up` with nothing prepared. With `--profile balancer` HAProxy is in front of them.
+# A three-node cluster: `docker compose up` needs no setup. `--profile balancer` adds HAProxy in front of it.
 #
-# The API of node N is at http://127.0.0.1:909N/plugins/restapi/v1, the balancer's at http://127.0.0.1:9090. XMPP clients connect to
-# port 53N2 (STARTTLS) or 53N3 (TLS) of node N, or to ports 5222 and 5223 of the balancer. They send files to port 53N4, or 5443 of
-# the balancer. The password of the administrator and the API secret are those of the environment, HEARTH_ADMIN_PASSWORD and
-# HEARTH_API_SECRET; else they are made, and the log of node1 shows them once.
+# Node N serves the API at http://127.0.0.1:909N/plugins/restapi/v1, XMPP on ports 53N2 (STARTTLS) and 53N3 (direct TLS), and file
+# uploads on 53N4. The load balancer uses ports 9090, 5222, 5223 and 5443. The administrator password and the API secret come from
+# HEARTH_ADMIN_PASSWORD and HEARTH_API_SECRET. If those are unset, they are generated and printed once in the log of node1.
 
 x-node: &node
   image: hearth
@@ -20,7 +19,7 @@ x-node: &node
     - --cluster-seeds=node1:5275,node2:5275,node3:5275
     - --cluster-bootstrap-expect=3
     - --cluster-secret-file=/secret/cluster
-    # The balancer says which address a client has. Otherwise all clients would share the limits of one.
+    # Trust the client address that the load balancer reports. Otherwise all clients would share one address's rate limits.
     - --trusted-proxies=10.75.41.10
   environment:
     - HEARTH_ADMIN_PASSWORD
@@ -39,7 +38,7 @@ x-node: &node
   stop_grace_period: 40s
 
 services:
-  # Makes the secret of the cluster, once.
+  # Generates the cluster secret on the first start.
   secret:
     image: hearth
     build: .

@@ -1,11 +1,10 @@
-# Alerts about Hearth for Prometheus, beside the dashboard grafana.json. Name this file under `rule_files`.
+# Prometheus alerting rules for Hearth. Add this file to `rule_files`. The matching dashboard is grafana.json.
 #
-# They need the metrics of all nodes, with one `job` for each cluster. "critical" means that users are affected or will be
-# by the next failure.
+# Scrape all nodes, with one `job` per cluster. "critical" means that users are affected, or will be after one more failure.
 #
 # The first group follows Hearth's own health checks, so its thresholds are those of `hearth cluster status`. Every node
-# reports the whole cluster in hearth_health_check_severity: 1 is a warning, 2 degraded, 3 critical. The second group has
-# what a node cannot know: trends, and that it is down.
+# reports the whole cluster in hearth_health_check_severity: 1 is a warning, 2 degraded, 3 critical. The second group covers
+# trends and outages, which a node cannot report itself.
 groups:
   - name: hearth-health-checks
     rules:
@@ -18,7 +17,7 @@ groups:
           description: "`hearth cluster status` names it. Bring it back, or remove it from the cluster."
 
       - alert: HearthNoNodeToSpare
-        # Two voters have no node to spare even while both are up.
+        # Two voters tolerate no failure, even while both are up.
         expr: >-
           max by (job) (hearth_health_check_severity{check="members"}) == 3
           or max by (job) (hearth_raft_voters and hearth_cluster_in_contact == 1) == 2
@@ -93,30 +92,30 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: No node of the cluster can be scraped
-          description: All nodes are down, or Prometheus cannot reach them. If the cluster was shut down for good, the alert ends in a day.
+          description: All nodes are down, or Prometheus cannot reach them. If the cluster was decommissioned, the alert resolves after a day.
 
       - alert: HearthNotServing
         expr: hearth_cluster_in_contact == 0
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} has no contact with a majority"
-          description: The node answers 503 and takes no logins. If all nodes say so, the majority is lost or there is no leader.
+          summary: "{{ $labels.instance }} has no contact with a quorum"
+          description: The node returns 503 and rejects logins. If this fires for all nodes, the quorum is lost or there is no leader.
 
       - alert: HearthLeaderChangesOften
         expr: increase(hearth_raft_leader_changes_total[15m]) > 5
         labels: {severity: warning}
         annotations:
-          summary: The leader changes again and again
-          description: "{{ $labels.instance }} saw more than five changes in 15 minutes. Look at the network between the nodes, and at their disks."
+          summary: The leader is changing frequently
+          description: "{{ $labels.instance }} saw more than five changes in 15 minutes. Check the network between the nodes, and their disk latency."
 
       - alert: HearthFollowerLags
         expr: hearth_raft_lag_entries > 10000
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "Node {{ $labels.peer }} does not keep up"
-          description: "It lacks {{ $value }} entries of the log. It is down, cut off or too slow."
+          summary: "Node {{ $labels.peer }} has replication lag"
+          description: "It is {{ $value }} log entries behind. It is down, partitioned or too slow."
 
       - alert: HearthDiskSlow
         expr: histogram_quantile(0.99, sum by (job, instance, le) (rate(hearth_log_flush_seconds_bucket[5m]))) > 0.1
@@ -124,22 +123,22 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The disk of {{ $labels.instance }} is slow"
-          description: "One write in a hundred takes {{ $value | humanizeDuration }} or more, and every change waits for it."
+          description: "The p99 log flush latency is {{ $value | humanizeDuration }}. Every write waits for a flush."
 
       - alert: HearthDiskFullSoon
         expr: predict_linear(hearth_disk_free_bytes[6h], 86400) < 0 or hearth_disk_free_bytes < 1e9
         for: 30m
         labels: {severity: critical}
         annotations:
-          summary: "The disk of {{ $labels.instance }} is full within a day"
-          description: A node with a full disk stops. Make room outside the data directory, or give it a larger disk.
+          summary: "The disk of {{ $labels.instance }} will be full within 24 hours"
+          description: A node with a full disk stops. Free space outside the data directory, or enlarge the disk.
 
       - alert: HearthRestartsOften
         expr: changes(process_start_time_seconds[15m]) > 2 and on (job, instance) hearth_build_info
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} starts again and again"
-          description: Its log says why it ends.
+          summary: "{{ $labels.instance }} is crash-looping"
+          description: Check its log for the cause.
 
       - alert: HearthErrors
         expr: >-
@@ -149,15 +148,15 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $value | humanizePercentage }} of the requests to {{ $labels.instance }} fail"
-          description: These are answers from 500 upwards, which are not the caller's fault.
+          description: These requests returned a 5xx status.
 
       - alert: HearthLimitReached
         expr: rate(hearth_bound_hits_total{bound!~"body|logins"}[5m]) > 0
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} is at a limit: {{ $labels.bound }}"
-          description: Callers wait or are refused. The page on metrics says what each limit means.
+          summary: "{{ $labels.instance }} has reached a limit: {{ $labels.bound }}"
+          description: Requests are delayed or rejected. The metrics reference describes each limit.
 
       - alert: HearthFewFileDescriptors
         expr: process_open_fds / process_max_fds > 0.8 and on (job, instance) hearth_build_info
@@ -165,13 +164,13 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} has used {{ $value | humanizePercentage }} of its file descriptors"
-          description: Without free ones it takes no connections. Raise LimitNOFILE in the service.
+          description: At the limit, the node cannot accept connections. Raise LimitNOFILE in the systemd unit.
 
       - alert: HearthBackupOld
-        # All nodes say the same. Without any backup it is 0.
+        # All nodes report the same value, which is 0 if there has never been a backup.
         expr: time() - max by (job) (hearth_last_backup_time_seconds) > 2 * 86400
         for: 30m
         labels: {severity: warning}
         annotations:
-          summary: There is no backup of the last two days
-          description: "`hearth backup` makes one. The timer hearth-backup or the CronJob does it each night; look why it failed."
+          summary: No backup has been made in the last two days
+          description: "Run `hearth backup`, and check why the nightly hearth-backup timer or CronJob failed."

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Runs three nodes with the binary $1 on loopback, on ./data/cluster, until Ctrl-C.
+# Runs a three-node cluster on loopback with the binary $1 until Ctrl-C. The data is in ./data/cluster.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 hearth=$1 data=./data/cluster
@@ -9,7 +9,7 @@ mkdir -p "$data"
 "$hearth" secret "$data/secret"
 printf '[log]\nformat = "human"\n' >"$data/hearth.toml"
 
-# Names each line's node in its colour; outlives Ctrl-C, which is for the nodes.
+# Prefixes each line with a coloured node name. Ignores Ctrl-C, so that the nodes' shutdown messages are shown.
 prefix() {
     trap '' INT
     exec sed --unbuffered "s/^/$(printf '\033[3%dm' $(($1 + 1)))node $1 │$(printf '\033[0m') /"
@@ -27,6 +27,6 @@ for n in 1 2 3; do
 done
 echo "Password and API secret: $data/1/secrets.toml. Ctrl-C stops all."
 
-# Ctrl-C ends the first wait; the second is for the nodes to finish.
+# Ctrl-C interrupts the first wait; the second waits for the nodes to exit.
 wait || true
 wait

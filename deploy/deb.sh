@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
-# Makes a Debian package of the binary $1 in the folder $2, and prints its path.
+# Builds a Debian package from the binary $1 in the directory $2, and prints its path.
 #
 # The binary must be built from this checkout, whose Cargo.lock determines the third-party notices (needs cargo and Python 3).
-# DEBFULLNAME and DEBEMAIL name the maintainer, DPKG_DEB_COMPRESSOR_TYPE and _LEVEL how it is compressed (see dpkg-deb(1)).
+# DEBFULLNAME and DEBEMAIL set the maintainer; DPKG_DEB_COMPRESSOR_TYPE and _LEVEL set the compression (see dpkg-deb(1)).
 set -euo pipefail
 cd "$(dirname "$0")/.."
 hearth=$(realpath "$1") out=$(realpath -m "$2")
@@ -43,7 +43,7 @@ if "$hearth" man --help >/dev/null 2>&1; then
     complete fish usr/share/fish/vendor_completions.d/hearth.fish
 fi
 
-# A release candidate is older than the release.
+# The tilde sorts a release candidate before the release.
 version=$("$hearth" --version | awk 'NR == 1 { print $2 }' | sed 's/-/~/')-1
 maintainer="${DEBFULLNAME:-The Hearth maintainers} <${DEBEMAIL:-hearth@localhost}>"
 export SOURCE_DATE_EPOCH=${SOURCE_DATE_EPOCH:-$(git log -1 --format=%ct 2>/dev/null || date +%s)}

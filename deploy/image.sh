@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Makes the image $1 of a static binary that is built here, without pulling anything; where there is no cargo, Docker builds it.
+# Builds a static binary on the host and packs it into the image $1, without pulling anything. Without cargo, builds in Docker.
 #
 # The image trusts the CA certificates of this machine, or those in the PEM file CA_BUNDLE.
 set -euo pipefail
@@ -20,7 +20,7 @@ if ! grep -qs 'BEGIN CERTIFICATE' "$bundle"; then
 fi
 
 built=$(realpath -m "${CARGO_TARGET_DIR:-target}")
-# glibc looks up names without any other file since 2.34.
+# Since 2.34, a static glibc resolves host names without loading NSS modules.
 glibc=$(getconf GNU_LIBC_VERSION 2>/dev/null | cut -d' ' -f2)
 if command -v musl-gcc >/dev/null && rustup --quiet target add "$(uname -m)-unknown-linux-musl"; then
     target=$(uname -m)-unknown-linux-musl
@@ -40,5 +40,5 @@ install -D -m 644 "$bundle" "$context/etc/ssl/certs/ca-certificates.crt"
 install -D -m 644 LICENSE "$context/usr/share/doc/hearth/LICENSE"
 deploy/notices.py "$target" >"$context/usr/share/doc/hearth/THIRD-PARTY-NOTICES"
 strip --strip-debug -o "$context/hearth" "$built/$target/dist/hearth"
-# The last stage, with the context in place of the stage that builds.
+# Build only the Dockerfile's last stage, copying from the context instead of the build stage.
 sed -n '/^FROM scratch/,$p' Dockerfile | sed 's|--from=build \(.*\) /image/ /|\1 . /|' | docker build --tag "$image" --file - "$context"

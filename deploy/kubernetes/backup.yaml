@@ -1,6 +1,6 @@
-# A backup of the cluster each night, on a volume of its own. The last seven are kept.
+# Nightly cluster backups on a separate volume. The last seven are kept.
 #
-# It needs `api-secret` in the secret `hearth`. An API key with the scope backup:read does as well.
+# Requires `api-secret` in the Secret `hearth`. An API key with the scope backup:read also works.
 apiVersion: batch/v1
 kind: CronJob
 metadata:

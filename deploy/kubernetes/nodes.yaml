@@ -1,4 +1,4 @@
-# The nodes, each with a name and a volume that it keeps.
+# The nodes, each with a stable name and a persistent volume.
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -6,7 +6,7 @@ metadata:
 spec:
   replicas: 3
   serviceName: hearth-nodes
-  # All at once: none of them is ready before a majority is there. Later changes still go one after another.
+  # Start all pods together, because none becomes ready without a quorum. Updates are still rolling.
   podManagementPolicy: Parallel
   selector:
     matchLabels: {app.kubernetes.io/name: hearth}
@@ -17,14 +17,14 @@ spec:
         prometheus.io/scrape: "true"
         prometheus.io/port: "9090"
     spec:
-      # Two nodes on one machine would fail together.
+      # Spread the pods across hosts, so that one host failure takes down only one node.
       topologySpreadConstraints:
         - maxSkew: 1
           topologyKey: kubernetes.io/hostname
           whenUnsatisfiable: ScheduleAnyway
           labelSelector:
             matchLabels: {app.kubernetes.io/name: hearth}
-      # 10 s to wait and up to 40 s to stop.
+      # Covers the 10 s preStop delay and up to 40 s of shutdown.
       terminationGracePeriodSeconds: 90
       automountServiceAccountToken: false
       enableServiceLinks: false
@@ -58,18 +58,18 @@ spec:
             - {name: xmpps, containerPort: 5223}
             - {name: files, containerPort: 5443}
             - {name: cluster, containerPort: 5275}
-          # Ready means: a member that is up to date. While the nodes elect a leader, the answer takes a second or two.
+          # A node is ready when it is a member and has caught up. During a leader election the probe takes a second or two.
           readinessProbe:
             httpGet: {path: /plugins/restapi/v1/system/readiness, port: rest}
             periodSeconds: 2
             timeoutSeconds: 5
-          # Not /system/liveness: that one also fails when a property waits for a restart, and then at all nodes at once.
+          # Not /system/liveness, which fails on all nodes at once when a property change needs a restart.
           livenessProbe:
             httpGet: {path: /plugins/restapi/v1/system/liveness/deadlock, port: rest}
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
-          # The node serves on until everybody has heard that it leaves.
+          # Keep serving until the pod has been removed from the Service endpoints.
           lifecycle:
             preStop: {sleep: {seconds: 10}}
           resources:

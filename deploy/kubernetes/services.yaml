@@ -1,4 +1,4 @@
-# For clients: any node that is ready.
+# For clients: routes to any ready node.
 apiVersion: v1
 kind: Service
 metadata:
@@ -11,7 +11,7 @@ spec:
     - {name: xmpps, port: 5223, targetPort: xmpps}
     - {name: files, port: 5443, targetPort: files}
 ---
-# For the nodes: the name of each, also before it is ready. Otherwise the first start would wait for itself.
+# Headless service for peer discovery. It includes pods that are not ready, because otherwise the cluster could never bootstrap.
 apiVersion: v1
 kind: Service
 metadata:
