@@ -23,7 +23,7 @@ pub enum Part {
 impl Part {
     pub const ALL: [(Self, &'static str); 7] = [
         (Self::Users, "users"),
-        (Self::Contacts, "contacts"),
+        (Self::Contacts, "rosters"),
         (Self::Groups, "groups"),
         (Self::Rooms, "rooms"),
         (Self::Messages, "messages"),
@@ -36,6 +36,8 @@ impl FromStr for Part {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {
+        // The former name is still accepted.
+        let text = if text == "contacts" { "rosters" } else { text };
         let found = Self::ALL.iter().find(|(_, name)| *name == text);
         let names = Self::ALL.map(|(_, name)| name).join(", ");
         found
@@ -98,6 +100,8 @@ mod tests {
         let most = Parts::new(&[], &[Part::History]);
         assert!(most.has(Part::Messages) && !most.has(Part::History));
         assert_eq!("groups".parse(), Ok(Part::Groups));
+        assert_eq!("rosters".parse(), Ok(Part::Contacts));
+        assert_eq!("contacts".parse(), Ok(Part::Contacts));
         assert!("group".parse::<Part>().is_err());
     }
 }

@@ -100,11 +100,8 @@ impl Verb {
             let field = fields.iter().find(|field| field.key == *id);
             let repeats = at + 1 == positional.len() && self.many
                 || field.is_some_and(|field| field.kind == FieldKind::List);
-            let arg = positional_arg(id, field, &positional).num_args(if repeats {
-                1..=usize::MAX
-            } else {
-                1..=1
-            });
+            let arg = positional_arg(id, field, &positional, self.target.path)
+                .num_args(if repeats { 1..=usize::MAX } else { 1..=1 });
             command = command.arg(match field.is_some() && has_file {
                 true => arg.required_unless_present(FILE),
                 false => arg.required(true),
@@ -155,7 +152,12 @@ fn field(key: &str, schema: &Value) -> Option<Field> {
         FieldKind::Properties => "property".to_owned(),
         _ => key.to_owned(),
     };
-    let about = text(&schema["description"]);
+    // Some API descriptions make sense only next to their entity.
+    let about = match key {
+        "groupnames" => "Group names".to_owned(),
+        "nickname" => "Roster display name".to_owned(),
+        _ => text(&schema["description"]),
+    };
     Some(Field {
         key: key.to_owned(),
         kind,
@@ -164,22 +166,54 @@ fn field(key: &str, schema: &Value) -> Option<Field> {
     })
 }
 
-fn positional_arg(id: &'static str, field: Option<&Field>, all: &[&str]) -> Arg {
+fn positional_arg(id: &'static str, field: Option<&Field>, all: &[&str], path: &str) -> Arg {
     // In a rename, the path has the old name and the body the new one.
     let is_new = field.is_some() && all.contains(&format!("{{{id}}}").as_str());
+    let is_device = id == "{id}" && path.ends_with("/devices/{id}");
     let name = if is_new {
         "NEW-NAME".to_owned()
+    } else if is_device {
+        "DEVICE".to_owned()
     } else {
         placeholder(id)
     };
+    let about = match field {
+        Some(field) => Some(sentence(&field.about)),
+        None if is_device => Some("Device id, as shown by `hearth user devices`".to_owned()),
+        None => path_parameter_help(id).map(str::to_owned),
+    };
     let arg = Arg::new(id).value_name(name);
+    let arg = match about {
+        Some(about) => arg.help(about),
+        None => arg,
+    };
     match id {
         "{affiliation}" => arg.value_parser(["owners", "admins", "members", "outcasts"]),
-        _ => match field {
-            Some(field) => arg.help(sentence(&field.about)),
-            None => arg,
-        },
+        _ => arg,
     }
+}
+
+/// The route table does not describe path parameters.
+fn path_parameter_help(id: &str) -> Option<&'static str> {
+    Some(match id {
+        "{username}" => "Username",
+        "{groupName}" | "{groupname}" => "Group name",
+        "{roomName}" => "Room name",
+        "{affiliation}" => "Affiliation list",
+        "{rosterJid}" => "JID of the contact",
+        "{propertyKey}" => "Property name",
+        "{id}" | "{nodeId}" => "Node id, as shown by `hearth cluster nodes`",
+        "{file}" => "File id, as shown by `hearth file list`",
+        "{job}" => "Job id, as shown by `hearth job list`",
+        "{webhook}" => "Webhook id, as shown by `hearth webhook list`",
+        "{name}" => "API key name",
+        "{quota}" => "Quota name, as shown by `hearth quota list`",
+        "{owner}" => "Owner of the PubSub nodes",
+        "{node}" => "PubSub node name",
+        "{item}" => "Item id",
+        "receiver" => "URL to deliver events to",
+        _ => return None,
+    })
 }
 
 /// An argument's value name in the help.
@@ -194,6 +228,7 @@ fn placeholder(id: &'static str) -> String {
         "serviceName" => "service",
         "nodeId" | "id" => "node",
         "body" => "text",
+        "receiver" => "url",
         other => other,
     };
     name.to_uppercase()
@@ -243,6 +278,7 @@ fn option(field: &Field, form: BodySource) -> Arg {
         }
         FieldKind::Subscription => arg
             .long("subscription")
+            .value_name("STATE")
             .value_parser(PossibleValuesParser::new(SUBSCRIPTIONS))
             .help("Presence subscription state"),
     }
@@ -274,6 +310,14 @@ fn parameter(parameter: &Parameter) -> Arg {
     if parameter.name == "most" {
         arg = arg.alias("most");
     }
+    let about = match parameter.name {
+        "propertyValue" => "Only users whose property has this value",
+        "checksum" => "Compare state checksums",
+        "most" => {
+            "The maximum number of users to lock or delete [default: a tenth of all users, but at least 5]"
+        }
+        _ => parameter.about,
+    };
     match (parameter.kind, parameter.name) {
         (_, "startTime" | "endTime") => {
             let about = match parameter.name {
@@ -286,15 +330,15 @@ fn parameter(parameter: &Parameter) -> Arg {
                     "{about}: 2026-12-17, 2026-12-17T09:30:00Z, or 90m, 12h, 7d ago"
                 ))
         }
-        ("boolean", _) => arg.action(ArgAction::SetTrue).help(parameter.about),
+        ("boolean", _) => arg.action(ArgAction::SetTrue).help(about),
         ("integer", _) => arg
             .value_name("N")
             .value_parser(value_parser!(i64))
-            .help(parameter.about),
+            .help(about),
         _ => arg
             .value_name("TEXT")
             .allow_hyphen_values(parameter.name == "sort")
-            .help(parameter.about),
+            .help(about),
     }
 }
 

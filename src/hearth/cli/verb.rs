@@ -204,7 +204,7 @@ impl Resource {
                     command.mut_subcommand(first, |group| group.subcommand(verb.command()))
                 }
                 Some((first, _)) => {
-                    let group = Command::new(first).about(format!("Manage the {first}s"));
+                    let group = Command::new(first).about(format!("Manage {} {first}s", self.name));
                     command.subcommand(group.subcommand_required(true).subcommand(verb.command()))
                 }
             };

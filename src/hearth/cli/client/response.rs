@@ -75,8 +75,14 @@ fn error_detail(body: &str) -> String {
     struct Entity {
         message: String,
         resource: Option<String>,
+        exception: Option<String>,
     }
-    let Ok(Entity { message, resource }) = serde_json::from_str::<Entity>(body) else {
+    let Ok(Entity {
+        message,
+        resource,
+        exception,
+    }) = serde_json::from_str::<Entity>(body)
+    else {
         return String::new();
     };
     let about = resource.filter(|name| {
@@ -84,6 +90,15 @@ fn error_detail(body: &str) -> String {
         !name.is_empty() && !name.starts_with('/') && !message.contains(name.as_str())
     });
     let about = about.map_or_else(String::new, |name| format!(" ({name})"));
+    // Openfire's message for these conflicts gives no reason.
+    let is_duplicate = exception.is_some_and(|name| name.ends_with("AlreadyExistsException"));
+    let reason = match is_duplicate && !message.contains("exists") {
+        true => ": already exists",
+        false => "",
+    };
     let plain = |c: char| if c.is_control() { ' ' } else { c };
-    format!(": {message}{about}").chars().map(plain).collect()
+    format!(": {message}{about}{reason}")
+        .chars()
+        .map(plain)
+        .collect()
 }

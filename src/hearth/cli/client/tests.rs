@@ -121,6 +121,11 @@ fn an_error_response_is_reported_with_the_nodes_message() {
             "the node answered 404: Could not (mira)",
         ),
         (
+            "HTTP/1.1 409 No\r\nContent-Length: 83\r\nConnection: close\r\n\r\n{\"message\":\"Could not\",\"resource\":\"Crew\",\"exception\":\"GroupAlreadyExistsException\"}",
+            Status::Conflict,
+            "the node answered 409: Could not (Crew): already exists",
+        ),
+        (
             "HTTP/1.1 302 Away\r\nLocation: /b\r\nContent-Length: 0\r\nConnection: close\r\n\r\n",
             Status::Failed,
             "the node answered 302",

@@ -43,7 +43,7 @@ pub struct Import {
     /// Openfire's conf/security.xml, which newer installations need to decrypt passwords.
     #[arg(long, value_name = "FILE")]
     security_xml: Option<PathBuf>,
-    /// Import only these parts: users, contacts, groups, rooms, messages (offline messages),
+    /// Import only these parts: users, rosters, groups, rooms, messages (offline messages),
     /// history, settings.
     #[arg(long, value_name = "PART,…", value_delimiter = ',')]
     only: Vec<Part>,
@@ -91,7 +91,7 @@ impl Import {
         }
         self.show_report(&dump.report)?;
         match is_undecided {
-            true => Err("something has to be decided before an import".into()),
+            true => Err("the report lists decisions to make before importing".into()),
             false => Ok(()),
         }
     }
@@ -123,11 +123,11 @@ impl Import {
         }
         if !prompt::is_interactive() {
             print_stdout(&report.to_string())?;
-            let text = "something has to be decided first; to import all the same, add --yes";
+            let text = "the report lists open decisions; add --yes to import anyway";
             return Err(text.into());
         }
         eprint!("{report}");
-        let answer = prompt::ask("Import all the same? [y/N]")?;
+        let answer = prompt::ask("Import anyway? [y/N]")?;
         match answer.trim().to_lowercase().as_str() {
             "y" | "yes" => Ok(()),
             _ => Err("nothing was done".into()),

@@ -91,7 +91,7 @@ fn show(shell: &CommandContext, report: &CsvImportSummary) -> Result<(), Failure
     }
     match report.refused.len() {
         0 => Ok(()),
-        count => Err(format!("{count} people were refused").into()),
+        count => Err(format!("{count} users were refused").into()),
     }
 }
 
