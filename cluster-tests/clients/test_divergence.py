@@ -76,7 +76,7 @@ def test_a_snapshot_does_not_hide_the_divergence(nodes, later_writes):
     for node in others:
         make_snapshot(node)
     assert_stops(witness)
-    assert "Audit ledger" in witness.log[-1]
+    assert "Audit table" in witness.log[-1]
 
 
 def make_snapshot(node):
