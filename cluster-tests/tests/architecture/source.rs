@@ -182,11 +182,11 @@ fn quoted(rest: &str, quote: char) -> usize {
 
 /// Blanks each item marked `#[cfg(test)]`.
 fn without_tests(code: &str) -> String {
-    const MARK: &str = "#[cfg(test)]";
+    // The second is test support that the `testing` feature exposes to other crates.
+    const MARKS: [&str; 2] = ["#[cfg(test)]", "#[cfg(any(test, feature ="];
     let mut shipped = code.to_owned();
-    while let Some(from) = shipped.find(MARK) {
-        let end = item_end(&shipped[from + MARK.len()..])
-            .map_or(shipped.len(), |end| from + MARK.len() + end);
+    while let Some(from) = MARKS.iter().find_map(|mark| shipped.find(mark)) {
+        let end = item_end(&shipped[from..]).map_or(shipped.len(), |end| from + end);
         let blanks: String = shipped[from..end]
             .chars()
             .map(|c| if c == '\n' { '\n' } else { ' ' })
@@ -232,7 +232,7 @@ fn comments_and_literals_are_blanked() {
 
 #[test]
 fn tests_are_blanked() {
-    let text = "fn a() {}\n#[cfg(test)]\n#[allow(x)]\nmod tests {\n fn b() { c(\"}\"); }\n}\nfn d() {}\n#[cfg(test)]\nmod more;\nfn e() {}\n";
+    let text = "fn a() {}\n#[cfg(test)]\n#[allow(x)]\nmod tests {\n fn b() { c(\"}\"); }\n}\nfn d() {}\n#[cfg(test)]\nmod more;\n#[cfg(any(test, feature = \"testing\"))]\nmod support {}\nfn e() {}\n";
     let shipped = Source::new("x.rs", text).shipped();
     assert!(shipped.contains("fn a") && shipped.contains("fn d") && shipped.contains("fn e"));
     assert!(!shipped.contains("fn b") && !shipped.contains("mod"));
