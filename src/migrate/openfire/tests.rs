@@ -260,7 +260,7 @@ fn everything_that_is_not_imported_is_reported() {
         &[
             "history.type of conference: a setting",
             "floor of sales: a property of a group",
-            "ofsipuser (1 rows): a table",
+            "ofsipuser (1 rows): an unsupported table",
             "ann (cut): a privacy list is not imported",
             "ann (hidden): an item of a privacy list is skipped",
             "gone: properties of an account",
