@@ -58,8 +58,8 @@ format:
 
 verify: format deny ## Check format, lints, documentation, licences and imports; writes nothing but build output
 	$(CARGO) clippy --workspace --all-targets --locked --quiet -- -D warnings
-	cp Cargo.lock cluster-tests/fuzz/Cargo.lock
-	$(CARGO) clippy --manifest-path cluster-tests/fuzz/Cargo.toml --target-dir $(TARGET) --quiet -- -D warnings
+	cp Cargo.lock cluster-tests/fuzz/libfuzzer/Cargo.lock
+	$(CARGO) clippy --manifest-path cluster-tests/fuzz/libfuzzer/Cargo.toml --target-dir $(TARGET) --quiet -- -D warnings
 	RUSTDOCFLAGS='-D warnings -A rustdoc::private_intra_doc_links' $(CARGO) doc --workspace --no-deps --document-private-items --locked --quiet
 	$(RUN_TESTS) $(PACKAGES) --test architecture
 
@@ -144,18 +144,19 @@ $(CLIENTS)/.installed: cluster-tests/clients/requirements.txt
 	touch $@
 
 bench: ## Run the benchmarks (BENCH selects some, such as "publish directory")
-	$(CARGO) build --profile dist $(PACKAGES) --bins
-	$(CARGO) run --profile dist --locked --package cluster-tests --bin bench -- $(BENCH)
+	$(CARGO) build --profile dist --locked --package hearth --package benchmarks --bins
+	CARGO='$(CARGO)' $(TARGET)/dist/bench $(BENCH)
 
 bench-cluster: export ETCD_BENCH_DIR := $(TARGET)/etcd
 bench-cluster: ## Benchmark a three-node cluster against etcd, including failover (Go)
 	$(GO) build -C cluster-tests/etcd -o $(ETCD_BENCH_DIR)/load .
 	$(GO) build -C cluster-tests/etcd -o $(ETCD_BENCH_DIR)/etcd go.etcd.io/etcd/server/v3
-	$(CARGO) build --profile dist $(PACKAGES) --bins
-	$(CARGO) run --profile dist --locked --package cluster-tests --bin bench -- $(or $(BENCH),cluster kills freezes steady catch-up)
+	$(CARGO) build --profile dist --locked --package hearth --package benchmarks --bins
+	CARGO='$(CARGO)' $(TARGET)/dist/bench $(or $(BENCH),cluster kills freezes steady catch-up)
 
+# The two excluded tests generate files of the repository.
 soak: build ## Run the long-running tests
-	$(RUN_TESTS) $(PACKAGES) $(if $(NEXTEST),--run-ignored only,-- --ignored)
+	$(RUN_TESTS) $(PACKAGES) $(if $(NEXTEST),--run-ignored only -E 'not (test(write_golden) or test(write_backup))',-- --ignored --skip write_golden --skip write_backup)
 
 sim: ## Run the cluster simulation with many seeds (SEEDS)
 	HEARTH_SIM_SEEDS=$(or $(SEEDS),10000) $(CARGO) test $(PACKAGES) --lib -- --nocapture $(SIMULATION)

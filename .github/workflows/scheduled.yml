@@ -41,7 +41,7 @@ jobs:
         with:
           persist-credentials: false
       # The fuzzer is a separate workspace. This makes it use the same dependency versions as the server.
-      - run: cp Cargo.lock cluster-tests/fuzz/Cargo.lock
+      - run: cp Cargo.lock cluster-tests/fuzz/libfuzzer/Cargo.lock
       - run: make fuzz
       - if: failure()
         uses: actions/upload-artifact@v4

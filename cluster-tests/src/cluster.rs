@@ -9,7 +9,6 @@ use std::sync::atomic::{AtomicU16, Ordering};
 use std::time::Duration;
 
 use tempfile::TempDir;
-pub use views::wait_for;
 
 use crate::dice::SeededRng;
 use crate::node::{Launched, Node, SECRET, serve_at};

@@ -3,12 +3,11 @@
 //! This is a test harness, so it panics when a test must fail.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic)]
 
-pub mod bench;
 pub mod browser;
 pub mod cluster;
 pub mod dice;
-pub mod fuzz;
 pub mod history;
+pub mod http;
 pub mod metrics;
 pub mod node;
 pub mod power;
@@ -17,11 +16,13 @@ pub mod rest;
 pub mod skipped;
 pub mod small_disk;
 pub mod traffic;
+pub mod wait;
 pub mod xmpp;
 
-pub use cluster::{Cluster, wait_for};
+pub use cluster::Cluster;
 pub use dice::SeededRng;
 pub use node::{Launched, Node, PASSWORD};
 pub use rest::{Client, Response};
 pub use skipped::skip;
 pub use traffic::{Plan, Record, Traffic};
+pub use wait::wait_for;

@@ -8,7 +8,7 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use serde_json::Value;
 
-use crate::cluster::wait_for;
+use crate::wait::wait_for;
 
 /// The base path of the API.
 pub const BASE: &str = "/plugins/restapi/v1";

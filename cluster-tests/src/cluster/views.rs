@@ -1,20 +1,18 @@
 //! Waits until the nodes of a cluster report what a test expects.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use serde_json::Value;
 
 use super::{Cluster, WAIT_TIMEOUT};
 use crate::rest::BASE;
+use crate::wait::wait_for;
 
 /// The timeout for a status request. The node queries all others, some of which may be down.
 const STATUS_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The maximum number of voters.
 const MAX_VOTERS: usize = 5;
-
-/// The pause between two attempts.
-const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 impl Cluster {
     /// The status of the cluster, as this node sees it.
@@ -176,25 +174,6 @@ impl Cluster {
                 "{voters} voters of {all} members, not all up: {}",
                 statuses[0]
             ))
-        }
-    }
-}
-
-/// Repeats a probe until it succeeds. After the timeout it fails the test with the last error.
-#[track_caller]
-pub fn wait_for<T>(
-    what: &str,
-    timeout: Duration,
-    mut probe: impl FnMut() -> Result<T, String>,
-) -> T {
-    let since = Instant::now();
-    loop {
-        match probe() {
-            Ok(found) => return found,
-            Err(seen) if since.elapsed() > timeout => {
-                panic!("waited {timeout:?} for {what}; last: {seen}")
-            }
-            Err(_) => std::thread::sleep(POLL_INTERVAL),
         }
     }
 }

@@ -7,9 +7,9 @@ use std::time::{Duration, Instant};
 use tokio::time::timeout;
 
 use super::entities::{EntityKind, ResponseClass};
-use crate::bench::http::{Connection, request};
 use crate::dice::SeededRng;
 use crate::history::{Action, Outcome};
+use crate::http::{Connection, request};
 use crate::node::SECRET;
 use crate::rest::Response;
 

@@ -1,13 +1,12 @@
 //! Nodes form one cluster, whatever the order in which they start.
 
-use std::time::Duration;
-
 use cluster_tests::{Cluster, SeededRng, wait_for};
 
 use crate::{CONFIG, WAIT_TIMEOUT};
 
 const BOOTSTRAP_LOG_LINE: &str = "creating a cluster";
 const WAITING_LOG_LINE: &str = "waiting for";
+const DEFERRING_LOG_LINE: &str = "to create the cluster, or for a seed that has one";
 const TWO_SEEDS_LOG_LINE: &str = "seeds; 2 are there";
 
 fn bootstrap_count(cluster: &Cluster) -> usize {
@@ -44,6 +43,22 @@ fn await_founder_decision(cluster: &Cluster, founder: usize) {
     });
 }
 
+/// Waits until a node other than the founder has reached `peer`, and decided whether to create the
+/// cluster.
+fn await_non_founder_decision(cluster: &Cluster, node: usize, peer: usize) {
+    // The log line lists the seeds that did not respond.
+    let peer = cluster.advertised(peer);
+    let defers = |line: &str| line.contains(DEFERRING_LOG_LINE) && !line.contains(&peer);
+    wait_for("a seed to see another seed", WAIT_TIMEOUT, || {
+        let log = cluster.log(node);
+        if log.lines().any(defers) || bootstrap_count(cluster) > 0 {
+            Ok(())
+        } else {
+            Err(log)
+        }
+    });
+}
+
 fn id(cluster: &Cluster) -> String {
     cluster.status(0).unwrap()["clusterId"]
         .as_str()
@@ -73,8 +88,8 @@ fn a_cluster_forms_once_in_any_order() {
     if order[0] == founder {
         await_founder_decision(&cluster, founder);
     } else {
-        // The second node has probed the first before it logged. Neither is the founder.
-        std::thread::sleep(Duration::from_secs(1));
+        await_non_founder_decision(&cluster, order[0], order[1]);
+        await_non_founder_decision(&cluster, order[1], order[0]);
     }
     assert_eq!(
         bootstrap_count(&cluster),

@@ -65,30 +65,36 @@ fn a_drained_senior_member_does_not_lead_again() {
     let config = CONFIG.replace("transfer_after_ms = 4000", "transfer_after_ms = 500");
     let cluster = Cluster::start(3, &config, SeededRng::new("drained"));
     let senior = leading_senior(&cluster);
-    let transfer_count = || {
+    let logged = |line: &str| -> usize {
         (0..3)
-            .map(|node| {
-                cluster
-                    .log(node)
-                    .matches("transferring leadership to the senior node")
-                    .count()
-            })
-            .sum::<usize>()
+            .map(|node| cluster.log(node).matches(line).count())
+            .sum()
     };
+    let transfer_count = || logged("transferring leadership to the senior node");
+    let down_count = || logged("declared a node down");
     successful_output(&cluster, senior, &["drain"]);
     let others = [1, 2].map(|step| (senior + step) % 3);
-    wait_for("another leader", WAIT_TIMEOUT, || {
+    let leader = wait_for("another leader", WAIT_TIMEOUT, || {
         cluster.leader(&others).and_then(|leader| {
             if leader == senior {
                 Err(leader.to_string())
             } else {
-                Ok(())
+                Ok(leader)
             }
         })
     });
-    let before = transfer_count();
-    // Long enough for the leader to decide on a transfer.
-    std::thread::sleep(std::time::Duration::from_millis(2500));
+    let (before, down_before) = (transfer_count(), down_count());
+    // The loop that transfers leadership also declares silent nodes down, after seven times the
+    // delay of a transfer. By then it has had the opportunity to transfer, and declined.
+    let follower = others.into_iter().find(|node| *node != leader).unwrap();
+    cluster.pause(follower);
+    wait_for("the follower to be declared down", WAIT_TIMEOUT, || {
+        if down_count() > down_before {
+            Ok(())
+        } else {
+            Err(cluster.log(leader))
+        }
+    });
     assert_eq!(transfer_count(), before);
 }
 

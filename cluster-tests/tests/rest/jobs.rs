@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use cluster_tests::cluster::wait_for;
+use cluster_tests::wait_for;
 use cluster_tests::{Client, Node, Response};
 use serde_json::{Value, json};
 

@@ -5,7 +5,6 @@ use std::time::Duration;
 use cluster_tests::{Client, Node, Response, wait_for};
 use hearth_base::clock::Timestamp;
 use hearth_base::scopes::{Area, Scope};
-use hearth_rest::routes::{Access, Base, Endpoint, Route};
 use serde_json::{Value, json};
 
 use crate::users;
@@ -36,24 +35,59 @@ fn client_with_key(node: &Node, key: &str) -> Client {
         .header("Authorization", &format!("Bearer {key}"))
 }
 
-/// A path for the route, with names that do not exist.
-fn path(base: Base, route: &Route) -> String {
-    let segments = route.path.split('/').map(|segment| match segment {
+/// An endpoint that is not public.
+struct Endpoint {
+    method: String,
+    path: String,
+    /// The scope that an API key needs.
+    scope: Option<Scope>,
+}
+
+/// A path for the template, with names that do not exist.
+fn example_path(template: &str) -> String {
+    let segments = template.split('/').map(|segment| match segment {
         "{affiliation}" => "members",
         segment if segment.starts_with('{') => "nobody",
         segment => segment,
     });
-    base.path().to_owned() + &segments.collect::<Vec<_>>().join("/")
+    segments.collect::<Vec<_>>().join("/")
 }
 
-fn endpoints() -> impl Iterator<Item = (String, &'static Endpoint)> {
-    Base::ALL.into_iter().flat_map(|base| {
-        let routes = base.routes();
-        routes.flat_map(move |route| {
-            let endpoints = route.endpoints.iter();
-            endpoints.map(move |endpoint| (path(base, route), endpoint))
-        })
-    })
+fn documented_scope(operation: &Value) -> Option<Scope> {
+    let description = operation["description"].as_str()?;
+    let (_, rest) = description.rsplit_once("An API key needs the scope `")?;
+    rest.split_once('`')?.0.parse().ok()
+}
+
+/// The endpoints of both APIs, from their OpenAPI documents, which are generated from the routing
+/// tables.
+fn endpoints(node: &Node) -> Vec<Endpoint> {
+    let mut endpoints = Vec::new();
+    for base in ["/plugins/restapi/v1", "/hearth/v1"] {
+        let url = format!("{base}/openapi.json");
+        let document = node.client().absolute("GET", &url, None).value();
+        let server = document["servers"][0]["url"].as_str().unwrap();
+        let before = endpoints.len();
+        for (template, operations) in document["paths"].as_object().unwrap() {
+            for (method, operation) in operations.as_object().unwrap() {
+                if operation["security"] != json!([]) {
+                    endpoints.push(Endpoint {
+                        method: method.to_uppercase(),
+                        path: format!("{server}{}", example_path(template)),
+                        scope: documented_scope(operation),
+                    });
+                }
+            }
+        }
+        assert!(endpoints.len() - before > 20, "too few endpoints in {url}");
+        // A document does not describe itself.
+        endpoints.extend(["json", "yaml"].map(|format| Endpoint {
+            method: "GET".to_owned(),
+            path: format!("{base}/openapi.{format}"),
+            scope: None,
+        }));
+    }
+    endpoints
 }
 
 #[test]
@@ -73,6 +107,7 @@ fn every_endpoint_needs_its_scope() {
         "/jobs/nobody",
         "/jobs/nobody/failures",
     ];
+    let endpoints = endpoints(&node);
     for (area, name) in Area::ALL {
         for writes in [false, true] {
             if writes && !area.is_writable() {
@@ -84,17 +119,21 @@ fn every_endpoint_needs_its_scope() {
                 &node,
                 &create(&node.client(), &name, &[&scope.to_string()], json!({})),
             );
-            for (path, endpoint) in endpoints() {
+            for endpoint in &endpoints {
+                let Endpoint { method, path, .. } = endpoint;
                 // Draining the node would end the test.
-                if endpoint.access == Access::Public || path.ends_with("/drain") {
+                if path.ends_with("/drain") {
                     continue;
                 }
-                let response = client.absolute(endpoint.method.as_str(), &path, None);
+                let response = client.absolute(method, path, None);
                 // A backup is not UTF-8.
                 let text = String::from_utf8_lossy(&response.body);
-                let what = format!("{scope}: {} {path}: {text}", endpoint.method);
-                let Some(needed) = endpoint.scope() else {
+                let what = format!("{scope}: {method} {path}: {text}");
+                let Some(needed) = endpoint.scope else {
                     assert!(open.iter().any(|open| path.ends_with(open)), "{what}");
+                    if path.contains("/openapi.") {
+                        assert_eq!(response.status, 200, "{what}");
+                    }
                     continue;
                 };
                 if scope.includes(needed) {

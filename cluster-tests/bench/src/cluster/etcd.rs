@@ -1,0 +1,153 @@
+//! Three nodes of Hearth against three of etcd, each loaded through a follower.
+//!
+//! One load generator drives both: the Go program in `cluster-tests/etcd`, which reaches etcd over
+//! gRPC with etcd's own client. `ETCD_BENCH_DIR` names the directory with that program, `load`, and
+//! with `etcd`. `make bench-cluster` builds both.
+
+use std::io::{BufRead, BufReader, Write};
+use std::path::{Path, PathBuf};
+use std::process::{Child, ChildStdout, Command, Stdio};
+use std::time::Duration;
+
+use cluster_tests::node::SECRET;
+use measurement::load::{Generator, interleave};
+use measurement::stats::Slice;
+use measurement::table::{Table, Target};
+use measurement::usage::Usage;
+use serde_json::Value;
+
+use crate::plan::Plan;
+use crate::support::cluster::{BenchCluster, free_address, wait_for};
+use crate::support::contenders::Contender;
+use crate::support::scratch_dir;
+
+/// The operation and the number of concurrent callers of each row.
+const WORKLOADS: [(&str, usize); 4] = [("write", 1), ("write", 64), ("write", 256), ("read", 64)];
+
+/// Compares durable writes and linearizable reads.
+pub fn measure(plan: &Plan, table: &mut Table) {
+    let Some(tools) = std::env::var_os("ETCD_BENCH_DIR").map(PathBuf::from) else {
+        return table.note("Comparison with etcd", "skipped: run `make bench-cluster`");
+    };
+    let scratch = scratch_dir();
+    let members = start_etcd(&tools, scratch.path());
+    let three = BenchCluster::start(scratch.path());
+    // After this, leadership stays where it is.
+    wait_for("a senior that leads", || {
+        let senior = three.index_of("senior")?;
+        (three.index_of("leader") == Some(senior)).then_some(())
+    });
+    let name = format!("etcd {}", etcd_version(&tools));
+    for (operation, callers) in WORKLOADS {
+        let followers = [
+            ("hearth", three.node(three.leader_and_follower().1).server()),
+            ("etcd", etcd_follower(&tools, &members).server()),
+        ];
+        let loads = followers
+            .map(|(system, server)| LoadProcess::start(&tools, system, operation, server, callers));
+        let [hearth, etcd] = interleave(loads, plan.rounds);
+        let what = format!("{operation} through a follower, {callers} callers");
+        let ratio = hearth.rate / etcd.rate;
+        table.versus(&what, hearth, (&name, etcd), ratio, Target::None);
+    }
+}
+
+/// Starts three members with etcd's default settings and their data in `dir`.
+fn start_etcd(tools: &Path, dir: &Path) -> [Contender; 3] {
+    let peers = [0, 1, 2].map(|_| format!("http://{}", free_address()));
+    let cluster = [0, 1, 2].map(|n| format!("n{n}={}", peers[n])).join(",");
+    [0, 1, 2].map(|n| {
+        let address = free_address();
+        let process = Command::new(tools.join("etcd"))
+            .args(["--log-level", "fatal", "--name", &format!("n{n}")])
+            .args(["--initial-cluster", &cluster])
+            .args(["--listen-client-urls", &format!("http://{address}")])
+            .args(["--advertise-client-urls", &format!("http://{address}")])
+            .args(["--listen-peer-urls", &peers[n]])
+            .args(["--initial-advertise-peer-urls", &peers[n]])
+            .arg("--data-dir")
+            .arg(dir.join(format!("etcd-{n}")))
+            .stdin(Stdio::null())
+            .spawn()
+            .expect("ETCD_BENCH_DIR has etcd");
+        Contender::of(process, address)
+    })
+}
+
+fn etcd_version(tools: &Path) -> String {
+    let output = Command::new(tools.join("etcd")).arg("--version").output();
+    let text = String::from_utf8(output.expect("etcd runs").stdout).expect("UTF-8");
+    let version = text
+        .lines()
+        .find_map(|line| line.strip_prefix("etcd Version: "));
+    version.expect("etcd prints its version").to_owned()
+}
+
+fn etcd_follower<'m>(tools: &Path, members: &'m [Contender]) -> &'m Contender {
+    wait_for("etcd's leader", || {
+        let output = Command::new(tools.join("load"))
+            .arg("follower")
+            .args(members.iter().map(|member| &member.address))
+            .output()
+            .expect("ETCD_BENCH_DIR has the load generator");
+        let address = String::from_utf8_lossy(&output.stdout);
+        members
+            .iter()
+            .find(|member| member.address == address.trim())
+    })
+}
+
+/// A running load generator, which keeps its connections between slices. It is killed when dropped.
+struct LoadProcess {
+    process: Child,
+    results: BufReader<ChildStdout>,
+    server_pid: u32,
+}
+
+impl LoadProcess {
+    fn start(
+        tools: &Path,
+        system: &str,
+        operation: &str,
+        (address, server_pid): (&str, u32),
+        callers: usize,
+    ) -> Self {
+        let mut process = Command::new(tools.join("load"))
+            .args([system, operation, address, &callers.to_string()])
+            .env("HEARTH_API_SECRET", SECRET)
+            .stdin(Stdio::piped())
+            .stdout(Stdio::piped())
+            .spawn()
+            .expect("ETCD_BENCH_DIR has the load generator");
+        let results = BufReader::new(process.stdout.take().expect("it is piped"));
+        Self {
+            process,
+            results,
+            server_pid,
+        }
+    }
+}
+
+impl Generator for LoadProcess {
+    fn slice(&mut self, span: Duration) -> Slice {
+        let before = Usage::of(self.server_pid);
+        let input = self.process.stdin.as_mut().expect("it is piped");
+        writeln!(input, "{}ms", span.as_millis()).expect("the load generator runs");
+        let mut line = String::new();
+        self.results.read_line(&mut line).expect("its result");
+        let usage = Usage::of(self.server_pid) - before;
+        let mut result: Value = serde_json::from_str(&line).expect("every request succeeds");
+        Slice {
+            latencies: serde_json::from_value(result["latencies"].take()).expect("latencies"),
+            span: Duration::from_micros(result["span"].as_u64().expect("a span")),
+            usage,
+        }
+    }
+}
+
+impl Drop for LoadProcess {
+    fn drop(&mut self) {
+        let _ = self.process.kill();
+        let _ = self.process.wait();
+    }
+}

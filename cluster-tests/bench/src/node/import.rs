@@ -1,0 +1,235 @@
+//! Measures the time and memory of migrating from Openfire database dumps.
+
+use std::fs::File;
+use std::io::{self, BufWriter, Write};
+use std::path::Path;
+
+use cluster_tests::node::{DOMAIN, Node};
+use measurement::table::{Table, Target};
+
+use super::backup::{hearth, measure_process};
+use super::million_users::mebibytes;
+use crate::plan::Plan;
+use crate::support::scratch_dir;
+
+/// The maximum number of accounts.
+const ACCOUNTS: usize = 100_000;
+/// Each roster has this many preceding and this many following accounts.
+const CONTACTS: usize = 5;
+const ROOMS: usize = 1_000;
+/// The size of an avatar in Base64.
+const AVATAR_BYTES: usize = 4_096;
+/// 2026-01-01 in milliseconds.
+const TIME: u64 = 1_767_225_600_000;
+
+pub fn measure(plan: &Plan, table: &mut Table) {
+    let accounts = plan.users.min(ACCOUNTS);
+    let scratch = scratch_dir();
+    let (data, dump) = (scratch.path().join("data"), scratch.path().join("dump.sql"));
+    let node = Node::start_on(&data);
+    let mut import = |what: &str, target, fill: &dyn Fn(&mut Dump) -> io::Result<()>| {
+        let before = mebibytes(node.pid(), "VmRSS");
+        write(&dump, fill).expect("a dump");
+        let (time, memory) =
+            measure_process(hearth(&["import", "--yes", "--data-dir"], &data, &dump));
+        let more = mebibytes(node.pid(), "VmRSS") - before;
+        table.figure(&format!("import of {what}"), time, " s", target);
+        table.figure(
+            &format!("import of {what}: memory of the command"),
+            memory,
+            " MiB",
+            Target::None,
+        );
+        table.figure(
+            &format!("import of {what}: extra memory of the node"),
+            more,
+            " MiB",
+            Target::None,
+        );
+    };
+    import(
+        &format!("{accounts} accounts with contacts, {ROOMS} rooms"),
+        Target::AtMost(120.0),
+        &|dump| {
+            write_users(dump, accounts)?;
+            rooms(dump)
+        },
+    );
+    let messages = plan.messages;
+    import(
+        &format!("{messages} messages"),
+        Target::AtMost(1800.0),
+        &|dump| {
+            write_users(dump, 2)?;
+            archive(dump, messages)
+        },
+    );
+    import(
+        &format!("avatars and OMEMO keys of {accounts}"),
+        Target::None,
+        &|dump| {
+            write_users(dump, accounts)?;
+            write_pep_items(dump, accounts)
+        },
+    );
+}
+
+type Dump = BufWriter<File>;
+
+/// Writes a dump as `pg_dump` does.
+fn write(path: &Path, fill: &dyn Fn(&mut Dump) -> io::Result<()>) -> io::Result<()> {
+    let mut dump = BufWriter::new(File::create(path)?);
+    writeln!(dump, "--\n-- PostgreSQL database dump\n--\n")?;
+    copy(&mut dump, "ofversion (name, version)", |dump| {
+        writeln!(dump, "openfire\t38")
+    })?;
+    copy(&mut dump, "ofproperty (name, propvalue)", |dump| {
+        writeln!(dump, "xmpp.domain\t{DOMAIN}")
+    })?;
+    fill(&mut dump)?;
+    writeln!(dump, "--\n-- PostgreSQL database dump complete\n--\n")?;
+    dump.flush()
+}
+
+fn copy(
+    dump: &mut Dump,
+    table: &str,
+    rows: impl FnOnce(&mut Dump) -> io::Result<()>,
+) -> io::Result<()> {
+    writeln!(dump, "COPY public.{table} FROM stdin;")?;
+    rows(dump)?;
+    writeln!(dump, "\\.\n")
+}
+
+fn name(number: usize) -> String {
+    format!("p{number:06}")
+}
+
+fn write_users(dump: &mut Dump, accounts: usize) -> io::Result<()> {
+    let table = "ofuser (username, storedkey, serverkey, salt, iterations, plainpassword, encryptedpassword, name, email, creationdate, modificationdate)";
+    copy(dump, table, |dump| {
+        for number in 0..accounts {
+            let name = name(number);
+            writeln!(
+                dump,
+                "{name}\tB6ArbpNO+kDwgyZ8onWFOOo2CQ4=\t60t4LvXDVfFvBVCauRdt95R+Khg=\tQJzyrLtvAyNRq8pI/IMN9OO/jgIc/HVX\t4096\t\\N\t\\N\tPerson {number}\t{name}@{DOMAIN}\t00{TIME}\t00{TIME}"
+            )?;
+        }
+        Ok(())
+    })?;
+    let table = "ofroster (rosterid, username, jid, sub, ask, recv, nick, stanza)";
+    copy(dump, table, |dump| {
+        let mut id = 0;
+        for number in 0..accounts {
+            for far in 1..=CONTACTS {
+                for other in [number + far, number + accounts * CONTACTS - far] {
+                    id += 1;
+                    let (name, other) = (name(number), name(other % accounts));
+                    if name != other && accounts > 2 * CONTACTS {
+                        writeln!(
+                            dump,
+                            "{id}\t{name}\t{other}@{DOMAIN}\t3\t-1\t-1\t{other}\t\\N"
+                        )?;
+                    }
+                }
+            }
+        }
+        Ok(())
+    })
+}
+
+fn rooms(dump: &mut Dump) -> io::Result<()> {
+    copy(
+        dump,
+        "ofmucservice (serviceid, subdomain, description, ishidden)",
+        |dump| writeln!(dump, "1\tconference\t\\N\t0"),
+    )?;
+    let table = "ofmucroom (serviceid, roomid, creationdate, modificationdate, name, naturalname, description, lockeddate, emptydate, canchangesubject, maxusers, publicroom, moderated, membersonly, caninvite, roompassword, candiscoverjid, logenabled)";
+    copy(dump, table, |dump| {
+        for room in 1..=ROOMS {
+            writeln!(
+                dump,
+                "1\t{room}\t00{TIME}\t00{TIME}\troom{room}\tRoom {room}\tA room\t000000000000000\t\\N\t0\t30\t1\t0\t0\t0\t\\N\t0\t1"
+            )?;
+        }
+        Ok(())
+    })?;
+    copy(
+        dump,
+        "ofmucaffiliation (roomid, jid, affiliation)",
+        |dump| {
+            for room in 1..=ROOMS {
+                writeln!(dump, "{room}\t{}@{DOMAIN}\t10", name(room))?;
+            }
+            Ok(())
+        },
+    )
+}
+
+fn archive(dump: &mut Dump, messages: usize) -> io::Result<()> {
+    let table = "ofmessagearchive (messageid, conversationid, fromjid, fromjidresource, tojid, tojidresource, sentdate, stanza, body, ispmforjid)";
+    copy(dump, table, |dump| {
+        for message in 1..=messages {
+            let (from, to) = (name(message % 2), name((message + 1) % 2));
+            let sent = TIME + message as u64 * 100;
+            let body = format!("The tea is ready, and so are {message} biscuits.");
+            writeln!(
+                dump,
+                "{message}\t1\t{from}@{DOMAIN}\tr\t{to}@{DOMAIN}\tr\t{sent}\t<message to=\"{to}@{DOMAIN}\" type=\"chat\" id=\"m{message}\" from=\"{from}@{DOMAIN}/r\"><body>{body}</body></message>\t{body}\t\\N"
+            )?;
+        }
+        Ok(())
+    })
+}
+
+/// The PEP items that Conversations publishes: an avatar and the OMEMO keys of one device.
+fn write_pep_items(dump: &mut Dump, accounts: usize) -> io::Result<()> {
+    let picture = "iVBORw0KGgoA".repeat(AVATAR_BYTES / 12);
+    let key = "BWJsYWNrIHRlYSBhbmQgYmlzY3VpdHM7IGEga2V5".repeat(2);
+    let prekeys: String = (1..=100)
+        .map(|id| format!("<preKeyPublic preKeyId=\"{id}\">{key}</preKeyPublic>"))
+        .collect();
+    let omemo = "eu.siacs.conversations.axolotl";
+    let items = [
+        (
+            "urn:xmpp:avatar:data".to_owned(),
+            format!("<data xmlns=\"urn:xmpp:avatar:data\">{picture}</data>"),
+        ),
+        (
+            format!("{omemo}.devicelist"),
+            format!("<list xmlns=\"{omemo}\"><device id=\"7\"/></list>"),
+        ),
+        (
+            format!("{omemo}.bundles:7"),
+            format!(
+                "<bundle xmlns=\"{omemo}\"><identityKey>{key}</identityKey><prekeys>{prekeys}</prekeys></bundle>"
+            ),
+        ),
+    ];
+    let table = "ofpubsubnode (serviceid, nodeid, leaf, creationdate, modificationdate, persistitems, maxitems, accessmodel, publishermodel, creator)";
+    copy(dump, table, |dump| {
+        for jid in (0..accounts).map(|number| format!("{}@{DOMAIN}", name(number))) {
+            for (node, _) in &items {
+                writeln!(
+                    dump,
+                    "{jid}\t{node}\t1\t00{TIME}\t00{TIME}\t1\t1\tpresence\tpublishers\t{jid}"
+                )?;
+            }
+        }
+        Ok(())
+    })?;
+    let table = "ofpubsubitem (serviceid, nodeid, id, jid, creationdate, payload)";
+    copy(dump, table, |dump| {
+        for jid in (0..accounts).map(|number| format!("{}@{DOMAIN}", name(number))) {
+            for (node, payload) in &items {
+                // Openfire stores the publisher's full JID. Without a resource the item would be
+                // private storage.
+                writeln!(
+                    dump,
+                    "{jid}\t{node}\tcurrent\t{jid}/phone\t00{TIME}\t{payload}"
+                )?;
+            }
+        }
+        Ok(())
+    })
+}

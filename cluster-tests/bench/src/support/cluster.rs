@@ -1,0 +1,217 @@
+//! A cluster of three nodes on one machine.
+
+use std::net::TcpListener;
+use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
+use std::time::{Duration, Instant};
+
+use cluster_tests::node::{Node, serve};
+use cluster_tests::rest::Client;
+use serde_json::Value;
+
+/// How long three nodes may take to become a cluster.
+const WAIT_TIMEOUT: Duration = Duration::from_secs(120);
+/// The cluster secret.
+const CLUSTER_SECRET: &str = "the secret of a benchmark";
+
+/// Three nodes of Hearth.
+pub struct BenchCluster {
+    addresses: Vec<String>,
+    config: PathBuf,
+    data: Vec<PathBuf>,
+    /// The nodes; `None` where one has been killed.
+    pub nodes: Vec<Option<Node>>,
+}
+
+/// An address that is free for now.
+pub fn free_address() -> String {
+    let listener = TcpListener::bind("127.0.0.1:0").expect("a free port");
+    listener.local_addr().expect("its address").to_string()
+}
+
+/// Polls until `poll` returns a value.
+pub fn wait_for<T>(what: &str, mut poll: impl FnMut() -> Option<T>) -> T {
+    let since = Instant::now();
+    loop {
+        if let Some(answer) = poll() {
+            return answer;
+        }
+        assert!(
+            since.elapsed() < WAIT_TIMEOUT,
+            "timed out waiting for {what}"
+        );
+        std::thread::sleep(Duration::from_millis(20));
+    }
+}
+
+impl BenchCluster {
+    /// Starts the nodes with their data in `dir`. Leadership moves to the senior member quickly.
+    pub fn start(dir: &Path) -> Self {
+        let addresses: Vec<String> = (0..3).map(|_| free_address()).collect();
+        let config = dir.join("three.toml");
+        std::fs::write(
+            &config,
+            "[cluster]\ntransfer_after_ms = 500\n[xmpp]\nstanzas_per_s = 0\nbytes_per_s = 0\n",
+        )
+        .expect("a configuration file");
+        let data = (0..3).map(|n| dir.join(format!("node{n}"))).collect();
+        let mut three = Self {
+            addresses,
+            config,
+            data,
+            nodes: Vec::new(),
+        };
+        // Each waits for the others, so they are started concurrently.
+        three.nodes = std::thread::scope(|scope| {
+            let started: Vec<_> = (0..3).map(|n| (three.command(n), &three.data[n])).collect();
+            let started: Vec<_> = started
+                .into_iter()
+                .map(|(command, data)| scope.spawn(move || Node::spawn(command, data)))
+                .collect();
+            started
+                .into_iter()
+                .map(|node| Some(node.join().expect("it starts")))
+                .collect()
+        });
+        wait_for("a cluster of three voters", || {
+            three.overview().filter(|all| {
+                all["voters"]
+                    .as_array()
+                    .is_some_and(|voters| voters.len() == 3)
+            })
+        });
+        three
+    }
+
+    fn command(&self, n: usize) -> Command {
+        let mut command = serve(&self.data[n]);
+        command.args([
+            "--cluster-listen",
+            &self.addresses[n],
+            "--cluster-seeds",
+            &self.addresses.join(","),
+            "--cluster-bootstrap-expect",
+            "3",
+        ]);
+        command
+            .arg("--config")
+            .arg(&self.config)
+            .env("HEARTH_CLUSTER_SECRET", CLUSTER_SECRET);
+        command
+    }
+
+    fn running(&self) -> impl Iterator<Item = &Node> {
+        self.nodes.iter().flatten()
+    }
+
+    /// The cluster status from the first running node.
+    pub fn overview(&self) -> Option<Value> {
+        let node = self.running().next()?;
+        let answer = node.client().absolute("GET", "/hearth/v1/cluster", None);
+        (answer.status == 200).then(|| answer.value())
+    }
+
+    /// The numbers of the leader and of a follower.
+    pub fn leader_and_follower(&self) -> (usize, usize) {
+        let leader = wait_for("a leader", || self.index_of("leader"));
+        let follower = (0..3).find(|index| *index != leader && self.nodes[*index].is_some());
+        (leader, follower.expect("a node that follows"))
+    }
+
+    /// The number of the node for which this field of the status is true.
+    pub fn index_of(&self, what: &str) -> Option<usize> {
+        let all = self.overview()?;
+        let node = all["nodes"]
+            .as_array()?
+            .iter()
+            .find(|node| node[what] == true)?;
+        let id = node["id"].as_u64()?;
+        (0..3).find(|index| self.nodes[*index].as_ref().and_then(own_id) == Some(id))
+    }
+
+    pub fn client(&self, index: usize) -> Client {
+        self.node(index).client()
+    }
+
+    pub fn node(&self, index: usize) -> &Node {
+        self.nodes[index].as_ref().expect("a node that runs")
+    }
+
+    /// Kills a node.
+    pub fn kill(&mut self, index: usize) {
+        if let Some(node) = self.nodes[index].take() {
+            node.kill();
+        }
+    }
+
+    /// Starts a node again on these cores, and waits until it has caught up.
+    pub fn restart(&mut self, index: usize, cores: &str) {
+        self.nodes[index] = Some(Node::spawn(
+            pinned_command(cores, &self.command(index)),
+            &self.data[index],
+        ));
+        self.await_all();
+    }
+
+    /// Waits until all three are up and have caught up.
+    pub fn await_all(&self) {
+        wait_for("three nodes that are up", || {
+            let all = self.overview()?;
+            let up = all["nodes"]
+                .as_array()?
+                .iter()
+                .filter(|node| {
+                    node["up"] == true && node["lag"].as_u64().is_some_and(|lag| lag < 100)
+                })
+                .count();
+            (up == 3).then_some(())
+        });
+    }
+}
+
+/// All cores of this machine, as taskset(1) names them.
+pub fn all_cores() -> String {
+    format!(
+        "0-{}",
+        std::thread::available_parallelism().map_or(1, usize::from) - 1
+    )
+}
+
+/// Pins this process and all running nodes to these cores.
+pub fn pin_to_cores(cores: &str, three: &BenchCluster) {
+    for pid in three.running().map(Node::pid).chain([std::process::id()]) {
+        let kept = Command::new("taskset")
+            .args(["-a", "-c", "-p", cores, &pid.to_string()])
+            .stdout(Stdio::null())
+            .status();
+        assert!(
+            kept.is_ok_and(|status| status.success()),
+            "cannot pin a process to cores {cores}"
+        );
+    }
+}
+
+/// The same command, on these cores.
+fn pinned_command(cores: &str, command: &Command) -> Command {
+    let mut there = Command::new("taskset");
+    there
+        .args(["-c", cores])
+        .arg(command.get_program())
+        .args(command.get_args());
+    for (key, value) in command.get_envs() {
+        match value {
+            Some(value) => there.env(key, value),
+            None => there.env_remove(key),
+        };
+    }
+    there
+        .stdin(Stdio::null())
+        .stdout(Stdio::null())
+        .stderr(Stdio::piped());
+    there
+}
+
+fn own_id(node: &Node) -> Option<u64> {
+    let answer = node.client().absolute("GET", "/hearth/v1/cluster", None);
+    (answer.status == 200).then(|| answer.value()["nodeId"].as_u64())?
+}
