@@ -1,6 +1,6 @@
 //! A cluster of real processes, connected through fault-injecting proxies.
 
-mod views;
+mod status;
 
 use std::net::{IpAddr, Ipv4Addr, SocketAddr, TcpListener};
 use std::path::PathBuf;
@@ -10,10 +10,10 @@ use std::time::Duration;
 
 use tempfile::TempDir;
 
-use crate::dice::SeededRng;
 use crate::node::{Launched, Node, SECRET, serve_at};
 use crate::proxy::{Network, ip};
 use crate::rest::Client;
+use crate::rng::SeededRng;
 
 /// The cluster secret of every test.
 pub const CLUSTER_SECRET: &str = "test-cluster-secret-0123";
@@ -55,12 +55,12 @@ enum Process {
 
 impl Cluster {
     /// Prepares a cluster of `nodes` seed nodes with this configuration, without starting it.
-    pub fn planned(nodes: usize, config: &str, dice: SeededRng) -> Self {
+    pub fn planned(nodes: usize, config: &str, rng: SeededRng) -> Self {
         let dir = tempfile::tempdir().expect("a temporary directory");
         let file = dir.path().join("hearth.toml");
         std::fs::write(&file, config).expect("a configuration file");
         let mut cluster = Self {
-            network: Network::new(dice),
+            network: Network::new(rng),
             members: Vec::new(),
             config: file,
             seeds: String::new(),
@@ -80,8 +80,8 @@ impl Cluster {
     }
 
     /// Starts a cluster and waits until all nodes serve and agree.
-    pub fn start(nodes: usize, config: &str, dice: SeededRng) -> Self {
-        let mut cluster = Self::planned(nodes, config, dice);
+    pub fn start(nodes: usize, config: &str, rng: SeededRng) -> Self {
+        let mut cluster = Self::planned(nodes, config, rng);
         cluster.start_all();
         cluster
     }

@@ -5,7 +5,6 @@
 
 pub mod browser;
 pub mod cluster;
-pub mod dice;
 pub mod history;
 pub mod http;
 pub mod metrics;
@@ -13,6 +12,7 @@ pub mod node;
 pub mod power;
 pub mod proxy;
 pub mod rest;
+pub mod rng;
 pub mod skipped;
 pub mod small_disk;
 pub mod traffic;
@@ -20,9 +20,9 @@ pub mod wait;
 pub mod xmpp;
 
 pub use cluster::Cluster;
-pub use dice::SeededRng;
 pub use node::{Launched, Node, PASSWORD};
 pub use rest::{Client, Response};
+pub use rng::SeededRng;
 pub use skipped::skip;
 pub use traffic::{Plan, Record, Traffic};
 pub use wait::wait_for;

@@ -18,7 +18,7 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::runtime::{Builder, Runtime};
 use tokio::sync::watch;
 
-use crate::dice::SeededRng;
+use crate::rng::SeededRng;
 
 /// The state of one direction between two nodes.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -70,12 +70,12 @@ pub struct Network {
 /// The state of every direction.
 struct Links {
     states: Mutex<HashMap<(usize, usize), watch::Sender<LinkState>>>,
-    dice: Mutex<SeededRng>,
+    rng: Mutex<SeededRng>,
     unknown_connections: AtomicUsize,
 }
 
 impl Network {
-    pub fn new(dice: SeededRng) -> Self {
+    pub fn new(rng: SeededRng) -> Self {
         let runtime = Builder::new_multi_thread()
             .worker_threads(1)
             .enable_all()
@@ -83,7 +83,7 @@ impl Network {
             .expect("a runtime");
         let links = Links {
             states: Mutex::default(),
-            dice: Mutex::new(dice),
+            rng: Mutex::new(rng),
             unknown_connections: AtomicUsize::new(0),
         };
         Self {
@@ -199,14 +199,14 @@ impl Links {
     }
 
     fn gate(&self, from: usize, to: usize) -> Gate {
-        let dice = self
-            .dice
+        let rng = self
+            .rng
             .lock()
             .unwrap_or_else(PoisonError::into_inner)
             .split();
         Gate {
             link_state: self.state(from, to).subscribe(),
-            dice,
+            rng,
         }
     }
 }
@@ -214,7 +214,7 @@ impl Links {
 /// One direction of one connection.
 struct Gate {
     link_state: watch::Receiver<LinkState>,
-    dice: SeededRng,
+    rng: SeededRng,
 }
 
 impl Gate {
@@ -231,11 +231,11 @@ impl Gate {
             .map_err(io::Error::other)?;
         match link_state {
             LinkState::Slow(delay) => tokio::time::sleep(delay).await,
-            LinkState::Lossy if self.dice.below(BREAK_ONE_IN) == 0 => {
+            LinkState::Lossy if self.rng.below(BREAK_ONE_IN) == 0 => {
                 return Err(io::ErrorKind::ConnectionReset.into());
             }
-            LinkState::Lossy if self.dice.below(STALL_ONE_IN) == 0 => {
-                tokio::time::sleep(self.dice.duration(MAX_STALL)).await
+            LinkState::Lossy if self.rng.below(STALL_ONE_IN) == 0 => {
+                tokio::time::sleep(self.rng.duration(MAX_STALL)).await
             }
             _ => {}
         }

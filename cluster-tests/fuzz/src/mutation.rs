@@ -37,23 +37,23 @@ const TOKENS: &[&[u8]] = &[
     b"9223372036854775807",
 ];
 
-fn below(dice: &mut SeededRng, bound: usize) -> usize {
-    usize::try_from(dice.below(bound as u64)).unwrap()
+fn below(rng: &mut SeededRng, bound: usize) -> usize {
+    usize::try_from(rng.below(bound as u64)).unwrap()
 }
 
-fn mutate(dice: &mut SeededRng, input: &mut Vec<u8>, other: &[u8]) {
-    let at = below(dice, input.len() + 1);
-    let end = input.len().min(at + below(dice, 16));
-    match dice.below(8) {
+fn mutate(rng: &mut SeededRng, input: &mut Vec<u8>, other: &[u8]) {
+    let at = below(rng, input.len() + 1);
+    let end = input.len().min(at + below(rng, 16));
+    match rng.below(8) {
         0 => input.truncate(at),
         1 => drop(input.drain(at..end)),
-        2 | 3 if at < input.len() => input[at] ^= 1 << dice.below(8),
+        2 | 3 if at < input.len() => input[at] ^= 1 << rng.below(8),
         4 => {
-            let piece = other.iter().skip(below(dice, other.len() + 1));
-            input.splice(at..at, piece.take(below(dice, 64)).copied());
+            let piece = other.iter().skip(below(rng, other.len() + 1));
+            input.splice(at..at, piece.take(below(rng, 64)).copied());
         }
-        5 => drop(input.splice(at..end, dice.pick(TOKENS).iter().copied())),
-        _ => drop(input.splice(at..at, dice.pick(TOKENS).iter().copied())),
+        5 => drop(input.splice(at..end, rng.pick(TOKENS).iter().copied())),
+        _ => drop(input.splice(at..at, rng.pick(TOKENS).iter().copied())),
     }
 }
 
@@ -63,12 +63,12 @@ fn run(name: &str) {
     let seeds = seed_files(name);
     let seeds: Vec<&[u8]> = seeds.iter().map(|(_, bytes)| bytes.as_slice()).collect();
     seeds.iter().for_each(|seed| target(seed));
-    let mut dice = SeededRng::new(name);
+    let mut rng = SeededRng::new(name);
     let inputs = (0..runs).map(|_| {
-        let mut input = dice.pick(&seeds).to_vec();
-        for _ in 0..=dice.below(4) {
-            let other = dice.pick(&seeds);
-            mutate(&mut dice, &mut input, other);
+        let mut input = rng.pick(&seeds).to_vec();
+        for _ in 0..=rng.below(4) {
+            let other = rng.pick(&seeds);
+            mutate(&mut rng, &mut input, other);
         }
         input
     });

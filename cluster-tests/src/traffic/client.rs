@@ -7,11 +7,11 @@ use std::time::{Duration, Instant};
 use tokio::time::timeout;
 
 use super::entities::{EntityKind, ResponseClass};
-use crate::dice::SeededRng;
 use crate::history::{Action, Outcome};
 use crate::http::{Connection, request};
 use crate::node::SECRET;
 use crate::rest::Response;
+use crate::rng::SeededRng;
 
 /// The timeout for one attempt.
 pub const RESPONSE_TIMEOUT: Duration = Duration::from_secs(4);
@@ -26,7 +26,7 @@ const RETRY_DELAY: Duration = Duration::from_millis(30);
 pub struct Client {
     addresses: Vec<String>,
     connections: Vec<Option<Connection>>,
-    pub dice: SeededRng,
+    pub rng: SeededRng,
 }
 
 /// The result of a request.
@@ -63,12 +63,12 @@ enum AttemptError {
 }
 
 impl Client {
-    pub fn new(addresses: &[String], dice: SeededRng) -> Self {
+    pub fn new(addresses: &[String], rng: SeededRng) -> Self {
         let connections = addresses.iter().map(|_| None).collect();
         Self {
             addresses: addresses.to_vec(),
             connections,
-            dice,
+            rng,
         }
     }
 
@@ -107,7 +107,7 @@ impl Client {
             unexpected: None,
         };
         let mut node = self
-            .dice
+            .rng
             .pick(&(0..self.addresses.len()).collect::<Vec<_>>());
         loop {
             result.via.push(node);

@@ -17,9 +17,9 @@ pub use entities::{EntityKind, Request, ResponseClass, text, value};
 use tokio::runtime::Builder;
 use tokio::task::JoinSet;
 
-use crate::dice::SeededRng;
 use crate::history::{Action, History, Operation, Outcome};
 use crate::rest;
+use crate::rng::SeededRng;
 
 /// How much traffic there is.
 #[derive(Clone, Debug)]
@@ -64,7 +64,7 @@ struct Shared {
 
 impl Traffic {
     /// Starts clients of these nodes.
-    pub fn start(addresses: &[String], plan: &Plan, mut dice: SeededRng) -> Self {
+    pub fn start(addresses: &[String], plan: &Plan, mut rng: SeededRng) -> Self {
         let stop = Arc::<AtomicBool>::default();
         let shared = Shared {
             plan: plan.clone(),
@@ -73,7 +73,7 @@ impl Traffic {
             next: AtomicU64::new(1),
         };
         let clients: Vec<_> = (0..plan.clients)
-            .map(|_| Client::new(addresses, dice.split()))
+            .map(|_| Client::new(addresses, rng.split()))
             .collect();
         let work = std::thread::spawn(move || {
             let runtime = Builder::new_current_thread()
@@ -127,14 +127,14 @@ async fn drive(shared: Arc<Shared>, number: usize, mut client: Client) -> Record
     };
     while !shared.stop.load(Ordering::Relaxed) {
         let value = shared.next.fetch_add(1, Ordering::Relaxed);
-        let kind = client.dice.pick(&[
+        let kind = client.rng.pick(&[
             EntityKind::Property,
             EntityKind::Property,
             EntityKind::User,
             EntityKind::Room,
         ]);
-        let key = plan.key(kind, client.dice.below(plan.keys as u64));
-        let act = client.dice.pick(&kind.actions(value));
+        let key = plan.key(kind, client.rng.below(plan.keys as u64));
+        let act = client.rng.pick(&kind.actions(value));
         let from = epoch.elapsed();
         let result = client
             .execute(kind, &key, act, &format!("{}-{value}", plan.name))
@@ -151,7 +151,7 @@ async fn drive(shared: Arc<Shared>, number: usize, mut client: Client) -> Record
             },
             result,
         );
-        tokio::time::sleep(client.dice.duration(plan.pause)).await;
+        tokio::time::sleep(client.rng.duration(plan.pause)).await;
     }
     record
 }

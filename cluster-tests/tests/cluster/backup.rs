@@ -9,12 +9,12 @@ use crate::{CONFIG, assert_property, put};
 
 #[test]
 fn a_lost_cluster_is_restored_from_its_backup() {
-    let mut dice = SeededRng::new("a lost cluster");
+    let mut rng = SeededRng::new("a lost cluster");
     let dir = tempfile::tempdir().unwrap();
     let file = dir.path().join("backup");
-    let mut cluster = Cluster::start(3, CONFIG, dice.split());
+    let mut cluster = Cluster::start(3, CONFIG, rng.split());
     (0..3).for_each(|node| put(&cluster, node, &format!("by {node}"), "before"));
-    let asked = usize::try_from(dice.below(3)).unwrap();
+    let asked = usize::try_from(rng.below(3)).unwrap();
     let hearth = |words: &[&str], data: usize, cluster: &Cluster| {
         let mut command = Command::new(binary());
         command.args(words).arg("--data-dir");

@@ -12,7 +12,7 @@ use crate::seniority_checker::SeniorityChecker;
 /// Runs clients of every node while faults happen.
 pub fn round(
     cluster: &mut Cluster,
-    dice: &mut SeededRng,
+    rng: &mut SeededRng,
     name: &str,
     time: Duration,
     spared: &[usize],
@@ -24,8 +24,8 @@ pub fn round(
         pause: Duration::from_millis(20),
     };
     let seniority = SeniorityChecker::start(cluster);
-    let traffic = Traffic::start(&cluster.addresses(), &plan, dice.split());
-    inject_faults(cluster, dice, time, spared);
+    let traffic = Traffic::start(&cluster.addresses(), &plan, rng.split());
+    inject_faults(cluster, rng, time, spared);
     let crashed = cluster.crashed();
     assert!(
         crashed.is_empty(),
@@ -52,9 +52,9 @@ pub fn check(cluster: &Cluster, record: Record) {
 }
 
 fn chaos(name: &str, nodes: usize, time: Duration) {
-    let mut dice = SeededRng::new(name);
-    let mut cluster = Cluster::start(nodes, CONFIG, dice.split());
-    round(&mut cluster, &mut dice, "t", time, &[]);
+    let mut rng = SeededRng::new(name);
+    let mut cluster = Cluster::start(nodes, CONFIG, rng.split());
+    round(&mut cluster, &mut rng, "t", time, &[]);
 }
 
 #[test]

@@ -10,8 +10,8 @@ use crate::{CONFIG, WAIT_TIMEOUT};
 
 #[test]
 fn a_full_disk_stops_one_node_and_loses_nothing() {
-    let mut dice = SeededRng::new("disk");
-    let mut cluster = Cluster::planned(3, CONFIG, dice.split());
+    let mut rng = SeededRng::new("disk");
+    let mut cluster = Cluster::planned(3, CONFIG, rng.split());
     let disk = match SmallDisk::mount(&cluster.data(2), 48) {
         Ok(disk) => disk,
         Err(why) => return skip(format!("no small disk can be made here ({why})")),
@@ -24,7 +24,7 @@ fn a_full_disk_stops_one_node_and_loses_nothing() {
         keys: 4,
         pause: Duration::from_millis(10),
     };
-    let traffic = Traffic::start(&cluster.addresses(), &plan, dice.split());
+    let traffic = Traffic::start(&cluster.addresses(), &plan, rng.split());
     std::thread::sleep(Duration::from_secs(2));
     disk.fill();
     // The node exits or serves nothing, and the others keep serving.

@@ -2,24 +2,24 @@
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic)]
 
 mod backup;
+mod bootstrap;
 mod chaos;
-mod cut_off;
+mod consistency;
 mod disk;
-mod forming;
 mod jobs;
-mod joining;
+mod membership;
 mod mirror;
 mod nemesis;
-mod operating;
+mod operations;
+mod partitions;
 mod power;
-mod recovering;
-mod refusals;
+mod recovery;
+mod rejected_nodes;
 mod restarts;
 mod retries;
-mod rolling;
+mod rolling_restart;
 mod seniority;
 mod seniority_checker;
-mod serving;
 mod shared_rules;
 mod soak;
 mod standalone;

@@ -73,13 +73,13 @@ fn names(list: &Value) -> BTreeSet<String> {
 }
 
 /// Creates and deletes users until `is_over` is set.
-fn write(clients: &[Client], mut dice: SeededRng, is_over: &AtomicBool) {
+fn write(clients: &[Client], mut rng: SeededRng, is_over: &AtomicBool) {
     while !is_over.load(Ordering::Relaxed) {
-        let client = &clients[usize::try_from(dice.below(3)).unwrap()];
-        let name = format!("u{}", dice.below(20));
+        let client = &clients[usize::try_from(rng.below(3)).unwrap()];
+        let name = format!("u{}", rng.below(20));
         let body = format!(r#"{{"username":"{name}","password":"p"}}"#);
         // Any response is fine, and so is none.
-        let _ = match dice.below(3) {
+        let _ = match rng.below(3) {
             0 => client.try_absolute("DELETE", &format!("/plugins/restapi/v1/users/{name}"), None),
             _ => {
                 let body = Some(("application/json", body.as_bytes()));
@@ -91,22 +91,22 @@ fn write(clients: &[Client], mut dice: SeededRng, is_over: &AtomicBool) {
 
 #[test]
 fn a_mirror_stays_consistent_while_nodes_are_killed() {
-    let mut dice = SeededRng::new("mirror");
-    let mut cluster = Cluster::start(3, &relaxed_config(), dice.split());
+    let mut rng = SeededRng::new("mirror");
+    let mut cluster = Cluster::start(3, &relaxed_config(), rng.split());
     let clients: Vec<Client> = (0..3).map(|node| cluster.client(node)).collect();
     let mut mirror = Mirror::of(&clients[0]);
     let is_over = AtomicBool::new(false);
     std::thread::scope(|scope| {
-        let writing = dice.split();
+        let writing = rng.split();
         scope.spawn(|| write(&clients, writing, &is_over));
         for node in 0..3 {
             let mut seen = 0;
             while seen < 30 {
-                seen += mirror.follow(&clients[usize::try_from(dice.below(3)).unwrap()], 1);
+                seen += mirror.follow(&clients[usize::try_from(rng.below(3)).unwrap()], 1);
             }
             cluster.kill(node);
             while seen < 60 {
-                seen += mirror.follow(&clients[usize::try_from(dice.below(3)).unwrap()], 1);
+                seen += mirror.follow(&clients[usize::try_from(rng.below(3)).unwrap()], 1);
             }
             cluster.restart(node);
         }

@@ -42,40 +42,35 @@ const FAULTS: &[Fault] = &[
 
 /// Injects faults for a while and repairs everything. Nodes in `spared` are cut off and paused, but
 /// never killed.
-pub fn inject_faults(
-    cluster: &mut Cluster,
-    dice: &mut SeededRng,
-    time: Duration,
-    spared: &[usize],
-) {
+pub fn inject_faults(cluster: &mut Cluster, rng: &mut SeededRng, time: Duration, spared: &[usize]) {
     let since = Instant::now();
     while since.elapsed() < time {
-        let fault = dice.pick(FAULTS);
+        let fault = rng.pick(FAULTS);
         // Half of the faults hit the leader.
-        let victim = match cluster.leader(&[dice.pick(&cluster.running())]) {
-            Ok(leader) if dice.below(2) == 0 => leader,
-            _ => dice.pick(&cluster.running()),
+        let victim = match cluster.leader(&[rng.pick(&cluster.running())]) {
+            Ok(leader) if rng.below(2) == 0 => leader,
+            _ => rng.pick(&cluster.running()),
         };
-        let lasts = dice.duration(MAX_FAULT_DURATION);
+        let lasts = rng.duration(MAX_FAULT_DURATION);
         eprintln!(
             "{:7.3} s: {fault:?} of node {victim} for {lasts:?}",
             since.elapsed().as_secs_f64()
         );
-        inject(cluster, dice, fault, victim, lasts, spared);
+        inject(cluster, rng, fault, victim, lasts, spared);
         cluster.network.heal();
-        std::thread::sleep(dice.duration(MAX_PAUSE));
+        std::thread::sleep(rng.duration(MAX_PAUSE));
     }
 }
 
 fn inject(
     cluster: &mut Cluster,
-    dice: &mut SeededRng,
+    rng: &mut SeededRng,
     fault: Fault,
     victim: usize,
     lasts: Duration,
     spared: &[usize],
 ) {
-    let other = (victim + 1 + usize::try_from(dice.below(cluster.size() as u64 - 1)).unwrap())
+    let other = (victim + 1 + usize::try_from(rng.below(cluster.size() as u64 - 1)).unwrap())
         % cluster.size();
     match fault {
         Fault::Kill => kill(cluster, &[victim], lasts, spared),
@@ -87,10 +82,10 @@ fn inject(
         }
         Fault::Isolate(way) => cluster.network.isolate(victim, way),
         Fault::CutPair(way) => cluster.network.set_both(victim, other, way),
-        Fault::OneWay => one_way(cluster, dice, victim),
+        Fault::OneWay => one_way(cluster, rng, victim),
         Fault::Slow => cluster.network.isolate(
             victim,
-            LinkState::Slow(Duration::from_millis(10 + dice.below(190))),
+            LinkState::Slow(Duration::from_millis(10 + rng.below(190))),
         ),
         Fault::Lossy => cluster.network.isolate(victim, LinkState::Lossy),
     }
@@ -114,8 +109,8 @@ fn kill(cluster: &mut Cluster, nodes: &[usize], lasts: Duration, spared: &[usize
 }
 
 /// Cuts a node off in one direction only.
-fn one_way(cluster: &Cluster, dice: &mut SeededRng, victim: usize) {
-    let is_outbound = dice.below(2) == 0;
+fn one_way(cluster: &Cluster, rng: &mut SeededRng, victim: usize) {
+    let is_outbound = rng.below(2) == 0;
     for other in (0..cluster.size()).filter(|other| *other != victim) {
         let (from, to) = if is_outbound {
             (victim, other)

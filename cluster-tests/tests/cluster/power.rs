@@ -22,8 +22,8 @@ const LARGE_REQUESTS: u32 = 6;
 /// Cuts the power of a cluster under traffic several times. Returns the reason if this machine
 /// cannot do that.
 fn cut(name: &str, times: u32) -> Result<(), String> {
-    let mut dice = SeededRng::new(name);
-    let mut cluster = Cluster::planned(3, CONFIG, dice.split());
+    let mut rng = SeededRng::new(name);
+    let mut cluster = Cluster::planned(3, CONFIG, rng.split());
     let mut disks = (0..3)
         .map(|node| Disk::mount(&cluster.data(node)))
         .collect::<Result<Vec<_>, _>>()?;
@@ -34,12 +34,12 @@ fn cut(name: &str, times: u32) -> Result<(), String> {
         keys: 4,
         pause: Duration::from_millis(10),
     };
-    let traffic = Traffic::start(&cluster.addresses(), &plan, dice.split());
+    let traffic = Traffic::start(&cluster.addresses(), &plan, rng.split());
     let mut made = Vec::new();
     for time in 0..times {
-        thread::sleep(dice.duration(MAX_TIME_BETWEEN_CUTS));
+        thread::sleep(rng.duration(MAX_TIME_BETWEEN_CUTS));
         if time < LARGE_REQUESTS {
-            let client = cluster.client(usize::try_from(dice.below(3)).unwrap());
+            let client = cluster.client(usize::try_from(rng.below(3)).unwrap());
             made.push(thread::spawn(move || {
                 let rooms = many_rooms(&format!("large{time}-"), ROOMS);
                 let body = Some(("application/json", rooms.as_bytes()));
@@ -47,12 +47,12 @@ fn cut(name: &str, times: u32) -> Result<(), String> {
                 let response = client.try_absolute("POST", path, body);
                 response.is_ok_and(|response| response.status / 100 == 2)
             }));
-            thread::sleep(dice.duration(MAX_CUT_DELAY));
+            thread::sleep(rng.duration(MAX_CUT_DELAY));
         }
         let victims = match time % 3 {
             0 => vec![0, 1, 2],
             1 => vec![wait_for("a leader", WAIT_TIMEOUT, || cluster.leader(&[0]))],
-            _ => vec![usize::try_from(dice.below(3)).unwrap()],
+            _ => vec![usize::try_from(rng.below(3)).unwrap()],
         };
         victims.iter().for_each(|node| cluster.kill(*node));
         victims.iter().for_each(|node| disks[*node].lose_power());

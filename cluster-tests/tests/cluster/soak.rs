@@ -85,12 +85,12 @@ fn mean(values: impl Iterator<Item = u64>) -> u64 {
 #[test]
 #[ignore = "takes half an hour: make soak"]
 fn soak() {
-    let mut dice = SeededRng::new("soak");
+    let mut rng = SeededRng::new("soak");
     // `[store]` is the last section.
     let mut cluster = Cluster::start(
         3,
         &format!("{CONFIG}cache_bytes = {CACHE_BYTES}\n"),
-        dice.split(),
+        rng.split(),
     );
     let (since, mut measures) = (Instant::now(), Vec::new());
     while since.elapsed() < span() {
@@ -98,7 +98,7 @@ fn soak() {
         eprintln!("round {number}, {} s", since.elapsed().as_secs());
         round(
             &mut cluster,
-            &mut dice,
+            &mut rng,
             &format!("s{number}"),
             ROUND.min(span()),
             &[SPARED],

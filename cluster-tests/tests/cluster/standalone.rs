@@ -8,7 +8,7 @@ use cluster_tests::{Node, Plan, SeededRng, Traffic};
 
 #[test]
 fn a_standalone_node_executes_each_write_once_whatever_fails() {
-    let mut dice = SeededRng::new("alone");
+    let mut rng = SeededRng::new("alone");
     let dir = tempfile::tempdir().unwrap();
     let address = free_address();
     let mut node = Node::spawn(serve_at(dir.path(), &address), dir.path());
@@ -18,12 +18,12 @@ fn a_standalone_node_executes_each_write_once_whatever_fails() {
         keys: 3,
         pause: Duration::from_millis(5),
     };
-    let traffic = Traffic::start(std::slice::from_ref(&address), &plan, dice.split());
+    let traffic = Traffic::start(std::slice::from_ref(&address), &plan, rng.split());
     for round in 0..6 {
-        std::thread::sleep(dice.duration(Duration::from_secs(1)));
+        std::thread::sleep(rng.duration(Duration::from_secs(1)));
         if round % 3 == 2 {
             node.signal("STOP");
-            std::thread::sleep(dice.duration(Duration::from_millis(500)));
+            std::thread::sleep(rng.duration(Duration::from_millis(500)));
             node.signal("CONT");
         } else {
             node.kill();

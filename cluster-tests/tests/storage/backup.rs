@@ -13,7 +13,7 @@ use cluster_tests::xmpp::{self, Server};
 use cluster_tests::{Client, Node, Response, wait_for};
 use serde_json::Value;
 
-use super::tools::{copy, stored_state};
+use super::support::{copy, stored_state};
 
 const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
 /// An age key, made for this test.
@@ -353,8 +353,8 @@ fn a_node_that_dies_leaves_no_backup() {
     let (data, backups) = (dir.path().join("data"), dir.path().join("backups"));
     fs::create_dir(&backups).unwrap();
     let node = Node::start_on(&data);
-    let mut dice = super::tools::SeededRng::new("a node that dies");
-    let mut noise = || format!("{:016x}", dice.below(u64::MAX));
+    let mut rng = super::support::SeededRng::new("a node that dies");
+    let mut noise = || format!("{:016x}", rng.below(u64::MAX));
     for n in 0..400 {
         let value: String = (0..1000).map(|_| noise()).collect();
         let body = format!(r#"{{"key":"noise{n}","value":"{value}"}}"#);

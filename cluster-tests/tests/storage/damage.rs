@@ -11,19 +11,19 @@ use cluster_tests::node::serve;
 use cluster_tests::{Node, wait_for};
 
 use super::load::Load;
-use super::tools::{
+use super::support::{
     SeededRng, StoredState, copy, failure_message, serve_with, state, stored_state,
 };
 
 /// A data directory after a crash, with a snapshot, a log and audit entries, and its contents.
-fn filled(dice: &mut SeededRng, dir: &Path) -> StoredState {
+fn filled(rng: &mut SeededRng, dir: &Path) -> StoredState {
     let data = dir.join("data");
     let start = || {
         let command = serve_with(&data, "snapshot_log_entries = 150\nkept_log_bytes = 4000\n");
         Node::spawn(command, &data)
     };
     let node = start();
-    let mut load = Load::new(4, dice, &node);
+    let mut load = Load::new(4, rng, &node);
     load.run(node, Duration::from_millis(1500), Node::kill);
     let node = start();
     load.check_and_retry(&node);
@@ -135,17 +135,17 @@ fn start(data: &Path, before: &StoredState) -> StartOutcome {
 
 /// All files with data.
 fn targets(data: &Path) -> Vec<PathBuf> {
-    let files = super::tools::files(data)
+    let files = super::support::files(data)
         .into_iter()
         .filter(|(_, bytes)| !bytes.is_empty());
     files.map(|(name, _)| PathBuf::from(name)).collect()
 }
 
-fn pick<'a>(files: &[&'a PathBuf], dice: &mut SeededRng) -> &'a Path {
-    files[usize::try_from(dice.below(files.len() as u64)).unwrap()]
+fn pick<'a>(files: &[&'a PathBuf], rng: &mut SeededRng) -> &'a Path {
+    files[usize::try_from(rng.below(files.len() as u64)).unwrap()]
 }
 
-fn corrupt(file: &Path, dice: &mut SeededRng) -> String {
+fn corrupt(file: &Path, rng: &mut SeededRng) -> String {
     let mut bytes = fs::read(file).unwrap();
     // The file is longer than its contents. Damage after them has no effect.
     let used = bytes
@@ -153,8 +153,8 @@ fn corrupt(file: &Path, dice: &mut SeededRng) -> String {
         .rposition(|byte| *byte != 0)
         .unwrap_or_default();
     let length = used as u64 + 1;
-    let at = usize::try_from(dice.below(length)).unwrap();
-    let what = match dice.below(4) {
+    let at = usize::try_from(rng.below(length)).unwrap();
+    let what = match rng.below(4) {
         0 => {
             bytes.truncate(at);
             "cut"
@@ -165,7 +165,7 @@ fn corrupt(file: &Path, dice: &mut SeededRng) -> String {
             "4096 bytes zeroed"
         }
         _ => {
-            bytes[at] ^= 1 << dice.below(8);
+            bytes[at] ^= 1 << rng.below(8);
             "a bit flipped"
         }
     };
@@ -177,9 +177,9 @@ fn corrupt(file: &Path, dice: &mut SeededRng) -> String {
 }
 
 fn damaged(rounds: u32) {
-    let mut dice = SeededRng::new("damaged");
+    let mut rng = SeededRng::new("damaged");
     let dir = tempfile::tempdir().unwrap();
-    let before = filled(&mut dice, dir.path());
+    let before = filled(&mut rng, dir.path());
     let data = dir.path().join("data");
     let files = targets(&data);
     let (mut wrong, mut refused) = (Vec::new(), 0);
@@ -192,11 +192,11 @@ fn damaged(rounds: u32) {
             .filter(|file| file.starts_with("log/db"))
             .collect();
         let file = if round % 2 == 0 {
-            pick(&of_log, &mut dice)
+            pick(&of_log, &mut rng)
         } else {
-            pick(&files.iter().collect::<Vec<_>>(), &mut dice)
+            pick(&files.iter().collect::<Vec<_>>(), &mut rng)
         };
-        let how = corrupt(&copied.join(file), &mut dice);
+        let how = corrupt(&copied.join(file), &mut rng);
         let outcome = start(&copied, &before);
         match &outcome {
             StartOutcome::Wrong(_) => wrong.push(format!("{how}: {outcome:?}")),
@@ -263,9 +263,9 @@ fn duplicate_segment_header(db: &Path) {
 /// Each error is one line with words that an operator understands.
 #[test]
 fn a_damaged_file_is_reported_in_one_line() {
-    let mut dice = SeededRng::new("one line");
+    let mut rng = SeededRng::new("one line");
     let dir = tempfile::tempdir().unwrap();
-    filled(&mut dice, dir.path());
+    filled(&mut rng, dir.path());
     let (data, corrupted) = (dir.path().join("data"), dir.path().join("bent"));
     let assert_refused = |change: &dyn Fn(&Path), words: &str| {
         copy(&data, &corrupted);

@@ -4,7 +4,7 @@ use cluster_tests::node::serve;
 use cluster_tests::small_disk::SmallDisk;
 use cluster_tests::{Client, Node, skip};
 
-use super::tools::failure_message;
+use super::support::failure_message;
 
 const PROPERTIES: &str = "/plugins/restapi/v1/system/properties";
 

@@ -5,7 +5,7 @@ use std::time::Duration;
 use cluster_tests::Node;
 
 use super::load::Load;
-use super::tools::{SeededRng, stored_state};
+use super::support::{SeededRng, stored_state};
 
 const WRITERS: usize = 6;
 
@@ -13,13 +13,13 @@ const KILLS: u32 = 50;
 
 #[test]
 fn acknowledged_writes_survive_fifty_kills_under_load() {
-    let mut dice = SeededRng::new("killed");
+    let mut rng = SeededRng::new("killed");
     let dir = tempfile::tempdir().unwrap();
     let data = dir.path().join("data");
     let mut node = Node::start_on(&data);
-    let mut load = Load::new(WRITERS, &mut dice, &node);
+    let mut load = Load::new(WRITERS, &mut rng, &node);
     for _ in 0..KILLS {
-        let time = Duration::from_millis(20 + dice.below(300));
+        let time = Duration::from_millis(20 + rng.below(300));
         load.run(node, time, Node::kill);
         node = Node::start_on(&data);
         load.check_and_retry(&node);

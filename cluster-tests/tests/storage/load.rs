@@ -5,13 +5,13 @@ use std::time::Duration;
 
 use cluster_tests::{Client, Node};
 
-use super::tools::SeededRng;
+use super::support::SeededRng;
 
 /// A client that writes to its own users. It tracks which changes were acknowledged and which is
 /// pending.
 pub struct Writer {
     name: String,
-    dice: SeededRng,
+    rng: SeededRng,
     /// The number of its last write. Every field of the user gets this number.
     n: u64,
     value: u64,
@@ -53,10 +53,10 @@ fn second(name: &str, n: u64) -> String {
 
 impl Writer {
     /// Creates the user.
-    pub fn new(name: &str, dice: SeededRng, client: &Client) -> Self {
+    pub fn new(name: &str, rng: SeededRng, client: &Client) -> Self {
         let mut writer = Self {
             name: name.to_owned(),
-            dice,
+            rng,
             n: 0,
             value: 0,
             batches: Vec::new(),
@@ -94,7 +94,7 @@ impl Writer {
     fn choose(&mut self) -> Write {
         let n = self.n;
         self.n += 1;
-        match self.dice.below(20) {
+        match self.rng.below(20) {
             0 => Write::Create(n),
             1 if !self.batches.is_empty() => Write::Delete(n, self.batches[0]),
             2 if !self.batches.is_empty() => Write::Lock(n, self.batches[0]),
@@ -214,11 +214,11 @@ pub struct Load {
 
 impl Load {
     /// Creates the writers and their users.
-    pub fn new(writers: usize, dice: &mut SeededRng, node: &Node) -> Self {
+    pub fn new(writers: usize, rng: &mut SeededRng, node: &Node) -> Self {
         let client = node.client();
         Self {
             writers: (0..writers)
-                .map(|i| Writer::new(&format!("w{i}"), dice.split(), &client))
+                .map(|i| Writer::new(&format!("w{i}"), rng.split(), &client))
                 .collect(),
         }
     }

@@ -163,7 +163,7 @@ fn generated_secrets_are_shown_once_and_only_the_owner_can_read_them() {
 fn given_secrets_are_not_kept_in_a_file() {
     let node = Node::start();
     assert!(!node.data().join("secrets.toml").exists());
-    for (name, bytes) in super::tools::files(node.data()) {
+    for (name, bytes) in super::support::files(node.data()) {
         let has = |secret: &str| {
             bytes
                 .windows(secret.len())

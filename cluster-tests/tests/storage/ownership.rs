@@ -7,7 +7,7 @@ use std::path::Path;
 
 use cluster_tests::{Node, skip};
 
-use super::tools::{failure_message, state, stored_state};
+use super::support::{failure_message, state, stored_state};
 
 /// The user `nobody`.
 const SERVICE_UID: u32 = 65_534;

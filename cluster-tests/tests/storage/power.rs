@@ -7,12 +7,12 @@ use cluster_tests::power::{Disk, many_rooms};
 use cluster_tests::{Node, skip, wait_for};
 
 use super::load::Load;
-use super::tools::{SeededRng, serve_with, stored_state};
+use super::support::{SeededRng, serve_with, stored_state};
 
 /// Cuts the power of a node several times, mostly under load. Returns the reason if this machine
 /// cannot do that.
 fn cut(times: u32, load_for: Duration) -> Result<(), String> {
-    let mut dice = SeededRng::new("power");
+    let mut rng = SeededRng::new("power");
     let dir = tempfile::tempdir().unwrap();
     let data = dir.path().join("data");
     let mut disk = Disk::mount(&data)?;
@@ -24,19 +24,19 @@ fn cut(times: u32, load_for: Duration) -> Result<(), String> {
         )
     };
     let mut node = start();
-    let mut load = Load::new(4, &mut dice, &node);
+    let mut load = Load::new(4, &mut rng, &node);
     for _ in 0..times {
-        let time = load_for.mul_f64(0.5) + Duration::from_millis(dice.below(500));
+        let time = load_for.mul_f64(0.5) + Duration::from_millis(rng.below(500));
         let mut lose_power = |node: Node| {
             node.kill();
             disk.lose_power();
         };
-        if dice.below(3) > 0 {
+        if rng.below(3) > 0 {
             load.run(node, time, lose_power);
         } else {
             // No client writes any more, but the node may still delete old files.
             let node = load.run(node, time, |node| node);
-            std::thread::sleep(Duration::from_millis(dice.below(300)));
+            std::thread::sleep(Duration::from_millis(rng.below(300)));
             lose_power(node);
         }
         node = start();
@@ -62,12 +62,12 @@ const IN_FLIGHT_BYTES: u64 = 6 << 20;
 
 /// Cuts the power while a node writes one large entry.
 fn cut_a_large_request() -> Result<(), String> {
-    let mut dice = SeededRng::new("large request");
+    let mut rng = SeededRng::new("large request");
     let dir = tempfile::tempdir().unwrap();
     let data = dir.path().join("data");
     let mut disk = Disk::mount(&data)?;
     let node = Node::start_on(&data);
-    let mut load = Load::new(4, &mut dice, &node);
+    let mut load = Load::new(4, &mut rng, &node);
     let node = load.run(node, Duration::from_secs(1), |node| node);
     let length = || fs::metadata(data.join("log/db")).unwrap().len();
     let (client, rooms, before) = (node.client(), many_rooms("room", 5000), length());

@@ -9,7 +9,7 @@ use cluster_tests::{Node, wait_for};
 use serde_json::Value;
 
 use super::load::Load;
-use super::tools::{SeededRng, stored_state};
+use super::support::{SeededRng, stored_state};
 
 const ENTRIES: u64 = 100;
 
@@ -34,11 +34,11 @@ fn restored(node: &Node) -> Value {
 
 #[test]
 fn a_restart_replays_only_the_log_after_the_snapshot() {
-    let mut dice = SeededRng::new("snapshots");
+    let mut rng = SeededRng::new("snapshots");
     let dir = tempfile::tempdir().unwrap();
     let mut node = start(dir.path());
     assert_eq!(restored(&node)["snapshot"], 0);
-    let mut load = Load::new(4, &mut dice, &node);
+    let mut load = Load::new(4, &mut rng, &node);
     let (mut last, mut least_replayed, mut round) = (0, u64::MAX, 0);
     // Enough for several snapshots on any machine.
     while round < 4 || last <= 3 * ENTRIES {

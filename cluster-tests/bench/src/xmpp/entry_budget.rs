@@ -206,8 +206,8 @@ impl Meter {
     }
 }
 
-/// More precise than [`measurement::usage::Usage`]. It is per thread, because idle threads can exit at
-/// any time.
+/// More precise than [`measurement::usage::Usage`].
+/// It is per thread, because idle threads can exit at any time.
 fn cpu_ns(pid: u32) -> BTreeMap<OsString, u64> {
     let threads = fs::read_dir(format!("/proc/{pid}/task")).expect("the process runs");
     let of_thread = |thread: fs::DirEntry| {

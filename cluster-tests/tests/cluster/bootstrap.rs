@@ -68,15 +68,15 @@ fn id(cluster: &Cluster) -> String {
 
 #[test]
 fn a_cluster_forms_once_in_any_order() {
-    let mut dice = SeededRng::new("forming");
-    let mut cluster = Cluster::planned(3, CONFIG, dice.split());
+    let mut rng = SeededRng::new("forming");
+    let mut cluster = Cluster::planned(3, CONFIG, rng.split());
     let founder = cluster.founder();
     let mut others: Vec<_> = (0..3).filter(|node| *node != founder).collect();
-    if dice.below(2) == 0 {
+    if rng.below(2) == 0 {
         others.reverse();
     }
     // One seed is missing, so nothing happens yet.
-    let order = if dice.below(2) == 0 {
+    let order = if rng.below(2) == 0 {
         [founder, others[0], others[1]]
     } else {
         [others[0], others[1], founder]

@@ -44,8 +44,8 @@ impl SchedulingDelayProbe {
 
 #[test]
 fn a_rolling_restart_fails_no_request() {
-    let mut dice = SeededRng::new("rolling");
-    let mut cluster = Cluster::start(3, CONFIG, dice.split());
+    let mut rng = SeededRng::new("rolling");
+    let mut cluster = Cluster::start(3, CONFIG, rng.split());
     let plan = Plan {
         name: "t".into(),
         clients: 12,
@@ -53,7 +53,7 @@ fn a_rolling_restart_fails_no_request() {
         pause: Duration::from_millis(10),
     };
     let probe = SchedulingDelayProbe::start();
-    let traffic = Traffic::start(&cluster.addresses(), &plan, dice.split());
+    let traffic = Traffic::start(&cluster.addresses(), &plan, rng.split());
     for node in 0..3 {
         assert!(cluster.stop(node).success(), "{}", cluster.log(node));
         cluster.restart(node);

@@ -25,10 +25,10 @@ fn recover(cluster: &Cluster, node: usize, words: &[&str]) -> (bool, String) {
 
 #[test]
 fn a_survivor_can_be_recovered_as_a_new_cluster() {
-    let mut dice = SeededRng::new("recovering");
-    let mut cluster = Cluster::start(3, CONFIG, dice.split());
+    let mut rng = SeededRng::new("recovering");
+    let mut cluster = Cluster::start(3, CONFIG, rng.split());
     (0..3).for_each(|node| put(&cluster, node, &format!("by {node}"), "before"));
-    let survivor = usize::try_from(dice.below(3)).unwrap();
+    let survivor = usize::try_from(rng.below(3)).unwrap();
     let lost = [1, 2].map(|step| (survivor + step) % 3);
     (0..3).for_each(|node| assert_property(&cluster, survivor, &format!("by {node}"), "before"));
     lost.iter().for_each(|node| cluster.kill(*node));

@@ -8,7 +8,7 @@ use std::process::{Command, Stdio};
 use cluster_tests::Node;
 use cluster_tests::node::{DOMAIN, binary, serve};
 
-use super::tools::{failure_message, files, state, stored_state};
+use super::support::{failure_message, files, state, stored_state};
 
 /// A command that serves with these arguments alone.
 fn bare(data: &Path, arguments: &[&str]) -> Command {

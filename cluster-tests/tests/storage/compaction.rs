@@ -8,7 +8,7 @@ use cluster_tests::power::Disk;
 use cluster_tests::{Node, skip};
 use serde_json::json;
 
-use super::tools::{serve_with, stored_state};
+use super::support::{serve_with, stored_state};
 
 /// Replaces the large properties of one user again and again. So the log grows, and the state does
 /// not.
