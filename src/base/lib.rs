@@ -13,14 +13,13 @@
 //! formats                 versioning of the storage and wire formats
 //! version                 the version of this build
 //! position                log positions as API clients see them
-//! xml, document, stanza   XML as text: escaping, stored documents and stored stanzas
+//! xml, stanza             XML as text: escaping, and the stanzas that the state machine writes
 //! single_line             escapes untrusted text that must stay on one line
 //! ```
 
 pub mod addresses;
 pub mod clock;
 pub mod config;
-pub mod document;
 pub mod escape;
 pub mod formats;
 pub mod groupjid;

@@ -32,7 +32,7 @@ pub enum Node {
     Element(Element),
     /// Text, unescaped.
     Text(String),
-    /// An element that is already serialised as canonical XML, with its namespace.
+    /// Well-formed XML that is written verbatim.
     Serialized(String),
 }
 
@@ -145,7 +145,8 @@ impl Element {
         self
     }
 
-    /// Appends an element that is already serialised as canonical XML and declares its namespace.
+    /// Appends well-formed XML that is written verbatim. Its elements inherit this element's
+    /// namespace unless they declare their own.
     #[must_use]
     pub fn with_serialized(mut self, element: String) -> Self {
         self.nodes.push(Node::Serialized(element));

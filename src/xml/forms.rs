@@ -7,7 +7,7 @@ use super::{Element, ns};
 pub struct NotABoolean;
 
 /// The hidden field that identifies the kind of form (XEP-0068).
-const FORM_TYPE: &str = "FORM_TYPE";
+pub const FORM_TYPE: &str = "FORM_TYPE";
 
 /// A field of a form.
 #[derive(Clone, Copy, Debug)]
@@ -54,6 +54,23 @@ pub fn result_form(kind: &'static str, fields: impl IntoIterator<Item = ResultFi
         .into_iter()
         .map(|(name, kind, values)| field(name, kind).with_children(values.into_iter().map(value)));
     empty("result", kind).with_children(fields)
+}
+
+/// A form of type `submit`, without field types. Empty values are omitted, and so are fields that
+/// have no other.
+pub fn submission(
+    kind: &'static str,
+    fields: impl IntoIterator<Item = (&'static str, Vec<String>)>,
+) -> Element {
+    let all = std::iter::once((FORM_TYPE, vec![kind.to_owned()])).chain(fields);
+    let filled = all.filter_map(|(name, mut values)| {
+        values.retain(|text| !text.is_empty());
+        let field = Element::new("field", ns::DATA).with_attr("var", name);
+        (!values.is_empty()).then(|| field.with_children(values.into_iter().map(value)))
+    });
+    Element::new("x", ns::DATA)
+        .with_attr("type", "submit")
+        .with_children(filled)
 }
 
 fn empty(form: &'static str, kind: &'static str) -> Element {
@@ -134,6 +151,12 @@ impl<'f> Submitted<'f> {
         fields.filter_map(|field| field.attr("var"))
     }
 
+    /// The name of each field except `FORM_TYPE`, with its values that are not blank.
+    pub fn fields(&self) -> impl Iterator<Item = (&'f str, Vec<String>)> {
+        let names = self.names().filter(|name| *name != FORM_TYPE);
+        names.map(move |name| (name, self.all(name)))
+    }
+
     /// The first value of a field.
     pub fn first(&self, name: &str) -> Option<String> {
         self.all(name).into_iter().next()
@@ -162,6 +185,21 @@ mod tests {
             (submitted.first("a").as_deref(), submitted.first("b")),
             (Some("1"), None)
         );
+    }
+
+    #[test]
+    fn a_submission_has_only_the_fields_with_values() {
+        let fields = [("a", vec!["1".to_owned()]), ("b", vec![String::new()])];
+        let form = submission("k", fields);
+        assert_eq!(
+            form.to_string(),
+            "<x xmlns='jabber:x:data' type='submit'><field var='FORM_TYPE'><value>k</value></field>\
+             <field var='a'><value>1</value></field></x>"
+        );
+        let command = Element::new("command", ns::COMMANDS).with_child(form);
+        let submitted = Submitted::within(&command).unwrap();
+        let read: Vec<_> = submitted.fields().collect();
+        assert_eq!(read, [("a", vec!["1".to_owned()])]);
     }
 
     #[test]

@@ -7,7 +7,9 @@
 //! ```text
 //! reader, websocket        parse a stream over TCP or WebSocket (RFC 7395)
 //! document, tree, limits   incremental parsing, namespace resolution and limits
-//! large_document           streams documents that are larger than memory
+//! large_document           reads documents that are larger than memory
+//! document_writer          writes such documents
+//! spans                    locates elements in stored XML, for edits that keep all other bytes
 //! element, text            the element tree and its serialiser
 //! header, features         stream headers and stream features
 //! errors, reply            stream errors, stanza errors and replies to stanzas
@@ -16,6 +18,7 @@
 //! ```
 
 mod document;
+mod document_writer;
 mod element;
 mod errors;
 mod features;
@@ -27,6 +30,7 @@ mod names;
 pub mod ns;
 mod reader;
 mod reply;
+pub mod spans;
 mod text;
 mod tree;
 pub mod websocket;
@@ -34,6 +38,7 @@ pub mod websocket;
 #[cfg(test)]
 mod tests;
 
+pub use document_writer::XmlWriter;
 pub use element::{Attribute, Element, Node};
 pub use errors::{LANGUAGE, StreamCondition, StreamError};
 pub use features::{after_binding, after_login, before_login, before_tls};

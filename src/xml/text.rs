@@ -1,5 +1,4 @@
-//! Serialises XML for clients. This is the only such writer, and it escapes everything so that no
-//! text can become markup.
+//! Serialises XML for clients. It escapes everything, so that no text can become markup.
 
 use std::borrow::Cow;
 use std::fmt;

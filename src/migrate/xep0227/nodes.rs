@@ -7,8 +7,8 @@ use hearth_base::jid::{BareJid, Localpart};
 use hearth_service::export::SERVER_NS;
 use hearth_service::import::check;
 use hearth_service::import::line::{Item, Node};
-use hearth_service::pubsub::config_form::parse_lenient;
 use hearth_service::pubsub::names::{AFFILIATIONS, SUBSCRIPTIONS, from_name};
+use hearth_service::pubsub::settings::parse_lenient;
 use hearth_xml::forms::Submitted;
 use hearth_xml::{Element, ns};
 
@@ -49,7 +49,7 @@ impl Nodes {
                 Some((jid.to_owned(), one.attr(one.name())?))
             });
             match (part.name(), Submitted::within(part)) {
-                ("configure", Some(form)) => node.settings = parse_lenient(form),
+                ("configure", Some(form)) => node.settings = parse_lenient(form.fields()),
                 ("affiliations", _) => {
                     let known = entries.filter_map(|(jid, what)| {
                         Some((jid, from_name(&AFFILIATIONS, what).flatten()?))

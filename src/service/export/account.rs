@@ -8,10 +8,9 @@ use hearth_base::jid::{BareJid, Localpart};
 use hearth_base::secrets::ScramHash;
 use hearth_state::State;
 use hearth_state::rosters::Subscription;
+use hearth_xml::XmlWriter;
 
-use super::personal;
 use super::secrets::without_passwords;
-use super::xml::XmlWriter;
 use super::{ExportOptions, ExportSource};
 use crate::privacy;
 
@@ -36,8 +35,8 @@ impl<'s> Account<'s> {
         &self.source.archive.state
     }
 
-    pub fn write(&self, xml: &mut XmlWriter) -> io::Result<()> {
-        xml.open("user", &[("name", self.username)])?;
+    /// Writes the children of `<user>` that XEP-0227 defines.
+    pub fn write_portable_data(&self, xml: &mut XmlWriter) -> io::Result<()> {
         if self.contents.secrets {
             self.credentials(xml)?;
         }
@@ -50,10 +49,7 @@ impl<'s> Account<'s> {
         self.nodes(xml)?;
         self.privacy_lists(xml)?;
         self.offline_messages(xml)?;
-        self.archive(xml)?;
-        personal::write(self, xml)?;
-        xml.close("user")?;
-        xml.raw("\n")
+        self.archive(xml)
     }
 
     /// Client-supplied XML, with passwords removed unless the export includes secrets.

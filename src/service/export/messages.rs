@@ -3,9 +3,9 @@
 use std::io;
 
 use hearth_state::messages::{Archived, Message};
+use hearth_xml::XmlWriter;
 
 use super::account::Account;
-use super::xml::XmlWriter;
 use crate::archive::{ArchiveIds, IndexedMessage};
 
 /// The hint that tells another server not to archive a message (XEP-0334).

@@ -11,7 +11,6 @@ mod secrets;
 mod server;
 #[cfg(test)]
 mod tests;
-mod xml;
 
 use std::io::{self, BufWriter, Write};
 use std::sync::Arc;
@@ -20,11 +19,11 @@ use futures_util::StreamExt;
 use hearth_base::jid::{Domain, Localpart};
 use hearth_state::{Command, State, audit};
 use hearth_store::TableReader;
+use hearth_xml::XmlWriter;
 
 use self::account::Account;
 pub use self::personal::PERSONAL_DATA_NS;
 pub use self::server::{JSON_NS, SERVER_NS};
-use self::xml::XmlWriter;
 use super::archive::Archive;
 use super::backup::Download;
 use super::users::exists;
@@ -72,7 +71,7 @@ pub fn write<'a>(
     xml.open("server-data", &namespaces)?;
     xml.open("host", &[("jid", &source.domain)])?;
     for username in accounts {
-        Account::new(source, username, options).write(&mut xml)?;
+        write_user(&Account::new(source, username, options), &mut xml)?;
     }
     if options.server {
         server::write(source, &mut xml)?;
@@ -80,6 +79,14 @@ pub fn write<'a>(
     xml.close("host")?;
     xml.close("server-data")?;
     out.flush()
+}
+
+fn write_user(account: &Account, xml: &mut XmlWriter) -> io::Result<()> {
+    xml.open("user", &[("name", account.username)])?;
+    account.write_portable_data(xml)?;
+    personal::write(account, xml)?;
+    xml.close("user")?;
+    xml.raw("\n")
 }
 
 impl Service {

@@ -6,13 +6,12 @@ use std::io;
 use std::sync::Arc;
 
 use hearth_state::pubsub::{Host, Node};
-use hearth_xml::ns;
+use hearth_xml::{XmlWriter, forms, ns};
 
 use super::account::Account;
 use super::server::PUBLISHED_AT_ATTRIBUTE;
-use super::xml::XmlWriter;
 use crate::pubsub::names::{AFFILIATIONS, SUBSCRIPTIONS, name};
-use crate::pubsub::{config_form, read};
+use crate::pubsub::{read, settings};
 
 impl Account<'_> {
     pub(super) fn nodes(&self, xml: &mut XmlWriter) -> io::Result<()> {
@@ -53,7 +52,9 @@ impl Account<'_> {
         xml.open("pubsub", &[("xmlns", ns::PUBSUB_OWNER)])?;
         for (name, node) in self.state().pubsub.after(&host, "") {
             xml.open("configure", &[("node", name)])?;
-            xml.raw(&config_form::submission(&node.config).to_string())?;
+            let fields = settings::fields(&node.config).into_iter();
+            let values = fields.map(|field| (field.name, field.values));
+            xml.raw(&forms::submission(ns::PUBSUB_CONFIG, values).to_string())?;
             xml.close("configure")?;
             affiliations_and_subscriptions(name, node, xml)?;
         }

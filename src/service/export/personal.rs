@@ -8,9 +8,9 @@ use hearth_state::affiliations::Affiliate;
 use hearth_state::audit::Entry;
 use hearth_state::groups::Role;
 use hearth_state::sessions::Session;
+use hearth_xml::XmlWriter;
 
 use super::account::Account;
-use super::xml::XmlWriter;
 use crate::audit::each_about;
 use crate::auth::credentials::is_admin;
 use crate::files::file_url;

@@ -2,10 +2,9 @@
 //! passwords.
 
 use std::borrow::Cow;
+use std::ops::Range;
 
-use quick_xml::events::{BytesStart, Event};
-use quick_xml::name::LocalName;
-use quick_xml::reader::Reader;
+use hearth_xml::spans::ElementSpan;
 
 const PASSWORD: &str = "password";
 
@@ -18,51 +17,54 @@ pub fn without_passwords(xml: &str) -> Cow<'_, str> {
     }
 }
 
-fn is_password(name: LocalName) -> bool {
-    name.as_ref().eq_ignore_ascii_case(PASSWORD)
+/// Whether a name is `password`, with any prefix.
+fn is_password(name: &str) -> bool {
+    let local_name = name.split_once(':').map_or(name, |(_, local)| local);
+    local_name.eq_ignore_ascii_case(PASSWORD)
 }
 
 fn strip(xml: &str) -> Option<String> {
-    let mut reader = Reader::from_str(xml);
-    let (mut out, mut from, mut skip_depth) = (String::with_capacity(xml.len()), 0, 0);
-    loop {
-        let event = reader.read_event().ok()?;
-        let end = usize::try_from(reader.buffer_position()).ok()?;
-        let text = xml.get(from..end)?;
-        from = end;
-        match event {
-            Event::Eof => return Some(out),
-            Event::Start(tag) if skip_depth > 0 || is_password(tag.local_name()) => skip_depth += 1,
-            Event::End(_) if skip_depth > 0 => skip_depth -= 1,
-            _ if skip_depth > 0 => {}
-            Event::Empty(tag) if is_password(tag.local_name()) => {}
-            Event::Start(tag) => out += &without_attribute(text, &tag)?,
-            Event::Empty(tag) => out += &without_attribute(text, &tag)?,
-            _ => out += text,
-        }
-    }
+    let elements = ElementSpan::parse_fragment(xml)?;
+    let mut out = String::with_capacity(xml.len());
+    copy(xml, 0..xml.len(), &elements, &mut out)?;
+    Some(out)
 }
 
-/// Removes the `password` attribute from a tag. `text` is the tag's source text.
-fn without_attribute<'t>(text: &'t str, tag: &BytesStart) -> Option<Cow<'t, str>> {
-    let (mut kept, mut has_password) = (String::new(), false);
-    for attribute in tag.attributes() {
-        let attribute = attribute.ok()?;
-        if is_password(attribute.key.local_name()) {
-            has_password = true;
+/// Copies a range of `xml` without its passwords. `elements` are the range's top-level elements.
+fn copy(xml: &str, range: Range<usize>, elements: &[ElementSpan], out: &mut String) -> Option<()> {
+    let mut from = range.start;
+    for element in elements {
+        let Range { start, end } = element.range;
+        out.push_str(xml.get(from..start)?);
+        from = end;
+        if is_password(&element.tag) {
             continue;
         }
-        let (key, value) = (attribute.key.as_ref(), &attribute.value);
+        let content = element.content_range.clone().unwrap_or(end..end);
+        copy_start_tag(xml.get(start..content.start)?, element, out);
+        copy(xml, content.clone(), &element.children, out)?;
+        out.push_str(xml.get(content.end..end)?);
+    }
+    out.push_str(xml.get(from..range.end)?);
+    Some(())
+}
+
+/// Copies `source`, the start tag of `element`, without its `password` attribute.
+fn copy_start_tag(source: &str, element: &ElementSpan, out: &mut String) {
+    let attributes = &element.raw_attributes;
+    if !attributes.iter().any(|(name, _)| is_password(name)) {
+        out.push_str(source);
+        return;
+    }
+    out.push('<');
+    out.push_str(&element.tag);
+    for (name, value) in attributes.iter().filter(|(name, _)| !is_password(name)) {
         // A raw attribute value contains at most one kind of quote, because the other kind delimits
         // it.
         let quote = if value.contains('\'') { '"' } else { '\'' };
-        kept += &format!(" {key}={quote}{value}{quote}");
+        out.push_str(&format!(" {name}={quote}{value}{quote}"));
     }
-    if !has_password {
-        return Some(text.into());
-    }
-    let end = if text.ends_with("/>") { "/>" } else { ">" };
-    Some(format!("<{}{kept}{end}", tag.name().as_ref()).into())
+    out.push_str(if source.ends_with("/>") { "/>" } else { ">" });
 }
 
 #[cfg(test)]
@@ -85,6 +87,10 @@ mod tests {
             ("<x password='s'><Password/>1</x>", "<x>1</x>"),
             ("<m:password xmlns:m='x'>s</m:password>", ""),
             ("<x><password>s</x>", ""),
+            (
+                "<a/>1<m:password/><!-- b --><?c?><m:d/>",
+                "<a/>1<!-- b --><?c?><m:d/>",
+            ),
         ] {
             assert_eq!(without_passwords(xml), expected, "{xml}");
         }

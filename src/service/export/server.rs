@@ -14,9 +14,9 @@ use hearth_state::properties::CLUSTER_KEY;
 use hearth_state::pubsub::{Host, Node as Stored};
 use hearth_state::rooms::{Address, Room as StoredRoom};
 use hearth_state::services::label;
+use hearth_xml::XmlWriter;
 
 use super::ExportSource;
-use super::xml::XmlWriter;
 use crate::import::line::{
     Affiliated, ChatService, Group, Item, Line, Message, Node, Property, Room, RoomName, RoomVcard,
     Subject,

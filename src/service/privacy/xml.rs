@@ -1,4 +1,5 @@
-//! Privacy lists as XML (XEP-0016 §2.1), for clients, exports and imports.
+//! Privacy lists as XML (XEP-0016 §2.1), for clients, exports and imports. It is in the service
+//! layer because exports and import lines hold the lists in this form.
 //!
 //! Elements are matched by name alone, because Openfire stores items without their namespace.
 

@@ -1,7 +1,7 @@
 //! Syntax checks for the `ldap.*` properties. Each error says what a valid value looks like.
 
-use hearth_base::document::Element;
 use hearth_ldap::is_filter;
+use hearth_xml::spans::ElementSpan;
 
 pub fn port(text: &str) -> Result<(), &'static str> {
     let is_valid = text.parse::<u16>().is_ok_and(|port| port > 0);
@@ -23,7 +23,7 @@ pub fn filter(text: &str) -> Result<(), &'static str> {
 }
 
 pub fn vcard(text: &str) -> Result<(), &'static str> {
-    let root = Element::parse(strip_cdata(text));
+    let root = ElementSpan::parse(strip_cdata(text));
     let is_valid = root.is_some_and(|root| root.tag.ends_with("vCard"));
     let expected = "a vCard in XML, such as <vCard xmlns='vcard-temp'><FN>{cn}</FN></vCard>";
     is_valid.then_some(()).ok_or(expected)

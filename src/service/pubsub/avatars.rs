@@ -3,7 +3,6 @@
 
 use std::sync::Arc;
 
-use hearth_base::document::{Element, write_attribute};
 use hearth_base::jid::{BareJid, Localpart};
 use hearth_state::pubsub::config::{AVATAR_DATA, AVATAR_METADATA};
 use hearth_state::pubsub::{
@@ -11,6 +10,7 @@ use hearth_state::pubsub::{
 };
 use hearth_state::vcards::{Command as Vcard, SplitVcard};
 use hearth_state::{Command, State};
+use hearth_xml::spans::ElementSpan as Element;
 
 use super::photo::{self, Photo};
 use super::{is_pubsub_available, item_change, may_see_avatar, vcard4};
@@ -284,7 +284,7 @@ fn avatar_changes(state: &State, user: &Localpart, photo: Option<&Photo>) -> Vec
     let picture = photo.and_then(|photo| Some((photo, photo.bytes()?)));
     let Some((photo, bytes)) = picture else {
         return old.map_or_else(Vec::new, |old| {
-            let none = format!("<metadata xmlns='{AVATAR_METADATA}'/>");
+            let none = photo::empty_metadata_payload();
             vec![
                 item_change(metadata, AVATAR_METADATA, NO_AVATAR, Some(none)),
                 item_change(data, AVATAR_DATA, &old.id, None),
@@ -295,13 +295,8 @@ fn avatar_changes(state: &State, user: &Localpart, photo: Option<&Photo>) -> Vec
     if old.is_some_and(|old| *old.id == *id) {
         return Vec::new();
     }
-    let picture = format!("<data xmlns='{AVATAR_DATA}'>{}</data>", photo.data);
-    let mut info = format!("<metadata xmlns='{AVATAR_METADATA}'><info");
-    let size = bytes.len().to_string();
-    for (name, value) in [("bytes", &size), ("id", &id), ("type", &photo.kind)] {
-        write_attribute(&mut info, name, value);
-    }
-    info.push_str("/></metadata>");
+    let picture = photo::data_payload(photo);
+    let info = photo::metadata_payload(photo, &id, bytes.len());
     vec![
         item_change(data, AVATAR_DATA, &id, Some(picture)),
         item_change(metadata, AVATAR_METADATA, &id, Some(info)),

@@ -1,10 +1,14 @@
 //! Converts room bookmarks between PEP items (XEP-0402) and the single list that legacy clients use
 //! (XEP-0048).
+//!
+//! A bookmark is assembled from slices of its source, so that the attributes and extensions that a
+//! client wrote keep their prefixes and bytes.
 
 use std::collections::BTreeSet;
 
-use hearth_base::document::{Element, write_attribute};
 use hearth_base::jid::BareJid;
+use hearth_xml::Element;
+use hearth_xml::spans::{ElementSpan, write_attribute};
 
 /// The root element of the legacy list, and its namespace.
 const LIST_ELEMENT: &str = "storage";
@@ -27,7 +31,7 @@ pub struct SplitList {
 
 /// Whether an element of private storage is the legacy bookmark list.
 pub fn is_list(element: &str) -> bool {
-    Element::parse(element)
+    ElementSpan::parse(element)
         .is_some_and(|root| root.name == LIST_ELEMENT && root.namespace == LEGACY_NS)
 }
 
@@ -38,7 +42,7 @@ pub fn is_node(name: &str) -> bool {
 
 /// Extracts the room bookmarks from a legacy list.
 pub fn split_list(list: &str) -> SplitList {
-    let Some(root) = Element::parse(list).filter(|root| root.name == LIST_ELEMENT) else {
+    let Some(root) = ElementSpan::parse(list).filter(|root| root.name == LIST_ELEMENT) else {
         let rest = Some(list.to_owned());
         return SplitList {
             rest,
@@ -57,13 +61,13 @@ pub fn split_list(list: &str) -> SplitList {
         }
     }
     rooms.reverse();
-    let left = Element::parse(&rest).map(|root| root.content(&rest).trim().is_empty());
+    let left = ElementSpan::parse(&rest).map(|root| root.content(&rest).trim().is_empty());
     let rest = Some(rest).filter(|_| left != Some(true));
     SplitList { rooms, rest }
 }
 
 /// Converts a `<conference/>` of a legacy list to an item payload.
-fn bookmark(room: &Element, list: &str) -> Option<Bookmark> {
+fn bookmark(room: &ElementSpan, list: &str) -> Option<Bookmark> {
     let is_room = room.name == "conference" && room.namespace == LEGACY_NS;
     let jid = BareJid::parse(room.attribute("jid").filter(|_| is_room)?).ok()?;
     let mut extensions = String::new();
@@ -87,15 +91,15 @@ fn bookmark(room: &Element, list: &str) -> Option<Bookmark> {
     }
     payload.push_str("</conference>");
     // Parsing fails if a namespace prefix was declared on an ancestor.
-    Element::parse(&payload)?;
+    ElementSpan::parse(&payload)?;
     Some((jid, payload))
 }
 
-fn is_known(child: &Element, namespace: &str) -> bool {
+fn is_known(child: &ElementSpan, namespace: &str) -> bool {
     ["nick", "password"].contains(&child.name.as_str()) && child.namespace == namespace
 }
 
-fn write_attributes(out: &mut String, room: &Element) {
+fn write_attributes(out: &mut String, room: &ElementSpan) {
     let others = room.attributes.iter().filter(|(name, _)| name != "jid");
     let mut others: Vec<_> = others.collect();
     others.sort();
@@ -104,7 +108,7 @@ fn write_attributes(out: &mut String, room: &Element) {
     }
 }
 
-fn write_known(out: &mut String, room: &Element, text: &str) {
+fn write_known(out: &mut String, room: &ElementSpan, text: &str) {
     for child in room
         .children
         .iter()
@@ -117,7 +121,7 @@ fn write_known(out: &mut String, room: &Element, text: &str) {
 
 /// Converts an item to a `<conference/>` of a legacy list. `None` if the item is not a bookmark.
 pub fn to_legacy(room: &str, payload: &str) -> Option<String> {
-    let bookmark = Element::parse(payload)?;
+    let bookmark = ElementSpan::parse(payload)?;
     let mut text = String::from("<conference");
     write_attribute(&mut text, "jid", room);
     write_attributes(&mut text, &bookmark);
@@ -129,22 +133,19 @@ pub fn to_legacy(room: &str, payload: &str) -> Option<String> {
         others.for_each(|child| text.push_str(child.source(payload)));
     }
     text.push_str("</conference>");
-    let is_well_formed = Element::parse(&text).is_some();
+    let is_well_formed = ElementSpan::parse(&text).is_some();
     (bookmark.name == "conference" && bookmark.namespace == BOOKMARKS_NS && is_well_formed)
         .then_some(text)
 }
 
 /// Builds the legacy list from the stored remainder and all room bookmarks.
 pub fn build_list(rest: Option<&str>, rooms: impl IntoIterator<Item = String>) -> String {
-    let stored = rest.and_then(|rest| Some((rest, Element::parse(rest)?)));
+    let stored = rest.and_then(|rest| Some((rest, ElementSpan::parse(rest)?)));
     let stored = stored.as_ref().map(|(rest, root)| root.content(rest));
-    let mut list = format!(
-        "<{LIST_ELEMENT} xmlns='{LEGACY_NS}'>{}",
-        stored.unwrap_or_default()
-    );
-    list.extend(rooms);
-    list.push_str(&format!("</{LIST_ELEMENT}>"));
-    list
+    let mut content = stored.unwrap_or_default().to_owned();
+    content.extend(rooms);
+    let list = Element::new(LIST_ELEMENT, LEGACY_NS).with_serialized(content);
+    list.to_string()
 }
 
 /// Merges a bookmark changed by a legacy client with the stored one. Legacy clients are unaware of
@@ -152,7 +153,7 @@ pub fn build_list(rest: Option<&str>, rooms: impl IntoIterator<Item = String>) -
 pub fn merge(new: String, old: &str) -> String {
     let has_extensions = |text| {
         Some(
-            Element::parse(text)?
+            ElementSpan::parse(text)?
                 .child(EXTENSIONS)?
                 .source(text)
                 .to_owned(),

@@ -7,13 +7,13 @@ pub mod access;
 mod avatars;
 pub mod bookmark_list;
 mod bookmarks;
-pub mod config_form;
 mod limits;
 mod mapped_vcards;
 mod migration;
 pub mod names;
 mod photo;
 mod room_vcards;
+pub mod settings;
 pub mod vcard4;
 
 use std::sync::Arc;

@@ -1,15 +1,15 @@
 //! Extracts the photo from a vCard (XEP-0054) and reinserts it at the same position. The vCard
 //! photo is a view of the user's avatar (XEP-0084).
 
-use std::borrow::Cow;
 use std::ops::Range;
 
 use base64::Engine;
 use base64::alphabet;
 use base64::engine::{DecodePaddingMode, GeneralPurpose, GeneralPurposeConfig};
-use hearth_base::document::Element;
 use hearth_base::xml::{EscapeContext, escaped};
-use quick_xml::escape::unescape;
+use hearth_state::pubsub::config::{AVATAR_DATA, AVATAR_METADATA};
+use hearth_xml::spans::ElementSpan;
+use hearth_xml::{Element, ns};
 use sha1::{Digest, Sha1};
 
 /// Some clients omit the padding.
@@ -56,7 +56,7 @@ pub fn digest(picture: &[u8]) -> String {
 
 /// The SHA-1 of each picture in a vCard.
 pub fn digests(vcard: &str) -> Vec<String> {
-    let root = Element::parse(vcard);
+    let root = ElementSpan::parse(vcard);
     let photos = root.iter().flat_map(|root| &root.children);
     let photos = photos.filter(|child| child.name == "PHOTO");
     let data = photos.filter_map(|photo| Some(photo.child("BINVAL")?.content(vcard)));
@@ -69,7 +69,7 @@ pub fn digests(vcard: &str) -> Vec<String> {
 pub fn is_equal_except_photo(one: &str, other: &str) -> bool {
     let fields = |vcard| {
         let mut fields = Vec::new();
-        collect_fields(vcard, &Element::parse(vcard)?, "", &mut fields);
+        collect_fields(vcard, &ElementSpan::parse(vcard)?, "", &mut fields);
         fields.sort_unstable();
         Some(fields)
     };
@@ -78,15 +78,14 @@ pub fn is_equal_except_photo(one: &str, other: &str) -> bool {
 }
 
 /// Collects all non-empty text values in an element, each prefixed with its path.
-fn collect_fields(vcard: &str, element: &Element, path: &str, fields: &mut Vec<String>) {
+fn collect_fields(vcard: &str, element: &ElementSpan, path: &str, fields: &mut Vec<String>) {
     for child in element.children.iter().filter(|one| one.name != "PHOTO") {
         let name = format!("{path}/{}", child.name);
         if !child.children.is_empty() {
             collect_fields(vcard, child, &name, fields);
             continue;
         }
-        let text = child.content(vcard).trim();
-        let text = unescape(text).unwrap_or(Cow::Borrowed(text));
+        let text = child.trimmed_text(vcard);
         if !text.is_empty() {
             fields.push(format!("{name} {text}"));
         }
@@ -100,7 +99,7 @@ struct PhotoRanges {
     data: Range<usize>,
 }
 
-fn find(vcard: &Element) -> Option<PhotoRanges> {
+fn find(vcard: &ElementSpan) -> Option<PhotoRanges> {
     let photo = vcard.child("PHOTO")?;
     let data = photo
         .child("BINVAL")
@@ -117,7 +116,7 @@ fn find(vcard: &Element) -> Option<PhotoRanges> {
 
 /// Removes the photo data from a vCard and returns both. `None` if there is no valid photo.
 pub fn extract(vcard: &str) -> Option<(String, Photo)> {
-    let found = find(&Element::parse(vcard)?)?;
+    let found = find(&ElementSpan::parse(vcard)?)?;
     let data = vcard.get(found.data.clone())?;
     let named = found
         .kind
@@ -142,11 +141,11 @@ pub fn extract(vcard: &str) -> Option<(String, Photo)> {
 /// the empty `PHOTO` element is removed.
 pub fn insert(vcard: Option<&str>, photo: Option<&Photo>) -> Option<String> {
     let Some(vcard) = vcard else {
-        let written = write(photo?);
-        return Some(format!("<vCard xmlns='vcard-temp'>{written}</vCard>"));
+        let vcard = Element::new("vCard", ns::VCARD).with_serialized(write(photo?));
+        return Some(vcard.to_string());
     };
     let mut text = vcard.to_owned();
-    let Some(root) = Element::parse(vcard) else {
+    let Some(root) = ElementSpan::parse(vcard) else {
         return Some(text);
     };
     match (find(&root), photo) {
@@ -179,8 +178,31 @@ pub fn insert(vcard: Option<&str>, photo: Option<&Photo>) -> Option<String> {
 }
 
 fn write(photo: &Photo) -> String {
-    let (kind, data) = (escaped(&photo.kind, EscapeContext::Text), &photo.data);
-    format!("<PHOTO xmlns='vcard-temp'><TYPE>{kind}</TYPE><BINVAL>{data}</BINVAL></PHOTO>")
+    let kind = Element::new("TYPE", ns::VCARD).with_text(photo.kind.as_str());
+    let data = Element::new("BINVAL", ns::VCARD).with_serialized(photo.data.clone());
+    let element = Element::new("PHOTO", ns::VCARD).with_children([kind, data]);
+    element.to_string()
+}
+
+/// The payload of the avatar data item (XEP-0084 §4.1).
+pub fn data_payload(photo: &Photo) -> String {
+    let data = Element::new("data", AVATAR_DATA).with_serialized(photo.data.clone());
+    data.to_string()
+}
+
+/// The payload of the avatar metadata item (XEP-0084 §4.2), for an image of `size` bytes.
+pub fn metadata_payload(photo: &Photo, id: &str, size: usize) -> String {
+    let info = Element::new("info", AVATAR_METADATA)
+        .with_attr("bytes", size.to_string())
+        .with_attr("id", id)
+        .with_attr("type", photo.kind.as_str());
+    let metadata = Element::new("metadata", AVATAR_METADATA).with_child(info);
+    metadata.to_string()
+}
+
+/// The payload of the metadata item that announces that there is no avatar.
+pub fn empty_metadata_payload() -> String {
+    Element::new("metadata", AVATAR_METADATA).to_string()
 }
 
 #[cfg(test)]
@@ -204,6 +226,22 @@ mod tests {
         };
         let changed = insert(Some(&rest), Some(&other)).unwrap();
         assert_eq!(extract(&changed).unwrap().1, other);
+    }
+
+    #[test]
+    fn payloads_keep_the_image_data_verbatim() {
+        let photo = Photo {
+            kind: "image/png".into(),
+            data: "iVBO\r\nRw0K".into(),
+        };
+        assert_eq!(
+            data_payload(&photo),
+            "<data xmlns='urn:xmpp:avatar:data'>iVBO\r\nRw0K</data>"
+        );
+        assert_eq!(
+            metadata_payload(&photo, "1f", 6),
+            "<metadata xmlns='urn:xmpp:avatar:metadata'><info bytes='6' id='1f' type='image/png'/></metadata>"
+        );
     }
 
     #[test]

@@ -1,14 +1,13 @@
 //! Creating, configuring, purging and deleting nodes (XEP-0060 §8.1 to §8.5).
 
 use hearth_service::pubsub::access::may_create;
-use hearth_service::pubsub::config_form::settings;
 use hearth_service::pubsub::vcard4::DEFAULT_ACCESS;
 use hearth_state::pubsub::{Address, Command, Config, Configuration, Creation, Host, OwnerRequest};
 use hearth_xml::Element;
 use hearth_xml::forms::Submitted;
 use hearth_xml::ns;
 
-use super::forms::form;
+use super::forms::{form, parse_settings};
 use super::{NAME_MAX, NodeRequest, new_name};
 use crate::iq::IqResult;
 use crate::stanza_error::StanzaCondition;
@@ -28,7 +27,7 @@ impl NodeRequest<'_> {
         }
         let configure = self.payload.child("configure", ns::PUBSUB);
         let form = configure.and_then(Submitted::within);
-        let settings = form.map(|form| settings(form, false)).transpose()?;
+        let settings = form.map(|form| parse_settings(form, false)).transpose()?;
         let defaults = self.profile_owner().map(|_| DEFAULT_ACCESS).into_iter();
         let service = self.session.service();
         let creation = Creation {
@@ -63,7 +62,7 @@ impl NodeRequest<'_> {
                 self.owned(&address)?;
                 return Ok(None);
             }
-            (_, Some(form)) => settings(form, false)?,
+            (_, Some(form)) => parse_settings(form, false)?,
             _ => return Err(StanzaCondition::BadRequest.into()),
         };
         let configuration = Configuration {

@@ -1,6 +1,6 @@
 //! Maps PubSub failures to the stanza errors of XEP-0060.
 
-use hearth_service::pubsub::config_form::FormError;
+use hearth_service::pubsub::settings::SettingError;
 use hearth_state::pubsub::Fault;
 use hearth_xml::Element;
 use hearth_xml::ns;
@@ -51,14 +51,14 @@ impl From<Fault> for StanzaError {
     }
 }
 
-impl From<FormError> for StanzaError {
-    fn from(invalid: FormError) -> Self {
+impl From<SettingError> for StanzaError {
+    fn from(invalid: SettingError) -> Self {
         match invalid {
-            FormError::BadValue => StanzaCondition::NotAcceptable.into(),
-            FormError::UnsupportedAccessModel => {
+            SettingError::BadValue => StanzaCondition::NotAcceptable.into(),
+            SettingError::UnsupportedAccessModel => {
                 error(StanzaCondition::NotAcceptable, "unsupported-access-model")
             }
-            FormError::PreconditionNotMet => Fault::PreconditionNotMet.into(),
+            SettingError::PreconditionNotMet => Fault::PreconditionNotMet.into(),
         }
     }
 }

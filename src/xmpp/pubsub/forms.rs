@@ -1,60 +1,67 @@
-//! The configuration and metadata forms that clients get for a node (XEP-0060 §16.4.3, §16.4.4).
+//! The configuration and metadata forms of a node (XEP-0060 §16.4.3, §16.4.4).
 
-use hearth_service::pubsub::config_form::{self, fields};
-use hearth_state::pubsub::{Config, Node};
-use hearth_xml::forms::{field_with_options, result_form};
+use hearth_service::pubsub::settings::{self, SettingError, ValueKind, fields};
+use hearth_state::pubsub::{Config, Node, Setting};
+use hearth_xml::forms::{FORM_TYPE, Submitted, field_with_options, result_form};
 use hearth_xml::{Element, ns};
 
 /// The settings that are part of a node's metadata.
 const METADATA_FIELDS: [&str; 6] = [
-    config_form::TITLE,
-    config_form::DESCRIPTION,
-    config_form::TYPE,
-    config_form::ACCESS,
-    config_form::PUBLISH,
-    config_form::MAX_ITEMS,
+    settings::TITLE,
+    settings::DESCRIPTION,
+    settings::TYPE,
+    settings::ACCESS,
+    settings::PUBLISH,
+    settings::MAX_ITEMS,
 ];
 
 fn label(field: &str) -> &'static str {
     match field {
-        config_form::TITLE => "Name",
-        config_form::DESCRIPTION => "Description",
-        config_form::TYPE => "Kind of payload",
-        config_form::MAX_ITEMS => "The most items",
-        config_form::MAX_PAYLOAD => "The largest payload, in bytes",
-        config_form::NODE_TYPE => "The type of the node",
-        config_form::ACCESS => "Who can subscribe and read",
-        config_form::GROUPS => "Groups of the roster that can",
-        config_form::PUBLISH => "Who can publish",
-        config_form::SEND_LAST => "When the newest item is sent",
-        config_form::NOTIFICATION_TYPE => "The type of notifications",
-        config_form::ITEM_REPLY => "Whom items name",
-        config_form::PERSIST_ITEMS => "Items are kept",
-        config_form::DELIVER_NOTIFICATIONS => "Subscribers are notified",
-        config_form::DELIVER_PAYLOADS => "Notifications have the payloads",
-        config_form::NOTIFY_CONFIG => "Subscribers are told of a new configuration",
-        config_form::NOTIFY_DELETE => "Subscribers are told when the node is deleted",
-        config_form::NOTIFY_RETRACT => "Subscribers are told when items are removed",
-        config_form::SUBSCRIBE => "People can subscribe",
+        settings::TITLE => "Name",
+        settings::DESCRIPTION => "Description",
+        settings::TYPE => "Kind of payload",
+        settings::MAX_ITEMS => "The most items",
+        settings::MAX_PAYLOAD => "The largest payload, in bytes",
+        settings::NODE_TYPE => "The type of the node",
+        settings::ACCESS => "Who can subscribe and read",
+        settings::GROUPS => "Groups of the roster that can",
+        settings::PUBLISH => "Who can publish",
+        settings::SEND_LAST => "When the newest item is sent",
+        settings::NOTIFICATION_TYPE => "The type of notifications",
+        settings::ITEM_REPLY => "Whom items name",
+        settings::PERSIST_ITEMS => "Items are kept",
+        settings::DELIVER_NOTIFICATIONS => "Subscribers are notified",
+        settings::DELIVER_PAYLOADS => "Notifications have the payloads",
+        settings::NOTIFY_CONFIG => "Subscribers are told of a new configuration",
+        settings::NOTIFY_DELETE => "Subscribers are told when the node is deleted",
+        settings::NOTIFY_RETRACT => "Subscribers are told when items are removed",
+        settings::SUBSCRIBE => "People can subscribe",
         _ => "",
     }
 }
 
 /// The configuration form. `kind` is `form` for one to fill in, or `result`.
 pub fn form(config: &Config, kind: &'static str) -> Element {
+    let form_type = field_with_options(FORM_TYPE, "hidden", "", &[ns::PUBSUB_CONFIG], &[]);
     let labelled = fields(config).into_iter().map(|field| {
         let values: Vec<&str> = field.values.iter().map(String::as_str).collect();
-        field_with_options(
-            field.name,
-            field.kind,
-            label(field.name),
-            &values,
-            &field.options,
-        )
+        let (field_type, options) = match field.kind {
+            ValueKind::Text => ("text-single", Vec::new()),
+            ValueKind::TextList => ("text-multi", Vec::new()),
+            ValueKind::Boolean => ("boolean", Vec::new()),
+            ValueKind::OneOf(options) => ("list-single", options),
+        };
+        field_with_options(field.name, field_type, label(field.name), &values, &options)
     });
     Element::new("x", ns::DATA)
         .with_attr("type", kind)
+        .with_child(form_type)
         .with_children(labelled)
+}
+
+/// The settings in a submitted form. With `is_strict` they are preconditions (§7.1.5).
+pub fn parse_settings(form: Submitted, is_strict: bool) -> Result<Vec<Setting>, SettingError> {
+    settings::parse(form.fields(), is_strict)
 }
 
 /// The node metadata, visible to everyone who can discover the node (§5.4).
@@ -80,9 +87,7 @@ pub fn metadata(node: &Node) -> Element {
 #[cfg(test)]
 #[allow(clippy::unwrap_used)]
 mod tests {
-    use hearth_service::pubsub::config_form::settings;
-    use hearth_state::pubsub::{AccessModel, Address, Host, Setting};
-    use hearth_xml::forms::Submitted;
+    use hearth_state::pubsub::{AccessModel, Address, Host};
 
     use super::*;
 
@@ -101,7 +106,7 @@ mod tests {
             config.set(&setting);
             let written =
                 Element::new("configure", ns::PUBSUB_OWNER).with_child(form(&config, "submit"));
-            let read = settings(Submitted::within(&written).unwrap(), true).unwrap();
+            let read = parse_settings(Submitted::within(&written).unwrap(), true).unwrap();
             assert!(config.meets(&read), "{setting:?}");
             let other = Config::default_for(&Address::new(Host::Service, "tea")).with(&read);
             assert_eq!(other, config, "{setting:?}");
@@ -111,12 +116,11 @@ mod tests {
     #[test]
     fn every_visible_field_has_a_label() {
         let config = Config::default_for(&Address::new(Host::Service, "tea"));
-        for field in fields(&config) {
+        for field in form(&config, "form").children() {
             assert_eq!(
-                label(field.name).is_empty(),
-                field.kind == "hidden",
-                "{}",
-                field.name
+                field.attr("label").unwrap().is_empty(),
+                field.attr("type") == Some("hidden"),
+                "{field}"
             );
         }
     }

@@ -2,14 +2,13 @@
 
 use std::sync::Arc;
 
-use hearth_service::pubsub::config_form::settings;
 use hearth_state::pubsub::{Command, Item, NewItem, Node, Publication, Retraction, Setting};
 use hearth_xml::Element;
 use hearth_xml::forms::Submitted;
 use hearth_xml::ns;
 
-use super::vcard4::readable_node;
-use super::{NAME_MAX, NodeRequest, errors, new_name};
+use super::forms::parse_settings;
+use super::{NAME_MAX, NodeRequest, errors, new_name, readable_node};
 use crate::iq::IqResult;
 use crate::rsm;
 use crate::rsm::RsmRequest;
@@ -55,7 +54,7 @@ impl NodeRequest<'_> {
     pub fn publish_options(&self) -> Result<Vec<Setting>, StanzaError> {
         let options = self.payload.child("publish-options", ns::PUBSUB);
         let form = options.and_then(Submitted::within);
-        form.map_or_else(|| Ok(Vec::new()), |form| Ok(settings(form, true)?))
+        form.map_or_else(|| Ok(Vec::new()), |form| Ok(parse_settings(form, true)?))
     }
 
     pub fn published(&self, id: Option<String>) -> IqResult {

@@ -23,6 +23,7 @@ pub use disco::{FEATURES, PEP_FEATURES, items, node_info};
 use hearth_base::ids;
 use hearth_base::jid::Jid;
 use hearth_service::pubsub::access::{admit, is_administrator, service};
+use hearth_service::pubsub::vcard4::shown_node;
 use hearth_state::State;
 use hearth_state::pubsub::config::{AVATAR_DATA, AVATAR_METADATA, BOOKMARKS};
 use hearth_state::pubsub::{Actor, Address, Affiliation, Fault, Host, Node};
@@ -79,6 +80,13 @@ fn readable<'s>(
 ) -> Result<&'s Arc<Node>, Fault> {
     let node = state.pubsub.get(address).ok_or(Fault::NoNode)?;
     check_readable(session, state, address, node).map(|()| node)
+}
+
+/// Like [`readable`], but a vCard4 node is returned as clients see it, even if it is not stored.
+fn readable_node(session: &Session, state: &State, address: &Address) -> Result<Arc<Node>, Fault> {
+    let node = shown_node(state, address).ok_or(Fault::NoNode)?;
+    check_readable(session, state, address, &node)?;
+    Ok(node)
 }
 
 fn check_readable(

@@ -17,7 +17,7 @@ use hearth_xml::{Element, StanzaText, StreamCondition, StreamError};
 use super::bookmarks;
 use super::interests::GainedInterest;
 use super::items;
-use super::vcard4::readable_node;
+use super::readable_node;
 use crate::delivery::outbox::Outgoing;
 use crate::session::Session;
 

@@ -6,14 +6,14 @@ use hearth_base::jid::Localpart;
 use hearth_service::ServiceError;
 use hearth_service::pubsub::vcard4::{self, ITEM_ID, NODE};
 use hearth_service::users::vcards::USER_VCARD_MAX;
-use hearth_state::pubsub::{Address, Fault, Host, NewItem, Node, NodeChange, NodeEvent, Setting};
+use hearth_state::pubsub::{Address, Fault, Host, NewItem, NodeChange, NodeEvent, Setting};
 use hearth_state::{Event, State};
 use hearth_xml::Element;
 use hearth_xml::ns;
 
 use super::interests::InterestedClient;
 use super::notifications::{ItemNotification, Notification, message};
-use super::{NodeRequest, check_readable, errors};
+use super::{NodeRequest, errors, readable_node};
 use crate::delivery::outbox::Outgoing;
 use crate::iq::IqResult;
 use crate::roster::PushId;
@@ -36,17 +36,6 @@ pub async fn handle_iq(session: &Session, host: Host, vcard: &Element, is_set: b
     };
     publish(session, user, (item, vcard), Vec::new()).await?;
     Ok(None)
-}
-
-/// Any node as the client sees it, if the client may read it.
-pub fn readable_node(
-    session: &Session,
-    state: &State,
-    address: &Address,
-) -> Result<Arc<Node>, Fault> {
-    let node = vcard4::shown_node(state, address).ok_or(Fault::NoNode)?;
-    check_readable(session, state, address, &node)?;
-    Ok(node)
 }
 
 async fn publish(

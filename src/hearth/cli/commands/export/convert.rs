@@ -2,6 +2,9 @@
 //!
 //! ejabberd fails on anything but `<user>` in `<host>`, reads only the first set of SCRAM credentials,
 //! and expects its values Base64-encoded twice. Prosody reads one file per account.
+//!
+//! Parser events are copied straight to the output. `hearth_xml` offers no way to do that: its tree
+//! would serialise stored documents differently, and its span locator needs the text in memory.
 
 use std::io::{self, BufRead, Write};
 

@@ -1,8 +1,11 @@
-//! A streaming XML writer.
+//! Streaming writer for XML documents that are larger than memory, such as the export of a whole
+//! server.
 
 use std::io::{self, Write};
 
 use hearth_base::xml::{EscapeContext, escaped};
+
+use super::text::attribute;
 
 /// Attribute names and values. An attribute with an empty value is omitted.
 pub type Attributes<'a> = &'a [(&'static str, &'a str)];
@@ -41,14 +44,11 @@ impl<'o> XmlWriter<'o> {
 
     /// Writes a tag that ends with `end`. If `end` is empty, more attributes can follow.
     pub fn tag(&mut self, name: &str, attributes: Attributes, end: &str) -> io::Result<()> {
-        write!(self.0, "<{name}")?;
+        let mut tag = format!("<{name}");
         for (name, value) in attributes.iter().filter(|(_, value)| !value.is_empty()) {
-            write!(
-                self.0,
-                " {name}='{}'",
-                escaped(value, EscapeContext::Attribute)
-            )?;
+            attribute(&mut tag, "", name, value);
         }
-        write!(self.0, "{end}")
+        tag.push_str(end);
+        self.raw(&tag)
     }
 }

@@ -1,9 +1,8 @@
-//! Node configuration as a data form (XEP-0060 §16.4.3, §16.4.4): the field names, their values,
-//! and parsing. XMPP clients and XEP-0227 files use the same fields.
+//! Node settings as named text values (XEP-0060 §16.4.3, §16.4.4), and their validation. XMPP
+//! clients and XEP-0227 files carry these values in data forms, which the callers read and write.
 
 use hearth_state::pubsub::{AccessModel, Config, PublishModel, SendLast, Setting, UNLIMITED};
-use hearth_xml::forms::{NotABoolean, Submitted, parse_bool};
-use hearth_xml::{Element, ns};
+use hearth_xml::forms::{NotABoolean, parse_bool};
 
 use super::names::{from_name, name};
 
@@ -106,14 +105,14 @@ const SEND_LAST_ITEM: [(&str, SendLast); 3] = [
 ];
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum FormError {
+pub enum SettingError {
     BadValue,
     UnsupportedAccessModel,
     /// A publish option names a setting that no node here can have.
     PreconditionNotMet,
 }
 
-impl From<NotABoolean> for FormError {
+impl From<NotABoolean> for SettingError {
     fn from(_: NotABoolean) -> Self {
         Self::BadValue
     }
@@ -126,20 +125,23 @@ fn limit(limit: u32) -> String {
     }
 }
 
-/// Parses the settings in a form. With `is_strict` they are preconditions, and an unknown one
-/// cannot be met (§7.1.5). Otherwise unknown settings are ignored.
-pub fn settings(form: Submitted, is_strict: bool) -> Result<Vec<Setting>, FormError> {
+/// Parses settings from their names and values. With `is_strict` they are preconditions, and an
+/// unknown one cannot be met (§7.1.5). Otherwise unknown settings are ignored.
+pub fn parse<'n>(
+    fields: impl IntoIterator<Item = (&'n str, Vec<String>)>,
+    is_strict: bool,
+) -> Result<Vec<Setting>, SettingError> {
     let mut settings = Vec::new();
-    for name in form.names().filter(|name| *name != "FORM_TYPE") {
-        let value = form.first(name).unwrap_or_default();
-        match setting(form, name, &value)? {
+    for (name, values) in fields {
+        let value = values.first().map_or("", String::as_str);
+        match setting(name, &values)? {
             Some(setting) => settings.push(setting),
             None if FIXED_SETTINGS
                 .iter()
                 .any(|(known, is)| *known == name && is.contains(&value.trim())) => {}
-            None if is_strict => return Err(FormError::PreconditionNotMet),
+            None if is_strict => return Err(SettingError::PreconditionNotMet),
             None if FIXED_SETTINGS.iter().any(|(known, _)| *known == name) && !value.is_empty() => {
-                return Err(FormError::BadValue);
+                return Err(SettingError::BadValue);
             }
             None => {}
         }
@@ -147,8 +149,9 @@ pub fn settings(form: Submitted, is_strict: bool) -> Result<Vec<Setting>, FormEr
     Ok(settings)
 }
 
-fn setting(form: Submitted, name: &str, value: &str) -> Result<Option<Setting>, FormError> {
-    let bad = || FormError::BadValue;
+fn setting(name: &str, values: &[String]) -> Result<Option<Setting>, SettingError> {
+    let value = values.first().map_or("", String::as_str);
+    let bad = || SettingError::BadValue;
     let number = || match value.trim() {
         "max" | "" => Ok(UNLIMITED),
         text => text
@@ -156,17 +159,17 @@ fn setting(form: Submitted, name: &str, value: &str) -> Result<Option<Setting>, 
             .map_err(|_| bad())
             .map(|limit| limit.try_into().unwrap_or(UNLIMITED)),
     };
-    let one_of = |values: [&str; 2]| match value.trim() {
-        text if text == values[0] => Ok(true),
-        text if text == values[1] => Ok(false),
+    let one_of = |[yes, no]: [&str; 2]| match value.trim() {
+        text if text == yes => Ok(true),
+        text if text == no => Ok(false),
         _ => Err(bad()),
     };
-    let access = || FormError::UnsupportedAccessModel;
+    let access = || SettingError::UnsupportedAccessModel;
     Ok(Some(match name {
         TITLE => Setting::Title(value.into()),
         DESCRIPTION => Setting::Description(value.into()),
         TYPE => Setting::PayloadType(value.into()),
-        GROUPS => Setting::Groups(form.all(name).into_iter().map(Into::into).collect()),
+        GROUPS => Setting::Groups(values.iter().cloned().map(Into::into).collect()),
         MAX_ITEMS => Setting::MaxItems(number()?),
         MAX_PAYLOAD => Setting::MaxPayload(number()?),
         ACCESS => Setting::Access(from_name(&ACCESS_MODELS, value.trim()).ok_or_else(access)?),
@@ -181,60 +184,44 @@ fn setting(form: Submitted, name: &str, value: &str) -> Result<Option<Setting>, 
     }))
 }
 
-/// Parses a form written by another server, skipping unknown and invalid settings.
-pub fn parse_lenient(form: Submitted) -> Vec<Setting> {
-    let named = form.names().filter(|name| *name != "FORM_TYPE");
-    let values = named.filter_map(|name| Some((name, form.first(name)?)));
-    let read = values.filter_map(|(name, value)| setting(form, name, &value).ok()?);
+/// Parses settings written by another server, skipping those that are unknown, empty or invalid.
+pub fn parse_lenient<'n>(fields: impl IntoIterator<Item = (&'n str, Vec<String>)>) -> Vec<Setting> {
+    let filled = fields.into_iter().filter(|(_, values)| !values.is_empty());
+    let read = filled.filter_map(|(name, values)| setting(name, &values).ok()?);
     read.collect()
 }
 
-/// A configuration as a submitted form: only the fields that have values, without labels or
-/// options.
-pub fn submission(config: &Config) -> Element {
-    let fields = fields(config).into_iter().filter_map(|field| {
-        let values = field.values.into_iter().filter(|value| !value.is_empty());
-        let mut values = values
-            .map(|value| Element::new("value", ns::DATA).with_text(value))
-            .peekable();
-        values.peek()?;
-        let written = Element::new("field", ns::DATA).with_attr("var", field.name);
-        Some(written.with_children(values))
-    });
-    Element::new("x", ns::DATA)
-        .with_attr("type", "submit")
-        .with_children(fields)
+/// The values that a setting accepts.
+pub enum ValueKind {
+    Text,
+    TextList,
+    Boolean,
+    OneOf(Vec<&'static str>),
 }
 
-/// A field of the configuration form, with its current values.
+/// A setting with its current values.
 pub struct ConfigField {
     pub name: &'static str,
-    /// The XEP-0004 field type.
-    pub kind: &'static str,
+    pub kind: ValueKind,
     pub values: Vec<String>,
-    /// The values that a `list-single` field accepts.
-    pub options: Vec<&'static str>,
 }
 
 impl ConfigField {
-    fn single(name: &'static str, kind: &'static str, value: &str) -> Self {
+    fn single(name: &'static str, kind: ValueKind, value: &str) -> Self {
         Self {
             name,
             kind,
             values: vec![value.to_owned()],
-            options: Vec::new(),
         }
     }
 
     fn text(name: &'static str, value: &str) -> Self {
-        Self::single(name, "text-single", value)
+        Self::single(name, ValueKind::Text, value)
     }
 
     fn choice<T: PartialEq>(field: &'static str, all: &[(&'static str, T)], value: &T) -> Self {
-        Self {
-            options: all.iter().map(|(option, _)| *option).collect(),
-            ..Self::single(field, "list-single", name(all, value))
-        }
+        let options = all.iter().map(|(option, _)| *option).collect();
+        Self::single(field, ValueKind::OneOf(options), name(all, value))
     }
 
     /// A boolean setting with named values.
@@ -243,11 +230,10 @@ impl ConfigField {
     }
 }
 
-/// The fields of a configuration, in the order of the form.
+/// The fields of a configuration, in the order that clients show them.
 pub fn fields(config: &Config) -> Vec<ConfigField> {
     let texts = config.texts();
     let mut fields = vec![
-        ConfigField::single("FORM_TYPE", "hidden", ns::PUBSUB_CONFIG),
         ConfigField::text(TITLE, &texts.title),
         ConfigField::text(DESCRIPTION, &texts.description),
         ConfigField::text(TYPE, &texts.payload_type),
@@ -257,9 +243,8 @@ pub fn fields(config: &Config) -> Vec<ConfigField> {
         ConfigField::choice(ACCESS, &ACCESS_MODELS, &config.access),
         ConfigField {
             name: GROUPS,
-            kind: "text-multi",
+            kind: ValueKind::TextList,
             values: texts.groups.iter().map(ToString::to_string).collect(),
-            options: Vec::new(),
         },
         ConfigField::choice(PUBLISH, &PUBLISH_MODELS, &config.publish),
         ConfigField::choice(SEND_LAST, &SEND_LAST_ITEM, &config.send_last),
@@ -267,33 +252,23 @@ pub fn fields(config: &Config) -> Vec<ConfigField> {
         ConfigField::either(ITEM_REPLY, ITEM_REPLIES, config.names_publisher),
     ];
     fields.extend(BOOLEAN_SETTINGS.iter().map(|&(name, get, _)| {
-        ConfigField::single(name, "boolean", if get(config) { "1" } else { "0" })
+        ConfigField::single(
+            name,
+            ValueKind::Boolean,
+            if get(config) { "1" } else { "0" },
+        )
     }));
     fields
 }
 
 #[cfg(test)]
-#[allow(clippy::unwrap_used)]
 mod tests {
-    use hearth_xml::forms::field_with_options;
-
     use super::*;
 
     #[test]
     fn an_unknown_precondition_is_not_met() {
-        let form = |name, value: &str| {
-            let x = Element::new("x", ns::DATA).with_attr("type", "submit");
-            Element::new("configure", ns::PUBSUB).with_child(x.with_child(field_with_options(
-                name,
-                "",
-                "",
-                &[value],
-                &[],
-            )))
-        };
-        let read = |name, value, is_strict| {
-            let form = form(name, value);
-            settings(Submitted::within(&form).unwrap(), is_strict)
+        let read = |name: &str, value: &str, is_strict: bool| {
+            parse([(name, vec![value.to_owned()])], is_strict)
         };
         assert_eq!(read("pubsub#item_expire", "max", true), Ok(Vec::new()));
         assert!(read("pubsub#item_expire", "60", true).is_err());
