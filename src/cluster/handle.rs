@@ -1,16 +1,21 @@
 //! [`Cluster`], the handle that starts, stops and exposes this node's participation in the cluster.
 
+use std::collections::HashMap;
 use std::net::IpAddr;
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
+use bytes::Bytes;
+use futures_util::Stream;
 use hearth_actors::{PinnedSnapshots, Views};
 use hearth_base::config;
 use hearth_base::formats;
 use hearth_raft::{Node, NodeId};
+use hearth_state::files::{File, FileHash, Files};
 use hearth_state::nodes::Command as Nodes;
+use hearth_store::FileStore;
 use hearth_transport::cluster::{DrainRequest, RemoveRequest, TransferRequest};
 use tokio::sync::{Mutex, watch};
 use tokio::task::JoinHandle;
@@ -19,7 +24,9 @@ use tonic::Code;
 use uuid::Uuid;
 
 use super::PeerClient;
-use super::files::{Change, FileGauges, FileGuard};
+use super::files::{
+    ChunkStream, FetchError, FileGauges, FileReplicator, Inventory, StoreFileError,
+};
 use super::liveness::announcement::Announcer;
 use super::liveness::failover::{FastFailover, Suspicion};
 use super::liveness::heartbeat::HeartbeatSender;
@@ -27,15 +34,15 @@ use super::liveness::shutdown::GracefulShutdown;
 use super::local_node;
 use super::local_node::LocalNode;
 use super::membership::admin::{AdminError, MembershipAdmin};
+use super::membership::file_guard::{Change, FileGuard};
 use super::membership::heartbeats::HeartbeatTable;
 use super::membership::plan::Timeouts;
 use super::membership::reconciler::Reconciler;
 use super::openraft_group::OpenraftGroup;
 use super::raft_group::{RaftCallError, RaftClient, RaftMember};
-use super::rate_limit::Quotas;
-use super::relay::Relay;
+use super::rate_limit::{Quota, RateLimiter};
+use super::relay::{Delivery, Relay, RelayError};
 use super::rpc::batching::CoalescedQuery;
-use super::uploads::Uploads;
 
 /// How long clients wait for this node's startup to be recorded in the log.
 const ANNOUNCE_TIMEOUT: Duration = Duration::from_secs(5);
@@ -52,11 +59,11 @@ pub struct Cluster {
     pub(super) admin: MembershipAdmin,
     pub(super) own: LocalNode,
     pub(super) relay: Relay,
-    pub(super) uploads: Uploads,
+    pub(super) replicator: FileReplicator,
     file_guard: FileGuard,
-    pub(super) file_gauges: Arc<FileGauges>,
+    file_gauges: Arc<FileGauges>,
     pub(super) suspicion: Suspicion,
-    pub(super) quotas: Quotas,
+    pub(super) rate_limiter: RateLimiter,
     incarnation: watch::Sender<Option<u64>>,
     stopped: watch::Sender<Option<String>>,
     tasks: Arc<Mutex<Vec<JoinHandle<()>>>>,
@@ -94,6 +101,9 @@ impl Cluster {
         let (incarnation, stopped) = (watch::channel(None).0, watch::channel(None).0);
         Self {
             file_guard: FileGuard::new(group.clone(), views.clone()),
+            replicator: FileReplicator::new(group.clone()),
+            relay: Relay::new(group.clone(), views.clone()),
+            rate_limiter: RateLimiter::new(group.clone()),
             group,
             views,
             pinned_snapshots,
@@ -102,10 +112,7 @@ impl Cluster {
             admin,
             own,
             file_gauges: Arc::default(),
-            relay: Relay::default(),
-            uploads: Uploads::default(),
             suspicion: Suspicion::default(),
-            quotas: Quotas::default(),
             incarnation,
             stopped,
             tasks: Arc::default(),
@@ -374,5 +381,70 @@ impl Cluster {
         if let Some(incarnation) = incarnation {
             self.graceful_shutdown().announce_stop(incarnation).await;
         }
+    }
+}
+
+/// Uploaded files.
+impl Cluster {
+    /// The files on the disk of this node.
+    pub fn files(&self) -> &FileStore {
+        self.replicator.store()
+    }
+
+    pub fn file_gauges(&self) -> &FileGauges {
+        &self.file_gauges
+    }
+
+    /// Asks all members which of these files they store.
+    pub async fn file_inventory(&self, files: &Files) -> Inventory {
+        Inventory::collect(&self.group, files).await
+    }
+
+    /// Stores a new file on a quorum.
+    ///
+    /// # Errors
+    /// See [`StoreFileError`].
+    pub async fn store_upload<E>(
+        &self,
+        size: u64,
+        chunks: impl Stream<Item = Result<Bytes, E>> + Unpin,
+    ) -> Result<FileHash, StoreFileError<E>> {
+        self.replicator.store_upload(size, chunks).await
+    }
+
+    /// Streams a byte range of a file. `None` if no reachable node has an intact copy.
+    pub async fn read_file(&self, file: &File, from: u64, length: u64) -> Option<ChunkStream> {
+        self.replicator.read_file(file, from, length).await
+    }
+
+    /// Fetches files from other nodes, and returns the ones that failed.
+    pub async fn fetch_files(&self, files: Vec<Arc<File>>) -> HashMap<FileHash, FetchError> {
+        self.replicator.fetch_files(files).await
+    }
+}
+
+/// Relayed messages and rate limits, which bypass the log.
+impl Cluster {
+    /// Queues a parcel for another node. Delivery is best effort.
+    ///
+    /// # Errors
+    /// See [`RelayError`].
+    pub fn send(&self, node: Uuid, content: Bytes) -> Result<(), RelayError> {
+        self.relay.send(node, content)
+    }
+
+    /// Receives the next parcels from other nodes.
+    pub async fn receive(&self) -> Option<Delivery> {
+        self.relay.receive().await
+    }
+
+    /// Waits until another node is unreachable.
+    pub async fn wait_unreachable(&self, node: Uuid) {
+        self.relay.wait_unreachable(node).await;
+    }
+
+    /// Spends one request of a quota. If the quota is exhausted, returns the time until it resets.
+    pub async fn spend(&self, name: &str, quota: Quota) -> Option<Duration> {
+        self.rate_limiter.spend(name, quota).await
     }
 }

@@ -289,6 +289,16 @@ fn certificate_of_older_release(report: &NodeReport, now: Timestamp) -> Option<F
     expires_soon(None, end, now).then(|| Finding::new(Check::Certificate, severity, message))
 }
 
+impl Overview {
+    /// The display names of the members, in order.
+    pub fn names(&self) -> Vec<String> {
+        let members = self.members.iter();
+        let nodes =
+            members.map(|member| (member.host.as_deref(), member.address.as_deref(), member.id));
+        display_names(&nodes.collect::<Vec<_>>())
+    }
+}
+
 /// The host, the address and the id of a node.
 pub type NodeLocation<'n> = (Option<&'n str>, Option<&'n str>, u64);
 

@@ -3,12 +3,13 @@
 //! ```text
 //! handle           `Cluster`, which starts, stops and exposes all of the following
 //! client           writes to the log, and linearizable reads, from any node
-//! liveness         heartbeats, the quorum lease, leader failover, a node's startup and shutdown
+//! liveness         heartbeats, leader failover, a node's startup and shutdown
+//! lease            the majority lease, which stops a partitioned node from serving
 //! membership       bootstrap, joins, removals, voter promotion and leadership transfer
 //! local_node       this node's identity as announced to its peers
 //! rpc, server      RPCs to and from other nodes
 //! relay            best-effort messages between nodes, outside the log
-//! files, uploads   replication and receipt of uploaded files, which are not in the log either
+//! files            receipt and replication of uploaded files, which are not in the log either
 //! rate_limit       cluster-wide rate limits
 //! raft_group       traits for what the cluster logic needs from Raft, peers and time
 //! openraft_group   implements them with openraft and gRPC; the simulation in `tests` has its own
@@ -27,6 +28,7 @@ mod files;
 mod gauges;
 mod handle;
 pub mod health_report;
+mod lease;
 mod liveness;
 mod local_node;
 pub mod membership;
@@ -40,24 +42,22 @@ mod server;
 mod status;
 #[cfg(test)]
 mod tests;
-mod uploads;
 
 pub use client::propose::Proposer;
 pub use client::read::Reads;
-pub use files::{ChunkStream, FetchError, FileService};
+pub use files::{ChunkStream, FetchError, StoreFileError};
 pub use gauges::Gauges;
 pub use handle::Cluster;
-pub use liveness::lease::MajorityLease;
+pub use lease::MajorityLease;
 pub use local_node::LocalNode;
 pub use membership::admin::AdminError;
 pub use openraft_group::OpenraftGroup;
 pub use raft_group::RaftCallError;
 pub use rate_limit::Quota;
-pub use relay::{Delivery, RelayError, RelayService};
+pub use relay::{Delivery, RelayError};
 pub use rpc::client::PeerClient;
-pub use server::ClusterService;
+pub use server::{ClusterService, FileService, RelayService};
 pub use status::{MemberStatus, Overview, Upgrade};
-pub use uploads::StoreFileError;
 
 /// Why the cluster cannot serve a request right now. A write may or may not have been executed, so
 /// a retry must use the same request id.

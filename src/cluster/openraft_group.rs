@@ -16,7 +16,7 @@ use tokio::time::timeout;
 use tonic::{Code, Status};
 use uuid::Uuid;
 
-use super::liveness::lease::MajorityLease;
+use super::lease::MajorityLease;
 use super::raft_group::{
     GroupMember, HeartbeatError, MembershipChange, RaftCallError, RaftCandidate, RaftClient,
     RaftMember, RaftStatus, call_error, hang_if_stopped,

@@ -132,7 +132,7 @@ pub trait RaftClient: Clone + Send + Sync + 'static {
 
     fn wait_applied(&self, index: u64) -> impl Future<Output = ()> + Send;
 
-    /// Waits until the majority lease expires; see [`super::liveness::lease::MajorityLease`].
+    /// Waits until the majority lease expires; see [`super::lease::MajorityLease`].
     fn lease_lost(&self) -> impl Future<Output = ()> + Send;
 
     /// The result of `work`, or `None` if it takes longer than `limit`.

@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use hearth_transport::cluster::{ShareRequest, ShareResponse};
 
-use super::Cluster;
+use super::openraft_group::OpenraftGroup;
 use super::raft_group::{RaftClient, RaftMember};
 
 /// Each share is the remaining budget divided by this, rounded up.
@@ -48,7 +48,7 @@ type Budgets = Arc<Mutex<HashMap<String, Budget>>>;
 
 /// This node's quota budgets. Clones share the same state.
 #[derive(Clone, Debug, Default)]
-pub struct Quotas {
+struct Quotas {
     /// The cluster-wide budgets from which this node grants shares while it is the leader.
     totals: Budgets,
     shares: Budgets,
@@ -122,7 +122,21 @@ impl Quotas {
     }
 }
 
-impl Cluster {
+/// Enforces quotas across the cluster. Clones share the budgets.
+#[derive(Clone)]
+pub struct RateLimiter {
+    group: OpenraftGroup,
+    quotas: Quotas,
+}
+
+impl RateLimiter {
+    pub fn new(group: OpenraftGroup) -> Self {
+        Self {
+            group,
+            quotas: Quotas::default(),
+        }
+    }
+
     /// Spends one request of a quota. If the quota is exhausted, returns the time until it resets.
     ///
     /// Nothing is counted while there is no leader, when a request can only read local state
@@ -159,7 +173,7 @@ impl Cluster {
     }
 
     /// Handles another node's request for a share.
-    pub(super) fn share(&self, request: &ShareRequest) -> ShareResponse {
+    pub fn share(&self, request: &ShareRequest) -> ShareResponse {
         if self.group.leader() != Some(self.group.me()) {
             return ShareResponse::default();
         }

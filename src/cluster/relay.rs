@@ -6,23 +6,21 @@
 //! ([`hearth_state::Event::NodeDown`]).
 
 use std::collections::HashMap;
-use std::sync::{Arc, Mutex, OnceLock, PoisonError};
+use std::sync::{Arc, Mutex, PoisonError};
 
 use bytes::Bytes;
 use futures_util::{Stream, StreamExt};
+use hearth_actors::Views;
 use hearth_raft::NodeId;
+use hearth_transport::relay::Parcels;
 use hearth_transport::relay::relay_client::RelayClient;
-use hearth_transport::relay::relay_server::{Relay as Receives, RelayServer};
-use hearth_transport::relay::{Delivered, Parcels};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
 use tokio_stream::wrappers::ReceiverStream;
-use tonic::{Request, Response, Status, Streaming};
 use uuid::Uuid;
 
-use super::Cluster;
+use super::openraft_group::OpenraftGroup;
 use super::raft_group::{RaftClient, RaftMember};
 use super::rpc::client::MAX_MESSAGE_BYTES;
-use super::server::for_member;
 
 /// The maximum number of parcels queued for one node.
 const MAX_QUEUED_PARCELS: usize = 4096;
@@ -49,23 +47,14 @@ pub struct Delivery {
     pub contents: Vec<Bytes>,
 }
 
-/// The relay's queues. Clones share them.
+/// Sends and receives parcels. Clones share the queues.
 #[derive(Clone)]
 pub struct Relay {
+    group: OpenraftGroup,
+    views: Views,
     outboxes: Arc<Mutex<HashMap<Uuid, Outbox>>>,
     deliver: mpsc::Sender<Delivery>,
     deliveries: Arc<tokio::sync::Mutex<mpsc::Receiver<Delivery>>>,
-}
-
-impl Default for Relay {
-    fn default() -> Self {
-        let (deliver, deliveries) = mpsc::channel(MAX_QUEUED_DELIVERIES);
-        Self {
-            outboxes: Arc::default(),
-            deliver,
-            deliveries: Arc::new(tokio::sync::Mutex::new(deliveries)),
-        }
-    }
 }
 
 /// The outgoing queue for one incarnation of a node.
@@ -98,7 +87,18 @@ impl Outbox {
     }
 }
 
-impl Cluster {
+impl Relay {
+    pub fn new(group: OpenraftGroup, views: Views) -> Self {
+        let (deliver, deliveries) = mpsc::channel(MAX_QUEUED_DELIVERIES);
+        Self {
+            group,
+            views,
+            outboxes: Arc::default(),
+            deliver,
+            deliveries: Arc::new(tokio::sync::Mutex::new(deliveries)),
+        }
+    }
+
     /// Sends a parcel to another node, without waiting. `Ok` does not mean that it arrives.
     ///
     /// # Errors
@@ -106,11 +106,7 @@ impl Cluster {
     pub fn send(&self, node: Uuid, content: Bytes) -> Result<(), RelayError> {
         let member = self.views.load().nodes.get(node).cloned();
         let incarnation = member.ok_or(RelayError::Gone)?.incarnation;
-        let mut outboxes = self
-            .relay
-            .outboxes
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner);
+        let mut outboxes = self.outboxes.lock().unwrap_or_else(PoisonError::into_inner);
         outboxes.retain(|_, outbox| !outbox.queue.is_closed());
         let open = outboxes
             .get(&node)
@@ -129,7 +125,7 @@ impl Cluster {
     /// Receives the next parcels from other nodes. The queues are bounded, so senders get
     /// backpressure while this is not called.
     pub async fn receive(&self) -> Option<Delivery> {
-        self.relay.deliveries.lock().await.recv().await
+        self.deliveries.lock().await.recv().await
     }
 
     /// Waits until another node is unreachable. A connection can break spuriously, so this takes
@@ -179,11 +175,8 @@ impl Cluster {
         })
     }
 
-    /// Delivers parcels locally, unless they are addressed to an earlier incarnation of this node.
-    async fn accept(&self, from: NodeId, parcels: Parcels) {
-        if self.announced().await != Some(parcels.incarnation) {
-            return;
-        }
+    /// Delivers parcels locally, once this node has applied the log as far as their sender.
+    pub async fn accept(&self, from: NodeId, parcels: Parcels) {
         self.group.wait_applied(parcels.applied).await;
         let Some(from) = self.group.address_of(from) else {
             return; // removed from the cluster meanwhile
@@ -192,33 +185,6 @@ impl Cluster {
             from: from.uuid,
             contents: parcels.contents,
         };
-        let _ = self.relay.deliver.send(delivery).await; // the receiver lives as long as `self`
-    }
-}
-
-/// Accepts parcels from other nodes.
-pub struct RelayService {
-    cluster: Arc<OnceLock<Cluster>>,
-}
-
-impl RelayService {
-    /// Serves `cluster` as soon as it is set.
-    pub fn new(cluster: Arc<OnceLock<Cluster>>) -> RelayServer<Self> {
-        RelayServer::new(Self { cluster }).max_decoding_message_size(MAX_MESSAGE_BYTES)
-    }
-}
-
-#[tonic::async_trait]
-impl Receives for RelayService {
-    async fn deliver(
-        &self,
-        request: Request<Streaming<Parcels>>,
-    ) -> Result<Response<Delivered>, Status> {
-        let (cluster, from) = for_member(&self.cluster, &request)?;
-        let mut incoming = request.into_inner();
-        while let Some(parcels) = incoming.message().await? {
-            cluster.accept(from, parcels).await;
-        }
-        Ok(Response::new(Delivered {}))
+        let _ = self.deliver.send(delivery).await; // the receiver lives as long as `self`
     }
 }

@@ -24,7 +24,7 @@ use tokio::time::timeout;
 use uuid::Uuid;
 
 use super::raft_group::{GroupMember, RaftClient, RaftMember};
-use super::{Cluster, RaftCallError, health_report, local_node};
+use super::{Cluster, RaftCallError, local_node};
 
 /// How long a node may take to respond.
 const STATUS_TIMEOUT: Duration = Duration::from_secs(2);
@@ -115,14 +115,6 @@ pub struct Upgrade {
 }
 
 impl Overview {
-    /// The display names of the members, in order.
-    pub fn names(&self) -> Vec<String> {
-        let members = self.members.iter();
-        let nodes =
-            members.map(|member| (member.host.as_deref(), member.address.as_deref(), member.id));
-        health_report::display_names(&nodes.collect::<Vec<_>>())
-    }
-
     /// The next store format upgrade; `None` if no member supports a newer format.
     pub fn next_format(&self) -> Option<Upgrade> {
         let known = |member: &MemberStatus| Some(member.report.as_ref()?.known_format);

@@ -12,8 +12,7 @@ use tokio::sync::Semaphore;
 use tonic::Code;
 use tonic::transport::Channel;
 
-use super::{IDLE_TIMEOUT, bulk_client, read_range, verified};
-use crate::Cluster;
+use super::{FileReplicator, IDLE_TIMEOUT, bulk_client, read_range, verified};
 use crate::raft_group::{RaftClient, RaftMember};
 
 /// Small files are bound by round trips and `fsync`, so many are fetched at once.
@@ -37,7 +36,7 @@ struct Source {
     is_unreachable: AtomicBool,
 }
 
-impl Cluster {
+impl FileReplicator {
     /// Fetches files in the given order, and returns the ones that failed.
     pub async fn fetch_files(&self, files: Vec<Arc<File>>) -> HashMap<FileHash, FetchError> {
         let mut sources = Vec::new();
@@ -74,7 +73,7 @@ impl Cluster {
         hash: FileHash,
         size: u64,
     ) -> Result<(), FetchError> {
-        let store = self.files();
+        let store = self.store();
         if store.has(&hash) {
             return Ok(());
         }

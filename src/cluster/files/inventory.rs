@@ -33,9 +33,9 @@ const CONCURRENT_PROBES: usize = 128;
 #[derive(Clone, Debug, Default)]
 pub struct Inventory {
     /// Sorted. Uploads with the same content share one hash.
-    pub(super) hashes: Vec<FileHash>,
+    pub(crate) hashes: Vec<FileHash>,
     /// For each member that answered, whether it stores each of the hashes.
-    pub(super) stored: BTreeMap<NodeId, Vec<bool>>,
+    pub(crate) stored: BTreeMap<NodeId, Vec<bool>>,
 }
 
 impl Inventory {
@@ -61,16 +61,16 @@ impl Inventory {
     }
 
     /// Whether a node is known to store the file at this position of `hashes`.
-    pub(super) fn stores(&self, node: NodeId, file: usize) -> bool {
+    pub(crate) fn stores(&self, node: NodeId, file: usize) -> bool {
         let stored = self.stored.get(&node).and_then(|stored| stored.get(file));
         stored.is_some_and(|stored| *stored)
     }
 
-    pub(super) fn has_any_copy(&self, file: usize) -> bool {
+    pub(crate) fn has_any_copy(&self, file: usize) -> bool {
         self.stored.keys().any(|node| self.stores(*node, file))
     }
 
-    pub(super) fn is_on_majority(&self, voters: &[NodeId], file: usize) -> bool {
+    pub(crate) fn is_on_majority(&self, voters: &[NodeId], file: usize) -> bool {
         let copies = voters.iter().filter(|voter| self.stores(**voter, file));
         copies.count() > voters.len() / 2
     }
@@ -148,7 +148,7 @@ async fn probe(mut client: FilesClient<Channel>, hash: FileHash) -> Result<bool,
 }
 
 /// Answers the `Inventory` call of another node.
-pub(super) async fn handle_inventory(
+pub async fn handle_inventory(
     store: &FileStore,
     request: &InventoryRequest,
 ) -> Result<InventoryResponse, Status> {

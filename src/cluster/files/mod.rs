@@ -4,45 +4,40 @@
 //! serves nodes that are catching up, and proxies a file to a client.
 
 mod catch_up;
-mod guard;
 mod inventory;
+mod uploads;
 
 use std::io;
 use std::sync::atomic::AtomicUsize;
-use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use bytes::Bytes;
 pub use catch_up::FetchError;
 use futures_util::StreamExt;
 use futures_util::stream::{self, BoxStream, FuturesUnordered};
-pub use guard::{Change, FileGuard};
 use hearth_raft::{MemberAddress, NodeId};
 use hearth_state::files::{File, FileHash};
 use hearth_store::FileStore;
 use hearth_transport::files::files_client::FilesClient;
-use hearth_transport::files::files_server::{Files, FilesServer};
-use hearth_transport::files::{
-    InventoryRequest, InventoryResponse, KeepRequest, KeepResponse, Piece, ReadRequest,
-    TakeRequest, TakeResponse,
-};
-pub use inventory::Inventory;
+use hearth_transport::files::{KeepRequest, Piece, ReadRequest};
+pub use inventory::{Inventory, handle_inventory};
 use ring::digest::{self, SHA256};
 use tokio::time::timeout;
+use tonic::Status;
 use tonic::transport::Channel;
-use tonic::{Request, Response, Status};
+pub use uploads::StoreFileError;
+use uploads::Uploads;
 
+use super::openraft_group::OpenraftGroup;
 use super::raft_group::{RaftClient, RaftMember};
 use super::rpc::client::PeerClient;
-use super::server::for_member;
-use super::{Cluster, OpenraftGroup};
 
 /// How long a peer may take to start its response.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(5);
 /// How long a peer may stall in the middle of a file.
-const IDLE_TIMEOUT: Duration = Duration::from_secs(10);
+pub const IDLE_TIMEOUT: Duration = Duration::from_secs(10);
 /// The time a node gets to fetch a file is this plus one second per [`FETCH_BYTES_PER_S`].
-pub const FETCH_BASE_TIMEOUT: Duration = Duration::from_secs(20);
+const FETCH_BASE_TIMEOUT: Duration = Duration::from_secs(20);
 const FETCH_BYTES_PER_S: u64 = 1024 * 1024;
 const REPLICATION_ATTEMPTS: usize = 3;
 /// The slowest rate at which a peer is expected to verify a file before it responds.
@@ -60,19 +55,29 @@ pub struct FileGauges {
     pub under_replicated: AtomicUsize,
 }
 
-impl Cluster {
-    pub fn file_gauges(&self) -> &FileGauges {
-        &self.file_gauges
+/// Transfers files between this node and its peers. Clones share the uploads in progress.
+#[derive(Clone)]
+pub struct FileReplicator {
+    group: OpenraftGroup,
+    uploads: Uploads,
+}
+
+impl FileReplicator {
+    pub fn new(group: OpenraftGroup) -> Self {
+        Self {
+            group,
+            uploads: Uploads::default(),
+        }
     }
 
     /// The files on the disk of this node.
-    pub fn files(&self) -> &FileStore {
+    pub fn store(&self) -> &FileStore {
         self.group.node().files()
     }
 
     /// Waits until a quorum of the voters has stored a file that this node has. False if too few
     /// can. A transfer that overlaps a membership change is repeated for the new voters.
-    pub(super) async fn replicate_file(&self, hash: FileHash, size: u64) -> bool {
+    async fn replicate_file(&self, hash: FileHash, size: u64) -> bool {
         for _ in 0..REPLICATION_ATTEMPTS {
             let voters = self.voter_ids();
             let has_quorum = self.replicate_to(&voters, hash, size).await;
@@ -98,8 +103,8 @@ impl Cluster {
         // Spawned, so that slower transfers continue after a quorum is reached.
         if let Ok(calls) = self.group.peer_client() {
             for node in others {
-                let cluster = self.clone();
-                let request = async move { cluster.request_replication(node, hash, size).await };
+                let replicator = self.clone();
+                let request = async move { replicator.request_replication(node, hash, size).await };
                 pending.push(calls.runtime().spawn(request));
             }
         }
@@ -129,14 +134,9 @@ impl Cluster {
         stored.map_err(timed_out)?.map(drop)
     }
 
-    pub(super) fn files_client(&self, node: NodeId) -> Result<FilesClient<Channel>, Status> {
+    fn files_client(&self, node: NodeId) -> Result<FilesClient<Channel>, Status> {
         let (calls, address) = route(&self.group, node)?;
         Ok(FilesClient::new(calls.channel_for_files(node, &address)))
-    }
-
-    /// Asks all members which of these files they store.
-    pub async fn file_inventory(&self, files: &hearth_state::files::Files) -> Inventory {
-        Inventory::collect(&self.group, files).await
     }
 
     /// Streams a byte range of a file, from a peer if this node has no intact copy. `None` if no
@@ -144,8 +144,8 @@ impl Cluster {
     pub async fn read_file(&self, file: &File, from: u64, length: u64) -> Option<ChunkStream> {
         let is_whole = length == file.size;
         // A whole download is worth hashing the file again; a range relies on a recent result.
-        if (!is_whole || self.files().verify(file.hash).await.is_ok())
-            && let Ok(chunks) = self.files().read(&file.hash, from, length).await
+        if (!is_whole || self.store().verify(file.hash).await.is_ok())
+            && let Ok(chunks) = self.store().read(&file.hash, from, length).await
         {
             return Some(chunks.boxed());
         }
@@ -174,13 +174,13 @@ impl Cluster {
         read_range(self.files_client(node)?, hash, from, length, idle_timeout).await
     }
 
-    async fn store_file(
+    pub(super) async fn store_file(
         &self,
         hash: FileHash,
         size: u64,
         chunks: ChunkStream,
     ) -> Result<(), String> {
-        match self.files().receive(size, chunks).await {
+        match self.store().receive(size, chunks).await {
             Ok(received) if received == hash => Ok(()),
             Ok(_) => Err("the received content does not match the hash".to_owned()),
             Err(error) => Err(error.to_string()),
@@ -241,84 +241,13 @@ fn verified(chunks: ChunkStream, hash: FileHash, size: u64) -> ChunkStream {
     chunks.map(check).boxed()
 }
 
-/// The gRPC service that serves files to other nodes and accepts new ones.
-pub struct FileService {
-    cluster: Arc<OnceLock<Cluster>>,
-}
-
-impl FileService {
-    /// Serves `cluster` as soon as it is set.
-    pub fn new(cluster: Arc<OnceLock<Cluster>>) -> FilesServer<Self> {
-        FilesServer::new(Self { cluster })
-    }
-}
-
 /// How long a node may take to fetch a file.
-pub fn fetch_timeout(size: u64) -> Duration {
+fn fetch_timeout(size: u64) -> Duration {
     FETCH_BASE_TIMEOUT + Duration::from_secs(size / FETCH_BYTES_PER_S)
 }
 
 /// Parses a file name, which is its hash, from a peer's request.
-pub fn name(name: &str) -> Result<FileHash, Status> {
+pub fn parse_name(name: &str) -> Result<FileHash, Status> {
     let wrong = |()| Status::invalid_argument("not the name of a file");
     name.parse().map_err(wrong)
-}
-
-#[tonic::async_trait]
-impl Files for FileService {
-    async fn keep(&self, request: Request<KeepRequest>) -> Result<Response<KeepResponse>, Status> {
-        let (cluster, from) = for_member(&self.cluster, &request)?;
-        let &KeepRequest { ref name, size } = request.get_ref();
-        let hash = self::name(name)?;
-        let store = cluster.files();
-        if !store.touch(&hash) || store.verify(hash).await.is_err() {
-            let _incoming = store.mark_incoming(hash);
-            let chunks = cluster
-                .read_file_at(from, hash, 0, size, IDLE_TIMEOUT)
-                .await?;
-            let stored = cluster.store_file(hash, size, chunks).await;
-            stored.map_err(Status::unavailable)?;
-        }
-        Ok(Response::new(KeepResponse {}))
-    }
-
-    async fn take(&self, request: Request<TakeRequest>) -> Result<Response<TakeResponse>, Status> {
-        let (cluster, from) = for_member(&self.cluster, &request)?;
-        let taken = cluster.store_forwarded(from, request.get_ref()).await?;
-        let name = taken.to_string();
-        Ok(Response::new(TakeResponse { name }))
-    }
-
-    async fn inventory(
-        &self,
-        request: Request<InventoryRequest>,
-    ) -> Result<Response<InventoryResponse>, Status> {
-        let (cluster, _) = for_member(&self.cluster, &request)?;
-        let response = inventory::handle_inventory(cluster.files(), request.get_ref());
-        response.await.map(Response::new)
-    }
-
-    type ReadStream = BoxStream<'static, Result<Piece, Status>>;
-
-    async fn read(
-        &self,
-        request: Request<ReadRequest>,
-    ) -> Result<Response<Self::ReadStream>, Status> {
-        let (cluster, _) = for_member(&self.cluster, &request)?;
-        let ReadRequest { name, from, length } = request.get_ref();
-        let name = self::name(name)?;
-        let chunks = match cluster.uploads.take(&name) {
-            Some(chunks) => chunks,
-            None => {
-                let chunks = cluster.files().read(&name, *from, *length).await;
-                let absent = |error: io::Error| Status::not_found(error.to_string());
-                chunks.map_err(absent)?.boxed()
-            }
-        };
-        let chunk = |bytes| match bytes {
-            Ok(bytes) => Ok(Piece { bytes }),
-            Err(error) => Err(Status::internal(format!("the disk failed: {error}"))),
-        };
-        Ok(Response::new(chunks.map(chunk).boxed()))
-    }
 }

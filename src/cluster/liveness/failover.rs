@@ -23,9 +23,9 @@ use hearth_actors::Views;
 use hearth_raft::NodeId;
 use tokio::sync::Notify;
 
-use super::MAX_ROUND_TRIP;
 use crate::openraft_group::OpenraftGroup;
 use crate::raft_group::RaftCandidate;
+use crate::rpc::MAX_ROUND_TRIP;
 
 /// How long the response to a ping is delayed, which paces the pings.
 const PING_INTERVAL: Duration = Duration::from_millis(100);

@@ -11,7 +11,7 @@ use hearth_transport::cluster::HeartbeatRequest;
 use tokio::sync::watch;
 
 use super::announcement::Announcer;
-use super::lease::LeaseTimer;
+use crate::lease::LeaseTimer;
 use crate::openraft_group::OpenraftGroup;
 use crate::raft_group::{HeartbeatError, RaftMember};
 

@@ -14,15 +14,15 @@ use hearth_state::nodes::Command as Nodes;
 use uuid::Uuid;
 
 use super::admin::{AdminError, MembershipAdmin};
+use super::file_guard::{Change, FileGuard};
 use super::heartbeats::{Heartbeat, HeartbeatTable};
 use super::plan::{Action, ClusterView, MISSED_HEARTBEAT_AFTER, MemberView, Planner, Timeouts};
-use crate::files::{Change, FileGuard};
-use crate::liveness::MAX_ROUND_TRIP;
 use crate::local_node;
 use crate::local_node::LocalNode;
 use crate::openraft_group::OpenraftGroup;
 use crate::raft_group::GroupMember;
 use crate::raft_group::{RaftMember, RaftStatus};
+use crate::rpc::MAX_ROUND_TRIP;
 
 const INTERVAL: Duration = Duration::from_millis(200);
 /// Long enough for a refused connection to be reported from the farthest node.

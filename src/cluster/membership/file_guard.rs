@@ -9,9 +9,10 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use hearth_actors::Views;
 use hearth_raft::NodeId;
 
-use super::Inventory;
+use super::admin::AdminError;
+use crate::files::Inventory;
 use crate::raft_group::{GroupMember, RaftMember};
-use crate::{AdminError, OpenraftGroup, Reads};
+use crate::{OpenraftGroup, Reads};
 
 /// A membership change: a learner that becomes a voter, a member that leaves, or both.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]

@@ -1,9 +1,13 @@
-//! The gRPC server for cluster RPCs from other nodes.
+//! The gRPC servers for other nodes: cluster RPCs here, file transfers and the relay in submodules.
+
+mod files;
+mod relay;
 
 use std::pin::Pin;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
+pub use files::FileService;
 use futures_util::{Stream, StreamExt};
 use hearth_base::ids::process;
 use hearth_base::telemetry::recent;
@@ -17,6 +21,7 @@ use hearth_transport::cluster::{
     TransferRequest, TransferResponse, join_response,
 };
 use hearth_transport::{NodeName, Peer};
+pub use relay::RelayService;
 use tokio::sync::mpsc;
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Request, Response, Status, Streaming};
@@ -81,7 +86,7 @@ fn joined(cluster: &OnceLock<Cluster>) -> Result<&Cluster, Status> {
 }
 
 /// Returns the cluster and the caller's id. Fails unless the caller is a member.
-pub(super) fn for_member<'c, T>(
+fn for_member<'c, T>(
     cluster: &'c OnceLock<Cluster>,
     request: &Request<T>,
 ) -> Result<(&'c Cluster, NodeId), Status> {
@@ -233,7 +238,7 @@ impl Calls for ClusterService {
 
     async fn share(&self, request: Request<ShareRequest>) -> RpcResult<ShareResponse> {
         let (cluster, _) = self.for_member(&request)?;
-        Ok(Response::new(cluster.share(request.get_ref())))
+        Ok(Response::new(cluster.rate_limiter.share(request.get_ref())))
     }
 
     async fn status(&self, request: Request<StatusRequest>) -> RpcResult<StatusResponse> {

@@ -20,9 +20,8 @@ use tokio::time::sleep;
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::Status;
 
-use super::Cluster;
-use super::files::{ChunkStream, FETCH_BASE_TIMEOUT, fetch_timeout, name};
-use super::raft_group::{RaftClient, RaftMember};
+use super::{ChunkStream, FETCH_BASE_TIMEOUT, FileReplicator, fetch_timeout, parse_name};
+use crate::raft_group::{RaftClient, RaftMember};
 
 /// How many chunks of an upload are buffered for the other node.
 const BUFFERED_CHUNKS: usize = 4;
@@ -57,8 +56,7 @@ impl Uploads {
         Some(Offer(self.clone(), name))
     }
 
-    /// Claims the stream of an upload. Only the first caller gets it.
-    pub fn take(&self, name: &FileHash) -> Option<ChunkStream> {
+    fn take(&self, name: &FileHash) -> Option<ChunkStream> {
         self.lock().remove(name)
     }
 }
@@ -75,7 +73,12 @@ impl Drop for Offer {
     }
 }
 
-impl Cluster {
+impl FileReplicator {
+    /// Claims the stream of an upload that this node offers. Only the first caller gets it.
+    pub fn claim_upload(&self, name: &FileHash) -> Option<ChunkStream> {
+        self.uploads.take(name)
+    }
+
     /// Stores a new file. On success, a quorum has it on disk.
     ///
     /// # Errors
@@ -85,7 +88,7 @@ impl Cluster {
         size: u64,
         chunks: impl Stream<Item = Result<Bytes, E>> + Unpin,
     ) -> Result<FileHash, StoreFileError<E>> {
-        match self.files().has_space(size) {
+        match self.store().has_space(size) {
             true => self.store_upload_locally(size, chunks).await,
             false => self.forward_upload(size, chunks).await,
         }
@@ -96,7 +99,7 @@ impl Cluster {
         size: u64,
         chunks: impl Stream<Item = Result<Bytes, E>> + Unpin,
     ) -> Result<FileHash, StoreFileError<E>> {
-        let hash = self.files().receive(size, chunks).await?;
+        let hash = self.store().receive(size, chunks).await?;
         let has_quorum = self.replicate_file(hash, size).await;
         has_quorum.then_some(hash).ok_or(StoreFileError::NoQuorum)
     }
@@ -151,20 +154,20 @@ impl Cluster {
         let upload = offer.1.to_string();
         let mut client = self.files_client(node)?;
         let taken = client.take(TakeRequest { upload, size }).await?;
-        name(&taken.get_ref().name)
+        parse_name(&taken.get_ref().name)
     }
 
     /// Stores an upload forwarded by a node that is out of disk space.
-    pub(super) async fn store_forwarded(
+    pub async fn store_forwarded(
         &self,
         node: NodeId,
         request: &TakeRequest,
     ) -> Result<FileHash, Status> {
         let TakeRequest { upload, size } = request;
-        if !self.files().has_space(*size) {
+        if !self.store().has_space(*size) {
             return Err(Status::resource_exhausted("not enough disk space"));
         }
-        let chunks = self.read_file_at(node, name(upload)?, 0, *size, STALL_TIMEOUT);
+        let chunks = self.read_file_at(node, parse_name(upload)?, 0, *size, STALL_TIMEOUT);
         let taken = self.store_upload_locally(*size, chunks.await?).await;
         taken.map_err(|error| Status::unavailable(error.to_string()))
     }

@@ -1,0 +1,41 @@
+//! The gRPC server for relayed messages.
+
+use std::sync::{Arc, OnceLock};
+
+use hearth_transport::relay::relay_server::{Relay as Receives, RelayServer};
+use hearth_transport::relay::{Delivered, Parcels};
+use tonic::{Request, Response, Status, Streaming};
+
+use super::for_member;
+use crate::Cluster;
+use crate::rpc::client::MAX_MESSAGE_BYTES;
+
+/// Accepts parcels from other nodes.
+pub struct RelayService {
+    cluster: Arc<OnceLock<Cluster>>,
+}
+
+impl RelayService {
+    /// Serves `cluster` as soon as it is set.
+    pub fn new(cluster: Arc<OnceLock<Cluster>>) -> RelayServer<Self> {
+        RelayServer::new(Self { cluster }).max_decoding_message_size(MAX_MESSAGE_BYTES)
+    }
+}
+
+#[tonic::async_trait]
+impl Receives for RelayService {
+    async fn deliver(
+        &self,
+        request: Request<Streaming<Parcels>>,
+    ) -> Result<Response<Delivered>, Status> {
+        let (cluster, from) = for_member(&self.cluster, &request)?;
+        let mut incoming = request.into_inner();
+        while let Some(parcels) = incoming.message().await? {
+            // Parcels for an earlier incarnation of this node are dropped.
+            if cluster.announced().await == Some(parcels.incarnation) {
+                cluster.relay.accept(from, parcels).await;
+            }
+        }
+        Ok(Response::new(Delivered {}))
+    }
+}
