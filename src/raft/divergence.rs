@@ -5,14 +5,9 @@
 //! openraft does not compare entries at or below its commit index: it would keep ours, append the
 //! leader's after them, and serve a state that no other node has. So every request of a leader is
 //! checked here first.
-//!
-//! The finding is saved in the file `diverged`, and the node does not start while that exists.
 
 use std::cmp::Ordering;
-use std::fs::{self, File};
-use std::io::{self, Write};
-use std::path::{Path, PathBuf};
-use std::sync::OnceLock;
+use std::io;
 
 use bytes::Bytes;
 use hearth_actors::Replica;
@@ -22,40 +17,14 @@ use hearth_store::engine::Keyspace;
 use hearth_store::index_keys;
 use tonic::Status;
 
-use super::data_dir::OpenError;
-use super::log_store::LogStore;
 use super::node::RaftNode;
 use super::types::{LogId, Vote};
-
-const FILE: &str = "diverged";
 
 /// The tables whose last record is compared when a snapshot arrives.
 const COMPARED: [(Table, Keyspace); 2] = [
     (Table::Audit, Keyspace::Audit),
     (Table::Archive, Keyspace::Archive),
 ];
-
-/// Holds what the divergence checks need, and their finding.
-pub(super) struct DivergenceGuard {
-    dir: PathBuf,
-    log: LogStore,
-    reason: OnceLock<String>,
-}
-
-impl DivergenceGuard {
-    pub fn new(dir: &Path, log: LogStore) -> Self {
-        Self {
-            dir: dir.to_owned(),
-            log,
-            reason: OnceLock::new(),
-        }
-    }
-
-    /// Why the node has stopped, if it has diverged.
-    pub fn reason(&self) -> Option<String> {
-        self.reason.get().cloned()
-    }
-}
 
 /// The error for a request that must not reach Raft, because this node has diverged.
 #[derive(Debug, thiserror::Error)]
@@ -76,7 +45,7 @@ impl<R: Replica> RaftNode<R> {
         positions: impl IntoIterator<Item = LogId>,
     ) -> Result<(), Diverged> {
         let guard = &self.inner.divergence;
-        if guard.reason.get().is_some() {
+        if guard.reason().is_some() {
             return Err(Diverged);
         }
         let Some(committed) = guard.log.committed_required_of(leader) else {
@@ -122,14 +91,12 @@ impl<R: Replica> RaftNode<R> {
     }
 
     fn stop_diverged(&self, finding: String) -> Diverged {
-        let (guard, raft) = (&self.inner.divergence, self.raft().clone());
-        let (dir, reason) = (guard.dir.clone(), explain(&guard.dir, &finding));
-        if guard.reason.set(reason.clone()).is_err() {
+        let Some(saving) = self.inner.divergence.record(finding) else {
             return Diverged;
-        }
-        tracing::error!("{reason}");
+        };
+        let raft = self.raft().clone();
         tokio::spawn(async move {
-            let saved = tokio::task::spawn_blocking(move || save(&dir, &finding)).await;
+            let saved = saving.await;
             if let Err(error) = saved.map_err(io::Error::other).and_then(|saved| saved) {
                 tracing::error!(%error, "cannot mark the data directory as diverged");
             }
@@ -194,40 +161,6 @@ fn conflicts(ours: LogId, theirs: LogId) -> bool {
         Ordering::Less => theirs.leader_id > ours.leader_id,
         Ordering::Equal => theirs.leader_id != ours.leader_id,
         Ordering::Greater => theirs.leader_id < ours.leader_id,
-    }
-}
-
-fn explain(dir: &Path, finding: &str) -> String {
-    format!(
-        "the data in {} has diverged from the cluster: {finding}. The other nodes have lost acknowledged writes, usually because a machine was rolled back to a disk snapshot. To accept the loss, move this directory away and start the node with an empty one; to keep this node's data instead, see \"Diverged nodes\" in the troubleshooting guide",
-        dir.display()
-    )
-}
-
-fn save(dir: &Path, finding: &str) -> io::Result<()> {
-    let mut file = File::create(dir.join(FILE))?;
-    writeln!(file, "{finding}")?;
-    file.sync_all()?;
-    File::open(dir)?.sync_all()
-}
-
-/// Refuses a data directory that an earlier run has found to be diverged.
-pub(super) fn check_not_diverged(dir: &Path) -> Result<(), OpenError> {
-    match fs::read(dir.join(FILE)) {
-        Ok(finding) => {
-            let finding = String::from_utf8_lossy(&finding);
-            Err(OpenError::Raft(explain(dir, finding.trim())))
-        }
-        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
-        Err(error) => Err(OpenError::disk(dir, error)),
-    }
-}
-
-/// Removes the finding, when this node's history becomes that of a new cluster.
-pub(super) fn clear(dir: &Path) -> io::Result<()> {
-    match fs::remove_file(dir.join(FILE)) {
-        Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error),
-        _ => Ok(()),
     }
 }
 

@@ -22,6 +22,7 @@
 //! backup                    writes and restores backups
 //! recovery                  disaster recovery after quorum is permanently lost
 //! divergence                stops a node whose committed entries the leader does not have
+//! divergence_guard          remembers that finding, also across restarts
 //! crash_loop, entry_info    finds the entry at which a node keeps crashing; describes entries for
 //!                           operators
 //! ```
@@ -33,6 +34,7 @@ mod compaction;
 mod crash_loop;
 mod data_dir;
 mod divergence;
+mod divergence_guard;
 mod election_hints;
 mod entry_info;
 mod identity;

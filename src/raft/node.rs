@@ -11,15 +11,14 @@ use hearth_store::engine::TableReader;
 use hearth_store::file_ownership::DataDirLock;
 use hearth_store::files::FileStore;
 use hearth_store::index::ArchiveIndex;
-use hearth_store::index_keys::TableValues;
-use hearth_store::tables::Tables;
+use hearth_store::tables::{TableValues, Tables};
 use hearth_store::writer::Writer;
 use openraft::async_runtime::WatchReceiver;
 use tokio::sync::Mutex;
 use tokio::task::JoinHandle;
 
 use super::crash_loop::ApplyTracker;
-use super::divergence::DivergenceGuard;
+use super::divergence_guard::DivergenceGuard;
 use super::election_hints::ElectionHints;
 use super::identity::Identity;
 use super::peer_addresses::PeerAddresses;

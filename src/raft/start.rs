@@ -31,7 +31,7 @@ use super::address::MemberAddress;
 use super::compaction::{CompactionPolicy, LogGrowth};
 use super::crash_loop::ApplyTracker;
 use super::data_dir::{DataDir, INDEX_DIR, OpenError};
-use super::divergence::{DivergenceGuard, check_not_diverged};
+use super::divergence_guard::{DivergenceGuard, check_not_diverged};
 use super::election_hints::ElectionHints;
 use super::identity::Identity;
 use super::log_store::{LogStore, META_IDENTITY};

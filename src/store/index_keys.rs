@@ -4,13 +4,11 @@
 //! inputs may have changed: an account may have been deleted.
 
 use std::io;
-use std::ops::Range;
 
 use bytes::Bytes;
 use hearth_state::IndexKey;
 
-use super::engine::{Keyspace, Order, TableReader, damaged};
-use super::tables::Tables;
+use super::engine::damaged;
 
 const INDEX_KEY_LEN: usize = size_of::<IndexKey>();
 
@@ -38,36 +36,6 @@ pub fn split(mut stored: Bytes) -> io::Result<(Bytes, Vec<IndexKey>)> {
     let index_keys = index_keys.collect();
     stored.truncate(length);
     Ok((stored, index_keys))
-}
-
-/// Reads the tables as the state wrote them, without the appended index keys.
-pub struct TableValues(pub Tables);
-
-fn value(space: Keyspace, stored: Bytes) -> io::Result<Bytes> {
-    match space {
-        Keyspace::Archive => Ok(split(stored)?.0),
-        _ => Ok(stored),
-    }
-}
-
-impl TableReader for TableValues {
-    fn get(&self, space: Keyspace, key: u64) -> io::Result<Option<Bytes>> {
-        let stored = self.0.get(space, key)?;
-        stored.map(|stored| value(space, stored)).transpose()
-    }
-
-    fn range(
-        &self,
-        space: Keyspace,
-        keys: Range<u64>,
-        order: Order,
-        limit: usize,
-    ) -> io::Result<Vec<(u64, Bytes)>> {
-        let stored = self.0.range(space, keys, order, limit)?.into_iter();
-        stored
-            .map(|(key, stored)| Ok((key, value(space, stored)?)))
-            .collect()
-    }
 }
 
 #[cfg(test)]

@@ -233,6 +233,38 @@ impl TableReader for Tables {
     }
 }
 
+/// Reads the tables as the state wrote them, without the appended index keys.
+pub struct TableValues(pub Tables);
+
+fn strip_index_keys(space: Keyspace, stored: Bytes) -> io::Result<Bytes> {
+    match space {
+        Keyspace::Archive => Ok(index_keys::split(stored)?.0),
+        _ => Ok(stored),
+    }
+}
+
+impl TableReader for TableValues {
+    fn get(&self, space: Keyspace, key: u64) -> io::Result<Option<Bytes>> {
+        let stored = self.0.get(space, key)?;
+        stored
+            .map(|stored| strip_index_keys(space, stored))
+            .transpose()
+    }
+
+    fn range(
+        &self,
+        space: Keyspace,
+        keys: Range<u64>,
+        order: Order,
+        limit: usize,
+    ) -> io::Result<Vec<(u64, Bytes)>> {
+        let stored = self.0.range(space, keys, order, limit)?.into_iter();
+        stored
+            .map(|(key, stored)| Ok((key, strip_index_keys(space, stored)?)))
+            .collect()
+    }
+}
+
 #[cfg(test)]
 #[allow(clippy::unwrap_used)]
 mod tests {

@@ -1,7 +1,7 @@
 //! A JID without a resource.
 
 use super::text::canonical_text;
-use super::{BadJid, Domain, Jid, Localpart};
+use super::{BadJid, Domain, Localpart, Resource};
 
 canonical_text! {
     /// `localpart@domain`, or a domain alone.
@@ -17,12 +17,28 @@ impl BareJid {
         }
     }
 
-    /// Parses a JID (see [`Jid::parse`]) and drops its resource.
+    /// Parses a JID (see [`Jid::parse`](super::Jid::parse)) and drops its resource.
     ///
     /// # Errors
-    /// As [`Jid::parse`].
+    /// As [`Jid::parse`](super::Jid::parse).
     pub fn parse(text: &str) -> Result<Self, BadJid> {
-        Ok(Jid::parse(text)?.into_bare())
+        Ok(Self::parse_with_resource(text)?.0)
+    }
+
+    pub(super) fn parse_with_resource(text: &str) -> Result<(Self, Option<Resource>), BadJid> {
+        if text.is_empty() {
+            return Err(BadJid::Empty);
+        }
+        let (bare, resource) = match text.split_once('/') {
+            Some((bare, resource)) => (bare, Some(Resource::parse(resource)?)),
+            None => (text, None),
+        };
+        let (node, domain) = match bare.split_once('@') {
+            Some((node, domain)) => (Some(Localpart::parse(node)?), domain),
+            None => (None, bare),
+        };
+        let bare = Self::new(node.as_ref(), &Domain::parse(domain)?);
+        Ok((bare, resource))
     }
 
     /// The part before the `@`, if there is one.

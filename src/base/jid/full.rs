@@ -6,7 +6,7 @@ use std::str::FromStr;
 
 use serde::{Deserialize, Serialize};
 
-use super::{BadJid, BareJid, Domain, Localpart, Resource};
+use super::{BadJid, BareJid, Resource};
 
 /// A bare JID with an optional resource. It is ordered and printed as the text `bare/resource`.
 #[derive(Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -24,18 +24,7 @@ impl Jid {
     /// # Errors
     /// A part is empty or cannot be prepared.
     pub fn parse(text: &str) -> Result<Self, BadJid> {
-        if text.is_empty() {
-            return Err(BadJid::Empty);
-        }
-        let (bare, resource) = match text.split_once('/') {
-            Some((bare, resource)) => (bare, Some(Resource::parse(resource)?)),
-            None => (text, None),
-        };
-        let (node, domain) = match bare.split_once('@') {
-            Some((node, domain)) => (Some(Localpart::parse(node)?), domain),
-            None => (None, bare),
-        };
-        let bare = BareJid::new(node.as_ref(), &Domain::parse(domain)?);
+        let (bare, resource) = BareJid::parse_with_resource(text)?;
         Ok(Self { bare, resource })
     }
 

@@ -22,7 +22,7 @@ use uuid::Uuid;
 
 use super::codec;
 use super::data_dir::{DataDir, OpenError};
-use super::divergence;
+use super::divergence_guard;
 use super::identity::Identity;
 use super::log_store::{META_IDENTITY, META_RECOVERED};
 use super::types::{LogId, Membership, NodeId};
@@ -135,7 +135,7 @@ impl StoppedNode {
         let changed = self.change_log().await;
         self.data.writer.stop().await.map_err(disk)?;
         let identity = changed?;
-        divergence::clear(&self.dir).map_err(disk)?;
+        divergence_guard::clear(&self.dir).map_err(disk)?;
         identity.write(&self.dir).map_err(disk)?;
         Ok(identity.cluster_id)
     }
