@@ -1,8 +1,8 @@
 //! Cost estimates for changes to users, groups, rosters and privacy lists.
 
 use super::Cost;
-use super::estimate::{ENVELOPE_BYTES, text_len};
 use super::messages::from_server;
+use super::sizes::{ENVELOPE_BYTES, text_len};
 use crate::affiliations::Affiliate;
 use crate::{Collection, Lookup, LookupResult, State, blocks, groups, rosters, users};
 

@@ -3,14 +3,9 @@
 //! The matches here and in the sibling modules have no wildcard, so a new command does not compile
 //! until it has an estimate.
 
-use hearth_base::xml::{EscapeContext, escaped_len};
-use serde::Serialize;
-
+use super::sizes::{ENVELOPE_BYTES, encoded_len, text_len};
 use super::{Cost, accounts, messages, pubsub, rooms};
 use crate::{Command, Proposal, State, private, properties, sessions, vcards};
-
-/// The addresses and markup that the server puts around a text, for names of ordinary length.
-pub(super) const ENVELOPE_BYTES: usize = 400;
 
 impl Cost {
     /// Estimates what `proposal` costs if it is applied to `state`.
@@ -99,14 +94,4 @@ fn sessions(command: &sessions::Command, state: &State) -> Cost {
         | Lost(_)
         | TakeOver(_) => Cost::default(),
     }
-}
-
-/// The length of a text in a stanza.
-pub(super) fn text_len(text: &str) -> usize {
-    escaped_len(text, EscapeContext::Text)
-}
-
-pub(super) fn encoded_len(value: &impl Serialize) -> usize {
-    // What cannot be encoded fails when it is proposed, with a better error.
-    postcard::serialize_with_flavor(value, postcard::ser_flavors::Size::default()).unwrap_or(0)
 }

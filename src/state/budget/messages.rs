@@ -3,7 +3,7 @@
 
 use hearth_base::jid::{BareJid, Jid};
 
-use super::estimate::{ENVELOPE_BYTES, encoded_len};
+use super::sizes::{ENVELOPE_BYTES, encoded_len};
 use super::{Budget, Cost, OverBudget};
 use crate::State;
 use crate::messages::{Command, NewMessage, Retraction, RoomMessageKind};

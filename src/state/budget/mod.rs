@@ -14,6 +14,7 @@ mod estimate;
 mod messages;
 mod pubsub;
 mod rooms;
+mod sizes;
 #[cfg(test)]
 mod tests;
 

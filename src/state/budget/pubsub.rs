@@ -8,8 +8,8 @@ use std::sync::Arc;
 use hearth_base::jid::Localpart;
 
 use super::Cost;
-use super::estimate::{ENVELOPE_BYTES, encoded_len, text_len};
 use super::messages::from_server;
+use super::sizes::{ENVELOPE_BYTES, encoded_len, text_len};
 use crate::State;
 use crate::pubsub::{Address, Command, Host, Node, Revision};
 

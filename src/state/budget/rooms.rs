@@ -6,9 +6,9 @@ use std::collections::BTreeMap;
 use hearth_base::jid::{BareJid, Resource};
 
 use super::Cost;
-use super::estimate::{ENVELOPE_BYTES, text_len};
 use super::messages::{from_server, sessions_of};
 use super::pubsub;
+use super::sizes::{ENVELOPE_BYTES, text_len};
 use crate::State;
 use crate::affiliations::{Affiliate, Affiliation};
 use crate::pubsub::Host;

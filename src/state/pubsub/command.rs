@@ -2,12 +2,13 @@
 
 use std::sync::Arc;
 
+use hearth_base::clock::Timestamp;
 use hearth_base::formats::Since;
 use hearth_base::jid::{BareJid, Jid, Localpart};
 use serde::{Deserialize, Serialize};
 
 use super::config::{AVATAR_DATA, AVATAR_METADATA};
-use super::{Address, Affiliation, Host, NodeImport, Setting, Subscription};
+use super::{Address, Affiliation, Host, Setting, Subscription};
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Command {
@@ -201,4 +202,29 @@ impl Command {
             Self::Restore(_) => None,
         }
     }
+}
+
+/// A node from another server, or some of its items.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct NodeImport {
+    pub address: Address,
+    pub created: Timestamp,
+    /// The settings that differ from the defaults.
+    pub settings: Vec<Setting>,
+    pub affiliations: Vec<(BareJid, Affiliation)>,
+    pub subscriptions: Vec<(Jid, Subscription)>,
+    pub items: Vec<ImportedItem>,
+    /// Whether the imported data replaces existing data. Items with other IDs are kept.
+    pub replaces: bool,
+    pub limits: Limits,
+}
+
+/// An item from another server.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ImportedItem {
+    pub id: Arc<str>,
+    /// An element as canonical XML, or empty.
+    pub payload: Arc<str>,
+    pub at: Timestamp,
+    pub publisher: Option<BareJid>,
 }

@@ -27,8 +27,9 @@ use std::ops::Range;
 use std::sync::Arc;
 
 pub use command::{
-    Actor, AffiliationChanges, Command, Configuration, Creation, Limits, NewItem, OwnerRequest,
-    Publication, Retraction, SubscriptionChanges, SubscriptionRequest, Unsubscription,
+    Actor, AffiliationChanges, Command, Configuration, Creation, ImportedItem, Limits, NewItem,
+    NodeImport, OwnerRequest, Publication, Retraction, SubscriptionChanges, SubscriptionRequest,
+    Unsubscription,
 };
 pub use config::{AccessModel, Config, PublishModel, SendLast, Setting, UNLIMITED};
 pub use error::Fault;
@@ -36,7 +37,6 @@ pub use events::{NodeChange, NodeEvent};
 use hearth_base::jid::{BareJid, Domain, Localpart};
 use imbl::OrdMap;
 pub use node::{Affiliation, Item, Node, Subscription};
-pub use restore::{ImportedItem, NodeImport};
 pub use revision::{Change, Revision, Split, digest};
 use serde::{Deserialize, Serialize};
 

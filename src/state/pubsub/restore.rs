@@ -3,41 +3,11 @@
 
 use std::sync::Arc;
 
-use hearth_base::clock::Timestamp;
-use hearth_base::jid::{BareJid, Jid, Localpart};
-use serde::{Deserialize, Serialize};
+use hearth_base::jid::{BareJid, Localpart};
 
 use super::publish::payload_put;
-use super::{
-    Address, Affiliation, Config, Fault, Host, Item, Limits, MAX_CACHED_PAYLOAD, Node, NodeChange,
-    PubSub, Setting, Subscription,
-};
+use super::{Config, Fault, Host, Item, MAX_CACHED_PAYLOAD, Node, NodeChange, NodeImport, PubSub};
 use crate::{Context, Lookup, Output, ReadSet, Refusal};
-
-/// A node from another server, or some of its items.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct NodeImport {
-    pub address: Address,
-    pub created: Timestamp,
-    /// The settings that differ from the defaults.
-    pub settings: Vec<Setting>,
-    pub affiliations: Vec<(BareJid, Affiliation)>,
-    pub subscriptions: Vec<(Jid, Subscription)>,
-    pub items: Vec<ImportedItem>,
-    /// Whether the imported data replaces existing data. Items with other IDs are kept.
-    pub replaces: bool,
-    pub limits: Limits,
-}
-
-/// An item from another server.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct ImportedItem {
-    pub id: Arc<str>,
-    /// An element as canonical XML, or empty.
-    pub payload: Arc<str>,
-    pub at: Timestamp,
-    pub publisher: Option<BareJid>,
-}
 
 /// Looks up the accounts that an imported node refers to.
 struct KnownAccounts<'f> {

@@ -6,9 +6,9 @@ use serde::{Deserialize, Serialize};
 
 use super::entity::UserOrGroup;
 use super::event::Cause;
-use super::room::{Address, Room};
+use super::room::{Address, Room, check_affiliations};
 use super::{Rooms, invite};
-use crate::affiliations::{Affiliate, Affiliation, MAX_AFFILIATES};
+use crate::affiliations::{Affiliate, Affiliation};
 use crate::{Context, Output, ReadSet, Refusal};
 
 /// Grants an affiliation to several users and groups atomically.
@@ -104,16 +104,4 @@ fn revoke_others(room: &mut Room, affiliation: Affiliation, kept: &[Affiliate]) 
         room.affiliations.revoke(affiliate);
     }
     others
-}
-
-/// Checks that a room that had an owner still has one, and that it does not have too many
-/// affiliations.
-pub(super) fn check_affiliations(room: &Room, owners_before: usize) -> Result<(), Refusal> {
-    if owners_before > 0 && room.affiliations.owners() == 0 {
-        return Err(Refusal::LastOwner);
-    }
-    if room.affiliations.len() > MAX_AFFILIATES {
-        return Err(Refusal::TooMany("affiliations".into()));
-    }
-    Ok(())
 }

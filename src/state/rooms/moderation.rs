@@ -7,9 +7,8 @@ use hearth_base::jid::{BareJid, Jid, Resource};
 use serde::{Deserialize, Serialize};
 
 use super::event::{Cause, LeaveReason, RoomEvent};
-use super::grant::check_affiliations;
 use super::occupants::affiliation_of;
-use super::room::{Address, Occupant, Room};
+use super::room::{Address, Occupant, Room, check_affiliations};
 use super::settings::{Role, Settings};
 use super::{Rooms, invite};
 use crate::affiliations::{Affiliate, Affiliation};

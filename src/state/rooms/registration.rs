@@ -11,10 +11,9 @@ use serde::{Deserialize, Serialize};
 
 use super::Rooms;
 use super::event::Cause;
-use super::grant::check_affiliations;
 use super::invite::offer;
 use super::occupants::affiliation_of;
-use super::room::{Address, Room};
+use super::room::{Address, Room, check_affiliations};
 use crate::affiliations::{Affiliate, Affiliation};
 use crate::messages::{Handling, Message};
 use crate::{Context, Output, ReadSet, Refusal};

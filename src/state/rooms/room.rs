@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use super::settings::{AllowPm, Role, Settings};
-use crate::affiliations::{Affiliate, Affiliation, Affiliations};
+use crate::affiliations::{Affiliate, Affiliation, Affiliations, MAX_AFFILIATES};
 use crate::{Refusal, encoding};
 
 /// The JID of a room, in its parts.
@@ -264,4 +264,16 @@ impl From<StoredRoom> for Room {
                 .collect(),
         }
     }
+}
+
+/// Checks that a room that had an owner still has one, and that it does not have too many
+/// affiliations.
+pub(super) fn check_affiliations(room: &Room, owners_before: usize) -> Result<(), Refusal> {
+    if owners_before > 0 && room.affiliations.owners() == 0 {
+        return Err(Refusal::LastOwner);
+    }
+    if room.affiliations.len() > MAX_AFFILIATES {
+        return Err(Refusal::TooMany("affiliations".into()));
+    }
+    Ok(())
 }

@@ -8,7 +8,7 @@ use hearth_base::formats::Since;
 use hearth_base::jid::{Jid, Localpart, Resource};
 use serde::{Deserialize, Serialize};
 
-use super::{LastSeen, Move, NewSession, Presence};
+use super::{LastSeen, Move, NewSession, Presence, SessionRef};
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub enum Command {
@@ -82,13 +82,6 @@ pub struct Received {
 pub struct Announcement {
     pub subject: Arc<str>,
     pub text: Arc<str>,
-}
-
-/// Identifies a session.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct SessionRef {
-    pub jid: Jid,
-    pub serial: u64,
 }
 
 /// A client's recent activity.

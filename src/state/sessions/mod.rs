@@ -23,7 +23,7 @@ mod updates;
 use std::sync::Arc;
 
 pub use close::Departure;
-pub use command::{Activity, Announcement, Command, Received, SessionRef};
+pub use command::{Activity, Announcement, Command, Received};
 pub use deliveries::Deliveries;
 pub use handover::Move;
 use hearth_base::clock::Timestamp;
@@ -32,7 +32,7 @@ use imbl::{OrdMap, OrdSet, Vector};
 pub use last_activity::LastSeen;
 pub use open::NewSession;
 pub use recipients::{carbon_recipients, permitted, recipients};
-pub use session::{EndReason, Presence, Session, Show};
+pub use session::{EndReason, Presence, Session, SessionRef, Show};
 use uuid::Uuid;
 
 use super::Refusal;

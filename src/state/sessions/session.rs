@@ -113,3 +113,10 @@ pub enum EndReason {
     /// The node that held the connection went down or restarted.
     NodeGone,
 }
+
+/// Identifies a session.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SessionRef {
+    pub jid: Jid,
+    pub serial: u64,
+}
