@@ -56,7 +56,7 @@ pub enum OpenError {
     )]
     IdentityMissing(PathBuf),
     /// `hearth recover` has changed the log but not yet the identity.
-    #[error("the recovery of {0} was cut short: run `hearth recover` on it again")]
+    #[error("the recovery of {0} was interrupted: run `hearth recover` on it again")]
     HalfRecovered(PathBuf),
     /// `hearth recover` has nothing to do.
     #[error("{0}")]

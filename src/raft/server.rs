@@ -152,7 +152,7 @@ impl<R: Replica> Raft for RaftService<R> {
         let mut parts = request.into_inner();
         let Some(Part::Head(head)) = parts.message().await?.and_then(|part| part.part) else {
             return Err(Status::invalid_argument(
-                "a snapshot must begin with its head",
+                "a snapshot transfer must begin with its header",
             ));
         };
         let vote = convert::from_vote(head.vote)?;
@@ -267,7 +267,11 @@ fn write<R: Replica>(
                 }
             }
             Some(Part::End(true)) => return receiver.finish(meta),
-            _ => return Err(engine::damaged("an unknown part of a snapshot")),
+            _ => {
+                return Err(engine::damaged(
+                    "a snapshot transfer contains an unknown message type",
+                ));
+            }
         }
     }
     Err(engine::damaged("the snapshot is truncated"))

@@ -418,6 +418,6 @@ fn log_restored<R: Replica>(node: &RaftNode<R>, snapshot: Option<LogId>, started
         replayed,
         applied,
         milliseconds,
-        "the state is restored"
+        "restored the replicated state"
     );
 }

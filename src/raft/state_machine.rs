@@ -350,7 +350,7 @@ impl<R: Replica> RaftSnapshotBuilder<TypeConfig> for SnapshotBuilder<R> {
             .get_mut()
             .unwrap_or_else(PoisonError::into_inner)
             .take()
-            .ok_or_else(|| io::Error::other("a builder makes only one snapshot"))?;
+            .ok_or_else(|| io::Error::other("this snapshot builder has already been used"))?;
         let (store, meta) = (Arc::clone(&self.deps.snapshots), self.meta.clone());
         let write = move || {
             let payloads = UsedPayloads {
@@ -384,6 +384,6 @@ async fn blocking<T: Send + 'static>(
 }
 
 fn log_fatal(error: FatalError) -> io::Error {
-    tracing::error!(%error, "the replicated state is not consistent; stopping this node");
+    tracing::error!(%error, "the replicated state is inconsistent; stopping this node");
     io::Error::other(error)
 }

@@ -8,7 +8,7 @@ use crate::{CONFIG, WAIT_TIMEOUT};
 
 const BOOTSTRAP_LOG_LINE: &str = "creating a cluster";
 const WAITING_LOG_LINE: &str = "waiting for";
-const TWO_SEEDS_LOG_LINE: &str = "seeds; 2 are there";
+const TWO_SEEDS_LOG_LINE: &str = "seeds; 2 are reachable";
 
 fn bootstrap_count(cluster: &Cluster) -> usize {
     (0..cluster.size())

@@ -39,7 +39,8 @@ fn starts_on_a_full_disk_lose_nothing() {
         disk.free_kibibytes(spared);
         let output = failure_message(serve(&data));
         assert!(
-            output.contains("make room and start again") && output.contains(data.to_str().unwrap()),
+            output.contains("free up disk space and start again")
+                && output.contains(data.to_str().unwrap()),
             "{output}"
         );
     }

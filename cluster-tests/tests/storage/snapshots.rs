@@ -27,7 +27,7 @@ fn restored(node: &Node) -> Value {
     let log = node.log();
     let line = log
         .lines()
-        .find(|line| line.contains("the state is restored"))
+        .find(|line| line.contains("restored the replicated state"))
         .unwrap_or_else(|| panic!("{log}"));
     serde_json::from_str(line).unwrap()
 }

@@ -248,6 +248,6 @@ fn fetch_timeout(size: u64) -> Duration {
 
 /// Parses a file name, which is its hash, from a peer's request.
 pub fn parse_name(name: &str) -> Result<FileHash, Status> {
-    let wrong = |()| Status::invalid_argument("not the name of a file");
+    let wrong = |()| Status::invalid_argument("the file name is not a valid hash");
     name.parse().map_err(wrong)
 }

@@ -129,7 +129,7 @@ impl<G: RaftMember> Announcer<G> {
             return id;
         }
         let id = if announced.is_some() {
-            tracing::warn!("this node was declared down: joining again as the youngest member");
+            tracing::warn!("this node was declared down: rejoining with the lowest seniority");
             self.incarnation.send_replace(None);
             Uuid::new_v4()
         } else {
@@ -141,13 +141,13 @@ impl<G: RaftMember> Announcer<G> {
                 self.incarnation.send_replace(Some(incarnation));
             }
             Some(Ok(outcome)) => {
-                tracing::warn!(?outcome, "the cluster does not accept this node");
+                tracing::warn!(?outcome, "the cluster rejected this node's startup");
                 return Uuid::new_v4();
             }
             Some(Err(error)) => {
-                tracing::debug!(error, "cannot write the start of this node to the log")
+                tracing::debug!(error, "cannot write this node's startup to the log")
             }
-            None => tracing::debug!("timed out writing the start of this node to the log"),
+            None => tracing::debug!("timed out writing this node's startup to the log"),
         }
         id
     }
@@ -165,7 +165,7 @@ impl<G: RaftMember> Announcer<G> {
             .map_err(describe)?;
         self.group.wait_applied(index).await;
         let outcome = self.views.load().requests.recall(RequestId(id), None);
-        outcome.ok_or_else(|| "the result is not known".to_owned())
+        outcome.ok_or_else(|| "the outcome of the request is unknown".to_owned())
     }
 
     /// Reports the address to every member and seed, and checks that this node is still a member.

@@ -177,7 +177,7 @@ impl<G: RaftCandidate> FastFailover<G> {
                     );
                     return true;
                 }
-                Some(Err(error)) => tracing::debug!(leader, %error, "the leader cannot be pinged"),
+                Some(Err(error)) => tracing::debug!(leader, %error, "cannot ping the leader"),
                 None => return false,
             }
         }
@@ -218,7 +218,7 @@ impl<G: RaftCandidate> FastFailover<G> {
             () = self.group.wait_for_leader(|now, _| now != Some(leader)) => {}
             () = recovered => {}
             () = agreed => {
-                tracing::warn!(leader, "a majority gets no answer from the leader");
+                tracing::warn!(leader, "a majority of the voters cannot reach the leader");
                 self.campaign_in_turn(leader, allowance).await;
             }
         }

@@ -113,7 +113,7 @@ impl JoiningNode {
         });
         if let Some((seed, seeds)) = different {
             return BootstrapStep::Wait(format!(
-                "{} has another list of seeds: {seeds}",
+                "{} has a different seed list: {seeds}",
                 self.seeds[seed]
             ));
         }
@@ -126,7 +126,7 @@ impl JoiningNode {
             };
             let founder = founder.map_or("nobody", String::as_str);
             return BootstrapStep::Wait(format!(
-                "{founder} to create the cluster, or for a seed that has one; this node is {}{note}",
+                "{founder} to create the cluster, or for a seed that is already in a cluster; this node is {}{note}",
                 self.advertise
             ));
         }
@@ -134,7 +134,7 @@ impl JoiningNode {
         if present >= self.expect {
             BootstrapStep::CreateCluster
         } else {
-            BootstrapStep::Wait(format!("{} seeds; {present} are there", self.expect))
+            BootstrapStep::Wait(format!("{} seeds; {present} are reachable", self.expect))
         }
     }
 
@@ -209,7 +209,7 @@ impl JoiningNode {
         });
         other.map_or(Ok(()), |(seed, other)| {
             let seed = &self.seeds[*seed];
-            Err(format!("its data is of the cluster {own}, but {seed} is in another cluster, {other}; if the others have skipped a log entry, run the same `hearth recover --skip-entry` on it; otherwise give it an empty data directory"))
+            Err(format!("its data belongs to cluster {own}, but {seed} is in another cluster, {other}; if the others have skipped a log entry, run the same `hearth recover --skip-entry` on it; otherwise give it an empty data directory"))
         })
     }
 
@@ -424,7 +424,7 @@ mod tests {
     fn seeds_with_different_lists_create_nothing() {
         let other = SeedStatus::NoCluster("a:1,b:1".to_owned(), 2);
         assert!(
-            matches!(blank("a:1").next_step(&[(1, other), (2, same())]), BootstrapStep::Wait(reason) if reason.contains("another list"))
+            matches!(blank("a:1").next_step(&[(1, other), (2, same())]), BootstrapStep::Wait(reason) if reason.contains("different seed list"))
         );
     }
 }

@@ -163,7 +163,7 @@ fn check_not_duplicate(
     match verdict {
         ProcessVerdict::Accepted => Ok(()),
         ProcessVerdict::Pending => Err(HeartbeatError::Temporary(
-            "another process ran as the same node a moment ago".to_owned(),
+            "another process has recently used this node's identity".to_owned(),
         )),
         ProcessVerdict::Duplicate => Err(HeartbeatError::Removed(DUPLICATE_PROCESS.to_owned())),
     }

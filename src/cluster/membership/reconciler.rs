@@ -84,9 +84,13 @@ impl LastLogged {
         match done {
             Ok(()) => self.failed_action = None,
             Err(error) if self.failed_action.replace(action) != Some(action) => {
-                tracing::info!(?action, error, "an action failed and will be tried again")
+                tracing::info!(
+                    ?action,
+                    error,
+                    "a reconciliation action failed and will be retried"
+                )
             }
-            Err(error) => tracing::debug!(?action, error, "the action failed again"),
+            Err(error) => tracing::debug!(?action, error, "the reconciliation action failed again"),
         }
     }
 }
@@ -252,7 +256,7 @@ impl<G: RaftMember> Reconciler<G> {
                     .map_err(|error| error.to_string())?;
                 tracing::info!(
                     format,
-                    "every member knows this store format: writing it from now on"
+                    "upgraded the store format, which all members now support"
                 );
                 Ok(())
             }

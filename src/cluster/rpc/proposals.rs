@@ -82,7 +82,7 @@ async fn run(mut client: ClusterClient<Channel>, mut queue: mpsc::Receiver<Pendi
         Err(status) => return tracing::debug!(?status, "cannot send proposals"),
     };
     if let Err(status) = exchange(&mut queue, &out, responses).await {
-        tracing::debug!(%status, "the stream of proposals broke");
+        tracing::debug!(%status, "the proposal stream failed");
     }
 }
 
@@ -99,11 +99,11 @@ async fn exchange(
                     return Ok(()); // the `ProposalStream` was dropped
                 }
                 for message in messages(batch.drain(..), &mut tickets, &mut waiting) {
-                    out.send(message).await.map_err(|_| Status::unavailable("the stream of proposals is closed"))?;
+                    out.send(message).await.map_err(|_| Status::unavailable("the proposal stream is closed"))?;
                 }
             }
             received = responses.message() => {
-                let received = received?.ok_or_else(|| Status::unavailable("the leader ended the stream of proposals"))?;
+                let received = received?.ok_or_else(|| Status::unavailable("the leader closed the proposal stream"))?;
                 for Answer { ticket, index } in received.answers {
                     let waiter = waiting.remove(&ticket);
                     let _ = waiter.map(|waiter| waiter.send(index)); // the caller may have given up

@@ -175,7 +175,7 @@ impl Backup {
             missing += u64::from(!self.files.copy(&hash, |chunk| writer.file(&hash, chunk))?);
         }
         if missing > 0 {
-            tracing::warn!(missing, "a backup lacks uploaded files");
+            tracing::warn!(missing, "the backup is missing some uploaded files");
         }
         Ok(())
     }

@@ -123,7 +123,7 @@ impl Log {
         }
         if index != self.next {
             let text = format!(
-                "entry {index} would leave a hole after {}",
+                "entry {index} would leave a gap in the log after {}",
                 self.next.saturating_sub(1)
             );
             return Err(io::Error::new(io::ErrorKind::InvalidInput, text));

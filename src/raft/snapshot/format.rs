@@ -191,7 +191,7 @@ impl<R: Read> SnapshotReader<R> {
                 [TRAILER_TAG] => return self.trailer().map(|()| None),
                 [other] => {
                     return Err(damaged(format_args!(
-                        "part {other} of a snapshot is not known"
+                        "a snapshot has a section of unknown type {other}"
                     )));
                 }
             }
@@ -217,7 +217,9 @@ impl<R: Read> SnapshotReader<R> {
     fn next_chunk(&mut self) -> io::Result<()> {
         let raw = u32::from_be_bytes(self.input.array()?) as usize;
         if raw > CHUNK_MAX {
-            return Err(damaged(format_args!("a chunk of {raw} bytes")));
+            return Err(damaged(format_args!(
+                "a snapshot chunk has an invalid size of {raw} bytes"
+            )));
         }
         let compressed = self.input.block(CHUNK_MAX)?;
         let chunk = lz4_flex::block::decompress(&compressed, raw).map_err(damaged)?;
@@ -246,7 +248,7 @@ impl<R: Read> SnapshotReader<R> {
             ));
         }
         if self.input.inner.read(&mut [0])? != 0 {
-            return Err(damaged("a snapshot has bytes after its end"));
+            return Err(damaged("a snapshot has trailing bytes"));
         }
         self.ended = true;
         Ok(())
@@ -291,7 +293,9 @@ fn array<const N: usize>(input: &mut impl Read) -> io::Result<[u8; N]> {
 fn block(input: &mut impl Read, max: usize) -> io::Result<Vec<u8>> {
     let length = u32::from_be_bytes(array(input)?) as usize;
     if length > max {
-        return Err(damaged(format_args!("a part of {length} bytes")));
+        return Err(damaged(format_args!(
+            "a snapshot section has an invalid length of {length} bytes"
+        )));
     }
     let mut bytes = Vec::new();
     input.take(length as u64).read_to_end(&mut bytes)?;

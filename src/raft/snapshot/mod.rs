@@ -82,7 +82,7 @@ impl SnapshotFile {
         if found == *meta {
             Ok(())
         } else {
-            Err(damaged("a snapshot is not the one that was announced"))
+            Err(damaged("the received snapshot does not match its metadata"))
         }
     }
 }

@@ -428,7 +428,7 @@ async fn a_damaged_or_wrong_snapshot_changes_nothing() {
     corrupt[last] ^= 1;
     for (file, expected) in [
         (corrupt, "does not match its digest"),
-        (file(999), "not the one that was announced"),
+        (file(999), "does not match its metadata"),
     ] {
         let refused = client_of_node_9(&first)
             .install_snapshot(tokio_stream::iter(parts(file)))

@@ -209,7 +209,10 @@ async fn an_interrupted_recovery_must_be_completed_before_the_node_starts() {
     fs::copy(&aside, &file).unwrap();
 
     let error = start_error(dir.path(), &SLED).await;
-    assert!(error.contains("cut short: run `hearth recover`"), "{error}");
+    assert!(
+        error.contains("was interrupted: run `hearth recover`"),
+        "{error}"
+    );
     let stopped = StoppedNode::open_with(dir.path(), &SLED).unwrap();
     assert_eq!(stopped.voters(), [1]);
     assert_eq!(stopped.recover().await.unwrap(), cluster);

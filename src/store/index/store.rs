@@ -113,7 +113,7 @@ impl IndexStore {
         let Some(stored) = self.entries_by_key.get(POSITION_KEY).map_err(to_io_error)? else {
             return Ok(IndexPosition::default());
         };
-        let wrong = || damaged("the position of the index");
+        let wrong = || damaged("the archive index has a malformed position record");
         let (next, checksum) = stored.split_first_chunk().ok_or_else(wrong)?;
         Ok(IndexPosition {
             next: u64::from_be_bytes(*next),
@@ -213,7 +213,7 @@ fn key(index_key: IndexKey, id: u64) -> [u8; INDEX_KEY_LEN + 8] {
 fn id_of(key: &[u8]) -> io::Result<u64> {
     let id = key.get(INDEX_KEY_LEN..).and_then(|id| id.try_into().ok());
     id.map(u64::from_be_bytes)
-        .ok_or_else(|| damaged("a key of the index"))
+        .ok_or_else(|| damaged("the archive index has a malformed key"))
 }
 
 fn to_io_error(error: fjall::Error) -> io::Error {

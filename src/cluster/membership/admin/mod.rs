@@ -170,7 +170,7 @@ impl<G: RaftMember> MembershipAdmin<G> {
             .filter(|(other, _)| *other != cluster)
         {
             return Err(refused(format!(
-                "this node has data of another cluster, {other}, not of {cluster}; if the others have skipped a log entry, run the same `hearth recover --skip-entry` on it; otherwise give it an empty data directory"
+                "this node's data belongs to another cluster, {other}, not to {cluster}; if the others have skipped a log entry, run the same `hearth recover --skip-entry` on it; otherwise give it an empty data directory"
             )));
         }
         self.check_format(applicant)
@@ -188,12 +188,12 @@ impl<G: RaftMember> MembershipAdmin<G> {
         let (term, now) = (self.group.raft_status().term, self.group.now());
         if now.saturating_sub(self.heartbeats.leader_since(term, now)) <= EXIT_TIMEOUT {
             return Err(temporary(
-                "the new leader has not heard of every process yet",
+                "the new leader is still collecting heartbeats to detect duplicate nodes",
             ));
         }
         if self.heartbeats.has_other_process(member, process_id, now) {
             return Err(temporary(
-                "another process ran as the same node a moment ago",
+                "another process has recently used this node's identity",
             ));
         }
         Ok(())
@@ -215,7 +215,7 @@ impl<G: RaftMember> MembershipAdmin<G> {
     async fn add(&self, applicant: &Applicant) -> Result<NodeId, AdminError> {
         if self.group.members().len() >= nodes::MAX_NODES {
             return Err(refused(format!(
-                "the cluster has {} members already",
+                "the cluster has reached its limit of {} members",
                 nodes::MAX_NODES
             )));
         }
@@ -275,11 +275,11 @@ impl<G: RaftMember> MembershipAdmin<G> {
         };
         let members = self.group.members();
         if members.len() < self.awaited_members.load(Ordering::Relaxed) {
-            return Err(temporary("not every seed has joined"));
+            return Err(temporary("some seeds have not joined yet"));
         }
         self.awaited_members.store(0, Ordering::Relaxed);
         if !members.iter().all(reads) {
-            return Err(temporary("not every member knows this format"));
+            return Err(temporary("some members do not support this store format"));
         }
         let payload = local_node::encode(
             &self.group,
@@ -318,7 +318,7 @@ impl<G: RaftMember> MembershipAdmin<G> {
         let _guard = self.change_lock.lock().await;
         self.change(ChangeMembers::AddVoterIds(BTreeSet::from([id])))
             .await?;
-        tracing::info!(node = id, "a node became a voter");
+        tracing::info!(node = id, "promoted a node to voter");
         Ok(())
     }
 
@@ -338,7 +338,7 @@ impl<G: RaftMember> MembershipAdmin<G> {
         tracing::info!(
             old,
             new,
-            "a node became a voter in place of one that lost its data"
+            "promoted a node to voter, replacing one that lost its data"
         );
         Ok(())
     }

@@ -106,14 +106,14 @@ impl Defragmenter {
         let Some(ended) = self.running.take_if(|running| running.thread.is_finished()) else {
             return Ok(None);
         };
-        let panicked = |_| io::Error::other("its thread has panicked");
+        let panicked = |_| io::Error::other("the defragmentation thread panicked");
         let Some(copy) = ended.thread.join().map_err(panicked)?? else {
             return Ok(None);
         };
         ended.task.catch_up(&copy)?;
         let after = copy.length()?;
         self.due_at = due_after(after);
-        tracing::info!(before = length, after, "the store is defragmented");
+        tracing::info!(before = length, after, "defragmented the store");
         Ok(Some(copy))
     }
 
@@ -233,7 +233,7 @@ impl CopyTask {
 
     fn take_changed(&self) -> io::Result<BTreeSet<Vec<u8>>> {
         let taken = self.changed().as_mut().map(std::mem::take);
-        taken.ok_or_else(|| io::Error::other("the copy does not keep up with the writes"))
+        taken.ok_or_else(|| io::Error::other("the copy cannot keep up with the write rate"))
     }
 
     fn changed(&self) -> MutexGuard<'_, Option<BTreeSet<Vec<u8>>>> {

@@ -41,7 +41,7 @@ pub(super) fn prepare(dir: &Path, has_store: bool) -> io::Result<()> {
         return Err(io::Error::new(
             io::ErrorKind::StorageFull,
             format!(
-                "its disk has {} KiB free, but a start needs {} KiB; nothing is changed: make room and start again",
+                "its disk has {} KiB free, but startup needs {} KiB; nothing was changed: free up disk space and start again",
                 free / 1024,
                 needed.div_ceil(1024)
             ),

@@ -180,7 +180,10 @@ fn read_values(
 
 fn join_chunks(db: &Db, space: Keyspace, key: u64, chunks: &Chunks) -> io::Result<Bytes> {
     if chunks.length > MAX_VALUE {
-        return Err(damaged(format_args!("a value of {} bytes", chunks.length)));
+        return Err(damaged(format_args!(
+            "a value has an invalid length of {} bytes",
+            chunks.length
+        )));
     }
     let mut value = BytesMut::new();
     for chunk in 0..chunks.count {
@@ -198,7 +201,7 @@ fn join_chunks(db: &Db, space: Keyspace, key: u64, chunks: &Chunks) -> io::Resul
     }
     if Chunks::of(chunks.count, &value) != *chunks {
         return Err(damaged(format_args!(
-            "the chunks of key {key} do not add up"
+            "the chunks of key {key} do not match their length and checksum"
         )));
     }
     Ok(value.freeze())

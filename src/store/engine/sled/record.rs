@@ -93,7 +93,9 @@ pub(super) fn first_key(record_key: &[u8]) -> io::Result<Option<u64>> {
             Ok(Some(u64::from_be_bytes(key)))
         }
         13 => Ok(None),
-        n => Err(damaged(format_args!("a key of {n} bytes"))),
+        n => Err(damaged(format_args!(
+            "a key has an invalid length of {n} bytes"
+        ))),
     }
 }
 
