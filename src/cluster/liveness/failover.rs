@@ -23,9 +23,9 @@ use hearth_actors::Views;
 use hearth_raft::NodeId;
 use tokio::sync::Notify;
 
-use super::MAX_ROUND_TRIP;
 use crate::openraft_group::OpenraftGroup;
 use crate::raft_group::RaftCandidate;
+use crate::rpc::MAX_ROUND_TRIP;
 
 /// How long the response to a ping is delayed, which paces the pings.
 const PING_INTERVAL: Duration = Duration::from_millis(100);
@@ -177,7 +177,7 @@ impl<G: RaftCandidate> FastFailover<G> {
                     );
                     return true;
                 }
-                Some(Err(error)) => tracing::debug!(leader, %error, "the leader cannot be pinged"),
+                Some(Err(error)) => tracing::debug!(leader, %error, "cannot ping the leader"),
                 None => return false,
             }
         }
@@ -218,7 +218,7 @@ impl<G: RaftCandidate> FastFailover<G> {
             () = self.group.wait_for_leader(|now, _| now != Some(leader)) => {}
             () = recovered => {}
             () = agreed => {
-                tracing::warn!(leader, "a majority gets no answer from the leader");
+                tracing::warn!(leader, "a majority of the voters cannot reach the leader");
                 self.campaign_in_turn(leader, allowance).await;
             }
         }

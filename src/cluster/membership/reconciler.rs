@@ -14,15 +14,15 @@ use hearth_state::nodes::Command as Nodes;
 use uuid::Uuid;
 
 use super::admin::{AdminError, MembershipAdmin};
+use super::file_guard::{Change, FileGuard};
 use super::heartbeats::{Heartbeat, HeartbeatTable};
 use super::plan::{Action, ClusterView, MISSED_HEARTBEAT_AFTER, MemberView, Planner, Timeouts};
-use crate::files::{Change, FileGuard};
-use crate::liveness::MAX_ROUND_TRIP;
 use crate::local_node;
 use crate::local_node::LocalNode;
 use crate::openraft_group::OpenraftGroup;
 use crate::raft_group::GroupMember;
 use crate::raft_group::{RaftMember, RaftStatus};
+use crate::rpc::MAX_ROUND_TRIP;
 
 const INTERVAL: Duration = Duration::from_millis(200);
 /// Long enough for a refused connection to be reported from the farthest node.
@@ -84,9 +84,13 @@ impl LastLogged {
         match done {
             Ok(()) => self.failed_action = None,
             Err(error) if self.failed_action.replace(action) != Some(action) => {
-                tracing::info!(?action, error, "an action failed and will be tried again")
+                tracing::info!(
+                    ?action,
+                    error,
+                    "a reconciliation action failed and will be retried"
+                )
             }
-            Err(error) => tracing::debug!(?action, error, "the action failed again"),
+            Err(error) => tracing::debug!(?action, error, "the reconciliation action failed again"),
         }
     }
 }
@@ -252,7 +256,7 @@ impl<G: RaftMember> Reconciler<G> {
                     .map_err(|error| error.to_string())?;
                 tracing::info!(
                     format,
-                    "every member knows this store format: writing it from now on"
+                    "upgraded the store format, which all members now support"
                 );
                 Ok(())
             }
