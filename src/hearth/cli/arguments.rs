@@ -11,6 +11,7 @@ use hearth_rest::entities;
 use hearth_rest::routes::{Endpoint, Parameter, RequestKind};
 use serde_json::Value;
 
+use super::output::SUBSCRIPTIONS;
 use super::verb::{BodySource, ConfirmPolicy, Verb};
 
 /// Ids of the arguments that do not come from the API.
@@ -34,9 +35,6 @@ pub enum FieldKind {
     /// A roster subscription state, by name.
     Subscription,
 }
-
-/// The names of the `subscriptionType` values, indexed by number.
-pub const SUBSCRIPTIONS: [&str; 4] = ["none", "to", "from", "both"];
 
 /// A field of an entity.
 #[derive(Clone, Debug)]

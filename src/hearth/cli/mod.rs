@@ -3,6 +3,7 @@
 mod arguments;
 mod client;
 mod commands;
+mod confirmation;
 mod connect_options;
 mod context;
 mod failure;
@@ -29,7 +30,7 @@ use hearth_base::config::{Config, ConfigError};
 use hearth_base::jid::Domain;
 use hearth_base::telemetry::journal;
 use hearth_base::version;
-use resources::RESOURCES;
+use resources::{RESOURCES, Resource};
 
 /// Hearth: the Openfire REST API on a cluster without a single point of failure.
 #[derive(Debug, Parser)]
@@ -155,7 +156,7 @@ impl Settings {
 
 /// The complete clap command tree.
 fn command() -> clap::Command {
-    let of_resource = |resource: &&verb::Resource| resource.command();
+    let of_resource = |resource: &&Resource| resource.command();
     Cli::command().subcommands(RESOURCES.iter().map(of_resource))
 }
 

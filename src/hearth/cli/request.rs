@@ -9,8 +9,10 @@ use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use serde_json::{Map, Value};
 use ureq::http::{Method, header};
 
-use super::arguments::{FILE, Field, FieldKind, SUBSCRIPTIONS, parameters, query_id};
+use super::arguments::{FILE, Field, FieldKind, parameters, query_id};
 use super::client::{ApiRequest, ApiResponse, Body};
+use super::confirmation::confirm;
+use super::output::SUBSCRIPTIONS;
 use super::pagination::Pages;
 use super::prompt;
 use super::shell::CommandContext;
@@ -29,18 +31,18 @@ pub fn run(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<
     let last = verb.positional().pop().unwrap_or_default();
     if !verb.many {
         let name = text(matches, last);
-        shell.confirm(verb, matches, name.as_slice())?;
+        confirm(shell, verb, matches, name.as_slice())?;
         return run_once(shell, verb, matches, &|id| text(matches, id));
     }
     let names: Vec<String> = texts(matches, last);
-    shell.confirm(verb, matches, &names)?;
+    confirm(shell, verb, matches, &names)?;
     names.iter().try_for_each(|name| {
         let named = |id: &str| match id == last {
             true => Some(name.clone()),
             false => text(matches, id),
         };
         run_once(shell, verb, matches, &named)?;
-        shell.done(verb, name);
+        shell.done(verb.name, name);
         Ok(())
     })
 }
@@ -90,7 +92,7 @@ fn run_once(
         ResponseKind::Nothing if verb.many => Ok(()),
         ResponseKind::Nothing => {
             let first = verb.positional().first().and_then(|id| names(id));
-            shell.done(verb, &first.unwrap_or_default());
+            shell.done(verb.name, &first.unwrap_or_default());
             Ok(())
         }
         ResponseKind::Vcard if response.status() == 204 => {

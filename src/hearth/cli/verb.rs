@@ -4,16 +4,13 @@
 //! Arguments are derived from the route table and the entity schemas, so a command takes only a few
 //! lines and picks up new API parameters automatically.
 
-use clap::{Arg, ArgMatches, Args, Command, FromArgMatches};
+use clap::{Arg, ArgMatches};
 pub use hearth_rest::routes::Base;
 use hearth_rest::routes::{Endpoint, Route};
 use serde_json::Value;
 
 use super::Failure;
-use super::arguments::DRY_RUN;
-use super::connect_options::ConnectOptions;
-use super::output::Output;
-use super::request;
+use super::output::Column;
 use super::shell::CommandContext;
 
 /// An endpoint as the route table names it, such as `GET /users/{username}`.
@@ -41,9 +38,6 @@ impl Target {
         })
     }
 }
-
-/// A table column: its header, and the field it shows.
-pub type Column = (&'static str, &'static str);
 
 /// The confirmation that a command requires before an irreversible change.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -103,7 +97,8 @@ pub struct Verb {
     pub form: BodySource,
     /// Additional arguments that do not come from the endpoint.
     pub more: fn() -> Vec<Arg>,
-    pub run: Run,
+    /// A custom handler. Without one, the command sends the request and prints the response.
+    pub run: Option<Run>,
 }
 
 macro_rules! with {
@@ -131,7 +126,7 @@ impl Verb {
             care: ConfirmPolicy::None,
             form: BodySource::New,
             more: Vec::new,
-            run: request::run,
+            run: None,
         }
     }
 
@@ -144,7 +139,12 @@ impl Verb {
         care: ConfirmPolicy,
         form: BodySource,
         more: fn() -> Vec<Arg>,
-        run: Run,
+    }
+
+    /// Sets a custom handler.
+    pub const fn run(mut self, run: Run) -> Self {
+        self.run = Some(run);
+        self
     }
 
     /// See [`Verb::prompts`].
@@ -175,61 +175,4 @@ methods!(get "GET", post "POST", put "PUT", delete "DELETE");
 
 pub const fn verb(name: &'static str, about: &'static str, target: Target) -> Verb {
     Verb::new(name, about, target)
-}
-
-/// The commands for one kind of resource.
-#[derive(Debug)]
-pub struct Resource {
-    /// In the singular.
-    pub name: &'static str,
-    /// Former names, which still work but are not in the help.
-    pub aliases: &'static [&'static str],
-    pub about: &'static str,
-    pub verbs: &'static [Verb],
-}
-
-impl Resource {
-    /// The clap command, with one subcommand per verb. A two-word verb is nested under its first
-    /// word.
-    pub fn command(&self) -> Command {
-        let mut command = Command::new(self.name)
-            .aliases(self.aliases.iter().copied())
-            .about(self.about)
-            .subcommand_required(true)
-            .arg_required_else_help(true);
-        for verb in self.verbs {
-            command = match verb.name.split_once(' ') {
-                None => command.subcommand(verb.command()),
-                Some((first, _)) if command.find_subcommand(first).is_some() => {
-                    command.mut_subcommand(first, |group| group.subcommand(verb.command()))
-                }
-                Some((first, _)) => {
-                    let group = Command::new(first).about(format!("Manage {} {first}s", self.name));
-                    command.subcommand(group.subcommand_required(true).subcommand(verb.command()))
-                }
-            };
-        }
-        Output::augment_args(ConnectOptions::augment_args(command))
-    }
-
-    pub fn run(&self, matches: &ArgMatches) -> Result<(), Failure> {
-        let (mut name, mut sub_matches) = (String::new(), matches);
-        while let Some((word, more)) = sub_matches.subcommand() {
-            name = format!("{name} {word}");
-            sub_matches = more;
-        }
-        let verb = self
-            .verbs
-            .iter()
-            .find(|verb| verb.name == name.trim_start());
-        let verb = verb.ok_or("there is no such command")?;
-        let is_dry_run = matches!(sub_matches.try_get_one::<bool>(DRY_RUN), Ok(Some(true)));
-        let shell = CommandContext {
-            client: ConnectOptions::from_arg_matches(sub_matches)?
-                .client()?
-                .with_dry_run(is_dry_run),
-            output: Output::from_arg_matches(sub_matches)?,
-        };
-        (verb.run)(&shell, verb, sub_matches)
-    }
 }

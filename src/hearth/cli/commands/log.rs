@@ -9,8 +9,7 @@ use serde_json::{Value, json};
 
 use super::recover::{close, open};
 use crate::cli::Failure;
-use crate::cli::output::Output;
-use crate::cli::verb::Column;
+use crate::cli::output::{Column, Output};
 
 const COLUMNS: &[Column] = &[
     ("INDEX", "index"),

@@ -10,8 +10,8 @@ use ureq::http::Method;
 use crate::cli::Failure;
 use crate::cli::client::ApiRequest;
 use crate::cli::connect_options::ConnectOptions;
-use crate::cli::output::Output;
-use crate::cli::verb::{Column, Target, get};
+use crate::cli::output::{Column, Output};
+use crate::cli::verb::{Target, get};
 
 pub const CHANGES_TARGET: Target = get("/changes").own();
 

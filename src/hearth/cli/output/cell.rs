@@ -4,7 +4,8 @@ use chrono::{DateTime, SecondsFormat};
 use hearth_base::single_line::escaped;
 use serde_json::Value;
 
-use crate::cli::arguments::SUBSCRIPTIONS;
+/// The names of the `subscriptionType` values, indexed by number.
+pub const SUBSCRIPTIONS: [&str; 4] = ["none", "to", "from", "both"];
 
 /// Formats a value. Its field name, `key`, distinguishes timestamps from other numbers.
 pub fn text(key: &str, value: &Value) -> String {

@@ -9,7 +9,7 @@ mod table;
 
 use std::io::{self, BufWriter, IsTerminal, Read, Write};
 
-pub use cell::text;
+pub use cell::{SUBSCRIPTIONS, text};
 use clap::Args;
 use items::{each_item, fields_of};
 use pretty::Pretty;
@@ -17,7 +17,9 @@ use serde_json::Value;
 use table::{Destination, Table};
 
 use super::Failure;
-use super::verb::Column;
+
+/// A table column: its header, and the field it shows.
+pub type Column = (&'static str, &'static str);
 
 #[derive(Args, Clone, Debug, Default)]
 pub struct Output {

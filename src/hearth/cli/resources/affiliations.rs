@@ -51,6 +51,6 @@ fn set(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(), 
     let jids = texts(matches, "members");
     let request = build_request(verb.target, &path)?.json(&json!({ list.as_str(): jids }));
     shell.client.execute(&request)?;
-    shell.done(verb, &list);
+    shell.done(verb.name, &list);
     Ok(())
 }

@@ -5,10 +5,11 @@ use std::time::Duration;
 use clap::ArgMatches;
 use serde_json::Value;
 
+use super::Resource;
 use crate::cli::Failure;
 use crate::cli::request::{self, build_request, path};
 use crate::cli::shell::CommandContext;
-use crate::cli::verb::{Resource, Verb, get, verb};
+use crate::cli::verb::{Verb, get, verb};
 
 const LOG: &str = "/logs/security";
 /// How often `follow` polls for new entries.

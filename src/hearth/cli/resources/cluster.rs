@@ -3,12 +3,12 @@
 use clap::ArgMatches;
 use serde_json::Value;
 
-use super::{next, status};
+use super::{Resource, next, status};
 use crate::cli::Failure;
-use crate::cli::output::text;
+use crate::cli::output::{Column, text};
 use crate::cli::request;
 use crate::cli::shell::CommandContext;
-use crate::cli::verb::{Column, ConfirmPolicy, Resource, Target, Verb, delete, get, post, verb};
+use crate::cli::verb::{ConfirmPolicy, Target, Verb, delete, get, post, verb};
 
 pub static CLUSTER: Resource = Resource {
     name: "cluster",

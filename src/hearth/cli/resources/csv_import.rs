@@ -14,6 +14,7 @@ use hearth_service::csv_import::CsvImportSummary;
 use crate::cli::Failure;
 use crate::cli::arguments::query_id;
 use crate::cli::client::{ApiRequest, Body};
+use crate::cli::confirmation::confirm;
 use crate::cli::prompt;
 use crate::cli::request::{build_request, path, query, text};
 use crate::cli::shell::CommandContext;
@@ -64,7 +65,7 @@ fn import(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(
     if std::io::stderr().is_terminal() && !shell.output.is_quiet() {
         eprint!("{preview}");
     }
-    shell.confirm(verb, matches, &[file.display().to_string()])?;
+    confirm(shell, verb, matches, &[file.display().to_string()])?;
     let passwords = generated.to_csv(&preview.created);
     if !passwords.is_empty() {
         let file = save_passwords(matches.get_one::<PathBuf>(PASSWORDS), &passwords)?;

@@ -6,9 +6,10 @@ use std::time::Duration;
 use clap::{Arg, ArgMatches, value_parser};
 use serde_json::{Value, json};
 
+use super::Resource;
 use crate::cli::request::{build_request, path, query, text};
 use crate::cli::shell::CommandContext;
-use crate::cli::verb::{Resource, Verb, post, verb};
+use crate::cli::verb::{Verb, post, verb};
 use crate::cli::{Failure, Status, prompt, refusal};
 
 pub static DIRECTORY: Resource = Resource {

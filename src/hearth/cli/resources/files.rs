@@ -1,6 +1,7 @@
 //! `hearth file`: lists and deletes uploaded files.
 
-use crate::cli::verb::{ConfirmPolicy, Resource, Verb, delete, get, verb};
+use super::Resource;
+use crate::cli::verb::{ConfirmPolicy, Verb, delete, get, verb};
 
 pub static FILES: Resource = Resource {
     name: "file",

@@ -1,7 +1,8 @@
 //! `hearth group`: groups of users.
 
+use super::Resource;
 use crate::cli::request::current;
-use crate::cli::verb::{BodySource, ConfirmPolicy, Resource, Verb, delete, get, post, put, verb};
+use crate::cli::verb::{BodySource, ConfirmPolicy, Verb, delete, get, post, put, verb};
 
 const GROUP: &str = "/groups/{groupName}";
 const MEMBER: &str = "/users/{username}/groups/{groupName}";

@@ -10,14 +10,15 @@ use hearth_migrate::json_lines::reject_array;
 use hearth_service::csv_import::Notices;
 use serde_json::{Map, Value};
 
-use super::csv_import;
+use super::{Resource, csv_import};
 use crate::cli::Failure;
 use crate::cli::client::Body;
+use crate::cli::output::Column;
 use crate::cli::progress::Ticker;
 use crate::cli::prompt;
 use crate::cli::request::{build_request, path, query};
 use crate::cli::shell::CommandContext;
-use crate::cli::verb::{Column, ConfirmPolicy, Resource, Target, Verb, delete, get, post, verb};
+use crate::cli::verb::{ConfirmPolicy, Target, Verb, delete, get, post, verb};
 
 const ALL: &str = "/jobs";
 const ONE: &str = "/jobs/{job}";

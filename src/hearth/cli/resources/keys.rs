@@ -3,14 +3,13 @@
 use clap::{Arg, ArgMatches, value_parser};
 use serde_json::{Map, Value, json};
 
-use super::permissions;
+use super::{Resource, permissions};
 use crate::cli::Failure;
 use crate::cli::client::Body;
+use crate::cli::output::Column;
 use crate::cli::request::{build_request, current, path, text};
 use crate::cli::shell::CommandContext;
-use crate::cli::verb::{
-    Column, ConfirmPolicy, Resource, Target, Verb, delete, get, post, put, verb,
-};
+use crate::cli::verb::{ConfirmPolicy, Target, Verb, delete, get, post, put, verb};
 
 const KEYS: &str = "/keys";
 const KEY: &str = "/keys/{name}";
@@ -158,7 +157,7 @@ fn edit(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(),
     apply_options(&mut body, matches);
     let path = path(verb.target, |id| text(matches, id))?;
     send(shell, (verb.target, &path), body.into(), before.tag)?;
-    shell.done(verb, &text(matches, "{name}").unwrap_or_default());
+    shell.done(verb.name, &text(matches, "{name}").unwrap_or_default());
     Ok(())
 }
 

@@ -1,6 +1,7 @@
 //! `hearth message`: announcements and offline message counts.
 
-use crate::cli::verb::{ConfirmPolicy, Resource, Verb, get, post, verb};
+use super::Resource;
+use crate::cli::verb::{ConfirmPolicy, Verb, get, post, verb};
 
 pub static MESSAGES: Resource = Resource {
     name: "message",

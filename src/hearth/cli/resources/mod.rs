@@ -16,6 +16,7 @@ mod personal;
 mod properties;
 mod pubsub;
 mod quotas;
+mod resource;
 mod rooms;
 mod rosters;
 mod services;
@@ -27,7 +28,7 @@ mod users;
 mod vcards;
 mod webhooks;
 
-use super::verb::Resource;
+pub use resource::Resource;
 
 /// All resources, in the order of the help.
 pub static RESOURCES: &[&Resource] = &[

@@ -8,9 +8,10 @@ use clap::{Arg, ArgAction, ArgMatches, value_parser};
 use hearth_cluster::restart::{self, Candidate, RestartBlocker};
 use serde_json::Value;
 
+use crate::cli::output::Column;
 use crate::cli::request::{build_request, path};
 use crate::cli::shell::CommandContext;
-use crate::cli::verb::{Column, Verb};
+use crate::cli::verb::Verb;
 use crate::cli::{Failure, Status, refusal, time};
 
 /// How often the cluster is polled.

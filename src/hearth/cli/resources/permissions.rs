@@ -100,6 +100,6 @@ fn grant(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<()
     let path = path(verb.target, |id| text(matches, id))?;
     let request = build_request(verb.target, &path)?.json(&body.into());
     shell.client.execute(&request)?;
-    shell.done(verb, &text(matches, "{username}").unwrap_or_default());
+    shell.done(verb.name, &text(matches, "{username}").unwrap_or_default());
     Ok(())
 }

@@ -9,6 +9,7 @@ use clap::{Arg, ArgMatches, value_parser};
 use crate::cli::Failure;
 use crate::cli::arguments::YES;
 use crate::cli::commands::backup::target::OutputFile as NewFile;
+use crate::cli::confirmation::confirm;
 use crate::cli::progress::Progress;
 use crate::cli::prompt;
 use crate::cli::request::{self, build_request, path, text};
@@ -45,7 +46,7 @@ pub fn export(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Resu
         &mut file,
     )?;
     file.finish()?;
-    shell.done(verb, &name);
+    shell.done(verb.name, &name);
     Ok(())
 }
 
@@ -60,7 +61,7 @@ pub fn erase(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Resul
         shell.output.record(found.reader())?;
     }
     let name = text(matches, "{username}");
-    shell.confirm(verb, matches, name.as_slice())?;
+    confirm(shell, verb, matches, name.as_slice())?;
     let mut erasure = slow_request(verb.target)?;
     erasure.path += &request::query(verb.target, matches)?;
     shell

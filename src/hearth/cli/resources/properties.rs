@@ -5,11 +5,12 @@ use std::path::Path;
 use clap::ArgMatches;
 use serde_json::{Value, json};
 
+use super::Resource;
 use crate::cli::Failure;
 use crate::cli::prompt;
 use crate::cli::request::{build_request, path, text};
 use crate::cli::shell::CommandContext;
-use crate::cli::verb::{ConfirmPolicy, Resource, Verb, delete, get, post, put, verb};
+use crate::cli::verb::{ConfirmPolicy, Verb, delete, get, post, put, verb};
 
 const PROPERTIES: &str = "/system/properties";
 const PROPERTY: &str = "/system/properties/{propertyKey}";
@@ -65,6 +66,6 @@ fn set(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(), 
     shell
         .client
         .execute(&request.json(&json!({ "key": key, "value": value })))?;
-    shell.done(verb, &key);
+    shell.done(verb.name, &key);
     Ok(())
 }

@@ -1,6 +1,7 @@
 //! `hearth pubsub`: inspects and removes PubSub and PEP nodes and items.
 
-use crate::cli::verb::{ConfirmPolicy, Resource, Verb, delete, get, verb};
+use super::Resource;
+use crate::cli::verb::{ConfirmPolicy, Verb, delete, get, verb};
 
 const NODE: &str = "/pubsub/{owner}/{node}";
 const ITEM: &str = "/pubsub/{owner}/{node}/{item}";

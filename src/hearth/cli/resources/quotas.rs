@@ -1,6 +1,7 @@
 //! `hearth quota`: per-account quotas and their largest consumers.
 
-use crate::cli::verb::{Resource, Verb, get, verb};
+use super::Resource;
+use crate::cli::verb::{Verb, get, verb};
 
 pub static QUOTAS: Resource = Resource {
     name: "quota",

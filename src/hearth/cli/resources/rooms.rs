@@ -2,10 +2,10 @@
 
 use clap::ArgMatches;
 
-use super::affiliations;
+use super::{Resource, affiliations};
 use crate::cli::request::{self, build_request, current, path, text};
 use crate::cli::shell::CommandContext;
-use crate::cli::verb::{BodySource, ConfirmPolicy, Resource, Verb, delete, get, post, put, verb};
+use crate::cli::verb::{BodySource, ConfirmPolicy, Verb, delete, get, post, put, verb};
 use crate::cli::{Failure, Status, refusal};
 
 const ROOMS: &str = "/chatrooms";

@@ -3,10 +3,11 @@
 use clap::ArgMatches;
 use serde_json::Value;
 
+use super::Resource;
 use crate::cli::request::{build_request, path, text};
 use crate::cli::shell::CommandContext;
 use crate::cli::verb::{
-    BodySource, ConfirmPolicy, CurrentEntity, Resource, Verb, delete, get, post, put, verb,
+    BodySource, ConfirmPolicy, CurrentEntity, Verb, delete, get, post, put, verb,
 };
 use crate::cli::{Failure, Status, refusal};
 

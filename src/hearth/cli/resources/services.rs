@@ -1,6 +1,7 @@
 //! `hearth service`: chat (MUC) services, the domains that host rooms.
 
-use crate::cli::verb::{Resource, Verb, get, post, verb};
+use super::Resource;
+use crate::cli::verb::{Verb, get, post, verb};
 
 const SERVICES: &str = "/chatservices";
 

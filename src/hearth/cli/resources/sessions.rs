@@ -2,10 +2,11 @@
 
 use clap::ArgMatches;
 
+use super::Resource;
 use crate::cli::Failure;
 use crate::cli::request::{self, path};
 use crate::cli::shell::CommandContext;
-use crate::cli::verb::{Resource, Target, Verb, delete, get, verb};
+use crate::cli::verb::{Target, Verb, delete, get, verb};
 
 const OF_USER: &str = "/sessions/{username}";
 
@@ -62,7 +63,7 @@ fn close(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<()
         };
         let question = request::build_request(target, &path(target, |_| Some(name.clone()))?)?;
         shell.client.execute(&question)?;
-        shell.done(verb, name);
+        shell.done(verb.name, name);
     }
     Ok(())
 }

@@ -5,10 +5,10 @@ use hearth_cluster::checksums::{Comparison, compare};
 use hearth_cluster::health_report::{self, MemberView, NodeLocation, Verdict};
 use serde_json::Value;
 
-use crate::cli::output::text;
+use crate::cli::output::{Column, text};
 use crate::cli::request::{build_request, path};
 use crate::cli::shell::CommandContext;
-use crate::cli::verb::{Column, Verb};
+use crate::cli::verb::Verb;
 use crate::cli::{Failure, Status, refusal};
 
 pub fn run(shell: &CommandContext, verb: &Verb, _: &ArgMatches) -> Result<(), Failure> {

@@ -1,9 +1,9 @@
 //! `hearth user`: accounts.
 
-use super::personal;
+use super::{Resource, personal};
 use super::{csv_import, permissions};
 use crate::cli::request::current;
-use crate::cli::verb::{BodySource, ConfirmPolicy, Resource, Verb, delete, get, post, put, verb};
+use crate::cli::verb::{BodySource, ConfirmPolicy, Verb, delete, get, post, put, verb};
 
 const USER: &str = "/users/{username}";
 const GROUPS: &str = "/users/{username}/groups";

@@ -1,6 +1,7 @@
 //! `hearth vcard`: users' vCards, in XML.
 
-use crate::cli::verb::{ConfirmPolicy, Resource, Verb, delete, get, put, verb};
+use super::Resource;
+use crate::cli::verb::{ConfirmPolicy, Verb, delete, get, put, verb};
 
 const VCARD: &str = "/users/{username}/vcard";
 

@@ -5,13 +5,13 @@ use std::path::PathBuf;
 use clap::{Arg, ArgAction, ArgMatches, value_parser};
 use serde_json::{Map, Value, json};
 
+use super::Resource;
 use crate::cli::client::Body;
+use crate::cli::output::Column;
 use crate::cli::prompt;
 use crate::cli::request::{build_request, current, path, text, texts};
 use crate::cli::shell::CommandContext;
-use crate::cli::verb::{
-    Column, ConfirmPolicy, Resource, Target, Verb, delete, get, post, put, verb,
-};
+use crate::cli::verb::{ConfirmPolicy, Target, Verb, delete, get, post, put, verb};
 use crate::cli::{Failure, Status, refusal};
 
 const ALL: &str = "/webhooks";
@@ -184,7 +184,7 @@ fn edit(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(),
     apply_options(&mut body, matches)?;
     let path = path(verb.target, |id| text(matches, id))?;
     send(shell, (verb.target, &path), body.into())?;
-    shell.done(verb, &text(matches, "{webhook}").unwrap_or_default());
+    shell.done(verb.name, &text(matches, "{webhook}").unwrap_or_default());
     Ok(())
 }
 
