@@ -1,7 +1,7 @@
-//! Writes the code of the messages between nodes to `proto/generated`.
+//! Generates the Rust code for the protobuf messages in `proto/generated`.
 //!
-//! The code is kept there, so whoever builds the server need not build the generator. That would
-//! take a tenth of the time.
+//! The code is checked in, so that building the server does not require building the generator,
+//! which would take a tenth of the build time.
 
 use std::fs;
 use std::path::Path;
@@ -35,7 +35,7 @@ fn main() -> std::io::Result<()> {
     for (name, code) in GENERATED {
         fs::write(generated.join(name), code)?;
     }
-    // As `sha256sum` writes it. A test compares it with the protocol files.
+    // In the format of `sha256sum`. A test compares it with the protocol files.
     let mut sums = String::new();
     for name in SOURCES {
         let digest = Sha256::digest(fs::read(folder.join(name))?);

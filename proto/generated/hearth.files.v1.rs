@@ -12,7 +12,7 @@ pub struct KeepRequest {
 pub struct KeepResponse {}
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct TakeRequest {
-    /// What `Read` at the caller knows the upload by, which has no name yet.
+    /// The id of the upload for the caller's `Read`, since the file has no name yet.
     #[prost(string, tag = "1")]
     pub upload: ::prost::alloc::string::String,
     /// In bytes.
@@ -29,7 +29,7 @@ pub struct TakeResponse {
 pub struct ReadRequest {
     #[prost(string, tag = "1")]
     pub name: ::prost::alloc::string::String,
-    /// Where the part begins, and how long it is at most.
+    /// The offset and the maximum length of the range.
     #[prost(uint64, tag = "2")]
     pub from: u64,
     #[prost(uint64, tag = "3")]
@@ -45,7 +45,7 @@ pub struct InventoryRequest {
     /// SHA-256 hashes of 32 bytes each, concatenated.
     #[prost(bytes = "bytes", tag = "1")]
     pub hashes: ::prost::bytes::Bytes,
-    /// Whether to list the directory first, so that files deleted behind the node's back are noticed.
+    /// Whether to list the directory first, to detect files that were deleted externally.
     #[prost(bool, tag = "2")]
     pub rescan: bool,
 }
@@ -146,7 +146,7 @@ pub mod files_client {
             self.inner = self.inner.max_encoding_message_size(limit);
             self
         }
-        /// Takes a new file from the caller, by calling its `Read`. It is on disk when the answer comes.
+        /// Fetches a new file from the caller through its `Read`. The file is on disk when the call returns.
         pub async fn keep(
             &mut self,
             request: impl tonic::IntoRequest<super::KeepRequest>,
@@ -168,9 +168,9 @@ pub mod files_client {
                 .insert(GrpcMethod::new("hearth.files.v1.Files", "Keep"));
             self.inner.unary(req, path, codec).await
         }
-        /// Takes an upload for which the caller has no room, by calling its `Read`, while a client sends it
-        /// there. A majority has the file on disk when the answer comes. RESOURCE_EXHAUSTED without a call of
-        /// `Read`: there is no room here either.
+        /// Takes over an upload for which the caller has no disk space, streaming it through the caller's `Read`.
+        /// A majority has the file on disk when the call returns. Fails with RESOURCE_EXHAUSTED, without calling
+        /// `Read`, if this node has no space either.
         pub async fn take(
             &mut self,
             request: impl tonic::IntoRequest<super::TakeRequest>,
@@ -257,14 +257,14 @@ pub mod files_server {
     /// Generated trait containing gRPC methods that should be implemented for use with FilesServer.
     #[async_trait]
     pub trait Files: std::marker::Send + std::marker::Sync + 'static {
-        /// Takes a new file from the caller, by calling its `Read`. It is on disk when the answer comes.
+        /// Fetches a new file from the caller through its `Read`. The file is on disk when the call returns.
         async fn keep(
             &self,
             request: tonic::Request<super::KeepRequest>,
         ) -> std::result::Result<tonic::Response<super::KeepResponse>, tonic::Status>;
-        /// Takes an upload for which the caller has no room, by calling its `Read`, while a client sends it
-        /// there. A majority has the file on disk when the answer comes. RESOURCE_EXHAUSTED without a call of
-        /// `Read`: there is no room here either.
+        /// Takes over an upload for which the caller has no disk space, streaming it through the caller's `Read`.
+        /// A majority has the file on disk when the call returns. Fails with RESOURCE_EXHAUSTED, without calling
+        /// `Read`, if this node has no space either.
         async fn take(
             &self,
             request: tonic::Request<super::TakeRequest>,

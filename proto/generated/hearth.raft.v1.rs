@@ -37,13 +37,13 @@ pub struct AppendResponse {
 pub mod append_response {
     #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Oneof)]
     pub enum Result {
-        /// The last entry that is stored now.
+        /// The last entry that matches the leader's log.
         #[prost(message, tag = "1")]
         Matched(super::Matched),
-        /// The previous entry is not there.
+        /// The receiver's log does not contain the previous entry.
         #[prost(message, tag = "2")]
         Conflict(super::LogId),
-        /// Another leader has been heard of.
+        /// The receiver has seen a higher vote.
         #[prost(message, tag = "3")]
         Higher(super::Ballot),
     }
@@ -82,13 +82,13 @@ pub struct TransferRequest {
 }
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct TransferResponse {
-    /// Why not; absent when it is under way.
+    /// Why the transfer was refused; absent if it has started.
     #[prost(oneof = "transfer_response::Refused", tags = "1, 2")]
     pub refused: ::core::option::Option<transfer_response::Refused>,
 }
 /// Nested message and enum types in `TransferResponse`.
 pub mod transfer_response {
-    /// Why not; absent when it is under way.
+    /// Why the transfer was refused; absent if it has started.
     #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Oneof)]
     pub enum Refused {
         #[prost(message, tag = "1")]
@@ -131,7 +131,7 @@ pub mod snapshot_part {
         File(::prost::bytes::Bytes),
         #[prost(message, tag = "3")]
         Records(super::LedgerRecords),
-        /// Everything has been sent.
+        /// Marks the end of the stream.
         #[prost(bool, tag = "4")]
         End(bool),
     }
@@ -257,7 +257,7 @@ pub mod raft_client {
             self.inner = self.inner.max_encoding_message_size(limit);
             self
         }
-        /// Appends and heartbeats: answers come in the order of the requests.
+        /// AppendEntries, including heartbeats. Responses are in the order of the requests.
         pub async fn append(
             &mut self,
             request: impl tonic::IntoStreamingRequest<Message = super::AppendRequest>,
@@ -322,7 +322,7 @@ pub mod raft_client {
                 .insert(GrpcMethod::new("hearth.raft.v1.Raft", "PreVote"));
             self.inner.unary(req, path, codec).await
         }
-        /// The leader asks this node to take over, or to let another one.
+        /// Announces a leadership transfer, to this node or to another one.
         pub async fn transfer_leader(
             &mut self,
             request: impl tonic::IntoRequest<super::TransferRequest>,
@@ -347,7 +347,7 @@ pub mod raft_client {
                 .insert(GrpcMethod::new("hearth.raft.v1.Raft", "TransferLeader"));
             self.inner.unary(req, path, codec).await
         }
-        /// How far the ledgers of this node reach, so that a snapshot brings only what is missing.
+        /// Returns the end of each ledger on this node, so that a snapshot includes only the missing records.
         pub async fn ledger_ends(
             &mut self,
             request: impl tonic::IntoRequest<super::LedgerEndsRequest>,
@@ -372,7 +372,7 @@ pub mod raft_client {
                 .insert(GrpcMethod::new("hearth.raft.v1.Raft", "LedgerEnds"));
             self.inner.unary(req, path, codec).await
         }
-        /// A snapshot with what is missing of the ledgers: a head, then parts of the file, then records.
+        /// Streams a snapshot: a header, then chunks of the file, then the missing ledger records.
         pub async fn install_snapshot(
             &mut self,
             request: impl tonic::IntoStreamingRequest<Message = super::SnapshotPart>,
@@ -418,7 +418,7 @@ pub mod raft_server {
             >
             + std::marker::Send
             + 'static;
-        /// Appends and heartbeats: answers come in the order of the requests.
+        /// AppendEntries, including heartbeats. Responses are in the order of the requests.
         async fn append(
             &self,
             request: tonic::Request<tonic::Streaming<super::AppendRequest>>,
@@ -432,7 +432,7 @@ pub mod raft_server {
             &self,
             request: tonic::Request<super::VoteRequest>,
         ) -> std::result::Result<tonic::Response<super::VoteResponse>, tonic::Status>;
-        /// The leader asks this node to take over, or to let another one.
+        /// Announces a leadership transfer, to this node or to another one.
         async fn transfer_leader(
             &self,
             request: tonic::Request<super::TransferRequest>,
@@ -440,7 +440,7 @@ pub mod raft_server {
             tonic::Response<super::TransferResponse>,
             tonic::Status,
         >;
-        /// How far the ledgers of this node reach, so that a snapshot brings only what is missing.
+        /// Returns the end of each ledger on this node, so that a snapshot includes only the missing records.
         async fn ledger_ends(
             &self,
             request: tonic::Request<super::LedgerEndsRequest>,
@@ -448,7 +448,7 @@ pub mod raft_server {
             tonic::Response<super::LedgerEndsResponse>,
             tonic::Status,
         >;
-        /// A snapshot with what is missing of the ledgers: a head, then parts of the file, then records.
+        /// Streams a snapshot: a header, then chunks of the file, then the missing ledger records.
         async fn install_snapshot(
             &self,
             request: tonic::Request<tonic::Streaming<super::SnapshotPart>>,
