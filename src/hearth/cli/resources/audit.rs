@@ -29,7 +29,7 @@ const COLUMNS: &[(&str, &str)] = &[
     ("TIME", "timestamp"),
     ("USER", "username"),
     ("NODE", "node"),
-    ("WHAT", "summary"),
+    ("SUMMARY", "summary"),
     ("DETAILS", "details"),
 ];
 
@@ -59,26 +59,128 @@ fn verify(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(
     shell.output.copy(message.as_bytes())
 }
 
-/// Polls for new entries, and uses their ids to print each only once.
+/// Polls for new entries, and prints each once, in order.
 fn follow(shell: &CommandContext, verb: &Verb, _: &ArgMatches) -> Result<(), Failure> {
-    let newest = |limit: usize| -> Result<Vec<Value>, Failure> {
-        let path = path(verb.target, |_| None)? + &format!("?limit={limit}");
+    let fetch = |offset: usize, limit: usize| -> Result<Vec<Value>, Failure> {
+        let path = path(verb.target, |_| None)? + &format!("?offset={offset}&limit={limit}");
         let page: Value = shell
             .client
             .execute(&build_request(verb.target, &path)?)?
             .json()?;
         Ok(page["logs"].as_array().cloned().unwrap_or_default())
     };
-    let number = |entry: &Value| entry["logId"].as_u64().unwrap_or(0);
-    let mut last = newest(1)?.first().map_or(0, number);
+    let mut last = fetch(0, 1)?.first().map_or(0, id);
     loop {
         std::thread::sleep(POLL_INTERVAL);
-        let mut entries = newest(PAGE_SIZE)?;
-        entries.retain(|entry| number(entry) > last);
-        entries.reverse();
-        for entry in &entries {
-            last = number(entry);
-            shell.output.line(entry, verb.columns)?;
+        last = catch_up(
+            last,
+            |offset| fetch(offset, PAGE_SIZE),
+            |entry| shell.output.line(entry, verb.columns),
+        )?;
+    }
+}
+
+fn id(entry: &Value) -> u64 {
+    entry["logId"].as_u64().unwrap_or(0)
+}
+
+/// Prints all entries after the id `last`, oldest first, and returns the new value of `last`.
+///
+/// `fetch` returns the page at an offset from the newest entry, newest first. New entries shift the
+/// offsets, but ids are consecutive, so a page is printed only if it connects to `last` or nothing
+/// older exists. At most two pages are in memory.
+fn catch_up(
+    mut last: u64,
+    mut fetch: impl FnMut(usize) -> Result<Vec<Value>, Failure>,
+    mut print: impl FnMut(&Value) -> Result<(), Failure>,
+) -> Result<u64, Failure> {
+    let mut offset = 0;
+    // The previous page and its offset, while searching backwards for `last`.
+    let mut newer: Option<(usize, Vec<Value>)> = None;
+    loop {
+        let mut page = fetch(offset)?;
+        match (page.last().map(id), newer.take()) {
+            (Some(oldest), _) if oldest > last.saturating_add(1) => {
+                let next = offset + page.len();
+                newer = Some((offset, page));
+                offset = next;
+                continue;
+            }
+            (Some(_), _) => {}
+            (None, Some(oldest_page)) => {
+                if last > 0 {
+                    eprintln!("hearth: some entries after {last} are no longer in the audit log");
+                }
+                (offset, page) = oldest_page;
+            }
+            (None, None) => return Ok(last),
         }
+        for entry in page.iter().rev() {
+            if id(entry) > last {
+                print(entry)?;
+                last = id(entry);
+            }
+        }
+        if offset == 0 {
+            return Ok(last);
+        }
+        // Pages overlap by half, so that the next one still connects if entries arrive meanwhile.
+        offset = offset.saturating_sub(page.len().div_ceil(2));
+    }
+}
+
+#[cfg(test)]
+#[allow(clippy::unwrap_used)]
+mod tests {
+    use std::ops::RangeInclusive;
+
+    use serde_json::json;
+
+    use super::*;
+
+    /// The ids printed after `last`, from a log that grows by `growth` entries after each request,
+    /// up to 20,000.
+    fn printed(last: u64, log: RangeInclusive<u64>, page_size: usize, growth: u64) -> Vec<u64> {
+        let (oldest, mut newest) = log.into_inner();
+        let fetch = |offset: usize| -> Result<Vec<Value>, Failure> {
+            let ids = (oldest..=newest).rev().skip(offset).take(page_size);
+            let page = ids.map(|id| json!({ "logId": id })).collect();
+            newest = (newest + growth).min(20_000);
+            Ok(page)
+        };
+        let mut ids = Vec::new();
+        let reached = catch_up(last, fetch, |entry| {
+            ids.push(id(entry));
+            Ok(())
+        });
+        assert_eq!(reached.unwrap(), ids.last().copied().unwrap_or(last));
+        ids
+    }
+
+    #[test]
+    fn a_backlog_of_several_pages_is_printed_completely_and_in_order() {
+        // `limits.audit_entries` can make pages smaller than requested.
+        for page_size in [PAGE_SIZE, 7, 1] {
+            for newest in [5, 6, 1005, 1006, 3500] {
+                let expected: Vec<u64> = (6..=newest).collect();
+                assert_eq!(printed(5, 1..=newest, page_size, 0), expected);
+            }
+        }
+    }
+
+    #[test]
+    fn entries_that_arrive_between_pages_cause_no_gaps_or_duplicates() {
+        for growth in [1, 300, 700, 1500] {
+            let ids = printed(5, 1..=3500, PAGE_SIZE, growth);
+            let newest = *ids.last().unwrap();
+            assert!(newest >= 3500);
+            assert_eq!(ids, (6..=newest).collect::<Vec<u64>>());
+        }
+    }
+
+    #[test]
+    fn after_deleted_entries_printing_resumes_at_the_oldest_one() {
+        let expected: Vec<u64> = (100..=2500).collect();
+        assert_eq!(printed(5, 100..=2500, PAGE_SIZE, 0), expected);
     }
 }
