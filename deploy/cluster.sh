@@ -25,7 +25,7 @@ for n in 1 2 3; do
     nodes+=($!)
     echo "node $n: http://127.0.0.1:909$n/plugins/restapi/v1, XMPP clients at 127.0.0.1:53${n}2"
 done
-echo "Password and API secret: $data/1/secrets.toml. Ctrl-C stops all."
+echo "Password and API secret: $data/1/secrets.toml. Press Ctrl-C to stop all nodes."
 
 # Ctrl-C interrupts the first wait; the second waits for the nodes to exit.
 wait || true

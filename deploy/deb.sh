@@ -8,7 +8,7 @@ cd "$(dirname "$0")/.."
 hearth=$(realpath "$1") out=$(realpath -m "$2")
 umask 022
 
-command -v dpkg-deb >/dev/null || { echo "a Debian package is made on Debian or Ubuntu, with dpkg-deb" >&2; exit 1; }
+command -v dpkg-deb >/dev/null || { echo "dpkg-deb not found; build the package on Debian or Ubuntu" >&2; exit 1; }
 
 root=$(mktemp -d)
 trap 'rm -rf "$root"' EXIT
@@ -48,12 +48,12 @@ version=$("$hearth" --version | awk 'NR == 1 { print $2 }' | sed 's/-/~/')-1
 maintainer="${DEBFULLNAME:-The Hearth maintainers} <${DEBEMAIL:-hearth@localhost}>"
 export SOURCE_DATE_EPOCH=${SOURCE_DATE_EPOCH:-$(git log -1 --format=%ct 2>/dev/null || date +%s)}
 gzip -9nc CHANGELOG.md >"$doc/changelog.gz"
-printf 'hearth (%s) unstable; urgency=medium\n\n  * What changed is in changelog.gz.\n\n -- %s  %s\n' \
+printf 'hearth (%s) unstable; urgency=medium\n\n  * New upstream release; see changelog.gz.\n\n -- %s  %s\n' \
     "$version" "$maintainer" "$(date -R -d "@$SOURCE_DATE_EPOCH")" | gzip -9nc >"$doc/changelog.Debian.gz"
 
 mkdir -p "$root/DEBIAN"
 glibc=$(objdump --dynamic-syms "$hearth" | grep -o 'GLIBC_[0-9.]*' | sort -V | tail -n1) ||
-    { echo "$hearth is a static binary; the package needs one that uses the libraries of the system" >&2; exit 1; }
+    { echo "$hearth is a static binary; the package needs a dynamically linked one" >&2; exit 1; }
 architecture=$(dpkg --print-architecture)
 sed -e "s|@VERSION@|$version|; s|@ARCHITECTURE@|$architecture|; s|@MAINTAINER@|$maintainer|; s|@GLIBC@|${glibc#GLIBC_}|" \
     -e "s|@SIZE@|$(du -sk --apparent-size "$root" | cut -f1)|" deploy/debian/control >"$root/DEBIAN/control"

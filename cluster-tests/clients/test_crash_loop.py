@@ -94,7 +94,7 @@ def test_a_cluster_that_runs_out_of_memory_at_one_entry_reports_it_and_starts_af
     [entry] = log_entries(nodes[0], "--from", index, "--limit", 1)
     assert (entry["status"], entry["command"], entry["author"], entry["format"]) == ("crashed", command, author, 2)
     preview = succeeds(nodes[0], "recover", "--skip-entry", index)
-    assert f"entry {index} ({command} by {author}" in preview and "nothing is changed" in preview
+    assert f"entry {index} ({command} by {author}" in preview and "nothing was changed" in preview
     assert log_entries(nodes[0], "--from", index, "--limit", 1) == [entry]
 
     outputs = [succeeds(node, "recover", "--skip-entry", index, "--yes") for node in [*nodes, nodes[0]]]
@@ -140,7 +140,7 @@ def test_nodes_are_identical_after_a_skip_whether_they_had_applied_the_entry_or_
     assert_identical(nodes)
     for node in nodes:
         node.halt()
-        assert "chain whole" in succeeds(node, "state")
+        assert "hash chain intact" in succeeds(node, "state")
 
 
 def test_a_node_that_has_not_skipped_the_entry_is_refused(nodes):

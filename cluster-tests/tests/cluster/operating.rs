@@ -144,7 +144,7 @@ fn the_commands_show_and_change_the_cluster() {
 
     assert_eq!(
         successful_output(&cluster, last, &["transfer", "--to", &numbers[1]]),
-        format!("node {} leads\n", numbers[1])
+        format!("node {} is the leader\n", numbers[1])
     );
     let (done, output) = hearth(&cluster, leader, &["transfer", "--to", "1000000"], SECRET);
     assert!(!done && output.contains("1000000"), "{output}");

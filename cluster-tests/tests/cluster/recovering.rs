@@ -43,7 +43,7 @@ fn a_survivor_can_be_recovered_as_a_new_cluster() {
     cluster.kill(survivor);
 
     let (done, output) = recover(&cluster, survivor, &[]);
-    assert!(done && output.contains("nothing is changed"), "{output}");
+    assert!(done && output.contains("nothing was changed"), "{output}");
     let voters = output
         .lines()
         .find(|line| line.starts_with("voters"))

@@ -197,7 +197,7 @@ fn killing_a_node_fails_no_read() {
     refused.assert_error(
         503,
         "ServiceUnavailableException",
-        "No node can answer now",
+        "No node is available",
         "",
     );
     assert_eq!(refused.header("retry-after"), Some("1"));

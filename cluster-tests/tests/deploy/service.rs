@@ -90,7 +90,10 @@ fn the_journal_gets_no_secret() {
     let _node = Launched::new(command, &data).wait_until_serving();
     let kept = data.join("secrets.toml");
     let said = std::fs::read_to_string(journal).unwrap();
-    assert_eq!(said, format!("Made secrets; kept in {}\n", kept.display()));
+    assert_eq!(
+        said,
+        format!("Generated secrets; stored in {}\n", kept.display())
+    );
     assert!(
         std::fs::read_to_string(kept)
             .unwrap()

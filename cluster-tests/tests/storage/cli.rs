@@ -106,7 +106,7 @@ fn the_example_configuration_is_valid_and_has_the_defaults() {
         (checked.status.code(), stdout_and_stderr(&checked).1),
         (Some(0), String::new())
     );
-    assert!(stdout_and_stderr(&checked).0.contains("good"));
+    assert!(stdout_and_stderr(&checked).0.contains(": valid"));
     let data = dir.path().join("data");
     let mut command = serve(&data);
     command.arg("--config").arg(&file);
@@ -179,7 +179,7 @@ fn health_says_why_a_node_is_not_live() {
         )
         .assert_status(201);
     let output = run(&["health", "--url", &format!("http://{}", node.address)]);
-    let message = "hearth: the node answered 503: Not live: the change of property xmpp.jmx.port needs a restart\n";
+    let message = "hearth: the node returned 503: Not live: the change of property xmpp.jmx.port needs a restart\n";
     assert_eq!(
         (output.status.code(), stdout_and_stderr(&output)),
         (Some(1), (String::new(), message.to_owned()))

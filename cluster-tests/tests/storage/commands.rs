@@ -236,7 +236,7 @@ const TOUR: &[(&str, &str, &str)] = &[
     (
         "session list",
         "",
-        "SESSION\tPRESENCE\tADDRESS\tNODE\tSINCE\n",
+        "SESSION\tPRESENCE\tADDRESS\tNODE\tCONNECTED\n",
     ),
     ("session show mia --json=sessionId", "", "[]\n"),
     (
@@ -255,7 +255,7 @@ const TOUR: &[(&str, &str, &str)] = &[
     ("property set lamp.secret -", "hidden\n", ""),
     ("property get lamp.color", "", "amber\n"),
     ("property delete lamp.color --yes", "", ""),
-    ("cluster transfer --to 1", "", "node 1 leads\n"),
+    ("cluster transfer --to 1", "", "node 1 is the leader\n"),
     (
         "api get /users/mia/groups",
         "",
@@ -340,7 +340,7 @@ fn the_exit_status_says_what_happened() {
         ("user create mira --password pass", 2, "--password"),
         ("user appoint admin", 2, "--administrator"),
         ("contact add admin no@@jid", 1, "400"),
-        ("cluster next", 5, "interruption"),
+        ("cluster next", 5, "causes downtime"),
         ("cluster next --started-before 2020-01-01", 3, "since"),
         ("user list --url http://127.0.0.1:1", 5, "refused"),
         ("user list --context missing", 3, "missing"),

@@ -52,7 +52,7 @@ pub fn stored_state(data: &Path) -> StoredState {
             .unwrap_or_else(|| panic!("no {name} in {text}"))
             .to_owned()
     };
-    assert!(text.contains("chain whole"), "{text}");
+    assert!(text.contains("hash chain intact"), "{text}");
     StoredState {
         checksum: field("checksum"),
         users: field("users").parse().unwrap(),

@@ -46,6 +46,6 @@ pub fn confirm(
     let answer = prompt::ask(&format!("{about}: {}? [y/N]", names.join(", ")))?;
     match answer.trim().to_lowercase().as_str() {
         "y" | "yes" => Ok(()),
-        _ => Err("nothing was done".into()),
+        _ => Err("cancelled; nothing was changed".into()),
     }
 }

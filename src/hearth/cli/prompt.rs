@@ -51,7 +51,7 @@ pub fn password(question: &str) -> Result<String, Failure> {
 pub fn new_password() -> Result<String, Failure> {
     let first = password("New password:")?;
     if first != password("Again:")? {
-        return Err("the two passwords differ".into());
+        return Err("the passwords do not match".into());
     }
     Ok(first)
 }

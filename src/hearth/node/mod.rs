@@ -198,7 +198,7 @@ impl Node {
         }
         let updates = match actors.upgrade() {
             Some(actors) => actors.subscribe().await.1,
-            None => return Err(StartError::Bootstrap("the state is gone".into())),
+            None => return Err(StartError::Bootstrap("the actors have stopped".into())),
         };
         register_watchdog_checks(&hearth, raft.clone(), actors);
         start_workers(&hearth);
@@ -313,7 +313,7 @@ fn socket(data_dir: &Path) -> Option<UnixListener> {
     let path = data_dir.join(SOCKET);
     let listener = hearth_http::local::listen(&path);
     if let Err(error) = &listener {
-        tracing::warn!(%error, "cannot listen on {}; `hearth` needs --url here", path.display());
+        tracing::warn!(%error, "cannot listen on {}; `hearth` commands need --url to reach this node", path.display());
     }
     listener.ok()
 }
@@ -334,7 +334,10 @@ async fn open_standalone(config: &Config, actors: Arc<Actors>) -> Result<OpenedN
     .await?;
     if !raft.is_only_voter() {
         let _ = raft.close().await; // the error below is the one to report
-        return Err(StartError::Join("its data directory belongs to a node of a cluster; start it with its --cluster-… options".to_owned()));
+        return Err(StartError::Join(
+            "its data directory belongs to a cluster member; start it with its --cluster-… options"
+                .to_owned(),
+        ));
     }
     let own = LocalNode::new(&raft, host_name(), None, &config.cluster, &config.data_dir);
     let cluster = Cluster::new(
@@ -365,7 +368,7 @@ async fn wait_for_bootstrap(
             reason = raft.stopped() => return Err(StartError::Bootstrap(reason)),
             reason = cluster.stopped() => return Err(StartError::Join(reason)),
             () = raft.progress().wait(applied + 1) => applied = raft.progress().applied(),
-            () = sleep(WAIT_LOG_INTERVAL) => tracing::info!(applied, advertised, "waiting for the log; the leader has to reach this node where it is advertised"),
+            () = sleep(WAIT_LOG_INTERVAL) => tracing::info!(applied, advertised, "waiting for log replication; the leader must be able to reach this node's advertised address"),
         }
     }
     Ok(())

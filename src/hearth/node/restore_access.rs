@@ -39,7 +39,7 @@ pub async fn restore(
     }
     tracing::warn!(
         secret = secret.is_some(),
-        "access to the API is restored; leave --restore-access out at the next start"
+        "access to the API is restored; omit --restore-access on the next start"
     );
     Ok(())
 }

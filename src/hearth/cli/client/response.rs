@@ -42,7 +42,7 @@ impl ApiResponse {
         let error_detail = self
             .text()
             .map_or_else(|_| String::new(), |body| error_detail(&body));
-        let text = format!("the node answered {status}{error_detail}{hint}");
+        let text = format!("the node returned {status}{error_detail}{hint}");
         Err(refusal(Status::of_http(status), text))
     }
 

@@ -113,22 +113,22 @@ fn an_error_response_is_reported_with_the_nodes_message() {
         (
             "HTTP/1.1 503 No\r\nContent-Length: 27\r\nConnection: close\r\n\r\n{\"message\":\"no\\nmajority\"}  ",
             Status::Unavailable,
-            "the node answered 503: no majority",
+            "the node returned 503: no majority",
         ),
         (
             "HTTP/1.1 404 No\r\nContent-Length: 41\r\nConnection: close\r\n\r\n{\"message\":\"Could not\",\"resource\":\"mira\"}",
             Status::NotFound,
-            "the node answered 404: Could not (mira)",
+            "the node returned 404: Could not (mira)",
         ),
         (
             "HTTP/1.1 409 No\r\nContent-Length: 83\r\nConnection: close\r\n\r\n{\"message\":\"Could not\",\"resource\":\"Crew\",\"exception\":\"GroupAlreadyExistsException\"}",
             Status::Conflict,
-            "the node answered 409: Could not (Crew): already exists",
+            "the node returned 409: Could not (Crew): already exists",
         ),
         (
             "HTTP/1.1 302 Away\r\nLocation: /b\r\nContent-Length: 0\r\nConnection: close\r\n\r\n",
             Status::Failed,
-            "the node answered 302",
+            "the node returned 302",
         ),
     ] {
         let (url, _) = server(response);

@@ -35,7 +35,7 @@ impl<In: Transport> Connector<In> for UnixConnector {
 fn explained(error: io::Error) -> io::Error {
     match error.kind() {
         kind @ (io::ErrorKind::NotFound | io::ErrorKind::ConnectionRefused) => {
-            io::Error::new(kind, "no node runs on this data directory")
+            io::Error::new(kind, "no node is running in this data directory")
         }
         _ => error,
     }

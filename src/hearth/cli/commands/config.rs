@@ -37,10 +37,10 @@ impl Command {
                 check_trusted_certificates(&checked)?;
                 if let Some(user) = service_user(&checked) {
                     eprintln!(
-                        "hearth: the data belongs to {user}, who may not be able to read every file that root can: check it again with `sudo -u {user} hearth config check …`"
+                        "hearth: the data directory is owned by {user}, who may not be able to read every file that root can; repeat the check with `sudo -u {user} hearth config check …`"
                     );
                 }
-                print_stdout(&format!("{}: good\n", config.display()))
+                print_stdout(&format!("{}: valid\n", config.display()))
             }
             Self::Example => print_stdout(EXAMPLE),
         }

@@ -81,7 +81,7 @@ impl Add {
             .try_for_each(|url| Address::parse(url).map(drop))?;
         let secret = match (&self.secret_file, &self.user) {
             (Some(file), _) => prompt::password_from_file(file)?,
-            (None, Some(user)) => prompt::password(&format!("Password of {user}:"))?,
+            (None, Some(user)) => prompt::password(&format!("Password for {user}:"))?,
             (None, None) => prompt::password("API secret:")?,
         };
         let (secret, password) = match self.user {
@@ -113,7 +113,7 @@ fn list(contexts: &Contexts, output: &Output) -> Result<(), Failure> {
     let rows = serde_json::Value::Array(rows).to_string();
     let columns = [
         ("CONTEXT", "name"),
-        ("IN USE", "inUse"),
+        ("CURRENT", "inUse"),
         ("ADDRESSES", "addresses"),
     ];
     output.list(rows.as_bytes(), &columns)
@@ -123,6 +123,12 @@ fn list(contexts: &Contexts, output: &Output) -> Result<(), Failure> {
 fn test(context: &Context, output: &Output) -> Result<(), Failure> {
     let mut rows = Vec::new();
     let mut failed = None;
+    // Scripts compare the value in the JSON output.
+    let ok = if output.is_human_readable() {
+        "ok"
+    } else {
+        "good"
+    };
     for address in &context.addresses {
         let one = Context {
             addresses: vec![address.clone()],
@@ -130,7 +136,7 @@ fn test(context: &Context, output: &Output) -> Result<(), Failure> {
         };
         let response = connect_options::connect(&one)?.get("/hearth/v1/cluster/nodes");
         let status = match response {
-            Ok(_) => "good".to_owned(),
+            Ok(_) => ok.to_owned(),
             Err(error) => {
                 let message = error.to_string();
                 failed = Some(error);
@@ -139,14 +145,14 @@ fn test(context: &Context, output: &Output) -> Result<(), Failure> {
         };
         rows.push(json!({ "address": address, "answer": status }));
     }
-    let is_good = rows.iter().any(|row| row["answer"] == "good");
+    let any_responded = rows.iter().any(|row| row["answer"] == ok);
     let rows = serde_json::Value::Array(rows).to_string();
     output.list(
         rows.as_bytes(),
-        &[("ADDRESS", "address"), ("ANSWER", "answer")],
+        &[("ADDRESS", "address"), ("STATUS", "answer")],
     )?;
     match failed {
-        Some(error) if !is_good => Err(error),
+        Some(error) if !any_responded => Err(error),
         _ => Ok(()),
     }
 }

@@ -130,7 +130,7 @@ impl Import {
         let answer = prompt::ask("Import anyway? [y/N]")?;
         match answer.trim().to_lowercase().as_str() {
             "y" | "yes" => Ok(()),
-            _ => Err("nothing was done".into()),
+            _ => Err("cancelled; nothing was changed".into()),
         }
     }
 

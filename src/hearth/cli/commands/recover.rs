@@ -36,13 +36,13 @@ impl Recover {
         if !self.yes {
             close(node)?;
             return print_stdout(
-                "nothing is changed; with --yes this node would become the only member of a new cluster, which rejects the nodes of the old one\n",
+                "dry run, nothing was changed; with --yes this node would become the only member of a new cluster, which rejects the nodes of the old one\n",
             );
         }
         let me = node.identity().node_id;
         let cluster = block_on(node.recover())?;
         print_stdout(&format!(
-            "node {me} is now the only member of cluster {cluster}: start it as before; once it is ready, the others join it with empty data directories. This node may lack uploaded files: keep the `files` directories of the others until `hearth cluster status` reports none as lost\n"
+            "node {me} is now the only member of cluster {cluster}. Start it as usual, wait until it is ready, then start the other nodes with empty data directories. This node may be missing uploaded files, so keep the `files` directories of the other nodes until `hearth cluster status` reports none as lost\n"
         ))
     }
 
@@ -71,7 +71,7 @@ impl Recover {
         if !self.yes {
             close(node)?;
             return print_stdout(&format!(
-                "nothing is changed; with --yes this node would discard entry {index} permanently\n"
+                "dry run, nothing was changed; with --yes this node would discard entry {index} permanently\n"
             ));
         }
         let lacks_entry = plan.entries.is_empty() && !plan.is_done;
@@ -112,15 +112,15 @@ fn describe(node: &StoppedNode) -> Result<(), Failure> {
         list(&node.voters())
     ))?;
     let end = node.last().map_or_else(
-        || "nowhere".to_owned(),
+        || "none".to_owned(),
         |LogId { leader_id, index }| {
             format!(
-                "in term {} of node {}, at index {index}",
+                "term {}, leader {}, index {index}",
                 leader_id.term, leader_id.node_id
             )
         },
     );
-    print_stdout(&format!("log ends  {end}\n"))?;
+    print_stdout(&format!("last log  {end}\n"))?;
     if let Some(index) = node.last_crash().and_then(|crash| crash.index()) {
         for entry in node.describe(index..index.saturating_add(1))? {
             print_stdout(&format!("crashed   at {entry}\n"))?;

@@ -37,7 +37,7 @@ impl Restore {
             eprintln!("hearth: warning: {}", incomplete(missing));
         }
         print_stdout(&format!(
-            "{} has everything up to {time}, as the only member of the new cluster {cluster}: start its node; once it is ready, others join it with empty data directories\n",
+            "restored the backup of {time} to {}, as the only member of the new cluster {cluster}. Start this node, wait until it is ready, then start the other nodes with empty data directories\n",
             self.data_dir.display()
         ))
     }

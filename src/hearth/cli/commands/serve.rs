@@ -108,7 +108,9 @@ impl Serve {
             manager.stopping();
             let stopped = node.stop().await;
             match failure {
-                Some(reason) => Err(format!("the node had to stop: {reason}").into()),
+                Some(reason) => {
+                    Err(format!("the node stopped after a fatal error: {reason}").into())
+                }
                 None => Ok(stopped?),
             }
         })

@@ -52,7 +52,10 @@ impl State {
                 tokio::task::spawn_blocking(move || audit::verify(&*tables, &audited.audit))
                     .await?;
             node.close().await?;
-            print_stdout(&format!("audit     {} entries, chain whole\n", verified?))
+            print_stdout(&format!(
+                "audit     {} entries, hash chain intact\n",
+                verified?
+            ))
         })
     }
 }

@@ -24,7 +24,7 @@ const COLUMNS: &[Column] = &[
     ("SUBJECT", "subject"),
     ("CHANGE", "type"),
     ("TIME", "time"),
-    ("BY", "by"),
+    ("AUTHOR", "by"),
 ];
 
 /// Follow the cluster's change feed: users, groups, rooms and more.
@@ -59,7 +59,7 @@ impl Watch {
                 Err(error) if !has_begun => return Err(error),
                 _ => {
                     if !std::mem::replace(&mut is_waiting, true) {
-                        eprintln!("hearth: no node responds; retrying");
+                        eprintln!("hearth: no node is responding; retrying");
                     }
                     std::thread::sleep(RETRY_DELAY);
                     continue;

@@ -42,16 +42,16 @@ fn line(info: &PanicHookInfo<'_>) -> String {
     });
     if is_from_sled(info) {
         return format!(
-            "the store in the data directory is damaged (sled{at}: {message}); it is not repaired by guessing: {REMEDY}"
+            "the store in the data directory is damaged (sled{at}: {message}) and cannot be repaired automatically: {REMEDY}"
         );
     }
     format!(
-        "a broken invariant ends the process ({message}{at}); the data directory is as it was at the last write"
+        "aborting after an internal error ({message}{at}); the data directory is unchanged since the last write"
     )
 }
 
 const REMEDY: &str =
-    "move the directory away and let the node join anew, or restore it from a backup";
+    "move the directory away and let the node rejoin the cluster, or restore it from a backup";
 
 fn file_name(path: &str) -> &str {
     path.rsplit('/').next().unwrap_or(path)

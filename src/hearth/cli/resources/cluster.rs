@@ -76,9 +76,9 @@ static VERBS: &[Verb] = &[
 
 const NODES: &[Column] = &[
     ("ID", "id"),
-    ("PLACE", "place"),
-    ("VOTES", "voter"),
-    ("LEADS", "leader"),
+    ("SENIORITY", "place"),
+    ("VOTER", "voter"),
+    ("LEADER", "leader"),
     ("UP", "up"),
     ("REACHABLE", "reachable"),
     ("DRAINING", "draining"),
@@ -95,6 +95,6 @@ fn transfer(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result
         return shell.output.record(response.reader());
     }
     let response: Value = response.json()?;
-    let message = format!("node {} leads", text("", &response["leader"]));
+    let message = format!("node {} is the leader", text("", &response["leader"]));
     shell.output.copy(message.as_bytes())
 }

@@ -49,7 +49,7 @@ fn arguments() -> Vec<Arg> {
 }
 
 fn import(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
-    let file = matches.get_one::<PathBuf>(FILE).ok_or("there is no file")?;
+    let file = matches.get_one::<PathBuf>(FILE).ok_or("FILE is required")?;
     let mut users = read(shell, matches, file, &prompt::read(file)?)?.users;
     let generated = GeneratedPasswords::fill(&mut users)?;
     let mut request = build_request(verb.target, &path(verb.target, |_| None)?)?;
@@ -92,7 +92,7 @@ fn show(shell: &CommandContext, report: &CsvImportSummary) -> Result<(), Failure
     }
     match report.refused.len() {
         0 => Ok(()),
-        count => Err(format!("{count} users were refused").into()),
+        count => Err(format!("{count} users were rejected").into()),
     }
 }
 

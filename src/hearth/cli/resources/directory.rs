@@ -63,7 +63,7 @@ fn check(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<()
     if let Some(username) = text(matches, LOGIN) {
         let password = match matches.get_one::<PathBuf>(PASSWORD_FILE) {
             Some(file) => prompt::password_from_file(file)?,
-            None => prompt::password(&format!("Password of {username}:"))?,
+            None => prompt::password(&format!("Password for {username}:"))?,
         };
         login = json!({ "username": username, "password": password });
     }
@@ -86,7 +86,7 @@ fn format_steps(steps: &Value) -> String {
     let steps = steps.as_array().map(Vec::as_slice).unwrap_or_default();
     let line = |step: &Value| {
         let text = |name: &str| step[name].as_str().unwrap_or_default().to_owned();
-        let verdict = if step["good"] == true { "good" } else { "BAD" };
+        let verdict = if step["good"] == true { "ok" } else { "FAIL" };
         format!("{verdict:<5}{:<12}{}\n", text("step"), text("says"))
     };
     steps.iter().map(line).collect()

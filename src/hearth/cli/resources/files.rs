@@ -17,7 +17,7 @@ static VERBS: &[Verb] = &[
         ("NAME", "name"),
         ("TYPE", "type"),
         ("SIZE", "size"),
-        ("SINCE", "creationDate"),
+        ("UPLOADED", "creationDate"),
     ]),
     verb(
         "delete",

@@ -55,8 +55,8 @@ static VERBS: &[Verb] = &[
         ("TOTAL", "total"),
         ("DONE", "done"),
         ("FAILED", "failed"),
-        ("BY", "by"),
-        ("BEGUN", "begun"),
+        ("AUTHOR", "by"),
+        ("STARTED", "begun"),
     ]),
     verb("show", "Show a job's progress", SHOW),
     verb(
@@ -84,7 +84,7 @@ const FAILURES: &[Column] = &[
     ("LINE", "line"),
     ("STATUS", "status"),
     ("MESSAGE", "message"),
-    ("ABOUT", "resource"),
+    ("RESOURCE", "resource"),
 ];
 
 fn arguments() -> Vec<Arg> {
@@ -102,7 +102,7 @@ fn arguments() -> Vec<Arg> {
 }
 
 fn create(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
-    let file = matches.get_one::<PathBuf>(FILE).ok_or("there is no file")?;
+    let file = matches.get_one::<PathBuf>(FILE).ok_or("FILE is required")?;
     let mut request = build_request(verb.target, &path(verb.target, |_| None)?)?;
     request.path += &query(verb.target, matches)?;
     request.body = Some(body(shell, matches, file)?);

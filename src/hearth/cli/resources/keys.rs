@@ -61,7 +61,7 @@ const COLUMNS: &[Column] = &[
     ("SCOPES", "scopes"),
     ("EXPIRES", "expires"),
     ("ADDRESSES", "addresses"),
-    ("USED", "used"),
+    ("LAST USED", "used"),
 ];
 
 const NAME: &str = "name";

@@ -57,7 +57,7 @@ pub fn run(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<
                 return shell.output.list(node.as_bytes(), verb.columns);
             }
             Ok(Choice::AllDone) => {
-                let text = "all nodes have started since";
+                let text = "all nodes have been restarted since that time";
                 return Err(refusal(Status::NotFound, text));
             }
             Ok(Choice::NotNow(reason)) => refusal(Status::Unavailable, reason),
@@ -115,7 +115,7 @@ fn choose(overview: &Value, before: Option<i64>) -> Choice {
             nodes[at]["id"]
         )),
         Err(RestartBlocker::TooFewVoters(voters)) => Choice::NotNow(format!(
-            "any restart is an interruption, since only {voters} of {} nodes vote",
+            "any restart causes downtime, because only {voters} of {} nodes are voters",
             nodes.len()
         )),
     }

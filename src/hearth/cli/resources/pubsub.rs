@@ -24,7 +24,7 @@ static VERBS: &[Verb] = &[
         ("ITEMS", "items"),
         ("SIZE", "size"),
         ("OWNERS", "owners"),
-        ("SINCE", "creationDate"),
+        ("CREATED", "creationDate"),
     ]),
     verb("items", "List the items of a node", get(NODE).own()).columns(&[
         ("ITEM", "id"),

@@ -46,7 +46,7 @@ const COLUMNS: &[(&str, &str)] = &[
     ("PRESENCE", "presenceStatus"),
     ("ADDRESS", "hostAddress"),
     ("NODE", "node"),
-    ("SINCE", "creationDate"),
+    ("CONNECTED", "creationDate"),
 ];
 
 const ONE: Target = delete("/sessions/{jid}").own();

@@ -125,7 +125,7 @@ fn format_line(overview: &Value) -> String {
         .map(|node| format!("node {} ({})", node["id"], text("", &node["why"])))
         .collect();
     match nodes.is_empty() {
-        true => format!("{current}; {format} follows in a moment"),
+        true => format!("{current}; the upgrade to {format} is about to start"),
         false => format!("{current}; {format} waits for {}", nodes.join(", ")),
     }
 }

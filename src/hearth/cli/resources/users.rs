@@ -84,7 +84,7 @@ static VERBS: &[Verb] = &[
         ("DEVICE", "name"),
         ("CLIENT", "software"),
         ("LAST LOGIN", "lastLogin"),
-        ("TOKEN UNTIL", "tokenUntil"),
+        ("TOKEN EXPIRES", "tokenUntil"),
         ("SESSION", "session"),
     ]),
     verb(

@@ -59,7 +59,7 @@ const COLUMNS: &[Column] = &[
     ("ID", "id"),
     (URL_HEAD, URL),
     ("STATE", "state"),
-    ("BEHIND", "behindSeconds"),
+    ("LAG SECONDS", "behindSeconds"),
     ("ERROR", "lastError"),
 ];
 

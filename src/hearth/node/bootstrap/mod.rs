@@ -147,7 +147,7 @@ fn load_or_generate_secrets(dir: &Path, options: &StartOptions) -> io::Result<Ge
             .create_new(true)
             .mode(0o600)
             .open(&file)?;
-        out.write_all(b"# Made at the first start. What is changed later is not written here.\n")?;
+        out.write_all(b"# Generated on the first start. Later changes are not recorded here.\n")?;
         out.write_all(text.as_bytes())?;
         out.sync_all()?;
         File::open(dir)?.sync_all()?;
@@ -172,10 +172,10 @@ fn print_secrets(generated: &GeneratedSecrets, file: &Path) {
     line("API secret", &generated.api_secret);
     if generated.admin_password.is_some() || generated.api_secret.is_some() {
         let shown = if journal {
-            "Made secrets"
+            "Generated secrets"
         } else {
             "Shown once"
         };
-        let _ = writeln!(out, "{shown}; kept in {}", file.display());
+        let _ = writeln!(out, "{shown}; stored in {}", file.display());
     }
 }

@@ -97,7 +97,7 @@ pub async fn open(
     if known.is_some_and(|known| known != *node.identity()) {
         let _ = node.close().await; // the error below is the one to report
         return Err(StartError::Join(
-            "its data directory was given to another cluster while it started".to_owned(),
+            "its data directory was assigned to another cluster during startup".to_owned(),
         ));
     }
     rpc_server.publish_identity(&credentials, node.identity())?;
@@ -134,7 +134,7 @@ fn secret(config: &Config, options: &StartOptions) -> Result<Secret, StartError>
     }
     let missing = || {
         StartError::Secret(
-            "a cluster needs its secret: set HEARTH_CLUSTER_SECRET or --cluster-secret-file"
+            "the cluster secret is missing: set HEARTH_CLUSTER_SECRET or --cluster-secret-file"
                 .to_owned(),
         )
     };
@@ -185,7 +185,7 @@ async fn start_rpc_server(
         ));
     let task = AbortOnDrop(tokio::spawn(async move {
         if let Err(error) = services.serve_with_incoming(incoming).await {
-            tracing::error!(%error, "stopped answering other nodes");
+            tracing::error!(%error, "the cluster listener has stopped");
         }
     }));
     tracing::info!(%listen, "listening for other nodes");

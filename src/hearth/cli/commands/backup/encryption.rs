@@ -121,8 +121,8 @@ pub fn decrypt_if_needed(
     if !is_encrypted {
         return Ok(Box::new(input));
     }
-    let file = identity
-        .ok_or("the backup is encrypted; name the file with its secret key with --identity")?;
+    let file =
+        identity.ok_or("the backup is encrypted; pass the secret key file with --identity")?;
     let named = |error: &dyn std::fmt::Display| format!("{}: {error}", file.display());
     let keys = fs::read_to_string(file).map_err(|error| named(&error))?;
     if keys.lines().any(|line| line.starts_with(PQ_IDENTITY)) {

@@ -34,7 +34,8 @@ impl OutputFile {
     pub fn open(path: &Path) -> Result<Self, Failure> {
         if path == Path::new("-") {
             if io::stdout().is_terminal() {
-                let text = "refusing to write a backup to a terminal; name a file, or use a pipe";
+                let text =
+                    "refusing to write a backup to a terminal; specify a file, or use a pipe";
                 return Err(refusal(Status::Usage, text));
             }
             let stdout = rustix::io::dup(io::stdout())?;

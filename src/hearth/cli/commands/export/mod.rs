@@ -47,7 +47,7 @@ impl Export {
     pub fn run(self) -> Result<(), Failure> {
         let file = self.file.filter(|file| *file != Path::new("-"));
         if self.server == Some(Server::Prosody) && file.is_none() {
-            let text = "Prosody reads one file per account: name a directory for them";
+            let text = "Prosody reads one file per account; specify a directory";
             return Err(refusal(Status::Usage, text));
         }
         let client = self.connection.client()?;
@@ -109,7 +109,7 @@ fn write_directory(converter: &mut Converter<impl BufRead>, directory: &Path) ->
         .create(directory)?;
     if fs::read_dir(directory)?.next().is_some() {
         return Err(io::Error::other(
-            "the directory is not empty: name a new one",
+            "the directory is not empty; specify a new or empty one",
         ));
     }
     let mut created = Vec::new();
