@@ -3,12 +3,12 @@
 use clap::ArgMatches;
 use serde_json::Value;
 
-use super::{next, status};
+use super::{Resource, next, status};
 use crate::cli::Failure;
-use crate::cli::output::text;
+use crate::cli::output::{Column, text};
 use crate::cli::request;
 use crate::cli::shell::CommandContext;
-use crate::cli::verb::{Column, ConfirmPolicy, Resource, Target, Verb, delete, get, post, verb};
+use crate::cli::verb::{ConfirmPolicy, Target, Verb, delete, get, post, verb};
 
 pub static CLUSTER: Resource = Resource {
     name: "cluster",
@@ -76,9 +76,9 @@ static VERBS: &[Verb] = &[
 
 const NODES: &[Column] = &[
     ("ID", "id"),
-    ("PLACE", "place"),
-    ("VOTES", "voter"),
-    ("LEADS", "leader"),
+    ("SENIORITY", "place"),
+    ("VOTER", "voter"),
+    ("LEADER", "leader"),
     ("UP", "up"),
     ("REACHABLE", "reachable"),
     ("DRAINING", "draining"),
@@ -95,6 +95,6 @@ fn transfer(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result
         return shell.output.record(response.reader());
     }
     let response: Value = response.json()?;
-    let message = format!("node {} leads", text("", &response["leader"]));
+    let message = format!("node {} is the leader", text("", &response["leader"]));
     shell.output.copy(message.as_bytes())
 }

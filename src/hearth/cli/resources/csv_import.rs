@@ -14,6 +14,7 @@ use hearth_service::csv_import::CsvImportSummary;
 use crate::cli::Failure;
 use crate::cli::arguments::query_id;
 use crate::cli::client::{ApiRequest, Body};
+use crate::cli::confirmation::confirm;
 use crate::cli::prompt;
 use crate::cli::request::{build_request, path, query, text};
 use crate::cli::shell::CommandContext;
@@ -48,7 +49,7 @@ fn arguments() -> Vec<Arg> {
 }
 
 fn import(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
-    let file = matches.get_one::<PathBuf>(FILE).ok_or("there is no file")?;
+    let file = matches.get_one::<PathBuf>(FILE).ok_or("FILE is required")?;
     let mut users = read(shell, matches, file, &prompt::read(file)?)?.users;
     let generated = GeneratedPasswords::fill(&mut users)?;
     let mut request = build_request(verb.target, &path(verb.target, |_| None)?)?;
@@ -64,7 +65,7 @@ fn import(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(
     if std::io::stderr().is_terminal() && !shell.output.is_quiet() {
         eprint!("{preview}");
     }
-    shell.confirm(verb, matches, &[file.display().to_string()])?;
+    confirm(shell, verb, matches, &[file.display().to_string()])?;
     let passwords = generated.to_csv(&preview.created);
     if !passwords.is_empty() {
         let file = save_passwords(matches.get_one::<PathBuf>(PASSWORDS), &passwords)?;
@@ -91,7 +92,7 @@ fn show(shell: &CommandContext, report: &CsvImportSummary) -> Result<(), Failure
     }
     match report.refused.len() {
         0 => Ok(()),
-        count => Err(format!("{count} users were refused").into()),
+        count => Err(format!("{count} users were rejected").into()),
     }
 }
 

@@ -10,14 +10,15 @@ use hearth_migrate::json_lines::reject_array;
 use hearth_service::csv_import::Notices;
 use serde_json::{Map, Value};
 
-use super::csv_import;
+use super::{Resource, csv_import};
 use crate::cli::Failure;
 use crate::cli::client::Body;
+use crate::cli::output::Column;
 use crate::cli::progress::Ticker;
 use crate::cli::prompt;
 use crate::cli::request::{build_request, path, query};
 use crate::cli::shell::CommandContext;
-use crate::cli::verb::{Column, ConfirmPolicy, Resource, Target, Verb, delete, get, post, verb};
+use crate::cli::verb::{ConfirmPolicy, Target, Verb, delete, get, post, verb};
 
 const ALL: &str = "/jobs";
 const ONE: &str = "/jobs/{job}";
@@ -54,8 +55,8 @@ static VERBS: &[Verb] = &[
         ("TOTAL", "total"),
         ("DONE", "done"),
         ("FAILED", "failed"),
-        ("BY", "by"),
-        ("BEGUN", "begun"),
+        ("AUTHOR", "by"),
+        ("STARTED", "begun"),
     ]),
     verb("show", "Show a job's progress", SHOW),
     verb(
@@ -83,7 +84,7 @@ const FAILURES: &[Column] = &[
     ("LINE", "line"),
     ("STATUS", "status"),
     ("MESSAGE", "message"),
-    ("ABOUT", "resource"),
+    ("RESOURCE", "resource"),
 ];
 
 fn arguments() -> Vec<Arg> {
@@ -101,7 +102,7 @@ fn arguments() -> Vec<Arg> {
 }
 
 fn create(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
-    let file = matches.get_one::<PathBuf>(FILE).ok_or("there is no file")?;
+    let file = matches.get_one::<PathBuf>(FILE).ok_or("FILE is required")?;
     let mut request = build_request(verb.target, &path(verb.target, |_| None)?)?;
     request.path += &query(verb.target, matches)?;
     request.body = Some(body(shell, matches, file)?);

@@ -8,9 +8,10 @@ use clap::{Arg, ArgAction, ArgMatches, value_parser};
 use hearth_cluster::restart::{self, Candidate, RestartBlocker};
 use serde_json::Value;
 
+use crate::cli::output::Column;
 use crate::cli::request::{build_request, path};
 use crate::cli::shell::CommandContext;
-use crate::cli::verb::{Column, Verb};
+use crate::cli::verb::Verb;
 use crate::cli::{Failure, Status, refusal, time};
 
 /// How often the cluster is polled.
@@ -56,7 +57,7 @@ pub fn run(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<
                 return shell.output.list(node.as_bytes(), verb.columns);
             }
             Ok(Choice::AllDone) => {
-                let text = "all nodes have started since";
+                let text = "all nodes have been restarted since that time";
                 return Err(refusal(Status::NotFound, text));
             }
             Ok(Choice::NotNow(reason)) => refusal(Status::Unavailable, reason),
@@ -114,7 +115,7 @@ fn choose(overview: &Value, before: Option<i64>) -> Choice {
             nodes[at]["id"]
         )),
         Err(RestartBlocker::TooFewVoters(voters)) => Choice::NotNow(format!(
-            "any restart is an interruption, since only {voters} of {} nodes vote",
+            "any restart causes downtime, because only {voters} of {} nodes are voters",
             nodes.len()
         )),
     }
