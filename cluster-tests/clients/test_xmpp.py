@@ -245,7 +245,7 @@ def test_commands_do_what_the_api_does(node):
                 return str(done["command"])
 
             kim = f"kim@{DOMAIN}"
-            assert "not the same" in await command("add-user", accountjid=kim, password="one", **{"password-verify": "two"})
+            assert "passwords do not match" in await command("add-user", accountjid=kim, password="one", **{"password-verify": "two"})
             assert "<note" not in await command("add-user", accountjid=kim, password="secret", **{"password-verify": "secret"})
             assert "<note" not in await command("disable-user", accountjids=[kim])
             assert kim in await command("get-disabled-users-list")

@@ -35,7 +35,7 @@ impl IqRequest<'_> {
         let text = element.to_string();
         if text.len() > MAX_ELEMENT_BYTES {
             let error = StanzaError::new(StanzaCondition::PolicyViolation);
-            return Err(error.with_text("an element has 64 KiB at most"));
+            return Err(error.with_text("the element exceeds the size limit of 64 KiB"));
         }
         let (session, service) = (self.session, self.session.service());
         if self.is_bookmark_list(element) {

@@ -52,7 +52,7 @@ pub async fn handle_pre_auth(
 
 fn registration_form() -> Element {
     let empty = |name| Element::new(name, ns::REGISTER);
-    let text = "Choose a user name and a password.";
+    let text = "Choose a username and password to register with this server.";
     empty("query")
         .with_child(empty("instructions").with_text(text))
         .with_children(["username", "password"].map(empty))
@@ -83,7 +83,7 @@ fn credentials(query: &Element) -> Result<(String, Secret), StanzaError> {
     let submitted = text(query, "username").zip(text(query, "password"));
     let missing = || {
         let error = StanzaError::new(StanzaCondition::NotAcceptable);
-        error.with_text("a user name and a password are needed")
+        error.with_text("a username and a password are required")
     };
     let (username, password) = submitted.ok_or_else(missing)?;
     Ok((username, Secret::new(password)))

@@ -22,7 +22,8 @@ const LISTED_MAX: usize = 100;
 const MAX_TERM_BYTES: usize = 200;
 /// The form field that holds the search term.
 const TERM_FIELD: &str = "search";
-const HELP: &str = "Any part of a name finds somebody. An asterisk finds everybody.";
+const HELP: &str =
+    "Enter any part of a name to search for users. An asterisk (*) matches all users.";
 
 /// The search fields for clients without data forms, and the user fields that each one matches.
 const LEGACY_FIELDS: [(&str, &[Field]); 4] = [
@@ -65,7 +66,7 @@ impl IqRequest<'_> {
         };
         if conditions.is_empty() {
             let error = StanzaError::new(StanzaCondition::NotAcceptable);
-            return Err(error.with_text("say what to search for"));
+            return Err(error.with_text("no search terms were given"));
         }
         let request = SearchRequest {
             search: UserSearch {
@@ -135,7 +136,9 @@ fn parse_legacy_fields(query: &Element) -> Result<Vec<Condition>, StanzaError> {
 fn condition(fields: &[Field], text: &str) -> Result<Condition, StanzaError> {
     if text.len() > MAX_TERM_BYTES {
         let error = StanzaError::new(StanzaCondition::NotAcceptable);
-        return Err(error.with_text(format!("a search has {MAX_TERM_BYTES} bytes at most")));
+        return Err(error.with_text(format!(
+            "the search string is longer than {MAX_TERM_BYTES} bytes"
+        )));
     }
     Ok(Condition {
         fields: fields.to_vec(),

@@ -86,7 +86,7 @@ fn an_unusable_certificate_is_refused_before_anything_is_created() {
     }
     fs::write(&key, "no key").unwrap();
     let output = failure_message(bare(&data, &["--config", file.to_str().unwrap()]));
-    assert!(output.contains("there is no certificate in"), "{output}");
+    assert!(output.contains("no certificate found in"), "{output}");
     assert!(!data.exists(), "nothing is made");
 }
 

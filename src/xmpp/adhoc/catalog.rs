@@ -74,133 +74,137 @@ const fn optional(name: &'static str, kind: &'static str, label: &'static str) -
     }
 }
 
-const ACCOUNT: Field = field("accountjid", "jid-single", "Address of the user");
+const ACCOUNT: Field = field("accountjid", "jid-single", "User JID");
 const PASSWORD: Field = field("password", "text-private", "Password");
-const ACCOUNTS: &[Field] = &[field("accountjids", "jid-multi", "Addresses of the users")];
+const ACCOUNTS: &[Field] = &[field("accountjids", "jid-multi", "User JIDs")];
 const MESSAGE_OF_DAY: &[Field] = &[field("motd", "text-multi", "Message of the day")];
-const LIST_FIELDS: &[Field] = &[optional("max_items", "text-single", "How many at most")];
+const LIST_FIELDS: &[Field] = &[optional(
+    "max_items",
+    "text-single",
+    "Maximum number of users",
+)];
 
 pub const ALL: &[Command] = &[
     command!(
         Action::AddUser,
         "add-user",
-        "Add a user",
+        "Add User",
         &[
             ACCOUNT,
             PASSWORD,
-            field("password-verify", "text-private", "Password again"),
-            optional("email", "text-single", "Mail address"),
+            field("password-verify", "text-private", "Retype password"),
+            optional("email", "text-single", "Email address"),
             optional("given_name", "text-single", "Given name"),
             optional("surname", "text-single", "Family name"),
         ]
     ),
-    command!(Action::DeleteUsers, "delete-user", "Delete users", ACCOUNTS),
+    command!(Action::DeleteUsers, "delete-user", "Delete User", ACCOUNTS),
     command!(
         Action::DisableUsers,
         "disable-user",
-        "Lock users out",
+        "Disable User",
         ACCOUNTS
     ),
     command!(
         Action::EnableUsers,
         "reenable-user",
-        "Let users in again",
+        "Re-Enable User",
         ACCOUNTS
     ),
     command!(
         Action::EndSessions,
         "end-user-session",
-        "End the sessions of users",
+        "End User Session",
         ACCOUNTS
     ),
     command!(
         Action::ChangePassword,
         "change-user-password",
-        "Change the password of a user",
+        "Change User Password",
         &[ACCOUNT, PASSWORD]
     ),
     command!(
         Action::Roster,
         "get-user-roster",
-        "Show the contacts of a user",
+        "Get User Roster",
         ACCOUNTS
     ),
     command!(
         Action::LastLogin,
         "get-user-lastlogin",
-        "Show when a user was last online",
+        "Get User Last Login Time",
         ACCOUNTS
     ),
     command!(
         Action::Statistics,
         "user-stats",
-        "Show figures about a user",
+        "Get User Statistics",
         ACCOUNTS
     ),
     command!(
         Action::List(UserCategory::Registered),
         "get-registered-users-list",
-        "List registered users",
+        "Get List of Registered Users",
         LIST_FIELDS
     ),
     command!(
         Action::List(UserCategory::Disabled),
         "get-disabled-users-list",
-        "List users who are locked out",
+        "Get List of Disabled Users",
         LIST_FIELDS
     ),
     command!(
         Action::List(UserCategory::Online),
         "get-online-users-list",
-        "List users who are online",
+        "Get List of Online Users",
         LIST_FIELDS
     ),
     command!(
         Action::List(UserCategory::Active),
         "get-active-users",
-        "List active users",
+        "Get List of Active Users",
         LIST_FIELDS
     ),
     command!(
         Action::List(UserCategory::Idle),
         "get-idle-users",
-        "List idle users",
+        "Get List of Idle Users",
         LIST_FIELDS
     ),
     command!(
         Action::Count(UserCategory::Registered),
         "get-registered-users-num",
-        "Count registered users",
+        "Get Number of Registered Users",
         &[]
     ),
     command!(
         Action::Count(UserCategory::Disabled),
         "get-disabled-users-num",
-        "Count users who are locked out",
+        "Get Number of Disabled Users",
         &[]
     ),
     command!(
         Action::Count(UserCategory::Online),
         "get-online-users-num",
-        "Count users who are online",
+        "Get Number of Online Users",
         &[]
     ),
     command!(
         Action::Count(UserCategory::Active),
         "get-active-users-num",
-        "Count active users",
+        "Get Number of Active Users",
         &[]
     ),
     command!(
         Action::Count(UserCategory::Idle),
         "get-idle-users-num",
-        "Count idle users",
+        "Get Number of Idle Users",
         &[]
     ),
     command!(
         Action::Announce,
         "announce",
-        "Send an announcement to online users",
+        "Send Announcement to Online Users",
         &[
             optional("subject", "text-single", "Subject"),
             field("announcement", "text-multi", "Announcement"),
@@ -209,41 +213,37 @@ pub const ALL: &[Command] = &[
     command!(
         Action::SetAndSendMotd,
         "set-motd",
-        "Set the message of the day",
+        "Set Message of the Day",
         MESSAGE_OF_DAY
     ),
     command!(
         Action::SetGreeting(Greeting::Motd),
         "edit-motd",
-        "Edit the message of the day",
+        "Edit Message of the Day",
         MESSAGE_OF_DAY
     ),
     command!(
         Action::DeleteGreeting(Greeting::Motd),
         "delete-motd",
-        "Delete the message of the day",
+        "Delete Message of the Day",
         &[]
     ),
     command!(
         Action::SetGreeting(Greeting::Welcome),
         "set-welcome",
-        "Set the welcome message",
-        &[field("welcome", "text-multi", "Message to new users")]
+        "Set Welcome Message",
+        &[field("welcome", "text-multi", "Welcome message")]
     ),
     command!(
         Action::DeleteGreeting(Greeting::Welcome),
         "delete-welcome",
-        "Delete the welcome message",
+        "Delete Welcome Message",
         &[]
     ),
     command!(
         Action::EditAdmins,
         "edit-admin",
-        "Edit the list of administrators",
-        &[field(
-            "adminjids",
-            "jid-multi",
-            "Addresses of the administrators"
-        )]
+        "Edit Admin List",
+        &[field("adminjids", "jid-multi", "Administrator JIDs")]
     ),
 ];

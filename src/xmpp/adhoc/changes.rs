@@ -13,7 +13,7 @@ use crate::stanza_error::{StanzaCondition, StanzaError};
 impl IqRequest<'_> {
     pub(super) async fn add_user(&self, submitted: Submitted<'_>) -> IqResult {
         let jid = submitted.first("accountjid");
-        let jid = jid.ok_or_else(|| missing("the address and the password"))?;
+        let jid = jid.ok_or_else(|| missing("user JID and password"))?;
         let (password, confirmation) = (
             submitted.first("password"),
             submitted.first("password-verify"),
@@ -22,7 +22,7 @@ impl IqRequest<'_> {
             || confirmation.is_some_and(|confirmation| Some(confirmation) != password)
         {
             let error = StanzaError::new(StanzaCondition::NotAcceptable);
-            return Err(error.with_text("the two passwords are not the same"));
+            return Err(error.with_text("the passwords do not match"));
         }
         let names = ["given_name", "surname"].map(|name| submitted.first(name));
         let name = names.into_iter().flatten().collect::<Vec<_>>().join(" ");
@@ -80,7 +80,7 @@ impl IqRequest<'_> {
     pub(super) async fn change_password_of(&self, submitted: Submitted<'_>) -> IqResult {
         let (jid, password) = (submitted.first("accountjid"), submitted.first("password"));
         let Some((jid, password)) = jid.zip(password) else {
-            return Err(missing("the address and the password"));
+            return Err(missing("user JID and password"));
         };
         let account = Account {
             password: Some(Secret::new(password)),
@@ -117,7 +117,7 @@ impl IqRequest<'_> {
             Greeting::Welcome => submitted.all("welcome"),
         };
         if lines.is_empty() {
-            return Err(missing("the words of the message"));
+            return Err(missing("message text"));
         }
         let (service, caller) = (self.session.service(), self.session.caller());
         let text = lines.join("\n");
@@ -152,7 +152,7 @@ impl IqRequest<'_> {
     pub(super) async fn edit_admins(&self, submitted: Submitted<'_>) -> IqResult {
         let addresses = submitted.all("adminjids");
         if addresses.is_empty() {
-            return Err(missing("the administrators"));
+            return Err(missing("administrator JIDs"));
         }
         let service = self.session.service();
         let address = |jid: &String| Ok(self.session.account(&self.user(jid)?).to_string());

@@ -134,7 +134,7 @@ impl IqRequest<'_> {
     fn users(&self, submitted: Submitted<'_>) -> Result<Vec<Localpart>, StanzaError> {
         let addresses = submitted.all("accountjids");
         if addresses.is_empty() {
-            return Err(missing("the addresses of the users"));
+            return Err(missing("user JIDs"));
         }
         addresses.iter().map(|jid| self.user(jid)).collect()
     }
@@ -142,17 +142,18 @@ impl IqRequest<'_> {
     fn user(&self, jid: &str) -> Result<Localpart, StanzaError> {
         let malformed = || {
             let error = StanzaError::new(StanzaCondition::JidMalformed);
-            error.with_text(format!("{jid} is no address"))
+            error.with_text(format!("{jid} is not a valid JID"))
         };
         let address = Jid::parse(jid).map_err(|_| malformed())?;
         let user = address.bare.local_user(self.session.service().domain());
         user.ok_or_else(|| {
             let error = StanzaError::new(StanzaCondition::ItemNotFound);
-            error.with_text(format!("{jid} is no user of this server"))
+            error.with_text(format!("{jid} is not a user of this server"))
         })
     }
 }
 
 fn missing(what: &str) -> StanzaError {
-    StanzaError::new(StanzaCondition::BadRequest).with_text(format!("{what} are missing"))
+    StanzaError::new(StanzaCondition::BadRequest)
+        .with_text(format!("missing required input: {what}"))
 }

@@ -160,7 +160,7 @@ impl IqRequest<'_> {
     /// The account that a report is about, which must exist.
     fn first_user(&self, submitted: Submitted<'_>) -> Result<Localpart, StanzaError> {
         let user = self.users(submitted)?.into_iter().next();
-        let user = user.ok_or_else(|| missing("the addresses"))?;
+        let user = user.ok_or_else(|| missing("user JID"))?;
         match self.session.service().local().users.contains(&user) {
             true => Ok(user),
             false => Err(ServiceError::Refused(Refusal::UserNotFound(user.to_string())).into()),

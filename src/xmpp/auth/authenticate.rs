@@ -53,7 +53,7 @@ impl Negotiation<'_> {
             }
             if !matches!(element.namespace(), ns::SASL | ns::SASL2) {
                 let error = StreamError::new(StreamCondition::NotAuthorized);
-                return Err(error.with_text("log in first").into());
+                return Err(error.with_text("authentication is required").into());
             }
             let mut next = login.receive(&element);
             while let Some(step) = self.look_up(&mut login, &mut name, &mut next).await {

@@ -349,6 +349,9 @@ impl Login {
             return SaslAction::Send(element);
         }
         let error = StreamError::new(StreamCondition::PolicyViolation);
-        SaslAction::End(element, error.with_text("too many logins have failed"))
+        SaslAction::End(
+            element,
+            error.with_text("too many failed authentication attempts"),
+        )
     }
 }

@@ -86,7 +86,9 @@ impl SaslFailure {
     /// The descriptive text. SCRAM errors use their names from RFC 5802 §7.
     fn text(self) -> Option<&'static str> {
         match self {
-            Self::Throttled => Some("too many logins have failed; try again in a minute"),
+            Self::Throttled => {
+                Some("too many failed authentication attempts; try again in a minute")
+            }
             Self::TooManySessions => Some(
                 "too many sessions: the limit per user (xmpp.sessions_per_user) is reached, so disconnect another client first",
             ),

@@ -28,9 +28,9 @@ pub enum CertificateError {
         file: PathBuf,
         error: io::Error,
     },
-    #[error("there is no certificate in {}: it needs the certificate and its chain, in PEM", .0.display())]
+    #[error("no certificate found in {}: expected a PEM certificate chain", .0.display())]
     NoCertificate(PathBuf),
-    #[error("there is no key in {}: it needs one in PEM, without a password", .0.display())]
+    #[error("no key found in {}: expected an unencrypted PEM private key", .0.display())]
     NoKey(PathBuf),
     #[error("the key in {} does not match the first certificate in {}: {error}; use the key that the certificate was issued for, and put the server's certificate before its chain", key.display(), cert.display())]
     KeyMismatch {

@@ -195,7 +195,7 @@ impl Negotiation<'_> {
     /// (CVE-2011-0411). Whitespace is dropped, because go-xmpp ends every element with a newline.
     async fn expect_starttls(&mut self) -> Result<(), StreamEnd> {
         let text = if !self.element().await?.is("starttls", ns::TLS) {
-            "the connection has to use TLS first"
+            "STARTTLS is required"
         } else if !self.channel.discard_whitespace() {
             "unexpected data between the STARTTLS request and the TLS handshake"
         } else {
@@ -218,7 +218,7 @@ pub(crate) fn features(service: &Service) -> impl Iterator<Item = Element> + use
 /// The stream error of a node without quorum. It makes the client try another node.
 pub(crate) fn no_quorum_error() -> StreamError {
     let error = StreamError::new(StreamCondition::ResourceConstraint);
-    error.with_text("this node has lost contact with its cluster")
+    error.with_text("this node has lost quorum; connect to another node")
 }
 
 /// Fails a step with `connection-timeout` if it misses the deadline.
@@ -228,6 +228,6 @@ pub(crate) async fn with_deadline<T>(
 ) -> Result<T, StreamEnd> {
     timeout_at(deadline, step).await.unwrap_or_else(|_| {
         let error = StreamError::new(StreamCondition::ConnectionTimeout);
-        Err(error.with_text("the login takes too long").into())
+        Err(error.with_text("stream negotiation timed out").into())
     })
 }

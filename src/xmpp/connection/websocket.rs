@@ -54,11 +54,10 @@ impl HttpService for WebSocketService {
 
 fn connect(server: &Arc<Server>, request: &HttpRequest, payload: Payload) -> HttpResponse {
     let Some(origin) = Origin::of(server, request) else {
-        return HttpResponse::Forbidden()
-            .body("XMPP over WebSocket needs HTTPS in front of this server");
+        return HttpResponse::Forbidden().body("XMPP over WebSocket requires HTTPS");
     };
     if !speaks_xmpp(request) {
-        return HttpResponse::BadRequest().body("the WebSocket protocol has to be xmpp");
+        return HttpResponse::BadRequest().body("the WebSocket subprotocol must be xmpp");
     }
     let (mut response, session, messages) = match actix_ws::handle(request, payload) {
         Ok(opened) => opened,

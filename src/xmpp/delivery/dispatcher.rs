@@ -44,9 +44,11 @@ pub async fn run(server: Arc<Server>, mut updates: Updates) {
                     "this node installed a snapshot, so its XMPP clients must reconnect"
                 );
                 let error = StreamError::new(StreamCondition::Reset);
-                server
-                    .clients
-                    .end_all(&error.with_text("the server has missed events"));
+                server.clients.end_all(
+                    &error.with_text(
+                        "this node has resynchronized with its cluster; please reconnect",
+                    ),
+                );
                 server.interests.lock().clear();
                 server.set_dispatched(state.index);
                 before = state;

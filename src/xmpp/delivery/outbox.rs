@@ -395,7 +395,7 @@ impl OutboxQueue {
         self.end = None; // cancels a handover: the queue would overflow there too
         metrics::xmpp::OUTBOXES_DROPPED.add(1);
         let error = StreamError::new(StreamCondition::ResourceConstraint);
-        self.end_with(error.with_text("the client does not read what it is sent"));
+        self.end_with(error.with_text("outgoing queue overflow: the client is reading too slowly"));
     }
 
     fn end_with(&mut self, error: StreamError) {

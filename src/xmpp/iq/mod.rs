@@ -330,7 +330,7 @@ impl From<ServiceError> for StanzaError {
             | ServiceError::Temporary(_)
             | ServiceError::Overloaded => StanzaCondition::ResourceConstraint,
             ServiceError::Internal(reason) => {
-                tracing::error!(%reason, "a request of an XMPP client failed");
+                tracing::error!(%reason, "an XMPP request failed");
                 StanzaCondition::InternalServerError
             }
         };

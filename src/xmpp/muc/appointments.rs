@@ -12,8 +12,16 @@ use crate::stanza_error::{StanzaCondition, StanzaError};
 
 /// The higher affiliation comes last, so it wins for a user who is listed in both.
 const FIELDS: [(&str, &str, Affiliation); 2] = [
-    ("muc#roomconfig_roomadmins", "Admins", Affiliation::Admin),
-    ("muc#roomconfig_roomowners", "Owners", Affiliation::Owner),
+    (
+        "muc#roomconfig_roomadmins",
+        "Room admins",
+        Affiliation::Admin,
+    ),
+    (
+        "muc#roomconfig_roomowners",
+        "Room owners",
+        Affiliation::Owner,
+    ),
 ];
 
 /// The fields, with the current admins and owners. Groups are not listed.

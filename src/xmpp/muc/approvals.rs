@@ -94,7 +94,7 @@ fn voice_approval_form(own: &Occupant) -> Element {
         field_with_options(ROLE, "list-single", "Role", &[role], &[role]),
         field_with_options(OCCUPANT, "jid-single", "User", &[&jid], &[]),
         field_with_options(ROOM_NICK, "text-single", "Nickname", &[&nick], &[]),
-        field_with_options(GRANT, "boolean", "Let this person speak?", &["0"], &[]),
+        field_with_options(GRANT, "boolean", "Grant voice to this person?", &["0"], &[]),
     ];
     question(ns::MUC_REQUEST, "Voice request", fields)
 }
@@ -104,7 +104,13 @@ pub fn membership_approval_form(user: &BareJid, nick: &Resource) -> Element {
     let fields = [
         field_with_options(USER, "jid-single", "User", &[user.as_str()], &[]),
         field_with_options(NICK, "text-single", "Nickname", &[nick.as_str()], &[]),
-        field_with_options(ADMIT, "boolean", "Make this person a member?", &["0"], &[]),
+        field_with_options(
+            ADMIT,
+            "boolean",
+            "Grant membership to this person?",
+            &["0"],
+            &[],
+        ),
     ];
     question(ns::MUC_REGISTER, "Membership request", fields)
 }

@@ -18,48 +18,54 @@ type BooleanField = (&'static str, &'static str, fn(&mut Settings) -> &mut bool)
 const BOOLEAN_FIELDS: [BooleanField; 11] = [
     (
         "muc#roomconfig_persistentroom",
-        "The room stays when it is empty",
+        "Make room persistent",
         |s| &mut s.persistent,
     ),
-    ("muc#roomconfig_publicroom", "The room is listed", |s| {
-        &mut s.public
-    }),
+    (
+        "muc#roomconfig_publicroom",
+        "Make room publicly searchable",
+        |s| &mut s.public,
+    ),
     (
         "muc#roomconfig_membersonly",
-        "Only members can enter",
+        "Make room members-only",
         |s| &mut s.members_only,
     ),
-    (
-        "muc#roomconfig_moderatedroom",
-        "Only those with voice can speak",
-        |s| &mut s.moderated,
-    ),
+    ("muc#roomconfig_moderatedroom", "Make room moderated", |s| {
+        &mut s.moderated
+    }),
     (
         "muc#roomconfig_changesubject",
-        "Everybody can change the subject",
+        "Allow occupants to change the subject",
         |s| &mut s.can_occupants_change_subject,
     ),
-    ("muc#roomconfig_allowinvites", "Everybody can invite", |s| {
-        &mut s.can_occupants_invite
+    (
+        "muc#roomconfig_allowinvites",
+        "Allow occupants to invite others",
+        |s| &mut s.can_occupants_invite,
+    ),
+    (ARCHIVING, "Enable message archiving", |s| {
+        &mut s.log_enabled
     }),
-    (ARCHIVING, "Messages are archived", |s| &mut s.log_enabled),
     (
         "x-muc#roomconfig_canchangenick",
-        "Nicknames can be changed",
+        "Allow occupants to change nicknames",
         |s| &mut s.can_change_nickname,
     ),
-    ("x-muc#roomconfig_registration", "Users can register", |s| {
-        &mut s.registration_enabled
-    }),
+    (
+        "x-muc#roomconfig_registration",
+        "Allow users to register with the room",
+        |s| &mut s.registration_enabled,
+    ),
     (
         "x-muc#roomconfig_reservednick",
-        "Members have to use their nickname",
+        "Require members to use their registered nickname",
         |s| &mut s.login_restricted_to_nickname,
     ),
     // This value is derived from the password; the accessor is unused.
     (
         "muc#roomconfig_passwordprotectedroom",
-        "A password is needed",
+        "Make room password-protected",
         |s| &mut s.persistent,
     ),
 ];
@@ -118,21 +124,21 @@ pub fn form(room: &Room) -> Element {
         field_with_options(
             NAME,
             "text-single",
-            "Name",
+            "Room name",
             &[&text(&settings.natural_name)],
             &[],
         ),
         field_with_options(
             DESCRIPTION,
             "text-single",
-            "Description",
+            "Room description",
             &[&text(&settings.description)],
             &[],
         ),
         field_with_options(
             MAX_USERS,
             "list-single",
-            "The most occupants",
+            "Maximum number of occupants",
             &[&max_users],
             &MAX_USERS_OFFERED,
         ),
@@ -140,26 +146,26 @@ pub fn form(room: &Room) -> Element {
         field_with_options(
             WHOIS,
             "list-single",
-            "Who sees the JIDs of others",
+            "Who may discover real JIDs",
             &[whois],
             &["moderators", "anyone"],
         ),
         field_with_options(
             BROADCAST,
             "list-multi",
-            "Whose presence is told",
+            "Roles for which presence is broadcast",
             &roles,
             &all_roles,
         ),
         field_with_options(
             ALLOW_PM,
             "list-single",
-            "Who can send private messages",
+            "Roles that may send private messages",
             &[pm],
             &["anyone", "participants", "moderators", "none"],
         ),
     ];
-    let title = Element::new("title", ns::DATA).with_text("Settings of the room");
+    let title = Element::new("title", ns::DATA).with_text("Room configuration");
     Element::new("x", ns::DATA)
         .with_attr("type", "form")
         .with_child(title)

@@ -40,7 +40,7 @@ pub fn get(session: &Session, state: &State, to: &Jid) -> Result<Element, Stanza
     let nick = nick.with_children(own.map(|nick| Element::new("value", ns::DATA).with_text(nick)));
     let form = Element::new("x", ns::DATA)
         .with_attr("type", "form")
-        .with_child(Element::new("title", ns::DATA).with_text("Registration with the room"))
+        .with_child(Element::new("title", ns::DATA).with_text("Room registration"))
         .with_child(field_with_options(
             "FORM_TYPE",
             "hidden",

@@ -70,9 +70,8 @@ pub async fn moderate(session: &Session, to: &Jid, payload: &Element) -> Result<
     let state = service.local();
     if !has_tombstones(&state) {
         let error = StanzaError::new(StanzaCondition::FeatureNotImplemented);
-        return Err(
-            error.with_text("moderation needs format 3; finish the cluster's upgrade first")
-        );
+        return Err(error
+            .with_text("moderation requires store format 3; finish the cluster's upgrade first"));
     }
     let room = state.rooms.get(&address.service, &address.room);
     let room = room.ok_or(StanzaCondition::ItemNotFound)?;
@@ -104,7 +103,9 @@ fn parse(payload: &Element) -> Result<(String, Option<String>), StanzaError> {
     let moderate = moderate.filter(|one| one.child("retract", retract).is_some());
     let Some((moderate, id)) = moderate.zip(payload.attr("id")) else {
         let error = StanzaError::new(StanzaCondition::BadRequest);
-        return Err(error.with_text("a moderation needs a stanza id and a <retract/> element"));
+        return Err(
+            error.with_text("a moderation request requires a stanza id and a <retract/> element")
+        );
     };
     let reason = moderate.child("reason", moderate.namespace());
     let reason = reason.map(|reason| reason.text().into_owned());

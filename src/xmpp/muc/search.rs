@@ -81,7 +81,7 @@ fn form() -> Element {
     let switch = |name, label| field_with_options(name, "boolean", label, &[], &[]);
     let fields = [
         field_with_options("FORM_TYPE", "hidden", "", &[ns::ROOM_SEARCH_FORM], &[]),
-        field_with_options(TEXT, "text-single", "Words to search for", &[], &[]),
+        field_with_options(TEXT, "text-single", "Search terms", &[], &[]),
         switch(ALL, "List all rooms"),
         switch(IN_NAME, "Search in names only"),
         switch(IN_DESCRIPTION, "Search in descriptions only"),
@@ -90,7 +90,7 @@ fn form() -> Element {
         field_with_options(
             ORDER,
             "list-single",
-            "Order",
+            "Sort order",
             &[BY_OCCUPANTS],
             &[BY_OCCUPANTS, BY_ADDRESS],
         ),

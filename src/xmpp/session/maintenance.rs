@@ -82,9 +82,7 @@ fn disconnect_idle(service: &Service, clients: &[Arc<Client>]) {
         let idle = client.idle_millis();
         if idle >= limit {
             let error = StreamError::new(StreamCondition::ConnectionTimeout);
-            client
-                .outbox
-                .end(error.with_text("the client does not answer"));
+            client.outbox.end(error.with_text("ping timeout"));
         } else if idle >= limit / 2 {
             client
                 .outbox
@@ -120,7 +118,7 @@ pub async fn end_sessions_on_quorum_loss(server: Arc<Server>) {
             let error = StreamError::new(StreamCondition::SystemShutdown);
             server
                 .clients
-                .end_all(&error.with_text("this node has lost contact with its cluster"));
+                .end_all(&error.with_text("this node has lost quorum; connect to another node"));
             lease.acquired().await;
         }
     }

@@ -401,6 +401,6 @@ fn close_in_background(mut old: Connection, reason: StreamEnd) {
 /// The stream error for messages that could not be committed, so that the client does not assume
 /// they were sent.
 pub fn commit_failed(error: ServiceError) -> StreamError {
-    tracing::error!(%error, "cannot store the messages of a client");
+    tracing::error!(%error, "cannot commit a client's messages");
     StreamError::new(StreamCondition::InternalServerError)
 }

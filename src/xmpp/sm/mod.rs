@@ -119,7 +119,7 @@ impl StreamManagement {
             return Ok(());
         }
         let error = StreamError::new(StreamCondition::ResourceConstraint);
-        Err(error.with_text("the client acknowledges nothing"))
+        Err(error.with_text("too many unacknowledged stanzas"))
     }
 
     /// Whether the unacknowledged queue is less than half full.
@@ -147,7 +147,7 @@ impl StreamManagement {
                 .with_attr("h", received.to_string())
                 .with_attr("send-count", self.acked.wrapping_add(unacked).to_string());
             let error = StreamError::new(StreamCondition::UndefinedCondition).with_detail(detail);
-            return Err(error.with_text("more stanzas are acknowledged than were sent"));
+            return Err(error.with_text("the client acknowledged more stanzas than were sent"));
         }
         self.acked = received;
         self.is_ack_requested = false;

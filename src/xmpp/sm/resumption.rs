@@ -241,7 +241,8 @@ pub fn detach_timeout(state: &State) -> Duration {
 pub async fn attach_connection(client: &Client, resumption: Box<Resumption>) {
     if let Err(mut refused) = client.outbox.resume(resumption) {
         let error = StreamError::new(StreamCondition::Reset);
-        let stop = StreamEnd::Error(error.with_text("the session has just ended"));
+        let stop =
+            StreamEnd::Error(error.with_text("the session ended before it could be resumed"));
         refused.connection.channel.close(&stop).await;
     }
 }
