@@ -1,101 +1,9 @@
-//! The server's service discovery features, and entity capabilities hashes (XEP-0115) that let both
-//! sides cache them.
-
-use std::sync::OnceLock;
+//! Entity capabilities (XEP-0115): the hash that lets both sides cache a `disco#info` result.
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use hearth_service::Service;
-use hearth_service::privacy::has_privacy_lists;
-use hearth_service::pubsub::access::is_pep_enabled;
-use hearth_service::stun_turn::relays;
-use hearth_state::State;
-use hearth_xml::Element;
-use hearth_xml::ns;
+use hearth_xml::{Element, ns};
 use sha1::{Digest, Sha1};
-
-use super::disco::contact_addresses;
-use super::pubsub;
-use super::register;
-
-/// The software name.
-pub const NAME: &str = "Hearth";
-
-/// The features that are always advertised.
-const SERVER_FEATURES: &[&str] = &[
-    ns::DISCO_INFO,
-    ns::DISCO_ITEMS,
-    ns::PING,
-    ns::VERSION,
-    ns::TIME,
-    ns::LAST_ACTIVITY,
-    ns::VCARD,
-    ns::PRIVATE,
-    ns::COMMANDS,
-    ns::BLOCKING,
-    ns::CARBONS,
-    ns::CAPS,
-    ns::OFFLINE,
-    ns::RETRACT,
-    ns::RETRACT_0,
-];
-
-/// The caps `node`, which identifies the software.
-pub const NODE: &str = "urn:hearth:server";
-
-/// Which optional features are enabled. They depend on properties or on the store format.
-fn options(state: &State) -> [bool; 4] {
-    [
-        register::is_enabled(state),
-        !relays(state).is_empty(),
-        is_pep_enabled(state),
-        has_privacy_lists(state),
-    ]
-}
-
-/// The server's current `disco#info` result.
-pub fn server_info(state: &State) -> Element {
-    info_with(options(state)).with_children(contact_addresses::form(state))
-}
-
-fn info_with([has_registration, has_relays, has_pep, has_privacy]: [bool; 4]) -> Element {
-    let mut identities = vec![identity("server", "im").with_attr("name", NAME)];
-    let mut features = SERVER_FEATURES.to_vec();
-    if has_registration {
-        features.push(ns::REGISTER);
-    }
-    if has_relays {
-        features.push(ns::EXTDISCO);
-    }
-    if has_privacy {
-        features.push(ns::PRIVACY);
-    }
-    if has_pep {
-        // Older clients look for PEP on the server instead of on their account.
-        identities.push(identity("pubsub", "pep"));
-        features.push(ns::PUBSUB);
-        features.extend(pubsub::FEATURES);
-    }
-    info(identities, &features)
-}
-
-pub fn of_server(service: &Service) -> Element {
-    // Cached per combination of options, because every login needs one.
-    static VERSIONS: [OnceLock<String>; 16] = [const { OnceLock::new() }; 16];
-    let state = service.local();
-    let options = options(&state);
-    let [a, b, c, d] = options.map(usize::from);
-    let version = match contact_addresses::form(&state) {
-        Some(form) => version(&info_with(options).with_child(form)),
-        None => VERSIONS[8 * a + 4 * b + 2 * c + d]
-            .get_or_init(|| version(&info_with(options)))
-            .clone(),
-    };
-    Element::new("c", ns::CAPS)
-        .with_attr("hash", "sha-1")
-        .with_attr("node", NODE)
-        .with_attr("ver", version)
-}
 
 /// The verification string (`ver`) of a `disco#info` result.
 pub fn version(info: &Element) -> String {
@@ -152,24 +60,12 @@ fn form(form: &Element) -> Option<Vec<String>> {
     Some([kind].into_iter().chain(fields).flatten().collect())
 }
 
-pub fn identity(category: &str, kind: &str) -> Element {
-    Element::new("identity", ns::DISCO_INFO)
-        .with_attr("category", category)
-        .with_attr("type", kind)
-}
-
-pub fn info(identities: impl IntoIterator<Item = Element>, features: &[&str]) -> Element {
-    let feature = |name: &&str| Element::new("feature", ns::DISCO_INFO).with_attr("var", *name);
-    Element::new("query", ns::DISCO_INFO)
-        .with_children(identities)
-        .with_children(features.iter().map(feature))
-}
-
 #[cfg(test)]
 mod tests {
     use hearth_xml::forms::result_form;
 
     use super::*;
+    use crate::disco_info::{identity, info};
 
     /// The complex generation example of XEP-0115.
     #[test]

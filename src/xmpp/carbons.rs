@@ -9,8 +9,10 @@ use hearth_xml::ns;
 use hearth_xml::{Element, StanzaText};
 
 use super::delivery::outbox::Outgoing;
+use super::iq::{IqRequest, IqResult, IqTarget};
 use super::muc;
 use super::server::Server;
+use crate::stanza_error::StanzaCondition;
 
 /// Whether a carbon copies a received message, or one sent by another of the user's clients.
 #[derive(Clone, Copy, Debug)]
@@ -33,6 +35,22 @@ impl Direction {
             Self::Received => "received",
             Self::Sent => "sent",
         }
+    }
+}
+
+impl IqRequest<'_> {
+    /// Enables or disables message carbons.
+    pub async fn carbons(&self, is_enabled: bool) -> IqResult {
+        self.require_target(&[IqTarget::Account])?;
+        if !self.is_set {
+            return Err(StanzaCondition::BadRequest.into());
+        }
+        let (jid, serial) = (self.session.jid.clone(), self.session.serial);
+        self.session
+            .service()
+            .set_carbons(jid, serial, is_enabled)
+            .await?;
+        Ok(None)
     }
 }
 

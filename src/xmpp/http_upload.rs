@@ -9,7 +9,7 @@ use hearth_xml::forms::result_form;
 use hearth_xml::ns;
 
 use super::iq::{IqRequest, IqResult, IqTarget};
-use crate::caps::{identity, info};
+use crate::disco_info::{identity, info};
 use crate::server::Server;
 use crate::session::Session;
 use crate::stanza_error::{StanzaCondition, StanzaError};

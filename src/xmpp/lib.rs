@@ -1,21 +1,27 @@
 //! The XMPP client-to-server protocol: streams, authentication and stanzas (RFC 6120, RFC 6121, RFC
 //! 7395).
 //!
+//! Entry points, which call the protocol modules:
+//!
 //! ```text
-//! server              the state shared by all connections of a node
-//! connection          listeners, TLS, WebSocket, limits and stream negotiation
-//! auth                SASL, SASL2, FAST and resource binding
-//! session             the task of a session, which dispatches its stanzas
-//! sm, csi             stream management (XEP-0198); client state indication (XEP-0352)
-//! delivery            messages into the Raft log, and events from it to clients
+//! listeners           the TCP and WebSocket listeners; startup and shutdown
+//! auth                stream negotiation, SASL, SASL2, FAST and resource binding
+//! c2s                 the task of a session, which dispatches its stanzas
+//! dispatcher          dispatches state machine events to clients, in log order
+//! ```
+//!
+//! Protocol modules:
+//!
+//! ```text
+//! message             messages between users (RFC 6121)
 //! carbons, mam        message carbons (XEP-0280); the archive (XEP-0313)
 //! retraction          message retraction (XEP-0424)
 //! presence, roster    presence, subscriptions and rosters (RFC 6121)
 //! blocking, privacy   blocklists (XEP-0191); privacy lists (XEP-0016)
 //! muc                 multi-user chat (XEP-0045)
 //! pubsub              PubSub (XEP-0060) and PEP (XEP-0163)
-//! iq                  dispatches IQ requests to their handlers
-//! disco, caps         service discovery (XEP-0030); entity capabilities (XEP-0115)
+//! disco               service discovery (XEP-0030)
+//! server_info         ping (XEP-0199), software version (XEP-0092) and time (XEP-0202)
 //! adhoc               service administration (XEP-0133)
 //! http_upload         upload slots (XEP-0363); `hearth_files` serves the files
 //! extdisco            STUN/TURN servers (XEP-0215)
@@ -23,6 +29,17 @@
 //! private_storage     private XML storage (XEP-0049)
 //! register            in-band registration (XEP-0077)
 //! search, vcard       user search (XEP-0055); vCards (XEP-0054)
+//! ```
+//!
+//! What they build on:
+//!
+//! ```text
+//! server, session     the state shared by all connections of a node; the state of one session
+//! sm, csi             stream management (XEP-0198); client state indication (XEP-0352)
+//! delivery            the queues into the Raft log and out to clients; routing between nodes
+//! iq                  the IQ request that handlers receive
+//! connection          transports, TLS, limits and the XML stream
+//! disco_info, caps    builders for `disco#info` results; their hash (XEP-0115)
 //! rsm, stanza_error   result set management (XEP-0059); stanza errors
 //! ```
 //!
@@ -35,25 +52,30 @@
 //! 1. `src/xml/ns.rs`: its namespace.
 //! 2. `<protocol>.rs` in this crate, declared below: a method of `IqRequest`. It calls the service
 //!    layer and returns the result's payload.
-//! 3. `iq/mod.rs`: a line in `IqRequest::dispatch`.
-//! 4. `caps.rs` (the server) or `disco/mod.rs` (accounts and services): the feature, if clients
-//!    must discover it.
+//! 3. `c2s/iq.rs`: a line in `IqRequest::dispatch`.
+//! 4. `disco/server.rs` (the server) or `disco/mod.rs` (accounts and services): the feature, if
+//!    clients must discover it.
 //! 5. `cluster-tests/clients`: a test with a client that sends the request.
 
 mod adhoc;
 mod auth;
 mod blocking;
+mod c2s;
 mod caps;
 mod carbons;
 pub mod connection;
 mod csi;
 mod delivery;
 mod disco;
+mod disco_info;
+mod dispatcher;
 mod extdisco;
 mod http_upload;
 mod iq;
 mod last_activity;
+mod listeners;
 mod mam;
+mod message;
 mod muc;
 mod presence;
 mod privacy;
@@ -65,12 +87,13 @@ mod roster;
 mod rsm;
 mod search;
 mod server;
+mod server_info;
 mod session;
 mod sm;
 mod stanza_error;
 mod vcard;
 
 pub use connection::certificate::{CertificateError, CertificateProblem};
-pub use connection::listeners::{ListenError, Listeners, Xmpp, XmppError};
 pub use connection::tls::check as check_certificate;
 pub use hearth_xml::ns;
+pub use listeners::{ListenError, Listeners, Xmpp, XmppError};

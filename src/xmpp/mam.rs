@@ -16,7 +16,6 @@ use hearth_xml::{Element, StanzaText};
 
 use super::iq::{IqRequest, IqResult, IqTarget};
 use crate::delivery::outbox::Outgoing;
-use crate::muc::with_jid;
 use crate::rsm::{self, RsmRequest};
 use crate::session::Session;
 use crate::stanza_error::{StanzaCondition, StanzaError};
@@ -134,7 +133,9 @@ impl ArchiveRequest<'_> {
         let (from, to) = (message.from.to_string(), message.to.to_string());
         let publisher = archived.publisher.as_ref();
         let occupant_id = publisher.map(|by| self.session.occupant_id(self.address, &by.bare));
-        let real_jid = publisher.filter(|_| self.shows_senders).map(with_jid);
+        let real_jid = publisher
+            .filter(|_| self.shows_senders)
+            .map(real_jid_element);
         let more: Vec<Element> = occupant_id.into_iter().chain(real_jid).collect();
         // A room message has no `to`, because each occupant received it under their own JID.
         let to = matches!(self.owner, Owner::User(_)).then_some(&*to);
@@ -269,4 +270,10 @@ fn time(text: &str) -> Result<Timestamp, StanzaError> {
 fn id(text: &str, known: &ArchiveIds) -> Result<u64, StanzaError> {
     let number = known.number(text);
     number.ok_or_else(|| ArchiveError::Unknown.into())
+}
+
+/// The element that names the real sender of an archived message (XEP-0313 §6.1.2).
+fn real_jid_element(jid: &Jid) -> Element {
+    let item = Element::new("item", ns::MUC_USER).with_attr("jid", jid.to_string());
+    Element::new("x", ns::MUC_USER).with_child(item)
 }

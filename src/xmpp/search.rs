@@ -10,7 +10,7 @@ use hearth_xml::forms::{Submitted, field_with_options, parse_bool};
 use hearth_xml::ns;
 
 use super::iq::{IqRequest, IqResult, IqTarget};
-use crate::caps::{identity, info};
+use crate::disco_info::{identity, info};
 use crate::rsm::RsmRequest;
 use crate::stanza_error::{StanzaCondition, StanzaError};
 

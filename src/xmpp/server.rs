@@ -9,7 +9,7 @@ use tokio::sync::watch;
 
 use super::connection::admission::Admission;
 use super::connection::tls::Tls;
-use super::presence::directed::DirectedPresence;
+use super::delivery::directed::DirectedPresence;
 use super::pubsub::Interests;
 use super::session::clients::Clients;
 use super::session::fairness::ListScheduler;

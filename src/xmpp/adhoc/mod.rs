@@ -17,7 +17,7 @@ use hearth_xml::forms::{Submitted, form};
 use hearth_xml::ns;
 
 use super::iq::{IqRequest, IqResult, IqTarget};
-use crate::caps;
+use crate::disco_info;
 use crate::stanza_error::{StanzaCondition, StanzaError};
 
 /// The `FORM_TYPE` of all forms.
@@ -31,8 +31,9 @@ fn find_command(node: Option<&str>) -> Result<Command, StanzaError> {
 /// The `disco#info` result for a command.
 pub fn info(node: &str) -> Result<Element, StanzaError> {
     let command = find_command(Some(node))?;
-    let identity = caps::identity("automation", "command-node").with_attr("name", command.title);
-    Ok(caps::info([identity], &[ns::COMMANDS, ns::DATA]).with_attr("node", node))
+    let identity =
+        disco_info::identity("automation", "command-node").with_attr("name", command.title);
+    Ok(disco_info::info([identity], &[ns::COMMANDS, ns::DATA]).with_attr("node", node))
 }
 
 /// The `disco#items` of all commands at this JID.

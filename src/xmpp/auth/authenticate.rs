@@ -15,10 +15,10 @@ use hearth_xml::{ClientHeader, Element, StreamCondition, StreamError, before_log
 use tokio::time::Instant;
 use uuid::Uuid;
 
-use super::bind2::{PostAuth, PostAuthResult};
+use super::bind2::PostAuthResult;
+use super::negotiation::{BIND_TIMEOUT, LOGIN_TIMEOUT, Negotiation, PostAuth, with_deadline};
 use super::{HashUpgrade, InlineRequest, Login, SaslAction, SaslOffer};
 use crate::connection::channel::StreamEnd;
-use crate::connection::negotiation::{BIND_TIMEOUT, LOGIN_TIMEOUT, Negotiation, with_deadline};
 use crate::csi;
 use crate::register;
 use crate::session::VIA;

@@ -8,8 +8,8 @@ use hearth_state::devices::DeviceLogin;
 use hearth_xml::ns;
 use hearth_xml::{Element, StreamCondition, StreamError, result};
 
+use super::negotiation::Negotiation;
 use crate::connection::channel::StreamEnd;
-use crate::connection::negotiation::Negotiation;
 use crate::session::clients::BoundClient;
 use crate::stanza_error::{StanzaCondition, StanzaError, StanzaErrorType};
 

@@ -13,24 +13,14 @@ use hearth_xml::ns;
 use hearth_xml::{Element, Limits, after_binding, after_login};
 
 use super::bind::{SessionOptions, open};
+use super::negotiation::{Negotiation, PostAuth, SessionStart, features};
 use super::{BindRequest, InlineRequest, SaslFailure};
 use crate::connection::channel::StreamEnd;
-use crate::connection::negotiation::{Negotiation, SessionStart, features};
 use crate::csi::CsiQueue;
 use crate::mam::metadata;
 use crate::session::clients::BoundClient;
 use crate::session::progress::InFlight;
 use crate::sm::resumption::detach_timeout;
-
-/// What follows a successful authentication.
-pub enum PostAuth {
-    /// The client restarts the stream.
-    Restart(Localpart),
-    /// The client binds a resource on the same stream.
-    AwaitBind(Localpart),
-    /// The client already has its session.
-    SessionReady(SessionStart),
-}
 
 /// Authentication can still fail while the inline requests are processed.
 pub type PostAuthResult = Result<PostAuth, SaslFailure>;

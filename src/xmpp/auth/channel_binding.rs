@@ -3,32 +3,8 @@
 //! A man in the middle has two TLS connections. The client's proof covers the binding data of one,
 //! so it is invalid on the other.
 
-use hearth_xml::names;
-
 use super::SaslFailure;
-
-names! {
-    /// The channel binding types, strongest first.
-    BindingType {
-        /// Keying material that is unique to the connection (RFC 9266).
-        Exporter = "tls-exporter",
-        /// The hash of the server's certificate (RFC 5929 §4).
-        ServerEndPoint = "tls-server-end-point",
-    }
-}
-
-/// The channel binding data of a connection.
-#[derive(Clone, PartialEq, Eq)]
-pub struct ChannelBinding {
-    pub kind: BindingType,
-    pub data: Vec<u8>,
-}
-
-impl std::fmt::Debug for ChannelBinding {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        write!(f, "ChannelBinding({})", self.kind.name())
-    }
-}
+use crate::connection::channel_binding::ChannelBinding;
 
 /// The channel binding flag of the client's GS2 header.
 #[derive(Clone, Debug, PartialEq, Eq)]

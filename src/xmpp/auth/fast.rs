@@ -7,7 +7,7 @@ use hearth_state::devices::{PresentedToken, Token, TokenBinding};
 use subtle::ConstantTimeEq;
 
 use super::{ClaimedAccount, Login, SaslAction, SaslFailure, SaslOffer, SaslState};
-use crate::auth::BindingType;
+use crate::connection::channel_binding::BindingType;
 
 /// The token mechanisms, strongest first.
 const MECHANISMS: [(TokenBinding, &str); 3] = [

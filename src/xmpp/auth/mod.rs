@@ -1,27 +1,31 @@
-//! Client authentication and resource binding.
+//! Stream negotiation, client authentication and resource binding.
 //!
 //! This file is the server side of SASL (RFC 6120 §6) and SASL2 (XEP-0388), as a sans-I/O state
 //! machine. It returns the lookups that it needs and the caller supplies their results, so it is
 //! independent of storage and easy to test.
 //!
 //! ```text
+//! negotiation          the steps of a new stream: TLS, authentication and resource binding
 //! authenticate         drives the state machine and performs its lookups
 //! offer, sasl          the offered mechanisms and features; the XML encoding of SASL
 //! plain, scram, fast   the mechanisms: PLAIN, SCRAM and FAST tokens (XEP-0484)
 //! channel_binding      SCRAM channel binding
 //! scram_upgrade        hash upgrade (XEP-0480)
 //! bind                 resource binding (RFC 6120 §7)
+//! resume               finds the session that a client resumes instead (XEP-0198)
 //! request, bind2       parse and execute the inline requests of SASL2, such as Bind 2 (XEP-0386)
 //! ```
 
 mod authenticate;
 mod bind;
-pub(crate) mod bind2;
+mod bind2;
 mod channel_binding;
 mod fast;
+pub(crate) mod negotiation;
 mod offer;
 mod plain;
 mod request;
+mod resume;
 mod sasl;
 mod scram;
 mod scram_upgrade;
@@ -30,7 +34,6 @@ mod tests;
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-pub use channel_binding::{BindingType, ChannelBinding};
 use hearth_base::jid::{BareJid, Domain, Jid, Localpart};
 use hearth_base::secrets::{Credential, ScramHash, Secret};
 use hearth_base::userref;

@@ -4,7 +4,8 @@ use hearth_base::secrets::ScramHash;
 use hearth_xml::Element;
 use hearth_xml::ns;
 
-use super::{ChannelBinding, Mechanism, scram_upgrade};
+use super::{Mechanism, scram_upgrade};
+use crate::connection::channel_binding::ChannelBinding;
 
 #[derive(Clone, Debug)]
 pub struct SaslOffer {

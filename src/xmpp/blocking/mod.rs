@@ -18,8 +18,8 @@ use hearth_state::blocks::StanzaKind;
 use hearth_xml::Element;
 use hearth_xml::ns;
 
+use super::delivery::PushId;
 use super::delivery::outbox::Outgoing;
-use super::roster::PushId;
 use super::server::Server;
 use super::session::Session;
 use crate::stanza_error::{StanzaCondition, StanzaError, StanzaErrorType};

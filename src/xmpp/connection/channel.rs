@@ -14,10 +14,10 @@ use hearth_xml::{
 use tokio::io::AsyncReadExt;
 use tokio::time::timeout;
 
+use super::channel_binding::ChannelBinding;
 use super::rate_limit::ClientRateLimiter;
 use super::tls::Acceptor;
 use super::transport::ClientSocket;
-use crate::auth::ChannelBinding;
 use crate::stanza_error::{StanzaCondition, StanzaError};
 
 /// Timeout of one flush. A client that takes longer is gone or has stopped reading.

@@ -1,13 +1,35 @@
 //! TLS channel binding data for SASL (RFC 5929, RFC 9266), which a man in the middle cannot
 //! reproduce.
 
+use hearth_xml::names;
 use ring::digest::{self, Algorithm, SHA256, SHA384, SHA512};
 use rustls::pki_types::{AlgorithmIdentifier, alg_id};
 use rustls::{ProtocolVersion, ServerConnection};
 
-use crate::auth::{BindingType, ChannelBinding};
-
 const EXPORTER_LABEL: &[u8] = b"EXPORTER-Channel-Binding";
+
+names! {
+    /// The channel binding types, strongest first.
+    BindingType {
+        /// Keying material that is unique to the connection (RFC 9266).
+        Exporter = "tls-exporter",
+        /// The hash of the server's certificate (RFC 5929 §4).
+        ServerEndPoint = "tls-server-end-point",
+    }
+}
+
+/// The channel binding data of a connection.
+#[derive(Clone, PartialEq, Eq)]
+pub struct ChannelBinding {
+    pub kind: BindingType,
+    pub data: Vec<u8>,
+}
+
+impl std::fmt::Debug for ChannelBinding {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "ChannelBinding({})", self.kind.name())
+    }
+}
 
 /// The channel bindings available on this connection. `end_point` is the hash of the server's
 /// certificate.

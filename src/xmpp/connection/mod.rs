@@ -1,28 +1,21 @@
-//! Client connections, from the listening socket to an authenticated [`Connection`].
+//! A client [`Connection`]: its transport, TLS, limits and XML stream.
 //!
 //! ```text
-//! listeners, accept       bind the ports, and serve each connection in its own task
 //! admission, rate_limit   connection limits; per-client limits on stanzas and bytes
 //! proxy_protocol          the PROXY protocol, versions 1 and 2
 //! tls, certificate        TLS for clients, and loading its certificate
 //! channel_binding         TLS channel binding data for SASL
-//! websocket               XMPP over WebSocket (RFC 7395)
 //! transport, channel      TCP, TLS or WebSocket, and the XML stream on top of it
-//! negotiation             stream negotiation: TLS, authentication and resource binding
 //! ```
 
-mod accept;
 pub(crate) mod admission;
 pub(crate) mod certificate;
 pub(crate) mod channel;
-mod channel_binding;
-pub(crate) mod listeners;
-pub(crate) mod negotiation;
+pub(crate) mod channel_binding;
 pub mod proxy_protocol;
-mod rate_limit;
+pub(crate) mod rate_limit;
 pub(crate) mod tls;
-mod transport;
-mod websocket;
+pub(crate) mod transport;
 
 use std::net::IpAddr;
 

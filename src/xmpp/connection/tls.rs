@@ -23,8 +23,7 @@ use tokio_rustls::TlsAcceptor;
 use tokio_rustls::server::TlsStream;
 
 use super::certificate::{Certificate, CertificateError, CertificateProblem};
-use super::channel_binding;
-use crate::auth::ChannelBinding;
+use super::channel_binding::{self, ChannelBinding};
 
 /// The ALPN protocol of direct TLS (XEP-0368).
 const ALPN: &[u8] = b"xmpp-client";

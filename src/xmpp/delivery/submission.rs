@@ -11,11 +11,20 @@ use std::sync::Arc;
 use hearth_base::jid::Jid;
 use hearth_service::{Service, ServiceError};
 use hearth_state::messages::{MAX_MESSAGES_PER_COMMAND, NewMessage};
+use hearth_xml::Element;
 
 /// The maximum size of a batch, and thus of the queue, in bytes.
 const BYTES_MAX: usize = 512 << 10;
 
 type PendingProposal = Pin<Box<dyn Future<Output = Result<(), ServiceError>> + Send>>;
+
+/// How a message is handled.
+pub enum MessageOutcome {
+    /// It must be proposed to the log.
+    Logged(NewMessage),
+    /// It has been handled. Holds the response to the client, if any.
+    Done(Option<Element>),
+}
 
 #[derive(Default)]
 pub struct Submission {

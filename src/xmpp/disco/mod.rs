@@ -3,11 +3,11 @@
 //!
 //! ```text
 //! contact_addresses   the server's contact addresses (XEP-0157)
+//! server              the server's own features and capabilities
 //! ```
-//!
-//! The server's own features are listed in [`crate::caps`].
 
-pub(crate) mod contact_addresses;
+mod contact_addresses;
+mod server;
 
 use std::sync::Arc;
 
@@ -22,12 +22,14 @@ use hearth_state::pubsub::Address;
 use hearth_state::services::MucService;
 use hearth_xml::Element;
 use hearth_xml::ns;
+pub use server::server_caps;
+use server::{CAPS_NODE, server_info};
 
 use super::iq::{IqRequest, IqResult, IqTarget};
 use super::{http_upload, search};
-use crate::caps::{self, identity, info, server_info};
-use crate::pubsub;
+use crate::disco_info::{identity, info};
 use crate::stanza_error::StanzaCondition;
+use crate::{caps, pubsub};
 
 /// The features of an account.
 const ACCOUNT_FEATURES: &[&str] = &[
@@ -107,7 +109,7 @@ impl IqRequest<'_> {
         }
         if self.to == IqTarget::Server {
             let info = server_info(&state);
-            if node == format!("{}#{}", caps::NODE, caps::version(&info)) {
+            if node == format!("{}#{}", CAPS_NODE, caps::version(&info)) {
                 return Ok(Some(info.with_attr("node", node)));
             }
         }

@@ -9,8 +9,7 @@ use hearth_state::rooms::{Address, Room};
 use hearth_xml::Element;
 use hearth_xml::ns;
 
-use super::address;
-use super::requests::is_open;
+use super::{address, is_open};
 use crate::rsm::{self, RsmRequest};
 use crate::session::Session;
 use crate::stanza_error::{StanzaCondition, StanzaError};

@@ -16,7 +16,7 @@ use super::occupant::{
     Presence, actor_and_reason, id_element, occupant_id, sees_jids, shows_jids, status,
 };
 use crate::delivery::outbox::{List, Outgoing};
-use crate::delivery::room_message;
+use crate::delivery::stanzas::room_message;
 use crate::server::Server;
 
 /// The context of a room event.

@@ -12,8 +12,9 @@ use hearth_xml::ns;
 use hearth_xml::{Element, StanzaText};
 
 use super::{address, approvals, invitations, retraction};
-use crate::delivery::messages::{MessageOutcome, handling, has_hint, is_worth_storing};
+use crate::delivery::handling::{handling, has_hint, is_worth_storing};
 use crate::delivery::outbox::Outgoing;
+use crate::delivery::submission::MessageOutcome;
 use crate::retraction::is_retraction;
 use crate::session::Session;
 use crate::stanza_error::{StanzaCondition, StanzaError};

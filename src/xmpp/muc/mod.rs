@@ -28,7 +28,6 @@ use hearth_state::rooms::{Address, Occupant, Room};
 use hearth_state::{State, sessions};
 use hearth_xml::Element;
 pub use messages::send;
-pub use occupant::with_jid;
 use occupant::{id_element, occupant_id};
 pub use presence::{leave_all, set};
 pub use requests::handle_iq;
@@ -53,6 +52,11 @@ pub fn receives_carbon(state: &State, to: &Jid, from: &Jid, other: &sessions::Se
     let other = room.occupant(other.serial);
     own.zip(other)
         .is_some_and(|(own, other)| own.nick == other.nick)
+}
+
+/// Whether anyone can join.
+fn is_open(room: &Room) -> bool {
+    room.settings.required_password().is_none() && !room.settings.members_only && !room.is_locked
 }
 
 fn address(to: &Jid) -> Result<Address, StanzaError> {

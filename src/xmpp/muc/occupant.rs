@@ -68,12 +68,6 @@ pub fn sees_jids(room: &Room, occupant: &Occupant) -> bool {
     shows_jids(room) || occupant.role == Role::Moderator
 }
 
-/// The element that names the real sender of an archived message (XEP-0313 §6.1.2).
-pub fn with_jid(jid: &Jid) -> Element {
-    let item = Element::new("item", ns::MUC_USER).with_attr("jid", jid.to_string());
-    Element::new("x", ns::MUC_USER).with_child(item)
-}
-
 /// The `<occupant-id/>` element.
 pub fn id_element(id: &str) -> Element {
     Element::new("occupant-id", ns::OCCUPANT_ID).with_attr("id", id)

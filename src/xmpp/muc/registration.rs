@@ -12,7 +12,7 @@ use hearth_xml::{Element, StanzaText};
 
 use super::approvals::{NICK, membership_approval_form};
 use super::{address, nickname};
-use crate::caps::identity;
+use crate::disco_info::identity;
 use crate::session::Session;
 use crate::stanza_error::{StanzaCondition, StanzaError};
 

@@ -15,11 +15,15 @@ use hearth_xml::Element;
 use hearth_xml::ns;
 
 use super::occupant::{occupant_id, shows_jids};
-use super::{address, configuration, disco, moderation, registration, retraction, search, vcard};
-use crate::caps::{identity, info};
-use crate::iq::{ArchiveRequest, IqResult, result_response, vcard_of};
+use super::{
+    address, configuration, disco, is_open, moderation, registration, retraction, search, vcard,
+};
+use crate::disco_info::{identity, info};
+use crate::iq::{IqResult, result_response};
+use crate::mam::ArchiveRequest;
 use crate::session::Session;
 use crate::stanza_error::{StanzaCondition, StanzaError};
+use crate::vcard::vcard_of;
 
 const SERVICE_FEATURES: &[&str] = &[
     ns::DISCO_INFO,
@@ -135,11 +139,6 @@ fn archive(
     let jid = address.jid();
     let owner = Owner::Room(jid.clone(), room.since);
     Ok((jid, owner, is_moderator || shows_jids(room)))
-}
-
-/// Whether anyone can join.
-pub fn is_open(room: &Room) -> bool {
-    room.settings.required_password().is_none() && !room.settings.members_only && !room.is_locked
 }
 
 /// `Some` with the result's payload if this node responds itself, `None` if it forwarded the IQ.

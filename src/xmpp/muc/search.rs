@@ -11,7 +11,7 @@ use hearth_xml::Element;
 use hearth_xml::forms::{Submitted, field_with_options, parse_bool};
 use hearth_xml::ns;
 
-use super::requests::is_open;
+use super::is_open;
 use crate::iq::IqResult;
 use crate::rsm::RsmRequest;
 use crate::session::Session;

@@ -18,9 +18,10 @@ use hearth_state::rosters::{Subscription, SubscriptionStanza};
 use hearth_state::sessions::Session;
 use hearth_xml::Element;
 
-use super::stanza::{unavailable, write};
+use super::stanza::write;
 use super::subscriptions;
 use crate::delivery::outbox::Outgoing;
+use crate::delivery::stanzas::unavailable;
 use crate::server::Server;
 use crate::session::clients::Client;
 

@@ -14,8 +14,9 @@ use hearth_state::groups::{AffectedContacts, ContactDiff, SharedGroupChange, Vie
 use hearth_xml::Element;
 
 use super::contacts::visible_presence;
+use crate::delivery::PushId;
 use crate::delivery::outbox::Outgoing;
-use crate::roster::{self, PushId};
+use crate::roster;
 use crate::server::Server;
 use crate::session::clients::Client;
 

@@ -5,7 +5,6 @@
 
 mod avatar;
 mod contacts;
-pub(crate) mod directed;
 mod groups;
 mod privacy;
 mod stanza;
@@ -13,7 +12,6 @@ mod subscriptions;
 
 use std::sync::Arc;
 
-use avatar::add_avatar;
 use hearth_base::jid::Jid;
 use hearth_service::rosters::visibility::{is_blocked, is_granted, lists_allow_presence, may_see};
 use hearth_service::sessions::greetings::{self, Greeting};
@@ -22,10 +20,11 @@ use hearth_state::rosters::SubscriptionStanza;
 use hearth_state::sessions;
 use hearth_xml::{Element, StanzaText};
 pub use privacy::Transition;
-pub use stanza::{unavailable, write};
+pub use stanza::write;
 
 use crate::delivery::outbox::Outgoing;
 use crate::delivery::routing::DirectedSender;
+use crate::delivery::stanzas::unavailable;
 use crate::session::Session;
 use crate::stanza_error::{StanzaCondition, StanzaError};
 use crate::{blocking, muc, pubsub};

@@ -14,7 +14,8 @@ use hearth_state::groups::AffectedContacts;
 use hearth_state::sessions::Session;
 use hearth_state::{Event, State};
 
-use super::stanza::{unavailable, write};
+use super::stanza::write;
+use crate::delivery::stanzas::unavailable;
 use crate::server::Server;
 use crate::session::clients::Client;
 

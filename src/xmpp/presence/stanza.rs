@@ -2,13 +2,11 @@
 
 use std::sync::Arc;
 
-use hearth_base::jid::Jid;
 use hearth_state::State;
 use hearth_state::sessions::{Presence, Session, Show};
 use hearth_xml::ns;
 use hearth_xml::{Element, Limits};
 
-use super::add_avatar;
 use crate::stanza_error::StanzaCondition;
 
 /// Parses the client's own presence. `None` for an error stanza.
@@ -55,6 +53,18 @@ pub fn write(state: &State, session: &Session) -> Element {
     presence
 }
 
+/// Adds the avatar hash, unless the client opts out with an empty `<photo/>`.
+pub fn add_avatar(presence: &mut Element, hash: &str) {
+    let x = presence.child("x", ns::VCARD_UPDATE);
+    let photo = x.and_then(|x| x.child("photo", ns::VCARD_UPDATE));
+    if photo.is_some_and(|photo| photo.text().trim().is_empty()) {
+        return;
+    }
+    presence.retain_children(|child| !child.is("x", ns::VCARD_UPDATE));
+    let photo = Element::new("photo", ns::VCARD_UPDATE).with_text(hash);
+    presence.push(Element::new("x", ns::VCARD_UPDATE).with_child(photo));
+}
+
 fn as_sent(session: &Session) -> Element {
     let Presence {
         show,
@@ -76,12 +86,6 @@ fn as_sent(session: &Session) -> Element {
         .with_children(status.map(|status| text("status", status.into())))
         .with_children(priority.map(|priority| text("priority", priority.to_string())))
         .with_children(children)
-}
-
-pub fn unavailable(jid: &Jid) -> Element {
-    Element::new("presence", ns::CLIENT)
-        .with_attr("from", jid.to_string())
-        .with_attr("type", "unavailable")
 }
 
 fn name(show: Show) -> Option<&'static str> {
@@ -188,5 +192,24 @@ mod tests {
             );
         }
         assert!(read(&presence(&[]).with_attr("type", "subscribe")).is_err());
+    }
+
+    #[test]
+    fn the_hash_is_added_unless_the_client_opts_out() {
+        let update = |photo: Option<&str>| {
+            let photo = photo.map(|hash| Element::new("photo", ns::VCARD_UPDATE).with_text(hash));
+            Element::new("x", ns::VCARD_UPDATE).with_children(photo)
+        };
+        for (before, after) in [
+            (None, "abc"),
+            (Some(update(None)), "abc"),
+            (Some(update(Some("old"))), "abc"),
+            (Some(update(Some(""))), ""),
+        ] {
+            let mut presence = Element::new("presence", ns::CLIENT).with_children(before);
+            add_avatar(&mut presence, "abc");
+            let expected = Element::new("presence", ns::CLIENT).with_child(update(Some(after)));
+            assert_eq!(presence.to_string(), expected.to_string());
+        }
     }
 }

@@ -118,7 +118,8 @@ fn is_verified(caps_key: &str, text: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::caps::{identity, info, version};
+    use crate::caps::version;
+    use crate::disco_info::{identity, info};
 
     #[test]
     fn capabilities_are_only_shared_if_the_hash_matches() {

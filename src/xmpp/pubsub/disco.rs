@@ -9,7 +9,7 @@ use hearth_xml::ns;
 
 use super::forms::metadata;
 use super::readable;
-use crate::caps::{identity, info};
+use crate::disco_info::{identity, info};
 use crate::rsm;
 use crate::rsm::RsmRequest;
 use crate::session::Session;

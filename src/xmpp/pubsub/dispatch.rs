@@ -19,8 +19,8 @@ use super::forms::form;
 use super::interests::{InterestTable, InterestedClient};
 use super::notifications::{ContactIter, ItemNotification, Notification, due, message};
 use super::subscribers::subscription;
+use crate::delivery::PushId;
 use crate::delivery::outbox::Outgoing;
-use crate::roster::PushId;
 use crate::server::Server;
 use crate::session::clients::Client;
 

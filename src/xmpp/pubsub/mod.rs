@@ -32,7 +32,7 @@ pub use interests::{Interest, Interests};
 pub use notifications::{Notification, due};
 pub use vcard4::handle_iq as handle_vcard4_iq;
 
-use super::delivery::messages::MessageOutcome;
+use super::delivery::submission::MessageOutcome;
 use super::iq::IqResult;
 use super::session::Session;
 use crate::stanza_error::{StanzaCondition, StanzaError};

@@ -16,27 +16,13 @@ use hearth_state::{Event, State};
 use hearth_xml::Element;
 use hearth_xml::ns;
 
+use super::delivery::PushId;
 use super::delivery::outbox::Outgoing;
 use super::server::Server;
 
 /// The largest roster whose version is included in a push. Computing the version blocks the
 /// dispatcher.
 const VERSIONED_MAX: usize = 1000;
-
-/// The unique id of an IQ push that notifies clients of an event.
-#[derive(Clone, Copy, Debug)]
-pub struct PushId {
-    /// The log index of the event.
-    pub index: u64,
-    /// The event's position in its batch.
-    pub at: usize,
-}
-
-impl std::fmt::Display for PushId {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        write!(f, "{}-{}", self.index, self.at)
-    }
-}
 
 /// The user's whole roster.
 pub fn list(state: &State, owner: &BareJid) -> Element {

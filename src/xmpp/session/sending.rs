@@ -6,9 +6,9 @@ use hearth_xml::{StreamCondition, StreamError};
 use super::Session;
 use super::progress::InFlight;
 use crate::connection::channel::{Channel, StreamEnd};
-use crate::delivery;
 use crate::delivery::backlog::BacklogPart;
 use crate::delivery::outbox::Outgoing;
+use crate::delivery::stanzas::{delayed, room_history_message};
 
 /// How many stanzas are written between flushes.
 const STANZAS_PER_FLUSH: usize = 100;
@@ -62,7 +62,7 @@ impl Session {
         let state = self.service().local();
         let ids = self.service().archive_ids(&state);
         let outgoing = |(id, archived)| {
-            let message = delivery::delayed(id, &archived, &ids);
+            let message = delayed(id, &archived, &ids);
             Outgoing::archived(message.into())
         };
         Ok(read_archived.into_iter().map(outgoing).collect())
@@ -76,7 +76,7 @@ impl Session {
         let outgoing = |(id, archived): (u64, Archived)| {
             let (room, by) = (&archived.message.to.bare, archived.publisher.as_ref());
             let by = by.map(|by| self.occupant_id(room, &by.bare));
-            Outgoing::to_client(delivery::room_history_message(ids.of(id), &archived, by).into())
+            Outgoing::to_client(room_history_message(ids.of(id), &archived, by).into())
         };
         Ok(read_archived.into_iter().map(outgoing).collect())
     }

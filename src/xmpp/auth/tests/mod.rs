@@ -10,6 +10,7 @@ use hearth_base::secrets::{DEFAULT_ITERATIONS, Verifier};
 use hearth_xml::ns;
 
 use super::*;
+use crate::connection::channel_binding::{BindingType, ChannelBinding};
 
 const BOTH: [ScramHash; 2] = [ScramHash::Sha256, ScramHash::Sha1];
 const HASHES: [(ScramHash, &str); 2] = [

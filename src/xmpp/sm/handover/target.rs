@@ -15,7 +15,7 @@ use uuid::Uuid;
 use super::HandoverMessage;
 use super::record::HandoverRecord;
 use crate::connection::channel::StreamEnd;
-use crate::presence::unavailable;
+use crate::delivery::stanzas::unavailable;
 use crate::pubsub::due;
 use crate::server::Server;
 use crate::session::Session;

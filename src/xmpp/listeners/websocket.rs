@@ -21,7 +21,7 @@ use hearth_xml::{Element, Limits, websocket};
 use tokio::sync::mpsc;
 
 use super::accept::IncomingConnection;
-use super::transport::{ClientSocket, WebSocketChannels};
+use crate::connection::transport::{ClientSocket, WebSocketChannels};
 use crate::server::Server;
 
 const PATH: &str = "/ws/";

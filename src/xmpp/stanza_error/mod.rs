@@ -1,5 +1,7 @@
 //! Stanza errors (RFC 6120 §8.3).
 
+mod service;
+
 use std::borrow::Cow;
 
 use hearth_xml::forms::NotABoolean;

@@ -18,14 +18,13 @@ use hearth_xml::{
 };
 use tokio::time::{Instant, timeout_at};
 
-use super::channel::{Channel, StreamEnd};
-use crate::auth::ChannelBinding;
-use crate::auth::bind2::PostAuth;
+use crate::connection::channel::{Channel, StreamEnd};
+use crate::connection::channel_binding::ChannelBinding;
 use crate::server::Server;
 use crate::session::clients::{BoundClient, Client};
 use crate::session::progress::InFlight;
 use crate::sm::failed;
-use crate::{caps, csi};
+use crate::{csi, disco};
 
 /// Like the other timeouts here, measured from when the connection was accepted.
 const TLS_TIMEOUT: Duration = Duration::from_secs(10);
@@ -39,6 +38,16 @@ pub enum SessionStart {
     New(Localpart, BoundClient, Box<InFlight>),
     /// A resumed session, and how many of its stanzas the client has received.
     Resumed(Arc<Client>, u32),
+}
+
+/// What follows a successful authentication.
+pub enum PostAuth {
+    /// The client restarts the stream.
+    Restart(Localpart),
+    /// The client binds a resource on the same stream.
+    AwaitBind(Localpart),
+    /// The client already has its session.
+    SessionReady(SessionStart),
 }
 
 /// A client that has no session yet.
@@ -211,7 +220,7 @@ pub(crate) fn features(service: &Service) -> impl Iterator<Item = Element> + use
     let management = Element::new("sm", ns::SM);
     let versions = Element::new("ver", ns::ROSTER_VERSIONS);
     let approval = Element::new("sub", ns::PRE_APPROVAL);
-    let all = [management, caps::of_server(service), versions, approval];
+    let all = [management, disco::server_caps(service), versions, approval];
     all.into_iter().chain(csi::feature(&service.local()))
 }
 

@@ -5,12 +5,15 @@ use hearth_service::ServiceError;
 use hearth_xml::ns;
 use hearth_xml::{Element, StreamCondition, StreamError};
 
-use super::progress::InFlight;
-use super::{Session, commit_failed};
+use super::{commit_failed, iq};
 use crate::connection::channel::{Channel, StreamEnd};
-use crate::delivery::messages::{MessageOutcome, is_logged, remove_forged};
+use crate::delivery::handling::is_logged;
+use crate::delivery::submission::MessageOutcome;
+use crate::message::remove_forged;
 use crate::retraction::is_retraction;
-use crate::{iq, muc, presence, pubsub};
+use crate::session::Session;
+use crate::session::progress::InFlight;
+use crate::{muc, presence, pubsub};
 
 impl Session {
     /// Waits until the stanza cannot overtake the client's earlier messages, which are committed in

@@ -1,4 +1,12 @@
 //! Binds the XMPP ports, and starts and stops the XMPP server.
+//!
+//! ```text
+//! accept      accepts connections, and serves each in its own task
+//! websocket   XMPP over WebSocket (RFC 7395)
+//! ```
+
+mod accept;
+mod websocket;
 
 use std::io;
 use std::net::TcpListener;
@@ -12,11 +20,12 @@ use hearth_http::{HttpService, TlsAcceptorFactory};
 use hearth_service::{Service, Updates};
 use tokio::runtime::{Builder, Handle, Runtime};
 use tokio::time::timeout;
+use websocket::WebSocketService;
 
-use super::certificate::CertificateError;
-use super::tls::Tls;
-use super::websocket::WebSocketService;
-use crate::delivery::{dispatcher, routing};
+use crate::connection::certificate::CertificateError;
+use crate::connection::tls::Tls;
+use crate::delivery::routing;
+use crate::dispatcher;
 use crate::server::Server;
 use crate::session::maintenance;
 

@@ -4,8 +4,10 @@ use hearth_base::clock::Timestamp;
 use hearth_xml::Element;
 use hearth_xml::ns;
 
-use super::{IqRequest, IqResult, IqTarget};
-use crate::caps;
+use crate::iq::{IqRequest, IqResult, IqTarget};
+
+/// The software name.
+pub const SOFTWARE_NAME: &str = "Hearth";
 
 impl IqRequest<'_> {
     pub fn ping(&self) -> IqResult {
@@ -25,7 +27,7 @@ impl IqRequest<'_> {
         self.require_target(&[IqTarget::Server])?;
         let text = |name, text: &str| Element::new(name, ns::VERSION).with_text(text);
         let query = Element::new("query", ns::VERSION)
-            .with_child(text("name", caps::NAME))
+            .with_child(text("name", SOFTWARE_NAME))
             .with_child(text("version", hearth_base::version::VERSION));
         Ok(Some(query))
     }

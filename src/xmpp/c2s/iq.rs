@@ -2,63 +2,19 @@
 //!
 //! Every request gets a prompt response, which is an error if no handler exists, because clients
 //! may block until it arrives.
-//!
-//! ```text
-//! server_info   ping, software version and entity time
-//! ```
-//!
-//! The other handlers are in the module of their protocol. The crate documentation says how to add
-//! one.
-
-mod server_info;
 
 use hearth_base::jid::{BareJid, Jid};
-use hearth_service::ServiceError;
-use hearth_service::pubsub::access::{is_pep_enabled, service as pubsub_service};
+use hearth_service::pubsub::access::service as pubsub_service;
 use hearth_service::rosters::visibility::may_see_account;
 use hearth_service::search::user_search_service;
-use hearth_state::Refusal;
 use hearth_state::blocks::StanzaKind;
-use hearth_state::pubsub::Host;
-use hearth_state::quotas::{Quota, QuotaExceeded};
-use hearth_xml::ns;
-use hearth_xml::{Element, StanzaText, result};
+use hearth_xml::{Element, ns};
 
-use super::blocking::check_recipient;
-use super::delivery::outbox::Outgoing;
-pub use super::mam::ArchiveRequest;
-use super::pubsub;
-use super::session::Session;
-pub use super::vcard::vcard_of;
+use crate::blocking::check_recipient;
+use crate::iq::{IqRequest, IqResult, IqTarget, result_response};
+use crate::session::Session;
 use crate::stanza_error::{StanzaCondition, StanzaError};
-
-/// The result of an IQ handler: the payload of the response, if any.
-pub type IqResult = Result<Option<Element>, StanzaError>;
-
-/// An IQ request, as passed to a handler.
-pub struct IqRequest<'r> {
-    pub session: &'r Session,
-    pub is_set: bool,
-    /// The stanza's only child element.
-    pub payload: &'r Element,
-    pub to: IqTarget,
-}
-
-/// The recipient of a request.
-#[derive(Debug, PartialEq, Eq)]
-pub enum IqTarget {
-    Server,
-    /// The client's own account.
-    Account,
-    /// Another account, which need not exist.
-    Other(BareJid),
-    /// The PubSub service.
-    PubSub,
-    /// The HTTP file upload service.
-    Upload,
-    /// The user search service.
-    Search,
-}
+use crate::{http_upload, pubsub};
 
 /// The requests that the PubSub service handles.
 const PUBSUB_REQUESTS: [(&str, &str); 5] = [
@@ -101,23 +57,6 @@ pub async fn handle_iq(session: &Session, stanza: &Element, to: Option<Jid>) -> 
         Ok(payload) => result_response(session, stanza, payload),
         Err(error) => error.reply_to(stanza),
     }
-}
-
-/// Builds the result of a request. A MAM result is queued in the outbox instead, because it must
-/// follow the messages of its page.
-pub fn result_response(
-    session: &Session,
-    stanza: &Element,
-    payload: Option<Element>,
-) -> Option<Element> {
-    let is_page = payload.as_ref().is_some_and(|one| one.is("fin", ns::MAM));
-    let reply = result(stanza).with_children(payload);
-    if !is_page {
-        return Some(reply);
-    }
-    let reply = StanzaText::addressed(&reply);
-    session.client.outbox.push(Outgoing::new(reply.into()));
-    None
 }
 
 /// Whether this is the full JID of a client of this server.
@@ -199,10 +138,7 @@ fn service_at(session: &Session, to: &Jid) -> Option<IqTarget> {
     let services = [
         (pubsub_service(&state, domain), IqTarget::PubSub),
         (session.server.file_service(), IqTarget::Upload),
-        (
-            super::http_upload::openfire_alias(session),
-            IqTarget::Upload,
-        ),
+        (http_upload::openfire_alias(session), IqTarget::Upload),
         (user_search_service(&state, domain), IqTarget::Search),
     ];
     let is_match = |service: Option<BareJid>| service.map(Jid::from).as_ref() == Some(to);
@@ -264,110 +200,8 @@ impl IqRequest<'_> {
             _ => unknown(),
         }
     }
-
-    /// The PubSub host that the request addresses: the service or a PEP account.
-    pub fn host(&self) -> Option<Host> {
-        let service = self.session.service();
-        let name = match &self.to {
-            IqTarget::PubSub => return Some(Host::Service),
-            IqTarget::Account => Some(self.session.user.clone()),
-            IqTarget::Other(other) => other.local_user(service.domain()),
-            IqTarget::Server | IqTarget::Upload | IqTarget::Search => None,
-        };
-        let name = name.filter(|_| is_pep_enabled(&service.local()));
-        name.map(Host::Account)
-    }
-
-    /// Enables or disables message carbons (XEP-0280).
-    async fn carbons(&self, is_enabled: bool) -> IqResult {
-        self.require_target(&[IqTarget::Account])?;
-        if !self.is_set {
-            return Err(StanzaCondition::BadRequest.into());
-        }
-        let (jid, serial) = (self.session.jid.clone(), self.session.serial);
-        self.session
-            .service()
-            .set_carbons(jid, serial, is_enabled)
-            .await?;
-        Ok(None)
-    }
-
-    /// Rejects a `set` on a read-only resource.
-    pub fn require_get(&self) -> Result<(), StanzaError> {
-        match self.is_set {
-            true => Err(StanzaCondition::NotAllowed.into()),
-            false => Ok(()),
-        }
-    }
-
-    /// Rejects a request that is not addressed to one of these recipients.
-    pub fn require_target(&self, to: &[IqTarget]) -> Result<(), StanzaError> {
-        match to.contains(&self.to) {
-            true => Ok(()),
-            false => Err(StanzaCondition::ServiceUnavailable.into()),
-        }
-    }
 }
 
 fn unknown() -> IqResult {
     Err(StanzaCondition::ServiceUnavailable.into())
-}
-
-/// Maps a service error to a stanza error.
-impl From<ServiceError> for StanzaError {
-    fn from(error: ServiceError) -> Self {
-        let condition = match &error {
-            ServiceError::Refused(refusal) => return refusal_error(refusal),
-            ServiceError::Invalid(invalid) => {
-                let error = Self::new(StanzaCondition::NotAcceptable);
-                return error.with_text(invalid.to_string());
-            }
-            ServiceError::OverBudget(over) => {
-                return Self::new(StanzaCondition::PolicyViolation).with_text(over.to_string());
-            }
-            ServiceError::TooLarge => StanzaCondition::PolicyViolation,
-            ServiceError::Unavailable(_)
-            | ServiceError::Temporary(_)
-            | ServiceError::Overloaded => StanzaCondition::ResourceConstraint,
-            ServiceError::Internal(reason) => {
-                tracing::error!(%reason, "an XMPP request failed");
-                StanzaCondition::InternalServerError
-            }
-        };
-        condition.into()
-    }
-}
-
-/// Waiting helps only with the daily quota. The others need data to be deleted.
-fn over_quota(exceeded: &QuotaExceeded) -> StanzaError {
-    let error = match exceeded.quota {
-        Quota::MessageBytes => StanzaError::new(StanzaCondition::ResourceConstraint),
-        _ => StanzaError::new(StanzaCondition::PolicyViolation),
-    };
-    error.with_text(exceeded.to_string())
-}
-
-fn refusal_error(refusal: &Refusal) -> StanzaError {
-    let condition = match refusal {
-        Refusal::PubSub(fault) => return (*fault).into(),
-        Refusal::UserNotFound(_) | Refusal::SessionNotFound(_) | Refusal::ContactNotFound(_) => {
-            StanzaCondition::ItemNotFound
-        }
-        Refusal::QuotaExceeded(exceeded) => return over_quota(exceeded),
-        Refusal::PrivacyListNotFound(_) => StanzaCondition::ItemNotFound,
-        Refusal::UserExists(_) | Refusal::PrivacyListInUse(_) => StanzaCondition::Conflict,
-        Refusal::TooMany(_) | Refusal::RosterFull(_) => StanzaCondition::ResourceConstraint,
-        // MUC errors: XEP-0045 §7.2, §8 and §9.
-        Refusal::RoomNotFound(_) | Refusal::ServiceNotFound(_) => StanzaCondition::ItemNotFound,
-        Refusal::Banned | Refusal::NoVoice | Refusal::NotPrivileged => StanzaCondition::Forbidden,
-        Refusal::MembersOnly => StanzaCondition::RegistrationRequired,
-        Refusal::WrongPassword => StanzaCondition::NotAuthorized,
-        Refusal::NicknameTaken(_) | Refusal::OwnBan | Refusal::LastOwner => {
-            StanzaCondition::Conflict
-        }
-        Refusal::RoomFull => StanzaCondition::ServiceUnavailable,
-        Refusal::NotAnOccupant | Refusal::NicknameFixed => StanzaCondition::NotAcceptable,
-        _ => StanzaCondition::NotAllowed,
-    };
-    StanzaError::new(condition).with_text(refusal.to_string())
 }

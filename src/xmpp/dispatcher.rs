@@ -12,11 +12,12 @@ use hearth_state::{Event, State};
 use hearth_xml::ns;
 use hearth_xml::{Element, StanzaText, StreamCondition, StreamError};
 
-use super::outbox::Outgoing;
+use crate::delivery::PushId;
+use crate::delivery::outbox::Outgoing;
+use crate::delivery::stanzas;
 use crate::muc::RoomEventContext;
 use crate::presence;
 use crate::presence::Transition;
-use crate::roster::PushId;
 use crate::server::Server;
 
 /// Dispatches events until the node stops.
@@ -84,7 +85,7 @@ impl Server {
             Event::SessionEnded { session, reason } => {
                 self.end_session(session, *reason);
                 self.unregister_interest(session);
-                let unavailable = presence::unavailable(&session.jid);
+                let unavailable = stanzas::unavailable(&session.jid);
                 self.end_directed_presence(&session.jid, &unavailable);
                 if session.presence.available {
                     self.broadcast_presence(state, session, unavailable);

@@ -10,9 +10,9 @@ use hearth_state::blocks::StanzaKind;
 use hearth_xml::Element;
 use hearth_xml::ns;
 
-use super::Session;
-use crate::delivery::messages::{is_chat_state, is_logged};
+use crate::delivery::handling::{is_chat_state, is_logged};
 use crate::muc;
+use crate::session::Session;
 
 impl Session {
     /// Brings the local state up to date if the stanza requires it. Stanzas that arrived together

@@ -1,0 +1,335 @@
+//! The task of a client session. It handles stanzas in order until either side ends the session.
+//!
+//! ```text
+//! stanzas       dispatches stanzas to their handlers by type
+//! iq            the dispatch table of IQ requests
+//! consistency   read barriers: which stanzas wait for up-to-date state
+//! ```
+
+mod consistency;
+mod iq;
+mod stanzas;
+
+use std::pin::pin;
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+
+use futures_util::FutureExt;
+use hearth_base::clock::Timestamp;
+use hearth_base::jid::Jid;
+use hearth_base::telemetry::metrics::xmpp as metrics;
+use hearth_service::ServiceError;
+use hearth_state::sessions::Activity;
+use hearth_xml::{Element, Received, StanzaText, StreamCondition, StreamError, ns};
+use tokio::time::timeout;
+
+use crate::connection::channel::{Channel, StreamEnd};
+use crate::connection::{Connection, Resumption};
+use crate::csi::{self, CsiQueue};
+use crate::delivery::outbox::Outgoing;
+use crate::delivery::submission::MessageOutcome;
+use crate::session::Session;
+use crate::session::progress::InFlight;
+use crate::stanza_error::StanzaError;
+
+/// How long a session that must end waits for the response to its last request.
+const FINAL_RESPONSE_TIMEOUT: Duration = Duration::from_millis(500);
+/// The same timeout for a session that moves to another node, where the response is handed over
+/// too.
+const HANDOVER_RESPONSE_TIMEOUT: Duration = Duration::from_secs(2);
+/// How long to wait for a disconnected client's messages to be committed.
+const FINAL_COMMIT_TIMEOUT: Duration = Duration::from_secs(30);
+
+impl Session {
+    /// Serves the client, across resumed connections, until either side ends the session. A session
+    /// that was taken over from another node starts without a connection.
+    pub async fn run(mut self, mut connection: Option<Connection>, mut progress: InFlight) {
+        let stop = loop {
+            let served = match &mut connection {
+                Some(connection) => self.serve(&mut connection.channel, &mut progress).await,
+                None => Err(StreamEnd::ConnectionLost),
+            };
+            let resumption = match served {
+                Ok(resumption) => resumption,
+                // Boxed, so that the future of an idle session stays small.
+                Err(stop) => {
+                    match Box::pin(self.handle_disconnect(&mut connection, &mut progress, stop))
+                        .await
+                    {
+                        Ok(resumption) => resumption,
+                        Err(stop) => break stop,
+                    }
+                }
+            };
+            let Resumption {
+                connection: new,
+                received,
+            } = *resumption;
+            if let Some(old) = connection.take() {
+                close_in_background(old, StreamCondition::Conflict.into());
+            }
+            self.address = new.address;
+            let connection = connection.insert(new);
+            let resumed = self.resume(connection, &mut progress, received);
+            if let Err(error) = Box::pin(resumed).await {
+                break error.into();
+            }
+        };
+        Box::pin(self.stop(connection, progress, stop)).await;
+    }
+
+    /// Handles the end of a connection: waits for resumption or hands the session over. The error
+    /// is why the session ends on this node.
+    async fn handle_disconnect(
+        &self,
+        connection: &mut Option<Connection>,
+        progress: &mut InFlight,
+        stop: StreamEnd,
+    ) -> Result<Box<Resumption>, StreamEnd> {
+        let stop = match stop {
+            StreamEnd::ConnectionLost => match self.wait_for_client(progress).await {
+                Ok(resumption) => return Ok(resumption),
+                Err(stop) => stop,
+            },
+            stop => stop,
+        };
+        match stop {
+            StreamEnd::ShuttingDown
+                if progress.is_resumable() && !self.server.handover_candidates().is_empty() =>
+            {
+                let old = connection.take();
+                let comes_soon = old.is_some();
+                old.into_iter()
+                    .for_each(|old| close_in_background(old, StreamEnd::ShuttingDown));
+                Err(self.find_successor(comes_soon).await)
+            }
+            StreamEnd::ShuttingDown => Err(StreamCondition::SystemShutdown.into()),
+            stop => Err(stop),
+        }
+    }
+
+    async fn stop(self, mut connection: Option<Connection>, progress: InFlight, stop: StreamEnd) {
+        let close = async {
+            if let Some(connection) = &mut connection {
+                connection.channel.close(&stop).await;
+            }
+        };
+        let end = async {
+            match self.client.departure.get().is_some() {
+                true => self.hand_over(progress).await,
+                false => self.end(progress).await,
+            }
+        };
+        tokio::join!(close, end);
+    }
+
+    /// Serves one connection, until it ends or the client resumes on another one.
+    async fn serve(
+        &self,
+        channel: &mut Channel,
+        progress: &mut InFlight,
+    ) -> Result<Box<Resumption>, StreamEnd> {
+        let outbox = &self.client.outbox;
+        loop {
+            if !progress.backlog.is_empty() {
+                // Boxed, so that the future of an idle session stays small.
+                Box::pin(self.write_backlog(Some(&mut *channel), progress)).await?;
+            }
+            if progress
+                .management
+                .as_mut()
+                .is_some_and(|one| one.should_request_ack())
+            {
+                channel.put(&Element::new("r", ns::SM));
+            }
+            tokio::select! {
+                biased;
+                stop = outbox.ended() => return Err(stop),
+                written = channel.flush() => written?,
+            }
+            self.client.confirm(std::mem::take(&mut progress.written));
+            let due = progress.deferred.as_ref().and_then(|held| held.due());
+            let has_room = progress.messages.has_room();
+            let is_idle = progress.backlog.is_empty();
+            tokio::select! {
+                biased;
+                stop = outbox.ended() => return Err(stop),
+                resumption = outbox.resumed() => return Ok(resumption),
+                items = outbox.due_items(), if is_idle => progress.backlog.push_back(items),
+                part = outbox.next_chunk(&self.server.turns), if is_idle && progress.has_room() => {
+                    progress.backlog.push_back(part);
+                }
+                done = progress.messages.advance(self.service(), &self.jid, self.serial) => {
+                    done.map_err(commit_failed)?;
+                    self.acknowledge(channel, progress);
+                }
+                () = csi::wait_for_flush(due), if due.is_some() => {
+                    self.flush_deferred(channel, progress)?;
+                }
+                received = channel.receive(), if has_room => {
+                    self.client.touch();
+                    match received? {
+                        // Boxed for the same reason.
+                        Received::Stanza(stanza) => Box::pin(self.handle_element(channel, progress, stanza)).await?,
+                        Received::KeepAlive => {}
+                        Received::End => return Err(StreamEnd::ClosedByClient),
+                        Received::Header(_) => return Err(StreamCondition::InvalidXml.into()),
+                    }
+                }
+            }
+        }
+    }
+
+    async fn handle_element(
+        &self,
+        channel: &mut Channel,
+        progress: &mut InFlight,
+        stanza: Element,
+    ) -> Result<(), StreamEnd> {
+        match stanza.namespace() {
+            ns::SM => return Ok(self.handle_stream_management(channel, progress, &stanza)?),
+            ns::CLIENT_STATE => return Ok(self.set_client_state(progress, &stanza)?),
+            _ => {}
+        }
+        self.preserve_order(channel, progress, &stanza).await?;
+        metrics::STANZAS_IN.add(1);
+        let number = progress.received + 1;
+        let (outcome, end) = match channel.check_size(&stanza) {
+            Ok(()) => self.execute(channel, stanza, number).await?,
+            Err(error) => (Some(MessageOutcome::Done(error.reply_to(&stanza))), None),
+        };
+        let outcome = outcome.map(|outcome| self.within_budget(outcome));
+        // A stanza without an outcome is not counted, so the client resends it after resuming.
+        if outcome.is_some() {
+            progress.received = number;
+        }
+        match outcome {
+            Some(MessageOutcome::Logged(message)) => progress.messages.push(message),
+            Some(MessageOutcome::Done(Some(response))) => {
+                let outbox = &self.client.outbox;
+                let is_here = !matches!(end, Some(StreamEnd::Moved));
+                // Queued stanzas precede the response.
+                if is_here
+                    && progress.backlog.is_empty()
+                    && let Some(items) = outbox.items().now_or_never()
+                {
+                    progress.backlog.push_back(items);
+                    self.write_backlog(Some(&mut *channel), progress).await?;
+                }
+                let response = Outgoing::new(StanzaText::addressed(&response).into());
+                if is_here && progress.backlog.is_empty() {
+                    self.flush_deferred(channel, progress)?;
+                    channel.put_stanza(&response.stanza, None);
+                    progress.sent(response)?;
+                } else {
+                    outbox.push(response);
+                }
+            }
+            Some(MessageOutcome::Done(None)) | None => {}
+        }
+        end.map_or(Ok(()), Err)
+    }
+
+    /// Executes a stanza, unless the session ends first. Returns the outcome, and the reason if the
+    /// session ended.
+    ///
+    /// Without quorum, the stanza and all later ones wait. Returning an error would be wrong,
+    /// because a command may still be committed. Either quorum is soon restored, or the session
+    /// ends.
+    async fn execute(
+        &self,
+        channel: &mut Channel,
+        stanza: Element,
+        number: u64,
+    ) -> Result<(Option<MessageOutcome>, Option<StreamEnd>), StreamError> {
+        let handling = pin!(async {
+            let to = stanza.attr("to").and_then(|to| Jid::parse(to).ok());
+            let caught_up = self.read_barrier(&mut channel.is_caught_up, &stanza, to.as_ref());
+            match caught_up.await {
+                Ok(()) => self.handle_stanza(stanza, to, number).await,
+                Err(error) => Ok(MessageOutcome::Done(
+                    StanzaError::from(error).reply_to(&stanza),
+                )),
+            }
+        });
+        let mut handling = pin!(self.service().lease().while_valid(handling));
+        tokio::select! {
+            outcome = &mut handling => Ok((Some(outcome?), None)),
+            stop = self.client.outbox.ended() => {
+                let time = match stop {
+                    StreamEnd::Error(_) => FINAL_RESPONSE_TIMEOUT,
+                    _ => HANDOVER_RESPONSE_TIMEOUT,
+                };
+                let last = timeout(time, handling).await;
+                Ok((last.ok().and_then(Result::ok), Some(stop)))
+            }
+        }
+    }
+
+    /// Handles `<active/>` and `<inactive/>` (XEP-0352 §4.2).
+    fn set_client_state(
+        &self,
+        progress: &mut InFlight,
+        request: &Element,
+    ) -> Result<(), StreamError> {
+        match request.name() {
+            "active" => progress.set_active(),
+            "inactive" => {
+                let state = self.service().local();
+                progress
+                    .deferred
+                    .get_or_insert_with(|| CsiQueue::new(&state).into());
+            }
+            _ => return Err(StreamCondition::UnsupportedStanzaType.into()),
+        }
+        Ok(())
+    }
+
+    /// Ends the session in the cluster. If the cluster has already ended it, reports which messages
+    /// the client received.
+    async fn end(self, mut progress: InFlight) {
+        self.bounce_unacked(&mut progress);
+        let ended = self.client.ended.get().cloned();
+        if ended.is_none() {
+            // A client may send a message and disconnect immediately.
+            let _ = timeout(
+                FINAL_COMMIT_TIMEOUT,
+                self.commit_pending_messages(&mut progress),
+            )
+            .await;
+        }
+        if self.server.is_stopping() {
+            self.server
+                .record_final_activity(self.client.take_activity());
+            return;
+        }
+        let is_replaced = self.client.is_replaced.load(Ordering::Relaxed);
+        let last = Activity {
+            jid: self.jid,
+            serial: self.serial,
+            active: Timestamp::now(),
+            confirmed: self.client.confirmed(),
+        };
+        drop(self.client);
+        let service = &self.server.service;
+        match ended {
+            None => service.close_session(last, is_replaced).await,
+            Some(ended) => {
+                let messages = ended.deliveries.confirmed(last.confirmed);
+                service.record_acknowledged(self.user, messages).await;
+            }
+        }
+    }
+}
+
+/// Closes a connection whose client resumes on another one (XEP-0198 §5).
+fn close_in_background(mut old: Connection, reason: StreamEnd) {
+    tokio::spawn(async move { old.channel.close(&reason).await });
+}
+
+/// The stream error for messages that could not be committed, so that the client does not assume
+/// they were sent.
+fn commit_failed(error: ServiceError) -> StreamError {
+    tracing::error!(%error, "cannot commit a client's messages");
+    StreamError::new(StreamCondition::InternalServerError)
+}

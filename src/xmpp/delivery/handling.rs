@@ -1,0 +1,86 @@
+//! Classifies messages by their type, content and processing hints (XEP-0334): which are stored,
+//! and which are copied to other clients.
+
+use hearth_state::messages::Handling;
+use hearth_xml::{Element, ns};
+
+pub fn has_hint(stanza: &Element, name: &str) -> bool {
+    stanza.child(name, ns::HINTS).is_some()
+}
+
+/// Whether the message goes through the log, to a user or to a room.
+pub fn is_logged(stanza: &Element) -> bool {
+    if stanza.attr("type") != Some("groupchat") {
+        return must_be_stored(stanza);
+    }
+    has_body(stanza) || stanza.child("subject", ns::CLIENT).is_some() || is_worth_storing(stanza)
+}
+
+/// Whether a message to a user is stored, and queued while the user is offline.
+pub fn must_be_stored(stanza: &Element) -> bool {
+    let kind = stanza.attr("type").unwrap_or("normal");
+    let is_for_user = !matches!(kind, "groupchat" | "headline" | "error");
+    is_for_user && is_worth_storing(stanza)
+}
+
+/// Everything but chat states is stored, between users and in rooms, unless a hint says otherwise
+/// (XEP-0160 §3, XEP-0334).
+pub fn is_worth_storing(stanza: &Element) -> bool {
+    !has_hint(stanza, "no-store")
+        && (has_hint(stanza, "store") || !(is_chat_state(stanza) || is_message_event(stanza)))
+}
+
+/// Whether the message is only a legacy event such as "displayed" (XEP-0022). Like a chat state, it is
+/// dropped without an error if its recipient has left (RFC 6121 §8.5.3.2.1).
+fn is_message_event(stanza: &Element) -> bool {
+    let is_event = |child: &Element| child.is("x", ns::MESSAGE_EVENTS);
+    stanza.children().any(is_event)
+        && stanza
+            .children()
+            .all(|child| is_event(child) || accompanies_chat_state(child))
+}
+
+/// Whether the message contains only a chat state, such as "composing".
+pub fn is_chat_state(stanza: &Element) -> bool {
+    stanza.children().all(accompanies_chat_state)
+}
+
+/// Whether the element is a chat state, or metadata that has no content of its own.
+fn accompanies_chat_state(child: &Element) -> bool {
+    match child.namespace() {
+        ns::CHAT_STATES | ns::HINTS | ns::STANZA_ID | ns::CARBONS | ns::DELAY => true,
+        ns::CLIENT => child.name() == "thread",
+        _ => false,
+    }
+}
+
+/// Whether the message is part of a conversation. Some clients send receipts, markers and the like
+/// without a type (XEP-0280 §6.1).
+pub fn is_conversational(stanza: &Element) -> bool {
+    let belongs = |child: &Element| {
+        let namespace = child.namespace();
+        [ns::CHAT_STATES, ns::RECEIPTS, ns::MARKERS, ns::REACTIONS].contains(&namespace)
+    };
+    match stanza.attr("type") {
+        Some("chat") => true,
+        None | Some("normal") => !has_body(stanza) && stanza.children().any(belongs),
+        _ => false,
+    }
+}
+
+fn has_body(stanza: &Element) -> bool {
+    stanza.child("body", ns::CLIENT).is_some()
+}
+
+pub fn is_private(stanza: &Element) -> bool {
+    has_hint(stanza, "no-copy") || stanza.child("private", ns::CARBONS).is_some()
+}
+
+pub fn handling(stanza: &Element) -> Handling {
+    Handling {
+        is_chat: is_conversational(stanza),
+        has_body: has_body(stanza),
+        is_transient: has_hint(stanza, "no-permanent-store"),
+        is_private: is_private(stanza),
+    }
+}

@@ -1,0 +1,66 @@
+//! Builds the stanzas that several modules deliver: stored messages and unavailable presence.
+
+use hearth_base::jid::{BareJid, Jid};
+use hearth_service::archive::ArchiveIds;
+use hearth_state::messages::{Archived, Message, Sent};
+use hearth_xml::{Element, StanzaText, ns};
+
+/// The `<stanza-id/>` of an archived message (XEP-0359).
+fn stanza_id(id: String, by: &BareJid) -> Element {
+    Element::new("stanza-id", ns::STANZA_ID)
+        .with_attr("by", by.to_string())
+        .with_attr("id", id)
+}
+
+/// The message's id in the archive of the user `by`. `None` for a transient message.
+fn own_id(ids: &ArchiveIds, id: u64, message: &Message, by: &BareJid) -> Option<Element> {
+    (!message.handling.is_transient).then(|| stanza_id(ids.of(id), by))
+}
+
+/// A stored message with its addresses, and with `more` children.
+pub fn message_text(message: &Message, more: &[Element]) -> StanzaText {
+    let (from, to) = (message.from.to_string(), message.to.to_string());
+    StanzaText::archived(&message.stanza, &from, Some(&to), more)
+}
+
+/// A message as it is delivered live to this user's clients.
+pub fn live(sent: &Sent, ids: &ArchiveIds, user: &BareJid) -> StanzaText {
+    let id = own_id(ids, sent.id, &sent.message, user);
+    message_text(&sent.message, id.as_slice())
+}
+
+/// An offline message, with its `<delay/>` (XEP-0160).
+pub fn delayed(id: u64, archived: &Archived, ids: &ArchiveIds) -> StanzaText {
+    let message = &archived.message;
+    let delay = Element::new("delay", ns::DELAY)
+        .with_attr("from", message.to.domain())
+        .with_attr("stamp", archived.at.to_stamp());
+    let id = own_id(ids, id, message, &message.to.bare);
+    let more: Vec<Element> = id.into_iter().chain([delay]).collect();
+    message_text(message, &more)
+}
+
+/// A room message, without the `to` of the receiving occupant.
+pub fn room_message(from: &Jid, stanza: &str, id: Option<String>, more: &[Element]) -> StanzaText {
+    let id = id.map(|id| stanza_id(id, &from.bare));
+    let all: Vec<Element> = id.into_iter().chain(more.iter().cloned()).collect();
+    StanzaText::archived(stanza, &from.to_string(), None, &all)
+}
+
+/// A message from a room's history. `by` is the sender's occupant id.
+pub fn room_history_message(id: String, archived: &Archived, by: Option<Element>) -> StanzaText {
+    let message = &archived.message;
+    let delay = Element::new("delay", ns::DELAY)
+        .with_attr("from", message.to.to_string())
+        .with_attr("stamp", archived.at.to_stamp());
+    let more: Vec<Element> = [delay].into_iter().chain(by).collect();
+    let id = (!message.handling.is_transient).then_some(id);
+    room_message(&message.from, &message.stanza, id, &more)
+}
+
+/// Unavailable presence on behalf of `jid`.
+pub fn unavailable(jid: &Jid) -> Element {
+    Element::new("presence", ns::CLIENT)
+        .with_attr("from", jid.to_string())
+        .with_attr("type", "unavailable")
+}

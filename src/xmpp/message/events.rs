@@ -1,0 +1,85 @@
+//! Delivers committed messages, their carbons and their bounces to the clients on this node.
+
+use std::sync::Arc;
+
+use hearth_service::ServiceError;
+use hearth_state::messages::{Message, Sent};
+use hearth_state::sessions::Session;
+use hearth_state::{Refusal, State};
+use hearth_xml::{Element, Limits, StanzaText};
+
+use crate::carbons::{Direction, copy};
+use crate::delivery::outbox::Outgoing;
+use crate::delivery::stanzas::{live, message_text};
+use crate::server::Server;
+use crate::stanza_error::{StanzaCondition, StanzaError};
+
+impl Server {
+    /// Sends a carbon to those of the sessions that are on this node.
+    fn deliver_carbon(&self, sessions: &[Arc<Session>], copied: impl FnOnce() -> Option<Outgoing>) {
+        let here = sessions.iter().filter_map(|one| self.local_client(one));
+        let here: Vec<_> = here.collect();
+        if let Some(copy) = (!here.is_empty()).then(copied).flatten() {
+            here.iter().for_each(|one| one.outbox.push(copy.clone()));
+        }
+    }
+
+    /// Delivers a message to its recipients on this node, and carbons to the other clients of both
+    /// users.
+    pub fn deliver_message(&self, state: &State, sent: &Sent) {
+        let message = &sent.message;
+        let ids = self.service.archive_ids(state);
+        let stanza = Arc::new(live(sent, &ids, &message.to.bare));
+        for client in sent
+            .recipients
+            .iter()
+            .filter_map(|one| self.local_client(one))
+        {
+            client.outbox.push(Outgoing::archived(Arc::clone(&stanza)));
+        }
+        if message.handling.is_private {
+            return;
+        }
+        let kind = message.handling.is_chat.then_some("chat");
+        let direction = Direction::to_recipient(&message.from, &message.to);
+        self.deliver_carbon(&sent.copied, || {
+            let is_archived = sent.confirms_copies;
+            copy(direction, &sent.copied, kind, &stanza).map(|copy| Outgoing {
+                is_archived,
+                ..copy
+            })
+        });
+        let copied = self.sender_carbon_sessions(state, &message.from, &message.to);
+        self.deliver_carbon(&copied, || {
+            let stanza = live(sent, &ids, &message.from.bare);
+            copy(Direction::Sent, &copied, kind, &stanza)
+        });
+    }
+
+    /// Delivers offline messages to a client.
+    pub fn deliver_offline_messages(&self, session: &Session, messages: &[u64]) {
+        if let Some(client) = self.local_client(session) {
+            client.outbox.push_offline(messages.to_vec());
+        }
+    }
+
+    /// Bounces an undeliverable message to its sender (RFC 6121 §8.5).
+    pub fn bounce_message(&self, session: &Session, message: &Message, refusal: &Refusal) {
+        let Some(client) = self.local_client(session) else {
+            return;
+        };
+        let stanza = message_text(message, &[]).to_document();
+        let error = match refusal {
+            Refusal::UserNotFound(_) | Refusal::Blocked => {
+                StanzaCondition::ServiceUnavailable.into()
+            }
+            refusal => StanzaError::from(ServiceError::Refused(refusal.clone())),
+        };
+        let response = Element::parse(stanza.as_bytes(), &Limits::AFTER_LOGIN).ok();
+        let response = response.and_then(|stanza| error.reply_to(&stanza));
+        if let Some(response) = response {
+            let response = Arc::new(StanzaText::addressed(&response));
+            client.outbox.push(Outgoing::new(response));
+        }
+    }
+}
