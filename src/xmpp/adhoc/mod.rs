@@ -17,7 +17,7 @@ use hearth_xml::forms::{Submitted, form};
 use hearth_xml::ns;
 
 use super::iq::{IqRequest, IqResult, IqTarget};
-use crate::caps;
+use crate::disco_info;
 use crate::stanza_error::{StanzaCondition, StanzaError};
 
 /// The `FORM_TYPE` of all forms.
@@ -31,8 +31,9 @@ fn find_command(node: Option<&str>) -> Result<Command, StanzaError> {
 /// The `disco#info` result for a command.
 pub fn info(node: &str) -> Result<Element, StanzaError> {
     let command = find_command(Some(node))?;
-    let identity = caps::identity("automation", "command-node").with_attr("name", command.title);
-    Ok(caps::info([identity], &[ns::COMMANDS, ns::DATA]).with_attr("node", node))
+    let identity =
+        disco_info::identity("automation", "command-node").with_attr("name", command.title);
+    Ok(disco_info::info([identity], &[ns::COMMANDS, ns::DATA]).with_attr("node", node))
 }
 
 /// The `disco#items` of all commands at this JID.
@@ -134,7 +135,7 @@ impl IqRequest<'_> {
     fn users(&self, submitted: Submitted<'_>) -> Result<Vec<Localpart>, StanzaError> {
         let addresses = submitted.all("accountjids");
         if addresses.is_empty() {
-            return Err(missing("the addresses of the users"));
+            return Err(missing("user JIDs"));
         }
         addresses.iter().map(|jid| self.user(jid)).collect()
     }
@@ -142,17 +143,18 @@ impl IqRequest<'_> {
     fn user(&self, jid: &str) -> Result<Localpart, StanzaError> {
         let malformed = || {
             let error = StanzaError::new(StanzaCondition::JidMalformed);
-            error.with_text(format!("{jid} is no address"))
+            error.with_text(format!("{jid} is not a valid JID"))
         };
         let address = Jid::parse(jid).map_err(|_| malformed())?;
         let user = address.bare.local_user(self.session.service().domain());
         user.ok_or_else(|| {
             let error = StanzaError::new(StanzaCondition::ItemNotFound);
-            error.with_text(format!("{jid} is no user of this server"))
+            error.with_text(format!("{jid} is not a user of this server"))
         })
     }
 }
 
 fn missing(what: &str) -> StanzaError {
-    StanzaError::new(StanzaCondition::BadRequest).with_text(format!("{what} are missing"))
+    StanzaError::new(StanzaCondition::BadRequest)
+        .with_text(format!("missing required input: {what}"))
 }

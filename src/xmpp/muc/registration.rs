@@ -12,7 +12,7 @@ use hearth_xml::{Element, StanzaText};
 
 use super::approvals::{NICK, membership_approval_form};
 use super::{address, nickname};
-use crate::caps::identity;
+use crate::disco_info::identity;
 use crate::session::Session;
 use crate::stanza_error::{StanzaCondition, StanzaError};
 
@@ -40,7 +40,7 @@ pub fn get(session: &Session, state: &State, to: &Jid) -> Result<Element, Stanza
     let nick = nick.with_children(own.map(|nick| Element::new("value", ns::DATA).with_text(nick)));
     let form = Element::new("x", ns::DATA)
         .with_attr("type", "form")
-        .with_child(Element::new("title", ns::DATA).with_text("Registration with the room"))
+        .with_child(Element::new("title", ns::DATA).with_text("Room registration"))
         .with_child(field_with_options(
             "FORM_TYPE",
             "hidden",
