@@ -9,7 +9,7 @@ use actix_web::http::header;
 use data_encoding::HEXLOWER;
 use sha2::{Digest, Sha256};
 
-use super::server::headers;
+use crate::http::headers;
 
 pub struct Asset {
     pub name: String,

@@ -5,10 +5,10 @@ use hearth_service::audit::Search;
 use hearth_state::audit::Entry;
 use maud::{Markup, html};
 
-use super::{FormOutcome, PageContent};
-use crate::server::fields::link;
-use crate::server::request::Call;
-use crate::ui::errors::{PageError, Result};
+use crate::context::call::Call;
+use crate::context::errors::{PageError, Result};
+use crate::http::fields::link;
+use crate::ui::content::{FormOutcome, PageContent};
 use crate::ui::format::{number, time};
 
 /// Entries per page.

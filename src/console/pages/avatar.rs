@@ -13,10 +13,10 @@ use hearth_service::pubsub::Photo;
 use hearth_state::pubsub::Item;
 use hearth_state::rooms::Address;
 
-use crate::server::headers;
-use crate::server::permission::read;
-use crate::server::request::Call;
-use crate::ui::errors::Result;
+use crate::context::call::Call;
+use crate::context::errors::Result;
+use crate::context::permission::read;
+use crate::http::headers;
 
 /// The largest avatar that is served, in bytes of Base64.
 const MAX_AVATAR_SIZE: u32 = 1024 * 1024;

@@ -11,15 +11,15 @@ use actix_web::{HttpRequest, HttpResponse};
 use hearth_service::{Caller, Operator, Service, ServiceError};
 use maud::{Markup, html};
 
-use crate::Console;
-use crate::server::cookies::Cookie;
-use crate::server::fields::{Fields, link};
-use crate::server::headers::{html, redirect, response};
-use crate::server::origin;
-use crate::server::request::{Call, VIA};
-use crate::server::router::{Client, error_page};
-use crate::ui::errors::PageError;
-use crate::ui::layout;
+use crate::context::call::{Call, VIA};
+use crate::context::errors::PageError;
+use crate::context::permission::page_permission;
+use crate::http::cookies::Cookie;
+use crate::http::fields::{Fields, link};
+use crate::http::headers::{html, redirect, response};
+use crate::http::origin::{self, Client};
+use crate::state::Console;
+use crate::ui::layout::{self, error_page};
 
 /// The maximum size of the login form, in bytes.
 const MAX_FORM_SIZE: usize = 8 * 1024;
@@ -138,7 +138,7 @@ pub async fn submit(
 /// Restricts the redirect after login to console pages, to prevent an open redirect.
 fn safe_redirect_path(to: &str) -> &str {
     let name = to.split('?').next().unwrap_or_default();
-    match super::find(name) {
+    match page_permission(name) {
         Some(_) if !to.is_empty() && !to.contains(['\r', '\n']) => to,
         _ => "./",
     }

@@ -9,16 +9,17 @@ use data_encoding::BASE64URL_NOPAD;
 use hearth_service::pagination::Cursor;
 use hearth_state::State;
 
-use super::cookies::{Cookie, is_signed, sign};
-use super::fields::{Fields, link};
-use super::headers::{html, redirect, response};
-use super::origin;
-use super::request::{CSRF_PURPOSE, Call, VIA, Viewer};
-use super::router::{Client, error_page};
-use crate::Console;
-use crate::pages::{FormOutcome, Page, PageContent, Undo};
-use crate::ui::errors::PageError;
-use crate::ui::layout::{self, Message};
+use super::page_table::Page;
+use crate::context::call::{CSRF_PURPOSE, Call, VIA};
+use crate::context::errors::PageError;
+use crate::http::cookies::{Cookie, is_signed, sign};
+use crate::http::fields::{Fields, link};
+use crate::http::headers::{html, redirect, response};
+use crate::http::origin::{self, Client};
+use crate::state::Console;
+use crate::state::logins::Viewer;
+use crate::ui::content::{FormOutcome, PageContent, Undo};
+use crate::ui::layout::{self, Message, error_page};
 
 /// The purpose string for signing the flash message.
 const FLASH_PURPOSE: &str = "said";
@@ -102,16 +103,16 @@ async fn render_pinned(mut call: Call, page: &Page) -> (Call, Result<PageContent
     let cursor = Cursor::read(call.query.get("after"));
     let pinned = cursor.and_then(|cursor| call.service().snapshot_of(&cursor));
     let is_pinned = pinned.is_some();
-    if let Some(render_pinned) = pinned {
-        call.state = render_pinned;
+    if let Some(snapshot) = pinned {
+        call.state = snapshot;
     }
     let shown = page.show(&call).await;
     if call.has_next_page.get()
         && !is_pinned
         && call.viewer.read_only_reason.is_none()
-        && let Some(render_pinned) = call.service().pin_snapshot(&call.state).await
+        && let Some(snapshot) = call.service().pin_snapshot(&call.state).await
     {
-        call.state = render_pinned;
+        call.state = snapshot;
         let shown = page.show(&call).await;
         return (call, shown);
     }
@@ -160,7 +161,7 @@ pub async fn handle_upload(
     payload: Payload,
     client: &Client,
 ) -> HttpResponse {
-    let done = match page.take {
+    let done = match page.upload {
         Some(handle_upload) => handle_upload(&mut call, request, payload).await,
         None => Err(PageError::unknown_form()),
     };

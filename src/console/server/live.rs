@@ -17,11 +17,13 @@ use futures_util::stream;
 use serde_json::json;
 use tokio::time::{Instant, sleep_until, timeout_at};
 
-use super::fields::Fields;
-use super::headers::response;
-use super::request::{Call, LiveParts, Viewer};
-use crate::Console;
-use crate::pages::{self, Page};
+use super::page_table::{self, Page};
+use crate::context::call::{Call, LiveParts};
+use crate::http::fields::Fields;
+use crate::http::headers::response;
+use crate::state::Console;
+use crate::state::logins::Viewer;
+use crate::ui::layout;
 
 /// The maximum number of concurrent streams. Each costs some memory and CPU time.
 const MAX_STREAMS: usize = 200;
@@ -67,7 +69,7 @@ impl Drop for LiveStream {
 pub fn stream(call: Call) -> HttpResponse {
     let path = call.query.get("page");
     let (name, query) = path.split_once('?').unwrap_or((path, ""));
-    let Some(page) = pages::find(name.trim_start_matches("./")) else {
+    let Some(page) = page_table::find(name.trim_start_matches("./")) else {
         return last_event(NOT_LIVE);
     };
     let open = call.console.streams.fetch_add(1, Ordering::Relaxed);
@@ -147,7 +149,7 @@ impl LiveStream {
                 has_next_page: Cell::new(false),
                 is_uncertain: Cell::new(false),
             };
-            crate::ui::layout::quorum_notice(&call);
+            layout::quorum_notice(&call);
             let started = Instant::now();
             let is_shown = self.page.show(&call).await.is_ok();
             self.due =

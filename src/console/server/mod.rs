@@ -1,26 +1,13 @@
-//! The request pipeline of the console: routing, sessions, forms and live updates.
+//! The request pipeline of the console.
 //!
 //! ```text
-//! router, dispatch           check every request, then render its page or process its form
-//! origin, headers, cookies   host and origin checks, security headers, cookies
-//! permission                 which pages and forms a delegated administrator can use
-//! request                    the context of a request by a logged-in user
-//! fields, multipart          URL-encoded fields; file uploads
-//! edit_conflict              optimistic concurrency for forms
-//! live                       live updates with server-sent events
-//! state, history             the console's per-node state; statistics for the charts
+//! router       applies the same checks to every request, and selects its route
+//! page_table   all pages, with their handlers
+//! dispatch     renders a page or processes its form
+//! live         live updates with server-sent events
 //! ```
 
-pub(crate) mod cookies;
 mod dispatch;
-pub(crate) mod edit_conflict;
-pub(crate) mod fields;
-pub(crate) mod headers;
-pub(crate) mod history;
 mod live;
-pub(crate) mod multipart;
-pub(crate) mod origin;
-pub(crate) mod permission;
-pub(crate) mod request;
+mod page_table;
 pub(crate) mod router;
-pub(crate) mod state;

@@ -1,25 +1,31 @@
 //! The console's router: applies the same checks to every request, then dispatches it to its page.
 
-use std::net::IpAddr;
+use std::io;
 use std::sync::Arc;
 
 use actix_web::http::{Method, StatusCode, header};
 use actix_web::web::Payload;
 use actix_web::{HttpRequest, HttpResponse};
 use futures_util::future::LocalBoxFuture;
-use hearth_http::HttpService;
-use maud::html;
+use hearth_base::system;
+use hearth_http::{Connections, HttpService, Settings};
 
-use super::cookies::Cookie;
-use super::headers::{html, redirect, response};
-use super::{dispatch, live, multipart, origin, request};
-use crate::Console;
+use super::page_table::{self, Page};
+use super::{dispatch, live};
 use crate::assets::Asset;
-use crate::pages::{self, Page};
-use crate::pages::{avatar, backup, login};
-use crate::ui::layout;
+use crate::context::call::Call;
+use crate::context::multipart;
+use crate::http::cookies::Cookie;
+use crate::http::headers::{redirect, response};
+use crate::http::origin::{self, Client};
+use crate::pages::cluster::{backup, import};
+use crate::pages::{avatar, login};
+use crate::state::Console;
+use crate::ui::layout::error_page;
 
 const BASE: &str = "/console/";
+/// The connection limit of the console's dedicated port.
+const MAX_CONNECTIONS: usize = 1000;
 
 /// The route that a path maps to. Only assets and the login page are public.
 enum Route {
@@ -50,20 +56,13 @@ impl Route {
             "avatar" => Self::Avatar,
             "backup" => Self::Backup,
             "export" => Self::UserExport,
-            _ => match (Asset::find(name), pages::find(name)) {
+            _ => match (Asset::find(name), page_table::find(name)) {
                 (Some(asset), _) => Self::Asset(asset),
                 (_, Some(page)) => Self::Page(page),
                 _ => Self::NotFound,
             },
         }
     }
-}
-
-/// The client of a request.
-pub struct Client {
-    pub address: IpAddr,
-    /// Whether the client uses TLS, as reported by a trusted proxy.
-    pub is_secure: bool,
 }
 
 pub struct ConsoleRouter(pub Arc<Console>);
@@ -79,6 +78,29 @@ impl HttpService for ConsoleRouter {
 }
 
 impl Console {
+    /// Serves the console on a dedicated port, if one is configured.
+    ///
+    /// # Errors
+    /// The port cannot be bound.
+    pub fn listen(self: &Arc<Self>) -> io::Result<Option<hearth_http::Server>> {
+        let config = self.service.config();
+        let Some(address) = config.console.listen else {
+            return Ok(None);
+        };
+        let settings = Settings {
+            workers: 1,
+            connections: Connections::new(MAX_CONNECTIONS),
+            idle: config.limits.idle(),
+            request_timeout: config.limits.request_timeout(),
+        };
+        let router = Arc::new(ConsoleRouter(Arc::clone(self)));
+        let listener = system::listen(address)?;
+        let address = listener.local_addr()?;
+        let server = hearth_http::Server::start("console", listener, vec![router], settings)?;
+        tracing::info!("serving the console at http://{address}/console/");
+        Ok(Some(server))
+    }
+
     async fn handle_request(
         self: &Arc<Self>,
         request: HttpRequest,
@@ -127,9 +149,9 @@ impl Console {
         payload: Payload,
         client: Client,
     ) -> HttpResponse {
-        let Some(call) = request::Call::of(self, &request, &client).await else {
+        let Some(call) = Call::of(self, &request, &client).await else {
             if request.path().strip_prefix(BASE) == Some("import")
-                && let Some(status) = self.import.status_page(&request, &client)
+                && let Some(status) = import::status_page(&self.import, &request, &client)
             {
                 return status;
             }
@@ -167,7 +189,7 @@ impl Console {
 }
 
 /// Stores the theme in a cookie and redirects to the home page.
-fn theme(call: &request::Call, client: &Client) -> HttpResponse {
+fn theme(call: &Call, client: &Client) -> HttpResponse {
     const YEAR: u32 = 365 * 24 * 60 * 60;
     let theme = match call.form.get("theme") {
         known @ ("light" | "dark") => known,
@@ -177,12 +199,4 @@ fn theme(call: &request::Call, client: &Client) -> HttpResponse {
     redirect("./")
         .append_header((header::SET_COOKIE, cookie))
         .finish()
-}
-
-/// A minimal error page that needs no login.
-pub fn error_page(status: StatusCode, text: &str) -> HttpResponse {
-    let body = html! {
-        body.alone { main { (layout::brand()) h1 { (text) } p { a href="./" { "Go to the overview" } } } }
-    };
-    html(response(status), layout::document(text, "", body))
 }

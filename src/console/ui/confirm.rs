@@ -2,8 +2,8 @@
 
 use maud::{Markup, html};
 
-use crate::pages::{FormOutcome, PageContent};
-use crate::server::request::Call;
+use super::content::{FormOutcome, PageContent};
+use crate::context::call::Call;
 
 /// The field that marks a form as confirmed.
 const CONFIRMED_FIELD: &str = "sure";

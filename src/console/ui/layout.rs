@@ -1,12 +1,17 @@
 //! The layout shared by all pages: navigation bar, flash messages and footer.
 
+use actix_web::HttpResponse;
+use actix_web::http::StatusCode;
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 
+use super::content::{PageContent, Undo};
 use super::format::{number, time};
+use super::navigation::SECTIONS;
 use crate::assets::{ICON, SCRIPT, STYLE};
-use crate::pages::{PageContent, TABS, Undo};
-use crate::server::fields::link;
-use crate::server::request::{Call, Viewer};
+use crate::context::call::Call;
+use crate::http::fields::link;
+use crate::http::headers::{html, response};
+use crate::state::logins::Viewer;
 
 const FLAME: &str = r#"<svg viewBox="0 0 20 20" fill="none" stroke="currentColor" stroke-width="1.8" stroke-linecap="round" stroke-linejoin="round" aria-hidden="true"><path d="M2.5 17.5v-7L10 3l7.5 7.5v7"/><path d="M10 17.5c-2 0-3.2-1.3-3.2-3 0-2.3 2.2-2.9 2.6-5 2 1 3.8 2.9 3.8 5 0 1.7-1.2 3-3.2 3Z"/></svg>"#;
 
@@ -71,7 +76,7 @@ fn bar(call: &Call, tab: &str) -> Markup {
             (brand())
             nav aria-label="Pages" {
                 ul.pages {
-                    @for (name, title) in TABS.iter().filter(|(name, _)| call.may_open(name)) {
+                    @for (name, title) in SECTIONS.iter().filter(|(name, _)| call.may_open(name)) {
                         @let href = if name.is_empty() { "./" } else { name };
                         li { a href=(href) aria-current=[(*name == tab).then_some("page")] { (title) } }
                     }
@@ -141,4 +146,12 @@ fn page_footer(call: &Call) -> Markup {
             form method="post" action="logout" { (call.hidden_fields("logout")) button { "Log out" } }
         }
     }
+}
+
+/// A minimal error page that needs no login.
+pub fn error_page(status: StatusCode, text: &str) -> HttpResponse {
+    let body = html! {
+        body.alone { main { (brand()) h1 { (text) } p { a href="./" { "Go to the overview" } } } }
+    };
+    html(response(status), document(text, "", body))
 }

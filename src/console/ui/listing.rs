@@ -9,8 +9,8 @@ use maud::{Markup, html};
 use serde_json::Value;
 use tokio::task::yield_now;
 
-use crate::server::fields::link;
-use crate::server::request::Call;
+use crate::context::call::Call;
+use crate::http::fields::link;
 
 /// Rows per page.
 const PAGE_SIZE: usize = 50;

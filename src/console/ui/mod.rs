@@ -1,15 +1,26 @@
 //! Building blocks that the pages share.
 //!
 //! ```text
-//! layout            the navigation bar, flash messages and footer
-//! listing           paginated lists
-//! confirm, errors   the confirmation page; console errors
-//! chart, format     sparklines; numbers, sizes and times
+//! content              what the handlers of a page return
+//! layout, navigation   the frame of every page; sections, tabs and links
+//! forms, confirm       forms and buttons; the confirmation page
+//! edit_conflict        optimistic concurrency for forms
+//! permission_form      the fields that grant permissions
+//! listing              paginated lists
+//! live_values          elements that receive live updates
+//! ldap_managed         marks for the users and groups that the directory manages
+//! chart, format        sparklines; numbers, sizes and times
 //! ```
 
 pub(crate) mod chart;
 pub(crate) mod confirm;
-pub(crate) mod errors;
+pub(crate) mod content;
+pub(crate) mod edit_conflict;
 pub(crate) mod format;
+mod forms;
 pub(crate) mod layout;
+pub(crate) mod ldap_managed;
 pub(crate) mod listing;
+mod live_values;
+pub(crate) mod navigation;
+pub(crate) mod permission_form;

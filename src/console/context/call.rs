@@ -1,0 +1,79 @@
+//! The context of a console request by a logged-in administrator or delegated administrator.
+
+use std::cell::{Cell, RefCell};
+use std::sync::Arc;
+
+use hearth_service::{Caller, IdempotencyKey, Service};
+use hearth_state::State;
+use sha2::{Digest, Sha256};
+use uuid::Uuid;
+
+use crate::http::fields::Fields;
+use crate::state::Console;
+use crate::state::logins::Viewer;
+
+/// The name of the console in the audit log.
+pub const VIA: &str = "admin console";
+/// The purpose string for signing the CSRF token.
+pub const CSRF_PURPOSE: &str = "form";
+
+/// The parts of a page that receive live updates.
+#[derive(Clone, Debug, Default)]
+pub struct LiveParts {
+    /// Element ids and their HTML.
+    pub values: Vec<(String, String)>,
+    pub rows: Vec<String>,
+}
+
+pub struct Call {
+    pub console: Arc<Console>,
+    pub state: Arc<State>,
+    pub viewer: Viewer,
+    pub query: Fields,
+    /// The submitted form. After a failure, the page is filled with these values again.
+    pub form: Fields,
+    pub live: RefCell<LiveParts>,
+    /// Whether the page is being rendered for a live update.
+    pub is_update: bool,
+    /// Whether the page has a list with a next page.
+    pub has_next_page: Cell<bool>,
+    /// Whether the form's outcome is unknown, so that a resubmission must reuse its idempotency
+    /// key.
+    pub is_uncertain: Cell<bool>,
+}
+
+impl Call {
+    pub fn service(&self) -> &Arc<Service> {
+        &self.console.service
+    }
+
+    /// The caller, with an idempotency key derived from the form's id, so that a resubmission acts
+    /// once.
+    pub fn caller(&self) -> Caller {
+        let digest = |text: &str| {
+            let hash: [u8; 32] = Sha256::digest(text).into();
+            *hash.first_chunk::<16>().unwrap_or(&[0; 16])
+        };
+        let idempotency_key = self.form.find("id").map(|id| IdempotencyKey {
+            id: Uuid::new_v5(
+                &Uuid::NAMESPACE_OID,
+                format!("{} {id}", self.viewer.operator.name).as_bytes(),
+            ),
+            fingerprint: digest(&format!("{:?}", self.form)),
+        });
+        Caller {
+            idempotency_key,
+            ..Caller::operator(&self.viewer.operator, self.viewer.address, VIA)
+        }
+    }
+
+    /// Whether this form was already submitted and applied.
+    pub fn was_applied(&self) -> bool {
+        let key = self.caller().idempotency_key;
+        let outcome = key.and_then(|key| {
+            let id = hearth_state::RequestId(key.id);
+            self.state.requests.recall(id, Some(key.fingerprint))
+        });
+        matches!(outcome, Some(Ok(_)))
+    }
+}

@@ -1,0 +1,13 @@
+//! The context of one request by a logged-in user.
+//!
+//! ```text
+//! call         the viewer, the state snapshot, and the query and form fields
+//! permission   which pages and forms a delegated administrator can use
+//! multipart    file uploads
+//! errors       errors with an HTTP status and a message for the user
+//! ```
+
+pub(crate) mod call;
+pub(crate) mod errors;
+pub(crate) mod multipart;
+pub(crate) mod permission;

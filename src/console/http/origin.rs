@@ -1,0 +1,106 @@
+//! Host and origin checks against DNS rebinding and cross-site request forgery.
+
+use std::net::{IpAddr, Ipv4Addr};
+
+use actix_web::HttpRequest;
+use actix_web::http::header::{self, HeaderName};
+use hearth_service::Service;
+
+const FETCH_SITE: HeaderName = HeaderName::from_static("sec-fetch-site");
+
+/// The client of a request.
+pub struct Client {
+    pub address: IpAddr,
+    /// Whether the client uses TLS, as reported by a trusted proxy.
+    pub is_secure: bool,
+}
+
+/// The request's client, using forwarding headers only from trusted proxies.
+pub fn client(service: &Service, request: &HttpRequest) -> Client {
+    let peer = request.peer_addr().map(|peer| peer.ip().to_canonical());
+    let peer = peer.unwrap_or(Ipv4Addr::UNSPECIFIED.into());
+    let values = |name: HeaderName| {
+        let values = request.headers().get_all(name);
+        let values = values.filter_map(|value| value.to_str().ok());
+        values.collect::<Vec<_>>()
+    };
+    let forwarded = values(header::X_FORWARDED_FOR);
+    let scheme = values(header::X_FORWARDED_PROTO);
+    Client {
+        address: service.forwarding.client(peer, forwarded.into_iter()),
+        is_secure: service.forwarding.trusts(peer) && scheme.last() == Some(&"https"),
+    }
+}
+
+/// Whether the `Host` header is an IP address or a known name of this server.
+///
+/// Otherwise another site could point its own name here and count as the same origin (DNS
+/// rebinding).
+pub fn is_allowed_host(service: &Service, request: &HttpRequest) -> bool {
+    let host = text(request, &header::HOST).unwrap_or_default();
+    let name = host_name(host).to_ascii_lowercase();
+    let bare = name.trim_start_matches('[').trim_end_matches(']');
+    bare.parse::<IpAddr>().is_ok()
+        || name == "localhost"
+        || name == service.deps.host.to_ascii_lowercase()
+        || name == service.domain().as_str()
+        || is_configured(service, host)
+}
+
+fn is_configured(service: &Service, host: &str) -> bool {
+    let hosts = &service.config().console.hosts;
+    let is_match = |known: &String| {
+        known.eq_ignore_ascii_case(host) || known.eq_ignore_ascii_case(host_name(host))
+    };
+    hosts.iter().any(is_match)
+}
+
+/// The host without its port.
+fn host_name(host: &str) -> &str {
+    match host.rsplit_once(':') {
+        Some((name, port)) if port.bytes().all(|byte| byte.is_ascii_digit()) => name,
+        _ => host,
+    }
+}
+
+/// Whether a form was submitted from this origin, according to `Sec-Fetch-Site` or `Origin`.
+pub fn is_same_origin(service: &Service, request: &HttpRequest) -> bool {
+    if let Some(site) = text(request, &FETCH_SITE) {
+        return site == "same-origin";
+    }
+    let origin = text(request, &header::ORIGIN);
+    let Some((_, origin)) = origin.and_then(|origin| origin.split_once("://")) else {
+        return false;
+    };
+    is_own_host(service, request, origin)
+}
+
+fn is_own_host(service: &Service, request: &HttpRequest, host: &str) -> bool {
+    text(request, &header::HOST) == Some(host) || is_configured(service, host)
+}
+
+/// Whether this is a cross-site navigation, for which the browser withholds the login cookie.
+pub fn is_cross_site(service: &Service, request: &HttpRequest) -> bool {
+    if let Some(site) = text(request, &FETCH_SITE) {
+        return site == "cross-site";
+    }
+    // Over plain HTTP, browsers send only `Referer`.
+    let page = text(request, &header::REFERER).and_then(|page| page.split_once("://"));
+    let host = page.and_then(|(_, rest)| rest.split('/').next());
+    host.is_some_and(|host| !is_own_host(service, request, host))
+}
+
+fn text<'r>(request: &'r HttpRequest, name: &HeaderName) -> Option<&'r str> {
+    request.headers().get(name)?.to_str().ok()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn host_name_strips_the_port() {
+        let names = ["a.org", "a.org:80", "[::1]:9090", "[::1]", "10.0.0.1:1"].map(host_name);
+        assert_eq!(names, ["a.org", "a.org", "[::1]", "[::1]", "10.0.0.1"]);
+    }
+}

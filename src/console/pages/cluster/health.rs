@@ -1,0 +1,98 @@
+//! How the console shows the result of the health checks, and which node can be restarted next.
+
+use hearth_base::telemetry::health::{Check, Severity};
+use hearth_service::cluster::health_report::Problem;
+use hearth_service::cluster::restart::{self, Candidate, RestartBlocker};
+use hearth_service::cluster::{MemberStatus, Overview};
+use maud::{Markup, html};
+
+use crate::context::call::Call;
+use crate::state::overview::display_name;
+use crate::ui::format::number;
+
+/// The headline, and below it every finding with a link to the page that helps with it.
+pub fn health(call: &Call, overview: &Overview) -> Markup {
+    let verdict = call.service().verdict(overview);
+    html! {
+        (call.block("verdict", html! {
+            h1.state {
+                span class={ "dot " (class(verdict.severity())) } aria-hidden="true" {}
+                span { (verdict.headline()) }
+                small { "entry " (number(call.state.index)) }
+            }
+        }))
+        (call.block("warnings", html! {
+            @for problem in &verdict.problems {
+                @let (severity, link) = (problem.finding.severity, details(problem));
+                p class={ "notice" @if severity == Severity::Critical { " bad" } } { span {
+                    b { (label(severity)) } " " (problem.text()) ". "
+                    @if call.may_open(&link) { a href=(link) { "Details" } }
+                } }
+            }
+        }))
+    }
+}
+
+fn class(severity: Option<Severity>) -> &'static str {
+    match severity {
+        None => "good",
+        Some(Severity::Warning | Severity::Degraded) => "warn",
+        Some(Severity::Critical) => "bad",
+    }
+}
+
+fn label(severity: Severity) -> &'static str {
+    match severity {
+        Severity::Warning => "Warning:",
+        Severity::Degraded => "Degraded:",
+        Severity::Critical => "Critical:",
+    }
+}
+
+fn details(problem: &Problem) -> String {
+    let is = |check| problem.finding.is(check);
+    match &problem.node {
+        _ if is(Check::Webhooks) => "webhooks".into(),
+        _ if is(Check::LdapSync) => "directory".into(),
+        _ if is(Check::PendingRestart) => "settings".into(),
+        Some((id, _)) => format!("node?id={id}"),
+        None => "cluster".into(),
+    }
+}
+
+/// The node that can be restarted next, or why none can.
+pub fn next_to_restart(overview: &Overview) -> Result<&MemberStatus, String> {
+    let members = &overview.members;
+    if members.len() <= 1 {
+        return Err(
+            "This is the only node, so the service is unavailable while it restarts.".into(),
+        );
+    }
+    let candidate = |member: &MemberStatus| Candidate {
+        seniority: member
+            .seniority
+            .and_then(|seniority| u64::try_from(seniority).ok()),
+        voter: member.voter,
+        reachable: member.report.is_some(),
+        draining: member.report.as_ref().is_some_and(|own| own.draining),
+        lag: member.report.as_ref().map_or(0, |own| own.lag),
+        awaits_files: member
+            .report
+            .iter()
+            .flat_map(|own| &own.findings)
+            .any(|finding| restart::awaits_files(&finding.check, finding.severity.name())),
+    };
+    let candidates: Vec<Candidate> = members.iter().map(candidate).collect();
+    match restart::next(&candidates, overview.leader.is_some()) {
+        Ok(at) => Ok(&members[at]),
+        Err(RestartBlocker::Node(at, reason)) => {
+            let name = display_name(&members[at]);
+            Err(format!("None: {name} {reason}. Wait until it is healthy."))
+        }
+        Err(RestartBlocker::NoLeader) => Err("None: the cluster has no leader.".into()),
+        Err(RestartBlocker::TooFewVoters(_)) => Err(
+            "None without an interruption: with fewer than three voting nodes, all must run."
+                .into(),
+        ),
+    }
+}

@@ -1,0 +1,196 @@
+//! The page of one node: status, background tasks, recent warnings and operator actions.
+
+use hearth_service::cluster::{MemberStatus, Overview};
+use maud::{Markup, html};
+
+use super::nodes::{selected_node, state};
+use crate::context::call::Call;
+use crate::context::errors::{PageError, Result};
+use crate::state::overview::display_name;
+use crate::ui::content::{FormOutcome, PageContent};
+use crate::ui::format::{day, number, size, time};
+
+pub async fn show(call: &Call) -> Result<PageContent> {
+    let overview = call.console.overview().await;
+    let id = call.query.find("node").unwrap_or(call.query.get("id"));
+    let found = overview
+        .members
+        .iter()
+        .find(|member| member.id.to_string() == id);
+    let member = found.ok_or_else(|| PageError::not_found("node", id))?;
+    if call.query.get("do") == "remove" && call.may_send("node", "remove") {
+        return Ok(confirm_removal(call, member));
+    }
+    let warnings = call.service().node_warnings(member.id).await;
+    let main = html! {
+        h1 { (display_name(member)) " " small { (call.value("state", state(&overview, member))) } }
+        (call.block("figures", details(call, member)))
+        (actions(call, &overview, member))
+        h2 { "Background tasks" }
+        (call.block("workers", workers(member)))
+        h2 { "Recent warnings" }
+        @match warnings {
+            None => p.empty { "The node does not respond." },
+            Some(lines) if lines.is_empty() => p.empty { "No warnings since the node started." },
+            Some(lines) => pre { @for line in lines.iter().rev() { (format_log_line(line)) "\n" } },
+        }
+    };
+    Ok(PageContent::new(
+        format!("{} · Cluster", display_name(member)),
+        main,
+    ))
+}
+
+fn details(call: &Call, member: &MemberStatus) -> Markup {
+    let up = call.state.nodes.get(member.uuid);
+    let report = member.report.as_ref();
+    html! {
+        dl.facts {
+            div { dt { "Address" } dd.mono { (member.address.as_deref().unwrap_or("none (standalone)")) } }
+            div { dt { "Up since" } dd { @if let Some(up) = up { (time(up.joined)) } @else { "down" } } }
+            div { dt { "Seniority" } dd { (member.seniority.map_or_else(|| "–".into(), |seniority| seniority.to_string())) } }
+            div { dt { "Sessions" } dd { (number(call.state.sessions.len_on(member.uuid) as u64)) } }
+            @if let Some(own) = report {
+                div { dt { "Applied" } dd { "entry " (number(own.applied)) } }
+                div { dt { "Behind" } dd { (number(own.lag)) " entries" } }
+                div { dt { "Memory" } dd { (size(own.memory)) } }
+                div { dt { "Disk free" } dd { (size(own.disk[0])) " of " (size(own.disk[1])) } }
+                div { dt { "Version" } dd { (own.version) } }
+                @if let Some(end) = own.certificate_expiry { div { dt { "TLS certificate expires" } dd { (day(end)) } } }
+            }
+            div { dt { "Id" } dd.mono { (member.id) } }
+        }
+    }
+}
+
+fn workers(member: &MemberStatus) -> Markup {
+    let Some(report) = &member.report else {
+        return html! { p.empty { "The node is unreachable." } };
+    };
+    if report.workers.is_empty() {
+        return html! { p.empty { "This node runs an older release that does not report them." } };
+    }
+    html! {
+        div.scroll { table {
+            thead { tr { th { "Task" } th.less { "Runs on" } th { "Last run" } th { "Last error" } } }
+            tbody { @for worker in &report.workers { tr {
+                td { (worker.name) }
+                td.quiet.less { @if worker.leader_only { "the leader" } @else { "every node" } }
+                td { @if let Some(at) = worker.last_run { (time(at)) } @else { "–" } }
+                td {
+                    @if let Some(since) = worker.failing_since { b.warn { "Failing since " (time(since)) ". " } }
+                    @if let Some((at, error)) = &worker.last_error { (time(*at)) " " (error) } @else { "–" }
+                }
+            } } }
+        } }
+    }
+}
+
+fn actions(call: &Call, overview: &Overview, member: &MemberStatus) -> Markup {
+    let id = member.id.to_string();
+    let node = [("node", id.as_str())];
+    let is_leader = overview.leader == Some(member.id);
+    let is_drained = member.report.as_ref().is_some_and(|own| own.draining);
+    html! {
+        div.tools {
+            @if member.voter && !is_leader && member.report.is_some() { (call.action_button("node", "lead", &node, "Make leader")) }
+            @if is_leader && overview.members.len() > 1 { (call.action_button("node", "hand-over", &node, "Transfer leadership")) }
+            @if is_drained { (call.action_button("node", "undrain", &node, "Undrain")) } @else if member.report.is_some() { (call.action_button("node", "drain", &node, "Drain for a restart")) }
+            @if overview.members.len() > 1 && call.may_send("node", "remove") { a.button.end href={ "node?id=" (id) "&do=remove" } { "Remove from the cluster…" } }
+        }
+    }
+}
+
+/// Formats a log line for display, since the log may be JSON.
+fn format_log_line(line: &str) -> String {
+    let Ok(serde_json::Value::Object(fields)) = serde_json::from_str(line) else {
+        return line.to_owned();
+    };
+    let text = |name: &str| {
+        fields
+            .get(name)
+            .and_then(|value| value.as_str())
+            .unwrap_or_default()
+    };
+    let others = fields
+        .iter()
+        .filter(|(name, _)| !["timestamp", "level", "message", "target"].contains(&name.as_str()));
+    let others = others
+        .map(|(name, value)| format!("{name}={value}"))
+        .collect::<Vec<_>>();
+    format!(
+        "{} {} {} {}",
+        text("timestamp"),
+        text("level"),
+        text("message"),
+        others.join(" ")
+    )
+}
+
+fn confirm_removal(call: &Call, member: &MemberStatus) -> PageContent {
+    let (name, id) = (display_name(member), member.id.to_string());
+    let main = html! {
+        h1 { "Remove " (name) " from the cluster?" }
+        p { "The node cannot rejoin with its data, only as a new node. Its sessions are closed, and it no longer counts towards the quorum." }
+        form.form method="post" action="node" {
+            (call.hidden_fields("remove"))
+            input type="hidden" name="node" value=(id);
+            label for="typed" { "Type " b { (name) } " to confirm" }
+            input id="typed" name="typed" required autofocus autocomplete="off" spellcheck="false";
+            (call.button("danger", &format!("Remove {name}"))) " "
+            a.button href={ "node?id=" (id) } { "Cancel" }
+        }
+    };
+    PageContent::new(format!("Remove {name}"), main)
+}
+
+pub async fn act(call: &Call) -> Result<FormOutcome> {
+    let node = selected_node(call)?;
+    let id = node.ok_or_else(|| PageError::not_found("node", ""))?;
+    let (page, service, caller) = (format!("node?id={id}"), call.service(), call.caller());
+    let overview = call.console.overview().await;
+    let node_name = overview
+        .members
+        .iter()
+        .find(|member| member.id == id)
+        .map(display_name);
+    let node_name = node_name.ok_or_else(|| PageError::not_found("node", &id.to_string()))?;
+    let done = match call.form.get("do") {
+        "lead" => {
+            service.transfer_leadership(&caller, node).await?;
+            FormOutcome::flash(page, format!("{node_name} is now the leader."))
+        }
+        "hand-over" => {
+            let leader = service.transfer_leadership(&caller, None).await?;
+            FormOutcome::flash(page, format!("Node {leader} is now the leader."))
+        }
+        "drain" => {
+            service.drain_node(&caller, node, true).await?;
+            FormOutcome::flash(
+                page,
+                format!(
+                    "{node_name} is drained: load balancers send new requests elsewhere. Restart it now."
+                ),
+            )
+        }
+        "undrain" => {
+            service.drain_node(&caller, node, false).await?;
+            FormOutcome::flash(page, format!("{node_name} is back in service."))
+        }
+        "remove" if call.form.get("typed").trim() != node_name => {
+            return Err(PageError::invalid(format!(
+                "The name that you typed is not {node_name}."
+            )));
+        }
+        "remove" => {
+            service.remove_node(&caller, id, false).await?;
+            FormOutcome::flash(
+                "cluster",
+                format!("{node_name} is no longer in the cluster."),
+            )
+        }
+        _ => return Err(PageError::unknown_form()),
+    };
+    call.console.refresh();
+    Ok(done)
+}

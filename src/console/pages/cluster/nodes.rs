@@ -1,0 +1,185 @@
+//! The cluster page: node status, leadership transfer and the consistency check.
+
+use hearth_base::scopes::Area;
+use hearth_service::cluster::NodeId;
+use hearth_service::cluster::checksums::{Comparison, compare};
+use hearth_service::cluster::health_report::disk_space;
+use hearth_service::cluster::{MemberStatus, Overview, Upgrade};
+use maud::{Markup, html};
+
+use super::health::{health, next_to_restart};
+use super::{backup, import, jobs};
+use crate::context::call::Call;
+use crate::context::errors::{PageError, Result};
+use crate::state::overview::display_name;
+use crate::ui::content::{FormOutcome, PageContent};
+use crate::ui::format::{count, number, size, time};
+
+pub async fn show(call: &Call) -> Result<PageContent> {
+    let overview = call.console.overview().await;
+    let main = html! {
+        (health(call, &overview))
+        (table(call, &overview))
+        (call.block("facts", raft_summary(&overview)))
+        h2 id="next" { "Next node to restart" }
+        (call.block("restart", restart_advice(&overview)))
+        h2 { "Consistency check" }
+        p { "Each node computes a checksum of its state at the same log entry. With many accounts this takes a few seconds." }
+        (call.action_button("cluster", "compare", &[], "Compare now"))
+        @if call.may_read(Area::Backup) { (backup::section(call)) }
+        (jobs::section())
+        @if call.may_open("import") { (import::section()) }
+    };
+    Ok(PageContent::new("Cluster", main))
+}
+
+fn raft_summary(overview: &Overview) -> Markup {
+    let leader = overview
+        .members
+        .iter()
+        .find(|member| Some(member.id) == overview.leader);
+    html! {
+        dl.facts {
+            div { dt { "Leader" } dd { (leader.map_or_else(|| "unknown".into(), display_name)) } }
+            div { dt { "Term" } dd { (number(overview.term)) } }
+            div { dt { "Committed" } dd { "entry " (number(overview.committed)) } }
+            div { dt { "Storage format" } dd { (overview.format) (next_format(overview)) } }
+            div { dt { "Cluster id" } dd.mono { (overview.cluster) } }
+        }
+    }
+}
+
+/// What blocks the upgrade to a newer storage format.
+fn next_format(overview: &Overview) -> Markup {
+    let Some(Upgrade { format, waits_for }) = overview.next_format() else {
+        return html! {};
+    };
+    let named = |id: NodeId| overview.members.iter().find(|member| member.id == id);
+    html! {
+        @if waits_for.is_empty() { "; " (format) " will be enabled shortly" }
+        @for (id, reason) in waits_for {
+            br; (format) " waits for " @if let Some(member) = named(id) { (display_name(member)) } ": " (reason)
+        }
+    }
+}
+
+fn restart_advice(overview: &Overview) -> Markup {
+    html! {
+        @match next_to_restart(overview) {
+            Ok(member) => p { b { a href={ "node?id=" (member.id) } { (display_name(member)) } } ". Drain it first, so that load balancers send new requests elsewhere." },
+            Err(reason) => p { (reason) },
+        }
+    }
+}
+
+/// All nodes, in order of seniority.
+pub fn table(call: &Call, overview: &Overview) -> Markup {
+    html! {
+        div.scroll { table {
+            thead { tr {
+                th { "Node" } th { "State" } th.n { "Behind" } th.n { "Sessions" } th.n.less { "Memory" }
+                th.n.less { "Disk free" } th.less { "Version" } th.less { "Up since" }
+            } }
+            tbody { @for member in &overview.members { (row(call, overview, member)) } }
+        } }
+    }
+}
+
+fn row(call: &Call, overview: &Overview, member: &MemberStatus) -> Markup {
+    let id = |what: &str| format!("{what}-{}", member.id);
+    let (report, nodes) = (member.report.as_ref(), &call.state.nodes);
+    let free = report.and_then(|own| own.disk_free_percent());
+    let is_low = report.and_then(disk_space).is_some();
+    let unknown = || "–".to_owned();
+    html! {
+        tr id=(call.row(id("node"))) {
+            (call.cell(&id("name"), "", html! {
+                a href={ "node?id=" (member.id) } { b { (display_name(member)) } }
+                @if member.seniority == Some(1) { " " span.quiet { "senior" } }
+            }))
+            (call.cell(&id("state"), "", state(overview, member)))
+            (call.cell(&id("lag"), "n", report.map_or_else(unknown, |own| match own.lag {
+                0..10 => "0".into(), // these entries are in flight
+                lag => count(usize::try_from(lag).unwrap_or(usize::MAX), "entry", "entries"),
+            })))
+            (call.cell(&id("sessions"), "n", number(call.state.sessions.len_on(member.uuid) as u64)))
+            (call.cell(&id("memory"), "n less", report.map_or_else(unknown, |own| size(own.memory))))
+            (call.cell(&id("disk"), "n less", html! {
+                span class=[is_low.then_some("warn")] { (free.map_or_else(unknown, |free| format!("{free} %"))) }
+            }))
+            (call.cell(&id("version"), "less", report.map_or_else(unknown, |own| own.version.clone())))
+            (call.cell(&id("since"), "less", html! {
+                @if let Some(up) = nodes.get(member.uuid) { (time(up.joined)) } @else { "–" }
+            }))
+        }
+    }
+}
+
+/// A node's current state, such as leader, learner or down.
+pub fn state(overview: &Overview, member: &MemberStatus) -> Markup {
+    let is_leader = overview.leader == Some(member.id);
+    let (class, sign, text) = match &member.report {
+        None if member.seniority.is_none() => ("bad", "■", "down"),
+        None => ("bad", "■", "unreachable"),
+        Some(own) if own.draining => ("warn", "▲", "drained"),
+        Some(_) if is_leader => ("good", "●", "leader"),
+        Some(_) if member.voter => ("good", "●", "voter"),
+        Some(_) => ("quiet", "○", "learner"),
+    };
+    html! { span class=(class) aria-hidden="true" { (sign) } " " (text) }
+}
+
+pub async fn act(call: &Call) -> Result<FormOutcome> {
+    match call.form.get("do") {
+        "compare" => compare_all(call).await,
+        "lead" => {
+            let to = selected_node(call)?;
+            let leader = call
+                .service()
+                .transfer_leadership(&call.caller(), to)
+                .await?;
+            call.console.refresh();
+            Ok(FormOutcome::flash(
+                "cluster",
+                format!("Node {leader} is now the leader."),
+            ))
+        }
+        _ => Err(PageError::unknown_form()),
+    }
+}
+
+/// The node that the form names.
+pub fn selected_node(call: &Call) -> Result<Option<NodeId>> {
+    match call.form.get("node") {
+        "" => Ok(None),
+        id => id
+            .parse()
+            .map(Some)
+            .map_err(|_| PageError::not_found("node", id)),
+    }
+}
+
+async fn compare_all(call: &Call) -> Result<FormOutcome> {
+    let overview = call.service().cluster_overview(true).await;
+    let sum = |member: &MemberStatus| member.report.as_ref()?.checksum.clone();
+    let sums: Vec<_> = overview.members.iter().map(sum).collect();
+    let at = sums.iter().flatten().next();
+    let at = number(at.map_or(0, |(index, _)| *index));
+    let all = count(sums.len(), "node", "nodes");
+    let text = match compare(sums.iter().map(Option::as_ref)) {
+        Comparison::Unknown => {
+            return Err(PageError::new(
+                actix_web::http::StatusCode::SERVICE_UNAVAILABLE,
+                "No node responded in time. Try again.",
+            ));
+        }
+        Comparison::Different(_) => format!(
+            "DIFFERENT: the nodes do not have the same data at entry {at}. See the documentation on damaged data."
+        ),
+        Comparison::Equal(responded) if responded < sums.len() => format!(
+            "{responded} of {all} have the same data at entry {at}. The others did not respond in time."
+        ),
+        Comparison::Equal(_) => format!("Equal: all {all} have the same data at entry {at}."),
+    };
+    Ok(FormOutcome::flash("cluster", text))
+}

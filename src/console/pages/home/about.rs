@@ -1,0 +1,33 @@
+//! The About page: version and node configuration.
+
+use hearth_base::scopes::Area;
+use hearth_base::version;
+use maud::html;
+
+use crate::context::call::Call;
+use crate::context::errors::Result;
+use crate::ui::content::PageContent;
+use crate::ui::format::count;
+
+pub async fn show(call: &Call) -> Result<PageContent> {
+    let overview = call.console.overview().await;
+    let (config, state) = (call.service().config(), &call.state);
+    let setup = toml::to_string(config).unwrap_or_default();
+    let main = html! {
+        h1 { "Hearth " (version::display()) }
+        p { "The Openfire REST API and XMPP, served by a cluster. Free software under the Apache License 2.0." }
+        dl.facts {
+            div { dt { "Domain" } dd { (call.service().domain()) } }
+            div { dt { "This node" } dd { (call.service().deps.host) } }
+            div { dt { "Cluster" } dd { (count(overview.members.len(), "node", "nodes")) } }
+            div { dt { "Accounts" } dd { (count(state.users.len(), "user", "users")) } }
+        }
+        @if call.may_open("announce") { p { a.button href="announce" { "Send an announcement" } } }
+        @if call.may_read(Area::Cluster) {
+            h2 { "Configuration of this node" }
+            p { "It contains no secrets, so you can include it in a bug report." }
+            pre { (setup) }
+        }
+    };
+    Ok(PageContent::new("About", main))
+}

@@ -1,0 +1,133 @@
+//! Global search: users by any substring of their name or email address, everything else by name
+//! prefix.
+
+use hearth_base::jid::{BareJid, Localpart};
+use hearth_service::properties::registry::REGISTRY;
+use hearth_service::users::lookup::SearchTerms;
+use hearth_state::pubsub::service;
+use maud::{Markup, html};
+
+use crate::context::call::Call;
+use crate::context::errors::Result;
+use crate::http::fields::link;
+use crate::state::overview::display_name;
+use crate::ui::content::PageContent;
+use crate::ui::listing::scan;
+
+/// The maximum number of results of each kind.
+const MAX_RESULTS: usize = 10;
+
+pub async fn show(call: &Call) -> Result<PageContent> {
+    let text = call.query.get("q").trim();
+    let lower = text.to_lowercase();
+    // For a JID, search by its localpart.
+    let name = BareJid::parse(text)
+        .ok()
+        .and_then(|jid| jid.node().map(str::to_owned))
+        .unwrap_or_else(|| lower.clone());
+    let state = &call.state;
+    if let Some(page) = exact(call, text).filter(|page| call.may_open(page)) {
+        return Ok(PageContent::redirect(page));
+    }
+    let users = find_users(call, &name, text).await;
+    let rooms = state.services.iter().flat_map(|(domain, _)| {
+        let rooms = state.rooms.with_prefix(domain, &name, "");
+        rooms.map(move |(room, _)| format!("{room}@{domain}"))
+    });
+    let rooms = rooms
+        .take(MAX_RESULTS)
+        .map(|jid| (jid.clone(), link("room", &[("name", &jid)])))
+        .collect();
+    let groups = state.groups.with_prefix(text, "").take(MAX_RESULTS);
+    let groups = groups
+        .map(|(name, _)| (name.to_string(), link("group", &[("name", name)])))
+        .collect();
+    let nodes = call.console.overview().await;
+    let nodes = nodes
+        .members
+        .iter()
+        .map(|member| (display_name(member), format!("node?id={}", member.id)));
+    let nodes = nodes
+        .filter(|(name, _)| name.to_lowercase().starts_with(&lower))
+        .collect();
+    let settings = REGISTRY
+        .keys()
+        .filter(|key| !lower.is_empty() && has_segment_with_prefix(key, &lower));
+    let settings = settings
+        .take(MAX_RESULTS)
+        .map(|key| ((*key).to_owned(), link("setting", &[("key", key)])))
+        .collect();
+    let found = [
+        ("Users", users),
+        ("Rooms", rooms),
+        ("Groups", groups),
+        ("Nodes", nodes),
+        ("Settings", settings),
+    ];
+    let found = found.map(|(kind, mut found): (_, Vec<(String, String)>)| {
+        found.retain(|(_, href)| call.may_open(href));
+        (kind, found)
+    });
+    let is_empty = found.iter().all(|(_, found)| found.is_empty());
+    let main = html! {
+        h1 { "“" (text) "”" }
+        @if is_empty { p.empty { "No results. Users match on any part of their name or email address; everything else matches on the start of its name." } }
+        @for (kind, found) in &found { (list(kind, found)) }
+    };
+    Ok(PageContent::new(format!("{text} · Search"), main))
+}
+
+/// Finds users. Username prefix matches come first.
+async fn find_users(call: &Call, prefix: &str, text: &str) -> Vec<(String, String)> {
+    let users = &call.state.users;
+    let first = users.with_prefix(prefix, "").take(MAX_RESULTS);
+    let mut names: Vec<Localpart> = first.map(|(name, _)| name.clone()).collect();
+    if names.len() < MAX_RESULTS && !text.is_empty() {
+        let words = SearchTerms::new(text);
+        let others = users.with_prefix("", "");
+        let others = others.map(|(name, user)| words.matches_user(name, user).then_some(name));
+        scan(others, |name| {
+            if !names.contains(name) {
+                names.push(name.clone());
+            }
+            names.len() == MAX_RESULTS
+        })
+        .await;
+    }
+    let shown = |name: &Localpart| {
+        let full = users.get(name).and_then(|user| user.name.as_deref());
+        let full = full.filter(|full| !full.is_empty());
+        let text = full.map_or_else(|| name.to_string(), |full| format!("{name} ({full})"));
+        (text, link("user", &[("name", name)]))
+    };
+    names.iter().map(shown).collect()
+}
+
+/// Whether any `.`- or `-`-separated segment of the key starts with `prefix`.
+fn has_segment_with_prefix(key: &str, prefix: &str) -> bool {
+    let key = key.to_lowercase();
+    key.split(['.', '-']).any(|part| part.starts_with(prefix))
+}
+
+/// The page of the user, room or PubSub service with exactly this JID.
+fn exact(call: &Call, text: &str) -> Option<String> {
+    let jid = BareJid::parse(text).ok()?;
+    if let Some(user) = jid.local_user(call.service().domain()) {
+        let exists = call.state.users.contains(&user);
+        return exists.then(|| link("user", &[("name", &user)]));
+    }
+    if service(call.service().domain()).as_ref() == Some(&jid) {
+        return Some("pubsub".to_owned());
+    }
+    let room = call.state.rooms.get(jid.domain(), jid.node()?);
+    room.map(|_| link("room", &[("name", &jid)]))
+}
+
+fn list(kind: &str, found: &[(String, String)]) -> Markup {
+    html! {
+        @if !found.is_empty() {
+            h2 { (kind) }
+            ul.found { @for (name, href) in found { li { a href=(href) { (name) } } } }
+        }
+    }
+}

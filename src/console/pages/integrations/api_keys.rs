@@ -1,0 +1,148 @@
+//! The API keys page, which also lists administrators.
+
+use hearth_base::clock::{DAY_MS, Timestamp};
+use hearth_state::keys::Key;
+use hearth_state::permissions::Permissions;
+use maud::{Markup, html};
+
+use crate::context::call::Call;
+use crate::context::errors::{PageError, Result};
+use crate::http::fields::link;
+use crate::ui::confirm::Confirmation;
+use crate::ui::content::{FormOutcome, PageContent};
+use crate::ui::format::{ago, count, id};
+use crate::ui::permission_form::{describe, fields, last_day, parse_form};
+
+/// The default lifetime of a new key, in milliseconds.
+const DEFAULT_KEY_LIFETIME_MS: i64 = 365 * DAY_MS;
+
+pub async fn show(call: &Call) -> Result<PageContent> {
+    let keys: Vec<_> = call.state.keys.iter().collect();
+    let main = html! {
+        h1 { (count(keys.len(), "API key", "API keys")) }
+        div.tools {
+            span { "API clients use a key instead of a password. Each key is limited to its scopes." }
+            @if call.may_open("webhooks") { a.button href="webhooks" { "Webhooks" } }
+            @if call.may_open("new-key") { a.button.end href="new-key" { "New key" } }
+        }
+        @if keys.is_empty() { p.empty { "There are no keys. Without one, API clients need the shared secret, which grants full access." } } @else {
+            div.scroll { table {
+                thead { tr { th { "Name" } th { "Scopes" } th { "Valid through" } th { "Last used" } th { span.unseen { "Actions" } } } }
+                tbody { @for (name, key) in keys { (row(call, name, key)) } }
+            } }
+        }
+        h2 { "Administrators" }
+        (administrators(call))
+    };
+    Ok(PageContent::new("API keys", main))
+}
+
+fn row(call: &Call, name: &str, key: &Key) -> Markup {
+    let permissions = &key.permissions;
+    let scopes = permissions.scopes.iter().map(ToString::to_string);
+    html! {
+        tr id=(call.row(id("key", name))) {
+            td.keep { b { (name) } @if let Some(by) = &key.by { br; span.quiet { "by " (by) } } }
+            td { (scopes.collect::<Vec<_>>().join(", ")) @if !permissions.addresses.is_empty() { br; span.quiet { "from " (permissions.addresses) } } }
+            td {
+                @match permissions.expires {
+                    _ if key.is_paused => span.bad { "paused: the user is locked" },
+                    Some(end) if permissions.is_expired(Timestamp::now()) => span.bad { "expired " (last_day(end)) },
+                    Some(end) => (last_day(end)),
+                    None => "no expiry",
+                }
+            }
+            (call.cell(&id("used", name), "", key.last_used.map_or_else(|| "–".into(), ago)))
+            td { (call.action_button("keys", "end", &[("name", name)], "Revoke…")) }
+        }
+    }
+}
+
+fn administrators(call: &Call) -> Markup {
+    let domain = call.service().domain();
+    let admins = call.state.properties.distinct_admins(domain);
+    let admins = admins.map(|jid| (jid.to_string(), jid.local_user(domain), "everything".into()));
+    let delegated_admins = call.state.users.delegated_admins();
+    let delegated_admins = delegated_admins.map(|(name, permissions)| {
+        let jid = call.service().jid(name);
+        (jid.to_string(), Some(name.clone()), describe(permissions))
+    });
+    html! {
+        div.scroll { table {
+            thead { tr { th { "User" } th { "Permissions" } } }
+            tbody { @for (jid, user, permissions) in admins.chain(delegated_admins) {
+                tr {
+                    td { @if let Some(user) = user { (call.anchor(&link("user", &[("name", &user), ("tab", "rights")]), jid)) } @else { (jid) } }
+                    td { (permissions) }
+                }
+            } }
+        } }
+    }
+}
+
+pub async fn new(call: &Call) -> Result<PageContent> {
+    let in_a_year = Permissions {
+        expires: Some(Timestamp(Timestamp::now().0 + DEFAULT_KEY_LIFETIME_MS)),
+        ..Permissions::default()
+    };
+    let main = html! {
+        h1 { "New API key" }
+        form.form method="post" action="new-key" {
+            (call.hidden_fields("create"))
+            label for="name" { "Name" }
+            input id="name" name="name" value=(call.field_value("name", "")) required autofocus maxlength="32" pattern="[a-z0-9\\-]+" autocomplete="off" autocapitalize="none" spellcheck="false" aria-describedby="name-hint";
+            p.hint id="name-hint" { "Lowercase letters, digits and hyphens. The name appears in the audit log." }
+            (fields(call, &in_a_year))
+            (call.button("main", "Create the key"))
+        }
+    };
+    Ok(PageContent::new("New API key", main))
+}
+
+/// Creates a key and shows its secret, which is never shown again.
+pub async fn create(call: &Call) -> Result<FormOutcome> {
+    let (name, permissions, caller) = (
+        call.form.get("name").trim(),
+        parse_form(call)?,
+        call.caller(),
+    );
+    let secret = call
+        .service()
+        .create_key(&caller, name, permissions)
+        .await?;
+    let main = html! {
+        h1 { "The API key " (name) }
+        p { b { "Copy it now. It is not shown again." } }
+        pre id="secret" { (secret.expose()) }
+        p { "Send it with each request:" }
+        pre { "Authorization: Bearer " (secret.expose()) }
+        p { a.button href="keys" { "Done" } }
+    };
+    Ok(FormOutcome::Render(PageContent::new("New API key", main)))
+}
+
+pub async fn act(call: &Call) -> Result<FormOutcome> {
+    let name = call.form.get("name");
+    if call.state.keys.get(name).is_none() && !call.was_applied() {
+        return Err(PageError::not_found("API key", name));
+    }
+    if call.form.get("do") != "end" {
+        return Err(PageError::unknown_form());
+    }
+    if call.is_confirmed() {
+        call.service().delete_key(&call.caller(), name).await?;
+        return Ok(FormOutcome::flash(
+            "keys",
+            format!("The API key {name} was revoked."),
+        ));
+    }
+    let question = Confirmation {
+        title: format!("Revoke the API key {name}"),
+        consequences: html! { p { "Requests that use it are rejected immediately. This cannot be undone." } },
+        form: ("keys", "end"),
+        fields: vec![("name", name)],
+        button: "Revoke the key",
+        cancel_url: "keys".into(),
+    };
+    Ok(question.render(call))
+}

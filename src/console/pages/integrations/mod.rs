@@ -1,0 +1,9 @@
+//! The API keys section: how other systems connect to Hearth.
+//!
+//! ```text
+//! api_keys   API keys, and who has administrative access
+//! webhooks   webhooks and their delivery status
+//! ```
+
+pub(crate) mod api_keys;
+pub(crate) mod webhooks;

@@ -1,0 +1,154 @@
+//! The webhook pages: the list with delivery status, creation and deletion.
+
+use hearth_base::clock::Timestamp;
+use hearth_service::webhooks::WebhookStatus;
+use hearth_state::changes::Kind;
+use hearth_state::webhooks::{Authorization, Settings, Webhook};
+use maud::{Markup, html};
+
+use crate::context::call::Call;
+use crate::context::errors::{PageError, Result};
+use crate::ui::confirm::Confirmation;
+use crate::ui::content::{FormOutcome, PageContent};
+use crate::ui::format::{count, id, time};
+
+pub async fn show(call: &Call) -> Result<PageContent> {
+    let all: Vec<_> = call.state.webhooks.iter().collect();
+    let main = html! {
+        h1 { (count(all.len(), "webhook", "webhooks")) }
+        div.tools {
+            span { "The cluster sends change events to these URLs. No events are lost while a receiver is down." }
+            a.button.end href="new-webhook" { "New webhook" }
+        }
+        @if all.is_empty() { p.empty { "There are no webhooks." } } @else {
+            div.scroll { table {
+                thead { tr { th { "URL" } th { "Events" } th { "Delay" } th { "State" } th { span.unseen { "Actions" } } } }
+                tbody { @for (number, webhook) in all { (row(call, number, webhook)) } }
+            } }
+        }
+    };
+    Ok(PageContent::new("Webhooks", main))
+}
+
+fn row(call: &Call, number: u64, webhook: &Webhook) -> Markup {
+    let name = number.to_string();
+    let (settings, status) = (&webhook.settings, &webhook.status);
+    let kinds: Vec<&str> = settings.kinds.iter().map(|kind| kind.name()).collect();
+    let event_types = if kinds.is_empty() {
+        "everything".to_owned()
+    } else {
+        kinds.join(", ")
+    };
+    let delay = match status.lag_seconds(Timestamp::now()) {
+        0 => "none".to_owned(),
+        seconds if seconds < 120 => {
+            count(usize::try_from(seconds).unwrap_or(0), "second", "seconds")
+        }
+        seconds => count(
+            usize::try_from(seconds / 60).unwrap_or(0),
+            "minute",
+            "minutes",
+        ),
+    };
+    let activity = call.service().webhook_status(webhook, &call.state);
+    let state = html! {
+        @match (activity, &status.failure) {
+            (WebhookStatus::Active, None) => { span.good aria-hidden="true" { "●" } " active" },
+            (WebhookStatus::Active, Some(failure)) => {
+                span.bad aria-hidden="true" { "■" } " failing: " (failure.reason) br;
+                span.quiet { "next attempt: " (time(failure.retry_at)) }
+            },
+            (WebhookStatus::Disabled, _) => "○ disabled: the receiver responded with 410 Gone",
+            (WebhookStatus::StaleEpoch, _) => "○ paused since a backup was restored",
+            (WebhookStatus::Suspended, _) => { "○ paused: " (webhook.owner.name) " no longer has the required permissions" },
+        }
+    };
+    html! {
+        tr id=(call.row(id("webhook", &name))) {
+            td.mono { b { (settings.url) } br; span.quiet { "created by " (webhook.owner.name) @if settings.authorization.is_some() { ", sends an Authorization header" } } }
+            td { (event_types) }
+            (call.cell(&id("delay", &name), "", delay))
+            (call.cell(&id("state", &name), "", state))
+            td { (call.action_button("webhooks", "delete", &[("name", &name)], "Delete…")) }
+        }
+    }
+}
+
+pub async fn new(call: &Call) -> Result<PageContent> {
+    let main = html! {
+        h1 { "New webhook" }
+        form.form method="post" action="new-webhook" {
+            (call.hidden_fields("create"))
+            label for="url" { "URL" }
+            input id="url" name="url" type="url" value=(call.field_value("url", "")) required autofocus maxlength="2048" pattern="https://.*" autocomplete="off" aria-describedby="url-hint";
+            p.hint id="url-hint" { "Must start with https://. Each change is sent there, signed and in order." }
+            label for="authorization" { "Authorization header" }
+            input id="authorization" name="authorization" type="password" autocomplete="new-password" aria-describedby="authorization-hint";
+            p.hint id="authorization-hint" { "Optional. Sent with every delivery, for example " code { "Bearer" } " and a token. It is not shown again." }
+            fieldset.rights aria-describedby="types-hint" {
+                legend { "Event types" }
+                @for (_, name, _) in Kind::ALL {
+                    label.tick { input type="checkbox" name="type" value=(name) checked[call.form.all("type").any(|sent| sent == name)]; (name) }
+                }
+            }
+            p.hint id="types-hint" { "Select none to receive all types." }
+            (call.button("main", "Create the webhook"))
+        }
+    };
+    Ok(PageContent::new("New webhook", main))
+}
+
+/// Creates a webhook and shows its secret, which is never shown again.
+pub async fn create(call: &Call) -> Result<FormOutcome> {
+    let kind = |name: &str| {
+        let unknown = || PageError::invalid(format!("{name} is not an event type."));
+        Kind::from_name(name).ok_or_else(unknown)
+    };
+    let kinds = call.form.all("type").map(kind);
+    let settings = Settings {
+        url: call.form.get("url").trim().to_owned(),
+        kinds: kinds.collect::<Result<_>>()?,
+        authorization: Some(Authorization(
+            call.form.get("authorization").trim().to_owned(),
+        )),
+    };
+    let (caller, service) = (call.caller(), call.service());
+    let (_, secret) = service.create_webhook(&caller, settings, None).await?;
+    let main = html! {
+        h1 { "Webhook created" }
+        p { b { "Copy its secret now. It is not shown again." } }
+        pre id="secret" { (secret.expose()) }
+        p { "The receiver uses it to verify signatures, as specified by " a href="https://www.standardwebhooks.com" { "Standard Webhooks" } "." }
+        p { a.button href="webhooks" { "Done" } }
+    };
+    Ok(FormOutcome::Render(PageContent::new("New webhook", main)))
+}
+
+pub async fn act(call: &Call) -> Result<FormOutcome> {
+    let name = call.form.get("name");
+    let number: u64 = name.parse().unwrap_or(0);
+    let Some(webhook) = call.state.webhooks.get(number) else {
+        return match call.was_applied() {
+            true => Ok(FormOutcome::flash("webhooks", "The webhook is deleted.")),
+            false => Err(PageError::not_found("webhook", name)),
+        };
+    };
+    if call.form.get("do") != "delete" {
+        return Err(PageError::unknown_form());
+    }
+    if call.is_confirmed() {
+        call.service()
+            .delete_webhook(&call.caller(), number)
+            .await?;
+        return Ok(FormOutcome::flash("webhooks", "The webhook is deleted."));
+    }
+    let question = Confirmation {
+        title: format!("Delete the webhook to {}", webhook.settings.url),
+        consequences: html! { p { "No further events are delivered to it." } },
+        form: ("webhooks", "delete"),
+        fields: vec![("name", name)],
+        button: "Delete it",
+        cancel_url: "webhooks".into(),
+    };
+    Ok(question.render(call))
+}

@@ -1,0 +1,221 @@
+//! The room list and the form for a new room.
+
+use std::sync::Arc;
+
+use hearth_base::jid::{Domain, Localpart};
+use hearth_service::pagination::FieldType;
+use hearth_service::rooms::{Affiliates, RoomForm};
+use hearth_service::users::lookup::SearchTerms;
+use hearth_state::rooms::{Address, Role, Room, Settings};
+use maud::{Markup, html};
+use serde_json::Value;
+
+use crate::context::call::Call;
+use crate::context::errors::{PageError, Result};
+use crate::http::fields::link;
+use crate::ui::content::{FormOutcome, PageContent};
+use crate::ui::format::{self, ago, count, number};
+use crate::ui::listing::{Fields, Listing, Row, search};
+
+impl Row for (&Localpart, &Arc<Room>) {
+    const FIELDS: Fields = &[
+        ("roomName", FieldType::Text),
+        ("naturalName", FieldType::Text),
+        ("occupants", FieldType::Integer),
+        ("lastMessage", FieldType::UnixMillis),
+        ("creationDate", FieldType::UnixMillis),
+        ("membersOnly", FieldType::Boolean),
+        ("moderated", FieldType::Boolean),
+        ("persistent", FieldType::Boolean),
+        ("publicRoom", FieldType::Boolean),
+    ];
+
+    fn key(&self) -> String {
+        self.0.to_string()
+    }
+
+    fn field(&self, _: &Call, name: &str) -> Value {
+        let (room_name, room) = self;
+        let settings = &room.settings;
+        match name {
+            "roomName" => room_name.as_str().into(),
+            "naturalName" => settings.natural_name.as_deref().unwrap_or_default().into(),
+            "occupants" => room.iter().count().into(),
+            "lastMessage" => room.history.last().map(|last| last.at.0).into(),
+            "creationDate" => room.created.0.into(),
+            "membersOnly" => settings.members_only.into(),
+            "moderated" => settings.moderated.into(),
+            "persistent" => settings.persistent.into(),
+            _ => settings.public.into(),
+        }
+    }
+}
+
+pub async fn show(call: &Call) -> Result<PageContent> {
+    let services: Vec<&Domain> = call
+        .state
+        .services
+        .iter()
+        .map(|(domain, _)| domain)
+        .collect();
+    let requested = call.query.get("service");
+    let chosen = services.iter().find(|domain| domain.as_str() == requested);
+    let Some(service) = chosen.or(services.first()) else {
+        let main = html! { h1 { "Rooms" } p.empty { "There is no chat service. Creating a room through the API creates one." } };
+        return Ok(PageContent::new("Rooms", main));
+    };
+    let find = call.query.get("find");
+    let rows = |after: &str, words| {
+        let words = SearchTerms::new(words);
+        let rooms = call.state.rooms.with_prefix(service, "", after);
+        rooms.map(move |(name, room)| {
+            let texts = [Some(name.as_str()), room.settings.natural_name.as_deref()];
+            words.matches_fields(texts).then_some((name, room))
+        })
+    };
+    let listing = Listing::read(call, "rooms", rows).await;
+    let main = html! {
+        h1 {
+            (call.value("count", count(call.state.rooms.len(), "room", "rooms"))) " "
+            small { (call.value("occupied", format!("{} occupied", number(call.state.rooms.occupied() as u64)))) }
+        }
+        @if services.len() > 1 {
+            ul.tabs { @for domain in &services {
+                li { a href=(link("rooms", &[("service", domain)])) aria-current=[(domain == service).then_some("page")] { (domain) } }
+            } }
+        }
+        div.tools {
+            (search(call, "rooms", "Part of a name or title"))
+            (listing.new_rows_button())
+            @if call.may_open("new-room") { a.button.end href=(link("new-room", &[("service", service)])) { "New room" } }
+            @if call.may_open("pubsub") { a.button href="pubsub" { "Pubsub service" } }
+        }
+        @if listing.rows.is_empty() {
+            p.empty { @if find.is_empty() { "There are no rooms here. Clients create one by joining it." } @else { "No room matches “" (find) "”." } }
+        } @else {
+            (table(call, service, &listing))
+        }
+        (listing.pagination(call))
+    };
+    Ok(PageContent::new("Rooms", main))
+}
+
+fn table(call: &Call, service: &Domain, rooms: &Listing<(&Localpart, &Arc<Room>)>) -> Markup {
+    html! {
+        div.scroll { table {
+            thead { tr {
+                (rooms.column(call, "", "roomName", "Room")) (rooms.column(call, "n", "-occupants", "Occupants"))
+                (rooms.column(call, "less", "naturalName", "Title")) th.less { "Access" } (rooms.column(call, "n", "-lastMessage", "Last message"))
+            } }
+            tbody { @for (name, room) in &rooms.rows { (row(call, service, name, room)) } }
+        } }
+    }
+}
+
+fn row(call: &Call, service: &Domain, name: &Localpart, room: &Room) -> Markup {
+    let id = |what: &str| format::id(what, name);
+    let address = Address {
+        service: service.clone(),
+        room: name.clone(),
+    };
+    let title = room.settings.natural_name.as_deref().unwrap_or_default();
+    html! {
+        tr id=(call.row(id("r"))) {
+            td { a href=(link("room", &[("name", address.jid().as_str())])) { b { (name) } } }
+            (call.cell(&id("in"), "n", number(room.iter().count() as u64)))
+            (call.cell(&id("t"), "less", title))
+            (call.cell(&id("g"), "less", setting_tags(room)))
+            (call.cell(&id("w"), "n", room.history.last().map_or_else(|| "–".into(), |last| ago(last.at))))
+        }
+    }
+}
+
+/// Tags for the room's notable settings, such as members-only or moderated.
+pub fn setting_tags(room: &Room) -> Markup {
+    let settings = &room.settings;
+    let tags = [
+        (room.is_locked, "locked until configured"),
+        (settings.required_password().is_some(), "password"),
+        (settings.members_only, "members only"),
+        (settings.moderated, "moderated"),
+        (!settings.public, "hidden"),
+        (!settings.persistent, "temporary"),
+    ];
+    html! { @for (_, tag) in tags.iter().filter(|(is_set, _)| *is_set) { span.tag { (tag) } " " } }
+}
+
+pub async fn new(call: &Call) -> Result<PageContent> {
+    // A URL that was typed in directly may name no service.
+    let first = call.state.services.iter().next();
+    let first = first.map_or("", |(domain, _)| domain.as_str());
+    let requested = call.query.get("service");
+    let service = if requested.is_empty() {
+        first
+    } else {
+        requested
+    };
+    let main = html! {
+        h1 { "New room" }
+        form.form method="post" action="new-room" {
+            (call.hidden_fields("create"))
+            input type="hidden" name="service" value=(service);
+            label for="name" { "Name" }
+            input id="name" name="name" value=(call.field_value("name", "")) required autofocus autocomplete="off" autocapitalize="none" aria-describedby="name-hint";
+            p.hint id="name-hint" { "The address will be name@" (service) "." }
+            label for="title" { "Title" }
+            input id="title" name="title" value=(call.field_value("title", "")) autocomplete="off";
+            label for="owner" { "Owner" }
+            input id="owner" name="owner" value=(call.field_value("owner", &call.viewer.operator.name)) required autocomplete="off" autocapitalize="none";
+            label.tick { input type="checkbox" name="members_only" checked[call.form.has("members_only")]; "Only members may enter" }
+            (call.button("main", "Create the room"))
+        }
+    };
+    Ok(PageContent::new("New room", main))
+}
+
+pub async fn create(call: &Call) -> Result<FormOutcome> {
+    let (name, service) = (call.form.get("name"), call.form.get("service"));
+    let room = Localpart::parse(name)
+        .map_err(|_| PageError::invalid(format!("“{name}” is not a valid room name.")))?;
+    let service_domain =
+        Domain::parse(service).map_err(|_| PageError::not_found("chat service", service))?;
+    if call.state.rooms.get(&service_domain, &room).is_some() && !call.was_applied() {
+        return Err(PageError::invalid(format!(
+            "The room {room} already exists."
+        )));
+    }
+    let title = Some(call.form.get("title")).filter(|title| !title.trim().is_empty());
+    let form = RoomForm {
+        name: Some(name.to_owned()),
+        flags: Settings {
+            persistent: true,
+            public: true,
+            registration_enabled: true,
+            can_anyone_discover_jid: true,
+            can_change_nickname: true,
+            log_enabled: true,
+            members_only: call.form.has("members_only"),
+            ..Settings::default()
+        },
+        natural_name: Some(title.unwrap_or(name).to_owned()),
+        broadcast: Role::ALL.map(|role| role.as_str().to_owned()).to_vec(),
+        owners: Affiliates {
+            users: vec![call.form.get("owner").to_owned()],
+            groups: Vec::new(),
+        },
+        ..RoomForm::default()
+    };
+    let label = hearth_state::services::label(service, call.service().domain());
+    call.service()
+        .put_room(&call.caller(), label, form, false)
+        .await?;
+    let address = Address {
+        service: service_domain,
+        room,
+    };
+    let to = link("room", &[("name", address.jid().as_str())]);
+    Ok(FormOutcome::flash(
+        to,
+        format!("The room {} was created.", address.room),
+    ))
+}

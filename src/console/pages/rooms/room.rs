@@ -1,0 +1,426 @@
+//! The page of one room: occupants, settings, affiliations and recent messages.
+
+use std::sync::Arc;
+
+use hearth_base::jid::{BareJid, Resource};
+use hearth_base::scopes::Area;
+use hearth_service::pubsub::room_avatar_hashes;
+use hearth_service::rooms::{AffiliateName, GrantOptions, NamedRoom};
+use hearth_state::Item;
+use hearth_state::affiliations::Affiliation;
+use hearth_state::rooms::{Address, Occupant, Password, Role, Room, Settings};
+use maud::{Markup, html};
+
+use super::list;
+use crate::context::call::Call;
+use crate::context::errors::{PageError, Result};
+use crate::http::fields::{Fields, link};
+use crate::pages::audit;
+use crate::ui::content::{FormOutcome, PageContent};
+use crate::ui::edit_conflict;
+use crate::ui::format::{count, number, time};
+use crate::ui::navigation::Tab;
+
+const TABS: &[Tab] = &[
+    ("", "Occupants", Area::Rooms),
+    ("settings", "Settings", Area::Rooms),
+    ("people", "Affiliations", Area::Rooms),
+    ("words", "Recent messages", Area::Messages),
+    ("history", "History", Area::Audit),
+];
+
+/// A boolean setting: its form field, its label, and an accessor.
+type BooleanField = (&'static str, &'static str, fn(&mut Settings) -> &mut bool);
+
+/// The boolean settings.
+const BOOLEAN_FIELDS: [BooleanField; 10] = [
+    ("persistent", "Stays when the last occupant leaves", |s| {
+        &mut s.persistent
+    }),
+    ("public", "Is listed publicly", |s| &mut s.public),
+    ("members_only", "Only members may enter", |s| {
+        &mut s.members_only
+    }),
+    ("moderated", "Only those with voice may speak", |s| {
+        &mut s.moderated
+    }),
+    ("log", "Messages are archived", |s| &mut s.log_enabled),
+    ("invite", "Occupants may invite others", |s| {
+        &mut s.can_occupants_invite
+    }),
+    ("subject", "Occupants may change the subject", |s| {
+        &mut s.can_occupants_change_subject
+    }),
+    ("nick", "Occupants may change their nicknames", |s| {
+        &mut s.can_change_nickname
+    }),
+    ("jid", "Real JIDs are visible to all occupants", |s| {
+        &mut s.can_anyone_discover_jid
+    }),
+    ("register", "Users may register", |s| {
+        &mut s.registration_enabled
+    }),
+];
+
+/// The room that the page is about.
+fn requested_room(call: &Call) -> Result<(Address, &Arc<Room>)> {
+    let text = call.query.get("name");
+    let jid = BareJid::parse(text).map_err(|_| PageError::not_found("room", text))?;
+    let found = NamedRoom::new(
+        jid.domain(),
+        jid.node().unwrap_or_default(),
+        call.service().domain(),
+    );
+    found
+        .find(&call.state)
+        .map_err(|_| PageError::not_found("room", text))
+}
+
+pub async fn show(call: &Call) -> Result<PageContent> {
+    let (address, room) = requested_room(call)?;
+    let jid = address.jid();
+    let tabs = call.tabs("room", &jid, TABS)?;
+    if call.query.get("do") == "destroy" && call.may_send("room", "destroy") {
+        return Ok(confirm_destruction(call, &jid, room));
+    }
+    let content = match call.query.get("tab") {
+        "settings" => settings(call, &address, room),
+        "people" => affiliations(call, &jid, room),
+        "words" => recent_messages(room),
+        "history" => audit::history_of(call, &address.room).await?,
+        _ => occupants_tab(call, &address, room),
+    };
+    let subject = room.subject.as_ref().map(|subject| subject.text.as_ref());
+    let main = html! {
+        h1 {
+            @if has_picture(call, &address) { img.avatar src=(link("avatar", &[("room", &jid)])) alt=""; " " }
+            (address.room) " " small { (address.service) " " (list::setting_tags(room)) }
+        }
+        @if let Some(subject) = subject { p { "Subject: " (subject) } }
+        (tabs)
+        (content)
+    };
+    Ok(PageContent::new(format!("{} · Rooms", address.room), main))
+}
+
+fn has_picture(call: &Call, address: &Address) -> bool {
+    room_avatar_hashes(&call.state, address).next().is_some()
+}
+
+fn occupants_tab(call: &Call, address: &Address, room: &Room) -> Markup {
+    let jid = &address.jid();
+    let occupants = room.occupants();
+    let may_change = call.may_send("room", "role");
+    let table = html! {
+        div.scroll { table {
+            thead { tr {
+                @if may_change { th.tick-cell { span.unseen { "Select" } } }
+                th { "Nickname" } th { "User" } th { "Role" } th.less { "Affiliation" } th.less { "Node" }
+            } }
+            tbody { @for one in &occupants { (occupant(call, one, may_change)) } }
+        } }
+    };
+    html! {
+        p { (call.value("inside", count(occupants.len(), "occupant", "occupants"))) " " button type="button" id="news" hidden data-spare="0" {} }
+        @if occupants.is_empty() { p.empty { "The room is empty." } } @else if !may_change {
+            (table)
+        } @else {
+            form method="post" action="room" {
+                (call.hidden_fields("role"))
+                input type="hidden" name="name" value=(jid);
+                (table)
+                div.tools {
+                    label for="reason" { "Reason" }
+                    input id="reason" type="text" name="reason" maxlength="1000" autocomplete="off";
+                    @for (value, label) in [("", "Kick"), ("visitor", "Revoke voice"), ("participant", "Grant voice"), ("moderator", "Make moderator")] {
+                        button name="role" value=(value) disabled[call.viewer.read_only_reason.is_some()] { (label) }
+                    }
+                }
+            }
+        }
+        (call.form("tools", "room", "invite", html! {
+            input type="hidden" name="name" value=(jid);
+            input type="text" name="who" value=(call.field_value("who", "")) aria-label="User or group" placeholder="User or group" required autocapitalize="none";
+            input type="text" name="why" value=(call.field_value("why", "")) aria-label="Message" placeholder="Message (optional)" maxlength="1000" autocomplete="off";
+            (call.button("", "Invite"))
+        }))
+        div.tools {
+            @if has_picture(call, address) { (call.action_button("room", "remove-picture", &[("name", jid)], "Remove the picture")) }
+            @if may_change { a.button href=(link("room", &[("name", jid), ("do", "destroy")])) { "Destroy the room…" } }
+        }
+    }
+}
+
+fn occupant(call: &Call, one: &Occupant, is_selectable: bool) -> Markup {
+    let user = one.session.node().unwrap_or_default();
+    let id = |what: &str| format!("{what}{}", one.serial);
+    html! {
+        tr id=(call.row(id("o"))) {
+            @if is_selectable { td.tick-cell { input type="checkbox" name="nick" value=(one.nick.as_str()) aria-label={ "Select " (one.nick.as_str()) }; } }
+            (call.cell(&id("n"), "", one.nick.as_str()))
+            td { (call.anchor(&link("user", &[("name", user)]), user)) }
+            (call.cell(&id("r"), "", one.role.as_str()))
+            (call.cell(&id("a"), "less", one.affiliation.map_or("none", Affiliation::as_str)))
+            td.less { (call.console.node_name(&call.state, one.node)) }
+        }
+    }
+}
+
+fn settings(call: &Call, address: &Address, room: &Room) -> Markup {
+    let current = &room.settings;
+    if !call.may_send("room", "settings") {
+        return html! { pre { (describe(current)) } };
+    }
+    let was_sent = call.form.has("title");
+    html! {
+        form.form method="post" action="room" {
+            (call.hidden_fields("settings"))
+            (edit_conflict::version_field(call, &Item::Room(address.clone()), &describe(current)))
+            input type="hidden" name="name" value=(address.jid());
+            input type="hidden" name="tab" value="settings";
+            label for="title" { "Title" }
+            input id="title" name="title" value=(call.field_value("title", current.natural_name.as_deref().unwrap_or_default())) maxlength="1000" autocomplete="off";
+            label for="description" { "Description" }
+            textarea id="description" name="description" rows="3" maxlength="4000" { (call.field_value("description", current.description.as_deref().unwrap_or_default())) }
+            label for="most" { "Maximum occupants" }
+            input id="most" name="most" type="number" min="0" value=(call.field_value("most", &current.max_users.to_string())) aria-describedby="most-hint";
+            p.hint id="most-hint" { "0 means that there is no limit." }
+            label for="password" { "Password" }
+            input id="password" name="password" type="password" autocomplete="new-password" aria-describedby="password-hint";
+            p.hint id="password-hint" { "Leave it empty to keep the old one." }
+            @if current.required_password().is_some() { label.tick { input type="checkbox" name="open" checked[call.form.has("open")]; "Remove the password" } }
+            @for (key, label, of) in BOOLEAN_FIELDS {
+                @let is_on = if was_sent { call.form.has(key) } else { *of(&mut Settings::clone(current)) };
+                label.tick { input type="checkbox" name=(key) checked[is_on]; (label) }
+            }
+            (call.button("main", "Save"))
+        }
+    }
+}
+
+fn affiliations(call: &Call, jid: &BareJid, room: &Room) -> Markup {
+    const MAX_ROWS: usize = 500;
+    let server = call.service().domain();
+    let all = room.affiliations.in_order();
+    let about = |affiliate: &str, affiliation: Affiliation| {
+        [
+            ("name", jid.to_string()),
+            ("tab", "people".into()),
+            ("who", affiliate.to_owned()),
+            ("affiliation", affiliation.as_str().to_owned()),
+        ]
+    };
+    html! {
+        div.scroll { table {
+            thead { tr { th { "User or group" } th { "Affiliation" } th { span.unseen { "Actions" } } } }
+            tbody { @for (affiliate, affiliation) in all.iter().take(MAX_ROWS) {
+                @let affiliate = affiliate.jid(server);
+                @let fields = about(&affiliate, *affiliation);
+                @let fields = fields.each_ref().map(|(name, value)| (*name, value.as_str()));
+                tr { td { (affiliate) } td { (affiliation.as_str()) } td { (call.action_button("room", "revoke", &fields, "Remove")) } }
+            } }
+        } }
+        (call.form("tools", "room", "grant", html! {
+            input type="hidden" name="name" value=(jid);
+            input type="hidden" name="tab" value="people";
+            input type="text" name="who" aria-label="User or group" placeholder="User or group" required;
+            select name="affiliation" aria-label="Affiliation" {
+                @for affiliation in Affiliation::ALL { option value=(affiliation.as_str()) { (affiliation.as_str()) } }
+            }
+            (call.button("", "Add"))
+        }))
+    }
+}
+
+fn recent_messages(room: &Room) -> Markup {
+    html! {
+        @if room.history.is_empty() { p.empty { "No messages yet." } } @else {
+            div.scroll { table {
+                thead { tr { th { "Time" } th { "Nickname" } th { "Message" } } }
+                tbody { @for message in room.history.iter().rev() {
+                    tr { td.time { (time(message.at)) } td { b { (message.nick.as_str()) } } td { (message.body) } }
+                } }
+            } }
+        }
+    }
+}
+
+fn confirm_destruction(call: &Call, jid: &BareJid, room: &Room) -> PageContent {
+    let name = jid.node().unwrap_or_default();
+    let main = html! {
+        h1 { "Destroy " (name) "?" }
+        p { "This cannot be undone. Destroying the room removes:" }
+        ul {
+            li { "occupants: " b { (number(room.iter().count() as u64)) } }
+            li { "affiliations: " b { (number(room.affiliations.len() as u64)) } }
+            li { "its discussion history: " b { (count(room.history.len(), "message", "messages")) } }
+        }
+        form.form method="post" action="room" {
+            (call.hidden_fields("destroy"))
+            input type="hidden" name="name" value=(jid);
+            label for="reason" { "Reason, shown to occupants" }
+            input id="reason" name="reason" value=(call.field_value("reason", "")) autofocus maxlength="1000" autocomplete="off";
+            label for="other" { "Alternate room" }
+            input id="other" name="other" value=(call.field_value("other", "")) placeholder={ "name@" (jid.domain()) } autocomplete="off" autocapitalize="none";
+            label for="typed" { "Type " b { (name) } " to confirm" }
+            input id="typed" name="typed" required autocomplete="off" autocapitalize="none" spellcheck="false";
+            (call.button("danger", &format!("Destroy {name}"))) " "
+            a.button href=(link("room", &[("name", jid)])) { "Cancel" }
+        }
+    };
+    PageContent::new(format!("Destroy {name}"), main)
+}
+
+pub async fn act(call: &Call) -> Result<FormOutcome> {
+    let text = call.form.get("name");
+    let jid = BareJid::parse(text).map_err(|_| PageError::not_found("room", text))?;
+    let name = jid.node().unwrap_or_default();
+    let room = NamedRoom::new(jid.domain(), name, call.service().domain());
+    let page = link("room", &[("name", &jid), ("tab", call.form.get("tab"))]);
+    let (service, caller) = (call.service(), call.caller());
+    let target = call.form.get("who");
+    let affiliation = || {
+        let raw = call.form.get("affiliation");
+        let known = Affiliation::ALL.into_iter().find(|one| one.as_str() == raw);
+        known.ok_or_else(|| PageError::not_found("affiliation", raw))
+    };
+    match call.form.get("do") {
+        "role" => set_role(call, &room, page).await,
+        "settings" => save(call, &room, page).await,
+        "grant" => {
+            let options = GrantOptions {
+                affiliation: affiliation()?,
+                replace: false,
+                invite: false,
+            };
+            service
+                .grant_affiliation(&caller, &room, options, &[AffiliateName::Any(target)])
+                .await?;
+            Ok(FormOutcome::flash(
+                page,
+                format!("{target} is {} of {name}.", options.affiliation.as_str()),
+            ))
+        }
+        "invite" => {
+            let reason = Some(call.form.get("why")).filter(|reason| !reason.is_empty());
+            let invited = [target.to_owned()];
+            service
+                .invite(&caller, &room, &invited, reason.map(Into::into))
+                .await?;
+            Ok(FormOutcome::flash(
+                page,
+                format!("{target} is invited to {name}."),
+            ))
+        }
+        "revoke" => {
+            let old = affiliation()?;
+            service
+                .revoke_affiliation(&caller, &room, old, AffiliateName::Any(target))
+                .await?;
+            let text = format!("{target} is no longer {} of {name}.", old.as_str());
+            let fields = [
+                ("name", jid.as_str()),
+                ("tab", "people"),
+                ("who", target),
+                ("affiliation", old.as_str()),
+            ];
+            Ok(FormOutcome::flash(page, text).with_undo("Undo", "room", "grant", &fields))
+        }
+        "remove-picture" => {
+            let (address, _) = room.find(&call.state)?;
+            service.remove_room_vcard(&caller, address).await?;
+            let text = format!("The picture of {name} is removed.");
+            Ok(FormOutcome::flash(page, text))
+        }
+        "destroy" if call.form.get("typed").trim() != name => Err(PageError::invalid(format!(
+            "The name that you typed is not {name}."
+        ))),
+        "destroy" => {
+            let other = Some(call.form.get("other")).filter(|other| !other.is_empty());
+            let other = other.map(|other| {
+                BareJid::parse(other).map_err(|_| {
+                    PageError::invalid(format!("“{other}” is not the address of a room."))
+                })
+            });
+            let reason = Some(call.form.get("reason")).filter(|reason| !reason.is_empty());
+            service
+                .destroy_room_with_notice(
+                    &caller,
+                    &room,
+                    reason.map(Into::into),
+                    other.transpose()?,
+                )
+                .await?;
+            Ok(FormOutcome::flash(
+                "rooms",
+                format!("The room {name} is destroyed."),
+            ))
+        }
+        _ => Err(PageError::unknown_form()),
+    }
+}
+
+async fn set_role(call: &Call, room: &NamedRoom<'_>, page: String) -> Result<FormOutcome> {
+    let nicks = call
+        .form
+        .all("nick")
+        .filter_map(|nick| Resource::parse(nick).ok());
+    let nicks: Vec<Resource> = nicks.collect();
+    if nicks.is_empty() {
+        return Err(PageError::invalid("No occupants are selected."));
+    }
+    let role = Role::from_name(call.form.get("role"));
+    let reason = Some(call.form.get("reason")).filter(|reason| !reason.is_empty());
+    let occupants = count(nicks.len(), "occupant", "occupants");
+    call.service()
+        .set_roles(&call.caller(), room, nicks, role, reason.map(Into::into))
+        .await?;
+    let text = match role {
+        Some(role) => format!("New role for {occupants}: {}.", role.as_str()),
+        None => format!("Removed {occupants} from the room."),
+    };
+    Ok(FormOutcome::flash(page, text))
+}
+
+/// The settings in readable form, one per line.
+fn describe(settings: &Settings) -> String {
+    let values = settings.audit_values();
+    let lines = values
+        .iter()
+        .map(|(name, value)| format!("{name}: {value}"));
+    lines.collect::<Vec<_>>().join("\n")
+}
+
+async fn save(call: &Call, room: &NamedRoom<'_>, page: String) -> Result<FormOutcome> {
+    let (address, stored) = room.find(&call.state)?;
+    let caller = edit_conflict::unless_changed(call, Item::Room(address));
+    let settings = parse_settings(&call.form, &stored.settings)?;
+    call.service()
+        .set_room_settings(&caller, room, settings)
+        .await?;
+    Ok(FormOutcome::flash(page, "The settings are saved."))
+}
+
+fn parse_settings(form: &Fields, old: &Settings) -> Result<Settings> {
+    let mut settings = old.clone();
+    for (key, _, of) in BOOLEAN_FIELDS {
+        *of(&mut settings) = form.has(key);
+    }
+    let text = |name: &str| {
+        Some(form.get(name))
+            .filter(|text| !text.trim().is_empty())
+            .map(Into::into)
+    };
+    settings.natural_name = text("title");
+    settings.description = text("description");
+    let raw_max_users = form.get("most");
+    settings.max_users = raw_max_users.parse().map_err(|_| {
+        PageError::invalid(format!("“{raw_max_users}” is not a number of occupants."))
+    })?;
+    match form.get("password") {
+        _ if form.has("open") => settings.password = None,
+        "" => {}
+        password => settings.password = Some(Password::new(password)),
+    }
+    Ok(settings)
+}

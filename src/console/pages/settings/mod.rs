@@ -1,0 +1,9 @@
+//! The Settings section.
+//!
+//! ```text
+//! properties   system properties
+//! directory    the LDAP directory
+//! ```
+
+pub(crate) mod directory;
+pub(crate) mod properties;

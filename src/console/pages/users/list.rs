@@ -1,0 +1,173 @@
+//! The user list and the form for a new user.
+
+use std::sync::Arc;
+
+use hearth_base::jid::Localpart;
+use hearth_base::scopes::Area;
+use hearth_base::secrets::Secret;
+use hearth_service::auth::credentials::is_admin;
+use hearth_service::pagination::FieldType;
+use hearth_service::users::Account;
+use hearth_service::users::lookup::SearchTerms;
+use hearth_state::users::User;
+use maud::{Markup, html};
+use serde_json::{Value, json};
+
+use crate::context::call::Call;
+use crate::context::errors::{PageError, Result};
+use crate::http::fields::link;
+use crate::ui::content::{FormOutcome, PageContent};
+use crate::ui::format::{count, id, time};
+use crate::ui::ldap_managed;
+use crate::ui::listing::{Fields, Listing, Row, search};
+
+impl Row for (&Localpart, &Arc<User>) {
+    const FIELDS: Fields = &[
+        ("username", FieldType::Text),
+        ("name", FieldType::Text),
+        ("email", FieldType::Text),
+        ("creationDate", FieldType::UnixMillis),
+        ("locked", FieldType::Boolean),
+        ("properties", FieldType::Properties),
+    ];
+
+    fn key(&self) -> String {
+        self.0.to_string()
+    }
+
+    fn field(&self, call: &Call, name: &str) -> Value {
+        let (username, user) = self;
+        match name {
+            "username" => username.as_str().into(),
+            "name" => user.name.as_deref().unwrap_or_default().into(),
+            "email" => user.email.as_deref().unwrap_or_default().into(),
+            "creationDate" => user.created.0.into(),
+            "locked" => call.state.lockouts.contains(username).into(),
+            _ => {
+                let pairs = user.properties.iter();
+                let pairs = pairs.map(|(key, value)| json!({ "key": key, "value": value }));
+                pairs.collect()
+            }
+        }
+    }
+}
+
+pub async fn show(call: &Call) -> Result<PageContent> {
+    let (users, find) = (&call.state.users, call.query.get("find"));
+    let rows = |after: &str, words| {
+        let words = SearchTerms::new(words);
+        let users = users.with_prefix("", after);
+        users.map(move |(name, user)| words.matches_user(name, user).then_some((name, user)))
+    };
+    let listing = Listing::read(call, "users", rows).await;
+    let main = html! {
+        h1 { (call.value("count", count(users.len(), "user", "users"))) }
+        div.tools {
+            (search(call, "users", "Part of a name or email address"))
+            (listing.new_rows_button())
+            a.button href="files" { "Uploaded files" }
+            a.button href="quotas" { "Quotas" }
+            @if call.may_open("new-user") {
+                a.button.end href="user-list" { "Import from CSV" }
+                a.button href="new-user" { "New user" }
+            }
+        }
+        @if listing.rows.is_empty() {
+            p.empty { "No user matches “" (find) "”." }
+        } @else {
+            (table(call, &listing))
+        }
+        (listing.pagination(call))
+    };
+    Ok(PageContent::new("Users", main))
+}
+
+fn table(call: &Call, users: &Listing<(&Localpart, &Arc<User>)>) -> Markup {
+    html! {
+        div.scroll { table {
+            thead { tr {
+                (users.column(call, "", "username", "Name")) (users.column(call, "", "name", "Full name"))
+                (users.column(call, "less", "email", "Email")) th { "State" } (users.column(call, "less", "-creationDate", "Created"))
+            } }
+            tbody { @for (name, user) in &users.rows {
+                tr id=(call.row(id("user", name))) {
+                    td { a href=(link("user", &[("name", name)])) { b { (name) } } }
+                    (call.cell(&id("name", name), "", user.name.as_deref().unwrap_or_default()))
+                    (call.cell(&id("mail", name), "less", user.email.as_deref().unwrap_or_default()))
+                    (call.cell(&id("state", name), "", state(call, name)))
+                    td.less { (time(user.created)) }
+                }
+            } }
+        } }
+    }
+}
+
+/// A user's status labels: online, locked, from the directory, administrator or delegated
+/// administrator.
+pub fn state(call: &Call, name: &Localpart) -> Markup {
+    let sessions = call.state.sessions.of(name).count();
+    let is_admin = is_admin(&call.state, &call.service().jid(name));
+    let user = call.state.users.get(name);
+    html! {
+        @if call.state.lockouts.contains(name) {
+            span.keep { span.bad aria-hidden="true" { "■" } " locked" }
+            " " span.quiet { "(" (ldap_managed::lock_reason(call, name)) ")" }
+        } @else if !call.may_read(Area::Sessions) {
+        } @else if sessions > 0 {
+            span.keep { span.good aria-hidden="true" { "●" } " online" }
+            @if sessions > 1 { " " span.quiet { (sessions) " sessions" } }
+        } @else {
+            span.quiet.keep { span aria-hidden="true" { "○" } " offline" }
+        }
+        @if ldap_managed::user(call, name).is_some() { " " span.tag { "directory" } }
+        @if is_admin { " " span.tag { "administrator" } }
+        @if user.is_some_and(|user| user.permissions.is_some()) { " " span.tag { "delegated administrator" } }
+    }
+}
+
+/// The minimum length of a new password, if one is configured.
+pub fn min_password_length(call: &Call) -> Option<usize> {
+    Some(call.service().min_password_length()).filter(|min_length| *min_length > 1)
+}
+
+pub async fn new(call: &Call) -> Result<PageContent> {
+    let min_length = min_password_length(call);
+    let main = html! {
+        h1 { "New user" }
+        form.form method="post" action="new-user" {
+            (call.hidden_fields("create"))
+            label for="username" { "Name" }
+            input id="username" name="username" value=(call.field_value("username", "")) required autofocus maxlength="64" autocomplete="off" autocapitalize="none" spellcheck="false" aria-describedby="username-hint";
+            p.hint id="username-hint" { "The JID will be name@" (call.service().domain()) "." }
+            label for="password" { "Password" }
+            input id="password" name="password" type="password" required autocomplete="new-password" aria-describedby=[min_length.map(|_| "password-hint")];
+            @if let Some(min_length) = min_length { p.hint id="password-hint" { "It needs at least " (min_length) " characters." } }
+            label for="name" { "Full name" }
+            input id="name" name="name" value=(call.field_value("name", "")) maxlength="100" autocomplete="off";
+            label for="email" { "Email" }
+            input id="email" name="email" type="email" value=(call.field_value("email", "")) maxlength="100" autocomplete="off";
+            (call.button("main", "Create the user"))
+        }
+    };
+    Ok(PageContent::new("New user", main))
+}
+
+pub async fn create(call: &Call) -> Result<FormOutcome> {
+    let name = call.form.get("username");
+    let text = |name: &str| Some(call.form.get(name).to_owned());
+    let account = Account {
+        username: Some(name.to_owned()),
+        password: Some(Secret::new(call.form.get("password"))),
+        name: text("name"),
+        email: text("email"),
+        properties: None,
+    };
+    call.service()
+        .create_users(&call.caller(), vec![account])
+        .await?;
+    let name = Localpart::parse(name).map_err(|_| PageError::not_found("user", name))?;
+    Ok(FormOutcome::flash(
+        link("user", &[("name", &name)]),
+        format!("The user {name} can log in now."),
+    ))
+}

@@ -1,0 +1,18 @@
+//! The Users section.
+//!
+//! ```text
+//! list, user                     the user list, and one account
+//! roster, devices, permissions   tabs of a user's page
+//! files, quotas                  uploaded files and quotas, of all users or of one
+//! csv_import, csv_report         CSV user import
+//! ```
+
+pub(crate) mod csv_import;
+mod csv_report;
+mod devices;
+pub(crate) mod files;
+pub(crate) mod list;
+mod permissions;
+pub(crate) mod quotas;
+mod roster;
+pub(crate) mod user;

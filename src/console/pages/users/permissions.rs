@@ -1,0 +1,112 @@
+//! The permissions tab of a user's page, and which accounts the viewer may change.
+
+use std::sync::Arc;
+
+use hearth_base::jid::Localpart;
+use hearth_service::auth::credentials::is_admin;
+use hearth_state::permissions::Permissions;
+use hearth_state::users::User;
+use maud::{Markup, html};
+
+use crate::context::call::Call;
+use crate::context::errors::{PageError, Result};
+use crate::http::fields::link;
+use crate::ui::content::FormOutcome;
+use crate::ui::permission_form::{describe, fields, parse_form};
+
+/// Whether the viewer can change this account. Nobody can change an account that has permissions
+/// they lack.
+pub fn may_change(call: &Call, name: &Localpart, user: &User) -> bool {
+    let covers = |own: &Arc<Permissions>| {
+        let theirs = user.permissions.as_deref();
+        !is_admin(&call.state, &call.service().jid(name))
+            && theirs.is_none_or(|theirs| own.covers(theirs))
+    };
+    call.viewer.operator.permissions.as_ref().is_none_or(covers)
+}
+
+/// Rejects an action on the viewer's own account, so that at least one administrator always
+/// remains.
+pub fn reject_own_account(call: &Call, name: &Localpart, verb: &str) -> Result<()> {
+    match *name == call.viewer.operator.name {
+        true => Err(PageError::invalid(format!(
+            "You cannot {verb} your own account. Another administrator can."
+        ))),
+        false => Ok(()),
+    }
+}
+
+/// The permissions tab of a user's page.
+pub fn of_user(call: &Call, name: &Localpart, user: &User) -> Markup {
+    let about = [("name", name.as_str()), ("tab", "rights")];
+    let entrust = html! {
+        input type="hidden" name="name" value=(name);
+        input type="hidden" name="tab" value="rights";
+        (fields(call, user.permissions.as_deref().unwrap_or(&Permissions::default())))
+        (call.button("main", "Save"))
+    };
+    html! {
+        @if is_admin(&call.state, &call.service().jid(name)) {
+            p { (name) " is an administrator and may change everything." }
+            @if let Some(group) = call.state.properties.admin_group_of(&call.service().jid(name)) {
+                p { "To revoke that, remove " (name) " from the group " (call.anchor(&link("group", &[("name", group)]), group)) "." }
+            } @else {
+                (call.action_button("user", "dismiss", &about, "Revoke administrator access"))
+            }
+        } @else {
+            @match &user.permissions {
+                Some(permissions) => p { (name) " is a delegated administrator: " (describe(permissions)) "." },
+                None => p { (name) " has no administrative permissions." },
+            }
+            div.tools {
+                (call.action_button("user", "appoint", &about, "Make administrator"))
+                @if user.permissions.is_some() && may_change(call, name, user) { (call.action_button("user", "release", &about, "Revoke permissions")) }
+            }
+            @if may_change(call, name, user) && call.may_send("user", "entrust") {
+                h2 { "Delegated administrator" }
+                p { "A delegated administrator logs in to this console and the API with their own password, and has only the permissions selected here." }
+                (call.form("form", "user", "entrust", entrust))
+            }
+        }
+    }
+}
+
+/// Grants or revokes a user's permissions.
+pub async fn act(call: &Call, name: &Localpart) -> Result<FormOutcome> {
+    let about = [("name", name.as_str()), ("tab", "rights")];
+    let (page, service, caller) = (link("user", &about), call.service(), call.caller());
+    match call.form.get("do") {
+        "appoint" => {
+            service.set_admin(&caller, name, true).await?;
+            let text = format!("{name} is an administrator and may change everything.");
+            Ok(FormOutcome::flash(page, text).with_undo("Undo", "user", "dismiss", &about))
+        }
+        "dismiss" => {
+            reject_own_account(call, name, "revoke the permissions of")?;
+            service.set_admin(&caller, name, false).await?;
+            let text = format!("{name} is no longer an administrator.");
+            Ok(FormOutcome::flash(page, text).with_undo("Undo", "user", "appoint", &about))
+        }
+        "release" => {
+            reject_own_account(call, name, "revoke the permissions of")?;
+            service
+                .set_delegated_permissions(&caller, name, None)
+                .await?;
+            Ok(FormOutcome::flash(
+                page,
+                format!("{name} is no longer a delegated administrator."),
+            ))
+        }
+        _ => {
+            let permissions = parse_form(call)?;
+            let text = format!(
+                "{name} is a delegated administrator: {}.",
+                describe(&permissions)
+            );
+            service
+                .set_delegated_permissions(&caller, name, Some(permissions))
+                .await?;
+            Ok(FormOutcome::flash(page, text))
+        }
+    }
+}

@@ -1,0 +1,379 @@
+//! The page of one user account, with its tabs and actions.
+
+use std::sync::Arc;
+
+use hearth_base::jid::Localpart;
+use hearth_base::scopes::Area;
+use hearth_base::secrets::Secret;
+use hearth_service::users::Account;
+use hearth_service::users::erasure::MessageCounts;
+use hearth_state::Item;
+use hearth_state::affiliations::{Affiliate, Affiliation};
+use hearth_state::rooms::Address;
+use hearth_state::users::User;
+use maud::{Markup, html};
+
+use super::{devices, files, list, permissions, quotas, roster};
+use crate::context::call::Call;
+use crate::context::errors::{PageError, Result};
+use crate::http::fields::link;
+use crate::pages::rooms::pubsub;
+use crate::pages::{audit, sessions};
+use crate::ui::content::{FormOutcome, PageContent};
+use crate::ui::format::{number, time};
+use crate::ui::navigation::Tab;
+use crate::ui::{edit_conflict, ldap_managed};
+
+/// The maximum number of rooms listed.
+const MAX_ROOMS_SHOWN: usize = 200;
+
+const TABS: &[Tab] = &[
+    ("", "Profile", Area::Users),
+    ("sessions", "Sessions", Area::Sessions),
+    (devices::TAB, "Devices", Area::Sessions),
+    ("groups", "Groups", Area::Groups),
+    ("contacts", "Roster", Area::Rosters),
+    ("rooms", "Rooms", Area::Rooms),
+    ("vcard", "vCard", Area::Users),
+    (pubsub::TAB, "Published", Area::PubSub),
+    (files::TAB, "Files", Area::Users),
+    (quotas::TAB, "Quotas", Area::Users),
+    ("rights", "Permissions", Area::Keys),
+    ("history", "History", Area::Audit),
+];
+
+/// The account that the page is about.
+fn requested_user(call: &Call) -> Result<(Localpart, &Arc<User>)> {
+    let text = call.query.get("name");
+    let name = Localpart::parse(text).map_err(|_| PageError::not_found("user", text))?;
+    let user = call.state.users.get(&name);
+    Ok((
+        name,
+        user.ok_or_else(|| PageError::not_found("user", text))?,
+    ))
+}
+
+pub async fn show(call: &Call) -> Result<PageContent> {
+    let (name, user) = requested_user(call)?;
+    let tabs = call.tabs("user", &name, TABS)?;
+    if call.query.get("do") == "delete" && may_delete(call, &name) {
+        return Ok(confirm_deletion(call, &name));
+    }
+    let content = match call.query.get("tab") {
+        "sessions" => sessions::list::of_user(call, &name).await,
+        devices::TAB => devices::of_user(call, &name),
+        "groups" => groups(call, &name),
+        "contacts" => roster::list(call, &name).await,
+        "rooms" => rooms(call, &name),
+        "vcard" => vcard(call, &name).await?,
+        pubsub::TAB => pubsub::of_user(call, &name).await?,
+        files::TAB => files::of_user(call, &name).await,
+        quotas::TAB => quotas::of_user(call, &name),
+        "rights" => permissions::of_user(call, &name, user),
+        "history" => audit::history_of(call, &name).await?,
+        _ => profile(call, &name, user),
+    };
+    let main = html! {
+        h1 {
+            @if call.state.pubsub.avatar(&name).is_some() { img.avatar src=(link("avatar", &[("name", &name)])) alt=""; " " }
+            (name) " " small { (call.value("state", list::state(call, &name))) }
+        }
+        (tabs)
+        (content)
+    };
+    Ok(PageContent::new(format!("{name} · Users"), main))
+}
+
+fn may_delete(call: &Call, name: &Localpart) -> bool {
+    let entry = ldap_managed::user(call, name);
+    call.may_send("user", "delete") && entry.is_none_or(|entry| entry.missing_since.is_some())
+}
+
+fn profile(call: &Call, name: &Localpart, user: &User) -> Markup {
+    let [full, mail] = [&user.name, &user.email].map(|text| text.as_deref().unwrap_or_default());
+    let may_change = permissions::may_change(call, name, user);
+    let entry = ldap_managed::user(call, name);
+    let may_edit = may_change && entry.is_none() && call.may_send("user", "edit");
+    let may_unlock = may_change && entry.is_none_or(|entry| !entry.is_locked());
+    let has_own_avatar =
+        call.state.pubsub.avatar(name).is_some() && entry.is_none_or(|entry| entry.photo.is_none());
+    let about = [("name", name.as_str())];
+    let is_locked = call.state.lockouts.contains(name);
+    html! {
+        dl.facts {
+            div { dt { "JID" } dd.mono { (call.service().jid(name)) } }
+            @if !may_edit {
+                div { dt { "Full name" } dd { (full) } }
+                div { dt { "Email" } dd { (mail) } }
+            }
+            div { dt { "Created" } dd { (time(user.created)) } }
+            div { dt { "Last changed" } dd { (time(user.modified)) } }
+            @if let Some(at) = call.state.sessions.last_seen(name) { div { dt { "Last online" } dd { (time(at)) } } }
+            @if let Some(since) = call.state.lockouts.since(name) {
+                div { dt { "Locked" } dd { (time(since)) ", " (ldap_managed::lock_reason(call, name)) } }
+            }
+            @if let Some(entry) = &user.entry {
+                div { dt { "Directory entry" } dd.mono { (entry.dn) } }
+                @if let Some(gone) = entry.missing_since { div { dt { "Removed from the directory" } dd { (time(gone)) } } }
+            }
+        }
+        div.tools {
+            @if may_unlock && is_locked { (call.action_button("user", "unlock", &about, "Unlock")) }
+            @if may_change && !is_locked { (call.action_button("user", "lock", &about, "Lock")) }
+            (call.action_button("sessions", "end-all", &about, "Close all sessions"))
+            @if may_change && has_own_avatar { (call.action_button("user", "remove-avatar", &about, "Remove the avatar")) }
+            (call.action_button("export", "export", &about, "Download all data"))
+            @if may_change && may_delete(call, name) { a.button.end href=(link("user", &[("name", name), ("do", "delete")])) { "Delete…" } }
+        }
+        @if entry.is_some() { p.quiet { "Name, email and password are managed in the directory." } }
+        @if may_change && entry.is_none() { (edit_forms(call, name, user, [full, mail])) }
+        @if !user.properties.is_empty() {
+            h2 { "Properties" }
+            div.scroll { table {
+                thead { tr { th { "Key" } th { "Value" } } }
+                tbody { @for (key, value) in &user.properties { tr { td.mono { (key) } td { (value) } } } }
+            } }
+        }
+    }
+}
+
+fn edit_forms(call: &Call, name: &Localpart, user: &User, [full, mail]: [&str; 2]) -> Markup {
+    let edit = html! {
+        (edit_conflict::version_field(call, &Item::User(name.clone()), &describe_profile(user)))
+        input type="hidden" name="name" value=(name);
+        label for="full" { "Full name" }
+        input id="full" name="full" value=(call.field_value("full", full)) maxlength="100" autocomplete="off";
+        label for="email" { "Email" }
+        input id="email" name="email" type="email" value=(call.field_value("email", mail)) maxlength="100" autocomplete="off";
+        label for="password" { "New password" }
+        input id="password" name="password" type="password" autocomplete="new-password" aria-describedby="password-hint";
+        p.hint id="password-hint" {
+            "Leave it empty to keep the old one."
+            @if let Some(min_length) = list::min_password_length(call) { " It needs at least " (min_length) " characters." }
+        }
+        (call.button("main", "Save"))
+    };
+    let rename = html! {
+        input type="hidden" name="name" value=(name);
+        label for="to" { "New name" }
+        input id="to" name="to" value=(call.field_value("to", "")) required maxlength="64" autocomplete="off" autocapitalize="none" aria-describedby="to-hint";
+        p.hint id="to-hint" { "Groups, rosters and rooms are updated. All sessions are closed." }
+        (call.button("", "Rename"))
+    };
+    html! {
+        (call.form("form", "user", "edit", edit))
+        @if call.may_send("user", "rename") { h2 { "Rename" } (call.form("form", "user", "rename", rename)) }
+    }
+}
+
+fn describe_profile(user: &User) -> String {
+    let text = |text: &Option<Box<str>>| text.as_deref().unwrap_or("(none)").to_owned();
+    format!(
+        "Full name: {}\nEmail: {}",
+        text(&user.name),
+        text(&user.email)
+    )
+}
+
+fn groups(call: &Call, name: &Localpart) -> Markup {
+    let jid = call.service().jid(name);
+    let all: Vec<_> = call.state.groups.of(&jid).collect();
+    html! {
+        @if all.is_empty() { p.empty { (name) " is in no group." } } @else {
+            ul { @for group in all { li { a href=(link("group", &[("name", group)])) { (group) } (ldap_managed::group_tag(call, group)) } } }
+        }
+        (call.form("tools", "user", "join", html! {
+            input type="hidden" name="name" value=(name);
+            input type="hidden" name="tab" value="groups";
+            input type="text" name="group" aria-label="Group" placeholder="Group name" required maxlength="50";
+            (call.button("", "Add to the group"))
+        }))
+    }
+}
+
+/// The vCard without its photo, which is shown beside the name.
+async fn vcard(call: &Call, name: &Localpart) -> Result<Markup> {
+    let vcard = call.service().vcard(&call.state, name, false).await?;
+    Ok(html! {
+        @match vcard {
+            Some(vcard) => {
+                pre { (vcard) }
+                @if ldap_managed::user(call, name).is_some_and(|entry| entry.has_vcard) {
+                    p.quiet { "This vCard comes from the directory (ldap.vcard-mapping)." }
+                } @else {
+                    (call.action_button("user", "delete-vcard", &[("name", name), ("tab", "vcard")], "Delete the vCard"))
+                }
+            },
+            None => p.empty { (name) " has no vCard. Clients create it." },
+        }
+    })
+}
+
+/// The rooms that the user is affiliated with or currently in.
+fn rooms(call: &Call, name: &Localpart) -> Markup {
+    let user = Affiliate::User(call.service().jid(name));
+    let all: Vec<_> = call.state.rooms.of(&user).take(MAX_ROOMS_SHOWN).collect();
+    let joined = call
+        .state
+        .sessions
+        .of(name)
+        .flat_map(|session| call.state.rooms.entered_by(&session.serial));
+    let mut joined: Vec<&Address> = joined.take(MAX_ROOMS_SHOWN).collect();
+    joined.dedup();
+    let link = |address: &Address| {
+        let jid = address.jid();
+        call.anchor(&link("room", &[("name", jid.as_str())]), jid.as_str())
+    };
+    html! {
+        h2 { "Joined rooms" }
+        @if joined.is_empty() { p.empty { (name) " is in no room." } }
+        ul { @for address in joined { li { (link(address)) } } }
+        h2 { "Affiliations" }
+        @if all.is_empty() { p.empty { (name) " has no affiliation to a room." } }
+        ul { @for (address, affiliation) in all { li { (link(address)) " " span.tag { (affiliation.as_str()) } } } }
+    }
+}
+
+/// Lists what is deleted with the account, and asks for its name as confirmation.
+fn confirm_deletion(call: &Call, name: &Localpart) -> PageContent {
+    let jid = call.service().jid(name);
+    let state = &call.state;
+    let user = Affiliate::User(jid.clone());
+    let owned = state.rooms.of(&user);
+    let owned = owned.filter(|(_, affiliation)| *affiliation == Affiliation::Owner);
+    let solely_owned = owned.filter(|(address, _)| {
+        let room = state.rooms.get(&address.service, &address.room);
+        room.is_some_and(|room| room.affiliations.owners() == 1)
+    });
+    let main = html! {
+        h1 { "Delete " (name) "?" }
+        p { "This cannot be undone. Deleting the account removes:" }
+        ul {
+            li { "open sessions: " b { (state.sessions.of(name).count()) } }
+            li { "group memberships: " b { (state.groups.of(&jid).count()) } }
+            li { "contacts: " b { (state.rosters.of(name).count()) } ", and the user's entries in other rosters" }
+            li { "sole ownership of rooms, which passes to an administrator: " b { (solely_owned.count()) } }
+            li { "offline messages, vCard, private XML storage and published items" }
+        }
+        form.form method="post" action="user" {
+            (call.hidden_fields("delete"))
+            input type="hidden" name="name" value=(name);
+            label for="typed" { "Type " b { (name) } " to confirm" }
+            input id="typed" name="typed" required autofocus autocomplete="off" autocapitalize="none" spellcheck="false";
+            @if call.may_send("user", "erase") { label.tick { input type="checkbox" name="messages"; "Also erase all messages that " (name) " sent to other users and to rooms" } }
+            (call.button("danger", &format!("Delete {name}"))) " "
+            a.button href=(link("user", &[("name", name)])) { "Cancel" }
+        }
+    };
+    PageContent::new(format!("Delete {name}"), main)
+}
+
+pub async fn act(call: &Call) -> Result<FormOutcome> {
+    let text = call.form.get("name");
+    let name = Localpart::parse(text).map_err(|_| PageError::not_found("user", text))?;
+    let about = [("name", name.as_str())];
+    let (page, caller) = (link("user", &about), call.caller());
+    match call.form.get("do") {
+        "lock" => {
+            permissions::reject_own_account(call, &name, "lock")?;
+            call.service().lock_user(&caller, name.clone()).await?;
+            let text = format!("{name} is locked, and all their sessions were closed.");
+            Ok(FormOutcome::flash(page, text).with_undo("Unlock", "user", "unlock", &about))
+        }
+        "unlock" => {
+            call.service().unlock_user(&caller, name.clone()).await?;
+            let text = format!("{name} can log in again.");
+            Ok(FormOutcome::flash(page, text).with_undo("Lock", "user", "lock", &about))
+        }
+        "appoint" | "dismiss" | "entrust" | "release" => permissions::act(call, &name).await,
+        "edit" => edit(call, &name, page).await,
+        "join" => {
+            let group = call.form.get("group").to_owned();
+            let text = format!("{name} is in the group {group}.");
+            call.service()
+                .join_groups(&caller, &name, vec![group])
+                .await?;
+            Ok(FormOutcome::flash(
+                link("user", &[("name", &name), ("tab", "groups")]),
+                text,
+            ))
+        }
+        "add-contact" => roster::add(call, &name).await,
+        "remove-contact" => roster::remove(call, &name).await,
+        "delete-vcard" => {
+            call.service().delete_vcard(&caller, name.clone()).await?;
+            Ok(FormOutcome::flash(
+                page,
+                format!("The vCard of {name} is deleted."),
+            ))
+        }
+        "remove-avatar" => {
+            call.service().remove_avatar(&caller, name.clone()).await?;
+            Ok(FormOutcome::flash(
+                page,
+                format!("The avatar of {name} is removed."),
+            ))
+        }
+        "unpublish" => pubsub::remove_of_user(call, &name).await,
+        "end-device" => devices::revoke(call, &name, false).await,
+        "end-devices" => devices::revoke(call, &name, true).await,
+        "remove-file" => files::remove(call, Some(&name)).await,
+        "rename" => {
+            let to = call.form.get("to");
+            let account = Account {
+                username: Some(to.to_owned()),
+                ..Account::default()
+            };
+            call.service()
+                .rename_user(&caller, name.clone(), account)
+                .await?;
+            Ok(FormOutcome::flash(
+                link("user", &[("name", &to.to_lowercase())]),
+                format!("{name} was renamed to {to}."),
+            ))
+        }
+        "delete" => {
+            permissions::reject_own_account(call, &name, "delete")?;
+            if call.form.get("typed").trim() != name.as_str() {
+                return Err(PageError::invalid(format!(
+                    "The name that you typed is not {name}."
+                )));
+            }
+            if !call.form.has("messages") {
+                call.service().delete_user(&caller, name.clone()).await?;
+                return Ok(FormOutcome::flash(
+                    "users",
+                    format!("The user {name} is deleted."),
+                ));
+            }
+            call.check_form("user", "erase")?;
+            let erasure = call
+                .service()
+                .erase_user(&caller, name.clone(), true, || ());
+            let MessageCounts { own, written } = erasure.await?.messages;
+            let count = number(own + written);
+            let text = format!("The user {name} is erased, with {count} messages.");
+            Ok(FormOutcome::flash("users", text))
+        }
+        _ => Err(PageError::unknown_form()),
+    }
+}
+
+async fn edit(call: &Call, name: &Localpart, page: String) -> Result<FormOutcome> {
+    let caller = edit_conflict::unless_changed(call, Item::User(name.clone()));
+    let password = call.form.get("password");
+    let account = Account {
+        password: (!password.is_empty()).then(|| Secret::new(password)),
+        name: Some(call.form.get("full").to_owned()),
+        email: Some(call.form.get("email").to_owned()),
+        ..Account::default()
+    };
+    call.service()
+        .update_user(&caller, name.clone(), account)
+        .await?;
+    let text = match password {
+        "" => format!("{name} is saved."),
+        _ => format!("{name} is saved, and has a new password."),
+    };
+    Ok(FormOutcome::flash(page, text))
+}

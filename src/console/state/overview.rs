@@ -1,0 +1,85 @@
+//! The cached cluster overview, and the display names of nodes.
+
+use std::sync::atomic::Ordering;
+use std::sync::{Arc, MutexGuard, PoisonError};
+use std::time::{Duration, Instant};
+
+use hearth_service::cluster::{MemberStatus, Overview};
+use hearth_state::State;
+use uuid::Uuid;
+
+use super::Console;
+
+/// A cached overview older than this is refreshed in the background.
+const OVERVIEW_REFRESH_AGE: Duration = Duration::from_secs(1);
+/// A cached overview older than this is not used.
+const OVERVIEW_MAX_AGE: Duration = Duration::from_secs(5);
+
+/// The last cluster overview, and when it was fetched.
+pub(super) type CachedOverview = Option<(Instant, Arc<Overview>)>;
+
+impl Console {
+    /// The cluster overview, at most a few seconds old. A caller waits for the other nodes only if
+    /// there is no recent one in the cache.
+    pub async fn overview(self: &Arc<Self>) -> Arc<Overview> {
+        let cached_overview = self.cached_overview().clone();
+        let Some((since, overview)) =
+            cached_overview.filter(|(since, _)| since.elapsed() < OVERVIEW_MAX_AGE)
+        else {
+            return self.fetch_overview().await;
+        };
+        if since.elapsed() > OVERVIEW_REFRESH_AGE
+            && !self.is_refreshing.swap(true, Ordering::Relaxed)
+        {
+            let console = Arc::clone(self);
+            tokio::spawn(async move { console.fetch_overview().await });
+        }
+        overview
+    }
+
+    async fn fetch_overview(&self) -> Arc<Overview> {
+        let mut overview = self.service.cluster_overview(false).await;
+        disambiguate_names(&mut overview);
+        let overview = Arc::new(overview);
+        *self.cached_overview() = Some((Instant::now(), Arc::clone(&overview)));
+        self.is_refreshing.store(false, Ordering::Relaxed);
+        overview
+    }
+
+    fn cached_overview(&self) -> MutexGuard<'_, CachedOverview> {
+        self.overview.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Invalidates the cached overview after a cluster change.
+    pub fn refresh(&self) {
+        *self.cached_overview() = None;
+    }
+
+    /// A node's display name.
+    pub fn node_name(&self, state: &State, node: Uuid) -> String {
+        let cached_overview = self.cached_overview();
+        let members = cached_overview
+            .iter()
+            .flat_map(|(_, overview)| &overview.members);
+        let named = members
+            .filter(|member| member.uuid == node)
+            .map(display_name)
+            .next();
+        let host = || state.nodes.get(node).map(|node| node.host.clone());
+        named.or_else(host).unwrap_or_else(|| "–".into())
+    }
+}
+
+/// A node's display name.
+pub fn display_name(member: &MemberStatus) -> String {
+    let host = member.host.clone();
+    host.unwrap_or_else(|| format!("node {}", member.id))
+}
+
+/// Adds the port to the names of nodes that share a host.
+fn disambiguate_names(overview: &mut Overview) {
+    let names = overview.names();
+    for (member, name) in overview.members.iter_mut().zip(names) {
+        member.host = Some(name);
+    }
+}

@@ -1,0 +1,60 @@
+//! Forms and buttons, with their hidden fields and permission checks.
+
+use data_encoding::HEXLOWER;
+use hearth_base::ids;
+use maud::{Markup, html};
+
+use crate::context::call::{CSRF_PURPOSE, Call};
+use crate::http::cookies::sign;
+
+impl Call {
+    /// The hidden fields of every form: the CSRF token, the idempotency id and the action.
+    pub fn hidden_fields(&self, action: &str) -> Markup {
+        let id = match self.is_uncertain.get() {
+            true => self.form.get("id").to_owned(),
+            false => {
+                ids::random_bytes::<16>().map_or_else(|_| String::new(), |id| HEXLOWER.encode(&id))
+            }
+        };
+        html! {
+            input type="hidden" name="token" value=(sign(&self.viewer.token, CSRF_PURPOSE, ""));
+            input type="hidden" name="id" value=(id);
+            input type="hidden" name="do" value=(action);
+        }
+    }
+
+    /// A submit button, disabled while the login is read-only.
+    pub fn button(&self, class: &str, label: &str) -> Markup {
+        let reason = self.viewer.read_only_reason;
+        html! { button class=(class) disabled[reason.is_some()] title=[reason] { (label) } }
+    }
+
+    /// Renders a form, or nothing if the viewer may not submit it.
+    pub fn form(&self, class: &str, to: &str, action: &str, content: impl maud::Render) -> Markup {
+        html! {
+            @if self.may_send(to, action) {
+                form class=[Some(class).filter(|class| !class.is_empty())] method="post" action=(to) { (self.hidden_fields(action)) (content) }
+            }
+        }
+    }
+
+    /// A form that consists of one button.
+    pub fn action_button(
+        &self,
+        to: &str,
+        action: &str,
+        fields: &[(&str, &str)],
+        label: &str,
+    ) -> Markup {
+        let content = html! {
+            @for (name, value) in fields { input type="hidden" name=(name) value=(value); }
+            (self.button("", label))
+        };
+        self.form("act", to, action, content)
+    }
+
+    /// A field's value: the submitted one after a failed submission, otherwise the stored one.
+    pub fn field_value<'s>(&'s self, name: &str, stored: &'s str) -> &'s str {
+        self.form.find(name).unwrap_or(stored)
+    }
+}
