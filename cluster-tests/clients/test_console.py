@@ -117,7 +117,7 @@ def test_a_change_is_on_the_screen_within_a_second(browser, nodes):
     browser.run("window.same = true")
     eventually(lambda: node.api("POST", "/users", json={"username": "zoe", "password": "secret"}).status_code == 201, "a new user")
     browser.wait("return !document.getElementById('news').hidden")
-    assert browser.run("return window.same && document.getElementById('news').innerText") == "1 new: show"
+    assert browser.run("return window.same && document.getElementById('news').innerText") == "Show 1 new"
 
 
 def test_the_console_of_a_lone_node_opens_and_only_reads(browser, nodes):

@@ -94,7 +94,7 @@ def test_groups_show_their_source_and_offer_only_sharing(slapd, node, console):
     assert [console.value("groups", f"source-{name}") for name in names] == ["", "directory", "removed from the directory"]
     assert [console.actions(f"group?name={name}") for name in names] == [{"add", "remove", "edit", "delete"}, {"edit"}, {"edit", "delete"}]
     assert dn("Sales") in console.page("group?name=Sales")
-    assert "is saved" in console.send("group?name=Sales", "edit", about="twolines", shared="on")
+    assert "was updated" in console.send("group?name=Sales", "edit", about="twolines", shared="on")
     assert node.api("GET", "/groups/Sales").json()["shared"]
 
     assert node.api("DELETE", "/system/properties/ldap.host").status_code == 200
@@ -104,4 +104,4 @@ def test_groups_show_their_source_and_offer_only_sharing(slapd, node, console):
 def test_the_directory_page_counts_what_the_sync_has_just_added(slapd, node, console):
     assert renew(node)["people"] == 5
     slapd.modify(OPEN, user("fay") + "\n" + group("Sales", "fay"))
-    assert "6 accounts come from the directory, and 1 group." in console.send("directory", "renew")
+    assert "6 users and 1 group are managed in the directory" in console.send("directory", "renew")

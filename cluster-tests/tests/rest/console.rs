@@ -118,7 +118,7 @@ fn administrators_log_in_and_out() {
     assert_eq!(
         browser.log_in("mira", "secret").status,
         401,
-        "she is no administrator"
+        "mira is not an administrator"
     );
     browser
         .cookies
@@ -247,7 +247,11 @@ fn a_form_that_is_sent_twice_acts_once() {
             response.text()
         );
     }
-    assert!(browser.page("user?name=mira").contains("can log in now"));
+    assert!(
+        browser
+            .page("user?name=mira")
+            .contains("The user mira was created")
+    );
 }
 
 #[test]
@@ -376,7 +380,7 @@ fn every_form_applies_its_change() {
     };
     let locked = done("user?name=mira", "lock", &[], "mira is locked");
     assert!(locked.contains("Unlock") && locked.contains("locked"));
-    done("user?name=mira", "unlock", &[], "mira can log in again");
+    done("user?name=mira", "unlock", &[], "mira was unlocked");
     done(
         "user?name=mira&tab=rights",
         "appoint",
@@ -393,20 +397,20 @@ fn every_form_applies_its_change() {
         "user?name=mira&tab=contacts",
         "add-contact",
         &[("jid", "ben@example.org"), ("nickname", "Benny")],
-        "ben@example.org is a contact of mira",
+        "ben@example.org was added to the roster of mira",
     );
-    assert!(contacts.contains("Benny") && contacts.contains("both see each other"));
+    assert!(contacts.contains("Benny") && contacts.contains("Both (mutual presence)"));
     done(
         "user?name=mira&tab=contacts",
         "remove-contact",
         &[],
-        "no longer a contact",
+        "was removed from the roster of mira",
     );
     done(
         "user?name=mira",
         "edit",
         &[("full", "Mira B."), ("email", "m@example.org")],
-        "mira is saved",
+        "mira was updated",
     );
     assert!(
         done(
@@ -433,9 +437,9 @@ fn every_form_applies_its_change() {
         "group?name=Crew",
         "add",
         &[("user", "mia")],
-        "mia is in the group",
+        "mia was added to the group",
     );
-    done("group?name=Crew", "remove", &[], "no longer in the group");
+    done("group?name=Crew", "remove", &[], "removed from the group");
     done(
         "new-room?service=conference.example.org",
         "create",
@@ -447,31 +451,31 @@ fn every_form_applies_its_change() {
         &format!("{room}&tab=people"),
         "grant",
         &[("who", "ben"), ("affiliation", "member")],
-        "ben is member of tea",
+        "The affiliation of ben in tea is now member",
     );
     done(
         room,
         "invite",
         &[("who", "ben"), ("why", "Tea is ready")],
-        "ben is invited to tea",
+        "ben was invited to tea",
     );
     done(
         &format!("{room}&tab=settings"),
         "settings",
         &[("title", "Green tea"), ("most", "9"), ("moderated", "on")],
-        "The settings are saved",
+        "The settings were saved",
     );
     done(
         &format!("{room}&do=destroy"),
         "destroy",
         &[("typed", "tea")],
-        "The room tea is destroyed",
+        "The room tea was destroyed",
     );
     done(
         "setting",
         "set",
         &[("key", "my.key"), ("value", "7")],
-        "my.key is set",
+        "my.key was saved",
     );
     done(
         "setting?key=my.key",
@@ -483,16 +487,16 @@ fn every_form_applies_its_change() {
         "user?name=ben&do=delete",
         "delete",
         &[("typed", "ben")],
-        "The user ben is deleted",
+        "The user ben was deleted",
     );
     done(
         "group?name=Crew&do=delete",
         "delete",
         &[("typed", "Crew")],
-        "The group Crew is deleted",
+        "The group Crew was deleted",
     );
     done("audit", "verify", &[], "The audit log is intact");
-    done("cluster", "compare", &[], "Equal: all 1 node");
+    done("cluster", "compare", &[], "Consistent: all 1 node");
     let log = browser.page("audit");
     for change in [
         "name: &#39;&#39; → &#39;Mira B.&#39;",

@@ -1,10 +1,10 @@
-// Keeps the page up to date, and adds keys. Every page works without it.
+// Live updates and keyboard shortcuts. Every page works without it.
 "use strict";
 
 const $ = (id) => document.getElementById(id);
 const body = document.body;
 
-// Live updates: one stream, while somebody looks. What changes is replaced in place, and nothing moves.
+// Live updates: one stream while the page is visible. Changed values are replaced in place.
 let source = null;
 let paused = false;
 try {
@@ -19,7 +19,7 @@ function update({ set, rows }) {
   if (rows) compare(rows);
 }
 
-// Rows that have gone turn grey. New ones are announced, and come when asked for.
+// Greys out removed rows, and counts new ones on a button that reloads the page.
 function compare(rows) {
   const now = new Set(rows);
   let more = rows.length;
@@ -32,7 +32,7 @@ function compare(rows) {
   if (!news) return;
   more -= Number(news.dataset.spare); // rows that were there, but on the next page
   news.hidden = more <= 0;
-  news.textContent = `${more} new: show`;
+  news.textContent = `Show ${more} new`;
 }
 
 // The server pings every 5 s, so a stream that is silent for this long is dead.
@@ -128,7 +128,7 @@ if (pause) {
 }
 $("news")?.addEventListener("click", () => location.reload());
 
-// A warning before the login ends.
+// Warns before the session expires.
 const ends = Number(body.dataset.ends);
 if (ends) {
   const warn = () => {
@@ -136,7 +136,7 @@ if (ends) {
     if (left > 120000) return setTimeout(warn, Math.min(left - 120000, 2 ** 31 - 1));
     const note = document.createElement("p");
     note.className = "notice";
-    note.append("Your login ends in two minutes. ");
+    note.append("Your session expires in two minutes. ");
     const stay = document.createElement("a");
     stay.href = location.href;
     stay.textContent = "Stay logged in";
@@ -146,7 +146,7 @@ if (ends) {
   warn();
 }
 
-// One tick for all rows of a table.
+// The "select all" checkbox of a table.
 for (const all of document.querySelectorAll("input[data-all]")) {
   all.hidden = false;
   all.onchange = () => {
@@ -154,7 +154,7 @@ for (const all of document.querySelectorAll("input[data-all]")) {
   };
 }
 
-// Keys: single letters, which one switch turns off.
+// Single-key shortcuts, which the user can disable.
 let keys = true;
 try {
   keys = localStorage.keys !== "no";
@@ -169,7 +169,7 @@ function help() {
     dialog.setAttribute("aria-labelledby", "keys-title");
     const names = Object.entries(pages).map(([key, page]) => `<dt><kbd>g</kbd> <kbd>${key}</kbd></dt><dd>${page === "./" ? "overview" : page}</dd>`);
     dialog.innerHTML = `<h2 id="keys-title">Shortcuts</h2><dl class="facts"><dt><kbd>/</kbd></dt><dd>search</dd><dt><kbd>?</kbd></dt><dd>this help</dd>${names.join("")}</dl>
-      <form method="dialog"><p><label><input type="checkbox" id="use-keys"> Use these keys</label></p><button>Close</button></form>`;
+      <form method="dialog"><p><label><input type="checkbox" id="use-keys"> Enable keyboard shortcuts</label></p><button>Close</button></form>`;
     body.append(dialog);
     const use = $("use-keys");
     use.checked = keys;

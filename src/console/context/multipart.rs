@@ -72,7 +72,7 @@ pub async fn receive(
             let file_name = part.file_name().unwrap_or_default().to_owned();
             file = Some((file_name, store(&mut reader, &mut part).await?));
         } else {
-            let text = "This form comes from another site or from an earlier login. Reload the page and try again.";
+            let text = "This form comes from another site or from an earlier session. Reload the page and try again.";
             return Err(PageError::new(StatusCode::FORBIDDEN, text));
         }
     }

@@ -136,8 +136,8 @@ impl Call {
     pub fn check(&self, need: RequiredPermission) -> Result<()> {
         let text = match need {
             _ if self.has(need) => return Ok(()),
-            RequiredPermission::Scope(scope) => format!("You need the scope {scope} for that."),
-            _ => "Only administrators can do that.".into(),
+            RequiredPermission::Scope(scope) => format!("This action requires the scope {scope}."),
+            _ => "This action requires full administrator access.".into(),
         };
         Err(PageError::new(StatusCode::FORBIDDEN, text))
     }

@@ -40,7 +40,7 @@ pub async fn show(call: &Call) -> Result<PageContent> {
             form action="audit" role="search" {
                 input type="text" name="by" value=(call.query.get("by")) aria-label="Actor" placeholder="Actor" autocomplete="off" autocapitalize="none";
                 input type="text" name="about" value=(call.query.get("about")) aria-label="Target" placeholder="User, room, group or setting" autocomplete="off" autocapitalize="none";
-                button { "Find" }
+                button { "Search" }
             }
             @if is_first { button type="button" id="news" hidden data-spare="0" {} }
             span.end { (call.action_button("audit", "verify", &[], "Verify integrity")) }
@@ -64,7 +64,7 @@ fn table(call: &Call, entries: &[Entry]) -> Markup {
                     td.time { (time(entry.at)) }
                     td.keep { b { (entry.text.username) } }
                     td { (entry.text.summary) (changes(entry)) }
-                    td.quiet.less.keep { "at " (entry.text.node) (origin(entry)) }
+                    td.quiet.less.keep { "on " (entry.text.node) (origin(entry)) }
                     td.n.less { a href={ "audit?before=" (entry.id + 1) "#e" (entry.id) } { (number(entry.id)) } }
                 }
             } }

@@ -59,8 +59,8 @@ fn reload_page() -> HttpResponse {
 pub fn show(request: &HttpRequest, client: &Client) -> HttpResponse {
     let query = Fields::parse(request.query_string().as_bytes());
     let message = match query.get("why") {
-        "ended" => Some("Your login has ended."),
-        "out" => Some("You are logged out, on all nodes."),
+        "ended" => Some("Your session has ended."),
+        "out" => Some("You have been logged out on all nodes."),
         _ => None,
     };
     let theme = Cookie::Theme
@@ -84,7 +84,7 @@ fn page(status: StatusCode, theme: &str, to: &str, name: &str, message: Markup) 
                 div role="status" { (message) }
                 form method="post" action="login" {
                     input type="hidden" name="to" value=(to);
-                    label for="name" { "Name" }
+                    label for="name" { "Username" }
                     input id="name" name="name" value=(name) required autocomplete="username" autocapitalize="none" spellcheck="false" autofocus[name.is_empty()];
                     label for="password" { "Password" }
                     input id="password" name="password" type="password" required autocomplete="current-password" autofocus[!name.is_empty()];
@@ -159,7 +159,8 @@ impl Console {
                     PageError::new(StatusCode::TOO_MANY_REQUESTS, text)
                 }
                 None => {
-                    let text = "Wrong name or password, or this user is not an administrator.";
+                    let text =
+                        "Invalid username or password, or this user is not an administrator.";
                     PageError::new(StatusCode::UNAUTHORIZED, text)
                 }
             });

@@ -149,7 +149,7 @@ pub async fn read_form(
         .service()
         .audit_failed_login(&name, call.viewer.address, VIA, 0)
         .await;
-    let text = "Nothing was changed: this form comes from another site or from an earlier login. Go back, reload the page and try again.";
+    let text = "Nothing was changed: this form comes from another site or from an earlier session. Go back, reload the page and try again.";
     Err(error_page(StatusCode::FORBIDDEN, text))
 }
 

@@ -20,7 +20,7 @@ const MAX_LOCAL_LOGINS: usize = 100;
 /// Reasons why a login is read-only.
 const NO_QUORUM_REASON: &str = "Nothing can be changed: this node cannot reach a quorum.";
 const LOCAL_LOGIN_REASON: &str =
-    "This login is read-only because it began while the node had no quorum.";
+    "This session is read-only because it started while the node had no quorum.";
 
 /// The logged-in user.
 #[derive(Clone, Debug)]

@@ -83,7 +83,7 @@ fn bar(call: &Call, tab: &str) -> Markup {
                 }
             }
             form.find role="search" action="find" {
-                input type="search" name="q" id="find" autocomplete="off" aria-label="Find a user, room, group, node or setting" placeholder="Find anything   /" value=(call.query.get("q"));
+                input type="search" name="q" id="find" autocomplete="off" aria-label="Search for a user, room, group, node or setting" placeholder="Search   /" value=(call.query.get("q"));
             }
         }
     }
@@ -96,7 +96,7 @@ pub fn quorum_notice(call: &Call) -> Markup {
         @if let Some(since) = quorum_lost_at {
             p.notice.bad { span {
                 b { "This node has had no contact with a quorum since " (time(since)) " UTC." }
-                " It shows its state as of log entry " (number(call.state.index)) ". Nothing can be changed here."
+                " It shows its state as of log entry " (number(call.state.index)) ". It is read-only until the quorum is restored."
             } }
         } @else if let Some(reason) = call.viewer.read_only_reason {
             p.notice { span { (reason) " " a href="login" { "Log in again" } } }
@@ -127,7 +127,7 @@ fn page_footer(call: &Call) -> Markup {
     let own_page = link("user", &[("name", &operator.name)]);
     html! {
         footer {
-            span { "Logged in as " (call.anchor(&own_page, operator.name.as_str())) " at " b { (call.service().deps.host) } }
+            span { "Logged in as " (call.anchor(&own_page, operator.name.as_str())) " on " b { (call.service().deps.host) } }
             span.quiet { "Times are in UTC" }
             span.choices {
                 a href="about" { "About" }

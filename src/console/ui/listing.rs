@@ -206,7 +206,7 @@ pub fn search(call: &Call, page: &str, label: &str) -> Markup {
         form action=(page) role="search" {
             @for (name, value) in others.filter(|(_, value)| !value.is_empty()) { input type="hidden" name=(name) value=(value); }
             input type="search" name=(FIND) value=(call.query.get(FIND)) aria-label=(label) placeholder=(label) autocomplete="off";
-            button { "Find" }
+            button { "Search" }
         }
     }
 }

@@ -82,7 +82,7 @@ pub fn fields(call: &Call, current: &Permissions) -> Markup {
                 }
             }
         }
-        label for="ends" { "Valid through" }
+        label for="ends" { "Valid until" }
         input id="ends" name="ends" type="date" value=(call.field_value("ends", &ends)) aria-describedby="ends-hint";
         p.hint id="ends-hint" { "Leave it empty for no expiry. Dates are in UTC." }
         label for="addresses" { "Allowed IP addresses" }

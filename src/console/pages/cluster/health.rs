@@ -91,7 +91,7 @@ pub fn next_to_restart(overview: &Overview) -> Result<&MemberStatus, String> {
         }
         Err(RestartBlocker::NoLeader) => Err("None: the cluster has no leader.".into()),
         Err(RestartBlocker::TooFewVoters(_)) => Err(
-            "None without an interruption: with fewer than three voting nodes, all must run."
+            "None without downtime: with fewer than three voters, the quorum needs all of them."
                 .into(),
         ),
     }

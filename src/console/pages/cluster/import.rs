@@ -51,7 +51,7 @@ pub fn status_page(
             (layout::brand())
             h1 { "Import" }
             p.notice {
-                "Your login has ended. If the import has replaced your password, use the one from the old server. "
+                "Your session has ended. If the import has replaced your password, use the one from the old server. "
                 a href="login?to=import" { "Log in again" }
             }
             (status(&step))
@@ -94,10 +94,10 @@ pub async fn show(call: &Call) -> Result<PageContent> {
 fn upload_form(call: &Call) -> Markup {
     html! {
         h1 { "Import from Openfire" }
-        p { "This reads a dump of Openfire’s database, made with " code { "pg_dump" } " or " code { "mysqldump" } ", and shows what would be imported. Nothing is changed yet." }
+        p { "This reads a dump of Openfire’s database, made with " code { "pg_dump" } " or " code { "mysqldump" } ", and shows what would be imported. No changes have been made yet." }
         form.form method="post" action="import" enctype="multipart/form-data" {
             (call.hidden_fields("upload"))
-            label for="security" { "conf/security.xml of Openfire" }
+            label for="security" { "Openfire’s conf/security.xml" }
             input id="security" name="security" type="file" accept=".xml";
             p.hint { "Newer installations need it to decrypt passwords. Without it, accounts keep their existing SCRAM credentials." }
             label.tick { input type="checkbox" name="access" checked[call.form.has("access")]; "Keep Openfire’s API secret for existing API clients" }
@@ -105,7 +105,7 @@ fn upload_form(call: &Call) -> Markup {
             @if call.state.nodes.len() > 1 {
                 p.hint { "Only this node, " (own_name(call)) ", receives the file. Behind a load balancer the next request may reach another node, so open the console at one node's address, or import immediately. " a href="audit" { "The audit log" } " records what was imported." }
             }
-            label for="dump" { "Dump" }
+            label for="dump" { "Database dump" }
             input id="dump" name="dump" type="file" required;
             (password_warning(call))
             (call.button("main", "Upload the dump"))
@@ -117,7 +117,7 @@ fn upload_form(call: &Call) -> Markup {
 fn password_warning(call: &Call) -> Markup {
     html! {
         @if call.viewer.operator.name.as_str() == "admin" {
-            p { "An import gives the account " code { "admin" } " the password that it has in Openfire. Log in again with that one." }
+            p { "The import replaces the password of " code { "admin" } " with the one from Openfire. Use that password to log in afterwards." }
         }
     }
 }
@@ -156,7 +156,7 @@ fn status(step: &Step) -> Markup {
 pub async fn act(call: &Call) -> Result<FormOutcome> {
     let import = &call.console.import;
     match (call.form.get("do"), import.step()) {
-        (_, Step::Running(..)) => Err(PageError::invalid("An import is running.")),
+        (_, Step::Running(..)) => Err(PageError::invalid("An import is already running.")),
         ("forget", _) => {
             import.set(Step::Idle);
             Ok(FormOutcome::flash(
@@ -207,7 +207,7 @@ pub async fn handle_upload(
     let console = Arc::clone(&call.console);
     let import = &console.import;
     if matches!(import.step(), Step::Running(..)) {
-        return Err(PageError::invalid("An import is running."));
+        return Err(PageError::invalid("An import is already running."));
     }
     let (name, file) = receive(call, request, payload, "dump").await?;
     let security = call.form.get("security");
@@ -239,5 +239,8 @@ pub async fn handle_upload(
         return Ok(FormOutcome::flash("import", STARTED_MESSAGE));
     }
     import.set(Step::Previewed(upload, Arc::new(report)));
-    Ok(FormOutcome::flash("import", "Nothing is changed yet."))
+    Ok(FormOutcome::flash(
+        "import",
+        "No changes have been made yet.",
+    ))
 }

@@ -51,7 +51,7 @@ pub async fn show(call: &Call) -> Result<PageContent> {
             p.empty { "There are no jobs. " code { "hearth job create" } " submits many requests as one job." }
         } @else {
             div.scroll { table {
-                thead { tr { th { "Job" } th { "By" } th.less { "Started" } th.n { "Done" } th.n { "Failed" } th { "State" } th { span.unseen { "Actions" } } } }
+                thead { tr { th { "Job" } th { "Submitted by" } th.less { "Started" } th.n { "Done" } th.n { "Failed" } th { "State" } th { span.unseen { "Actions" } } } }
                 tbody { @for (number, job) in jobs { (row(call, number, job)) } }
             } }
         }
@@ -101,7 +101,7 @@ async fn failures(call: &Call, job: u64) -> Result<PageContent> {
     };
     let listing = Listing::read(call, "jobs", rows).await;
     let main = html! {
-        h1 { "Job " (job) " " small { "lines that failed" } }
+        h1 { "Job " (job) " " small { "failed lines" } }
         @if listing.rows.is_empty() { p.empty { "No line has failed." } } @else {
             div.scroll { table {
                 thead { tr { th { "Line" } th { "Reason" } } }

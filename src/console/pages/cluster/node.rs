@@ -30,7 +30,7 @@ pub async fn show(call: &Call) -> Result<PageContent> {
         (call.block("workers", workers(member)))
         h2 { "Recent warnings" }
         @match warnings {
-            None => p.empty { "The node does not respond." },
+            None => p.empty { "The node is not responding." },
             Some(lines) if lines.is_empty() => p.empty { "No warnings since the node started." },
             Some(lines) => pre { @for line in lines.iter().rev() { (format_log_line(line)) "\n" } },
         }
@@ -52,13 +52,13 @@ fn details(call: &Call, member: &MemberStatus) -> Markup {
             div { dt { "Sessions" } dd { (number(call.state.sessions.len_on(member.uuid) as u64)) } }
             @if let Some(own) = report {
                 div { dt { "Applied" } dd { "entry " (number(own.applied)) } }
-                div { dt { "Behind" } dd { (number(own.lag)) " entries" } }
+                div { dt { "Replication lag" } dd { (number(own.lag)) " entries" } }
                 div { dt { "Memory" } dd { (size(own.memory)) } }
                 div { dt { "Disk free" } dd { (size(own.disk[0])) " of " (size(own.disk[1])) } }
                 div { dt { "Version" } dd { (own.version) } }
                 @if let Some(end) = own.certificate_expiry { div { dt { "TLS certificate expires" } dd { (day(end)) } } }
             }
-            div { dt { "Id" } dd.mono { (member.id) } }
+            div { dt { "Node ID" } dd.mono { (member.id) } }
         }
     }
 }
@@ -179,14 +179,14 @@ pub async fn act(call: &Call) -> Result<FormOutcome> {
         }
         "remove" if call.form.get("typed").trim() != node_name => {
             return Err(PageError::invalid(format!(
-                "The name that you typed is not {node_name}."
+                "The name you entered does not match {node_name}."
             )));
         }
         "remove" => {
             service.remove_node(&caller, id, false).await?;
             FormOutcome::flash(
                 "cluster",
-                format!("{node_name} is no longer in the cluster."),
+                format!("{node_name} was removed from the cluster."),
             )
         }
         _ => return Err(PageError::unknown_form()),

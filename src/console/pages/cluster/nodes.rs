@@ -25,7 +25,7 @@ pub async fn show(call: &Call) -> Result<PageContent> {
         (call.block("restart", restart_advice(&overview)))
         h2 { "Consistency check" }
         p { "Each node computes a checksum of its state at the same log entry. With many accounts this takes a few seconds." }
-        (call.action_button("cluster", "compare", &[], "Compare now"))
+        (call.action_button("cluster", "compare", &[], "Run the check"))
         @if call.may_read(Area::Backup) { (backup::section(call)) }
         (jobs::section())
         @if call.may_open("import") { (import::section()) }
@@ -44,7 +44,7 @@ fn raft_summary(overview: &Overview) -> Markup {
             div { dt { "Term" } dd { (number(overview.term)) } }
             div { dt { "Committed" } dd { "entry " (number(overview.committed)) } }
             div { dt { "Storage format" } dd { (overview.format) (next_format(overview)) } }
-            div { dt { "Cluster id" } dd.mono { (overview.cluster) } }
+            div { dt { "Cluster ID" } dd.mono { (overview.cluster) } }
         }
     }
 }
@@ -77,7 +77,7 @@ pub fn table(call: &Call, overview: &Overview) -> Markup {
     html! {
         div.scroll { table {
             thead { tr {
-                th { "Node" } th { "State" } th.n { "Behind" } th.n { "Sessions" } th.n.less { "Memory" }
+                th { "Node" } th { "State" } th.n { "Replication lag" } th.n { "Sessions" } th.n.less { "Memory" }
                 th.n.less { "Disk free" } th.less { "Version" } th.less { "Up since" }
             } }
             tbody { @for member in &overview.members { (row(call, overview, member)) } }
@@ -95,7 +95,7 @@ fn row(call: &Call, overview: &Overview, member: &MemberStatus) -> Markup {
         tr id=(call.row(id("node"))) {
             (call.cell(&id("name"), "", html! {
                 a href={ "node?id=" (member.id) } { b { (display_name(member)) } }
-                @if member.seniority == Some(1) { " " span.quiet { "senior" } }
+                @if member.seniority == Some(1) { " " span.quiet { "senior member" } }
             }))
             (call.cell(&id("state"), "", state(overview, member)))
             (call.cell(&id("lag"), "n", report.map_or_else(unknown, |own| match own.lag {
@@ -174,12 +174,12 @@ async fn compare_all(call: &Call) -> Result<FormOutcome> {
             ));
         }
         Comparison::Different(_) => format!(
-            "DIFFERENT: the nodes do not have the same data at entry {at}. See the documentation on damaged data."
+            "Inconsistent: the nodes do not have the same data at entry {at}. See the documentation on damaged data."
         ),
         Comparison::Equal(responded) if responded < sums.len() => format!(
             "{responded} of {all} have the same data at entry {at}. The others did not respond in time."
         ),
-        Comparison::Equal(_) => format!("Equal: all {all} have the same data at entry {at}."),
+        Comparison::Equal(_) => format!("Consistent: all {all} have the same data at entry {at}."),
     };
     Ok(FormOutcome::flash("cluster", text))
 }

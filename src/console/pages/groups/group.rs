@@ -167,15 +167,17 @@ pub async fn act(call: &Call) -> Result<FormOutcome> {
             call.service()
                 .join_groups(&caller, user, vec![name.to_owned()])
                 .await?;
-            Ok(FormOutcome::flash(page, format!("{user} is in the group."))
-                .with_undo("Undo", "group", "remove", &about))
+            Ok(
+                FormOutcome::flash(page, format!("{user} was added to the group."))
+                    .with_undo("Undo", "group", "remove", &about),
+            )
         }
         "remove" => {
             call.service()
                 .leave_groups(&caller, user, vec![name.to_owned()])
                 .await?;
             Ok(
-                FormOutcome::flash(page, format!("{user} is no longer in the group."))
+                FormOutcome::flash(page, format!("{user} was removed from the group."))
                     .with_undo("Undo", "group", "add", &about),
             )
         }
@@ -199,11 +201,11 @@ pub async fn act(call: &Call) -> Result<FormOutcome> {
                 .await?;
             Ok(FormOutcome::flash(
                 page,
-                format!("The group {name} is saved."),
+                format!("The group {name} was updated."),
             ))
         }
         "delete" if call.form.get("typed").trim() != name.trim() => Err(PageError::invalid(
-            format!("The name that you typed is not {name}."),
+            format!("The name you entered does not match {name}."),
         )),
         "delete" => {
             call.service()
@@ -211,7 +213,7 @@ pub async fn act(call: &Call) -> Result<FormOutcome> {
                 .await?;
             Ok(FormOutcome::flash(
                 "groups",
-                format!("The group {name} is deleted."),
+                format!("The group {name} was deleted."),
             ))
         }
         _ => Err(PageError::unknown_form()),

@@ -55,7 +55,7 @@ pub async fn show(call: &Call) -> Result<PageContent> {
     let main = html! {
         h1 { (call.value("count", count(groups.len(), "group", "groups"))) }
         div.tools {
-            (search(call, "groups", "Part of a name or description"))
+            (search(call, "groups", "Name or description"))
             (listing.new_rows_button())
             @if call.may_open("new-group") { a.button.end href="new-group" { "New group" } }
         }

@@ -81,7 +81,7 @@ fn figures(call: &Call) -> Markup {
         (
             Area::Cluster,
             "writes",
-            "changes written",
+            "writes",
             per_second(|sample| sample.index),
         ),
     ];
@@ -134,7 +134,7 @@ async fn last(call: &Call) -> Result<Markup> {
                         tr {
                             td.quiet.time { (time(entry.at)) }
                             td { b { (entry.text.username) } " " (entry.text.summary) }
-                            td.quiet.less { "at " (entry.text.node) (audit::origin(entry)) }
+                            td.quiet.less { "on " (entry.text.node) (audit::origin(entry)) }
                         }
                     } }
                 } }

@@ -27,7 +27,7 @@ pub async fn show(call: &Call) -> Result<PageContent> {
         }
         @if keys.is_empty() { p.empty { "There are no keys. Without one, API clients need the shared secret, which grants full access." } } @else {
             div.scroll { table {
-                thead { tr { th { "Name" } th { "Scopes" } th { "Valid through" } th { "Last used" } th { span.unseen { "Actions" } } } }
+                thead { tr { th { "Name" } th { "Scopes" } th { "Valid until" } th { "Last used" } th { span.unseen { "Actions" } } } }
                 tbody { @for (name, key) in keys { (row(call, name, key)) } }
             } }
         }
@@ -61,7 +61,13 @@ fn row(call: &Call, name: &str, key: &Key) -> Markup {
 fn administrators(call: &Call) -> Markup {
     let domain = call.service().domain();
     let admins = call.state.properties.distinct_admins(domain);
-    let admins = admins.map(|jid| (jid.to_string(), jid.local_user(domain), "everything".into()));
+    let admins = admins.map(|jid| {
+        (
+            jid.to_string(),
+            jid.local_user(domain),
+            "full access".into(),
+        )
+    });
     let delegated_admins = call.state.users.delegated_admins();
     let delegated_admins = delegated_admins.map(|(name, permissions)| {
         let jid = call.service().jid(name);
@@ -111,7 +117,7 @@ pub async fn create(call: &Call) -> Result<FormOutcome> {
         .create_key(&caller, name, permissions)
         .await?;
     let main = html! {
-        h1 { "The API key " (name) }
+        h1 { "API key " (name) " created" }
         p { b { "Copy it now. It is not shown again." } }
         pre id="secret" { (secret.expose()) }
         p { "Send it with each request:" }

@@ -22,7 +22,7 @@ pub async fn show(call: &Call) -> Result<PageContent> {
         }
         @if all.is_empty() { p.empty { "There are no webhooks." } } @else {
             div.scroll { table {
-                thead { tr { th { "URL" } th { "Events" } th { "Delay" } th { "State" } th { span.unseen { "Actions" } } } }
+                thead { tr { th { "URL" } th { "Events" } th { "Lag" } th { "State" } th { span.unseen { "Actions" } } } }
                 tbody { @for (number, webhook) in all { (row(call, number, webhook)) } }
             } }
         }
@@ -35,7 +35,7 @@ fn row(call: &Call, number: u64, webhook: &Webhook) -> Markup {
     let (settings, status) = (&webhook.settings, &webhook.status);
     let kinds: Vec<&str> = settings.kinds.iter().map(|kind| kind.name()).collect();
     let event_types = if kinds.is_empty() {
-        "everything".to_owned()
+        "all".to_owned()
     } else {
         kinds.join(", ")
     };
@@ -129,7 +129,7 @@ pub async fn act(call: &Call) -> Result<FormOutcome> {
     let number: u64 = name.parse().unwrap_or(0);
     let Some(webhook) = call.state.webhooks.get(number) else {
         return match call.was_applied() {
-            true => Ok(FormOutcome::flash("webhooks", "The webhook is deleted.")),
+            true => Ok(FormOutcome::flash("webhooks", "The webhook was deleted.")),
             false => Err(PageError::not_found("webhook", name)),
         };
     };
@@ -140,14 +140,14 @@ pub async fn act(call: &Call) -> Result<FormOutcome> {
         call.service()
             .delete_webhook(&call.caller(), number)
             .await?;
-        return Ok(FormOutcome::flash("webhooks", "The webhook is deleted."));
+        return Ok(FormOutcome::flash("webhooks", "The webhook was deleted."));
     }
     let question = Confirmation {
-        title: format!("Delete the webhook to {}", webhook.settings.url),
+        title: format!("Delete the webhook for {}", webhook.settings.url),
         consequences: html! { p { "No further events are delivered to it." } },
         form: ("webhooks", "delete"),
         fields: vec![("name", name)],
-        button: "Delete it",
+        button: "Delete the webhook",
         cancel_url: "webhooks".into(),
     };
     Ok(question.render(call))

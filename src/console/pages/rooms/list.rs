@@ -61,7 +61,7 @@ pub async fn show(call: &Call) -> Result<PageContent> {
     let requested = call.query.get("service");
     let chosen = services.iter().find(|domain| domain.as_str() == requested);
     let Some(service) = chosen.or(services.first()) else {
-        let main = html! { h1 { "Rooms" } p.empty { "There is no chat service. Creating a room through the API creates one." } };
+        let main = html! { h1 { "Rooms" } p.empty { "There is no group chat service. Creating a room through the API creates one." } };
         return Ok(PageContent::new("Rooms", main));
     };
     let find = call.query.get("find");
@@ -85,10 +85,10 @@ pub async fn show(call: &Call) -> Result<PageContent> {
             } }
         }
         div.tools {
-            (search(call, "rooms", "Part of a name or title"))
+            (search(call, "rooms", "Name or title"))
             (listing.new_rows_button())
             @if call.may_open("new-room") { a.button.end href=(link("new-room", &[("service", service)])) { "New room" } }
-            @if call.may_open("pubsub") { a.button href="pubsub" { "Pubsub service" } }
+            @if call.may_open("pubsub") { a.button href="pubsub" { "PubSub service" } }
         }
         @if listing.rows.is_empty() {
             p.empty { @if find.is_empty() { "There are no rooms here. Clients create one by joining it." } @else { "No room matches “" (find) "”." } }
@@ -161,12 +161,12 @@ pub async fn new(call: &Call) -> Result<PageContent> {
             input type="hidden" name="service" value=(service);
             label for="name" { "Name" }
             input id="name" name="name" value=(call.field_value("name", "")) required autofocus autocomplete="off" autocapitalize="none" aria-describedby="name-hint";
-            p.hint id="name-hint" { "The address will be name@" (service) "." }
+            p.hint id="name-hint" { "The room JID will be name@" (service) "." }
             label for="title" { "Title" }
             input id="title" name="title" value=(call.field_value("title", "")) autocomplete="off";
             label for="owner" { "Owner" }
             input id="owner" name="owner" value=(call.field_value("owner", &call.viewer.operator.name)) required autocomplete="off" autocapitalize="none";
-            label.tick { input type="checkbox" name="members_only" checked[call.form.has("members_only")]; "Only members may enter" }
+            label.tick { input type="checkbox" name="members_only" checked[call.form.has("members_only")]; "Members-only" }
             (call.button("main", "Create the room"))
         }
     };

@@ -118,7 +118,7 @@ impl<'p> HostView<'p> {
 /// The page of the PubSub service.
 pub async fn show(call: &Call) -> Result<PageContent> {
     let jid = service(call.service().domain());
-    let title = jid.map_or_else(|| "Pubsub service".to_owned(), |jid| jid.to_string());
+    let title = jid.map_or_else(|| "PubSub service".to_owned(), |jid| jid.to_string());
     let content = content(call, &HostView::of_service()).await?;
     let main = html! { h1 { (title) " " small { "publish-subscribe" } } (content) };
     Ok(PageContent::new(title, main))
@@ -265,7 +265,7 @@ async fn remove(call: &Call, view: &HostView<'_>) -> Result<FormOutcome> {
         call.service().remove_pubsub_node(&caller, address).await?;
         return Ok(FormOutcome::flash(
             view.link(&[]),
-            format!("The node {name} is removed."),
+            format!("The node {name} was removed."),
         ));
     };
     call.service()
@@ -273,7 +273,7 @@ async fn remove(call: &Call, view: &HostView<'_>) -> Result<FormOutcome> {
         .await?;
     Ok(FormOutcome::flash(
         view.link(&[("node", name)]),
-        format!("The item {item} is removed."),
+        format!("The item {item} was removed."),
     ))
 }
 
@@ -297,7 +297,7 @@ fn confirm_removal(
         consequences: html! { p { "This cannot be undone. " (about) "Clients may publish it again." } },
         form: (view.page, "unpublish"),
         fields: view.with(&node).into_iter().chain(item).collect(),
-        button: "Remove it",
+        button: "Remove",
         cancel_url: view.link(&node),
     };
     question.render(call)

@@ -34,17 +34,19 @@ type BooleanField = (&'static str, &'static str, fn(&mut Settings) -> &mut bool)
 
 /// The boolean settings.
 const BOOLEAN_FIELDS: [BooleanField; 10] = [
-    ("persistent", "Stays when the last occupant leaves", |s| {
-        &mut s.persistent
-    }),
-    ("public", "Is listed publicly", |s| &mut s.public),
-    ("members_only", "Only members may enter", |s| {
-        &mut s.members_only
-    }),
-    ("moderated", "Only those with voice may speak", |s| {
-        &mut s.moderated
-    }),
-    ("log", "Messages are archived", |s| &mut s.log_enabled),
+    (
+        "persistent",
+        "Persistent: kept when the last occupant leaves",
+        |s| &mut s.persistent,
+    ),
+    ("public", "Listed in the room directory", |s| &mut s.public),
+    ("members_only", "Members-only", |s| &mut s.members_only),
+    (
+        "moderated",
+        "Moderated: only occupants with voice may send messages",
+        |s| &mut s.moderated,
+    ),
+    ("log", "Archive messages", |s| &mut s.log_enabled),
     ("invite", "Occupants may invite others", |s| {
         &mut s.can_occupants_invite
     }),
@@ -57,7 +59,7 @@ const BOOLEAN_FIELDS: [BooleanField; 10] = [
     ("jid", "Real JIDs are visible to all occupants", |s| {
         &mut s.can_anyone_discover_jid
     }),
-    ("register", "Users may register", |s| {
+    ("register", "Users may register with the room", |s| {
         &mut s.registration_enabled
     }),
 ];
@@ -145,7 +147,7 @@ fn occupants_tab(call: &Call, address: &Address, room: &Room) -> Markup {
             (call.button("", "Invite"))
         }))
         div.tools {
-            @if has_picture(call, address) { (call.action_button("room", "remove-picture", &[("name", jid)], "Remove the picture")) }
+            @if has_picture(call, address) { (call.action_button("room", "remove-picture", &[("name", jid)], "Remove the avatar")) }
             @if may_change { a.button href=(link("room", &[("name", jid), ("do", "destroy")])) { "Destroy the room…" } }
         }
     }
@@ -184,10 +186,10 @@ fn settings(call: &Call, address: &Address, room: &Room) -> Markup {
             textarea id="description" name="description" rows="3" maxlength="4000" { (call.field_value("description", current.description.as_deref().unwrap_or_default())) }
             label for="most" { "Maximum occupants" }
             input id="most" name="most" type="number" min="0" value=(call.field_value("most", &current.max_users.to_string())) aria-describedby="most-hint";
-            p.hint id="most-hint" { "0 means that there is no limit." }
+            p.hint id="most-hint" { "Enter 0 for no limit." }
             label for="password" { "Password" }
             input id="password" name="password" type="password" autocomplete="new-password" aria-describedby="password-hint";
-            p.hint id="password-hint" { "Leave it empty to keep the old one." }
+            p.hint id="password-hint" { "Leave it empty to keep the current password." }
             @if current.required_password().is_some() { label.tick { input type="checkbox" name="open" checked[call.form.has("open")]; "Remove the password" } }
             @for (key, label, of) in BOOLEAN_FIELDS {
                 @let is_on = if was_sent { call.form.has(key) } else { *of(&mut Settings::clone(current)) };
@@ -298,7 +300,10 @@ pub async fn act(call: &Call) -> Result<FormOutcome> {
                 .await?;
             Ok(FormOutcome::flash(
                 page,
-                format!("{target} is {} of {name}.", options.affiliation.as_str()),
+                format!(
+                    "The affiliation of {target} in {name} is now {}.",
+                    options.affiliation.as_str()
+                ),
             ))
         }
         "invite" => {
@@ -309,7 +314,7 @@ pub async fn act(call: &Call) -> Result<FormOutcome> {
                 .await?;
             Ok(FormOutcome::flash(
                 page,
-                format!("{target} is invited to {name}."),
+                format!("{target} was invited to {name}."),
             ))
         }
         "revoke" => {
@@ -317,7 +322,10 @@ pub async fn act(call: &Call) -> Result<FormOutcome> {
             service
                 .revoke_affiliation(&caller, &room, old, AffiliateName::Any(target))
                 .await?;
-            let text = format!("{target} is no longer {} of {name}.", old.as_str());
+            let text = format!(
+                "The {} affiliation of {target} in {name} was removed.",
+                old.as_str()
+            );
             let fields = [
                 ("name", jid.as_str()),
                 ("tab", "people"),
@@ -329,18 +337,17 @@ pub async fn act(call: &Call) -> Result<FormOutcome> {
         "remove-picture" => {
             let (address, _) = room.find(&call.state)?;
             service.remove_room_vcard(&caller, address).await?;
-            let text = format!("The picture of {name} is removed.");
+            let text = format!("The avatar of {name} was removed.");
             Ok(FormOutcome::flash(page, text))
         }
         "destroy" if call.form.get("typed").trim() != name => Err(PageError::invalid(format!(
-            "The name that you typed is not {name}."
+            "The name you entered does not match {name}."
         ))),
         "destroy" => {
             let other = Some(call.form.get("other")).filter(|other| !other.is_empty());
             let other = other.map(|other| {
-                BareJid::parse(other).map_err(|_| {
-                    PageError::invalid(format!("“{other}” is not the address of a room."))
-                })
+                BareJid::parse(other)
+                    .map_err(|_| PageError::invalid(format!("“{other}” is not a valid room JID.")))
             });
             let reason = Some(call.form.get("reason")).filter(|reason| !reason.is_empty());
             service
@@ -353,7 +360,7 @@ pub async fn act(call: &Call) -> Result<FormOutcome> {
                 .await?;
             Ok(FormOutcome::flash(
                 "rooms",
-                format!("The room {name} is destroyed."),
+                format!("The room {name} was destroyed."),
             ))
         }
         _ => Err(PageError::unknown_form()),
@@ -398,7 +405,7 @@ async fn save(call: &Call, room: &NamedRoom<'_>, page: String) -> Result<FormOut
     call.service()
         .set_room_settings(&caller, room, settings)
         .await?;
-    Ok(FormOutcome::flash(page, "The settings are saved."))
+    Ok(FormOutcome::flash(page, "The settings were saved."))
 }
 
 fn parse_settings(form: &Fields, old: &Settings) -> Result<Settings> {
@@ -415,7 +422,9 @@ fn parse_settings(form: &Fields, old: &Settings) -> Result<Settings> {
     settings.description = text("description");
     let raw_max_users = form.get("most");
     settings.max_users = raw_max_users.parse().map_err(|_| {
-        PageError::invalid(format!("“{raw_max_users}” is not a number of occupants."))
+        PageError::invalid(format!(
+            "“{raw_max_users}” is not a valid number of occupants."
+        ))
     })?;
     match form.get("password") {
         _ if form.has("open") => settings.password = None,

@@ -10,7 +10,7 @@ use crate::ui::format::count;
 pub async fn show(call: &Call) -> Result<PageContent> {
     let clients = count(call.state.sessions.len(), "client", "clients");
     let main = html! {
-        h1 { "Announce" }
+        h1 { "Send an announcement" }
         p { "The message goes to all " (call.value("people", clients)) " that are connected now. It is not stored for offline users." }
         form.form method="post" action="announce" {
             (call.hidden_fields("send"))
@@ -19,7 +19,7 @@ pub async fn show(call: &Call) -> Result<PageContent> {
             (call.button("main", "Continue…"))
         }
     };
-    Ok(PageContent::new("Announce", main))
+    Ok(PageContent::new("Announcement", main))
 }
 
 pub async fn act(call: &Call) -> Result<FormOutcome> {

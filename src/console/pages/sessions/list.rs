@@ -57,7 +57,7 @@ pub async fn show(call: &Call) -> Result<PageContent> {
         div.tools {
             (search(call, "sessions", "Name, node:, address:, idle>10m"))
             (listing.new_rows_button())
-            @if call.may_open("announce") { a.button.end href="announce" { "Announce…" } }
+            @if call.may_open("announce") { a.button.end href="announce" { "Send an announcement…" } }
         }
         @if listing.rows.is_empty() {
             p.empty { (empty_message(call)) }
@@ -90,8 +90,8 @@ pub async fn of_user(call: &Call, name: &Localpart) -> Markup {
 fn empty_message(call: &Call) -> String {
     let xmpp = &call.service().config().xmpp;
     match (call.query.get("find"), xmpp.enabled) {
-        ("", true) => "Nobody is connected. XMPP clients connect to port 5222, or with TLS to port 5223, unless the configuration says otherwise.".into(),
-        ("", false) => "Nobody is connected. This node does not serve XMPP clients: [xmpp] enabled is false.".into(),
+        ("", true) => "There are no active sessions. XMPP clients connect to port 5222, or with TLS to port 5223, unless the configuration says otherwise.".into(),
+        ("", false) => "There are no active sessions. This node does not serve XMPP clients: [xmpp] enabled is false.".into(),
         (text, _) => format!("No session matches “{text}”."),
     }
 }
@@ -114,9 +114,9 @@ fn table(call: &Call, sessions: &Listing<&Arc<Session>>, is_selectable: bool) ->
         div.scroll { table {
             thead { tr {
                 @if is_selectable { th.tick-cell { input type="checkbox" data-all aria-label="Select all" hidden; } }
-                (sessions.column(call, "", "username", "User")) (sessions.column(call, "less", "resource", "Client"))
-                th { "Presence" } th { "Node" } (sessions.column(call, "less", "hostAddress", "Address"))
-                (sessions.column(call, "less", "secure", "Encrypted")) (sessions.column(call, "less", "-creationDate", "Since"))
+                (sessions.column(call, "", "username", "User")) (sessions.column(call, "less", "resource", "Resource"))
+                th { "Presence" } th { "Node" } (sessions.column(call, "less", "hostAddress", "IP address"))
+                (sessions.column(call, "less", "secure", "Encrypted")) (sessions.column(call, "less", "-creationDate", "Connected since"))
                 (sessions.column(call, "n", "lastActionDate", "Idle"))
             } }
             tbody { @for session in &sessions.rows { (row(call, session, is_selectable)) } }

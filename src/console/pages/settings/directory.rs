@@ -23,21 +23,21 @@ fn page(call: &Call, state: &State, outcome: Markup) -> PageContent {
         h1 { "Directory " small { "users and groups from LDAP or Active Directory" } }
         @if state.properties.has_directory() {
             p {
-                (count(state.users.directory_count(), "account comes", "accounts come")) " from the directory, and "
-                (count(groups, "group", "groups")) ". They are managed there and synced every few minutes."
+                (count(state.users.directory_count(), "user", "users")) " and "
+                (count(groups, "group", "groups")) " are managed in the directory and synced every few minutes."
             }
         } @else {
             p { "No directory is configured. Set " (call.anchor(&link("setting", &[("key", "ldap.host")]), "ldap.host")) " last, because it starts the sync. The settings have the same names as in Openfire." }
         }
         p { (call.anchor(&link("settings", &[("find", "ldap.")]), "All directory settings")) }
         (outcome)
-        h2 { "Check" }
+        h2 { "Connection test" }
         (call.form("form", "directory", "check", html! {
-            label for="username" { "User for a test login (optional)" }
+            label for="username" { "Username for a test login (optional)" }
             input id="username" name="username" value=(call.form.get("username")) autocomplete="off" autocapitalize="none" spellcheck="false";
-            label for="password" { "Password of that user" }
+            label for="password" { "Password for the test login" }
             input id="password" name="password" type="password" autocomplete="off";
-            (call.button("main", "Check the settings"))
+            (call.button("main", "Test the settings"))
         }))
         @if state.properties.has_directory() {
             h2 { "Sync" }
@@ -70,7 +70,7 @@ pub async fn act(call: &Call) -> Result<FormOutcome> {
 fn check_report(check: &Check) -> Markup {
     let is_good = check.steps.iter().all(|step| step.good);
     html! {
-        h2 { @if is_good { "The settings work" } @else { "The check failed" } }
+        h2 { @if is_good { "The test succeeded" } @else { "The test failed" } }
         div.scroll { table {
             thead { tr { th { "Step" } th { "Result" } } }
             tbody { @for step in &check.steps { tr {

@@ -39,25 +39,25 @@ pub async fn show(call: &Call) -> Result<PageContent> {
         .filter(|key| is_match(key) && (is_set(key) || !only_set));
     let matching: Vec<&str> = matching.map(AsRef::as_ref).take(MAX_ROWS).collect();
     let main = html! {
-        h1 { "Settings " small { "the same on all nodes" } }
+        h1 { "Settings " small { "system properties, shared by all nodes" } }
         div.tools {
             form action="settings" role="search" {
-                input type="search" name="find" value=(call.query.get("find")) aria-label="Part of a name or description" placeholder="Part of a name or description" autocomplete="off";
-                button { "Find" }
+                input type="search" name="find" value=(call.query.get("find")) aria-label="Name or description" placeholder="Name or description" autocomplete="off";
+                button { "Search" }
             }
             @if only_set { a href="settings?all=yes" { "Show all " (count(all.len(), "setting", "settings")) } }
-            @else { a href="settings" { "Only those that are set" } }
+            @else { a href="settings" { "Show only configured settings" } }
             @if call.may_open("directory") { a href="directory" { "Directory" } }
             @if call.may_send("setting", "set") { a.button.end href="setting" { "New setting" } }
         }
-        @if matching.is_empty() { p.empty { "No setting matches. A new one can have any name." } } @else {
+        @if matching.is_empty() { p.empty { "No setting matches. You can create one with any name." } } @else {
             div.scroll { table {
                 thead { tr { th { "Setting" } th { "Value" } th.less { "Default" } } }
                 tbody { @for key in &matching { (row(call, key)) } }
             } }
         }
         @let services: Vec<_> = state.services.iter().collect();
-        h2 { "Chat services" }
+        h2 { "Group chat services" }
         div.scroll { table {
             thead { tr { th { "Address" } th { "Description" } } }
             tbody { @for (domain, service) in &services { tr {
@@ -165,7 +165,7 @@ pub async fn act(call: &Call) -> Result<FormOutcome> {
             call.service()
                 .set_property(&caller, key, value.to_owned())
                 .await?;
-            let done = FormOutcome::flash(page, format!("{key} is set."));
+            let done = FormOutcome::flash(page, format!("{key} was saved."));
             Ok(match old {
                 Some(old) if !is_hidden => {
                     done.with_undo("Undo", "setting", "set", &[("key", key), ("value", &old)])

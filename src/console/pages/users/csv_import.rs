@@ -73,7 +73,7 @@ pub async fn show(call: &Call) -> Result<PageContent> {
 fn upload_form(call: &Call) -> Markup {
     html! {
         h1 { (TITLE) }
-        p { "Upload a CSV file from a spreadsheet or HR system to preview which users would be created, changed and removed. Nothing is changed yet." }
+        p { "Upload a CSV file from a spreadsheet or HR system to preview which users would be created, changed and removed. No changes have been made yet." }
         p { "The first line names the columns, such as " code { "username" } ", " code { "name" } ", " code { "email" } " and " code { "groups" } "." }
         form.form method="post" action=(PAGE) enctype="multipart/form-data" {
             (call.hidden_fields("send"))
@@ -84,7 +84,7 @@ fn upload_form(call: &Call) -> Markup {
                 }
             }
             label for="most" { "Maximum removals" }
-            input id="most" name="most" value=(call.field_value("most", "")) inputmode="numeric" placeholder="a tenth of all, at least 5" aria-describedby="most-hint";
+            input id="most" name="most" value=(call.field_value("most", "")) inputmode="numeric" placeholder="10% of users, at least 5" aria-describedby="most-hint";
             p.hint id="most-hint" { "If more users are missing, the file is assumed to be incomplete and nothing is changed." }
             label for="encoding" { "Encoding" }
             select id="encoding" name="encoding" {
@@ -110,7 +110,7 @@ fn preview(call: &Call, list: &CsvUpload) -> Markup {
         @if !list.ignored.is_empty() { p { "Ignored columns: " (list.ignored.join(", ")) "." } }
         @if !list.passwords.is_empty() {
             p { "New users without a password in the file get a generated one, which cannot be retrieved later: "
-                a href=(href) download="passwords.csv" { "Save the new passwords" } }
+                a href=(href) download="passwords.csv" { "Download the generated passwords" } }
         }
         div.tools {
             @if !list.preview.changes_nothing() {
@@ -127,7 +127,7 @@ fn preview(call: &Call, list: &CsvUpload) -> Markup {
 fn running(step: &Step) -> Markup {
     match step {
         Step::Running(done) => {
-            html! { p { (count(done.load(Ordering::Relaxed), "user is", "users are")) " done…" } }
+            html! { p { (count(done.load(Ordering::Relaxed), "user", "users")) " processed…" } }
         }
         Step::Finished(done) => html! {
             @match &**done {
@@ -143,7 +143,7 @@ fn running(step: &Step) -> Markup {
 pub async fn act(call: &Call) -> Result<FormOutcome> {
     let (lists, uploader) = (&call.console.csv_imports, &call.viewer.operator.name);
     match (call.form.get("do"), lists.step(uploader)) {
-        (_, Step::Running(_)) => Err(PageError::invalid("An import is running.")),
+        (_, Step::Running(_)) => Err(PageError::invalid("An import is already running.")),
         ("forget", _) => {
             lists.set(uploader, Step::Idle);
             Ok(FormOutcome::flash(PAGE, "The uploaded file was discarded."))
@@ -190,13 +190,16 @@ pub async fn handle_upload(
     call.console
         .csv_imports
         .set(&call.viewer.operator.name, step);
-    Ok(FormOutcome::flash(preview, "Nothing is changed yet."))
+    Ok(FormOutcome::flash(
+        preview,
+        "No changes have been made yet.",
+    ))
 }
 
 async fn read(call: &mut Call, request: &HttpRequest, payload: Payload) -> Result<CsvUpload> {
     call.check_form(PAGE, "send")?;
     if let Step::Running(_) = call.console.csv_imports.step(&call.viewer.operator.name) {
-        return Err(PageError::invalid("An import is running."));
+        return Err(PageError::invalid("An import is already running."));
     }
     let (name, file) = receive(call, request, payload, "list").await?;
     let rules = CsvImportOptions {

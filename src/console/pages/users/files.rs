@@ -138,7 +138,7 @@ pub async fn remove(call: &Call, owner: Option<&Localpart>) -> Result<FormOutcom
             form: (page, "remove-file"),
             cancel_url: link(page, &fields),
             fields: [fields, vec![("file", text)]].concat(),
-            button: "Remove it",
+            button: "Remove",
         };
         return Ok(question.render(call));
     }

@@ -63,7 +63,7 @@ pub async fn show(call: &Call) -> Result<PageContent> {
     let main = html! {
         h1 { (call.value("count", count(users.len(), "user", "users"))) }
         div.tools {
-            (search(call, "users", "Part of a name or email address"))
+            (search(call, "users", "Username, name or email"))
             (listing.new_rows_button())
             a.button href="files" { "Uploaded files" }
             a.button href="quotas" { "Quotas" }
@@ -86,7 +86,7 @@ fn table(call: &Call, users: &Listing<(&Localpart, &Arc<User>)>) -> Markup {
     html! {
         div.scroll { table {
             thead { tr {
-                (users.column(call, "", "username", "Name")) (users.column(call, "", "name", "Full name"))
+                (users.column(call, "", "username", "Username")) (users.column(call, "", "name", "Full name"))
                 (users.column(call, "less", "email", "Email")) th { "State" } (users.column(call, "less", "-creationDate", "Created"))
             } }
             tbody { @for (name, user) in &users.rows {
@@ -136,12 +136,12 @@ pub async fn new(call: &Call) -> Result<PageContent> {
         h1 { "New user" }
         form.form method="post" action="new-user" {
             (call.hidden_fields("create"))
-            label for="username" { "Name" }
+            label for="username" { "Username" }
             input id="username" name="username" value=(call.field_value("username", "")) required autofocus maxlength="64" autocomplete="off" autocapitalize="none" spellcheck="false" aria-describedby="username-hint";
-            p.hint id="username-hint" { "The JID will be name@" (call.service().domain()) "." }
+            p.hint id="username-hint" { "The JID will be username@" (call.service().domain()) "." }
             label for="password" { "Password" }
             input id="password" name="password" type="password" required autocomplete="new-password" aria-describedby=[min_length.map(|_| "password-hint")];
-            @if let Some(min_length) = min_length { p.hint id="password-hint" { "It needs at least " (min_length) " characters." } }
+            @if let Some(min_length) = min_length { p.hint id="password-hint" { "Minimum length: " (min_length) " characters." } }
             label for="name" { "Full name" }
             input id="name" name="name" value=(call.field_value("name", "")) maxlength="100" autocomplete="off";
             label for="email" { "Email" }
@@ -168,6 +168,6 @@ pub async fn create(call: &Call) -> Result<FormOutcome> {
     let name = Localpart::parse(name).map_err(|_| PageError::not_found("user", name))?;
     Ok(FormOutcome::flash(
         link("user", &[("name", &name)]),
-        format!("The user {name} can log in now."),
+        format!("The user {name} was created."),
     ))
 }

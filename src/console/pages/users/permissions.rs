@@ -30,7 +30,7 @@ pub fn may_change(call: &Call, name: &Localpart, user: &User) -> bool {
 pub fn reject_own_account(call: &Call, name: &Localpart, verb: &str) -> Result<()> {
     match *name == call.viewer.operator.name {
         true => Err(PageError::invalid(format!(
-            "You cannot {verb} your own account. Another administrator can."
+            "You cannot {verb} your own account. Ask another administrator."
         ))),
         false => Ok(()),
     }
@@ -47,7 +47,7 @@ pub fn of_user(call: &Call, name: &Localpart, user: &User) -> Markup {
     };
     html! {
         @if is_admin(&call.state, &call.service().jid(name)) {
-            p { (name) " is an administrator and may change everything." }
+            p { (name) " is an administrator with full access." }
             @if let Some(group) = call.state.properties.admin_group_of(&call.service().jid(name)) {
                 p { "To revoke that, remove " (name) " from the group " (call.anchor(&link("group", &[("name", group)]), group)) "." }
             } @else {
@@ -78,7 +78,7 @@ pub async fn act(call: &Call, name: &Localpart) -> Result<FormOutcome> {
     match call.form.get("do") {
         "appoint" => {
             service.set_admin(&caller, name, true).await?;
-            let text = format!("{name} is an administrator and may change everything.");
+            let text = format!("{name} is an administrator with full access.");
             Ok(FormOutcome::flash(page, text).with_undo("Undo", "user", "dismiss", &about))
         }
         "dismiss" => {

@@ -31,7 +31,7 @@ pub async fn show(call: &Call) -> Result<PageContent> {
             h2 { (title(*quota)) (call.anchor(&setting(*quota), html! { "Limit: " (limit_text(call, *quota)) })) }
             @if largest.is_empty() { p.empty { "No account uses this quota." } } @else {
                 div.scroll { table {
-                    thead { tr { th { "User" } th.n { "Used" } th.n { "Share of limit" } } }
+                    thead { tr { th { "User" } th.n { "Used" } th.n { "% of limit" } } }
                     tbody { @for usage in largest { tr {
                         td { a href=(link("user", &[("name", &usage.account), ("tab", TAB)])) { (usage.account) } }
                         td.n { (amount(*quota, usage.used)) }
@@ -47,7 +47,7 @@ pub async fn show(call: &Call) -> Result<PageContent> {
 pub fn of_user(call: &Call, name: &Localpart) -> Markup {
     html! {
         div.scroll { table {
-            thead { tr { th { "Quota" } th.n { "Used" } th.n { "Limit" } th.n { "Share of limit" } } }
+            thead { tr { th { "Quota" } th.n { "Used" } th.n { "Limit" } th.n { "% of limit" } } }
             tbody { @for quota in Quota::ALL {
                 @let usage = call.service().quota_usage(&call.state, name, quota);
                 @let id = quota as u8;
@@ -66,9 +66,9 @@ fn title(quota: Quota) -> &'static str {
     match quota {
         Quota::Rooms => "Rooms",
         Quota::MucBytes => "Room settings and affiliations",
-        Quota::PubSubNodes => "Pubsub nodes",
-        Quota::PubSubBytes => "Pubsub and PEP data",
-        Quota::PubSubAffiliations => "Pubsub affiliations and subscriptions",
+        Quota::PubSubNodes => "PubSub nodes",
+        Quota::PubSubBytes => "PubSub and PEP data",
+        Quota::PubSubAffiliations => "PubSub affiliations and subscriptions",
         Quota::RosterBytes => "Roster",
         Quota::MessageBytes => "Messages sent today",
     }

@@ -15,10 +15,10 @@ use crate::ui::listing::{Fields, Listing, Row};
 
 /// Subscription states and their labels, in the order of the API's numeric values.
 const SUBSCRIPTIONS: [(Subscription, &str); 4] = [
-    (Subscription::None, "neither sees the other"),
-    (Subscription::To, "sees the contact"),
-    (Subscription::From, "is seen by the contact"),
-    (Subscription::Both, "both see each other"),
+    (Subscription::None, "None (no presence is shared)"),
+    (Subscription::To, "To (receives the contact’s presence)"),
+    (Subscription::From, "From (sends presence to the contact)"),
+    (Subscription::Both, "Both (mutual presence)"),
 ];
 
 impl Row for (BareJid, EffectiveContact) {
@@ -66,7 +66,7 @@ pub async fn list(call: &Call, name: &Localpart) -> Markup {
     html! {
         @if listing.rows.is_empty() { p.empty { (name) " has no contacts." } } @else {
             div.scroll { table {
-                thead { tr { (listing.column(call, "", "jid", "Contact")) (listing.column(call, "", "nickname", "Nickname")) th { "Presence" } th { "Groups" } th { span.unseen { "Actions" } } } }
+                thead { tr { (listing.column(call, "", "jid", "Contact")) (listing.column(call, "", "nickname", "Nickname")) th { "Subscription" } th { "Groups" } th { span.unseen { "Actions" } } } }
                 tbody { @for (jid, seen) in &listing.rows {
                     @let fields = about(jid);
                     @let fields = fields.each_ref().map(|(name, value)| (*name, value.as_str()));
@@ -75,7 +75,7 @@ pub async fn list(call: &Call, name: &Localpart) -> Markup {
                         td { (seen.contact.nickname.as_deref().unwrap_or_default()) }
                         td { (presence(seen.contact.subscription)) }
                         td { (seen.contact.groups.join(", ")) }
-                        td { @if seen.shared_groups.is_empty() { (call.action_button("user", "remove-contact", &fields, "Remove")) } @else { "through " (seen.shared_groups.join(", ")) } }
+                        td { @if seen.shared_groups.is_empty() { (call.action_button("user", "remove-contact", &fields, "Remove")) } @else { "shared by " (seen.shared_groups.join(", ")) } }
                     }
                 } }
             } }
@@ -86,7 +86,7 @@ pub async fn list(call: &Call, name: &Localpart) -> Markup {
             input type="hidden" name="tab" value="contacts";
             input type="text" name="jid" value=(call.field_value("jid", "")) aria-label="Contact" placeholder="Contact JID" required maxlength="2047" autocomplete="off" autocapitalize="none";
             input type="text" name="nickname" value=(call.field_value("nickname", "")) aria-label="Nickname" placeholder="Nickname" maxlength="255" autocomplete="off";
-            select name="subscription" aria-label="Presence" {
+            select name="subscription" aria-label="Subscription" {
                 @for (number, (subscription, text)) in SUBSCRIPTIONS.iter().enumerate() {
                     option value=(number) selected[*subscription == Subscription::Both] { (text) }
                 }
@@ -109,7 +109,7 @@ pub async fn add(call: &Call, name: &Localpart) -> Result<FormOutcome> {
         .await?;
     Ok(FormOutcome::flash(
         page(name),
-        format!("{jid} is a contact of {name}."),
+        format!("{jid} was added to the roster of {name}."),
     ))
 }
 
@@ -121,7 +121,7 @@ pub async fn remove(call: &Call, name: &Localpart) -> Result<FormOutcome> {
         .await?;
     Ok(FormOutcome::flash(
         page(name),
-        format!("{text} is no longer a contact of {name}."),
+        format!("{text} was removed from the roster of {name}."),
     ))
 }
 

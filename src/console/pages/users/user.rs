@@ -35,7 +35,7 @@ const TABS: &[Tab] = &[
     ("contacts", "Roster", Area::Rosters),
     ("rooms", "Rooms", Area::Rooms),
     ("vcard", "vCard", Area::Users),
-    (pubsub::TAB, "Published", Area::PubSub),
+    (pubsub::TAB, "PEP", Area::PubSub),
     (files::TAB, "Files", Area::Users),
     (quotas::TAB, "Quotas", Area::Users),
     ("rights", "Permissions", Area::Keys),
@@ -107,7 +107,7 @@ fn profile(call: &Call, name: &Localpart, user: &User) -> Markup {
                 div { dt { "Email" } dd { (mail) } }
             }
             div { dt { "Created" } dd { (time(user.created)) } }
-            div { dt { "Last changed" } dd { (time(user.modified)) } }
+            div { dt { "Last modified" } dd { (time(user.modified)) } }
             @if let Some(at) = call.state.sessions.last_seen(name) { div { dt { "Last online" } dd { (time(at)) } } }
             @if let Some(since) = call.state.lockouts.since(name) {
                 div { dt { "Locked" } dd { (time(since)) ", " (ldap_managed::lock_reason(call, name)) } }
@@ -122,7 +122,7 @@ fn profile(call: &Call, name: &Localpart, user: &User) -> Markup {
             @if may_change && !is_locked { (call.action_button("user", "lock", &about, "Lock")) }
             (call.action_button("sessions", "end-all", &about, "Close all sessions"))
             @if may_change && has_own_avatar { (call.action_button("user", "remove-avatar", &about, "Remove the avatar")) }
-            (call.action_button("export", "export", &about, "Download all data"))
+            (call.action_button("export", "export", &about, "Export personal data"))
             @if may_change && may_delete(call, name) { a.button.end href=(link("user", &[("name", name), ("do", "delete")])) { "Delete…" } }
         }
         @if entry.is_some() { p.quiet { "Name, email and password are managed in the directory." } }
@@ -148,14 +148,14 @@ fn edit_forms(call: &Call, name: &Localpart, user: &User, [full, mail]: [&str; 2
         label for="password" { "New password" }
         input id="password" name="password" type="password" autocomplete="new-password" aria-describedby="password-hint";
         p.hint id="password-hint" {
-            "Leave it empty to keep the old one."
-            @if let Some(min_length) = list::min_password_length(call) { " It needs at least " (min_length) " characters." }
+            "Leave it empty to keep the current password."
+            @if let Some(min_length) = list::min_password_length(call) { " Minimum length: " (min_length) " characters." }
         }
         (call.button("main", "Save"))
     };
     let rename = html! {
         input type="hidden" name="name" value=(name);
-        label for="to" { "New name" }
+        label for="to" { "New username" }
         input id="to" name="to" value=(call.field_value("to", "")) required maxlength="64" autocomplete="off" autocapitalize="none" aria-describedby="to-hint";
         p.hint id="to-hint" { "Groups, rosters and rooms are updated. All sessions are closed." }
         (call.button("", "Rename"))
@@ -179,7 +179,7 @@ fn groups(call: &Call, name: &Localpart) -> Markup {
     let jid = call.service().jid(name);
     let all: Vec<_> = call.state.groups.of(&jid).collect();
     html! {
-        @if all.is_empty() { p.empty { (name) " is in no group." } } @else {
+        @if all.is_empty() { p.empty { (name) " is not a member of any group." } } @else {
             ul { @for group in all { li { a href=(link("group", &[("name", group)])) { (group) } (ldap_managed::group_tag(call, group)) } } }
         }
         (call.form("tools", "user", "join", html! {
@@ -226,10 +226,10 @@ fn rooms(call: &Call, name: &Localpart) -> Markup {
     };
     html! {
         h2 { "Joined rooms" }
-        @if joined.is_empty() { p.empty { (name) " is in no room." } }
+        @if joined.is_empty() { p.empty { (name) " has not joined any rooms." } }
         ul { @for address in joined { li { (link(address)) } } }
         h2 { "Affiliations" }
-        @if all.is_empty() { p.empty { (name) " has no affiliation to a room." } }
+        @if all.is_empty() { p.empty { (name) " has no room affiliations." } }
         ul { @for (address, affiliation) in all { li { (link(address)) " " span.tag { (affiliation.as_str()) } } } }
     }
 }
@@ -282,14 +282,14 @@ pub async fn act(call: &Call) -> Result<FormOutcome> {
         }
         "unlock" => {
             call.service().unlock_user(&caller, name.clone()).await?;
-            let text = format!("{name} can log in again.");
+            let text = format!("{name} was unlocked.");
             Ok(FormOutcome::flash(page, text).with_undo("Lock", "user", "lock", &about))
         }
         "appoint" | "dismiss" | "entrust" | "release" => permissions::act(call, &name).await,
         "edit" => edit(call, &name, page).await,
         "join" => {
             let group = call.form.get("group").to_owned();
-            let text = format!("{name} is in the group {group}.");
+            let text = format!("{name} was added to the group {group}.");
             call.service()
                 .join_groups(&caller, &name, vec![group])
                 .await?;
@@ -304,14 +304,14 @@ pub async fn act(call: &Call) -> Result<FormOutcome> {
             call.service().delete_vcard(&caller, name.clone()).await?;
             Ok(FormOutcome::flash(
                 page,
-                format!("The vCard of {name} is deleted."),
+                format!("The vCard of {name} was deleted."),
             ))
         }
         "remove-avatar" => {
             call.service().remove_avatar(&caller, name.clone()).await?;
             Ok(FormOutcome::flash(
                 page,
-                format!("The avatar of {name} is removed."),
+                format!("The avatar of {name} was removed."),
             ))
         }
         "unpublish" => pubsub::remove_of_user(call, &name).await,
@@ -336,14 +336,14 @@ pub async fn act(call: &Call) -> Result<FormOutcome> {
             permissions::reject_own_account(call, &name, "delete")?;
             if call.form.get("typed").trim() != name.as_str() {
                 return Err(PageError::invalid(format!(
-                    "The name that you typed is not {name}."
+                    "The name you entered does not match {name}."
                 )));
             }
             if !call.form.has("messages") {
                 call.service().delete_user(&caller, name.clone()).await?;
                 return Ok(FormOutcome::flash(
                     "users",
-                    format!("The user {name} is deleted."),
+                    format!("The user {name} was deleted."),
                 ));
             }
             call.check_form("user", "erase")?;
@@ -352,7 +352,7 @@ pub async fn act(call: &Call) -> Result<FormOutcome> {
                 .erase_user(&caller, name.clone(), true, || ());
             let MessageCounts { own, written } = erasure.await?.messages;
             let count = number(own + written);
-            let text = format!("The user {name} is erased, with {count} messages.");
+            let text = format!("The user {name} and {count} messages were erased.");
             Ok(FormOutcome::flash("users", text))
         }
         _ => Err(PageError::unknown_form()),
@@ -372,8 +372,8 @@ async fn edit(call: &Call, name: &Localpart, page: String) -> Result<FormOutcome
         .update_user(&caller, name.clone(), account)
         .await?;
     let text = match password {
-        "" => format!("{name} is saved."),
-        _ => format!("{name} is saved, and has a new password."),
+        "" => format!("{name} was updated."),
+        _ => format!("{name} was updated, and the password was changed."),
     };
     Ok(FormOutcome::flash(page, text))
 }
