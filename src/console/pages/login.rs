@@ -11,15 +11,15 @@ use actix_web::{HttpRequest, HttpResponse};
 use hearth_service::{Caller, Operator, Service, ServiceError};
 use maud::{Markup, html};
 
-use crate::Console;
-use crate::server::cookies::Cookie;
-use crate::server::fields::{Fields, link};
-use crate::server::headers::{html, redirect, response};
-use crate::server::origin;
-use crate::server::request::{Call, VIA};
-use crate::server::router::{Client, error_page};
-use crate::ui::errors::PageError;
-use crate::ui::layout;
+use crate::context::call::{Call, VIA};
+use crate::context::errors::PageError;
+use crate::context::permission::page_permission;
+use crate::http::cookies::Cookie;
+use crate::http::fields::{Fields, link};
+use crate::http::headers::{html, redirect, response};
+use crate::http::origin::{self, Client};
+use crate::state::Console;
+use crate::ui::layout::{self, error_page};
 
 /// The maximum size of the login form, in bytes.
 const MAX_FORM_SIZE: usize = 8 * 1024;
@@ -59,8 +59,8 @@ fn reload_page() -> HttpResponse {
 pub fn show(request: &HttpRequest, client: &Client) -> HttpResponse {
     let query = Fields::parse(request.query_string().as_bytes());
     let message = match query.get("why") {
-        "ended" => Some("Your login has ended."),
-        "out" => Some("You are logged out, on all nodes."),
+        "ended" => Some("Your session has ended."),
+        "out" => Some("You have been logged out on all nodes."),
         _ => None,
     };
     let theme = Cookie::Theme
@@ -84,7 +84,7 @@ fn page(status: StatusCode, theme: &str, to: &str, name: &str, message: Markup) 
                 div role="status" { (message) }
                 form method="post" action="login" {
                     input type="hidden" name="to" value=(to);
-                    label for="name" { "Name" }
+                    label for="name" { "Username" }
                     input id="name" name="name" value=(name) required autocomplete="username" autocapitalize="none" spellcheck="false" autofocus[name.is_empty()];
                     label for="password" { "Password" }
                     input id="password" name="password" type="password" required autocomplete="current-password" autofocus[!name.is_empty()];
@@ -138,7 +138,7 @@ pub async fn submit(
 /// Restricts the redirect after login to console pages, to prevent an open redirect.
 fn safe_redirect_path(to: &str) -> &str {
     let name = to.split('?').next().unwrap_or_default();
-    match super::find(name) {
+    match page_permission(name) {
         Some(_) if !to.is_empty() && !to.contains(['\r', '\n']) => to,
         _ => "./",
     }
@@ -159,7 +159,8 @@ impl Console {
                     PageError::new(StatusCode::TOO_MANY_REQUESTS, text)
                 }
                 None => {
-                    let text = "Wrong name or password, or this user is not an administrator.";
+                    let text =
+                        "Invalid username or password, or this user is not an administrator.";
                     PageError::new(StatusCode::UNAUTHORIZED, text)
                 }
             });

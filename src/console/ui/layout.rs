@@ -1,12 +1,17 @@
 //! The layout shared by all pages: navigation bar, flash messages and footer.
 
+use actix_web::HttpResponse;
+use actix_web::http::StatusCode;
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 
+use super::content::{PageContent, Undo};
 use super::format::{number, time};
+use super::navigation::SECTIONS;
 use crate::assets::{ICON, SCRIPT, STYLE};
-use crate::pages::{PageContent, TABS, Undo};
-use crate::server::fields::link;
-use crate::server::request::{Call, Viewer};
+use crate::context::call::Call;
+use crate::http::fields::link;
+use crate::http::headers::{html, response};
+use crate::state::logins::Viewer;
 
 const FLAME: &str = r#"<svg viewBox="0 0 20 20" fill="none" stroke="currentColor" stroke-width="1.8" stroke-linecap="round" stroke-linejoin="round" aria-hidden="true"><path d="M2.5 17.5v-7L10 3l7.5 7.5v7"/><path d="M10 17.5c-2 0-3.2-1.3-3.2-3 0-2.3 2.2-2.9 2.6-5 2 1 3.8 2.9 3.8 5 0 1.7-1.2 3-3.2 3Z"/></svg>"#;
 
@@ -71,14 +76,14 @@ fn bar(call: &Call, tab: &str) -> Markup {
             (brand())
             nav aria-label="Pages" {
                 ul.pages {
-                    @for (name, title) in TABS.iter().filter(|(name, _)| call.may_open(name)) {
+                    @for (name, title) in SECTIONS.iter().filter(|(name, _)| call.may_open(name)) {
                         @let href = if name.is_empty() { "./" } else { name };
                         li { a href=(href) aria-current=[(*name == tab).then_some("page")] { (title) } }
                     }
                 }
             }
             form.find role="search" action="find" {
-                input type="search" name="q" id="find" autocomplete="off" aria-label="Find a user, room, group, node or setting" placeholder="Find anything   /" value=(call.query.get("q"));
+                input type="search" name="q" id="find" autocomplete="off" aria-label="Search for a user, room, group, node or setting" placeholder="Search   /" value=(call.query.get("q"));
             }
         }
     }
@@ -91,7 +96,7 @@ pub fn quorum_notice(call: &Call) -> Markup {
         @if let Some(since) = quorum_lost_at {
             p.notice.bad { span {
                 b { "This node has had no contact with a quorum since " (time(since)) " UTC." }
-                " It shows its state as of log entry " (number(call.state.index)) ". Nothing can be changed here."
+                " It shows its state as of log entry " (number(call.state.index)) ". It is read-only until the quorum is restored."
             } }
         } @else if let Some(reason) = call.viewer.read_only_reason {
             p.notice { span { (reason) " " a href="login" { "Log in again" } } }
@@ -122,7 +127,7 @@ fn page_footer(call: &Call) -> Markup {
     let own_page = link("user", &[("name", &operator.name)]);
     html! {
         footer {
-            span { "Logged in as " (call.anchor(&own_page, operator.name.as_str())) " at " b { (call.service().deps.host) } }
+            span { "Logged in as " (call.anchor(&own_page, operator.name.as_str())) " on " b { (call.service().deps.host) } }
             span.quiet { "Times are in UTC" }
             span.choices {
                 a href="about" { "About" }
@@ -141,4 +146,12 @@ fn page_footer(call: &Call) -> Markup {
             form method="post" action="logout" { (call.hidden_fields("logout")) button { "Log out" } }
         }
     }
+}
+
+/// A minimal error page that needs no login.
+pub fn error_page(status: StatusCode, text: &str) -> HttpResponse {
+    let body = html! {
+        body.alone { main { (brand()) h1 { (text) } p { a href="./" { "Go to the overview" } } } }
+    };
+    html(response(status), document(text, "", body))
 }

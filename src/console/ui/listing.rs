@@ -9,8 +9,8 @@ use maud::{Markup, html};
 use serde_json::Value;
 use tokio::task::yield_now;
 
-use crate::server::fields::link;
-use crate::server::request::Call;
+use crate::context::call::Call;
+use crate::http::fields::link;
 
 /// Rows per page.
 const PAGE_SIZE: usize = 50;
@@ -206,7 +206,7 @@ pub fn search(call: &Call, page: &str, label: &str) -> Markup {
         form action=(page) role="search" {
             @for (name, value) in others.filter(|(_, value)| !value.is_empty()) { input type="hidden" name=(name) value=(value); }
             input type="search" name=(FIND) value=(call.query.get(FIND)) aria-label=(label) placeholder=(label) autocomplete="off";
-            button { "Find" }
+            button { "Search" }
         }
     }
 }
