@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
-use super::LdapError;
 use super::ber::{self, BOOLEAN, ENUMERATED, INTEGER, Malformed, OCTETS, Reader, SEQUENCE, SET};
 
 const BIND_REQUEST: u8 = 0x60;
@@ -174,7 +173,7 @@ pub fn search(id: u32, search: &SearchRequest, cookie: &[u8]) -> Vec<u8> {
 }
 
 /// Decodes a message into its message id and response.
-pub fn read(bytes: &[u8]) -> Result<(u32, Response), LdapError> {
+pub fn read(bytes: &[u8]) -> Result<(u32, Response), Malformed> {
     let mut message = Reader(Reader(bytes).take(SEQUENCE)?);
     let id = message.number(INTEGER)?;
     let (tag, operation) = message.next_element()?.ok_or(Malformed)?;
@@ -192,7 +191,7 @@ pub fn read(bytes: &[u8]) -> Result<(u32, Response), LdapError> {
             },
             cookie: cookie(message)?,
         },
-        _ => return Err(LdapError::Malformed),
+        _ => return Err(Malformed),
     };
     Ok((id, response))
 }

@@ -12,7 +12,7 @@
 //! account_data, privacy   PubSub nodes, documents and privacy lists of accounts
 //! merge                   emits messages in chronological order, without duplicates
 //! spool, scratch          external merge sort and temporary files
-//! parts                   the parts of an import that can be selected or skipped
+//! parts, api_access       the parts of an import that can be selected or skipped
 //! report, problem         the migration report; errors in reading a dump
 //! encoding_check          detects text that was decoded with the wrong character encoding
 //! submission              sends import lines to a cluster in batches
@@ -23,6 +23,7 @@
 //! `hearth_service::import` turns the import lines into commands.
 
 mod account_data;
+mod api_access;
 pub mod csv_users;
 mod encoding_check;
 mod hsqldb;

@@ -5,6 +5,8 @@
 //! ```text
 //! routes        every path, with its methods, bodies and handlers
 //! server        runs each request through the same checks, then calls its handler
+//! auth          authenticates callers
+//! meter         the request counts and latencies of one endpoint
 //! request       the request that a handler receives, and the response that it returns
 //! handlers      one module for each resource
 //! entities      bodies that exist in XML and JSON, byte-compatible with Openfire
@@ -13,9 +15,11 @@
 //! userservice   the legacy User Service
 //! ```
 
+mod auth;
 mod bodies;
 pub mod entities;
 pub mod handlers;
+mod meter;
 mod openapi;
 pub mod request;
 pub mod routes;

@@ -5,7 +5,8 @@ use std::borrow::Cow;
 use std::collections::BTreeSet;
 
 use hearth_base::scopes::Area;
-use hearth_service::properties::registry::{Kind, REGISTRY, Registered};
+use hearth_service::properties::property::Kind;
+use hearth_service::properties::registry::{REGISTRY, Registered};
 use hearth_service::properties::{
     displayed_stored_value, displayed_value, invalid_values, is_masked, keys,
 };

@@ -26,7 +26,6 @@ use std::path::Path;
 use hearth_base::jid::{Domain, Localpart};
 use hearth_service::import::line::Line;
 use nodes::Published;
-pub use settings::API_ACCESS_PROPERTIES;
 
 use super::account_data::{self, AccountData, Documents};
 use super::encoding_check::MojibakeDetector;

@@ -8,6 +8,7 @@ use hearth_state::properties::{ADMIN_GROUP, ADMINS, MAX_KEY_CHARS, MAX_VALUE_CHA
 
 use super::Openfire;
 use crate::Part;
+use crate::api_access::API_ACCESS_PROPERTIES;
 use crate::passwords::SecretDecryptor;
 use crate::report::Remedy;
 use crate::row::Row;
@@ -40,13 +41,6 @@ const INTERNAL_PREFIXES: [&str; 26] = [
     "xmpp.fqdn",
     "xmpp.muc.masterkey",
     "sasl.scram-sha-1.server-secret",
-];
-/// The properties that control access to the REST API.
-pub const API_ACCESS_PROPERTIES: [&str; 4] = [
-    "plugin.restapi.secret",
-    "plugin.restapi.httpAuth",
-    "plugin.restapi.allowedIPs",
-    "plugin.restapi.enabled",
 ];
 /// The prefix of the LDAP properties.
 const DIRECTORY: &str = "ldap.";

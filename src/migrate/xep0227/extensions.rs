@@ -6,8 +6,8 @@ use hearth_service::import::line::Line;
 use hearth_xml::Element;
 
 use crate::Options;
+use crate::api_access::API_ACCESS_PROPERTIES;
 use crate::merge::MessageDigest;
-use crate::openfire::API_ACCESS_PROPERTIES;
 use crate::report::Report;
 
 /// The records that are small enough to keep in memory.

@@ -1,74 +1,47 @@
 //! The XML and JSON entities of the REST API, byte-compatible with Openfire.
 //!
-//! Each kind of entity has a file, and is described once (see `describe.rs`).
+//! ```text
+//! definitions   the entities, one module per resource
+//! codec         derives their XML, JSON and OpenAPI schemas from the definitions
+//! ```
 
 use serde_json::Value;
 
-mod date;
-mod describe;
-mod encoding;
-mod entity;
-mod escape;
-mod field;
-mod field_spec;
-mod json;
-mod list;
-mod read;
-mod row;
-mod schema;
-mod secret;
-mod shape;
-mod streaming;
-mod xml;
-
-mod affiliations;
-mod audit;
-mod error;
-mod files;
-mod groups;
-mod invitations;
-mod messages;
-mod nodes;
-mod occupants;
-mod properties;
-mod pubsub;
-mod quotas;
-mod rooms;
-mod rosters;
-mod services;
-mod sessions;
-mod users;
-pub mod vcard;
-
+mod codec;
+mod definitions;
 #[cfg(test)]
 mod tests;
 
-pub use affiliations::{Admins, AffiliationList, Members, Outcasts, Owners};
-pub use audit::{AuditEntry, AuditLog};
-pub use date::Date;
-pub use encoding::{format_of, json as json_text};
-pub use entity::{Entity, Format, Readable, encode};
-pub use error::ErrorBody;
-pub use files::{UploadedFile, UploadedFiles};
-pub use groups::{Group, Groups, SharedGroup, SharedGroups};
-pub use invitations::{Invitation, Invitations};
-pub use list::Item;
-pub use messages::{Message, UnreadMessages};
-pub use nodes::{ClusterNode, ClusterNodes, Clustering};
-pub use occupants::{Occupant, Occupants, Participant, Participants, RoomMessage, RoomMessages};
-pub use properties::{Properties, Property};
-pub use pubsub::{PubSubItem, PubSubItems, PubSubNode, PubSubNodes};
-pub use quotas::{QuotaUsage, QuotaUsages};
-pub use read::{BadBody, Limits};
-pub use rooms::{ChatRoom, ChatRooms, RoomResult, RoomResults};
-pub use rosters::{Roster, RosterItem};
-pub use row::{Layout, Row, RowEncoder};
-pub use schema::reference;
-pub use secret::Secret;
-pub use services::{ChatService, ChatServices};
-pub use sessions::{Session, Sessions, SessionsCount};
-pub use streaming::{List, ListWriter};
-pub use users::{NewUsers, People, Person, User, UserGroups, Users};
+pub use codec::date::Date;
+pub use codec::encoding::{format_of, json as json_text};
+pub use codec::entity::{Entity, Readable, encode};
+pub use codec::format::Format;
+pub use codec::list::Item;
+pub use codec::read::{BadBody, Limits};
+pub use codec::row::{Layout, Row, RowEncoder};
+pub use codec::schema::reference;
+pub use codec::secret::Secret;
+pub use codec::streaming::{List, ListWriter};
+pub use definitions::affiliations::{Admins, AffiliationList, Members, Outcasts, Owners};
+pub use definitions::audit::{AuditEntry, AuditLog};
+pub use definitions::error::ErrorBody;
+pub use definitions::files::{UploadedFile, UploadedFiles};
+pub use definitions::groups::{Group, Groups, SharedGroup, SharedGroups};
+pub use definitions::invitations::{Invitation, Invitations};
+pub use definitions::messages::{Message, UnreadMessages};
+pub use definitions::nodes::{ClusterNode, ClusterNodes, Clustering};
+pub use definitions::occupants::{
+    Occupant, Occupants, Participant, Participants, RoomMessage, RoomMessages,
+};
+pub use definitions::properties::{Properties, Property};
+pub use definitions::pubsub::{PubSubItem, PubSubItems, PubSubNode, PubSubNodes};
+pub use definitions::quotas::{QuotaUsage, QuotaUsages};
+pub use definitions::rooms::{ChatRoom, ChatRooms, RoomResult, RoomResults};
+pub use definitions::rosters::{Roster, RosterItem};
+pub use definitions::services::{ChatService, ChatServices};
+pub use definitions::sessions::{Session, Sessions, SessionsCount};
+pub use definitions::users::{NewUsers, People, Person, User, UserGroups, Users};
+pub use definitions::vcard;
 
 /// Schemas by name.
 type Schemas = Vec<(&'static str, Value)>;

@@ -9,7 +9,6 @@ use hearth_service::{Invalid, ServiceError};
 use hearth_state::Refusal;
 use hearth_state::keys::Key;
 use hearth_state::permissions::{Permissions, Rate};
-use serde::de::DeserializeOwned;
 
 use super::permissions;
 use crate::bodies::DateTime;
@@ -17,7 +16,6 @@ use crate::bodies::keys::{
     ApiKey, ApiKeyRequest, ApiKeySecret, ApiKeys, RateLimit, SecretRotation,
 };
 use crate::bodies::permissions::Grant;
-use crate::entities::json_text;
 use crate::request::error::{ApiError, Result, map};
 use crate::request::{Call, DONE, Response};
 
@@ -52,7 +50,7 @@ pub async fn get_self(call: Call) -> Result<Response> {
 
 /// `POST /hearth/v1/keys`
 pub async fn create(call: Call) -> Result<Response> {
-    let body: ApiKeyRequest = read_json(&call)?;
+    let body: ApiKeyRequest = call.read_json()?;
     let name = body.name.clone().unwrap_or_default();
     let permissions = requested_permissions(body, &name)?;
     let created = call.service.create_key(&call.caller, &name, permissions);
@@ -65,7 +63,7 @@ pub async fn create(call: Call) -> Result<Response> {
 
 /// `PUT /hearth/v1/keys/{name}`
 pub async fn update(call: Call) -> Result<Response> {
-    let (body, name): (ApiKeyRequest, _) = (read_json(&call)?, call.param(0));
+    let (body, name): (ApiKeyRequest, _) = (call.read_json()?, call.param(0));
     if body.name.as_deref().is_some_and(|other| other != name) {
         return Err(ApiError::illegal("A key keeps its name", name));
     }
@@ -95,7 +93,7 @@ pub async fn delete(call: Call) -> Result<Response> {
 
 /// `POST /hearth/v1/keys/{name}/rotate`
 pub async fn rotate(call: Call) -> Result<Response> {
-    let (SecretRotation { overlap }, name) = (read_json(&call)?, call.param(0));
+    let (SecretRotation { overlap }, name) = (call.read_json()?, call.param(0));
     let overlap = Duration::from_secs(overlap);
     let rotated = call.service.rotate_key(&call.caller, name, overlap).await;
     let secret = rotated.map_err(|error| api_error(error, name))?;
@@ -103,17 +101,6 @@ pub async fn rotate(call: Call) -> Result<Response> {
         StatusCode::OK,
         &secret_entity(name, &secret),
     ))
-}
-
-/// # Errors
-/// 400 if the body is not valid JSON for `T`.
-pub fn read_json<T: DeserializeOwned>(call: &Call) -> Result<T> {
-    let bad = |error: String| {
-        let message = format!("Could not parse the request body: {error}");
-        ApiError::illegal(message, &call.path)
-    };
-    let text = json_text(&call.body).map_err(|error| bad(error.to_string()))?;
-    serde_json::from_str(&text).map_err(|error| bad(error.to_string()))
 }
 
 fn requested_permissions(body: ApiKeyRequest, name: &str) -> Result<Permissions> {

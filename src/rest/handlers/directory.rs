@@ -6,7 +6,6 @@ use std::time::Duration;
 use actix_web::http::StatusCode;
 use tokio::time::timeout;
 
-use super::api_keys::read_json;
 use crate::bodies::directory::{DirectoryCheck, DirectoryLogin};
 use crate::request::error::Result;
 use crate::request::{Call, Response};
@@ -18,7 +17,7 @@ const DEADLINE_EXTENSION_INTERVAL: Duration = Duration::from_secs(5);
 pub async fn check(call: Call) -> Result<Response> {
     let login: Option<DirectoryLogin> = match call.body.is_empty() {
         true => None,
-        false => read_json(&call)?,
+        false => call.read_json()?,
     };
     let login = login.map(|login| (login.username, login.password));
     let check = call.service.check_directory(&call.caller, login).await?;

@@ -7,7 +7,6 @@ use hearth_service::{Invalid, ServiceError};
 use hearth_state::permissions::Permissions;
 use serde_json::Value;
 
-use super::api_keys;
 use super::users::{local_user, not_found, unknown_user};
 use crate::bodies::permissions::{Grant, PermissionsList, PermissionsRequest, UserPermissions};
 use crate::request::error::{ApiError, Result, map};
@@ -34,8 +33,7 @@ pub async fn list(call: Call) -> Result<Response> {
 
 /// `PUT /hearth/v1/users/{username}/rights`
 pub async fn grant(call: Call) -> Result<Response> {
-    let (body, raw_username): (PermissionsRequest, _) =
-        (api_keys::read_json(&call)?, call.param(0));
+    let (body, raw_username): (PermissionsRequest, _) = (call.read_json()?, call.param(0));
     let (name, caller) = (local_user(&call, unknown_user)?, &call.caller);
     let done = if !body.administrator {
         let permissions = parse(&body.scopes, &body.expires, &body.addresses, raw_username)?;

@@ -9,7 +9,6 @@ use hearth_service::{Invalid, Service, ServiceError};
 use hearth_state::webhooks::{Authorization, Settings, Webhook};
 use hearth_state::{Refusal, State};
 
-use super::api_keys::read_json;
 use super::feed::{kinds, position};
 use crate::bodies::DateTime;
 use crate::bodies::keys::SecretRotation;
@@ -40,7 +39,7 @@ pub async fn get(call: Call) -> Result<Response> {
 
 /// `POST /hearth/v1/webhooks`
 pub async fn create(call: Call) -> Result<Response> {
-    let body: WebhookRequest = read_json(&call)?;
+    let body: WebhookRequest = call.read_json()?;
     let (settings, after) = (settings(&body)?, position(&body.after)?);
     let created = call.service.create_webhook(&call.caller, settings, after);
     let (id, secret) = created.await.map_err(|error| map_error(error, &call))?;
@@ -53,7 +52,7 @@ pub async fn create(call: Call) -> Result<Response> {
 
 /// `PUT /hearth/v1/webhooks/{webhook}`
 pub async fn update(call: Call) -> Result<Response> {
-    let (id, body): (_, WebhookRequest) = (id(&call)?, read_json(&call)?);
+    let (id, body): (_, WebhookRequest) = (id(&call)?, call.read_json()?);
     let (settings, after) = (settings(&body)?, position(&body.after)?);
     let updated = call
         .service
@@ -71,7 +70,7 @@ pub async fn delete(call: Call) -> Result<Response> {
 
 /// `POST /hearth/v1/webhooks/{webhook}/rotate`
 pub async fn rotate(call: Call) -> Result<Response> {
-    let (id, SecretRotation { overlap }) = (id(&call)?, read_json(&call)?);
+    let (id, SecretRotation { overlap }) = (id(&call)?, call.read_json()?);
     let overlap = Duration::from_secs(overlap);
     let rotated = call.service.rotate_webhook(&call.caller, id, overlap).await;
     let secret = rotated.map_err(|error| map_error(error, &call))?;

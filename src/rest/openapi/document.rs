@@ -1,57 +1,35 @@
 //! Builds an OpenAPI document from the routing tables, the entity descriptions and the reference
 //! texts.
 
-use std::collections::{BTreeSet, HashMap};
+use std::collections::BTreeSet;
 
 use serde_json::{Map, Value, json};
 
+use super::context::Context;
 use super::operation::operation;
-use super::reference::{Text, texts};
-use super::schemas::Schemas;
-use super::{headers, userservice};
+use super::{headers, security, userservice};
+use crate::auth::Kinds;
 use crate::entities::{self, Admins, Entity, Members, Outcasts, Owners};
 use crate::routes::{Base, Route};
-use crate::server::auth::Kinds;
 
 /// Client generators for Java, Python and other languages support this version, and few support a
 /// newer one.
 const VERSION: &str = "3.0.3";
-/// The names of the security schemes.
-pub const BASIC: &str = "AdminAccount";
-pub const SECRET: &str = "SecretKey";
 
-/// The inputs of one document: the API, its credential types and its reference texts.
+/// Builds the document of one API.
 pub struct DocumentBuilder {
-    pub base: Base,
-    /// The credentials that are accepted.
-    pub kinds: Kinds,
-    /// The schemas of the JSON bodies that operations have referred to so far.
-    pub schemas: Schemas,
-    texts: HashMap<&'static str, Text>,
+    context: Context,
 }
 
 impl DocumentBuilder {
     pub fn new(base: Base, kinds: Kinds) -> Self {
-        Self {
-            base,
-            kinds,
-            schemas: Schemas::new(),
-            texts: texts(base),
-        }
-    }
-
-    /// What the reference says under a heading.
-    pub fn text(&self, heading: &str) -> Option<&Text> {
-        self.texts.get(heading)
-    }
-
-    pub fn about(&self, heading: &str) -> &str {
-        self.text(heading).map_or("", |text| &text.about)
+        let context = Context::new(base, kinds);
+        Self { context }
     }
 
     /// The title, the server URL, and the prefix of all paths.
     const fn names(&self) -> [&'static str; 3] {
-        match self.base {
+        match self.context.base {
             // Clients generated from Openfire's document expect this server URL.
             Base::Openfire => ["Openfire REST API", "/plugins", "/restapi/v1"],
             Base::Hearth => ["Hearth API", "/hearth/v1", ""],
@@ -60,7 +38,7 @@ impl DocumentBuilder {
 
     /// The document does not describe itself.
     fn routes(&self) -> impl Iterator<Item = &'static Route> + use<> {
-        let routes = self.base.routes();
+        let routes = self.context.base.routes();
         routes.filter(|route| !route.path.starts_with("/openapi."))
     }
 
@@ -72,7 +50,7 @@ impl DocumentBuilder {
             "info": {
                 "title": title,
                 "version": hearth_base::version::VERSION,
-                "description": self.about(&format!("# {title}")),
+                "description": self.context.about(&format!("# {title}")),
             },
             "servers": [{ "url": server }],
             "tags": self.tags(),
@@ -80,7 +58,7 @@ impl DocumentBuilder {
             "components": {
                 "schemas": self.components(),
                 "headers": headers::components(),
-                "securitySchemes": schemes(self.kinds),
+                "securitySchemes": security::schemes(self.context.kinds),
             },
         })
     }
@@ -89,9 +67,10 @@ impl DocumentBuilder {
         let endpoints = self.routes().flat_map(|route| route.endpoints);
         let headings: BTreeSet<&str> = endpoints
             .map(|endpoint| endpoint.section.heading)
-            .chain((self.base == Base::Openfire).then_some(userservice::TAG))
+            .chain((self.context.base == Base::Openfire).then_some(userservice::TAG))
             .collect();
-        let tag = |name| json!({ "name": name, "description": self.about(&format!("# {name}")) });
+        let tag =
+            |name| json!({ "name": name, "description": self.context.about(&format!("# {name}")) });
         headings.into_iter().map(tag).collect()
     }
 
@@ -100,23 +79,23 @@ impl DocumentBuilder {
         let operations = |route: &'static Route| {
             let operations = route.endpoints.iter().map(|endpoint| {
                 let method = endpoint.method.as_str().to_lowercase();
-                (method, operation(self, route, endpoint))
+                (method, operation(&self.context, route, endpoint))
             });
             let operations: Map<_, _> = operations.collect();
             (format!("{prefix}{}", route.path), operations.into())
         };
-        let old = (self.base == Base::Openfire).then(|| userservice::path(self));
+        let old = (self.context.base == Base::Openfire).then(|| userservice::path(&self.context));
         self.routes().map(operations).chain(old).collect()
     }
 
     fn components(&self) -> Map<String, Value> {
-        let schemas = match self.base {
+        let schemas = match self.context.base {
             Base::Openfire => entities::schemas(),
             Base::Hearth => entities::own_schemas(),
         };
         let described = |(name, schema)| (str::to_owned(name), self.described(name, schema));
         let entities = schemas.into_iter().map(described);
-        entities.chain(self.schemas.take()).collect()
+        entities.chain(self.context.schemas.take()).collect()
     }
 
     /// Adds the reference text and the field examples to a schema.
@@ -127,7 +106,7 @@ impl DocumentBuilder {
         if name == Members::NAME {
             add_other_affiliations(&mut schema);
         }
-        let Some(text) = self.text(&format!("## {name}")) else {
+        let Some(text) = self.context.text(&format!("## {name}")) else {
             return schema;
         };
         let what = schema["description"].as_str().unwrap_or_default();
@@ -152,24 +131,4 @@ fn add_other_affiliations(members: &mut Value) {
             members["properties"][name] = field.clone();
         }
     }
-}
-
-fn schemes(kinds: Kinds) -> Value {
-    let mut schemes = json!({});
-    if kinds != Kinds::Secret {
-        schemes[BASIC] = json!({
-            "type": "http",
-            "scheme": "basic",
-            "description": "Name and password of an administrator; or any name, and an API key as the password",
-        });
-    }
-    if kinds != Kinds::Basic {
-        schemes[SECRET] = json!({
-            "type": "apiKey",
-            "in": "header",
-            "name": "Authorization",
-            "description": "The shared secret, or an API key",
-        });
-    }
-    schemes
 }

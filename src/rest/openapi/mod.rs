@@ -3,6 +3,7 @@
 
 mod callback;
 mod content;
+mod context;
 mod document;
 mod headers;
 mod operation;
@@ -10,6 +11,7 @@ mod page;
 mod parts;
 mod reference;
 mod schemas;
+mod security;
 #[cfg(test)]
 mod tests;
 mod userservice;
@@ -25,7 +27,7 @@ pub use page::{DOCS, File, file};
 use super::request::error::Result;
 use super::request::{Call, Response};
 use super::routes::Base;
-use super::server::auth::{Kinds, accepted_kinds};
+use crate::auth::{Kinds, accepted_kinds};
 
 /// A document as JSON and as YAML.
 struct RenderedDocument {

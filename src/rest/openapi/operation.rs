@@ -6,15 +6,14 @@ use std::collections::BTreeSet;
 use actix_web::http::Method;
 use serde_json::{Map, Value, json};
 
-use super::document::{BASIC, DocumentBuilder, SECRET};
+use super::context::Context;
 use super::parts::{path_parameter, query_parameter, reason};
 use super::reference::Text;
-use super::{callback, content, headers};
+use super::{callback, content, headers, security};
 use crate::routes::{Access, Endpoint, RequestKind, ResponseKind, Route};
-use crate::server::auth::Kinds;
 
-pub fn operation(builder: &DocumentBuilder, route: &Route, endpoint: &Endpoint) -> Value {
-    let text = builder.text(&format!("## {} {}", endpoint.method, route.path));
+pub fn operation(context: &Context, route: &Route, endpoint: &Endpoint) -> Value {
+    let text = context.text(&format!("## {} {}", endpoint.method, route.path));
     let scope = endpoint
         .scope()
         .filter(|_| endpoint.access == Access::Admin);
@@ -34,10 +33,10 @@ pub fn operation(builder: &DocumentBuilder, route: &Route, endpoint: &Endpoint) 
         "description": about.collect::<Vec<_>>().join("\n\n"),
         "operationId": id(route, endpoint),
         "parameters": parameters,
-        "responses": responses(builder, route, endpoint, text),
-        "security": security(endpoint.access, builder.kinds),
+        "responses": responses(context, route, endpoint, text),
+        "security": security::requirements(endpoint.access, context.kinds),
     });
-    if let Some(content) = content::request(&builder.schemas, endpoint.takes, text) {
+    if let Some(content) = content::request(&context.schemas, endpoint.takes, text) {
         let is_optional = matches!(
             endpoint.takes,
             RequestKind::Json {
@@ -48,7 +47,7 @@ pub fn operation(builder: &DocumentBuilder, route: &Route, endpoint: &Endpoint) 
         operation["requestBody"] = json!({ "required": !is_optional, "content": content });
     }
     if route.path == "/webhooks" && endpoint.method == Method::POST {
-        operation["callbacks"] = callback::delivery(&builder.schemas);
+        operation["callbacks"] = callback::delivery(&context.schemas);
     }
     operation
 }
@@ -76,17 +75,8 @@ fn path_parameters(route: &Route) -> impl Iterator<Item = Value> {
     names.map(path_parameter)
 }
 
-fn security(access: Access, kinds: Kinds) -> Value {
-    match (access, kinds) {
-        (Access::Public | Access::Document, _) => json!([]),
-        (Access::Admin, Kinds::Basic) => json!([{ BASIC: [] }]),
-        (Access::Admin, Kinds::Secret) => json!([{ SECRET: [] }]),
-        (Access::Admin, Kinds::Both | Kinds::None) => json!([{ BASIC: [] }, { SECRET: [] }]),
-    }
-}
-
 fn responses(
-    builder: &DocumentBuilder,
+    context: &Context,
     route: &Route,
     endpoint: &Endpoint,
     text: Option<&Text>,
@@ -103,7 +93,7 @@ fn responses(
         }
         responses.insert(status.to_string(), response);
     };
-    let success = content::success(&builder.schemas, endpoint.gives);
+    let success = content::success(&context.schemas, endpoint.gives);
     add(endpoint.success, reason(endpoint.success), success);
     if matches!(endpoint.gives, ResponseKind::Vcard) {
         add(204, "The user has no vCard", None);
@@ -111,7 +101,7 @@ fn responses(
     if endpoint.is_read() && headers::is_conditional(route, endpoint) {
         add(304, reason(304), None);
     }
-    let section = builder.text(&format!("# {}", endpoint.section.heading));
+    let section = context.text(&format!("# {}", endpoint.section.heading));
     for status in error_statuses(route, endpoint) {
         let errors = |text: &'_ Text| text.errors.get(&status).cloned();
         let errors = text.and_then(errors).or_else(|| section.and_then(errors));
@@ -119,7 +109,7 @@ fn responses(
             Some(errors) => format!("{}\n{errors}", reason(status)),
             None => reason(status).to_owned(),
         };
-        let content = content::error(&builder.schemas, endpoint.gives, status);
+        let content = content::error(&context.schemas, endpoint.gives, status);
         add(status, &description, Some(content));
     }
     responses

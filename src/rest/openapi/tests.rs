@@ -107,15 +107,15 @@ fn no_heading_of_the_reference_is_repeated() {
 /// Otherwise one schema would replace the other, or get a number that depends on the order of routes.
 #[test]
 fn no_two_schemas_have_the_same_name() {
-    let builder = DocumentBuilder::new(Base::Hearth, Kinds::Both);
+    let context = context::Context::new(Base::Hearth, Kinds::Both);
     for route in routes(Base::Hearth) {
         for endpoint in route.endpoints {
-            operation::operation(&builder, route, endpoint);
+            operation::operation(&context, route, endpoint);
         }
     }
     let entities = crate::entities::own_schemas().into_iter();
     let mut seen: BTreeSet<String> = entities.map(|(name, _)| name.to_owned()).collect();
-    for (name, _) in builder.schemas.take() {
+    for (name, _) in context.schemas.take() {
         assert!(!name.ends_with(|c: char| c.is_ascii_digit()), "{name}");
         assert!(seen.insert(name.clone()), "{name}");
     }

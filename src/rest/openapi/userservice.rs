@@ -3,7 +3,7 @@
 
 use serde_json::{Map, Value, json};
 
-use super::document::DocumentBuilder;
+use super::context::Context;
 use super::headers;
 use super::parts::{query_parameter, reason};
 use crate::routes::Parameter;
@@ -23,8 +23,8 @@ const PARAMETERS: [(&str, &str); 8] = [
 ];
 
 /// Its path with the operations.
-pub fn path(subject: &DocumentBuilder) -> (String, Value) {
-    let about = subject.about("## GET /userservice");
+pub fn path(context: &Context) -> (String, Value) {
+    let about = context.about("## GET /userservice");
     let operations = json!({ "get": operation("get", about), "post": operation("post", about) });
     ("/restapi/v1/userservice".to_owned(), operations)
 }

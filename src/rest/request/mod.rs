@@ -1,6 +1,7 @@
 //! The request that a handler receives ([`Call`]), and the response that it returns.
 
 mod deadline;
+pub mod dry_run;
 pub mod error;
 mod json_rows;
 pub mod listing;
@@ -9,6 +10,7 @@ pub mod path;
 pub mod rows;
 
 use std::cell::{Cell, RefCell};
+use std::fmt::Display;
 use std::rc::Rc;
 use std::sync::Arc;
 
@@ -25,6 +27,7 @@ use hearth_state::State;
 use path::Query;
 use rows::{PageRange, Rows};
 use serde::Serialize;
+use serde::de::DeserializeOwned;
 use serde_json::json;
 
 use super::entities::{self, BadBody, Entity, Format, Limits, Readable};
@@ -110,11 +113,21 @@ impl Call {
         let Some(format) = self.content else {
             return Ok(None);
         };
-        let bad = |error| {
-            let message = format!("Could not parse the request body: {error}");
-            ApiError::illegal(message, &self.path)
-        };
-        decode(&self.body, format, &self.limits()).map_err(bad)
+        decode(&self.body, format, &self.limits()).map_err(|error| self.bad_body(&error))
+    }
+
+    /// Reads a body that exists only in JSON.
+    ///
+    /// # Errors
+    /// 400 if the body is not valid JSON for `T`.
+    pub fn read_json<T: DeserializeOwned>(&self) -> Result<T> {
+        let text = entities::json_text(&self.body).map_err(|error| self.bad_body(&error))?;
+        serde_json::from_str(&text).map_err(|error| self.bad_body(&error))
+    }
+
+    fn bad_body(&self, error: &dyn Display) -> ApiError {
+        let message = format!("Could not parse the request body: {error}");
+        ApiError::illegal(message, &self.path)
     }
 
     pub fn limits(&self) -> Limits {

@@ -8,6 +8,7 @@ use schemars::JsonSchema;
 
 use crate::bodies::JsonType;
 use crate::entities::Entity;
+use crate::request::dry_run::DRY_RUN;
 use crate::request::error::Result;
 use crate::request::{Call, Response};
 
@@ -90,8 +91,6 @@ impl Parameter {
     }
 }
 
-/// The query parameter of all writes that support a dry run.
-pub const DRY_RUN: &str = "dryRun";
 pub const DRY_RUN_PARAMETER: Parameter = boolean(
     DRY_RUN,
     "Dry run: return the response that the request would get, without changing anything",

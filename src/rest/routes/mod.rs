@@ -21,8 +21,8 @@ mod system;
 mod users;
 
 pub use endpoint::{
-    Access, DRY_RUN, DRY_RUN_PARAMETER, Endpoint, PAGE_LIMIT_MAX, Parameter, RequestKind,
-    ResponseKind, Section,
+    Access, DRY_RUN_PARAMETER, Endpoint, PAGE_LIMIT_MAX, Parameter, RequestKind, ResponseKind,
+    Section,
 };
 pub use find::{find, is_below_public};
 

@@ -8,12 +8,11 @@ use serde_json::Value;
 
 use super::conditions::Conditions;
 use super::dispatch::{Request, Target, dispatch, too_large};
-use super::dry_run;
 use crate::bodies::jobs::JobLineFields;
 use crate::entities::Format;
-use crate::request::Call;
 use crate::request::error::{ApiError, Result};
 use crate::request::path::Query;
+use crate::request::{Call, dry_run};
 use crate::routes::{Base, Endpoint, RequestKind, ResponseKind};
 
 pub struct JobLine {

@@ -14,9 +14,9 @@ use hearth_base::telemetry::metrics::{CONTENT_TYPE, Page};
 use hearth_http::{Connections, HttpService, Settings};
 use hearth_service::Service;
 
-use super::auth::{allows_address, client_address};
 use super::request_metrics;
 use super::respond::{RequestInfo, error_response};
+use crate::auth::{allows_address, client_address};
 use crate::request::error::ApiError;
 
 const PATH: &str = "/metrics";

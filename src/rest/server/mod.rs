@@ -1,6 +1,5 @@
 //! The HTTP server of the REST API, and the checks that a request passes before its handler.
 
-pub mod auth;
 mod conditions;
 mod dispatch;
 mod docs;

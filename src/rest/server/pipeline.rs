@@ -14,11 +14,11 @@ use hearth_http::HttpService;
 use hearth_http::reading::{self, BodyError};
 use hearth_service::{Caller, IdempotencyKey, Service};
 
-use super::auth::{self, Identity, allows_address, authenticate, client_address};
 use super::conditions::Conditions;
 use super::dispatch::{Request, Target, dispatch, too_large};
 use super::respond::{RequestInfo, error_response, respond, with_headers};
 use super::{idempotency, position, request_metrics};
+use crate::auth::{self, Identity, allows_address, authenticate, client_address};
 use crate::entities::Format;
 use crate::request::EventStreamRequest;
 use crate::request::error::{ApiError, Result};

@@ -4,22 +4,13 @@
 
 use std::collections::HashMap;
 use std::sync::LazyLock;
-use std::time::Instant;
 
-use actix_web::HttpResponse;
 use actix_web::http::Method;
-use hearth_base::telemetry::metrics::{Counter, Histogram, Page};
+use hearth_base::telemetry::metrics::Page;
 
-use crate::openapi;
+use crate::meter::{Meter, OTHER};
 use crate::routes::{Base, Route};
-
-/// The statuses that have their own label.
-const STATUSES: [u16; 22] = [
-    200, 201, 204, 302, 304, 400, 401, 403, 404, 405, 406, 408, 409, 412, 413, 415, 422, 428, 429,
-    500, 502, 503,
-];
-/// The label of other statuses and methods.
-const OTHER: &str = "other";
+use crate::{openapi, userservice};
 
 /// The meters of every route: one per method, and a last one for all other methods.
 static ROUTE_METERS: LazyLock<HashMap<(Base, &'static str), Vec<Meter>>> = LazyLock::new(|| {
@@ -32,58 +23,6 @@ static ROUTE_METERS: LazyLock<HashMap<(Base, &'static str), Vec<Meter>>> = LazyL
 /// Requests that match no route.
 pub static UNMATCHED: LazyLock<Meter> = LazyLock::new(|| Meter::new("none".into(), OTHER));
 pub static DOCS: LazyLock<Meter> = LazyLock::new(|| Meter::new(openapi::DOCS.into(), "GET"));
-pub static USER_SERVICE: LazyLock<Meter> =
-    LazyLock::new(|| Meter::new("/plugins/userService/userservice".into(), OTHER));
-
-/// The metrics of one method of a route.
-#[derive(Debug)]
-pub struct Meter {
-    endpoint: String,
-    method: &'static str,
-    latency: Histogram,
-    /// By status as in [`STATUSES`]; the last is for all others.
-    responses: [Counter; STATUSES.len() + 1],
-}
-
-impl Meter {
-    fn new(endpoint: String, method: &'static str) -> Self {
-        Self {
-            endpoint,
-            method,
-            latency: Histogram::for_durations(),
-            responses: [const { Counter::new() }; STATUSES.len() + 1],
-        }
-    }
-
-    /// Records the response to a request that arrived at `started`.
-    pub fn record(&self, started: Instant, response: &HttpResponse) {
-        self.latency.record_duration(started.elapsed());
-        let at = STATUSES
-            .binary_search(&response.status().as_u16())
-            .unwrap_or(STATUSES.len());
-        self.responses[at].add(1);
-    }
-
-    fn is_used(&self) -> bool {
-        self.responses.iter().any(|count| count.get() > 0)
-    }
-
-    fn write_counts(&self, page: &mut Page) {
-        for (at, count) in self.responses.iter().enumerate() {
-            if count.get() == 0 {
-                continue;
-            }
-            let status = STATUSES.get(at);
-            let status = status.map_or_else(|| OTHER.to_owned(), u16::to_string);
-            let labels = [
-                ("endpoint", self.endpoint.as_str()),
-                ("method", self.method),
-                ("status", &status),
-            ];
-            page.count("hearth_rest_requests_total", &labels, count.get());
-        }
-    }
-}
 
 fn route_meters(base: Base, route: &Route) -> Vec<Meter> {
     let has = |method: &&str| {
@@ -120,17 +59,11 @@ pub fn write(page: &mut Page) {
     let meters: Vec<&Meter> = routes
         .filter_map(|route| ROUTE_METERS.get(&route))
         .flatten()
-        .chain([&*UNMATCHED, &*DOCS, &*USER_SERVICE])
+        .chain([&*UNMATCHED, &*DOCS, &*userservice::METER])
         .filter(|meter| meter.is_used())
         .collect();
     meters.iter().for_each(|meter| meter.write_counts(page));
-    for meter in meters {
-        let labels = [
-            ("endpoint", meter.endpoint.as_str()),
-            ("method", meter.method),
-        ];
-        page.histogram("hearth_rest_request_seconds", &labels, &meter.latency);
-    }
+    meters.iter().for_each(|meter| meter.write_latency(page));
 }
 
 #[cfg(test)]
@@ -166,6 +99,5 @@ mod tests {
                 }
             }
         }
-        assert!(STATUSES.is_sorted());
     }
 }

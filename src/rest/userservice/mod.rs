@@ -9,7 +9,7 @@ mod reply;
 #[cfg(test)]
 mod tests;
 
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock};
 use std::time::Instant;
 
 use actix_web::http::{Method, StatusCode, header};
@@ -26,12 +26,15 @@ pub use operations::TYPES;
 use parameters::Parameters;
 use reply::{Code, Reply};
 
-use super::server::auth::{allows_address, client_address};
-use super::server::request_metrics;
+use crate::auth::{allows_address, client_address};
+use crate::meter::{Meter, OTHER};
 
 /// The name of the service in the audit log.
 const VIA: &str = "User Service";
 const ALLOW: &str = "GET,POST,OPTIONS";
+
+pub static METER: LazyLock<Meter> =
+    LazyLock::new(|| Meter::new("/plugins/userService/userservice".into(), OTHER));
 
 /// The path under which the service is called.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -70,7 +73,7 @@ impl HttpService for UserService {
         Box::pin(async move {
             let started = Instant::now();
             let response = self.respond(&request, payload).await;
-            request_metrics::USER_SERVICE.record(started, &response);
+            METER.record(started, &response);
             response
         })
     }

@@ -1,8 +1,8 @@
 //! The parameters of a request, from its query and its form.
 
+use crate::request::dry_run::is_requested;
 use crate::request::error::ApiError;
 use crate::request::path::Query;
-use crate::server::dry_run::is_requested;
 
 /// Holds secrets, so it has no `Debug`.
 pub struct Parameters {

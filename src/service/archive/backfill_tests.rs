@@ -160,7 +160,7 @@ proptest! {
         let regular = Segment { ids: messages.archived(), is_backfill: false };
         let before = timeline.end_before(&regular, Timestamp(LIVE)).unwrap();
         for (id, put) in server.book.0.range(..before) {
-            prop_assert!(reader::decode(*id, &put.value).unwrap().at.0 < LIVE);
+            prop_assert!(record::decode(*id, &put.value).unwrap().at.0 < LIVE);
         }
     }
 }

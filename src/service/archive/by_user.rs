@@ -12,7 +12,7 @@ use hearth_state::messages::{Archived, room_index_key};
 use hearth_state::{IndexKey, State, Table};
 use hearth_store::{FindByIndexKey, Order};
 
-use super::reader::decode;
+use super::record::decode;
 
 /// How many messages are looked up at a time.
 const BATCH_SIZE: usize = 256;

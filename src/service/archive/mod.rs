@@ -5,6 +5,7 @@ mod backfill_tests;
 mod by_user;
 mod ids;
 mod reader;
+mod record;
 mod retention;
 #[cfg(test)]
 pub mod tests;

@@ -5,12 +5,13 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use hearth_base::jid::Jid;
+use hearth_state::IndexKey;
 use hearth_state::messages::{
     ArchiveClock, Archived, Archives, Backfill, Erased, Segment, room_index_key,
 };
-use hearth_state::{IndexKey, encoding};
 use hearth_store::{FindByIndexKey, Keyspace, Order, TableReader};
 
+use super::record::decode;
 use super::timeline::Timeline;
 use super::{ArchiveBound, ArchiveError, Owner, PAGE_MAX, Page, Query};
 
@@ -261,12 +262,6 @@ fn cut_end(segments: &mut [Segment], at: usize, end: u64) {
 fn message(table: &dyn TableReader, id: u64) -> io::Result<Option<Archived>> {
     let stored = table.get(Keyspace::Archive, id)?;
     stored.map(|stored| decode(id, &stored)).transpose()
-}
-
-pub fn decode(id: u64, stored: &[u8]) -> io::Result<Archived> {
-    let damaged = |error| format!("message {id} is damaged: {error}");
-    let message = encoding::decode(stored).map_err(damaged);
-    message.map_err(|reason| io::Error::new(io::ErrorKind::InvalidData, reason))
 }
 
 impl Query {

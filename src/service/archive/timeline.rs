@@ -7,7 +7,7 @@ use hearth_base::clock::Timestamp;
 use hearth_state::messages::{ArchiveClock, Archived, Backfill, Segment};
 use hearth_store::{Keyspace, Order, TableReader};
 
-use super::reader::decode;
+use super::record::decode;
 
 pub struct Timeline<'a> {
     pub table: &'a dyn TableReader,

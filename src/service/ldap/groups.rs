@@ -10,11 +10,10 @@ use hearth_state::Command;
 use hearth_state::groups::{self, Command as Group, SyncedGroup};
 use hearth_state::users::EntryId;
 
-use super::identity::id_of;
 use super::removal_guard::is_mass_removal;
 use super::settings::GroupSettings;
 use super::sync::SyncRun;
-use super::user_entry::SID;
+use super::user_entry::{SID, id_of};
 use super::{DirectoryError, dn};
 use crate::groups::DESCRIPTION_MAX;
 use crate::{AuditText, ServiceError};

@@ -5,21 +5,9 @@ use std::collections::HashMap;
 use hearth_base::jid::Localpart;
 use hearth_state::users::{Command as User, EntryId, EntryRename};
 use hearth_state::{Command, State};
-use sha2::{Digest, Sha256};
 
-use super::settings::Settings;
 use super::user_entry::UserEntry;
 use crate::{AuditText, Caller, Service, ServiceError};
-
-/// The id of an entry: a hash of the first id attribute that it has.
-pub fn id_of(settings: &Settings, entry: &hearth_ldap::Entry) -> Option<EntryId> {
-    let value = settings
-        .id_attributes
-        .iter()
-        .find_map(|name| entry.values(name).first())?;
-    let hash: [u8; 32] = Sha256::digest(value).into();
-    hash.first_chunk().copied()
-}
 
 /// An index from directory entries to their accounts.
 #[derive(Debug, Default)]

@@ -1,10 +1,11 @@
 //! Users and groups from an LDAP directory, including Active Directory.
 //!
 //! - [`settings`] reads the system properties `ldap.*`, which are those of Openfire.
+//! - [`search`] builds the search requests from them.
 //! - [`user_entry`], [`template`] and [`groups`] map entries to accounts and groups.
 //! - [`identity`] and [`group_identity`] link them to entries across renames and reused names.
 //! - [`sync`] syncs the state with the directory; [`sync_worker`] runs it every few minutes, on the
-//!   leader.
+//!   leader. [`removal_guard`] holds back mass changes, and [`summary`] is the result.
 //! - [`logins`] verifies passwords against the directory, on the client's node.
 //! - [`warnings`] collects what works but is probably not intended.
 //! - [`check`] tests the whole setup step by step, for operators.
@@ -17,7 +18,9 @@ mod groups;
 mod identity;
 mod logins;
 mod removal_guard;
+mod search;
 mod settings;
+mod summary;
 mod sync;
 mod sync_worker;
 mod template;
@@ -33,7 +36,7 @@ pub use check::Check;
 use hearth_ldap::{Connection, LdapError, Server};
 use rustls::ClientConfig;
 use settings::Settings;
-pub use sync::Summary;
+pub use summary::Summary;
 pub use sync_worker::start_sync;
 use tokio::sync::Semaphore;
 

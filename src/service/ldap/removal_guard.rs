@@ -2,8 +2,6 @@
 //! is usually a fault: a wrong filter, missing permissions of the bind account, or an incomplete
 //! replica.
 
-use super::Summary;
-
 /// This many removals or renames are allowed regardless of the percentage.
 const ALWAYS_ALLOWED: usize = 3;
 
@@ -16,15 +14,6 @@ pub fn is_mass_removal(known: usize, missing: usize, percent: usize) -> bool {
 /// Whether it is suspicious that `renamed` of `known` users or groups have a new name.
 pub fn is_mass_rename(known: usize, renamed: usize, percent: usize) -> bool {
     renamed > ALWAYS_ALLOWED && is_mass_removal(known, renamed, percent)
-}
-
-impl Summary {
-    /// Records that lockouts or membership removals are held until an operator confirms them.
-    pub(super) fn hold(&mut self, known: usize, missing: usize, what: &str) {
-        self.held.push(format!(
-            "the directory lacks {missing} of {known} {what}: they stay as they are until it has them again, or until you confirm it with hearth directory sync --confirm"
-        ));
-    }
 }
 
 #[cfg(test)]

@@ -7,7 +7,7 @@ use std::time::Duration;
 use hearth_base::escape::unescape_node;
 use hearth_base::jid::Localpart;
 use hearth_base::secrets::Secret;
-use hearth_ldap::{Search, Security, Server, escape, is_filter};
+use hearth_ldap::{Security, Server, escape, is_filter};
 use hearth_state::State;
 
 use super::DirectoryError;
@@ -74,9 +74,9 @@ pub struct Settings {
     pub bases: Vec<String>,
     /// The bind DN and password for searches. `None` means anonymous access.
     pub bind_credentials: Option<(String, Secret)>,
-    /// As in [`Search::scope`].
-    scope: u32,
-    page_size: u32,
+    /// As in [`hearth_ldap::Search::scope`].
+    pub scope: u32,
+    pub page_size: u32,
     user_filter: String,
     pub username: String,
     /// The attributes that can identify an entry, in order of preference.
@@ -185,29 +185,6 @@ impl Settings {
             groups: groups(state)?,
             adopts: properties::LDAP_ADOPT_ACCOUNTS.get(state),
         }))
-    }
-
-    fn search<'s>(&self, base: &'s str, filter: &'s str, attributes: Vec<String>) -> Search<'s> {
-        Search {
-            base,
-            scope: self.scope,
-            filter,
-            attributes,
-            page_size: self.page_size,
-        }
-    }
-
-    /// A search for users under a base DN.
-    pub fn search_users<'s>(&'s self, base: &'s str, filter: &'s str) -> Search<'s> {
-        self.search(base, filter, super::user_entry::attributes(self))
-    }
-
-    /// A search for all groups under a base DN.
-    pub fn search_groups<'s>(&self, base: &'s str, groups: &'s GroupSettings) -> Search<'s> {
-        let attributes = [&groups.name, &groups.description, &groups.member];
-        let attributes = attributes.into_iter().chain(&self.id_attributes).cloned();
-        let attributes = attributes.chain([super::user_entry::SID.to_owned()]);
-        self.search(base, &groups.filter, attributes.collect())
     }
 
     /// The filter that matches all users.

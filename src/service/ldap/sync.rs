@@ -11,12 +11,11 @@ use hearth_base::jid::Localpart;
 use hearth_ldap::{Connection, LdapError, Server};
 use hearth_state::users::{Command as User, DirectoryUser, Entry, EntryRename, SyncBatch};
 use hearth_state::{Authority, Command, State, encoding};
-use schemars::JsonSchema;
-use serde::Serialize;
 
 use super::identity::Bindings;
 use super::removal_guard::{is_mass_removal, is_mass_rename};
 use super::settings::Settings;
+use super::summary::Summary;
 use super::warnings::Warnings;
 use super::{DirectoryError, dn, no_servers, user_entry};
 use crate::auth::credentials::is_admin;
@@ -26,52 +25,8 @@ use crate::{AuditText, Caller, Service, ServiceError};
 /// The maximum number of users in one command, and their approximate maximum size in bytes.
 const BATCH_SIZE: usize = 256;
 const BATCH_BYTES: usize = 256 << 10;
-/// The maximum number of skipped entries whose reason is reported.
-const SKIP_REASONS_MAX: usize = 100;
 /// The maximum number of accounts deleted in one sync.
 const DELETIONS_MAX: usize = 1000;
-
-/// The result of a directory synchronization.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, JsonSchema)]
-#[serde(rename_all = "camelCase")]
-#[schemars(rename = "DirectorySyncResult")]
-pub struct Summary {
-    /// How many users the directory has.
-    pub people: usize,
-    /// How many accounts were created.
-    pub came: usize,
-    /// How many accounts were updated.
-    pub changed: usize,
-    /// How many accounts followed a new username.
-    pub renamed: usize,
-    /// How many accounts were locked because their entry is missing.
-    pub left: usize,
-    /// How many accounts were deleted because their entry has been missing for too long.
-    pub removed: usize,
-    /// How many groups the directory has.
-    pub groups: usize,
-    /// How many groups were changed.
-    pub changed_groups: usize,
-    /// How many groups followed a new name.
-    pub renamed_groups: usize,
-    /// Changes that were held back because they affect too many accounts or groups.
-    pub held: Vec<String>,
-    /// How many entries were skipped.
-    pub left_out: usize,
-    /// Why the first of them were skipped.
-    pub reasons: Vec<String>,
-    /// Problems that did not stop the synchronization.
-    pub warnings: Vec<String>,
-}
-
-impl Summary {
-    pub(super) fn record_skipped(&mut self, reason: String) {
-        self.left_out += 1;
-        if self.reasons.len() < SKIP_REASONS_MAX {
-            self.reasons.push(reason);
-        }
-    }
-}
 
 /// The state of a sync in progress.
 pub(super) struct SyncRun<'r> {

@@ -3,10 +3,9 @@
 use hearth_base::clock::Timestamp;
 use hearth_base::escape::escape_node;
 use hearth_base::jid::Localpart;
-use hearth_state::users::{DirectoryUser, Entry};
+use hearth_state::users::{DirectoryUser, Entry, EntryId};
 use sha2::{Digest, Sha256};
 
-use super::identity::id_of;
 use super::settings::Settings;
 use crate::users::{NAME_MAX, USERNAME_MAX};
 
@@ -121,6 +120,16 @@ pub fn read(
         lacks_account_control: is_active_directory && entry.text(ACCOUNT_CONTROL).is_none(),
         is_computer: has_control_bit(entry, COMPUTER_BITS),
     })
+}
+
+/// The id of an entry: a hash of the first id attribute that it has.
+pub fn id_of(settings: &Settings, entry: &hearth_ldap::Entry) -> Option<EntryId> {
+    let value = settings
+        .id_attributes
+        .iter()
+        .find_map(|name| entry.values(name).first())?;
+    let hash: [u8; 32] = Sha256::digest(value).into();
+    hash.first_chunk().copied()
 }
 
 fn username(settings: &Settings, value: &str) -> Option<Localpart> {

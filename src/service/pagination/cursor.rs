@@ -10,22 +10,12 @@ use serde_json::Value;
 use sha2::{Digest, Sha256};
 
 use super::field::FieldValue;
-use super::sort::{RowOrder, SortKey};
+use super::sort::{CursorVersion, RowOrder, SortKey};
 use crate::Service;
 
 /// Longer row keys and sort keys are abbreviated to this many bytes and a hash.
 const ROW_KEY_MAX: usize = 128;
 const SORT_KEY_MAX: usize = 256;
-
-/// How a list is sorted, and what its cursors hold. All pages of a list use the same version.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum CursorVersion {
-    /// Nodes of store format 2 only know this one: texts are in code point order, and the cursor
-    /// holds the whole sort value.
-    V1,
-    /// Texts ignore case and accents first, and the cursor has a bounded length.
-    V2,
-}
 
 impl CursorVersion {
     /// The version for a page of this state. Any node must be able to serve the next page, so

@@ -5,7 +5,7 @@
 //!
 //! - `field`: the types and values of the fields of a row
 //! - `filter`: the filter language
-//! - `sort`: sort keys and collation
+//! - `sort`: sort keys, and the collation of each cursor version
 //! - `cursor`: where a page ended, and the snapshot that it belongs to
 //! - `window`, `cache`: sorted rows that are kept for the following pages
 //! - `body`: joins encoded rows into a page
@@ -20,8 +20,8 @@ mod window;
 
 pub use body::{Envelope, PageBody};
 pub use cache::{SortCache, SortedListId};
-pub use cursor::{Cursor, CursorVersion};
+pub use cursor::Cursor;
 pub use field::{FieldError, FieldPath, FieldType, FieldValue};
 pub use filter::{Filter, Predicate};
-pub use sort::{RowOrder, Sort, SortKey};
+pub use sort::{CursorVersion, RowOrder, Sort, SortKey};
 pub use window::{SortedWindow, WindowBuilder};

@@ -3,7 +3,6 @@
 use serde_json::Value;
 use unicode_normalization::UnicodeNormalization;
 
-use super::cursor::CursorVersion;
 use super::field::{FieldError, FieldPath, FieldType, FieldValue};
 
 /// The first byte of a sort key. Missing values come first.
@@ -63,6 +62,16 @@ impl SortKey {
         let value_len = self.bytes.len().saturating_sub(self.row_key_len);
         self.bytes.split_at(value_len)
     }
+}
+
+/// How a list is sorted, and what its cursors hold. All pages of a list use the same version.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum CursorVersion {
+    /// Nodes of store format 2 only know this one: texts are in code point order, and the cursor
+    /// holds the whole sort value.
+    V1,
+    /// Texts ignore case and accents first, and the cursor has a bounded length.
+    V2,
 }
 
 /// A total order of the rows of a list.

@@ -2,7 +2,15 @@
 
 use hearth_state::State;
 
-use super::registry::Kind;
+/// The type of a value.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Kind {
+    Bool,
+    Number,
+    /// Separated by commas.
+    List,
+    Text,
+}
 
 /// The type of a property, including its default and its valid range.
 pub trait Type: Sync {

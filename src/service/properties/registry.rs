@@ -11,7 +11,7 @@ use std::sync::LazyLock;
 use hearth_state::properties::boolean;
 
 use super::catalog;
-use super::property::AnyProperty;
+use super::property::{AnyProperty, Kind};
 
 const TABLE: &str = include_str!("registry.tsv");
 const STORED_ONLY: &str = "[not self-registering: listed only once stored]";
@@ -32,16 +32,6 @@ const LISTS: &[&str] = &[
 ];
 /// Numeric properties whose type cannot be inferred from a default.
 const NUMBERS: &[&str] = &["update.lastCheck"];
-
-/// The type of a value.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Kind {
-    Bool,
-    Number,
-    /// Separated by commas.
-    List,
-    Text,
-}
 
 /// A known property.
 pub struct Registered {

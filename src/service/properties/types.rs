@@ -9,8 +9,7 @@ use std::ops::RangeInclusive;
 
 use hearth_state::properties::boolean;
 
-use super::property::Type;
-use super::registry::Kind;
+use super::property::{Kind, Type};
 
 /// Checks a text. The error completes "... must be".
 pub type Check = fn(&str) -> Result<(), &'static str>;

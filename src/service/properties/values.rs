@@ -8,8 +8,8 @@ use hearth_base::userref::{Reference, reference};
 use hearth_state::State;
 use hearth_state::properties::is_secret;
 
-use super::property::Property;
-use super::registry::{Kind, REGISTRY};
+use super::property::{Kind, Property};
+use super::registry::REGISTRY;
 use super::types::List;
 
 /// What is shown instead of a secret.

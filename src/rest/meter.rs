@@ -1,0 +1,82 @@
+//! The request counts by status and the latency histogram of one endpoint.
+
+use std::time::Instant;
+
+use actix_web::HttpResponse;
+use hearth_base::telemetry::metrics::{Counter, Histogram, Page};
+
+/// The statuses that have their own label.
+const STATUSES: [u16; 22] = [
+    200, 201, 204, 302, 304, 400, 401, 403, 404, 405, 406, 408, 409, 412, 413, 415, 422, 428, 429,
+    500, 502, 503,
+];
+/// The label of other statuses and methods.
+pub const OTHER: &str = "other";
+
+/// The metrics of one method of a route.
+#[derive(Debug)]
+pub struct Meter {
+    pub endpoint: String,
+    pub method: &'static str,
+    latency: Histogram,
+    /// By status as in [`STATUSES`]; the last is for all others.
+    responses: [Counter; STATUSES.len() + 1],
+}
+
+impl Meter {
+    pub fn new(endpoint: String, method: &'static str) -> Self {
+        Self {
+            endpoint,
+            method,
+            latency: Histogram::for_durations(),
+            responses: [const { Counter::new() }; STATUSES.len() + 1],
+        }
+    }
+
+    /// Records the response to a request that arrived at `started`.
+    pub fn record(&self, started: Instant, response: &HttpResponse) {
+        self.latency.record_duration(started.elapsed());
+        let at = STATUSES
+            .binary_search(&response.status().as_u16())
+            .unwrap_or(STATUSES.len());
+        self.responses[at].add(1);
+    }
+
+    pub fn is_used(&self) -> bool {
+        self.responses.iter().any(|count| count.get() > 0)
+    }
+
+    pub fn write_counts(&self, page: &mut Page) {
+        for (at, count) in self.responses.iter().enumerate() {
+            if count.get() == 0 {
+                continue;
+            }
+            let status = STATUSES.get(at);
+            let status = status.map_or_else(|| OTHER.to_owned(), u16::to_string);
+            let labels = [
+                ("endpoint", self.endpoint.as_str()),
+                ("method", self.method),
+                ("status", &status),
+            ];
+            page.count("hearth_rest_requests_total", &labels, count.get());
+        }
+    }
+
+    pub fn write_latency(&self, page: &mut Page) {
+        let labels = [
+            ("endpoint", self.endpoint.as_str()),
+            ("method", self.method),
+        ];
+        page.histogram("hearth_rest_request_seconds", &labels, &self.latency);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn statuses_are_sorted_for_binary_search() {
+        assert!(STATUSES.is_sorted());
+    }
+}

@@ -1,0 +1,64 @@
+//! Parses the `dryRun` query parameter.
+
+use hearth_state::properties::boolean;
+
+use super::error::{ApiError, Result};
+use super::path::Query;
+
+/// The query parameter of all writes that support a dry run.
+pub const DRY_RUN: &str = "dryRun";
+
+/// Whether the query requests a dry run. A typo must not turn it into a real write, so anything
+/// that resembles the parameter must be spelled exactly.
+///
+/// # Errors
+/// 400 if the parameter is misspelled, is not a boolean, or has conflicting values.
+pub fn is_requested(query: &Query) -> Result<bool> {
+    let mut requested = None;
+    for (name, value) in query.iter().filter(|(name, _)| resembles_dry_run(name)) {
+        let value = boolean::parse(value).ok_or_else(|| invalid_parameter(name))?;
+        if name != DRY_RUN || requested.is_some_and(|before| before != value) {
+            return Err(invalid_parameter(name));
+        }
+        requested = Some(value);
+    }
+    Ok(requested.unwrap_or(false))
+}
+
+fn resembles_dry_run(name: &str) -> bool {
+    let letters = name.chars().filter(char::is_ascii_alphabetic);
+    let letters: String = letters.map(|c| c.to_ascii_lowercase()).collect();
+    letters.starts_with("dry") || letters.contains("dryrun")
+}
+
+fn invalid_parameter(name: &str) -> ApiError {
+    ApiError::illegal("Write dryRun=true or dryRun=false", name)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_misspelled_parameter_is_rejected() {
+        let requested = |query: &str| is_requested(&Query::parse(query)).ok();
+        for (query, expected) in [
+            ("", Some(false)),
+            ("search=dryRun&laundry=1", Some(false)),
+            ("dryRun=false", Some(false)),
+            ("x=1&dryRun=true", Some(true)),
+            ("dryRun=True&dryRun=true", Some(true)),
+            ("dryRun=true&dryRun=false", None),
+        ] {
+            assert_eq!(requested(query), expected, "{query}");
+        }
+        for name in [
+            "dryrun", "dry_run", "dry-run", "DryRun", "dry", "+dryRun", "isDryRun",
+        ] {
+            assert_eq!(requested(&format!("{name}=true")), None, "{name}");
+        }
+        for value in ["", "=", "=1", "=yes", "=treu", "=true+"] {
+            assert_eq!(requested(&format!("dryRun{value}")), None, "{value}");
+        }
+    }
+}
