@@ -10,20 +10,20 @@ use super::filter::BadFilter;
 
 #[derive(Debug, thiserror::Error)]
 pub enum LdapError {
-    #[error("no connection: {0}")]
+    #[error("connection failed: {0}")]
     Connection(io::Error),
-    #[error("no answer in time")]
+    #[error("the operation timed out")]
     Timeout,
     /// The server's certificate failed verification.
-    #[error("its certificate {0}")]
-    Certificate(String),
-    #[error("no TLS: {0}")]
+    #[error("the server certificate {0}")]
+    Certificate(CertificateProblem),
+    #[error("TLS handshake failed: {0}")]
     Tls(String),
-    #[error("what it answers is no LDAP")]
+    #[error("the response is not a valid LDAP message")]
     Malformed,
-    #[error("an answer is too large")]
+    #[error("a response is too large")]
     TooLarge,
-    #[error("not a search filter: {0}")]
+    #[error("invalid search filter: {0}")]
     Filter(String),
     /// The server responded with an error result.
     #[error("{0}")]
@@ -59,21 +59,40 @@ impl LdapError {
                 None => Self::Connection(error),
             };
         };
-        Self::Certificate(match cause {
-            CertificateError::Expired | CertificateError::ExpiredContext { .. } => {
-                "has expired".into()
-            }
+        Self::Certificate(CertificateProblem::of(cause))
+    }
+}
+
+/// Why a certificate failed verification. The message completes "the server certificate ...".
+#[derive(Debug, thiserror::Error)]
+pub enum CertificateProblem {
+    #[error("has expired")]
+    Expired,
+    #[error("is not valid yet")]
+    NotYetValid,
+    #[error("does not match the host name")]
+    NameMismatch,
+    #[error("was not issued by a trusted CA")]
+    UnknownIssuer,
+    #[error("is a CA certificate (basicConstraints CA:TRUE), not a server certificate")]
+    CaCertificate,
+    #[error("is not valid: {0}")]
+    Other(String),
+}
+
+impl CertificateProblem {
+    fn of(cause: &CertificateError) -> Self {
+        match cause {
+            CertificateError::Expired | CertificateError::ExpiredContext { .. } => Self::Expired,
             CertificateError::NotValidYet | CertificateError::NotValidYetContext { .. } => {
-                "is not valid yet".into()
+                Self::NotYetValid
             }
             CertificateError::NotValidForName | CertificateError::NotValidForNameContext { .. } => {
-                "is for another name".into()
+                Self::NameMismatch
             }
-            CertificateError::UnknownIssuer => "was issued by nobody whom this node trusts".into(),
-            cause if cause.to_string().contains("CaUsedAsEndEntity") => {
-                "is a CA certificate (basicConstraints CA:TRUE), not a server certificate".into()
-            }
-            cause => format!("is not valid: {cause}"),
-        })
+            CertificateError::UnknownIssuer => Self::UnknownIssuer,
+            cause if cause.to_string().contains("CaUsedAsEndEntity") => Self::CaCertificate,
+            cause => Self::Other(cause.to_string()),
+        }
     }
 }

@@ -19,7 +19,7 @@ pub mod message;
 mod tls;
 
 pub use connection::{Connection, Search, Security, Server};
-pub use error::LdapError;
+pub use error::{CertificateProblem, LdapError};
 pub use filter::{escape, is_filter};
 pub use message::{Entry, Outcome};
 pub use tls::tls_config;

@@ -98,7 +98,7 @@ impl fmt::Display for Section {
                     writeln!(f, "  {subject}: {reason}")?;
                 }
                 if *more > 0 {
-                    writeln!(f, "  and {more} more, which --json shows")?;
+                    writeln!(f, "  and {more} more; use --json to list all")?;
                 }
             }
         }
@@ -200,14 +200,14 @@ impl Report {
     /// What must be decided first, if anything.
     pub fn to_decide(&self) -> Option<Section> {
         let lines = self.decisions.lines();
-        let title = "To be decided first";
+        let title = "Decisions required before the import";
         (!lines.is_empty()).then_some(Section { title, lines })
     }
 
     /// The sections on what is imported and what is not.
     pub fn sections(&self) -> impl Iterator<Item = Section> {
         let counts = self.counts.iter().filter(|(_, count)| **count > 0);
-        let counts = counts.map(|(kind, count)| (*count, (*kind).to_owned()));
+        let counts = counts.map(|(kind, count)| (*count, label(kind).to_owned()));
         let all = [
             ("Imported", Lines::Counts(counts.collect())),
             ("Passwords", Lines::Counts(self.passwords.counts())),
@@ -255,6 +255,26 @@ impl fmt::Display for Report {
             write!(f, "\n{section}")?;
         }
         Ok(())
+    }
+}
+
+/// The label of a count in the human-readable report. The keys cannot be reworded, because the JSON
+/// report and the audit log contain them.
+fn label(key: &str) -> &str {
+    match key {
+        "elements of private storage" => "private XML storage elements",
+        "items of the pubsub service" => "PubSub items",
+        "messages in rooms" => "room messages",
+        "messages of the past" => "archived messages",
+        "messages of the past, some of them twice" => "archived messages, including duplicates",
+        "messages that wait" => "offline messages",
+        "nodes of publish-subscribe" => "PubSub nodes",
+        "requests of contacts" => "pending subscription requests",
+        "vCards of rooms" => "room vCards",
+        "locks and properties of external accounts" => {
+            "lockouts and properties of external accounts"
+        }
+        key => key,
     }
 }
 

@@ -126,7 +126,7 @@ impl Openfire {
         self.report.count("vCards of rooms", here.len() as u64);
         if !gone.is_empty() {
             let what = format!("vCards of {} rooms", gone.len());
-            self.report.record_loss(what, "these rooms are gone");
+            self.report.record_loss(what, "these rooms no longer exist");
         }
     }
 

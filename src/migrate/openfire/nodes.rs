@@ -107,7 +107,7 @@ impl Nodes {
             }
             "ofpubsubnodegroups" => found.groups.push(row.name("rostergroup").into()),
             "ofpubsubitem" if !check::is_node_name(row.name("id")) => {
-                found.item_errors.push("an item without a name".into());
+                found.item_errors.push("an item without an id".into());
             }
             "ofpubsubitem" => match looks_like_private_storage(row) {
                 true => {
@@ -202,7 +202,7 @@ impl Openfire {
             }
             if !found.exists {
                 let reason = match found.is_collection {
-                    true => "a collection of nodes; only its leaf nodes are imported",
+                    true => "a collection node; only its leaf nodes are imported",
                     false => "data of a node that no longer exists",
                 };
                 self.report.record_loss(label, reason);
@@ -261,7 +261,7 @@ impl Openfire {
         if !has_one {
             let admin = format!("admin@{domain}");
             self.report
-                .record_loss(label, format!("had no owner, and now has {admin}"));
+                .record_loss(label, format!("had no owner, so {admin} becomes its owner"));
             node.affiliations.retain(|(jid, _)| *jid != admin);
             node.affiliations.push((admin, Affiliation::Owner));
         }

@@ -122,21 +122,21 @@ impl Openfire {
         self.begin_part(Part::Users);
         if let Some(classes) = self.unsupported_providers("user") {
             let subject = if self.names.is_empty() {
-                "those"
+                "the users"
             } else {
-                "some"
+                "some users"
             };
             let reason = format!(
-                "{subject} of {domain} are not in this database but elsewhere ({classes}), which Hearth cannot query: create them in Hearth with passwords, then import their data"
+                "{subject} of {domain} are stored outside this database ({classes}), which Hearth cannot query: create them in Hearth with passwords, then import their data"
             );
             self.report.require_decision("accounts", reason);
         } else if self.names.is_empty() && !self.is_in_directory() {
-            let reason = "there is none in this dump: check that it is of the right database";
+            let reason = "this dump contains none: check that you dumped the right database";
             self.report.require_decision("accounts", reason);
         }
         if let Some(classes) = self.unsupported_providers("auth") {
             let reason = format!(
-                "also checked elsewhere ({classes}): users whose password is only stored there need a new one"
+                "also verified by an external provider ({classes}): users whose password is only stored there need a new one"
             );
             self.report.require_decision("passwords", reason);
         }
@@ -161,13 +161,16 @@ impl Openfire {
         }
         self.begin_part(Part::Groups);
         if let Some(classes) = self.unsupported_providers("group") {
-            let reason = format!("also elsewhere ({classes}): create those in Hearth");
+            let reason =
+                format!("some come from an external provider ({classes}): create those in Hearth");
             self.report.require_decision("groups", reason);
         }
         self.begin_part(Part::Settings);
         let admins = self.unsupported_providers("admin");
         if let Some(classes) = admins.filter(|_| self.admin_group().is_none()) {
-            let reason = format!("elsewhere ({classes}): grant them the role in Hearth");
+            let reason = format!(
+                "defined by an external provider ({classes}): grant them the role in Hearth"
+            );
             self.report.require_decision("administrators", reason);
         }
         self.report.set_recording(true);

@@ -53,7 +53,7 @@ impl Openfire {
             };
             if truncate_texts(&mut room) {
                 let reason = format!(
-                    "had a text of more than {ROOM_TEXT_MAX} characters, which is truncated"
+                    "has a text field of more than {ROOM_TEXT_MAX} characters, which is truncated"
                 );
                 self.report.record_loss(&label, reason);
             }
@@ -68,7 +68,7 @@ impl Openfire {
         }
         if !affiliations.is_empty() {
             let what = format!("roles in {} rooms", affiliations.len());
-            self.report.record_loss(what, "these rooms are gone");
+            self.report.record_loss(what, "these rooms no longer exist");
         }
         for row in self.take("ofmucroomretiree") {
             let name = RoomName {
@@ -95,7 +95,7 @@ impl Openfire {
         }
         let jid = format!("admin@{domain}");
         self.report
-            .record_loss(room, format!("had no owner, and now has {jid}"));
+            .record_loss(room, format!("had no owner, so {jid} becomes its owner"));
         affiliated.retain(|one| one.jid != jid);
         affiliated.push(Affiliated {
             jid,
@@ -116,10 +116,10 @@ impl Openfire {
         let has_external = self.has_external_groups();
         affiliated.retain(|one| {
             let reason = match Jid::parse(&one.jid) {
-                Err(_) => "no address, so the affiliation is left out",
+                Err(_) => "not a valid JID, so the affiliation is skipped",
                 Ok(jid) => match groupjid::decode(&jid) {
                     Some(group) if !has_external && !groups.contains(&group) => {
-                        "a group that is not in this dump, so the affiliation is left out"
+                        "a group that is not in this dump, so the affiliation is skipped"
                     }
                     _ => return known.insert(jid.into_bare()),
                 },

@@ -116,7 +116,7 @@ impl Openfire {
             Ok(jid) => {
                 if !known.insert(jid.clone()) {
                     let contact = format!("{} of {owner}", contact.jid);
-                    report.record_loss(contact, "a contact that is in the list twice; the first entry is kept");
+                    report.record_loss(contact, "a duplicate roster item; the first entry is kept");
                     return false;
                 }
                 let other = jid.domain();

@@ -49,20 +49,28 @@ const MISSING_CLIENT_FEATURES: [(&str, &str, &str); 5] = [
     (
         "xmpp.httpbind.",
         "BOSH",
-        "clients in browsers that use it (ports 7070 and 7443) need the WebSocket instead",
+        "browser clients that use it (ports 7070 and 7443) must switch to WebSocket",
     ),
     (
         "httpbind.",
         "BOSH",
-        "clients in browsers that use it (ports 7070 and 7443) need the WebSocket instead",
+        "browser clients that use it (ports 7070 and 7443) must switch to WebSocket",
     ),
     (
         "plugin.httpfileupload.",
-        "files that users have uploaded",
-        "stay behind, and so does the service for it",
+        "files of the HTTP File Upload plugin",
+        "neither the files nor the plugin's service are imported",
     ),
-    ("plugin.pade.", "meetings of the plugin Pade", "stay behind"),
-    ("plugin.ofmeet.", "meetings of the plugin", "stay behind"),
+    (
+        "plugin.pade.",
+        "meetings of the Pade plugin",
+        "are not imported",
+    ),
+    (
+        "plugin.ofmeet.",
+        "meetings of the Openfire Meetings plugin",
+        "are not imported",
+    ),
 ];
 /// The legacy list of administrators, with local usernames instead of JIDs.
 const OLD_ADMINS: &str = "admin.authorizedUsernames";
@@ -155,7 +163,7 @@ impl Openfire {
         }
         let mut set = directory.settings.iter();
         if !set.any(|property| property.key == LDAP_ADMIN_PASSWORD.key) {
-            let reason = "is not in the dump, or cannot be read: name Openfire's file conf/security.xml with --security-xml, or set this property in Hearth before the import (--check does not see it there)";
+            let reason = "is not in the dump, or cannot be read: pass Openfire's conf/security.xml with --security-xml, or set this property in Hearth before the import (--check does not see it there)";
             let remedy = Remedy {
                 key: LDAP_ADMIN_PASSWORD.key,
                 accepts: |password| !password.is_empty(),
@@ -203,7 +211,7 @@ impl Openfire {
         };
         let (here, others): (Vec<_>, Vec<_>) = jids.partition(has_account);
         for other in others {
-            let reason = "was an administrator, and has no account here";
+            let reason = "was an administrator, but has no account in this cluster";
             self.report.record_loss(other.to_string(), reason);
         }
         let mut jids: Vec<String> = here.iter().map(ToString::to_string).collect();
@@ -211,7 +219,8 @@ impl Openfire {
         jids.dedup();
         if !jids.is_empty() {
             if !jids.contains(&format!("admin@{domain}")) {
-                let reason = "is no administrator of Openfire, and so not of this cluster";
+                let reason =
+                    "is not an administrator in Openfire, and so will not be one in this cluster";
                 self.report.record_loss("admin", reason);
             }
             self.report.count("administrators", jids.len() as u64);
@@ -229,8 +238,10 @@ impl Openfire {
         self.report_unsupported_providers(domain);
         for row in self.take("ofextcomponentconf") {
             let name = format!("{}.{domain}", row.name("subdomain"));
-            self.report
-                .record_loss(name, "a component; Hearth has none");
+            self.report.record_loss(
+                name,
+                "an external component; Hearth does not support components",
+            );
         }
         for row in self.take("ofremoteserverconf") {
             let reason = "a remote server; Hearth does not federate";
@@ -243,7 +254,7 @@ impl Openfire {
         if let Some(entries) = self.report.counts.remove("entries of the audit log") {
             let reason = "stay in the dump, which should be kept: entries cannot be imported into Hearth's audit log";
             self.report
-                .record_loss(format!("{entries} entries of the audit log"), reason);
+                .record_loss(format!("{entries} audit log entries"), reason);
         }
         for (start, what, reason) in MISSING_CLIENT_FEATURES {
             let mut rows = self.rows("ofproperty").iter();

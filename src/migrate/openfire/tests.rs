@@ -93,8 +93,8 @@ fn a_message_keeps_its_text_if_its_stanza_is_damaged() {
     assert_reports(
         &report,
         &[
-            "1 messages that wait\n",
-            "2 messages of the past\n",
+            "1 offline messages\n",
+            "2 archived messages\n",
             "1 messages: were sent in rooms that no longer exist",
             "1 messages: are damaged",
             "gone: has offline messages, but no account",
@@ -110,7 +110,10 @@ fn only_openfire_administrators_with_an_account_become_administrators() {
         _ => None,
     });
     assert_eq!(admins.map(String::as_str), Some("ann@example.org"));
-    assert!(report.contains("admin: is no administrator"), "{report}");
+    assert!(
+        report.contains("admin: is not an administrator"),
+        "{report}"
+    );
 }
 
 #[test]
@@ -185,8 +188,8 @@ fn one_invalid_value_does_not_block_other_data() {
         &[
             "Lobby@conference: differs from another room",
             "no spaces@conference: not a legal name",
-            "Bob@example.org/x of ann: a contact that is in the list twice",
-            "news of pubsub: an item without a name",
+            "Bob@example.org/x of ann: a duplicate roster item",
+            "news of pubsub: an item without an id",
         ],
     );
     for line in &lines {
@@ -217,8 +220,8 @@ fn a_room_is_imported_before_its_vcard() {
     assert_reports(
         &report,
         &[
-            "1 vCards of rooms\n",
-            "vCards of 1 rooms: these rooms are gone",
+            "1 room vCards\n",
+            "vCards of 1 rooms: these rooms no longer exist",
         ],
     );
     let index_of = |is_it: fn(&Line) -> bool| lines.iter().position(is_it);
@@ -266,7 +269,7 @@ fn everything_that_is_not_imported_is_reported() {
             "gone: properties of an account",
             "gone: has a vCard, but no account",
             "1 messages: have no timestamp",
-            "all of pubsub: a collection of nodes",
+            "all of pubsub: a collection node",
         ],
     );
     let is_restricted = |line: &Line| match line {

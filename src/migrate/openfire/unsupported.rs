@@ -22,7 +22,7 @@ use When::{Is, IsNot, Set};
 const ON: When = Is("true");
 const OFF: When = Is("false");
 
-const MECHANISMS: &str = "Hearth offers PLAIN and SCRAM whatever this says, and has no Kerberos (GSSAPI) single sign-on: every user needs a password";
+const MECHANISMS: &str = "Hearth offers PLAIN and SCRAM regardless of this setting, and has no Kerberos (GSSAPI) single sign-on: every user needs a password";
 const ADDRESSES: &str = "Hearth does not restrict logins by IP address: use a firewall";
 const LISTENERS: &str = "Hearth's listeners are configured in the [xmpp] section of hearth.toml";
 const OFFLINE: &str = "Hearth always stores messages for offline users";
@@ -108,7 +108,7 @@ const UNSUPPORTED: &[(&str, When, &str)] = &[
     (
         "conversation.messageArchiving",
         OFF,
-        "Hearth archives messages, for archive_days of hearth.toml",
+        "Hearth always archives messages, and keeps them for archive_days in hearth.toml",
     ),
     (
         "clients.allowed",

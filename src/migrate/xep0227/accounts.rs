@@ -68,7 +68,7 @@ impl Accounts {
             domain.ok_or_else(|| DumpError::new(format!("{} has no accounts", path.display())))?;
         if accounts.suspicious > 0 && accounts.is_from_openfire_plugin {
             return Err(DumpError::new(format!(
-                "{}: {} accounts have their own name as password. The plugin userImportExport of Openfire writes that where it cannot read the password: make a dump of the database instead",
+                "{}: {} accounts have their own name as password. Openfire's userImportExport plugin writes that when it cannot read the password: make a dump of the database instead",
                 path.display(),
                 accounts.suspicious
             )));
@@ -95,7 +95,7 @@ impl Accounts {
         self.report.set_recording(has_users);
         if self.users.is_empty() {
             self.report
-                .require_decision("accounts", "there is none in these files");
+                .require_decision("accounts", "these files contain none");
         }
         for (name, user_mut) in &self.users {
             let credentials = &user_mut.account.credentials;
@@ -291,7 +291,7 @@ impl Accounts {
             };
             let jid = item.attr("jid").unwrap_or_default().to_owned();
             if Jid::parse(&jid).is_err() {
-                let reason = "no address, so the contact is left out";
+                let reason = "not a valid JID, so the contact is skipped";
                 self.report.record_loss(format!("{jid} of {owner}"), reason);
                 continue;
             }
@@ -318,7 +318,7 @@ impl Accounts {
         kind: &'static str,
     ) {
         if at.is_none() {
-            let reason = "messages that are damaged, or have no time";
+            let reason = "messages that are malformed or have no timestamp";
             self.report.record_loss(owner, reason);
             return;
         }
@@ -354,7 +354,7 @@ impl ExportVisitor for Accounts {
             return Ok(());
         }
         Err(DumpError::new(format!(
-            "the accounts are of several domains, such as {first} and {domain}: a cluster serves one, so import each into its own"
+            "the accounts belong to several domains, such as {first} and {domain}: a cluster serves one, so import each into its own"
         )))
     }
 

@@ -5,7 +5,7 @@ use std::io::ErrorKind;
 use hearth_base::clock::Timestamp;
 use hearth_base::jid::Localpart;
 use hearth_base::secrets::Secret;
-use hearth_ldap::{Connection, LdapError, Security, Server};
+use hearth_ldap::{CertificateProblem, Connection, LdapError, Security, Server};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -83,7 +83,7 @@ impl Service {
         check.good(
             "settings",
             match ignored.is_empty() {
-                true => format!("people are below {}", settings.bases.join(" and ")),
+                true => format!("users are searched under {}", settings.bases.join(" and ")),
                 false => ignored.join("; "),
             },
         );
@@ -132,20 +132,20 @@ impl Service {
                 }
             };
             let how = match server.security {
-                Security::Plain => "without TLS, on this machine",
-                Security::Tls | Security::StartTls => "with TLS, and its certificate is good",
+                Security::Plain => "without TLS (loopback address)",
+                Security::Tls | Security::StartTls => "over TLS, with a valid certificate",
             };
-            check.good("connection", format!("{name} answers {how}"));
+            check.good("connection", format!("connected to {name} {how}"));
             let bound = match &settings.bind_credentials {
                 Some((dn, password)) => connection
                     .bind(dn, password.expose())
                     .await
                     .map(|()| dn.as_str()),
-                None => Ok("an anonymous bind: ldap.adminDN is not set"),
+                None => Ok("anonymous, because ldap.adminDN is not set"),
             };
             match bound {
                 Ok(bind_dn) => {
-                    check.good("reader", format!("{name} lets in {bind_dn}"));
+                    check.good("reader", format!("bound to {name} as {bind_dn}"));
                     first.get_or_insert(connection);
                 }
                 Err(error) => {
@@ -169,7 +169,7 @@ impl Service {
         if let Some(seconds) = self.login_retry_after(caller.address, Some(name)) {
             return check.bad(
                 STEP,
-                format!("too many logins have failed; wait {seconds} seconds"),
+                format!("too many failed logins; retry in {seconds} seconds"),
             );
         }
         let found = match Localpart::parse(name) {
@@ -181,7 +181,7 @@ impl Service {
             Ok(None) => {
                 let filter = settings.all_users_filter();
                 let says = format!(
-                    "no entry has the username {name}, or several have. It is looked up in {}, among the entries that match {filter}",
+                    "the username {name} matches no entry, or more than one. It is looked up in the attribute {} of the entries that match {filter}",
                     settings.username
                 );
                 return check.bad(STEP, says);
@@ -202,7 +202,7 @@ impl Service {
             Ok(None) if found.user.entry.disabled => {
                 check.bad(
                     STEP,
-                    format!("the password of {dn} is right, but the account is disabled there"),
+                    format!("the password of {dn} is correct, but the account is disabled in the directory"),
                 );
             }
             Ok(None) => check.good(STEP, format!("{name} can log in, as {dn}")),
@@ -212,7 +212,7 @@ impl Service {
                 }
                 check.bad(
                     STEP,
-                    format!("the directory refuses the login of {dn}: {}", denial.reason),
+                    format!("the directory rejected the bind as {dn}: {}", denial.reason),
                 );
             }
             Err(error) => check.bad(STEP, error.to_string()),
@@ -260,14 +260,17 @@ async fn check_users(settings: &Settings, connection: &mut Connection, check: &m
         if let Err(error) = search.await {
             check.bad(
                 STEP,
-                format!("below {base}: {error}. {}", search_advice(&error)),
+                format!(
+                    "the search under {base} failed: {error}. {}",
+                    search_advice(&error)
+                ),
             );
             return false;
         }
     }
     if names.is_empty() {
         let says = format!(
-            "no user matches {filter} below {}. Check ldap.baseDN, ldap.usernameField (Active Directory has sAMAccountName, others uid) and ldap.searchFilter, and whether ldap.adminDN may read people",
+            "no user matches {filter} under {}. Check ldap.baseDN, ldap.usernameField (sAMAccountName in Active Directory, uid elsewhere) and ldap.searchFilter, and that ldap.adminDN has read access to user entries",
             settings.bases.join(" or ")
         );
         check.bad(STEP, says);
@@ -275,7 +278,9 @@ async fn check_users(settings: &Settings, connection: &mut Connection, check: &m
     }
     let mut says = format!("{count} found, such as {}", names.join(", "));
     if let Some(first) = first_reason {
-        says.push_str(&format!("; {unusable} can have no account: {first}"));
+        says.push_str(&format!(
+            "; {unusable} cannot be synced, for example because {first}"
+        ));
     }
     for warning in warnings.messages(settings) {
         says.push_str("; ");
@@ -288,14 +293,14 @@ async fn check_users(settings: &Settings, connection: &mut Connection, check: &m
     }
     let has_domains = names.iter().any(|name| name.contains("\\40"));
     let has_spaces = names.iter().all(|name| name.contains("\\20"));
-    for (is_odd, hint) in [
+    for (applies, hint) in [
         (
             has_spaces,
-            "; \\20 is a space in their usernames: check ldap.usernameField (Active Directory has sAMAccountName, others uid)",
+            "; \\20 is a space in their usernames: check ldap.usernameField (sAMAccountName in Active Directory, uid elsewhere)",
         ),
         (
             has_domains,
-            "; \\40 is the @ in their names: set ldap.usernameSuffix, such as to @example.org, and they log in without it",
+            "; \\40 is the @ in their usernames: set ldap.usernameSuffix, for example to @example.org, so that they can log in without the domain",
         ),
         (
             !has_names,
@@ -306,7 +311,7 @@ async fn check_users(settings: &Settings, connection: &mut Connection, check: &m
             "; no user has an email address: check ldap.emailField",
         ),
     ] {
-        says.push_str(if is_odd { hint } else { "" });
+        says.push_str(if applies { hint } else { "" });
     }
     check.good(STEP, says);
     true
@@ -347,14 +352,17 @@ async fn check_groups(settings: &Settings, connection: &mut Connection, check: &
         if let Err(error) = search.await {
             check.bad(
                 STEP,
-                format!("below {base}: {error}. {}", search_advice(&error)),
+                format!(
+                    "the search under {base} failed: {error}. {}",
+                    search_advice(&error)
+                ),
             );
             return false;
         }
     }
     let says = match (count, members) {
         (0, _) => format!(
-            "none match {}. If there are some, check ldap.groupSearchFilter and ldap.groupMemberField",
+            "no group matches {}. If groups exist, check ldap.groupSearchFilter and ldap.groupMemberField",
             groups.filter
         ),
         (_, 0) => format!(
@@ -374,17 +382,17 @@ async fn check_groups(settings: &Settings, connection: &mut Connection, check: &
 
 /// What to change if a server cannot be reached.
 fn connection_advice(error: &LdapError, server: &Server) -> String {
-    const WRONG_TLS_MODE: &str = "Mostly the port is that of the other kind: set ldap.startTlsEnabled to true and ldap.sslEnabled to false for port 389, and the other way round for port 636";
+    const WRONG_TLS_MODE: &str = "The TLS mode probably does not match the port: for StartTLS on port 389, set ldap.startTlsEnabled to true and ldap.sslEnabled to false; for LDAPS on port 636, do the opposite";
     match error {
         LdapError::Connection(error) if error.kind() == ErrorKind::UnexpectedEof => WRONG_TLS_MODE.into(),
-        LdapError::Connection(_) | LdapError::Timeout => "Check ldap.host and ldap.port, and any firewall in between: TLS usually uses port 636, StartTLS port 389".into(),
-        LdapError::Certificate(detail) if detail.contains("another name") => {
+        LdapError::Connection(_) | LdapError::Timeout => "Check ldap.host and ldap.port, and any firewall in between: LDAPS usually uses port 636, StartTLS port 389".into(),
+        LdapError::Certificate(CertificateProblem::NameMismatch) => {
             format!("Set ldap.host to a name in the certificate's subjectAltName, or issue a certificate that lists {} there. The common name (CN) is ignored", server.host)
         }
-        LdapError::Certificate(detail) if detail.contains("nobody") => "Name a file with the certificate of its issuer: directory.ca in the configuration of every node".into(),
+        LdapError::Certificate(CertificateProblem::UnknownIssuer) => "Set directory.ca in the configuration of every node to a file with the certificate of the issuing CA".into(),
         LdapError::Certificate(_) => "The directory server needs a new certificate".into(),
         LdapError::Tls(_) | LdapError::Malformed => WRONG_TLS_MODE.into(),
-        LdapError::Refused(_) => "The server offers no StartTLS: set ldap.sslEnabled to true, with port 636".into(),
+        LdapError::Refused(_) => "The server does not support StartTLS: set ldap.sslEnabled to true, with port 636".into(),
         LdapError::TooLarge | LdapError::Filter(_) => String::new(),
     }
 }
@@ -392,18 +400,18 @@ fn connection_advice(error: &LdapError, server: &Server) -> String {
 /// What to change if a search for users or groups fails.
 fn search_advice(error: &LdapError) -> &'static str {
     let LdapError::Refused(outcome) = error else {
-        return "The connection broke; try again, or set ldap.readTimeout higher";
+        return "The connection was lost or timed out: try again, or increase ldap.readTimeout";
     };
     match outcome.code {
-        32 => "There is no such entry: check ldap.baseDN and ldap.alternateBaseDN",
+        32 => "The base entry does not exist: check ldap.baseDN and ldap.alternateBaseDN",
         34 => {
             "A DN looks like ou=People,dc=example,dc=org: check ldap.baseDN and ldap.alternateBaseDN"
         }
         4 | 11 => {
-            "The server's size limit was reached: allow paged results (RFC 2696) for ldap.adminDN, or raise its limits there"
+            "The server's size limit was reached: allow paged results (RFC 2696) for ldap.adminDN, or raise its limits on the server"
         }
         1 | 8 | 50 => {
-            "The bind account may not read this: set ldap.adminDN and ldap.adminPassword, or give that entry the right to read"
+            "The bind account lacks read access: set ldap.adminDN and ldap.adminPassword, or grant read access to that account"
         }
         _ => "Check ldap.searchFilter and ldap.groupSearchFilter",
     }

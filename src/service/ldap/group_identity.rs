@@ -220,7 +220,7 @@ impl SyncRun<'_> {
         };
         match groups.get(name).map(|group| &group.entry) {
             Some(None) => Err(format!(
-                "{name} is the name of a local group, which stays as it is"
+                "{name} is the name of a local group, which is left unchanged"
             )),
             Some(Some(entry)) if assigned.contains(name) || entry.is_other_than(dn, item.id) => {
                 Err(format!(

@@ -100,7 +100,7 @@ impl SyncRun<'_> {
         let changes = self.changes(&found);
         let (known, leaving) = self.leaving(&changes);
         if !self.is_confirmed && leaving > MAX_UNCONFIRMED_REMOVALS.max(known / 2) {
-            self.summary.hold(known, leaving, "people in groups");
+            self.summary.hold(known, leaving, "group memberships");
             return Ok(());
         }
         self.summary.changed_groups = changes.len();

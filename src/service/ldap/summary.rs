@@ -50,7 +50,7 @@ impl Summary {
     /// Records that lockouts or membership removals are held until an operator confirms them.
     pub(super) fn hold(&mut self, known: usize, missing: usize, what: &str) {
         self.held.push(format!(
-            "the directory lacks {missing} of {known} {what}: they stay as they are until it has them again, or until you confirm it with hearth directory sync --confirm"
+            "{missing} of {known} {what} are missing from the directory: they are left unchanged until they reappear, or until you confirm the removal with hearth directory sync --confirm"
         ));
     }
 }

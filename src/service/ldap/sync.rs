@@ -161,7 +161,7 @@ impl Service {
         }
         if !summary.held.is_empty() && summary.held != last.held {
             let text = AuditText::with_details(
-                "the directory sync waits for confirmation",
+                "LDAP sync is waiting for confirmation",
                 summary.held.clone(),
             );
             let note = Command::Audit(hearth_state::audit::Command::Note);
@@ -331,7 +331,7 @@ impl SyncRun<'_> {
         self.replacements += usize::from(replaced.is_some());
         if !self.names.insert(name.clone()) {
             return Err(format!(
-                "{} has the user name of another entry: {name}",
+                "{} has the same username as another entry: {name}",
                 new.dn
             ));
         }
@@ -413,7 +413,7 @@ impl SyncRun<'_> {
             }
         }
         if !self.is_confirmed && is_mass_removal(known, missing.len(), self.threshold_percent()) {
-            self.summary.hold(known, missing.len(), "people");
+            self.summary.hold(known, missing.len(), "users");
             return Ok(false);
         }
         self.summary.left = missing.len();
