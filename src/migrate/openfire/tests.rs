@@ -149,7 +149,10 @@ fn a_hybrid_provider_imports_database_and_ldap_accounts() {
     };
     let (report, lines) = hybrid("LdapUserProvider");
     assert!(matches!(lines.first(), Some(Line::Directory(_))));
-    assert!(report.contains("2 accounts") && !report.contains("elsewhere"));
+    assert!(report.contains("2 accounts"), "{report}");
+    for note in ["outside this database", "external provider"] {
+        assert!(!report.contains(note), "{report}");
+    }
     let (report, _) = hybrid("JDBCUserProvider");
     assert_reports(
         &report,
