@@ -156,7 +156,7 @@ fn a_hybrid_provider_imports_database_and_ldap_accounts() {
     let (report, _) = hybrid("JDBCUserProvider");
     assert_reports(
         &report,
-        &["accounts: some of example.org", "(JDBCUserProvider)"],
+        &["accounts: some users of example.org", "(JDBCUserProvider)"],
     );
 }
 
