@@ -7,7 +7,7 @@ use std::time::Duration;
 use hearth_base::escape::unescape_node;
 use hearth_base::jid::Localpart;
 use hearth_base::secrets::Secret;
-use hearth_ldap::{Search, Security, Server, escape, is_filter};
+use hearth_ldap::{Security, Server, escape, is_filter};
 use hearth_state::State;
 
 use super::DirectoryError;
@@ -74,9 +74,9 @@ pub struct Settings {
     pub bases: Vec<String>,
     /// The bind DN and password for searches. `None` means anonymous access.
     pub bind_credentials: Option<(String, Secret)>,
-    /// As in [`Search::scope`].
-    scope: u32,
-    page_size: u32,
+    /// As in [`hearth_ldap::Search::scope`].
+    pub scope: u32,
+    pub page_size: u32,
     user_filter: String,
     pub username: String,
     /// The attributes that can identify an entry, in order of preference.
@@ -125,12 +125,13 @@ impl Settings {
             return Ok(None);
         };
         if state.nodes.format() < 2 {
-            let message = "some nodes run a release that knows no directory; hearth cluster status names them";
+            let message =
+                "some nodes run a release without LDAP support; hearth cluster status lists them";
             return Err(invalid_setting(message));
         }
         let username = field(state, &properties::LDAP_USERNAME);
         let base = properties::LDAP_BASE_DN.get(state).ok_or_else(|| {
-            invalid_setting("ldap.baseDN is missing: set it to the name below which people are, such as ou=People,dc=example,dc=org")
+            invalid_setting("ldap.baseDN is missing: set it to the DN that contains the users, such as ou=People,dc=example,dc=org")
         })?;
         let alternate = properties::LDAP_ALTERNATE_BASE_DN.get(state);
         let password = Secret::new(
@@ -187,29 +188,6 @@ impl Settings {
         }))
     }
 
-    fn search<'s>(&self, base: &'s str, filter: &'s str, attributes: Vec<String>) -> Search<'s> {
-        Search {
-            base,
-            scope: self.scope,
-            filter,
-            attributes,
-            page_size: self.page_size,
-        }
-    }
-
-    /// A search for users under a base DN.
-    pub fn search_users<'s>(&'s self, base: &'s str, filter: &'s str) -> Search<'s> {
-        self.search(base, filter, super::user_entry::attributes(self))
-    }
-
-    /// A search for all groups under a base DN.
-    pub fn search_groups<'s>(&self, base: &'s str, groups: &'s GroupSettings) -> Search<'s> {
-        let attributes = [&groups.name, &groups.description, &groups.member];
-        let attributes = attributes.into_iter().chain(&self.id_attributes).cloned();
-        let attributes = attributes.chain([super::user_entry::SID.to_owned()]);
-        self.search(base, &groups.filter, attributes.collect())
-    }
-
     /// The filter that matches all users.
     pub fn all_users_filter(&self) -> String {
         self.user_filter.replace("{0}", "*")
@@ -233,7 +211,7 @@ fn filter(state: &State, property: &Property<Text>, field: &str) -> Result<Strin
     match is_filter(&filter.replace("{0}", "x")) {
         true => Ok(filter),
         false => Err(invalid_setting(format!(
-            "{key} is no filter: {}; an example is (objectClass=person)",
+            "{key} is not a valid LDAP filter: {}; an example is (objectClass=person)",
             custom.as_ref().unwrap_or(&filter)
         ))),
     }
@@ -254,7 +232,7 @@ fn groups(state: &State) -> Result<Option<GroupSettings>, DirectoryError> {
     };
     if !is_filter(&filter) {
         return Err(invalid_setting(format!(
-            "ldap.groupMemberField is no name of an attribute: {member}"
+            "ldap.groupMemberField is not a valid attribute name: {member}"
         )));
     }
     Ok(Some(GroupSettings {
@@ -285,7 +263,7 @@ fn servers(state: &State, hosts: &str) -> Result<Vec<Server>, DirectoryError> {
         None => default_port,
         Some(port) => port
             .parse()
-            .map_err(|_| invalid_setting(format!("ldap.port is no port: {port}")))?,
+            .map_err(|_| invalid_setting(format!("ldap.port is not a valid port: {port}")))?,
     };
     let timeout = |property: &Property<Integer<i64>>| {
         let millis = Some(property.get(state)).filter(|millis| *millis > 0);
@@ -298,7 +276,7 @@ fn servers(state: &State, hosts: &str) -> Result<Vec<Server>, DirectoryError> {
         let (host, port) = address(host, port);
         if security == Security::Plain && !is_loopback_host(&host) {
             return Err(invalid_setting(format!(
-                "passwords would go to {host} without protection: set ldap.startTlsEnabled to true, or ldap.sslEnabled for a server with TLS on a port of its own, mostly 636"
+                "passwords would be sent to {host} unencrypted: set ldap.startTlsEnabled to true, or ldap.sslEnabled for LDAPS, usually on port 636"
             )));
         }
         Ok(Server {
