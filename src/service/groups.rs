@@ -7,7 +7,8 @@ use hearth_base::userref::user_reference;
 use hearth_state::groups::{Command as Group, Definition, Sharing};
 use hearth_state::{Command, Refusal, State};
 
-use super::{AuditText, Caller, Invalid, Service, ServiceError};
+use super::{AuditText, Caller, Invalid, ServiceError};
+use crate::Backend;
 
 /// The maximum length of a group name, in characters.
 pub const NAME_MAX: usize = 50;
@@ -36,7 +37,18 @@ pub struct GroupInput {
     pub members: Option<Vec<String>>,
 }
 
-impl Service {
+/// Changes groups and their members.
+pub struct GroupManager {
+    backend: Arc<Backend>,
+}
+
+impl GroupManager {
+    pub(crate) fn new(backend: &Arc<Backend>) -> Arc<Self> {
+        Arc::new(Self {
+            backend: Arc::clone(backend),
+        })
+    }
+
     /// # Errors
     /// Those of `POST /groups`.
     pub async fn create_group(
@@ -50,7 +62,7 @@ impl Service {
         let text =
             AuditText::with_details(format!("created new group {name}"), details(&definition));
         let command = Command::Groups(Group::Create { name, definition });
-        self.execute_audited(caller, text, command).await
+        self.backend.execute_audited(caller, text, command).await
     }
 
     /// # Errors
@@ -66,10 +78,13 @@ impl Service {
             false => Err(Refusal::GroupNotFound(name.clone())),
         };
         let definition = self.group_definition(caller, &name, group).await;
-        let definition = self.prefer_refusal(caller, definition, exists).await?;
+        let definition = self
+            .backend
+            .prefer_refusal(caller, definition, exists)
+            .await?;
         let text = AuditText::with_details(format!("edited group {name}"), details(&definition));
         let command = Command::Groups(Group::Update { name, definition });
-        self.execute_audited(caller, text, command).await
+        self.backend.execute_audited(caller, text, command).await
     }
 
     /// # Errors
@@ -77,7 +92,7 @@ impl Service {
     pub async fn delete_group(&self, caller: &Caller, name: String) -> Result<(), ServiceError> {
         let text = AuditText::new(format!("deleted group {name}"));
         let command = Command::Groups(Group::Delete(name));
-        self.execute_audited(caller, text, command).await
+        self.backend.execute_audited(caller, text, command).await
     }
 
     /// Makes a user a member of groups. Missing groups are created.
@@ -98,13 +113,13 @@ impl Service {
             format!("username = {jid}"),
         );
         let command = Command::Groups(Group::Join { jid, groups });
-        self.execute_audited(caller, text, command).await
+        self.backend.execute_audited(caller, text, command).await
     }
 
     /// Makes a user a member of exactly these groups. Groups that the user is an admin of are kept.
     ///
     /// # Errors
-    /// As [`Service::join_groups`].
+    /// As [`Self::join_groups`].
     pub async fn set_user_groups(
         &self,
         caller: &Caller,
@@ -118,7 +133,7 @@ impl Service {
             format!("groups = {}", truncated_list(&groups)),
         );
         let command = Command::Groups(Group::JoinOnly { jid, groups });
-        self.execute_audited(caller, text, command).await
+        self.backend.execute_audited(caller, text, command).await
     }
 
     /// Removes a user from groups, as a member and as an admin.
@@ -136,6 +151,7 @@ impl Service {
             missing.map_or(Ok(()), |name| Err(Refusal::GroupNotFound(name.clone())))
         };
         let jid = self
+            .backend
             .prefer_refusal(caller, self.member(user), exist)
             .await?;
         let text = AuditText::with_details(
@@ -143,7 +159,7 @@ impl Service {
             format!("removed username = {jid}"),
         );
         let command = Command::Groups(Group::Leave { jid, groups });
-        self.execute_audited(caller, text, command).await
+        self.backend.execute_audited(caller, text, command).await
     }
 
     fn member(&self, user: &str) -> Result<BareJid, ServiceError> {
@@ -152,7 +168,7 @@ impl Service {
     }
 
     fn user_reference(&self, text: &str) -> Result<BareJid, BadJid> {
-        let jid = user_reference(text, self.domain())?;
+        let jid = user_reference(text, self.backend.domain())?;
         match jid.chars().count() {
             0..=MEMBER_MAX => Ok(jid),
             _ => Err(BadJid::LocalpartTooLong),
@@ -188,7 +204,7 @@ impl Service {
         mut sharing: Sharing,
     ) -> Result<Option<Sharing>, ServiceError> {
         check_sharing(name, &mut sharing)?;
-        let state = self.read_for(caller).await?;
+        let state = self.backend.read_for(caller).await?;
         let stored = state.groups.get(name).map(|group| &group.sharing);
         let is_known = |other: &Arc<str>| {
             let is_stored = stored.is_some_and(|stored| stored.with_groups.contains(other));

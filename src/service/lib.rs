@@ -1,13 +1,17 @@
 //! The service layer: every operation that the server offers, shared by all protocols.
 //!
-//! An operation is a method of [`Service`]. It validates its input, resolves everything
-//! nondeterministic (times, ids, salts, defaults), proposes one command and returns the outcome. It
-//! does not know which protocol called it.
+//! Each domain has a module with a manager, such as [`users::UserManager`], and an operation is a
+//! method of its manager. It validates its input, resolves everything nondeterministic (times, ids,
+//! salts, defaults), proposes one command and returns the outcome. It does not know which protocol
+//! called it.
+//!
+//! A manager holds the [`Backend`] and the managers that it uses. [`Service`] connects them all.
 //!
 //! ```text
-//! service, caller, error       the `Service` type, who calls it, and its errors
-//! writes                       routes commands to the log, a dry run or a recorder
-//! auth                         passwords, API keys, device tokens, lockouts and permissions
+//! service, backend             all managers; reading the state and executing commands
+//! caller, error, audit_text    who calls, what can fail, and what the audit log says of it
+//! auth, login_throttle         logins, lockouts and permissions; throttling of failed logins
+//! api_keys, devices            API keys; device tokens (XEP-0484)
 //! users, groups, rosters       accounts, groups and rosters
 //! privacy                      privacy lists and blocklists
 //! sessions                     client sessions and greetings
@@ -20,20 +24,26 @@
 //! feed, webhooks               the change feed and its events; webhooks and their delivery
 //! jobs                         bulk jobs
 //! import, csv_import, export   import from other servers, CSV user import, XEP-0227 export
-//! properties, quotas, audit    system properties, per-account quotas, the audit log
+//! properties                   the catalog of system properties
+//! property_manager             changes to system properties
+//! quotas, audit, retention     per-account quotas; the audit log; the schedule for expiring old data
 //! cluster, backup              cluster administration, health checks and metrics; backups
 //! pagination                   filtering, sorting and pagination of lists
 //! date_time                    timestamps in JSON bodies
 //! ```
 
+pub mod api_keys;
 pub mod archive;
 pub mod audit;
+mod audit_text;
 pub mod auth;
+mod backend;
 pub mod backup;
 mod caller;
 pub mod cluster;
 pub mod csv_import;
 mod date_time;
+pub mod devices;
 mod error;
 pub mod export;
 pub mod feed;
@@ -42,12 +52,15 @@ pub mod groups;
 pub mod import;
 pub mod jobs;
 pub mod ldap;
+pub mod login_throttle;
 pub mod messages;
 pub mod pagination;
 pub mod privacy;
 pub mod properties;
+pub mod property_manager;
 pub mod pubsub;
 pub mod quotas;
+mod retention;
 pub mod rooms;
 pub mod rosters;
 pub mod search;
@@ -56,17 +69,15 @@ pub mod sessions;
 pub mod stun_turn;
 pub mod users;
 pub mod webhooks;
-mod writes;
 
-pub use audit::text::AuditText;
-pub use auth::api_keys::NamedKey;
-pub use auth::credentials::Operator;
-pub use auth::devices::KnownToken;
-pub use auth::failed_logins::SECRET_HOLDER;
-pub use auth::hasher::Hasher;
-pub use caller::{Caller, Condition, IdempotencyKey};
+pub use audit_text::AuditText;
+pub use backend::Backend;
+pub use backend::hasher::Hasher;
+pub use caller::{Caller, Condition, IdempotencyKey, NamedKey, Operator};
 pub use date_time::DateTime;
+pub use devices::KnownToken;
 pub use error::{Invalid, ServiceError};
 pub use hearth_actors::{Update, Updates};
-pub use service::{Dependencies, Service};
+pub use login_throttle::SECRET_HOLDER;
+pub use service::Service;
 pub use sessions::connections::Connection;

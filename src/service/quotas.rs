@@ -9,11 +9,13 @@ use std::sync::Arc;
 use hearth_base::clock::Timestamp;
 use hearth_base::jid::{BareJid, Domain, Localpart};
 use hearth_state::pubsub::Revision;
-use hearth_state::quotas::{self, Quota, QuotaLimits};
-use hearth_state::{Command, Context, Refusal, State};
+use hearth_state::quotas::Quota;
+use hearth_state::{Context, Refusal, State};
 
-use super::properties::catalog;
-use super::{Service, ServiceError};
+use super::ServiceError;
+use crate::Backend;
+pub use crate::backend::quota_limits::limit;
+use crate::backend::quota_limits::limits;
 
 /// The maximum number of accounts in a list of the largest consumers.
 pub const TOP_MAX: usize = 1000;
@@ -25,36 +27,6 @@ pub struct Usage {
     pub used: u64,
     /// Administrators are metered, but never refused.
     pub is_exempt: bool,
-}
-
-/// The configured limit; `None` means unlimited.
-pub fn limit(state: &State, quota: Quota) -> Option<u64> {
-    let property = match quota {
-        Quota::Rooms => &catalog::QUOTA_ROOMS,
-        Quota::MucBytes => &catalog::QUOTA_MUC_BYTES,
-        Quota::PubSubNodes => &catalog::QUOTA_PUBSUB_NODES,
-        Quota::PubSubBytes => &catalog::QUOTA_PUBSUB_BYTES,
-        Quota::PubSubAffiliations => &catalog::QUOTA_PUBSUB_AFFILIATIONS,
-        Quota::RosterBytes => &catalog::QUOTA_ROSTER_BYTES,
-        Quota::MessageBytes => &catalog::QUOTA_MESSAGE_BYTES,
-    };
-    u64::try_from(property.get(state)).ok()
-}
-
-/// The limits to put into the log entry of a command.
-pub(super) fn limits_for(state: &State, command: &Command) -> QuotaLimits {
-    let payer = quotas::payer(command);
-    payer.map_or_else(QuotaLimits::default, |(account, quotas)| {
-        limits(state, account, quotas)
-    })
-}
-
-fn limits(state: &State, account: &BareJid, quotas: &[Quota]) -> QuotaLimits {
-    if state.nodes.format() < quotas::FORMAT || state.properties.is_admin(account) {
-        return QuotaLimits::default();
-    }
-    let limited = |quota: &Quota| Some((*quota, limit(state, *quota)?));
-    quotas.iter().filter_map(limited).collect()
 }
 
 /// The `top` accounts that use the most of a quota, largest first and then by name.
@@ -77,9 +49,20 @@ fn rank(state: &State, domain: &Domain, quota: Quota, top: usize) -> Vec<Usage> 
     largest.into_sorted_vec().into_iter().map(usage).collect()
 }
 
-impl Service {
+/// Reports and checks the quota usage of accounts.
+pub struct QuotaManager {
+    backend: Arc<Backend>,
+}
+
+impl QuotaManager {
+    pub(crate) fn new(backend: &Arc<Backend>) -> Arc<Self> {
+        Arc::new(Self {
+            backend: Arc::clone(backend),
+        })
+    }
+
     pub fn quota_usage(&self, state: &State, account: &Localpart, quota: Quota) -> Usage {
-        let jid = self.jid(account);
+        let jid = self.backend.jid(account);
         Usage {
             account: account.clone(),
             used: state.quota_usage(&jid, quota, Timestamp::now()),
@@ -98,7 +81,7 @@ impl Service {
         quota: Quota,
         top: usize,
     ) -> Result<Vec<Usage>, ServiceError> {
-        let (state, domain) = (Arc::clone(state), self.domain().clone());
+        let (state, domain) = (Arc::clone(state), self.backend.domain().clone());
         let ranked = tokio::task::spawn_blocking(move || rank(&state, &domain, quota, top));
         ranked.await.map_err(ServiceError::internal)
     }
@@ -108,7 +91,7 @@ impl Service {
         Context {
             index: state.index + 1,
             at: Timestamp::now(),
-            domain: self.domain().clone(),
+            domain: self.backend.domain().clone(),
             format: state.nodes.format(),
         }
     }
@@ -121,20 +104,10 @@ impl Service {
         account: &Localpart,
         revision: &Revision,
     ) -> Result<(), Refusal> {
-        let (jid, quota) = (self.jid(account), Quota::PubSubBytes);
+        let (jid, quota) = (self.backend.jid(account), Quota::PubSubBytes);
         let cx = self.next_context(state);
         let before = state.quota_usage(&jid, quota, cx.at);
         let after = state.pubsub.bytes_after(&cx, account, revision);
         limits(state, &jid, &[quota]).check(quota, before, after)
-    }
-
-    /// Checks that the photo in a vCard fits the quota of the account that sets it over XMPP.
-    ///
-    /// # Errors
-    /// [`Refusal::QuotaExceeded`]
-    pub fn check_vcard_quota(&self, account: &Localpart, vcard: &str) -> Result<(), ServiceError> {
-        let state = self.local();
-        let split = self.split_vcard(&state, account.clone(), Some(vcard.to_owned()));
-        Ok(self.check_revision(&state, account, &split.vcard.revision)?)
     }
 }

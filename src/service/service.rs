@@ -1,108 +1,195 @@
-//! The [`Service`] type: its dependencies, and the methods through which actions read state and
-//! execute commands.
+//! The [`Service`] type, which connects the managers of all domains.
 
 use std::sync::Arc;
 
 use hearth_base::addresses::Forwarding;
-use hearth_base::clock::Timestamp;
 use hearth_base::config::Config;
 use hearth_base::jid::{BareJid, Domain, Localpart};
-use hearth_cluster::{Cluster, Gauges, Proposer, Reads};
-use hearth_raft::backup::Backups;
-use hearth_state::audit::NewEntry;
-use hearth_state::quotas::QuotaLimits;
-use hearth_state::{
-    Authority, Command, Precondition, Proposal, Refusal, Reply, RequestId, State, TagKey,
-};
-use hearth_store::{ArchiveIndex, TableReader};
+use hearth_base::telemetry::health::Findings;
+use hearth_base::worker::Workers;
+use hearth_cluster::MajorityLease;
+use hearth_state::{State, TagKey};
 use uuid::Uuid;
 
-use super::auth::credentials::CredentialCache;
-use super::auth::failed_logins::FailedLogins;
-use super::auth::key_usage::UsedKeys;
-use super::cluster::health::Health;
-use super::feed::Feed;
-use super::files::Uploads;
-use super::import::ImportHistory;
-use super::ldap::Directory;
-use super::pagination::SortCache;
-use super::{AuditText, Caller, Condition, Hasher, IdempotencyKey, ServiceError};
+use crate::api_keys::ApiKeyManager;
+use crate::archive::ArchiveManager;
+use crate::audit::AuditManager;
+use crate::auth::AuthManager;
+use crate::backup::BackupManager;
+use crate::cluster::ClusterManager;
+use crate::csv_import::CsvImporter;
+use crate::devices::DeviceManager;
+use crate::export::Exporter;
+use crate::feed::Feed;
+use crate::files::FileManager;
+use crate::groups::GroupManager;
+use crate::import::Importer;
+use crate::jobs::JobManager;
+use crate::ldap::LdapManager;
+use crate::login_throttle::LoginThrottle;
+use crate::messages::MessageManager;
+use crate::pagination::Paginator;
+use crate::privacy::PrivacyManager;
+use crate::property_manager::PropertyManager;
+use crate::pubsub::PubSubManager;
+use crate::quotas::QuotaManager;
+use crate::rooms::RoomManager;
+use crate::rosters::RosterManager;
+use crate::search::SearchRunner;
+use crate::sessions::SessionManager;
+use crate::users::UserManager;
+use crate::webhooks::WebhookManager;
+use crate::{Backend, Caller, ServiceError, files, jobs, ldap, pubsub, retention, rooms, webhooks};
 
-/// The components that the service is built on.
-pub struct Dependencies {
-    pub proposer: Proposer,
-    pub reads: Reads,
-    pub cluster: Cluster,
-    /// Raft metrics.
-    pub gauges: Gauges,
-    pub tables: Arc<dyn TableReader>,
-    pub archive_index: ArchiveIndex,
-    pub backups: Backups,
-    pub hasher: Hasher,
-    pub config: Arc<Config>,
-    /// The XMPP domain.
-    pub domain: Domain,
-    /// The host name of this node, for the audit log.
-    pub host: String,
-    /// The UUID of this node.
-    pub node: Uuid,
-}
-
-/// This node's entry point to all operations of the server.
+/// This node's entry point for the protocols: the state to read, and a manager for each domain.
+///
+/// Only the managers can execute commands.
 pub struct Service {
-    pub deps: Dependencies,
-    /// The state when the node started, used to find changed properties that need a restart.
-    pub startup_state: Arc<State>,
-    pub credentials: CredentialCache,
-    pub(super) failed_logins: FailedLogins,
-    pub(super) directory: Directory,
+    /// Finds the client's address behind trusted proxies.
     pub forwarding: Forwarding,
-    pub(super) uploads: Uploads,
-    pub(super) used_keys: UsedKeys,
-    pub health: Health,
-    pub feed: Feed,
-    pub sort_cache: SortCache,
-    pub(super) import_history: tokio::sync::Mutex<Arc<ImportHistory>>,
+    backend: Arc<Backend>,
+    pub api_keys: Arc<ApiKeyManager>,
+    pub archive: Arc<ArchiveManager>,
+    pub audit: Arc<AuditManager>,
+    pub auth: Arc<AuthManager>,
+    pub backup: Arc<BackupManager>,
+    pub cluster: Arc<ClusterManager>,
+    pub csv_import: Arc<CsvImporter>,
+    pub devices: Arc<DeviceManager>,
+    pub export: Arc<Exporter>,
+    pub feed: Arc<Feed>,
+    pub files: Arc<FileManager>,
+    pub groups: Arc<GroupManager>,
+    pub import: Arc<Importer>,
+    pub jobs: Arc<JobManager>,
+    pub ldap: Arc<LdapManager>,
+    pub login_throttle: Arc<LoginThrottle>,
+    pub messages: Arc<MessageManager>,
+    pub pagination: Arc<Paginator>,
+    pub privacy: Arc<PrivacyManager>,
+    pub properties: Arc<PropertyManager>,
+    pub pubsub: Arc<PubSubManager>,
+    pub quotas: Arc<QuotaManager>,
+    pub rooms: Arc<RoomManager>,
+    pub rosters: Arc<RosterManager>,
+    pub search: Arc<SearchRunner>,
+    pub sessions: Arc<SessionManager>,
+    pub users: Arc<UserManager>,
+    pub webhooks: Arc<WebhookManager>,
 }
 
 impl Service {
+    /// Creates each manager after those that it uses.
+    ///
     /// # Errors
     /// [`ServiceError::Internal`] if the operating system's random number generator fails.
-    pub fn new(deps: Dependencies) -> Result<Self, ServiceError> {
+    pub fn new(backend: Backend) -> Result<Self, ServiceError> {
+        let backend = Arc::new(backend);
+        let login_throttle = LoginThrottle::new(&backend);
+        let api_keys = ApiKeyManager::new(&backend);
+        let devices = DeviceManager::new(&backend);
+        let properties = PropertyManager::new(&backend);
+        let quotas = QuotaManager::new(&backend);
+        let audit = AuditManager::new(&backend);
+        let archive = ArchiveManager::new(&backend);
+        let feed = Feed::new(&backend);
+        let groups = GroupManager::new(&backend);
+        let rosters = RosterManager::new(&backend);
+        let privacy = PrivacyManager::new(&backend);
+        let sessions = SessionManager::new(&backend, &properties);
+        let messages = MessageManager::new(&backend, &archive);
+        let rooms = RoomManager::new(&backend);
+        let pubsub = PubSubManager::new(&backend, &quotas);
+        let files = FileManager::new(&backend);
+        let search = SearchRunner::new(&backend);
+        let users = UserManager::new(&backend, &archive);
+        let ldap = LdapManager::new(&backend, &login_throttle, &groups, &pubsub, &users);
+        let auth = AuthManager::new(&backend, &ldap)?;
+        let webhooks = WebhookManager::new(&backend, &feed);
+        let jobs = JobManager::new(&backend, &api_keys);
+        let backup = BackupManager::new(&backend, &files);
+        let export = Exporter::new(&backend, &archive);
+        let import = Importer::new(&backend, &properties, &audit, &archive, &pubsub, &ldap);
+        let csv_import = CsvImporter::new(&backend, &groups, &users, &auth);
+        let pagination = Paginator::new(&backend, &feed);
+        let cluster = ClusterManager::new(&backend, &feed);
         Ok(Self {
-            credentials: CredentialCache::new(&deps.config.hashing)
-                .map_err(ServiceError::internal)?,
-            failed_logins: FailedLogins::new(&deps.config.throttle),
-            directory: Directory::default(),
-            forwarding: deps.config.proxies.forwarding(),
-            startup_state: deps.reads.local(),
-            uploads: Uploads::default(),
-            used_keys: UsedKeys::default(),
-            health: Health::default(),
-            feed: Feed::default(),
-            sort_cache: SortCache::default(),
-            import_history: tokio::sync::Mutex::default(),
-            deps,
+            forwarding: backend.config.proxies.forwarding(),
+            backend,
+            api_keys,
+            archive,
+            audit,
+            auth,
+            backup,
+            cluster,
+            csv_import,
+            devices,
+            export,
+            feed,
+            files,
+            groups,
+            import,
+            jobs,
+            ldap,
+            login_throttle,
+            messages,
+            pagination,
+            privacy,
+            properties,
+            pubsub,
+            quotas,
+            rooms,
+            rosters,
+            search,
+            sessions,
+            users,
+            webhooks,
         })
     }
 
-    /// The XMPP domain.
-    pub fn domain(&self) -> &Domain {
-        &self.deps.domain
-    }
-
-    pub fn config(&self) -> &Config {
-        &self.deps.config
-    }
-
-    /// The JID of a user of this server.
-    pub fn jid(&self, username: &Localpart) -> BareJid {
-        BareJid::new(Some(username), self.domain())
+    /// Starts the background tasks. They end when the Raft node is closed.
+    pub fn start_workers(&self) {
+        let backend = &self.backend;
+        self.cluster.start_health_checks();
+        backend.cluster.start_state_comparison();
+        self.api_keys.start_key_usage();
+        retention::schedule(
+            backend,
+            "archive-retention",
+            &self.archive,
+            |archive, now| async move { archive.purge_archive(now).await },
+        );
+        retention::schedule(
+            backend,
+            "file-retention",
+            &self.files,
+            |files, now| async move { files.expire_files(now).await },
+        );
+        retention::schedule(
+            backend,
+            "audit-retention",
+            &self.audit,
+            |audit, now| async move { audit.expire_audit(now).await },
+        );
+        retention::schedule(
+            backend,
+            "changes-retention",
+            &self.feed,
+            |feed, now| async move { feed.expire_changes(now).await },
+        );
+        jobs::start_runner(&self.jobs);
+        self.users.start_cleanup();
+        files::start_workers(&self.files);
+        rooms::start_expiry(&self.rooms);
+        pubsub::start_migration(&self.pubsub);
+        pubsub::vcard4::start_migration(&self.pubsub);
+        ldap::start_sync(&self.ldap);
+        webhooks::start_delivery(&self.webhooks);
     }
 
     /// This node's local state, which may be stale.
     pub fn local(&self) -> Arc<State> {
-        self.deps.reads.local()
+        self.backend.local()
     }
 
     /// A linearizable read: the state includes every write previously acknowledged by any node.
@@ -110,194 +197,63 @@ impl Service {
     /// # Errors
     /// [`ServiceError::Unavailable`]
     pub async fn read(&self) -> Result<Arc<State>, ServiceError> {
-        Ok(self.deps.reads.linearizable().await?)
+        self.backend.read().await
     }
 
-    /// Returns `checked`. If that is a validation error or refusal, a refusal from `first` takes
-    /// precedence.
+    /// A linearizable read or, in a dry run, the scratch state with the caller's commands applied.
     ///
     /// # Errors
-    /// One of those two errors, or the cluster is unavailable.
-    pub(super) async fn prefer_refusal<T>(
-        &self,
-        caller: &Caller,
-        checked: Result<T, ServiceError>,
-        first: impl FnOnce(&State) -> Result<(), Refusal>,
-    ) -> Result<T, ServiceError> {
-        if let Err(ServiceError::Invalid(_) | ServiceError::Refused(_)) = checked {
-            first(&*self.read_for(caller).await?)?;
-        }
-        checked
+    /// [`ServiceError::Unavailable`]
+    pub async fn read_for(&self, caller: &Caller) -> Result<Arc<State>, ServiceError> {
+        self.backend.read_for(caller).await
+    }
+
+    /// Waits until this node has applied the log up to an index.
+    pub async fn wait_applied(&self, index: u64) {
+        self.backend.wait_applied(index).await;
     }
 
     /// The key for computing ETags, which is the same on every node.
     pub fn tag_key(&self) -> TagKey {
-        TagKey::new(self.local().properties.cluster_key())
+        self.backend.tag_key()
     }
 
-    /// Executes a command with the caller's authority, precondition and idempotency key, and writes
-    /// an audit entry. Waits until this node has applied it.
-    ///
-    /// # Errors
-    /// The command is refused, or the cluster is unavailable.
-    pub async fn execute_audited(
-        &self,
-        caller: &Caller,
-        text: AuditText,
-        command: Command,
-    ) -> Result<(), ServiceError> {
-        self.execute_audited_with_reply(caller, text, command)
-            .await
-            .map(drop)
+    pub fn config(&self) -> &Config {
+        self.backend.config()
     }
 
-    /// Like [`Service::execute_audited`], for commands that have a reply.
-    ///
-    /// # Errors
-    /// As [`Service::execute_audited`].
-    pub async fn execute_audited_with_reply(
-        &self,
-        caller: &Caller,
-        text: AuditText,
-        command: Command,
-    ) -> Result<Reply, ServiceError> {
-        let origin = format!("via {} from {}", caller.via, caller.address);
-        let entry = NewEntry {
-            username: caller.name.clone(),
-            node: self.deps.host.clone(),
-            summary: text.summary,
-            details: Some(match text.details {
-                Some(details) => format!("{details}\n{origin}"),
-                None => origin,
-            }),
-            changes: None,
-        };
-        let precondition = caller.condition.as_deref().map(Condition::propose);
-        let proposal = Proposal {
-            precondition,
-            authority: caller.authority.clone(),
-            quotas: QuotaLimits::default(),
-            ..self.tracked_proposal(caller.idempotency_key, Some(entry), command)
-        };
-        Ok(self.write(caller, proposal).await??)
+    /// The XMPP domain.
+    pub fn domain(&self) -> &Domain {
+        self.backend.domain()
     }
 
-    /// Executes a command with the caller's authority but without an audit entry, because an
-    /// earlier entry covers it. It has no idempotency key, so a retried request may execute it
-    /// twice.
-    ///
-    /// # Errors
-    /// As [`Service::execute_audited`].
-    pub(super) async fn execute_unaudited(
-        &self,
-        caller: &Caller,
-        command: Command,
-    ) -> Result<Reply, ServiceError> {
-        let proposal = Proposal {
-            authority: caller.authority.clone(),
-            quotas: QuotaLimits::default(),
-            ..self.tracked_proposal(None, None, command)
-        };
-        Ok(self.write(caller, proposal).await??)
+    /// The JID of a user of this server.
+    pub fn jid(&self, username: &Localpart) -> BareJid {
+        self.backend.jid(username)
     }
 
-    /// Executes a command with full authority and no audit entry, like [`Service::execute_as_node`], but
-    /// as part of a caller's request, so that dry runs and jobs intercept it.
-    ///
-    /// # Errors
-    /// As [`Service::execute_audited`].
-    pub(super) async fn execute_privileged(
-        &self,
-        caller: &Caller,
-        command: Command,
-    ) -> Result<Reply, ServiceError> {
-        self.execute_privileged_once(caller, None, command).await
+    /// The UUID of this node.
+    pub fn own_node(&self) -> Uuid {
+        self.backend.node
     }
 
-    /// Like [`Service::execute_privileged`], with the outcome recorded under an idempotency key.
-    ///
-    /// # Errors
-    /// As [`Service::execute_audited`].
-    pub(super) async fn execute_privileged_once(
-        &self,
-        caller: &Caller,
-        key: Option<IdempotencyKey>,
-        command: Command,
-    ) -> Result<Reply, ServiceError> {
-        let proposal = self.tracked_proposal(key, None, command);
-        Ok(self.write(caller, proposal).await??)
+    /// The host name of this node.
+    pub fn host(&self) -> &str {
+        &self.backend.host
     }
 
-    /// Executes a command on behalf of the node itself, with full authority and no audit entry.
-    ///
-    /// # Errors
-    /// As [`Service::execute_audited`].
-    pub async fn execute_as_node(&self, command: Command) -> Result<Reply, ServiceError> {
-        let proposal = self.tracked_proposal(None, None, command);
-        Ok(self.deps.proposer.propose(proposal).await??)
+    /// The lease that determines whether this node may serve clients.
+    pub fn lease(&self) -> &MajorityLease {
+        self.backend.lease()
     }
 
-    /// Like [`Service::execute_as_node`], provided that the precondition holds when the command is
-    /// executed.
-    ///
-    /// # Errors
-    /// As [`Service::execute_audited`].
-    pub async fn execute_as_node_if(
-        &self,
-        condition: Precondition,
-        command: Command,
-    ) -> Result<Reply, ServiceError> {
-        let proposal = Proposal {
-            precondition: Some(Box::new(condition)),
-            ..self.tracked_proposal(None, None, command)
-        };
-        Ok(self.deps.proposer.propose(proposal).await??)
+    /// The runner of this node's background tasks.
+    pub fn workers(&self) -> &Workers {
+        self.backend.workers()
     }
 
-    /// Executes an idempotent command on behalf of the node. It has no request id, so it may be
-    /// applied more than once and its outcome is unknown.
-    ///
-    /// # Errors
-    /// The cluster is unavailable.
-    pub async fn execute_untracked(&self, command: Command) -> Result<(), ServiceError> {
-        let proposal = self.proposal(None, None, None, command);
-        self.deps.proposer.propose(proposal).await??;
-        Ok(())
-    }
-
-    /// A proposal with a request id, under which its outcome is recorded for retries.
-    fn tracked_proposal(
-        &self,
-        key: Option<IdempotencyKey>,
-        audit: Option<NewEntry>,
-        command: Command,
-    ) -> Proposal {
-        // Time-ordered ids (UUIDv7) keep the recorded requests sorted, so that the collection
-        // changes only at its ends.
-        let (id, fingerprint) = key.map_or_else(
-            || (Uuid::now_v7(), None),
-            |key| (key.id, Some(key.fingerprint)),
-        );
-        self.proposal(Some(RequestId(id)), fingerprint, audit, command)
-    }
-
-    fn proposal(
-        &self,
-        id: Option<RequestId>,
-        fingerprint: Option<[u8; 16]>,
-        audit: Option<NewEntry>,
-        command: Command,
-    ) -> Proposal {
-        Proposal {
-            id,
-            fingerprint,
-            at: Timestamp::now(),
-            domain: self.domain().clone(),
-            audit,
-            quotas: super::quotas::limits_for(&self.local(), &command),
-            command,
-            precondition: None,
-            authority: Authority::Full,
-        }
+    /// The current results of this node's health checks.
+    pub fn findings(&self) -> &Findings {
+        self.backend.findings()
     }
 }

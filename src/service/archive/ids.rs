@@ -9,7 +9,8 @@ use hearth_state::messages::Messages;
 use hmac::{Hmac, Mac};
 use sha2::Sha256;
 
-use crate::Service;
+use super::ArchiveManager;
+use crate::rooms::occupant_id_secret;
 
 /// The size of a message number in bytes.
 const SIZE: usize = 8;
@@ -20,14 +21,14 @@ pub struct ArchiveIds<'s> {
     messages: &'s Messages,
 }
 
-impl Service {
+impl ArchiveManager {
     pub fn archive_ids<'s>(&self, state: &'s State) -> ArchiveIds<'s> {
-        ArchiveIds::new(&self.room_secret(state), &state.messages)
+        ArchiveIds::new(&occupant_id_secret(state), &state.messages)
     }
 }
 
 impl<'s> ArchiveIds<'s> {
-    /// See [`Service::archive_ids`].
+    /// See [`Self::archive_ids`].
     pub fn new(secret: &str, messages: &'s Messages) -> Self {
         let key = Hmac::new_from_slice(secret.as_bytes()).ok(); // HMAC accepts keys of any length
         Self { key, messages }

@@ -23,9 +23,9 @@ use tokio::sync::Semaphore;
 pub use self::by_user::{Archive, IndexedMessage};
 pub use self::ids::ArchiveIds;
 use self::reader::Reader;
-pub use self::retention::start_retention;
 pub use self::verify::ExpectedMessage;
-use super::{Service, ServiceError};
+use super::ServiceError;
+use crate::Backend;
 
 /// The maximum number of messages in one page.
 pub const PAGE_MAX: usize = 100;
@@ -89,7 +89,18 @@ pub enum ArchiveError {
     Damaged(#[from] io::Error),
 }
 
-impl Service {
+/// Reads, verifies and purges the message archive.
+pub struct ArchiveManager {
+    backend: Arc<Backend>,
+}
+
+impl ArchiveManager {
+    pub(crate) fn new(backend: &Arc<Backend>) -> Arc<Self> {
+        Arc::new(Self {
+            backend: Arc::clone(backend),
+        })
+    }
+
     /// Reads a page from an archive.
     ///
     /// # Errors
@@ -106,7 +117,7 @@ impl Service {
     /// The oldest and the newest message in an archive.
     ///
     /// # Errors
-    /// As [`Service::archive_page`].
+    /// As [`Self::archive_page`].
     pub async fn archive_bounds(
         &self,
         owner: Owner,
@@ -120,7 +131,7 @@ impl Service {
     /// # Errors
     /// The archive index is not ready.
     pub async fn archive(&self, state: Arc<State>) -> Result<Archive, ServiceError> {
-        let index = &self.deps.archive_index;
+        let index = &self.backend.archive_index;
         if !index.is_ready().await {
             let reason = "the index of the archive is being made";
             return Err(ServiceError::Temporary(reason.into()));
@@ -134,10 +145,10 @@ impl Service {
         owner: Owner,
         read: impl FnOnce(Reader) -> Result<T, ArchiveError> + Send + 'static,
     ) -> Result<Result<T, ArchiveError>, ServiceError> {
-        let Archive { index, state } = self.archive(self.read().await?).await?;
+        let Archive { index, state } = self.archive(self.backend.read().await?).await?;
         let _permit = QUERIES.acquire().await.map_err(ServiceError::internal)?;
         let reader = Reader {
-            table: Arc::clone(&self.deps.tables),
+            table: Arc::clone(&self.backend.tables),
             index,
             archived: state.table_keys(Table::Archive),
             erased: state.messages.erased.clone(),

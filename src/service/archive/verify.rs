@@ -9,9 +9,10 @@ use hearth_state::messages::Message;
 use hearth_state::{IndexKey, State};
 use hearth_store::TableReader;
 
+use super::ArchiveManager;
 use super::timeline::Timeline;
 use super::{Archive, QUERIES};
-use crate::{Service, ServiceError};
+use crate::ServiceError;
 
 /// A message that should be in the archive.
 pub struct ExpectedMessage {
@@ -21,7 +22,7 @@ pub struct ExpectedMessage {
     pub index_keys: Vec<Option<IndexKey>>,
 }
 
-impl Service {
+impl ArchiveManager {
     /// Returns for each message whether it is stored with all its index keys. This reads everything
     /// between the oldest and the newest of them, so they should be adjacent in the import.
     ///
@@ -36,7 +37,7 @@ impl Service {
             return Ok(Vec::new());
         }
         let archive = self.archive(state).await?;
-        let table = Arc::clone(&self.deps.tables);
+        let table = Arc::clone(&self.backend.tables);
         let _permit = QUERIES.acquire().await.map_err(ServiceError::internal)?;
         let verify = move || -> io::Result<Vec<bool>> {
             remove_found(&archive, &*table, &mut expected)?;

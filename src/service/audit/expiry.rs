@@ -5,22 +5,23 @@ use hearth_state::audit::{Audit, Command as Audited, Link};
 use hearth_state::{Command, Item, Precondition, Tags};
 use hearth_store::TableReader;
 
+use super::AuditManager;
 use super::{AuditError, MAX_CLOCK_SKEW_MS, chunk, damaged, newest};
+use crate::ServiceError;
 use crate::properties::AUDIT_DAYS;
-use crate::{Service, ServiceError};
 
-impl Service {
+impl AuditManager {
     /// Expires the entries that are older than the retention period at this time.
     ///
     /// # Errors
     /// The log cannot be read, or the cluster is unavailable.
     pub async fn expire_audit(&self, at: Timestamp) -> Result<(), ServiceError> {
-        let _pin = self.deps.backups.pause_deletions();
-        let state = self.local();
+        let _pin = self.backend.backups.pause_deletions();
+        let state = self.backend.local();
         let days = Some(i64::from(AUDIT_DAYS.get(&state))).filter(|days| *days > 0);
         let Some(days) = days else { return Ok(()) };
         let before = at.0.saturating_sub(days.saturating_mul(DAY_MS));
-        let (table, audit) = (self.deps.tables.clone(), state.audit.clone());
+        let (table, audit) = (self.backend.tables.clone(), state.audit.clone());
         let find = move || last_before(&*table, &audit, before);
         let found = tokio::task::spawn_blocking(find).await;
         let found = found.map_err(ServiceError::internal)?;
@@ -28,7 +29,10 @@ impl Service {
             return Ok(());
         };
         // The retention period may be extended concurrently, so require it to be unchanged.
-        let (key, item) = (self.tag_key(), Item::Property(AUDIT_DAYS.key.into()));
+        let (key, item) = (
+            self.backend.tag_key(),
+            Item::Property(AUDIT_DAYS.key.into()),
+        );
         let unchanged = Precondition {
             if_match: state.tag(&key, &item).map(|tag| Tags::These(vec![tag])),
             if_none_match: None,
@@ -36,7 +40,7 @@ impl Service {
             key,
         };
         let expire = Command::Audit(Audited::Expire(upto));
-        self.execute_as_node_if(unchanged, expire).await?;
+        self.backend.execute_as_node_if(unchanged, expire).await?;
         tracing::info!(upto = upto.id, "old audit entries have expired");
         Ok(())
     }

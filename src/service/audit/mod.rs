@@ -1,7 +1,6 @@
 //! The security audit log: queries, search and hash chain verification.
 
 mod expiry;
-pub(crate) mod text;
 
 use std::io;
 use std::ops::Range;
@@ -12,7 +11,8 @@ use hearth_state::audit::{Audit, Entry};
 use hearth_store::{Keyspace, Order, TableReader};
 use tokio::sync::Semaphore;
 
-use super::{Service, ServiceError};
+use super::ServiceError;
+use crate::Backend;
 
 /// How many entries are read from disk at once.
 const CHUNK_SIZE: usize = 512;
@@ -52,7 +52,18 @@ pub enum AuditError {
     Damaged(#[from] io::Error),
 }
 
-impl Service {
+/// Reads, verifies and expires the audit log.
+pub struct AuditManager {
+    backend: Arc<Backend>,
+}
+
+impl AuditManager {
+    pub(crate) fn new(backend: &Arc<Backend>) -> Arc<Self> {
+        Arc::new(Self {
+            backend: Arc::clone(backend),
+        })
+    }
+
     /// The entries that match a query, newest first. With `before`, only those with a lower id.
     ///
     /// # Errors
@@ -67,7 +78,7 @@ impl Service {
         let _permit = QUERIES.acquire().await.map_err(ServiceError::internal)?;
         let (_pin, mut ids) = self.pin_entries(state);
         ids.end = before.map_or(ids.end, |before| before.clamp(ids.start, ids.end));
-        let table = Arc::clone(&self.deps.tables);
+        let table = Arc::clone(&self.backend.tables);
         let read = tokio::task::spawn_blocking(move || read(table.as_ref(), ids, &query));
         read.await.map_err(ServiceError::internal)
     }
@@ -84,7 +95,7 @@ impl Service {
     ) -> Result<(Vec<Entry>, u64), ServiceError> {
         let _permit = QUERIES.acquire().await.map_err(ServiceError::internal)?;
         let (_pin, ids) = self.pin_entries(state);
-        let table = Arc::clone(&self.deps.tables);
+        let table = Arc::clone(&self.backend.tables);
         let search = move || search(table.as_ref(), ids, &wanted, limit);
         let found = tokio::task::spawn_blocking(search).await;
         found
@@ -99,8 +110,8 @@ impl Service {
     /// means that the check could not be run.
     pub async fn verify_audit(&self) -> Result<Result<u64, AuditError>, ServiceError> {
         let _permit = QUERIES.acquire().await.map_err(ServiceError::internal)?;
-        let _pin = self.deps.backups.pause_deletions();
-        let (table, state) = (Arc::clone(&self.deps.tables), self.local());
+        let _pin = self.backend.backups.pause_deletions();
+        let (table, state) = (Arc::clone(&self.backend.tables), self.backend.local());
         let verify = move || verify(table.as_ref(), &state.audit);
         let checked = tokio::task::spawn_blocking(verify).await;
         checked.map_err(ServiceError::internal)
@@ -117,7 +128,7 @@ impl Service {
         let _permit = QUERIES.acquire().await.map_err(ServiceError::internal)?;
         let (_pin, mut ids) = self.pin_entries(state);
         ids.start = ids.start.max(from).min(ids.end);
-        let table = Arc::clone(&self.deps.tables);
+        let table = Arc::clone(&self.backend.tables);
         let fold = move || {
             let read = each_entry(table.as_ref(), ids, |entry| {
                 apply(&mut value, entry);
@@ -133,8 +144,8 @@ impl Service {
 
     /// The ids of the readable entries, and a guard that keeps them from being deleted.
     fn pin_entries(&self, state: &State) -> (impl Send + use<>, Range<u64>) {
-        let pin = self.deps.backups.pause_deletions();
-        let first = self.local().audit.first();
+        let pin = self.backend.backups.pause_deletions();
+        let first = self.backend.local().audit.first();
         (pin, first..state.audit.last() + 1)
     }
 }

@@ -13,7 +13,8 @@ use hearth_state::logins::{Command as Login, TokenHash};
 use hearth_state::{Command, State};
 use sha2::{Digest, Sha256};
 
-use crate::{AuditText, Caller, Operator, Service, ServiceError};
+use super::AuthManager;
+use crate::{AuditText, Caller, Operator, ServiceError};
 
 /// The minimum time, in milliseconds, between updates of the last-used time of a login or API key.
 pub const TOUCH_INTERVAL_MS: i64 = 5 * 60 * 1000;
@@ -42,7 +43,7 @@ pub fn hash(token: &str) -> TokenHash {
     Sha256::digest(token).into()
 }
 
-impl Service {
+impl AuthManager {
     /// The login for this token, unless it has expired or was ended.
     pub fn logged_in(&self, state: &State, token: &str, from: IpAddr) -> Option<LoggedIn> {
         let now = Timestamp::now();
@@ -52,17 +53,6 @@ impl Service {
             expires_at: login.expires_at(),
             needs_touch: now.0 - login.last_used.0 > TOUCH_INTERVAL_MS,
         })
-    }
-
-    /// Waits until this node has applied the log up to an index.
-    pub async fn wait_applied(&self, index: u64) {
-        self.deps
-            .cluster
-            .group()
-            .node()
-            .progress()
-            .wait(index)
-            .await;
     }
 
     /// Creates a login for a user whose password has been verified. Returns its token.
@@ -81,7 +71,8 @@ impl Service {
             address: caller.address,
         };
         let text = AuditText::new(format!("logged in to the {}", caller.via));
-        self.execute_audited(caller, text, Command::Logins(begin))
+        self.backend
+            .execute_audited(caller, text, Command::Logins(begin))
             .await?;
         Ok(token)
     }
@@ -92,7 +83,7 @@ impl Service {
     /// The cluster is unavailable.
     pub async fn touch_login(&self, token: &str) -> Result<(), ServiceError> {
         let touch = Login::Touch(hash(token));
-        self.execute_untracked(Command::Logins(touch)).await
+        self.backend.execute_untracked(Command::Logins(touch)).await
     }
 
     /// Ends a login on all nodes.
@@ -102,7 +93,8 @@ impl Service {
     pub async fn end_login(&self, caller: &Caller, token: &str) -> Result<(), ServiceError> {
         let text = AuditText::new(format!("logged out of the {}", caller.via));
         let end = Login::End(hash(token));
-        self.execute_audited(caller, text, Command::Logins(end))
+        self.backend
+            .execute_audited(caller, text, Command::Logins(end))
             .await
     }
 }

@@ -7,7 +7,7 @@
 
 use std::collections::HashMap;
 use std::net::IpAddr;
-use std::sync::{Arc, Mutex};
+use std::sync::Mutex;
 use std::time::{Duration, Instant};
 
 use hearth_base::addresses::AddressList;
@@ -15,15 +15,15 @@ use hearth_base::clock::Timestamp;
 use hearth_base::config::Hashing;
 use hearth_base::ids::{self, NoRandomness};
 use hearth_base::jid::{BareJid, Localpart};
-use hearth_base::scopes::Scope;
 use hearth_base::secrets::{Secret, Verifier};
 use hearth_state::State;
-use hearth_state::permissions::Permissions;
 use hmac::{Hmac, Mac};
 use sha2::Sha256;
 
+use super::AuthManager;
+use crate::Operator;
+use crate::ServiceError;
 use crate::properties::{API_ALLOWED_IPS, API_ENABLED, API_SECRET};
-use crate::{Service, ServiceError};
 
 type Digest = [u8; 32];
 
@@ -84,23 +84,6 @@ pub fn is_admin(state: &State, jid: &BareJid) -> bool {
     state.properties.is_admin(jid)
 }
 
-/// An administrator or delegated administrator of this server.
-#[derive(Clone, Debug)]
-pub struct Operator {
-    pub name: Localpart,
-    /// The permissions of a delegated administrator; `None` for an administrator, who can do
-    /// everything.
-    pub permissions: Option<Arc<Permissions>>,
-}
-
-impl Operator {
-    pub fn has_scope(&self, scope: Scope) -> bool {
-        self.permissions
-            .as_ref()
-            .is_none_or(|permissions| permissions.allows(scope))
-    }
-}
-
 /// The account that a login names.
 struct Login<'s> {
     name: Localpart,
@@ -109,7 +92,7 @@ struct Login<'s> {
     operator: Option<Operator>,
 }
 
-impl Service {
+impl AuthManager {
     /// The operator with this name, if the account is not locked and has administrative access from
     /// this address.
     pub fn operator(&self, state: &State, name: &Localpart, from: IpAddr) -> Option<Operator> {
@@ -121,7 +104,7 @@ impl Service {
             name: name.clone(),
             permissions,
         };
-        if is_admin(state, &self.jid(name)) {
+        if is_admin(state, &self.backend.jid(name)) {
             return Some(operator(None));
         }
         let permissions = user.permissions.clone()?;

@@ -4,9 +4,10 @@ use hearth_base::jid::Localpart;
 use hearth_state::Command;
 use hearth_state::lockouts::Command as Lockout;
 
-use crate::{AuditText, Caller, Service, ServiceError};
+use super::AuthManager;
+use crate::{AuditText, Caller, ServiceError};
 
-impl Service {
+impl AuthManager {
     /// Locks an account and ends its sessions.
     ///
     /// # Errors
@@ -21,7 +22,7 @@ impl Service {
             "start time = now, end time = never",
         );
         let command = Command::Lockouts(Lockout::Lock(username));
-        self.execute_audited(caller, text, command).await
+        self.backend.execute_audited(caller, text, command).await
     }
 
     /// # Errors
@@ -33,6 +34,6 @@ impl Service {
     ) -> Result<(), ServiceError> {
         let text = AuditText::new(format!("unlocked user {username}"));
         let command = Command::Lockouts(Lockout::Unlock(username));
-        self.execute_audited(caller, text, command).await
+        self.backend.execute_audited(caller, text, command).await
     }
 }

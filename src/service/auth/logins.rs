@@ -12,14 +12,15 @@ use hearth_state::users::{Command as Users, HashUpgrade, User};
 use hearth_state::{Command, State};
 use tokio::time::timeout;
 
+use super::AuthManager;
+use crate::ServiceError;
 use crate::ldap::Verdict;
 use crate::properties::{CHANNEL_BINDING, SCRAM_SHA_256_ALWAYS};
-use crate::{Service, ServiceError};
 
 /// The maximum delay that a hash upgrade may add to a login.
 const HASH_UPGRADE_TIMEOUT: Duration = Duration::from_secs(2);
 
-impl Service {
+impl AuthManager {
     /// The hashes of the SCRAM mechanisms to offer a client, strongest first, based on the account
     /// that it names.
     ///
@@ -29,9 +30,13 @@ impl Service {
     pub async fn scram_hashes(&self, name: Option<&str>) -> Vec<ScramHash> {
         let state = match name {
             // If the linearizable read fails, the login itself will report that.
-            Some(_) => self.read().await.unwrap_or_else(|_| self.local()),
+            Some(_) => self
+                .backend
+                .read()
+                .await
+                .unwrap_or_else(|_| self.backend.local()),
             // The result depends on all accounts, so a slightly stale state is good enough.
-            None => self.local(),
+            None => self.backend.local(),
         };
         let uses_directory = match name {
             Some(name) => self
@@ -54,7 +59,7 @@ impl Service {
 
     /// Whether TLS channel binding is enabled.
     pub fn channel_binding_enabled(&self) -> bool {
-        CHANNEL_BINDING.get(&self.local())
+        CHANNEL_BINDING.get(&self.backend.local())
     }
 
     /// The credential of an account for a SCRAM mechanism. If there is none, a decoy that matches
@@ -67,10 +72,15 @@ impl Service {
         name: &str,
         hash: ScramHash,
     ) -> Result<Credential, ServiceError> {
-        let state = self.read().await?;
+        let state = self.backend.read().await?;
         let decoy = || {
             let secret = state.properties.cluster_key();
-            Credential::decoy(hash, name, secret.as_bytes(), self.scram_iterations())
+            Credential::decoy(
+                hash,
+                name,
+                secret.as_bytes(),
+                self.backend.scram_iterations(),
+            )
         };
         let verifier = self.verifier_or_decoy(&state, name);
         Ok(verifier.credential(hash).cloned().unwrap_or_else(decoy))
@@ -86,7 +96,7 @@ impl Service {
         let secret = state.properties.cluster_key().as_bytes();
         match self.user_or_decoy_model(state, name) {
             Some(user) => user.verifier.decoy_like(name, secret),
-            None => Verifier::dummy(self.scram_iterations()),
+            None => Verifier::dummy(self.backend.scram_iterations()),
         }
     }
 
@@ -103,8 +113,9 @@ impl Service {
     /// # Errors
     /// [`ServiceError::Overloaded`], or the cluster is unavailable.
     pub async fn verify_user(&self, name: &str, password: Secret) -> Result<Verdict, ServiceError> {
-        let state = self.read().await?;
+        let state = self.backend.read().await?;
         match self
+            .ldap
             .verify_directory_password(&state, name, &password)
             .await?
         {
@@ -128,6 +139,7 @@ impl Service {
         password: Secret,
     ) -> Result<bool, ServiceError> {
         match self
+            .ldap
             .verify_directory_password(state, name, &password)
             .await?
         {
@@ -143,7 +155,7 @@ impl Service {
         password: Secret,
     ) -> Result<bool, ServiceError> {
         let verifier = self.verifier_or_decoy(state, name);
-        let hasher = &self.deps.hasher;
+        let hasher = &self.backend.hasher;
         let is_correct = hasher.verify(verifier.clone(), password.clone()).await?;
         if !is_correct || !state.users.contains(name) {
             return Ok(false);
@@ -168,10 +180,10 @@ impl Service {
         password: Secret,
     ) -> Result<(), ServiceError> {
         // Older nodes do not know the command.
-        if self.local().nodes.format() < 2 {
+        if self.backend.local().nodes.format() < 2 {
             return Ok(());
         }
-        let (hasher, iterations) = (&self.deps.hasher, self.scram_iterations());
+        let (hasher, iterations) = (&self.backend.hasher, self.backend.scram_iterations());
         let new = hasher
             .upgrade_hash(old.clone(), password, iterations)
             .await?;
@@ -183,7 +195,8 @@ impl Service {
     }
 
     async fn replace_verifier(&self, upgrade: HashUpgrade) -> Result<(), ServiceError> {
-        self.execute_untracked(Command::Users(Users::Strengthen(upgrade)))
+        self.backend
+            .execute_untracked(Command::Users(Users::Strengthen(upgrade)))
             .await
     }
 
@@ -196,7 +209,7 @@ impl Service {
         weak: &Credential,
         upgrade: Credential,
     ) {
-        let state = self.local();
+        let state = self.backend.local();
         let old = state.users.get(username).map(|user| user.verifier.clone());
         let is_same = |old: &Verifier| {
             !old.has(ScramHash::Sha256) && old.credential(weak.hash()) == Some(weak)
@@ -220,6 +233,6 @@ impl Service {
     /// Whether the account is locked out. Call it after verifying the password, which brings this
     /// node up to date.
     pub fn is_locked(&self, name: &Localpart) -> bool {
-        self.local().lockouts.contains(name)
+        self.backend.local().lockouts.contains(name)
     }
 }

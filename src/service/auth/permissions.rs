@@ -9,13 +9,14 @@ use hearth_state::permissions::Permissions;
 use hearth_state::properties::{AdminRoleChange, Command as Property};
 use hearth_state::users::{Command as User, Delegation};
 
+use super::AuthManager;
 use super::credentials::is_admin;
-use crate::{AuditText, Caller, Invalid, Service, ServiceError};
+use crate::{AuditText, Caller, Invalid, ServiceError};
 
 /// The maximum window of a rate limit, in seconds.
 const WINDOW_MAX: u32 = 86_400;
 
-impl Service {
+impl AuthManager {
     /// Grants or revokes the administrator role.
     ///
     /// # Errors
@@ -26,13 +27,14 @@ impl Service {
         name: &Localpart,
         is_admin: bool,
     ) -> Result<(), ServiceError> {
-        let jid = self.jid(name);
+        let jid = self.backend.jid(name);
         let text = match is_admin {
             true => format!("made {jid} an administrator"),
             false => format!("took the rights of an administrator from {jid}"),
         };
         let command = Command::Properties(Property::Appoint(AdminRoleChange { jid, is_admin }));
-        self.execute_audited(caller, AuditText::new(text), command)
+        self.backend
+            .execute_audited(caller, AuditText::new(text), command)
             .await
     }
 
@@ -46,7 +48,7 @@ impl Service {
         name: &Localpart,
         permissions: Option<Permissions>,
     ) -> Result<(), ServiceError> {
-        let jid = self.jid(name);
+        let jid = self.backend.jid(name);
         let text = match &permissions {
             None => AuditText::new(format!("took the rights of an assistant from {jid}")),
             Some(permissions) if permissions.rate.is_some() => {
@@ -58,7 +60,7 @@ impl Service {
             }
         };
         let command = Command::Users(User::Entrust(Delegation { jid, permissions }));
-        self.execute_audited(caller, text, command).await
+        self.backend.execute_audited(caller, text, command).await
     }
 
     /// Revokes a user's permissions as an administrator or delegated administrator.
@@ -70,7 +72,10 @@ impl Service {
         caller: &Caller,
         name: &Localpart,
     ) -> Result<(), ServiceError> {
-        match is_admin(&*self.read_for(caller).await?, &self.jid(name)) {
+        match is_admin(
+            &*self.backend.read_for(caller).await?,
+            &self.backend.jid(name),
+        ) {
             true => self.set_admin(caller, name, false).await,
             false => self.set_delegated_permissions(caller, name, None).await,
         }

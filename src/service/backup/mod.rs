@@ -4,6 +4,7 @@ mod inspection;
 
 use std::collections::BTreeMap;
 use std::io;
+use std::sync::Arc;
 
 use bytes::Bytes;
 use futures_util::StreamExt;
@@ -15,7 +16,9 @@ use hearth_state::nodes::Command as Nodes;
 use hearth_state::{Command, State, Table, audit};
 pub use inspection::Inspection;
 
-use super::{AuditText, Caller, Service, ServiceError};
+use super::{AuditText, Caller, ServiceError};
+use crate::Backend;
+use crate::files::FileManager;
 
 /// The file extension of backups.
 pub const EXTENSION: &str = "backup";
@@ -35,7 +38,26 @@ pub fn file_name(time: Timestamp) -> String {
     format!("hearth-{}Z.{EXTENSION}", second.replace(':', ""))
 }
 
-impl Service {
+/// The error for a node that is at its limit of concurrent backups.
+pub(crate) fn too_many_backups() -> ServiceError {
+    let reason = "This node makes as many backups as it can. Ask another one, or later";
+    ServiceError::Temporary(reason.into())
+}
+
+/// Streams backups.
+pub struct BackupManager {
+    backend: Arc<Backend>,
+    files: Arc<FileManager>,
+}
+
+impl BackupManager {
+    pub(crate) fn new(backend: &Arc<Backend>, files: &Arc<FileManager>) -> Arc<Self> {
+        Arc::new(Self {
+            backend: Arc::clone(backend),
+            files: Arc::clone(files),
+        })
+    }
+
     /// Streams a backup with every write acknowledged by any node before the call. With `is_local`
     /// it has this node's state instead, and works without a quorum.
     ///
@@ -44,33 +66,31 @@ impl Service {
     pub async fn backup(&self, caller: &Caller, is_local: bool) -> Result<Download, ServiceError> {
         // A backup exposes all data, so the audit log must record who took it.
         let text = AuditText::new("read a backup of everything");
-        let audited = self.execute_audited(caller, text, Command::Audit(audit::Command::Note));
+        let audited =
+            self.backend
+                .execute_audited(caller, text, Command::Audit(audit::Command::Note));
         match audited.await {
             Err(ServiceError::Unavailable(reason)) if is_local => {
                 tracing::warn!(%reason, by = caller.name, "a backup is not in the audit log");
             }
             audited => audited?,
         }
-        let backup = self
-            .deps
-            .backups
-            .begin()
-            .ok_or_else(Self::too_many_backups)?;
+        let backup = self.backend.backups.begin().ok_or_else(too_many_backups)?;
         let state = match is_local {
-            true => self.local(),
-            false => self.read().await?,
+            true => self.backend.local(),
+            false => self.backend.read().await?,
         };
         if !is_local {
-            self.await_files(&state).await?;
+            self.files.await_files(&state).await?;
         }
         let time = Timestamp::now();
         let head = BackupHeader {
             release: hearth_base::version::VERSION.to_owned(),
             format: state.nodes.format(),
-            cluster: self.deps.backups.cluster,
+            cluster: self.backend.backups.cluster,
             index: state.index,
             time,
-            domain: self.domain().to_string(),
+            domain: self.backend.domain().to_string(),
             counts: counts(&state),
         };
         let chunks = backup.stream(head, state).map_err(ServiceError::internal)?;
@@ -80,19 +100,13 @@ impl Service {
         })
     }
 
-    /// The error for a node that is at its limit of concurrent backups.
-    pub(super) fn too_many_backups() -> ServiceError {
-        let reason = "This node makes as many backups as it can. Ask another one, or later";
-        ServiceError::Temporary(reason.into())
-    }
-
     /// Records that a client has stored a complete backup, which only the client can know.
     ///
     /// # Errors
     /// The cluster is unavailable, or its store format cannot record this.
     pub async fn record_backup(&self, caller: &Caller) -> Result<(), ServiceError> {
         let note = Command::Nodes(Nodes::BackedUp);
-        self.execute_privileged(caller, note).await?;
+        self.backend.execute_privileged(caller, note).await?;
         Ok(())
     }
 }

@@ -8,7 +8,8 @@ use std::time::{Duration, Instant};
 use hearth_cluster::health_report::Verdict;
 use tokio::runtime::Handle;
 
-use crate::{Service, properties};
+use super::ClusterManager;
+use crate::properties;
 
 /// How often a watched component is checked.
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
@@ -132,7 +133,7 @@ impl Readiness {
     ];
 }
 
-impl Service {
+impl ClusterManager {
     /// Records that all components have started.
     pub fn mark_started(&self) {
         self.health.started.store(true, Ordering::Release);
@@ -140,7 +141,7 @@ impl Service {
 
     /// Whether this node belongs to a cluster.
     pub fn clustered(&self) -> bool {
-        self.config().cluster.listen.is_some()
+        self.backend.config().cluster.listen.is_some()
     }
 
     /// The name of a stuck component of this node, if any.
@@ -150,7 +151,7 @@ impl Service {
 
     /// A property whose new value takes effect only after a restart.
     pub fn awaiting_restart(&self) -> Option<&'static str> {
-        properties::awaiting_restart(&self.startup_state, &self.local())
+        properties::awaiting_restart(&self.startup_state, &self.backend.local())
     }
 
     pub async fn is_ready(&self, what: Readiness) -> bool {
@@ -158,11 +159,11 @@ impl Service {
             // The API listener opens last, and this request arrived through it.
             Readiness::Connections => true,
             Readiness::Server => {
-                self.health.started.load(Ordering::Acquire) && !self.deps.cluster.is_draining()
+                self.health.started.load(Ordering::Acquire) && !self.backend.cluster.is_draining()
             }
             Readiness::Plugins => self.health.started.load(Ordering::Acquire),
-            Readiness::Cluster => match self.read().await {
-                Ok(_) => !self.clustered() || self.deps.cluster.is_up(),
+            Readiness::Cluster => match self.backend.read().await {
+                Ok(_) => !self.clustered() || self.backend.cluster.is_up(),
                 Err(_) => false,
             },
         }

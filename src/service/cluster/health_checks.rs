@@ -1,67 +1,49 @@
 //! Runs the health checks for operators, and keeps their result for the metrics page.
 
 use std::collections::BTreeMap;
-use std::future::Future;
 use std::sync::{Arc, PoisonError};
 use std::time::Duration;
 
 use hearth_base::clock::Timestamp;
-use hearth_base::telemetry::health::{Check, Findings};
+use hearth_base::telemetry::health::Check;
 use hearth_base::telemetry::metrics::Page;
-use hearth_base::worker::{Next, RunResult, Worker, Workers};
+use hearth_base::worker::{Next, Worker};
 use hearth_cluster::Overview;
 use hearth_cluster::health_report::Verdict;
 
-use crate::Service;
+use super::ClusterManager;
 
 /// How often the result for the metrics page is refreshed. A scrape never waits for other nodes.
 const CHECK_INTERVAL: Duration = Duration::from_secs(5);
 /// Gives a starting node time to contact the leader.
 const STARTUP_DELAY: Duration = Duration::from_secs(1);
 
-impl Service {
-    /// The background tasks of this node.
-    pub fn workers(&self) -> &Workers {
-        self.deps.cluster.workers()
-    }
-
-    /// Where this node reports the results of its own health checks.
-    pub fn findings(&self) -> &Findings {
-        self.deps.cluster.findings()
-    }
-
-    /// Starts a worker whose runs need nothing but the service.
-    pub fn spawn_worker<R>(
-        self: &Arc<Self>,
-        worker: Worker,
-        run: impl Fn(Arc<Self>) -> R + Send + 'static,
-    ) where
-        R: Future<Output = RunResult> + Send,
-    {
-        let service = Arc::clone(self);
-        let task = move || run(Arc::clone(&service));
-        self.workers().spawn(worker, task);
-    }
-
+impl ClusterManager {
     /// The result of all health checks, given the statuses of the members.
     pub fn verdict(&self, overview: &Overview) -> Verdict {
-        Verdict::of(overview, self.lease().is_valid(), Timestamp::now())
+        Verdict::of(overview, self.backend.lease().is_valid(), Timestamp::now())
     }
 
     pub fn start_health_checks(self: &Arc<Self>) {
         let worker = Worker::per_node("health-checks").every(CHECK_INTERVAL);
-        self.spawn_worker(worker.initial_delay(STARTUP_DELAY), |service| async move {
-            let verdict = service.verdict(&service.cluster_overview(false).await);
-            let last = &service.health.last_verdict;
-            *last.lock().unwrap_or_else(PoisonError::into_inner) = verdict;
-            Ok(Next::Idle)
-        });
+        self.backend.spawn_worker(
+            worker.initial_delay(STARTUP_DELAY),
+            self,
+            |manager| async move {
+                let verdict = manager.verdict(&manager.cluster_overview(false).await);
+                let last = &manager.health.last_verdict;
+                *last.lock().unwrap_or_else(PoisonError::into_inner) = verdict;
+                Ok(Next::Idle)
+            },
+        );
     }
 
     pub(crate) fn check_pending_restart(&self) {
         let key = self.awaiting_restart();
         let message = key.map(|key| format!("the new value of {key} takes effect after a restart"));
-        self.findings().set_warning(Check::PendingRestart, message);
+        self.backend
+            .findings()
+            .set_warning(Check::PendingRestart, message);
     }
 
     pub(crate) fn write_health_metrics(&self, page: &mut Page) {
@@ -76,7 +58,7 @@ impl Service {
         for (check, level) in levels {
             page.count("hearth_health_check_severity", &[("check", check)], level);
         }
-        let (workers, now) = (self.workers().statuses(), Timestamp::now());
+        let (workers, now) = (self.backend.workers().statuses(), Timestamp::now());
         for worker in &workers {
             let seconds = worker.last_run.map_or(0, |at| at.since_epoch().as_secs());
             let labels = [("worker", worker.name.as_str())];

@@ -8,9 +8,9 @@ use hearth_base::clock::{self, Timestamp};
 use hearth_base::telemetry::metrics::{self, Page};
 use hearth_state::State;
 
-use crate::Service;
+use super::ClusterManager;
 
-impl Service {
+impl ClusterManager {
     /// Writes all metrics except those of the HTTP server. It reads files, so call it on a thread
     /// that may block.
     pub fn write_metrics(&self, page: &mut Page) {
@@ -18,15 +18,15 @@ impl Service {
         self.write_raft(page);
         Self::write_clock(page);
         self.write_health_metrics(page);
-        self.write_state_metrics(page, &self.local());
+        self.write_state_metrics(page, &self.backend.local());
         for part in ["log", "snapshots", "files"] {
             page.count(
                 "hearth_disk_bytes",
                 &[("part", part)],
-                dir_size(&self.config().data_dir.join(part)),
+                dir_size(&self.backend.config().data_dir.join(part)),
             );
         }
-        if let Some(free) = free(&self.config().data_dir) {
+        if let Some(free) = free(&self.backend.config().data_dir) {
             page.count("hearth_disk_free_bytes", &[], free);
         }
     }
@@ -37,7 +37,7 @@ impl Service {
     }
 
     fn write_raft(&self, page: &mut Page) {
-        let raft = self.deps.gauges.read();
+        let raft = self.backend.gauges.read();
         page.count("hearth_raft_term", &[], raft.term);
         page.count("hearth_raft_is_leader", &[], raft.is_leader.into());
         page.count("hearth_raft_leader", &[], raft.leader.unwrap_or(0));
@@ -58,12 +58,12 @@ impl Service {
     }
 
     fn write_state_metrics(&self, page: &mut Page, state: &State) {
-        let me = self.deps.node;
+        let me = self.backend.node;
         let is_senior = state.nodes.senior().is_some_and(|senior| senior.node == me);
         page.count(
             "hearth_cluster_in_contact",
             &[],
-            self.deps.cluster.group().lease().is_valid().into(),
+            self.backend.cluster.group().lease().is_valid().into(),
         );
         page.number("hearth_cluster_members", state.nodes.len());
         page.count("hearth_cluster_is_senior", &[], is_senior.into());
@@ -74,7 +74,10 @@ impl Service {
             backed_up.try_into().unwrap_or(0),
         );
         page.number("hearth_changes_streams", self.feed.streams());
-        let kept = self.oldest_change_age(state).map_or(0, |age| age.as_secs());
+        let kept = self
+            .feed
+            .oldest_change_age(state)
+            .map_or(0, |age| age.as_secs());
         page.count("hearth_changes_oldest_seconds", &[], kept);
         for (id, webhook) in state.webhooks.iter() {
             let (id, behind) = (id.to_string(), webhook.status.lag_seconds(Timestamp::now()));
@@ -85,7 +88,7 @@ impl Service {
         page.number("hearth_rooms", state.rooms.len());
         page.number("hearth_files", state.files.len());
         page.count("hearth_files_bytes", &[], state.files.bytes());
-        let cluster = &self.deps.cluster;
+        let cluster = &self.backend.cluster;
         let gauges = cluster.file_gauges();
         page.number(
             "hearth_files_missing",

@@ -13,7 +13,10 @@ mod health_checks;
 mod metrics;
 pub mod nodes;
 
+use std::sync::Arc;
+
 use hearth_cluster::AdminError;
+use hearth_state::State;
 // Protocol crates do not depend on the crates below the service layer.
 pub use hearth_cluster::{
     MemberStatus, Overview, RelayError, Unavailable, Upgrade, checksums, health_report, restart,
@@ -22,7 +25,10 @@ pub use hearth_raft::NodeId;
 use hearth_state::Command;
 use hearth_state::audit::Command as Audit;
 
-use super::{AuditText, Caller, Invalid, Service, ServiceError};
+use self::health::Health;
+use super::{AuditText, Caller, Invalid, ServiceError};
+use crate::Backend;
+use crate::feed::Feed;
 
 impl From<AdminError> for ServiceError {
     fn from(error: AdminError) -> Self {
@@ -33,17 +39,34 @@ impl From<AdminError> for ServiceError {
     }
 }
 
-impl Service {
+/// Administers the cluster, and reports the health and metrics of this node.
+pub struct ClusterManager {
+    backend: Arc<Backend>,
+    feed: Arc<Feed>,
+    health: Health,
+    startup_state: Arc<State>,
+}
+
+impl ClusterManager {
+    pub(crate) fn new(backend: &Arc<Backend>, feed: &Arc<Feed>) -> Arc<Self> {
+        Arc::new(Self {
+            backend: Arc::clone(backend),
+            feed: Arc::clone(feed),
+            health: Health::default(),
+            startup_state: backend.local(),
+        })
+    }
+
     /// The status of all members. With `checksums`, each node hashes its whole state at the same
     /// log index.
     pub async fn cluster_overview(&self, checksums: bool) -> Overview {
         self.check_pending_restart();
-        self.deps.cluster.overview(checksums).await
+        self.backend.cluster.overview(checksums).await
     }
 
     /// A node's recent warnings, oldest first; `None` if it does not respond.
     pub async fn node_warnings(&self, node: NodeId) -> Option<Vec<String>> {
-        self.deps.cluster.warnings(node).await
+        self.backend.cluster.warnings(node).await
     }
 
     /// Transfers leadership to a voter, or to the most up-to-date one. Returns the new leader.
@@ -55,7 +78,7 @@ impl Service {
         caller: &Caller,
         to: Option<NodeId>,
     ) -> Result<NodeId, ServiceError> {
-        let leader = self.deps.cluster.transfer_leadership(to, false).await?;
+        let leader = self.backend.cluster.transfer_leadership(to, false).await?;
         self.write_audit_entry(caller, format!("transferred leadership to node {leader}"))
             .await?;
         Ok(leader)
@@ -79,11 +102,11 @@ impl Service {
         }
         // A removed node can no longer write, so a node that removes itself writes the audit entry
         // first.
-        if self.deps.cluster.group().node().identity().node_id == node {
+        if self.backend.cluster.group().node().identity().node_id == node {
             self.write_audit_entry(caller, what).await?;
-            return Ok(self.deps.cluster.remove_node(node, force, false).await?);
+            return Ok(self.backend.cluster.remove_node(node, force, false).await?);
         }
-        self.deps.cluster.remove_node(node, force, false).await?;
+        self.backend.cluster.remove_node(node, force, false).await?;
         self.write_audit_entry(caller, what).await
     }
 
@@ -98,7 +121,7 @@ impl Service {
         node: Option<NodeId>,
         draining: bool,
     ) -> Result<(), ServiceError> {
-        let cluster = &self.deps.cluster;
+        let cluster = &self.backend.cluster;
         let what = if draining { "drained" } else { "undrained" };
         let own = cluster.group().node().identity().node_id;
         if let Some(other) = node.filter(|node| *node != own) {
@@ -107,7 +130,7 @@ impl Service {
                 .write_audit_entry(caller, format!("{what} node {uuid}"))
                 .await;
         }
-        self.write_audit_entry(caller, format!("{what} node {}", self.deps.node))
+        self.write_audit_entry(caller, format!("{what} node {}", self.backend.node))
             .await?;
         cluster.set_draining(draining).await;
         Ok(())
@@ -119,7 +142,8 @@ impl Service {
         caller: &Caller,
         what: impl Into<String>,
     ) -> Result<(), ServiceError> {
-        self.execute_audited(caller, AuditText::new(what), Command::Audit(Audit::Note))
+        self.backend
+            .execute_audited(caller, AuditText::new(what), Command::Audit(Audit::Note))
             .await
     }
 }

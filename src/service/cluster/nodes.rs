@@ -6,7 +6,7 @@ use hearth_state::State;
 use hearth_state::nodes::Member;
 use uuid::Uuid;
 
-use crate::Service;
+use super::ClusterManager;
 
 /// A node's role in its cluster. The senior member is the node that has been up longest.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -20,17 +20,12 @@ pub enum ClusterRole {
     Junior,
 }
 
-impl Service {
-    /// The UUID of this node.
-    pub fn own_node(&self) -> Uuid {
-        self.deps.node
-    }
-
+impl ClusterManager {
     pub fn cluster_role(&self, state: &State) -> ClusterRole {
         if !self.clustered() {
             return ClusterRole::Disabled;
         }
-        cluster_role(state, self.deps.node)
+        cluster_role(state, self.backend.node)
     }
 
     /// The nodes of the cluster, in order of seniority. Empty if clustering is disabled.

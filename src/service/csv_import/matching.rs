@@ -8,7 +8,8 @@ use hearth_base::userref::{PathUser, path_user};
 use hearth_state::State;
 
 use super::{AbsentUserPolicy, CsvUser, RefusedRow};
-use crate::{Invalid, Service};
+use crate::Backend;
+use crate::Invalid;
 
 /// The first cell of a spreadsheet's summary row.
 const SUMMARY_LABELS: [&str; 6] = ["total", "totals", "subtotal", "totale", "summe", "gesamt"];
@@ -27,7 +28,7 @@ impl Matched {
     /// Absent users are to be locked or deleted, but the list does not show who is absent.
     pub fn new(
         state: &State,
-        service: &Service,
+        backend: &Backend,
         rows: Vec<CsvUser>,
         absent: AbsentUserPolicy,
     ) -> Result<Self, Invalid> {
@@ -42,7 +43,7 @@ impl Matched {
         let mut positions: HashMap<Localpart, usize> = HashMap::new();
         let mut conflicts: HashMap<Localpart, u64> = HashMap::new();
         for mut row in rows {
-            let name = match username(&row.username, service) {
+            let name = match username(&row.username, backend) {
                 Ok(name) => name,
                 Err(reason) if absent != AbsentUserPolicy::Stay => {
                     let line = row.line;
@@ -60,7 +61,7 @@ impl Matched {
             let owners: Vec<&Localpart> = owners.flatten().collect();
             matched.mentioned.insert(name.clone());
             matched.mentioned.extend(owners.iter().copied().cloned());
-            let checked = check_identity(state, service, &name, &row, &owners);
+            let checked = check_identity(state, backend, &name, &row, &owners);
             if let Err(reason) = checked.and_then(|()| groups.resolve(state, &mut row)) {
                 matched.refused.push(RefusedRow::row(&row, reason));
                 continue;
@@ -86,8 +87,8 @@ impl Matched {
     }
 }
 
-fn username(raw: &str, service: &Service) -> Result<Localpart, &'static str> {
-    match path_user(raw, service.domain()) {
+fn username(raw: &str, backend: &Backend) -> Result<Localpart, &'static str> {
+    match path_user(raw, backend.domain()) {
         PathUser::Local(name) => Ok(name),
         PathUser::Remote => Err("the address belongs to another server; a username has no @"),
         PathUser::Invalid if raw.is_empty() => Err("the username is missing"),
@@ -127,7 +128,7 @@ fn email_owners(state: &State, rows: &[CsvUser]) -> HashMap<String, Vec<Localpar
 /// A username derived from an address only identifies an account that has this address as its email or JID.
 fn check_identity(
     state: &State,
-    service: &Service,
+    backend: &Backend,
     name: &Localpart,
     row: &CsvUser,
     owners: &[&Localpart],
@@ -145,7 +146,7 @@ fn check_identity(
         };
     };
     let is_jid =
-        address.contains('@') && path_user(address, service.domain()).local() == Some(name);
+        address.contains('@') && path_user(address, backend.domain()).local() == Some(name);
     match owners.first() {
         _ if owners.contains(&name) => Ok(()),
         Some(owner) => Err(format!(

@@ -7,6 +7,8 @@ mod matching;
 mod plan;
 mod summary;
 
+use std::sync::Arc;
+
 use futures_util::{StreamExt, TryStreamExt, stream};
 use hearth_base::scopes::{Area, Scope};
 use hearth_base::secrets::Secret;
@@ -16,8 +18,12 @@ use plan::{NewUser, Plan, UserUpdate};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::writes::CommandRecorder;
-use super::{Caller, Invalid, Service, ServiceError};
+use super::{Caller, Invalid, ServiceError};
+use crate::Backend;
+use crate::auth::AuthManager;
+use crate::caller::CommandRecorder;
+use crate::groups::GroupManager;
+use crate::users::UserManager;
 
 /// How many accounts one log entry creates.
 const CREATE_BATCH_SIZE: usize = 64;
@@ -139,7 +145,29 @@ impl RefusedRow {
     }
 }
 
-impl Service {
+/// Makes the accounts match a CSV user list.
+pub struct CsvImporter {
+    backend: Arc<Backend>,
+    groups: Arc<GroupManager>,
+    users: Arc<UserManager>,
+    auth: Arc<AuthManager>,
+}
+
+impl CsvImporter {
+    pub(crate) fn new(
+        backend: &Arc<Backend>,
+        groups: &Arc<GroupManager>,
+        users: &Arc<UserManager>,
+        auth: &Arc<AuthManager>,
+    ) -> Arc<Self> {
+        Arc::new(Self {
+            backend: Arc::clone(backend),
+            groups: Arc::clone(groups),
+            users: Arc::clone(users),
+            auth: Arc::clone(auth),
+        })
+    }
+
     /// Updates the accounts to match the list. `on_progress` is called after each account.
     ///
     /// # Errors
@@ -158,8 +186,8 @@ impl Service {
             idempotency_key: None,
             ..caller.clone()
         };
-        let state = self.read_for(caller).await?;
-        let mut plan = Plan::new(&state, self, rows, options)?;
+        let state = self.backend.read_for(caller).await?;
+        let mut plan = Plan::new(&state, &self.backend, rows, options)?;
         let mut summary = CsvImportSummary {
             same: plan.same,
             absent: plan.absent,
@@ -173,8 +201,8 @@ impl Service {
             .await?;
         let lock = options.absent == AbsentUserPolicy::Lock;
         let leave = async |name| match lock {
-            true => self.lock_user(caller, name).await,
-            false => self.delete_user(caller, name).await,
+            true => self.auth.lock_user(caller, name).await,
+            false => self.users.delete_user(caller, name).await,
         };
         let leaving = plan.leaving.into_iter().map(|name| async {
             let reason = refusal(leave(name.clone()).await)?;
@@ -197,7 +225,7 @@ impl Service {
     /// Converts the list to job lines and passes them to `on_line` in order, without executing them.
     ///
     /// # Errors
-    /// As [`Service::import_csv_users`], or an error from `on_line`.
+    /// As [`Self::import_csv_users`], or an error from `on_line`.
     pub async fn csv_import_job_lines(
         &self,
         caller: &Caller,
@@ -206,7 +234,7 @@ impl Service {
         mut on_line: impl AsyncFnMut(Line) -> Result<(), ServiceError>,
     ) -> Result<Notices, ServiceError> {
         check_scopes(caller, &rows)?;
-        let plan = Plan::new(&*self.read_for(caller).await?, self, rows, options)?;
+        let plan = Plan::new(&*self.backend.read_for(caller).await?, self, rows, options)?;
         for refused in plan.refused {
             let requests = Err(line_error(refused.why, refused.username));
             on_line(Line {
@@ -217,16 +245,18 @@ impl Service {
         }
         let new = plan.new.into_iter().map(|one| async move {
             let (caller, recorder) = caller.recording();
-            let created = self.create_users(&caller, vec![one.account]).await;
+            let created = self.users.create_users(&caller, vec![one.account]).await;
             let done = match created {
                 Ok(()) if !one.groups.is_empty() => {
-                    self.join_groups(&caller, &one.name, one.groups).await
+                    self.groups
+                        .join_groups(&caller, &one.name, one.groups)
+                        .await
                 }
                 created => created,
             };
             job_line(one.line, &one.name, done, &recorder)
         });
-        let mut new = std::pin::pin!(stream::iter(new).buffered(self.deps.hasher.threads()));
+        let mut new = std::pin::pin!(stream::iter(new).buffered(self.backend.hasher.threads()));
         while let Some(line) = new.next().await {
             on_line(line?).await?;
         }
@@ -239,8 +269,8 @@ impl Service {
         for name in plan.leaving {
             let (caller, recorder) = caller.recording();
             let done = match options.absent {
-                AbsentUserPolicy::Lock => self.lock_user(&caller, name.clone()).await,
-                _ => self.delete_user(&caller, name.clone()).await,
+                AbsentUserPolicy::Lock => self.auth.lock_user(&caller, name.clone()).await,
+                _ => self.users.delete_user(&caller, name.clone()).await,
             };
             on_line(job_line(0, &name, done, &recorder)?).await?;
         }
@@ -261,7 +291,7 @@ impl Service {
             absent: AbsentUserPolicy::Stay,
             max_removals: Some(usize::MAX),
         };
-        let state = self.read_for(caller).await?;
+        let state = self.backend.read_for(caller).await?;
         Ok(Plan::new(&state, self, rows, options)?.notices)
     }
 
@@ -277,6 +307,7 @@ impl Service {
         for batch in new.chunks(CREATE_BATCH_SIZE) {
             let accounts = batch.iter().map(|one| one.account.clone()).collect();
             let created = self
+                .users
                 .create_users_with_progress(caller, accounts, on_progress)
                 .await;
             // One refused account fails the whole batch, so each is then created separately.
@@ -286,7 +317,7 @@ impl Service {
                     false => None,
                     true => {
                         let account = vec![one.account.clone()];
-                        refusal(self.create_users(caller, account).await)?
+                        refusal(self.users.create_users(caller, account).await)?
                     }
                 };
                 match reason {
@@ -301,7 +332,7 @@ impl Service {
             }
         }
         let joining = joining.into_iter().map(|(line, name, groups)| async move {
-            let joined = self.join_groups(caller, &name, groups).await;
+            let joined = self.groups.join_groups(caller, &name, groups).await;
             Ok::<_, ServiceError>((line, name, refusal(joined)?))
         });
         let joined: Vec<_> = stream::iter(joining)
@@ -346,17 +377,20 @@ impl Service {
     async fn change_one(&self, caller: &Caller, change: UserUpdate) -> Result<(), ServiceError> {
         let name = change.name;
         if change.locks {
-            self.lock_user(caller, name.clone()).await?;
+            self.auth.lock_user(caller, name.clone()).await?;
         }
         if change.account.name.is_some() || change.account.email.is_some() {
-            self.update_user(caller, name.clone(), change.account)
+            self.users
+                .update_user(caller, name.clone(), change.account)
                 .await?;
         }
         if !change.joins.is_empty() {
-            self.join_groups(caller, &name, change.joins).await?;
+            self.groups.join_groups(caller, &name, change.joins).await?;
         }
         if !change.leaves.is_empty() {
-            self.leave_groups(caller, &name, change.leaves).await?;
+            self.groups
+                .leave_groups(caller, &name, change.leaves)
+                .await?;
         }
         Ok(())
     }

@@ -9,9 +9,10 @@ use hearth_state::users::User;
 
 use super::matching::Matched;
 use super::{AbsentUserPolicy, CsvImportOptions, CsvUser, Notices, RefusedRow};
+use crate::Backend;
 use crate::auth::credentials::is_admin;
 use crate::users::{Account, check};
-use crate::{Invalid, Service, ServiceError};
+use crate::{Invalid, ServiceError};
 
 /// The default limit on locked or deleted users is a tenth of all users, but at least this.
 const MIN_REMOVAL_LIMIT: usize = 5;
@@ -75,11 +76,11 @@ impl Plan {
     /// The removal limit would be exceeded, or the list does not show which users are absent.
     pub fn new(
         state: &State,
-        service: &Service,
+        backend: &Backend,
         rows: Vec<CsvUser>,
         rules: CsvImportOptions,
     ) -> Result<Self, ServiceError> {
-        let matched = Matched::new(state, service, rows, rules.absent)?;
+        let matched = Matched::new(state, backend, rows, rules.absent)?;
         let mut plan = Self {
             refused: matched.refused,
             ..Self::default()
@@ -90,19 +91,19 @@ impl Plan {
             .iter()
             .filter_map(|(_, row)| row.groups.as_ref());
         let named: BTreeSet<String> = named.flatten().cloned().collect();
-        let min_password_len = service.min_password_length();
+        let min_password_len = backend.min_password_length();
         for (name, mut row) in matched.users {
             if let Some(groups) = &mut row.groups {
                 let mut seen = HashSet::new();
                 groups.retain(|group| seen.insert(group.clone()));
             }
             match state.users.get(&name) {
-                Some(user) => plan.compare(state, service, row, (name, user), &named),
+                Some(user) => plan.compare(state, backend, row, (name, user), &named),
                 None if row.is_inactive => plan.notices.skipped.push(name.to_string()),
                 None => plan.plan_creation(row, name, min_password_len),
             }
         }
-        plan.plan_removals(state, service, &matched.mentioned, rules)?;
+        plan.plan_removals(state, backend, &matched.mentioned, rules)?;
         plan.refused.sort_by_key(|refused| refused.line);
         let joined = plan.new.iter().flat_map(|one| &one.groups);
         let joined = joined.chain(plan.changes.iter().flat_map(|change| &change.joins));
@@ -140,14 +141,14 @@ impl Plan {
     fn compare(
         &mut self,
         state: &State,
-        service: &Service,
+        backend: &Backend,
         row: CsvUser,
         (name, user): (Localpart, &User),
         named: &BTreeSet<String>,
     ) {
         let is_locked = state.lockouts.contains(&name);
         let locks = row.is_inactive && !is_locked;
-        if locks && !is_ordinary(state, service, &name, user) {
+        if locks && !is_ordinary(state, backend, &name, user) {
             return self.refuse(&row, "the user is marked as inactive, but an import never locks an administrator or a delegated administrator");
         }
         // The lock may not come from an earlier import, so it is reported and not lifted.
@@ -156,7 +157,7 @@ impl Plan {
             self.notices.locked.push(name.to_string());
         }
         let is_new = |new: &String, old: &Option<Box<str>>| Some(&**new) != old.as_deref();
-        let jid = service.jid(&name);
+        let jid = backend.jid(&name);
         let (mut joins, mut leaves) = (Vec::new(), Vec::new());
         if let Some(groups) = row.groups {
             let has: BTreeSet<&str> = state.groups.of(&jid).map(AsRef::as_ref).collect();
@@ -193,7 +194,7 @@ impl Plan {
     fn plan_removals(
         &mut self,
         state: &State,
-        service: &Service,
+        backend: &Backend,
         listed: &HashSet<Localpart>,
         CsvImportOptions {
             absent,
@@ -204,7 +205,7 @@ impl Plan {
             .users
             .after(None)
             .filter(|(name, _)| !listed.contains(*name));
-        let missing = missing.filter(|(name, user)| is_ordinary(state, service, name, user));
+        let missing = missing.filter(|(name, user)| is_ordinary(state, backend, name, user));
         let mut missing: Vec<Localpart> = missing.map(|(name, _)| name.clone()).collect();
         match absent {
             AbsentUserPolicy::Stay => self.absent = std::mem::take(&mut missing).len(),
@@ -226,6 +227,6 @@ impl Plan {
 }
 
 /// Whether the user is neither an administrator nor a delegated administrator.
-fn is_ordinary(state: &State, service: &Service, name: &Localpart, user: &User) -> bool {
-    user.permissions.is_none() && !is_admin(state, &service.jid(name))
+fn is_ordinary(state: &State, backend: &Backend, name: &Localpart, user: &User) -> bool {
+    user.permissions.is_none() && !is_admin(state, &backend.jid(name))
 }

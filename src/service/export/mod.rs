@@ -28,7 +28,10 @@ use self::xml::XmlWriter;
 use super::archive::Archive;
 use super::backup::Download;
 use super::users::exists;
-use super::{AuditText, Caller, Service, ServiceError, files};
+use super::{AuditText, Caller, ServiceError, files};
+use crate::Backend;
+use crate::archive::ArchiveManager;
+use crate::rooms::occupant_id_secret;
 
 const NAMESPACE: &str = "urn:xmpp:pie:0";
 /// The chunk size in bytes.
@@ -39,7 +42,7 @@ pub struct ExportSource {
     pub archive: Archive,
     pub tables: Arc<dyn TableReader>,
     pub domain: Domain,
-    /// See [`Service::room_secret`].
+    /// See [`Self::room_secret`].
     pub secret: String,
     /// The URL prefix of uploaded files.
     pub files_url: String,
@@ -82,7 +85,20 @@ pub fn write<'a>(
     out.flush()
 }
 
-impl Service {
+/// Exports one account or the whole server.
+pub struct Exporter {
+    backend: Arc<Backend>,
+    archive: Arc<ArchiveManager>,
+}
+
+impl Exporter {
+    pub(crate) fn new(backend: &Arc<Backend>, archive: &Arc<ArchiveManager>) -> Arc<Self> {
+        Arc::new(Self {
+            backend: Arc::clone(backend),
+            archive: Arc::clone(archive),
+        })
+    }
+
     /// Exports all data stored about a user, without passwords.
     ///
     /// # Errors
@@ -93,9 +109,10 @@ impl Service {
         caller: &Caller,
         username: Localpart,
     ) -> Result<Download, ServiceError> {
-        exists(&*self.read().await?, &username)?;
+        exists(&*self.backend.read().await?, &username)?;
         let text = AuditText::new(format!("read all data of user {username}"));
-        self.execute_audited(caller, text, Command::Audit(audit::Command::Note))
+        self.backend
+            .execute_audited(caller, text, Command::Audit(audit::Command::Note))
             .await?;
         let options = ExportOptions {
             secrets: false,
@@ -114,7 +131,8 @@ impl Service {
     /// The cluster is unavailable, or this node is busy with other downloads.
     pub async fn export_all(&self, caller: &Caller) -> Result<Download, ServiceError> {
         let text = AuditText::new("exported all accounts with their keys, and all messages");
-        self.execute_audited(caller, text, Command::Audit(audit::Command::Note))
+        self.backend
+            .execute_audited(caller, text, Command::Audit(audit::Command::Note))
             .await?;
         let options = ExportOptions {
             secrets: true,
@@ -125,7 +143,7 @@ impl Service {
             let all = state.users.after(None);
             all.map(|(name, _)| name.clone()).collect()
         };
-        let name = file_name(self.domain());
+        let name = file_name(self.backend.domain());
         self.export(name, accounts, options).await
     }
 
@@ -136,18 +154,18 @@ impl Service {
         options: ExportOptions,
     ) -> Result<Download, ServiceError> {
         let permit = self
-            .deps
+            .backend
             .backups
             .begin()
-            .ok_or_else(Self::too_many_backups)?;
-        let state = self.read().await?;
-        let port = self.config().files.address().port();
+            .ok_or_else(crate::backup::too_many_backups)?;
+        let state = self.backend.read().await?;
+        let port = self.backend.config().files.address().port();
         let source = ExportSource {
-            secret: self.room_secret(&state),
-            files_url: files::url(&state, self.domain(), Some(port)).unwrap_or_default(),
-            archive: self.archive(state).await?,
-            tables: Arc::clone(&self.deps.tables),
-            domain: self.domain().clone(),
+            secret: occupant_id_secret(&state),
+            files_url: files::url(&state, self.backend.domain(), Some(port)).unwrap_or_default(),
+            archive: self.archive.archive(state).await?,
+            tables: Arc::clone(&self.backend.tables),
+            domain: self.backend.domain().clone(),
         };
         let parts = permit.download("export", move |_, out| {
             let mut out = BufWriter::with_capacity(CHUNK_BYTES, out);

@@ -9,9 +9,10 @@ use hearth_state::State;
 use hearth_state::keys::Key;
 use hearth_state::users::User;
 
+use super::Feed;
+use crate::Caller;
 use crate::auth::credentials::is_admin;
 use crate::properties::{API_ENABLED, API_SECRET};
-use crate::{Caller, Service};
 
 /// Stays equal until the API key, the account or the API access settings change. Up to a thousand
 /// readers compare it after each change, so it is built without hashing.
@@ -25,7 +26,7 @@ pub struct AuthSnapshot {
     is_api_enabled: bool,
 }
 
-impl Service {
+impl Feed {
     pub fn auth_snapshot(&self, caller: &Caller, state: &State) -> AuthSnapshot {
         let key = caller.api_key.as_ref();
         let user = Localpart::parse(&caller.name).ok();
@@ -34,7 +35,7 @@ impl Service {
             key: key.and_then(|(name, _)| Some(state.keys.get(name)?.without_last_used())),
             is_admin: user
                 .as_ref()
-                .is_some_and(|name| is_admin(state, &self.jid(name))),
+                .is_some_and(|name| is_admin(state, &self.backend.jid(name))),
             is_locked: state.lockouts.contains(&caller.name),
             user: user.and_then(|name| state.users.get(&name).cloned()),
             api_secret: API_SECRET.get(state).map(str::to_owned),

@@ -8,27 +8,29 @@ use hearth_state::Command;
 use hearth_state::changes::{Changes, Command as Change, Entry, FeedEntryId};
 use hearth_store::{Keyspace, Order, TableReader};
 
+use super::Feed;
+use crate::ServiceError;
 use crate::properties::{FEED_DAYS, FEED_ENTRIES};
-use crate::{Service, ServiceError};
 
-impl Service {
+impl Feed {
     /// Expires the entries that exceed the age or count limit at this time.
     ///
     /// # Errors
     /// The table cannot be read, or the cluster is unavailable.
     pub async fn expire_changes(&self, at: Timestamp) -> Result<(), ServiceError> {
-        let state = self.local();
+        let state = self.backend.local();
         let days = Some(FEED_DAYS.get(&state)).filter(|days| *days >= 0);
         let before = days.map_or(i64::MIN, |days| {
             at.0.saturating_sub(days.saturating_mul(DAY_MS))
         });
         let max_entries = u64::try_from(FEED_ENTRIES.get(&state)).unwrap_or(u64::MAX);
-        let (table, changes) = (Arc::clone(&self.deps.tables), state.changes.clone());
+        let (table, changes) = (Arc::clone(&self.backend.tables), state.changes.clone());
         let find = move || last_to_expire(&*table, &changes, before, max_entries);
         let found = tokio::task::spawn_blocking(find).await;
         let found = found.map_err(ServiceError::internal)?;
         if let Some(upto) = found.map_err(ServiceError::internal)? {
-            self.execute_as_node(Command::Changes(Change::Expire(upto)))
+            self.backend
+                .execute_as_node(Command::Changes(Change::Expire(upto)))
                 .await?;
             tracing::info!(upto = upto.index, "old changes have expired");
         }

@@ -35,32 +35,33 @@ use hearth_store::{Keyspace, Order, TableReader};
 use recent::Recent;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, watch};
 
-use super::{Service, ServiceError};
+use super::ServiceError;
+use crate::Backend;
 
 /// The maximum number of open streams on this node.
 const STREAMS_MAX: usize = 1000;
 /// How many entries are read at a time.
 const BATCH_SIZE: usize = 128;
 
-/// The state shared by the feed readers on this node.
+/// Opens readers of the change feed, and holds what they share on this node.
 pub struct Feed {
+    backend: Arc<Backend>,
     recent: Recent,
     streams: Arc<Semaphore>,
     /// Whether the node is stopping, so that readers reconnect elsewhere.
     stopping: watch::Sender<bool>,
 }
 
-impl Default for Feed {
-    fn default() -> Self {
-        Self {
+impl Feed {
+    pub(crate) fn new(backend: &Arc<Backend>) -> Arc<Self> {
+        Arc::new(Self {
+            backend: Arc::clone(backend),
             recent: Recent::default(),
             streams: Arc::new(Semaphore::new(STREAMS_MAX)),
             stopping: watch::Sender::new(false),
-        }
+        })
     }
-}
 
-impl Feed {
     /// A permit for one more stream, held until it is dropped. `None` at the limit.
     pub fn stream(&self) -> Option<OwnedSemaphorePermit> {
         Arc::clone(&self.streams).try_acquire_owned().ok()
@@ -117,16 +118,16 @@ pub struct UnreadEntry {
 
 /// A reader of the change feed.
 pub struct Reader {
-    service: Arc<Service>,
+    feed: Arc<Feed>,
     cursor: FeedCursor,
     position: Position,
 }
 
-impl Service {
+impl Feed {
     /// The position of this log index.
     pub fn position(&self, index: u64) -> Position {
         Position {
-            epoch: Epoch::of(self.deps.backups.cluster),
+            epoch: Epoch::of(self.backend.backups.cluster),
             index,
             event: None,
         }
@@ -138,7 +139,7 @@ impl Service {
     /// See [`FollowError`]. [`ServiceError::Temporary`] while the cluster's store format has no feed.
     pub async fn follow(self: &Arc<Self>, after: Option<Position>) -> Result<Reader, FollowError> {
         // A linearizable read brings this node up to any position that another node has issued.
-        let state = self.read().await?;
+        let state = self.backend.read().await?;
         if state.nodes.format() < FORMAT {
             let reason = "There is no feed until all nodes run the new release";
             return Err(ServiceError::Temporary(reason.to_owned()).into());
@@ -149,13 +150,13 @@ impl Service {
         if position.epoch != now.epoch || position.order() > now.order() {
             return Err(lost());
         }
-        let (table, changes) = (Arc::clone(&self.deps.tables), state.changes.clone());
+        let (table, changes) = (Arc::clone(&self.backend.tables), state.changes.clone());
         let find = move || cursor_after(&*table, &changes, &position);
         let found = tokio::task::spawn_blocking(find).await;
         let found = found.map_err(ServiceError::internal)?;
         let cursor = found.map_err(ServiceError::internal)?.ok_or_else(lost)?;
         Ok(Reader {
-            service: Arc::clone(self),
+            feed: Arc::clone(self),
             cursor,
             position,
         })
@@ -164,7 +165,7 @@ impl Service {
     /// The age of the oldest retained change. Reads from disk.
     pub fn oldest_change_age(&self, state: &State) -> Option<Duration> {
         let oldest = state.changes.keys().start;
-        let stored = self.deps.tables.get(Keyspace::Changes, oldest).ok()??;
+        let stored = self.backend.tables.get(Keyspace::Changes, oldest).ok()??;
         let age = Timestamp::now().0 - Entry::decode(&stored).ok()?.at.0;
         Some(Duration::from_millis(age.try_into().ok()?))
     }
@@ -188,23 +189,23 @@ impl Reader {
     /// # Errors
     /// They have expired, or the disk failed.
     pub async fn next(&mut self) -> Result<Vec<UnreadEntry>, FollowError> {
-        let state = self.service.local();
+        let state = self.feed.backend.local();
         let (first, newest) = (self.cursor.number, state.changes.newest());
         if first > newest.number {
-            let now = self.service.position(state.index);
+            let now = self.feed.position(state.index);
             if now.order() > self.position.order() {
                 self.position = now;
             }
             return Ok(Vec::new());
         }
         let keys = first..newest.number + 1;
-        let found = match self.service.feed.recent.from(first) {
+        let found = match self.feed.recent.from(first) {
             Some(entries) => entries,
-            None => read(&self.service, keys).await?,
+            None => read(&self.feed, keys).await?,
         };
         let is_whole = found.first().is_some_and(|(number, _)| *number == first);
-        if !is_whole || !self.service.local().changes.keys().contains(&first) {
-            return Err(FollowError::PositionExpired(self.service.too_old(&state)));
+        if !is_whole || !self.feed.backend.local().changes.keys().contains(&first) {
+            return Err(FollowError::PositionExpired(self.feed.too_old(&state)));
         }
         let mut skip = self.cursor.skip;
         let unread_entries = found.into_iter().map(|(_, entry)| UnreadEntry {
@@ -238,16 +239,16 @@ impl Reader {
 
     /// Waits until there is an entry for the reader.
     pub async fn changed(&self) {
-        let (service, next) = (&self.service, self.cursor.number);
-        service.feed.recent.wait_for(service, next).await;
+        let (feed, next) = (&self.feed, self.cursor.number);
+        feed.recent.wait_for(feed, next).await;
     }
 }
 
 /// Entries of the feed table, with their keys.
 type Entries = Vec<(u64, Arc<Entry>)>;
 
-async fn read(service: &Service, keys: Range<u64>) -> Result<Entries, ServiceError> {
-    let table = Arc::clone(&service.deps.tables);
+async fn read(feed: &Feed, keys: Range<u64>) -> Result<Entries, ServiceError> {
+    let table = Arc::clone(&feed.backend.tables);
     let read = move || {
         let found = table.range(Keyspace::Changes, keys, Order::Ascending, BATCH_SIZE)?;
         let decode = |(number, bytes): (u64, bytes::Bytes)| {

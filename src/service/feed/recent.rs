@@ -9,8 +9,8 @@ use std::sync::{Arc, PoisonError, RwLock};
 use hearth_state::changes::Entry;
 use tokio::sync::{Mutex, watch};
 
+use super::Feed;
 use super::{BATCH_SIZE, Entries, read};
-use crate::Service;
 
 /// The maximum number of cached entries.
 const CAPACITY: usize = 256;
@@ -50,45 +50,45 @@ impl Recent {
     }
 
     /// Waits until the feed has an entry with this number.
-    pub async fn wait_for(&self, service: &Service, number: u64) {
+    pub async fn wait_for(&self, feed: &Feed, number: u64) {
         let mut newest = self.newest.subscribe();
         loop {
             let seen = *newest.borrow_and_update();
-            if seen.max(service.local().changes.newest().number) >= number {
+            if seen.max(feed.backend.local().changes.newest().number) >= number {
                 return;
             }
             tokio::select! {
                 _ = newest.changed() => {}
-                _guard = self.watcher.lock() => self.watch_log(service, number).await,
+                _guard = self.watcher.lock() => self.watch_log(feed, number).await,
             }
         }
     }
 
     /// Watches the log until the entry exists, and notifies the other readers of new entries.
-    async fn watch_log(&self, service: &Service, number: u64) {
+    async fn watch_log(&self, feed: &Feed, number: u64) {
         loop {
-            let state = service.local();
+            let state = feed.backend.local();
             let last = state.changes.newest().number;
             if last > *self.newest.borrow() {
-                self.refill(service, last).await;
+                self.refill(feed, last).await;
                 self.newest.send_replace(last);
             }
             if last >= number {
                 return;
             }
-            service.wait_applied(state.index + 1).await;
+            feed.backend.wait_applied(state.index + 1).await;
         }
     }
 
     /// Loads new entries into the cache. If that fails, the readers read them from disk and get the
     /// error themselves.
-    async fn refill(&self, service: &Service, last: u64) {
+    async fn refill(&self, feed: &Feed, last: u64) {
         let next = {
             let entries = self.entries.read().unwrap_or_else(PoisonError::into_inner);
             entries.back().map_or(0, |(number, _)| number + 1)
         };
         let first = next.max((last + 1).saturating_sub(BATCH_SIZE as u64));
-        let Ok(new) = read(service, first..last + 1).await else {
+        let Ok(new) = read(feed, first..last + 1).await else {
             return;
         };
         let mut entries = self.entries.write().unwrap_or_else(PoisonError::into_inner);

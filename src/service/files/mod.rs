@@ -27,7 +27,8 @@ pub use upkeep::start_workers;
 pub use upload::{UploadError, Uploads};
 
 use super::properties::catalog;
-use super::{AuditText, Caller, Service, ServiceError};
+use super::{AuditText, Caller, ServiceError};
+use crate::Backend;
 
 /// The longest media type (RFC 6838).
 const MEDIA_TYPE_MAX: usize = 255;
@@ -137,10 +138,23 @@ fn space_available_at(state: &State, size: u64) -> Option<Timestamp> {
     enough.map(|(_, file)| file.uploaded.later(DAY * days))
 }
 
-impl Service {
+/// Grants upload slots, and stores, reads and removes files.
+pub struct FileManager {
+    backend: Arc<Backend>,
+    uploads: Uploads,
+}
+
+impl FileManager {
+    pub(crate) fn new(backend: &Arc<Backend>) -> Arc<Self> {
+        Arc::new(Self {
+            backend: Arc::clone(backend),
+            uploads: Uploads::default(),
+        })
+    }
+
     /// Keeps only the files of which no reachable node has a copy.
     pub async fn retain_unavailable(&self, state: &State, files: &mut Vec<(u64, Arc<File>)>) {
-        let inventory = self.deps.cluster.file_inventory(&state.files).await;
+        let inventory = self.backend.cluster.file_inventory(&state.files).await;
         files.retain(|(_, file)| inventory.is_unavailable(&file.hash));
     }
 
@@ -150,7 +164,7 @@ impl Service {
     /// [`Refusal::FileNotFound`], or the cluster is unavailable.
     pub async fn remove_file(&self, caller: &Caller, number: u64) -> Result<(), ServiceError> {
         let not_found = || Refusal::FileNotFound(number);
-        let state = self.read().await?;
+        let state = self.backend.read().await?;
         let file = state.files.get(number).ok_or_else(not_found)?;
         let File { name, owner, .. } = &**file;
         let text = AuditText::with_details(
@@ -159,6 +173,7 @@ impl Service {
         );
         let remove = Command::Files(Change::Remove(vec![number]));
         match self
+            .backend
             .execute_audited_with_reply(caller, text, remove)
             .await?
         {
@@ -172,7 +187,7 @@ impl Service {
     /// # Errors
     /// The cluster is unavailable.
     pub(super) async fn expire_files(&self, now: Timestamp) -> Result<(), ServiceError> {
-        let state = self.local();
+        let state = self.backend.local();
         let days = catalog::UPLOAD_DAYS.get(&state);
         if days == 0 {
             return Ok(());
@@ -183,7 +198,7 @@ impl Service {
         let old: Vec<u64> = old.map(|(number, _)| number).collect();
         for batch in old.chunks(EXPIRY_BATCH_SIZE) {
             let remove = Command::Files(Change::Remove(batch.to_vec()));
-            self.execute_as_node(remove).await?;
+            self.backend.execute_as_node(remove).await?;
         }
         if !old.is_empty() {
             tracing::info!(files = old.len(), "removed expired uploaded files");

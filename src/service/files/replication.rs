@@ -14,7 +14,8 @@ use hearth_state::State;
 use hearth_state::files::{File, FileHash, Files};
 use tokio::time::{Instant, sleep};
 
-use crate::{Service, ServiceError};
+use super::FileManager;
+use crate::ServiceError;
 
 /// How often the state is checked for new files.
 pub(super) const INTERVAL: Duration = Duration::from_millis(250);
@@ -32,7 +33,7 @@ const BACKUP_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// The state of the replication between runs.
 pub(super) struct Replicator {
-    service: Arc<Service>,
+    manager: Arc<FileManager>,
     cluster: Cluster,
     /// All files up to this number were stored when the store had reported `seen_losses`.
     complete_up_to: u64,
@@ -45,7 +46,7 @@ pub(super) struct Replicator {
 
 impl Task for Replicator {
     async fn run(&mut self) -> RunResult {
-        let state = self.service.local();
+        let state = self.manager.backend.local();
         let missing = self.missing(&state.files);
         drop(state);
         self.report(&missing);
@@ -57,10 +58,10 @@ impl Task for Replicator {
 }
 
 impl Replicator {
-    pub(super) fn new(service: Arc<Service>) -> Self {
+    pub(super) fn new(manager: Arc<FileManager>) -> Self {
         Self {
-            cluster: service.deps.cluster.clone(),
-            service,
+            cluster: manager.backend.cluster.clone(),
+            manager,
             complete_up_to: 0,
             seen_losses: 0,
             failed: HashMap::new(),
@@ -135,9 +136,13 @@ impl Replicator {
             let message = format!("{} not stored on this node: {error}", files_are(unstored));
             (Severity::Warning, message)
         } else {
-            return self.service.findings().clear(Check::FileReplication);
+            return self
+                .manager
+                .backend
+                .findings()
+                .clear(Check::FileReplication);
         };
-        let findings = self.service.findings();
+        let findings = self.manager.backend.findings();
         findings.report(Check::FileReplication, severity, message);
     }
 
@@ -177,13 +182,13 @@ impl Replicator {
     }
 }
 
-impl Service {
+impl FileManager {
     /// Waits until this node has every file of a state that another node can supply.
     ///
     /// # Errors
     /// The files did not arrive within [`BACKUP_TIMEOUT`].
     pub(crate) async fn await_files(&self, state: &State) -> Result<(), ServiceError> {
-        let (cluster, deadline) = (&self.deps.cluster, Instant::now() + BACKUP_TIMEOUT);
+        let (cluster, deadline) = (&self.backend.cluster, Instant::now() + BACKUP_TIMEOUT);
         let store = cluster.files();
         store.rescan().await.map_err(ServiceError::internal)?;
         let mut missing = state.files.hashes();

@@ -8,7 +8,7 @@ use hearth_base::ids::random_bytes;
 use hearth_base::worker::{Next, RunResult, Task};
 use hearth_state::files::FileHash;
 
-use crate::Service;
+use crate::Backend;
 
 const BYTES_PER_S: u64 = 8 * 1024 * 1024;
 /// A small file counts as this many bytes, which limits the number of seeks.
@@ -16,7 +16,7 @@ const MIN_FILE_COST: u64 = 64 * 1024;
 
 /// Verifies one file in each run. The store quarantines a bad copy, and the replication replaces it.
 pub(super) struct Scrub {
-    pub service: Arc<Service>,
+    pub backend: Arc<Backend>,
     pub interval: Duration,
     /// The rest of the current pass, with the size of each file.
     pub queue: Vec<(FileHash, u64)>,
@@ -25,7 +25,7 @@ pub(super) struct Scrub {
 impl Task for Scrub {
     async fn run(&mut self) -> RunResult {
         if self.queue.is_empty() {
-            let state = self.service.local();
+            let state = self.backend.local();
             let files = state.files.iter().map(|(_, file)| (file.hash, file.size));
             self.queue.extend(files);
             // A random start covers all files even if the node restarts before a pass ends.
@@ -35,7 +35,7 @@ impl Task for Scrub {
         let Some((hash, size)) = self.queue.pop() else {
             return Ok(Next::After(self.interval));
         };
-        let result = self.service.deps.cluster.files().scrub(hash).await;
+        let result = self.backend.cluster.files().scrub(hash).await;
         if let Err(error) = result
             && !matches!(error.kind(), ErrorKind::NotFound | ErrorKind::InvalidData)
         {

@@ -15,8 +15,8 @@ use hearth_state::files::{FileId, FileRefusal};
 use serde::{Deserialize, Serialize};
 use subtle::ConstantTimeEq;
 
+use super::FileManager;
 use super::{limits, max_file_size, media_type, space_available_at};
-use crate::Service;
 
 /// How long a slot is valid for starting the upload, as recommended by the XEP.
 const SLOT_LIFETIME: Duration = Duration::from_secs(300);
@@ -55,7 +55,7 @@ pub enum SlotError {
     Internal,
 }
 
-impl Service {
+impl FileManager {
     /// Issues a slot and its token.
     ///
     /// # Errors
@@ -67,7 +67,7 @@ impl Service {
         size: u64,
         kind: Option<&str>,
     ) -> Result<(Slot, String), SlotError> {
-        let (state, now) = (self.local(), Timestamp::now());
+        let (state, now) = (self.backend.local(), Timestamp::now());
         if name.len() > NAME_MAX || name.chars().all(|c| c == '.') {
             return Err(SlotError::Name);
         }
@@ -93,7 +93,7 @@ impl Service {
 
     /// The slot encoded in a token, unless the token is invalid or expired.
     pub fn slot(&self, token: &str) -> Option<Slot> {
-        let slot = verify(token, self.local().properties.cluster_key())?;
+        let slot = verify(token, self.backend.local().properties.cluster_key())?;
         (Timestamp::now() <= slot.until).then_some(slot)
     }
 }

@@ -9,9 +9,10 @@ use hearth_cluster::raft_group::RaftMember;
 use tokio::task::spawn_blocking;
 use tokio::time::Instant;
 
+use super::FileManager;
 use super::replication::{self, Replicator};
 use super::scrub::Scrub;
-use crate::{Service, ServiceError};
+use crate::ServiceError;
 
 const SWEEP_INTERVAL: Duration = Duration::from_secs(60);
 /// The longest delay of the first scrub after a start.
@@ -23,52 +24,52 @@ const INVENTORY_RECHECK: Duration = Duration::from_secs(1);
 const INVENTORY_PAUSE_FACTOR: u32 = 10;
 
 /// Starts the workers.
-pub fn start_workers(service: &Arc<Service>) {
-    let workers = service.workers();
+pub fn start_workers(manager: &Arc<FileManager>) {
+    let workers = manager.backend.workers();
     workers.spawn(
         Worker::per_node("file-replication").every(replication::INTERVAL),
-        Replicator::new(Arc::clone(service)),
+        Replicator::new(Arc::clone(manager)),
     );
     workers.spawn(
         Worker::leader_only("file-inventory").every(INVENTORY_RECHECK),
         CopyCounter {
-            service: Arc::clone(service),
+            manager: Arc::clone(manager),
             due: Instant::now(),
         },
     );
-    let interval = Duration::from_secs(service.config().files.scrub_interval_s);
+    let interval = Duration::from_secs(manager.backend.config().files.scrub_interval_s);
     workers.spawn(
         Worker::per_node("file-scrub").initial_delay(interval.min(SCRUB_START_DELAY)),
         Scrub {
-            service: Arc::clone(service),
+            backend: Arc::clone(&manager.backend),
             interval,
             queue: Vec::new(),
         },
     );
     let sweep = Worker::per_node("file-sweep").every(SWEEP_INTERVAL);
-    let service = Arc::clone(service);
+    let service = Arc::clone(manager);
     workers.spawn(sweep.initial_delay(SWEEP_INTERVAL), move || {
-        sweep_files(Arc::clone(&service))
+        sweep_files(Arc::clone(&manager))
     });
 }
 
 /// Counts the files that are stored on fewer than a quorum of voters. It also covers nodes of older
 /// releases, which report nothing themselves.
 struct CopyCounter {
-    service: Arc<Service>,
+    manager: Arc<FileManager>,
     due: Instant,
 }
 
 impl Task for CopyCounter {
     async fn run(&mut self) -> RunResult {
-        let (cluster, started) = (&self.service.deps.cluster, Instant::now());
+        let (cluster, started) = (&self.manager.backend.cluster, Instant::now());
         let gauges = cluster.file_gauges();
         let is_healthy = gauges.missing.load(Ordering::Relaxed) == 0
             && gauges.under_replicated.load(Ordering::Relaxed) == 0;
         if is_healthy && started < self.due {
             return Ok(Next::Skipped);
         }
-        let state = self.service.local();
+        let state = self.manager.backend.local();
         let inventory = cluster.file_inventory(&state.files).await;
         let count = inventory.under_replicated(&cluster.group().members());
         gauges.under_replicated.store(count, Ordering::Relaxed);
@@ -79,21 +80,21 @@ impl Task for CopyCounter {
     }
 
     fn step_down(&mut self) {
-        let gauges = self.service.deps.cluster.file_gauges();
+        let gauges = self.manager.backend.cluster.file_gauges();
         gauges.under_replicated.store(0, Ordering::Relaxed);
     }
 }
 
 /// Deletes the files that no upload refers to any more.
-async fn sweep_files(service: Arc<Service>) -> RunResult {
-    let state = match service.read().await {
+async fn sweep_files(manager: Arc<FileManager>) -> RunResult {
+    let state = match manager.backend.read().await {
         Err(ServiceError::Unavailable(_)) => return Ok(Next::Skipped),
         state => state?,
     };
-    if service.deps.backups.are_deletions_paused() {
+    if manager.backend.backups.are_deletions_paused() {
         return Ok(Next::Skipped);
     }
-    let store = service.deps.cluster.files().clone();
+    let store = manager.backend.cluster.files().clone();
     store.rescan().await?;
     let delete = move || {
         let used = state.files.hashes();

@@ -11,8 +11,9 @@ use hearth_cluster::{ChunkStream, StoreFileError};
 use hearth_state::Command;
 use hearth_state::files::{Command as Change, File, FileId, Upload};
 
+use super::FileManager;
 use super::{Slot, limits};
-use crate::{Service, ServiceError};
+use crate::ServiceError;
 
 /// The maximum number of concurrent uploads per node.
 const CONCURRENT_UPLOADS_MAX: usize = 64;
@@ -60,7 +61,7 @@ impl Drop for UploadPermit {
     }
 }
 
-impl Service {
+impl FileManager {
     /// Stores the content of a file for a slot. When this returns, a quorum has the content on
     /// disk, and the file is visible on every node.
     ///
@@ -73,7 +74,7 @@ impl Service {
         chunks: impl Stream<Item = Result<Bytes, E>> + Unpin,
     ) -> Result<(), UploadError<E>> {
         let _permit = self.uploads.begin(&slot.owner).ok_or(UploadError::Busy)?;
-        let hash = self.deps.cluster.store_upload(slot.size, chunks).await?;
+        let hash = self.backend.cluster.store_upload(slot.size, chunks).await?;
         let kind = slot.kind.as_deref().or(kind).unwrap_or(DEFAULT_MEDIA_TYPE);
         let file = File {
             id: slot.id,
@@ -84,9 +85,9 @@ impl Service {
             hash,
             uploaded: Timestamp::now(),
         };
-        let limits = limits(&self.local());
+        let limits = limits(&self.backend.local());
         let add = Command::Files(Change::Add(Upload { file, limits }));
-        self.execute_as_node(add).await?;
+        self.backend.execute_as_node(add).await?;
         Ok(())
     }
 
@@ -95,9 +96,9 @@ impl Service {
     /// # Errors
     /// The file is not in the local state, and the cluster is unavailable.
     pub async fn find_file(&self, id: &FileId) -> Result<Option<Arc<File>>, ServiceError> {
-        match self.local().files.with_id(id) {
+        match self.backend.local().files.with_id(id) {
             Some(file) => Ok(Some(Arc::clone(file))),
-            None => Ok(self.read().await?.files.with_id(id).cloned()),
+            None => Ok(self.backend.read().await?.files.with_id(id).cloned()),
         }
     }
 
@@ -106,7 +107,7 @@ impl Service {
     /// # Errors
     /// No reachable node has an intact copy.
     pub async fn read_file(&self, file: &File, from: u64, length: u64) -> io::Result<ChunkStream> {
-        let chunks = self.deps.cluster.read_file(file, from, length).await;
+        let chunks = self.backend.cluster.read_file(file, from, length).await;
         chunks.ok_or_else(|| io::ErrorKind::NotFound.into())
     }
 }

@@ -92,7 +92,11 @@ impl ImportRun<'_> {
         let mut items = BTreeMap::new();
         for document in &documents {
             if let Ok(user) = Localpart::parse(&document.username)
-                && let Some(item) = self.service.stored_vcard4(&self.state, &user).await?
+                && let Some(item) = self
+                    .importer
+                    .pubsub
+                    .stored_vcard4(&self.state, &user)
+                    .await?
             {
                 items.insert(user, item);
             }
@@ -111,7 +115,10 @@ impl ImportRun<'_> {
             }
             let has_avatar = self.state.pubsub.avatar(&username).is_some();
             let whole = Some(vcard.clone());
-            let mut split = self.service.split_vcard(&self.state, username, whole);
+            let mut split = self
+                .importer
+                .pubsub
+                .split_vcard(&self.state, username, whole);
             let has_photo = split.vcard.rest.as_deref() != Some(&vcard);
             // A published avatar is newer than the vCard photo.
             if has_avatar && !(has_photo && self.import.replaces) {
@@ -134,7 +141,8 @@ impl ImportRun<'_> {
             let name = format!("{username}: {key}");
             if key == BOOKMARK_LIST && is_pubsub_available(&self.state) {
                 let split = self
-                    .service
+                    .importer
+                    .pubsub
                     .split_bookmarks(&self.state, &username, &element);
                 let outcome = self.planned_outcome(is_same_split(old, &split.element));
                 return Ok((name, outcome, Command::Private(Private::Split(split))));

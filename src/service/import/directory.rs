@@ -33,7 +33,8 @@ impl ImportRun<'_> {
         // Skipping an invalid setting, such as the user filter, could let the wrong users log in.
         for setting in all.flat_map(|directory| directory.settings) {
             match self
-                .service
+                .importer
+                .properties
                 .validated_property(&setting.key, setting.value.clone())
             {
                 Ok(_) => valid.push(setting),
@@ -57,7 +58,12 @@ impl ImportRun<'_> {
         if self.caller.is_dry_run() {
             return Ok(outcomes);
         }
-        match self.service.sync_directory(Some(self.caller), false).await {
+        match self
+            .importer
+            .ldap
+            .sync_directory(Some(self.caller), false)
+            .await
+        {
             Ok(summary) if summary.people == 0 => Err(stopped("the directory returned no users")),
             Ok(summary) if !summary.held.is_empty() => Err(stopped(&summary.held.join("; "))),
             Ok(_) => Ok(outcomes),

@@ -23,7 +23,7 @@ impl ImportRun<'_> {
         let mut plans = Vec::new();
         for group in all {
             let raw_name = group.name.clone();
-            plans.push(match check::group(group, self.service.domain()) {
+            plans.push(match check::group(group, self.importer.backend.domain()) {
                 Ok((name, mut definition)) => {
                     self.skip_members(&name, &mut definition, done);
                     self.plan_group(name, definition)
@@ -107,7 +107,7 @@ impl ImportRun<'_> {
         all: impl Iterator<Item = ChatService>,
     ) -> Result<Outcomes, ServiceError> {
         let plan = |service: ChatService| {
-            let (domain, service) = check::service(service, self.service.domain())?;
+            let (domain, service) = check::service(service, self.importer.backend.domain())?;
             let outcome = match self.state.services.get(&domain) {
                 None => ImportOutcome::New,
                 Some(old) if old.description == service.description => ImportOutcome::Same,
@@ -129,7 +129,7 @@ impl ImportRun<'_> {
         let (mut outcomes, mut definitions, mut indices) = (Vec::new(), Vec::new(), Vec::new());
         for room in all {
             let name = label(&room.name);
-            let outcome = match check::room(*room, self.service.domain()) {
+            let outcome = match check::room(*room, self.importer.backend.domain()) {
                 Ok(mut definition) => {
                     done.add(AFFILIATIONS, self.skip_affiliations(&mut definition));
                     let old = self.stored_room(&definition);
@@ -156,7 +156,7 @@ impl ImportRun<'_> {
             for plan in plans {
                 done.add(AFFILIATIONS, self.execute(vec![plan]).await?);
             }
-            self.state = self.service.read_for(self.caller).await?;
+            self.state = self.importer.backend.read_for(self.caller).await?;
             let old = self.stored_room(&definition);
             outcomes.push((
                 name,
@@ -183,20 +183,22 @@ impl ImportRun<'_> {
         let mut plans = Vec::new();
         for one in all {
             let name = label(&one.room);
-            plans.push(match check::room_vcard(&one, self.service.domain()) {
-                Ok((room, vcard)) => {
-                    let old = self.service.room_vcard(&self.state, &room).await?;
-                    let outcome = self.planned_outcome(old.map(|old| *old == *vcard));
-                    let command = match outcome {
-                        ImportOutcome::New | ImportOutcome::Replaced => {
-                            Some(self.service.restore_vcard_command(room, vcard))
-                        }
-                        _ => None,
-                    };
-                    (name, outcome, command.into_iter().collect())
-                }
-                Err(reason) => (name, ImportOutcome::Refused(reason.to_string()), Vec::new()),
-            });
+            plans.push(
+                match check::room_vcard(&one, self.importer.backend.domain()) {
+                    Ok((room, vcard)) => {
+                        let old = self.importer.pubsub.room_vcard(&self.state, &room).await?;
+                        let outcome = self.planned_outcome(old.map(|old| *old == *vcard));
+                        let command = match outcome {
+                            ImportOutcome::New | ImportOutcome::Replaced => {
+                                Some(self.importer.pubsub.restore_vcard_command(room, vcard))
+                            }
+                            _ => None,
+                        };
+                        (name, outcome, command.into_iter().collect())
+                    }
+                    Err(reason) => (name, ImportOutcome::Refused(reason.to_string()), Vec::new()),
+                },
+            );
         }
         self.execute(plans).await
     }
@@ -206,7 +208,7 @@ impl ImportRun<'_> {
         all: impl Iterator<Item = RoomName>,
     ) -> Result<Outcomes, ServiceError> {
         let plan = |name: RoomName| {
-            let address = check::address(&name, self.service.domain())?;
+            let address = check::address(&name, self.importer.backend.domain())?;
             let outcome = match self.state.rooms.is_retired(&address) {
                 true => ImportOutcome::Same,
                 false => ImportOutcome::New,

@@ -12,7 +12,8 @@ use hearth_state::State;
 use hearth_state::audit::Entry;
 use hearth_state::users::User;
 
-use super::{Service, ServiceError};
+use super::Importer;
+use super::ServiceError;
 
 /// The summaries of an import's two audit entries. The first is followed by the source.
 pub const BEGIN_SUMMARY: &str = "began to import ";
@@ -125,7 +126,7 @@ impl ImportHistory {
     }
 }
 
-impl Service {
+impl Importer {
     /// The history up to this state. Each audit entry is read only once per process.
     pub(super) async fn import_history(
         &self,
@@ -134,7 +135,9 @@ impl Service {
         let mut cached = self.import_history.lock().await;
         if cached.next <= state.audit.last() {
             let history = ImportHistory::clone(&cached);
-            let read = self.fold_audit(state, history.next, history, ImportHistory::record);
+            let read = self
+                .audit
+                .fold_audit(state, history.next, history, ImportHistory::record);
             *cached = Arc::new(read.await?);
         }
         Ok(Arc::clone(&cached))

@@ -31,7 +31,7 @@ impl ImportRun<'_> {
     }
 
     pub(super) fn is_reassigned_jid(&self, jid: &BareJid) -> bool {
-        let name = jid.local_user(self.service.domain());
+        let name = jid.local_user(self.importer.backend.domain());
         name.is_some_and(|name| self.is_reassigned(&name))
     }
 
@@ -44,7 +44,7 @@ impl ImportRun<'_> {
 
     /// The reason to skip this JID, if any. JIDs of other domains are never skipped.
     pub(super) fn jid_skip_reason(&self, jid: &BareJid) -> Option<&'static str> {
-        self.user_skip_reason(&jid.local_user(self.service.domain())?)
+        self.user_skip_reason(&jid.local_user(self.importer.backend.domain())?)
     }
 
     pub(super) fn group_skip_reason(&self, name: &str) -> Option<&'static str> {
@@ -57,7 +57,7 @@ impl ImportRun<'_> {
     /// Whether the last import of this kind of object had to skip the account, because it is newer.
     /// Any other account that lacks a permission from the dump has lost it on purpose.
     pub(super) fn is_newer_than_import(&self, jid: &BareJid, kind: &str) -> bool {
-        let name = jid.local_user(self.service.domain());
+        let name = jid.local_user(self.importer.backend.domain());
         let user = name.and_then(|name| self.state.users.get(&name));
         let both = user.zip(self.history.last_report(kind));
         both.is_some_and(|(user, imported)| user.created >= imported)
@@ -65,7 +65,7 @@ impl ImportRun<'_> {
 
     /// The administrator who becomes the owner of a room or node whose owners were all skipped.
     pub(super) fn fallback_owner(&self) -> Option<BareJid> {
-        let admins = || self.state.properties.admins(self.service.domain());
+        let admins = || self.state.properties.admins(self.importer.backend.domain());
         let present = admins().find(|admin| self.jid_skip_reason(admin).is_none());
         present.or_else(|| admins().next())
     }

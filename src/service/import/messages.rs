@@ -17,6 +17,7 @@ use super::line::Message;
 use super::{ImportOutcome, ImportRun, Outcomes, ServiceError, check};
 use crate::Invalid;
 use crate::archive::ExpectedMessage;
+use crate::rooms::HISTORY_LENGTH;
 
 fn describe(ImportedMessage { at, message, .. }: &ImportedMessage) -> String {
     format!("{} to {} at {}", message.from, message.to, at.to_stamp())
@@ -31,7 +32,7 @@ impl ImportRun<'_> {
         let checked = (before..self.import.message_offset)
             .zip(all)
             .map(|(position, one)| {
-                let checked = check::message(one, self.service.domain());
+                let checked = check::message(one, self.importer.backend.domain());
                 checked.map_err(|reason| {
                     Invalid::Import(format!("message {}: {reason}", position + 1))
                 })
@@ -40,7 +41,7 @@ impl ImportRun<'_> {
             source: self.import.id,
             offset: before,
             messages: checked.collect::<Result<_, _>>()?,
-            history: self.service.history_length(),
+            history: HISTORY_LENGTH,
         };
         match self.caller.is_dry_run() {
             true => self.compare_messages(restoration).await,
@@ -50,7 +51,7 @@ impl ImportRun<'_> {
 
     /// The parties to a message whose names have been reassigned.
     fn reassigned(&self, message: &ImportedMessage) -> Vec<ArchiveOwner> {
-        let mut owners = message.owners(self.service.domain());
+        let mut owners = message.owners(self.importer.backend.domain());
         owners
             .retain(|owner| matches!(owner, ArchiveOwner::User(name) if self.is_reassigned(name)));
         owners
@@ -84,7 +85,8 @@ impl ImportRun<'_> {
         let withheld = self.withhold(&mut restoration);
         let (archive, format) = (&self.state.messages, self.state.nodes.format());
         let exists = |owner: &ArchiveOwner| self.index_key_of(owner).is_some();
-        let plan = archive.plan_restore(&restoration, self.service.domain(), format, exists)?;
+        let plan =
+            archive.plan_restore(&restoration, self.importer.backend.domain(), format, exists)?;
         let planned = restoration.messages.iter().zip(&plan.owners);
         let outcome =
             |(position, (message, new)): (u64, (&ImportedMessage, &Vec<ArchiveOwner>))| {
@@ -106,7 +108,12 @@ impl ImportRun<'_> {
         let outcomes = positions.zip(planned).map(outcome).collect();
         if plan.changes_state {
             let restore = Command::Messages(Messages::Restore(restoration));
-            match self.service.execute_unaudited(self.caller, restore).await? {
+            match self
+                .importer
+                .backend
+                .execute_unaudited(self.caller, restore)
+                .await?
+            {
                 Reply::Count(_) => {}
                 other => {
                     let reason = format!("unexpected reply: {other:?}");
@@ -125,7 +132,7 @@ impl ImportRun<'_> {
     ) -> Result<Outcomes, ServiceError> {
         let format = self.state.nodes.format();
         let known = self.state.messages.resume_position(&self.import.id, format);
-        let cutoff = self.service.archive_cutoff(Timestamp::now());
+        let cutoff = self.importer.archive.archive_cutoff(Timestamp::now());
         let (mut outcomes, mut expected, mut unverified) = (Vec::new(), Vec::new(), Vec::new());
         let positions = restoration.offset..self.import.message_offset;
         for (position, restored) in positions.zip(restoration.messages) {
@@ -162,7 +169,11 @@ impl ImportRun<'_> {
             });
         }
         let state = Arc::clone(&self.state);
-        let stored = self.service.verify_archived(state, expected).await?;
+        let stored = self
+            .importer
+            .archive
+            .verify_archived(state, expected)
+            .await?;
         for ((name, if_absent), is_stored) in unverified.into_iter().zip(stored) {
             outcomes.push((
                 name,
@@ -185,7 +196,7 @@ impl ImportRun<'_> {
         was_skipped: bool,
     ) -> Vec<IndexKey> {
         let skipped = &self.state.messages.skipped;
-        let owners = message.owners(self.service.domain()).into_iter();
+        let owners = message.owners(self.importer.backend.domain()).into_iter();
         owners
             .filter(|owner| skipped.contains(owner, position) == was_skipped)
             .filter_map(|owner| self.index_key_of(&owner))

@@ -28,7 +28,13 @@ pub(super) use history::ImportHistory;
 use line::{Beginning, Ending, Line};
 pub use tally::{ImportOutcome, ImportResult, Tally};
 
-use super::{AuditText, Caller, Invalid, Service, ServiceError};
+use super::{AuditText, Caller, Invalid, ServiceError};
+use crate::Backend;
+use crate::archive::ArchiveManager;
+use crate::audit::AuditManager;
+use crate::ldap::LdapManager;
+use crate::property_manager::PropertyManager;
+use crate::pubsub::PubSubManager;
 
 /// The maximum number of objects in one command, and their approximate maximum size in bytes.
 const BATCH_SIZE: usize = 256;
@@ -49,7 +55,7 @@ pub struct Import {
 
 /// The context for importing a batch of objects of one kind.
 struct ImportRun<'r> {
-    service: &'r Service,
+    importer: &'r Importer,
     caller: &'r Caller,
     import: &'r mut Import,
     state: Arc<State>,
@@ -72,7 +78,37 @@ macro_rules! only {
     };
 }
 
-impl Service {
+/// Imports the data of other servers.
+pub struct Importer {
+    backend: Arc<Backend>,
+    properties: Arc<PropertyManager>,
+    audit: Arc<AuditManager>,
+    archive: Arc<ArchiveManager>,
+    pubsub: Arc<PubSubManager>,
+    ldap: Arc<LdapManager>,
+    import_history: tokio::sync::Mutex<Arc<ImportHistory>>,
+}
+
+impl Importer {
+    pub(crate) fn new(
+        backend: &Arc<Backend>,
+        properties: &Arc<PropertyManager>,
+        audit: &Arc<AuditManager>,
+        archive: &Arc<ArchiveManager>,
+        pubsub: &Arc<PubSubManager>,
+        ldap: &Arc<LdapManager>,
+    ) -> Arc<Self> {
+        Arc::new(Self {
+            backend: Arc::clone(backend),
+            properties: Arc::clone(properties),
+            audit: Arc::clone(audit),
+            archive: Arc::clone(archive),
+            pubsub: Arc::clone(pubsub),
+            ldap: Arc::clone(ldap),
+            import_history: tokio::sync::Mutex::default(),
+        })
+    }
+
     /// Imports some lines. `on_progress` is called after each batch.
     ///
     /// # Errors
@@ -118,7 +154,7 @@ impl Service {
             return Ok(());
         };
         let kind = first.kind();
-        let state = self.read_for(caller).await?;
+        let state = self.backend.read_for(caller).await?;
         if let Line::Begin(beginning) = first {
             *done = self.begin(caller, import, &state, beginning).await?;
             return Ok(());
@@ -132,7 +168,7 @@ impl Service {
         }
         let history = self.import_history(&state).await?;
         let mut run = ImportRun {
-            service: self,
+            importer: self,
             caller,
             import,
             state,
@@ -173,7 +209,7 @@ impl Service {
         state: &State,
         beginning: &Beginning,
     ) -> Result<ImportResult, ServiceError> {
-        let own = self.domain().as_str();
+        let own = self.backend.domain().as_str();
         if beginning.domain != own {
             let (source_domain, reason) =
                 (&beginning.domain, "and names cannot move to another domain");
@@ -188,7 +224,7 @@ impl Service {
         let summary = format!("{}{}", history::BEGIN_SUMMARY, beginning.source);
         let text = AuditText::with_details(summary, beginning.about.clone());
         let begin = Command::Audit(Audit::BeginImport(import.id));
-        self.execute_audited(caller, text, begin).await?;
+        self.backend.execute_audited(caller, text, begin).await?;
         // A dry run compares all messages, and a run that may add skipped messages needs all of
         // them too.
         let resume_at = match caller.is_dry_run() || !state.messages.skipped.is_empty() {
@@ -199,7 +235,7 @@ impl Service {
         };
         Ok(ImportResult {
             messages: resume_at,
-            archive_days: self.config().xmpp.archive_days,
+            archive_days: self.backend.config().xmpp.archive_days,
             ..ImportResult::default()
         })
     }
@@ -215,7 +251,7 @@ impl Service {
         let report = [ending.about.clone(), last_batch.lines()].concat();
         let text = AuditText::with_details(history::END_SUMMARY, report);
         let end = Command::Audit(Audit::EndImport(import.id));
-        self.execute_audited(caller, text, end).await
+        self.backend.execute_audited(caller, text, end).await
     }
 }
 
@@ -242,7 +278,12 @@ impl ImportRun<'_> {
     }
 
     async fn try_command(&self, command: Command) -> Result<Option<Refusal>, ServiceError> {
-        match self.service.execute_unaudited(self.caller, command).await {
+        match self
+            .importer
+            .backend
+            .execute_unaudited(self.caller, command)
+            .await
+        {
             Ok(_) => Ok(None),
             Err(ServiceError::Refused(outcome_of_refusal)) => Ok(Some(outcome_of_refusal)),
             Err(error) => Err(error),
@@ -251,7 +292,12 @@ impl ImportRun<'_> {
 
     /// Executes a batch command that returns one result per object.
     async fn execute_batch(&self, command: Command) -> Result<Vec<Option<Refusal>>, ServiceError> {
-        match self.service.execute_unaudited(self.caller, command).await? {
+        match self
+            .importer
+            .backend
+            .execute_unaudited(self.caller, command)
+            .await?
+        {
             Reply::Each(refusals) => Ok(refusals),
             other => Err(ServiceError::Internal(format!(
                 "unexpected reply: {other:?}"

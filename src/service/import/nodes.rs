@@ -33,7 +33,7 @@ impl ImportRun<'_> {
             let user = node.username.as_deref();
             let user = user.and_then(|name| Localpart::parse(name).ok());
             let host = user.map_or(Host::Service, Host::Account);
-            let limits = self.service.pubsub_limits(&host);
+            let limits = self.importer.pubsub.pubsub_limits(&host);
             plans.push(match check::node(*node, limits, now) {
                 Ok(mut new) => {
                     done.add("node affiliations", self.skip_node_users(&label, &mut new));
@@ -69,7 +69,8 @@ impl ImportRun<'_> {
             item.publisher.take_if(|jid| self.is_reassigned_jid(jid));
         }
         let has_owner = new.affiliations.iter().any(|(jid, affiliation)| {
-            *affiliation == Affiliation::Owner && jid.local_user(self.service.domain()).is_some()
+            *affiliation == Affiliation::Owner
+                && jid.local_user(self.importer.backend.domain()).is_some()
         });
         if new.address.host == Host::Service && !has_owner {
             let owner = self.fallback_owner();
@@ -82,7 +83,7 @@ impl ImportRun<'_> {
     /// The command that gives a previously imported node the affiliations that were skipped.
     fn complete_node(&self, new: &NodeImport) -> Option<Command> {
         let old = self.state.pubsub.get(&new.address)?;
-        let (host, domain) = (&new.address.host, self.service.domain());
+        let (host, domain) = (&new.address.host, self.importer.backend.domain());
         let mut changes = Vec::new();
         for (jid, affiliation) in &new.affiliations {
             if old.affiliation(host, jid, domain).is_none()
@@ -106,7 +107,11 @@ impl ImportRun<'_> {
             return Ok((name, ImportOutcome::New, restore(new)));
         };
         let known = new.items.iter().filter_map(|item| old.item(&item.id));
-        let known = self.service.read_payloads(known.cloned().collect()).await?;
+        let known = self
+            .importer
+            .pubsub
+            .read_payloads(known.cloned().collect())
+            .await?;
         let known = known
             .into_iter()
             .map(|(item, text)| (Arc::clone(&item.id), text));

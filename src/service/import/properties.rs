@@ -44,7 +44,7 @@ impl ImportRun<'_> {
             value,
             replaces,
         } = property;
-        let value = self.service.validated_property(&key, value);
+        let value = self.importer.properties.validated_property(&key, value);
         let value = value.map_err(|reason| Invalid::Import(reason.to_string()))?;
         let (outcome, value) = if key == ADMINS || JID_LISTS.contains(&key.as_str()) {
             self.plan_permissions(&key, value, done)

@@ -10,8 +10,9 @@ use hearth_base::worker::{Next, RunResult, Task, Worker};
 use hearth_state::Command;
 use hearth_state::jobs::{Command as Change, Job, Phase};
 
+use super::JobManager;
 use super::pacing::Pacer;
-use crate::{Service, ServiceError};
+use crate::ServiceError;
 
 /// How often the leader checks for jobs while idle.
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
@@ -20,34 +21,34 @@ const RESULT_RETENTION: Duration = Duration::from_secs(7 * 24 * 3600);
 /// An incomplete upload is discarded after this long without new lines.
 const UPLOAD_IDLE_TIMEOUT: Duration = Duration::from_secs(300);
 
-pub fn start_runner(service: &Arc<Service>) {
+pub fn start_runner(manager: &Arc<JobManager>) {
     let task = JobRunner {
-        service: Arc::clone(service),
+        manager: Arc::clone(manager),
         pacers: HashMap::new(),
     };
     let worker = Worker::leader_only("jobs").every(POLL_INTERVAL);
-    service.workers().spawn(worker, task);
+    manager.backend.workers().spawn(worker, task);
 }
 
 struct JobRunner {
-    service: Arc<Service>,
+    manager: Arc<JobManager>,
     pacers: HashMap<u64, Pacer>,
 }
 
 impl Task for JobRunner {
     async fn run(&mut self) -> RunResult {
-        Ok(match self.service.advance_jobs(&mut self.pacers).await? {
+        Ok(match self.manager.advance_jobs(&mut self.pacers).await? {
             true => Next::Continue,
             false => Next::Idle,
         })
     }
 }
 
-impl Service {
+impl JobManager {
     /// Executes the next chunk of each job that is within its rate limit, and removes expired jobs.
     /// Returns whether there was any work.
     async fn advance_jobs(&self, pacers: &mut HashMap<u64, Pacer>) -> Result<bool, ServiceError> {
-        let (now, state) = (Timestamp::now(), self.local());
+        let (now, state) = (Timestamp::now(), self.backend.local());
         pacers.retain(|number, _| {
             state
                 .jobs
@@ -71,8 +72,10 @@ impl Service {
         let has_work = !changes.is_empty();
         for change in changes {
             // The next line may reuse the name of an account that the last one has deleted.
-            self.finish_cleanups().await?;
-            self.execute_untracked(Command::Jobs(change)).await?;
+            self.backend.finish_cleanups().await?;
+            self.backend
+                .execute_untracked(Command::Jobs(change))
+                .await?;
         }
         Ok(has_work)
     }

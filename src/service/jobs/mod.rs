@@ -7,6 +7,8 @@ mod retry;
 mod simulation;
 mod submission;
 
+use std::sync::Arc;
+
 use hearth_state::Command;
 use hearth_state::jobs::{Command as Change, Job};
 pub use leader::start_runner;
@@ -14,7 +16,9 @@ pub use retry::UploadDigest;
 pub use simulation::Simulation;
 pub use submission::JobUpload;
 
-use super::{AuditText, Caller, Service, ServiceError};
+use super::{AuditText, Caller, ServiceError};
+use crate::Backend;
+use crate::api_keys::ApiKeyManager;
 
 /// Whether the caller may see a job. Full administrators see all jobs, other callers only their
 /// own.
@@ -23,19 +27,33 @@ pub fn is_visible(job: &Job, caller: &Caller) -> bool {
     sees_all || job.by == caller.name
 }
 
-impl Service {
+/// Accepts, runs and stops bulk jobs.
+pub struct JobManager {
+    backend: Arc<Backend>,
+    api_keys: Arc<ApiKeyManager>,
+}
+
+impl JobManager {
+    pub(crate) fn new(backend: &Arc<Backend>, api_keys: &Arc<ApiKeyManager>) -> Arc<Self> {
+        Arc::new(Self {
+            backend: Arc::clone(backend),
+            api_keys: Arc::clone(api_keys),
+        })
+    }
+
     /// Stops a job, leaving its remaining lines unexecuted. A finished job is removed instead.
     ///
     /// # Errors
     /// [`hearth_state::Refusal::JobNotFound`], or the cluster is unavailable.
     pub async fn stop_job(&self, caller: &Caller, job: u64) -> Result<(), ServiceError> {
-        let state = self.read_for(caller).await?;
+        let state = self.backend.read_for(caller).await?;
         let is_over = state.jobs.get(job).is_some_and(|job| job.is_finished());
         let (text, change) = match is_over {
             true => (format!("removed job {job}"), Change::Forget(job)),
             false => (format!("stopped job {job}"), Change::Stop(job)),
         };
-        self.execute_audited(caller, AuditText::new(text), Command::Jobs(change))
+        self.backend
+            .execute_audited(caller, AuditText::new(text), Command::Jobs(change))
             .await
     }
 }

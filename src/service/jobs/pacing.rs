@@ -4,7 +4,8 @@ use std::time::Duration;
 
 use hearth_state::{Authority, State};
 
-use crate::{Caller, Service};
+use super::JobManager;
+use crate::Caller;
 
 /// A chunk holds at most this fraction of a key's requests per window.
 const CHUNKS_PER_WINDOW: u32 = 32;
@@ -28,7 +29,12 @@ pub(super) struct Pacer {
 
 impl Pacer {
     /// Charges the lines of the job's next chunk. Returns how long to wait if the limit is reached.
-    pub async fn charge(&mut self, service: &Service, state: &State, job: u64) -> Option<Duration> {
+    pub async fn charge(
+        &mut self,
+        manager: &JobManager,
+        state: &State,
+        job: u64,
+    ) -> Option<Duration> {
         let (lines, job) = (state.jobs.pending(job).next()?.count, state.jobs.get(job)?);
         let Authority::Key(name) = &job.authority else {
             return None;
@@ -36,7 +42,7 @@ impl Pacer {
         let key = state.keys.get(name)?;
         self.charged = self.charged.max(job.done);
         while self.charged < job.done + lines {
-            if let Some(wait) = service.check_rate_limit(name, key).await {
+            if let Some(wait) = manager.api_keys.check_rate_limit(name, key).await {
                 return Some(wait);
             }
             self.charged += 1;

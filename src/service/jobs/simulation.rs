@@ -7,10 +7,11 @@ use hearth_base::clock::Timestamp;
 use hearth_state::jobs::{Line, Request};
 use hearth_state::{Proposal, Refusal, encoding};
 
-use crate::{Caller, Service, ServiceError};
+use crate::Backend;
+use crate::{Caller, ServiceError};
 
 pub struct Simulation<'s> {
-    service: &'s Service,
+    backend: &'s Backend,
     /// A dry-run caller. Its copy of the state contains the effects of all lines so far.
     caller: Caller,
 }
@@ -21,18 +22,18 @@ impl<'s> Simulation<'s> {
     /// # Errors
     /// The cluster is unavailable.
     pub async fn start(
-        service: &'s Service,
+        backend: &'s Backend,
         caller: &Caller,
         job: u64,
     ) -> Result<Self, ServiceError> {
-        let state = service.read_for(caller).await?;
+        let state = backend.read_for(caller).await?;
         let caller = Caller {
             idempotency_key: None,
             condition: None,
             ..caller.clone()
         };
         let caller = caller.into_dry_run(&state);
-        let simulation = Self { service, caller };
+        let simulation = Self { backend, caller };
         for chunk in state.jobs.pending(job) {
             let lines: Vec<Line> = encoding::decode(&chunk.lines).unwrap_or_default();
             for requests in lines.iter().filter_map(|line| line.requests.as_ref().ok()) {
@@ -44,7 +45,7 @@ impl<'s> Simulation<'s> {
 
     /// A dry-run caller with its own copy of the simulated state.
     pub fn fork(&self) -> Caller {
-        let state = self.service.local_for(&self.caller);
+        let state = self.backend.local_for(&self.caller);
         self.caller.clone().into_dry_run(&state)
     }
 
@@ -57,14 +58,14 @@ impl<'s> Simulation<'s> {
                 id: None,
                 fingerprint: None,
                 at: Timestamp::now(),
-                domain: self.service.domain().clone(),
+                domain: self.backend.domain().clone(),
                 audit: None,
                 command: request.command,
                 precondition: request.precondition,
                 authority: self.caller.authority.clone(),
                 quotas: Default::default(),
             };
-            if let Ok(Err(refusal)) = self.service.write(&self.caller, proposal).await {
+            if let Ok(Err(refusal)) = self.backend.write(&self.caller, proposal).await {
                 return Some(refusal);
             }
         }

@@ -8,9 +8,10 @@ use hearth_state::jobs::{
 };
 use hearth_state::{Command, Refusal, Reply};
 
+use super::JobManager;
 use super::pacing::{Pacer, max_chunk_lines};
 use super::retry::{Step, UploadDigest, recall, was_discarded};
-use crate::{AuditText, Caller, Service, ServiceError};
+use crate::{AuditText, Caller, ServiceError};
 
 /// The maximum number of lines in a chunk, and their approximate maximum size in bytes. One log
 /// entry executes one chunk.
@@ -25,7 +26,7 @@ const ATTEMPTS_MAX: usize = 100;
 
 /// A job that is being uploaded.
 pub struct JobUpload<'s> {
-    service: &'s Service,
+    manager: &'s JobManager,
     caller: &'s Caller,
     job: u64,
     /// The number of lines written to the log.
@@ -49,7 +50,7 @@ impl<'s> JobUpload<'s> {
     /// # Errors
     /// Too many jobs are in progress, or the cluster is unavailable.
     pub async fn begin(
-        service: &'s Service,
+        manager: &'s JobManager,
         caller: &'s Caller,
         stops_at_failure: bool,
     ) -> Result<Self, ServiceError> {
@@ -65,7 +66,8 @@ impl<'s> JobUpload<'s> {
                 _ => caller.nth(attempt),
             };
             let text = AuditText::new("handed in a job");
-            let job = match service
+            let job = match manager
+                .backend
                 .execute_audited_with_reply(&attempt_caller, text, begin.clone())
                 .await?
             {
@@ -75,7 +77,7 @@ impl<'s> JobUpload<'s> {
                     return Err(ServiceError::Internal(message));
                 }
             };
-            let state = service.read_for(caller).await?;
+            let state = manager.backend.read_for(caller).await?;
             attempt += 1;
             if attempt == ATTEMPTS_MAX || !was_discarded(&state, caller, job) {
                 break (job, state);
@@ -84,7 +86,7 @@ impl<'s> JobUpload<'s> {
         let begun = state.jobs.get(job);
         let known = begun.map_or(0, |job| job.total);
         let intake = Self {
-            service,
+            manager,
             caller,
             job,
             sent: known,
@@ -111,7 +113,8 @@ impl<'s> JobUpload<'s> {
     async fn commit(&self, step: Step, change: Change) -> Result<(), ServiceError> {
         let key = step.key(self.caller, self.job, self.digest);
         let committed =
-            self.service
+            self.manager
+                .backend
                 .execute_privileged_once(self.caller, key, Command::Jobs(change));
         committed.await.map(drop)
     }
@@ -133,7 +136,7 @@ impl<'s> JobUpload<'s> {
             (false, 0) => return Ok(()),
             (false, known) => Step::Added(known),
         };
-        let state = self.service.local_for(self.caller);
+        let state = self.manager.backend.local_for(self.caller);
         match recall(&state, step.key(self.caller, self.job, digest)) {
             Some(Err(refusal @ Refusal::RequestMismatch)) => Err(refusal.into()),
             _ => Ok(()),
@@ -182,13 +185,14 @@ impl<'s> JobUpload<'s> {
 
     async fn send_expected(&mut self) -> Result<(), ServiceError> {
         let (job, errors) = (self.job, std::mem::take(&mut self.expected));
-        let state = self.service.local_for(self.caller);
+        let state = self.manager.backend.local_for(self.caller);
         if errors.is_empty() || state.nodes.format() < 3 || !state.jobs.accepts_expected_errors(job)
         {
             return Ok(());
         }
         let expect = Command::Jobs(Change::Expect(ExpectedErrors { job, errors }));
-        self.service
+        self.manager
+            .backend
             .execute_privileged(self.caller, expect)
             .await
             .map(drop)
@@ -200,7 +204,7 @@ impl<'s> JobUpload<'s> {
         if lines.is_empty() {
             return Ok(());
         }
-        let format = self.service.local().nodes.format();
+        let format = self.manager.backend.local().nodes.format();
         let encoded = encoding::encode(format, &lines).map_err(|error| match error {
             DecodeError::NeedsFormat(_) => ServiceError::Temporary(error.to_string()),
             error => ServiceError::internal(error),
@@ -242,7 +246,7 @@ impl<'s> JobUpload<'s> {
     /// # Errors
     /// The cluster is unavailable.
     pub async fn run_next_chunk(&mut self) -> Result<Option<Duration>, ServiceError> {
-        let state = self.service.read_for(self.caller).await?;
+        let state = self.manager.backend.read_for(self.caller).await?;
         if state
             .jobs
             .get(self.job)
@@ -250,11 +254,12 @@ impl<'s> JobUpload<'s> {
         {
             return Ok(None);
         }
-        if let Some(wait) = self.pacer.charge(self.service, &state, self.job).await {
+        if let Some(wait) = self.pacer.charge(self.manager, &state, self.job).await {
             return Ok(Some(wait));
         }
         let advance = Command::Jobs(Change::GoOn(self.job));
-        self.service
+        self.manager
+            .backend
             .execute_privileged(self.caller, advance)
             .await?;
         Ok(Some(Duration::ZERO))
@@ -262,7 +267,7 @@ impl<'s> JobUpload<'s> {
 
     /// Aborts the upload. None of the job's lines is executed.
     pub async fn abort(self) {
-        let Ok(state) = self.service.read_for(self.caller).await else {
+        let Ok(state) = self.manager.backend.read_for(self.caller).await else {
             return;
         };
         // A retry may have continued the job meanwhile.
@@ -271,6 +276,10 @@ impl<'s> JobUpload<'s> {
             return;
         }
         let forget = Command::Jobs(Change::Forget(self.job));
-        let _ = self.service.execute_privileged(self.caller, forget).await; // on failure, the leader removes it later
+        let _ = self
+            .manager
+            .backend
+            .execute_privileged(self.caller, forget)
+            .await; // on failure, the leader removes it later
     }
 }

@@ -9,12 +9,13 @@ use hearth_ldap::{Connection, LdapError, Security, Server};
 use schemars::JsonSchema;
 use serde::Serialize;
 
+use super::LdapManager;
 use super::bind::{Verdict, bind};
 use super::logins::find;
 use super::settings::{Settings, ignored_property_warnings};
 use super::warnings::Warnings;
 use super::{host_port, user_entry};
-use crate::{Caller, Service, ServiceError};
+use crate::{Caller, ServiceError};
 
 /// How many users and groups are listed as examples. All are read, because a server's size limit
 /// shows only at the end.
@@ -56,7 +57,7 @@ impl Check {
     }
 }
 
-impl Service {
+impl LdapManager {
     /// Tests everything that the directory is needed for, ending with an optional login.
     ///
     /// # Errors
@@ -67,7 +68,7 @@ impl Service {
         login: Option<(String, Secret)>,
     ) -> Result<Check, ServiceError> {
         let mut check = Check::default();
-        let state = self.read().await?;
+        let state = self.backend.read().await?;
         let settings = match Settings::read(&state) {
             Ok(Some(settings)) => settings,
             Ok(None) => {
@@ -166,7 +167,10 @@ impl Service {
         check: &mut Check,
     ) {
         const STEP: &str = "login";
-        if let Some(seconds) = self.login_retry_after(caller.address, Some(name)) {
+        if let Some(seconds) = self
+            .login_throttle
+            .login_retry_after(caller.address, Some(name))
+        {
             return check.bad(
                 STEP,
                 format!("too many logins have failed; wait {seconds} seconds"),
@@ -189,7 +193,7 @@ impl Service {
             Err(error) => return check.bad(STEP, error.to_string()),
         };
         let dn = &found.user.entry.dn;
-        let state = self.local();
+        let state = self.backend.local();
         let account = state.users.get(&found.user.username);
         let account = account.and_then(|user| user.entry.as_ref());
         if account.is_some_and(|account| account.is_different_user(&found.user.entry)) {
@@ -208,7 +212,9 @@ impl Service {
             Ok(None) => check.good(STEP, format!("{name} can log in, as {dn}")),
             Ok(Some(denial)) => {
                 if denial.verdict == Verdict::Rejected {
-                    self.login_failed(caller.address, Some(name), VIA).await;
+                    self.login_throttle
+                        .login_failed(caller.address, Some(name), VIA)
+                        .await;
                 }
                 check.bad(
                     STEP,

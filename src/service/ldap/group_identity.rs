@@ -140,7 +140,8 @@ impl SyncRun<'_> {
             );
             let command = Command::Groups(Group::RenameEntry(rename.clone()));
             match self
-                .service
+                .manager
+                .backend
                 .execute_audited(&self.caller, text, command)
                 .await
             {

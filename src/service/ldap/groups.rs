@@ -92,9 +92,9 @@ impl SyncRun<'_> {
             Some(groups) => self.find(connection, groups).await.map_err(failed)?,
             None => Vec::new(),
         };
-        self.state = self.service.read_for(&self.caller).await?;
+        self.state = self.manager.backend.read_for(&self.caller).await?;
         self.rename_groups(&found).await?;
-        self.state = self.service.read_for(&self.caller).await?;
+        self.state = self.manager.backend.read_for(&self.caller).await?;
         self.assign_groups(&mut found);
         let names: HashSet<Arc<str>> = found.iter().filter_map(|item| item.group.clone()).collect();
         self.summary.groups = names.len();
@@ -211,7 +211,7 @@ impl SyncRun<'_> {
                     Member::User(name) => self.names.get(name),
                     Member::Entry(key) => self.usernames_by_dn.get(key),
                 };
-                members.extend(name.map(|name| self.service.jid(name)));
+                members.extend(name.map(|name| self.manager.backend.jid(name)));
                 let inner = match member {
                     Member::Entry(key) if flattens => index_by_dn.get(key),
                     _ => None,
@@ -255,7 +255,8 @@ impl SyncRun<'_> {
                 ..change.clone()
             };
             let apply_group_change = Command::Groups(Group::Renew(vec![part]));
-            self.service
+            self.manager
+                .backend
                 .execute_audited(&self.caller, text, apply_group_change)
                 .await?;
             next = match (joined.next(), left.next()) {
@@ -300,12 +301,13 @@ impl SyncRun<'_> {
                 missing.join(", "),
             );
             let handle_missing_groups = Command::Groups(Group::Miss(missing));
-            self.service
+            self.manager
+                .backend
                 .execute_audited(&self.caller, text, handle_missing_groups)
                 .await?;
         }
         for name in long_gone {
-            self.service.delete_group(&self.caller, name).await?;
+            self.manager.groups.delete_group(&self.caller, name).await?;
         }
         Ok(())
     }

@@ -7,9 +7,10 @@ use hearth_state::users::{Command as User, EntryId, EntryRename};
 use hearth_state::{Command, State};
 use sha2::{Digest, Sha256};
 
+use super::LdapManager;
 use super::settings::Settings;
 use super::user_entry::UserEntry;
-use crate::{AuditText, Caller, Service, ServiceError};
+use crate::{AuditText, Caller, ServiceError};
 
 /// The id of an entry: a hash of the first id attribute that it has.
 pub fn id_of(settings: &Settings, entry: &hearth_ldap::Entry) -> Option<EntryId> {
@@ -69,7 +70,7 @@ impl Bindings {
     }
 }
 
-impl Service {
+impl LdapManager {
     pub(super) async fn rename_entry(
         &self,
         caller: &Caller,
@@ -79,7 +80,8 @@ impl Service {
             format!("edited user {}", rename.from),
             format!("renamed to {} in the directory", rename.to),
         );
-        self.execute_audited(caller, text, Command::Users(User::RenameEntry(rename)))
+        self.backend
+            .execute_audited(caller, text, Command::Users(User::RenameEntry(rename)))
             .await
     }
 }

@@ -13,12 +13,13 @@ use hearth_state::users::{Command as User, Entry, VerifiedPassword};
 use hearth_state::{Command, State};
 use tokio::time::timeout;
 
+use super::LdapManager;
 use super::bind::{Verdict, bind};
 use super::identity::Bindings;
 use super::settings::Settings;
 use super::{DirectoryError, no_servers, user_entry};
 use crate::properties::LDAP_OFFLINE_HOURS;
-use crate::{AuditText, Caller, Service, ServiceError};
+use crate::{AuditText, Caller, ServiceError};
 
 /// The total timeout for a login across all servers.
 const LOGIN_TIMEOUT: Duration = Duration::from_secs(15);
@@ -37,7 +38,7 @@ enum Attempt {
     BindFailed(LdapError),
 }
 
-impl Service {
+impl LdapManager {
     /// Verifies the password of a directory user. `None` if the directory has no such user, or the
     /// account is local.
     ///
@@ -212,7 +213,7 @@ impl Service {
         caller: &Caller,
         mut found: user_entry::UserEntry,
     ) -> Result<Verdict, ServiceError> {
-        let (state, name) = (self.read().await?, found.user.username.clone());
+        let (state, name) = (self.backend.read().await?, found.user.username.clone());
         if let Some(rename) = Bindings::of(&state).resolve(&state, &mut found) {
             found.user.username = name.clone();
             self.rename_entry(caller, rename).await?;
@@ -225,7 +226,7 @@ impl Service {
         let text = AuditText::new(format!("{name} came from the directory"));
         self.sync_user(caller, text, found).await?;
         // Another account may have taken the name in the meantime.
-        let state = self.read().await?;
+        let state = self.backend.read().await?;
         let entry = state.users.get(&name).and_then(|user| user.entry.as_ref());
         Ok(entry.is_some_and(|entry| entry.id == id).into())
     }
@@ -239,7 +240,7 @@ impl Service {
         mut found: user_entry::UserEntry,
         password: &Secret,
     ) -> Result<(), ServiceError> {
-        let state = self.read().await?;
+        let state = self.backend.read().await?;
         let Some((user, entry)) = state
             .users
             .get(name)
@@ -252,7 +253,7 @@ impl Service {
             return Ok(());
         }
         // Active Directory accepts the old password for a while. The sync must end such a session.
-        let (hasher, cached) = (&self.deps.hasher, user.verifier.clone());
+        let (hasher, cached) = (&self.backend.hasher, user.verifier.clone());
         if entry.verified.is_some() && hasher.verify(cached, password.clone()).await? {
             return Ok(());
         }
@@ -260,7 +261,7 @@ impl Service {
         let text = AuditText::new(format!("the password of {name} changed in the directory"));
         self.sync_user(caller, text, found).await?;
         // The new credentials are cached next, against this node's copy of the entry.
-        self.read().await?;
+        self.backend.read().await?;
         Ok(())
     }
 
@@ -280,7 +281,7 @@ impl Service {
         if entry.verified.is_none_or(|verified| verified < since) {
             return Ok(None);
         }
-        let hasher = &self.deps.hasher;
+        let hasher = &self.backend.hasher;
         let is_correct = hasher
             .verify(user.verifier.clone(), password.clone())
             .await?;
@@ -305,7 +306,7 @@ impl Service {
         name: &Localpart,
         password: &Secret,
     ) -> Result<(), ServiceError> {
-        let state = self.local();
+        let state = self.backend.local();
         let Some((user, entry)) = state
             .users
             .get(name)
@@ -316,7 +317,7 @@ impl Service {
         if offline_hours(&state) == 0 {
             return Ok(());
         }
-        let hasher = &self.deps.hasher;
+        let hasher = &self.backend.hasher;
         let cached = user.verifier.clone();
         let is_known = entry.verified.is_some() && hasher.verify(cached, password.clone()).await?;
         let lately = Timestamp::now().earlier(HOUR);
@@ -327,7 +328,7 @@ impl Service {
             true => None,
             false => Some(
                 hasher
-                    .derive(password.clone(), self.scram_iterations())
+                    .derive(password.clone(), self.backend.scram_iterations())
                     .await?,
             ),
         };
@@ -341,7 +342,8 @@ impl Service {
             password_changed: entry.password_changed.clone(),
             verifier,
         };
-        self.execute_untracked(Command::Users(User::Remember(verified)))
+        self.backend
+            .execute_untracked(Command::Users(User::Remember(verified)))
             .await
     }
 }

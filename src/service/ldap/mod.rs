@@ -37,7 +37,12 @@ pub use sync::Summary;
 pub use sync_worker::start_sync;
 use tokio::sync::Semaphore;
 
-use super::{Service, ServiceError};
+use super::ServiceError;
+use crate::Backend;
+use crate::groups::GroupManager;
+use crate::login_throttle::LoginThrottle;
+use crate::pubsub::PubSubManager;
+use crate::users::UserManager;
 
 /// The maximum number of concurrent password checks against the directory.
 const MAX_CONCURRENT_CHECKS: usize = 64;
@@ -156,14 +161,41 @@ fn host_port(server: &Server) -> String {
     format!("{}:{}", server.host, server.port)
 }
 
-impl Service {
+/// Syncs users and groups from an LDAP directory, and verifies their passwords there.
+pub struct LdapManager {
+    backend: Arc<Backend>,
+    login_throttle: Arc<LoginThrottle>,
+    groups: Arc<GroupManager>,
+    pubsub: Arc<PubSubManager>,
+    users: Arc<UserManager>,
+    directory: Directory,
+}
+
+impl LdapManager {
+    pub(crate) fn new(
+        backend: &Arc<Backend>,
+        login_throttle: &Arc<LoginThrottle>,
+        groups: &Arc<GroupManager>,
+        pubsub: &Arc<PubSubManager>,
+        users: &Arc<UserManager>,
+    ) -> Arc<Self> {
+        Arc::new(Self {
+            backend: Arc::clone(backend),
+            login_throttle: Arc::clone(login_throttle),
+            groups: Arc::clone(groups),
+            pubsub: Arc::clone(pubsub),
+            users: Arc::clone(users),
+            directory: Directory::default(),
+        })
+    }
+
     fn trust(&self) -> Result<Arc<ClientConfig>, DirectoryError> {
         let trust = &self.directory.trust;
         let mut trust = trust.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some((_, config)) = trust.as_ref().filter(|(at, _)| at.elapsed() < CA_CACHE_TTL) {
             return Ok(Arc::clone(config));
         }
-        let config = hearth_ldap::tls_config(self.config().directory.ca.as_deref());
+        let config = hearth_ldap::tls_config(self.backend.config().directory.ca.as_deref());
         let config = config.map_err(DirectoryError::Trust)?;
         *trust = Some((Instant::now(), Arc::clone(&config)));
         Ok(config)

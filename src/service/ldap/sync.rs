@@ -14,6 +14,7 @@ use hearth_state::{Authority, Command, State, encoding};
 use schemars::JsonSchema;
 use serde::Serialize;
 
+use super::LdapManager;
 use super::identity::Bindings;
 use super::removal_guard::{is_mass_removal, is_mass_rename};
 use super::settings::Settings;
@@ -21,7 +22,7 @@ use super::warnings::Warnings;
 use super::{DirectoryError, dn, no_servers, user_entry};
 use crate::auth::credentials::is_admin;
 use crate::properties::{LDAP_LEAVERS_PERCENT, LDAP_REMOVAL_DAYS};
-use crate::{AuditText, Caller, Service, ServiceError};
+use crate::{AuditText, Caller, ServiceError};
 
 /// The maximum number of users in one command, and their approximate maximum size in bytes.
 const BATCH_SIZE: usize = 256;
@@ -75,7 +76,7 @@ impl Summary {
 
 /// The state of a sync in progress.
 pub(super) struct SyncRun<'r> {
-    pub(super) service: &'r Service,
+    pub(super) manager: &'r LdapManager,
     pub(super) settings: &'r Settings,
     pub(super) caller: Caller,
     pub(super) state: Arc<State>,
@@ -97,7 +98,7 @@ pub(super) struct SyncRun<'r> {
     bytes: usize,
 }
 
-impl Service {
+impl LdapManager {
     /// Syncs users and groups from the directory. `caller` is `None` for a scheduled sync.
     ///
     /// # Errors
@@ -109,8 +110,8 @@ impl Service {
     ) -> Result<Summary, ServiceError> {
         let mut last = self.directory.last_sync.lock().await;
         let state = match caller {
-            Some(caller) => self.read_for(caller).await?,
-            None => self.read().await?,
+            Some(caller) => self.backend.read_for(caller).await?,
+            None => self.backend.read().await?,
         };
         let settings = Settings::read(&state)?;
         let settings = settings.ok_or_else(super::not_configured)?;
@@ -150,11 +151,11 @@ impl Service {
         last: &mut Summary,
     ) -> Result<Summary, ServiceError> {
         let state = match caller {
-            Some(caller) => self.read_for(caller).await?,
-            None => self.read().await?,
+            Some(caller) => self.backend.read_for(caller).await?,
+            None => self.backend.read().await?,
         };
         let mut run = SyncRun {
-            service: self,
+            manager: self,
             settings,
             caller: match caller {
                 None => Caller::new("directory", connection.peer, "LDAP"),
@@ -210,7 +211,7 @@ impl Service {
                 summary.held.clone(),
             );
             let note = Command::Audit(hearth_state::audit::Command::Note);
-            self.execute_audited(&caller, text, note).await?;
+            self.backend.execute_audited(&caller, text, note).await?;
         }
         if !caller.is_dry_run() {
             last.clone_from(&summary);
@@ -226,12 +227,13 @@ impl Service {
         found: user_entry::UserEntry,
     ) -> Result<(), ServiceError> {
         let mut user = found.user;
-        self.map_vcard(&mut user, found.vcard).await?;
+        self.pubsub.map_vcard(&mut user, found.vcard).await?;
         let command = User::Renew(SyncBatch {
             users: vec![user],
             adopts_local: false,
         });
-        self.execute_audited(caller, text, Command::Users(command))
+        self.backend
+            .execute_audited(caller, text, Command::Users(command))
             .await
     }
 }
@@ -249,7 +251,10 @@ impl SyncRun<'_> {
             let mut results = connection.search(search).await.map_err(failed)?;
             while let Some(entry) = results.next().await.map_err(failed)? {
                 if let Some(mut found) = self.process_entry(&bindings, &entry) {
-                    self.service.map_vcard(&mut found.user, found.vcard).await?;
+                    self.manager
+                        .pubsub
+                        .map_vcard(&mut found.user, found.vcard)
+                        .await?;
                     self.bytes += encoding::record(&found.user).len();
                     self.batch.push(found.user);
                 }
@@ -286,7 +291,7 @@ impl SyncRun<'_> {
     async fn rename(&mut self) -> Result<bool, ServiceError> {
         // One rename can free the name that another one needs.
         loop {
-            let state = self.service.read_for(&self.caller).await?;
+            let state = self.manager.backend.read_for(&self.caller).await?;
             let (mut claimed, before) = (HashSet::new(), self.summary.renamed);
             for rename in std::mem::take(&mut self.renames) {
                 if state.users.contains(&rename.to) || !claimed.insert(rename.to.clone()) {
@@ -294,7 +299,7 @@ impl SyncRun<'_> {
                     continue;
                 }
                 match self
-                    .service
+                    .manager
                     .rename_entry(&self.caller, rename.clone())
                     .await
                 {
@@ -313,7 +318,7 @@ impl SyncRun<'_> {
 
     /// Prepares a second pass over the users.
     async fn restart(&mut self) -> Result<(), ServiceError> {
-        self.state = self.service.read_for(&self.caller).await?;
+        self.state = self.manager.backend.read_for(&self.caller).await?;
         self.usernames_by_dn.clear();
         self.names.clear();
         self.primary_groups.clear();
@@ -364,7 +369,8 @@ impl SyncRun<'_> {
             ));
         }
         let is_local = old.is_some_and(|old| old.is_local());
-        let adopts = self.settings.adopts && !is_admin(&self.state, &self.service.jid(name));
+        let adopts =
+            self.settings.adopts && !is_admin(&self.state, &self.manager.backend.jid(name));
         if is_local && !adopts {
             return Err(format!(
                 "{name} is the name of a local account, which is left unchanged"
@@ -431,7 +437,8 @@ impl SyncRun<'_> {
             adopts_local: adopts,
         });
         let text = AuditText::with_details(summary, lines);
-        self.service
+        self.manager
+            .backend
             .execute_audited(&self.caller, text, Command::Users(command))
             .await
     }
@@ -439,7 +446,7 @@ impl SyncRun<'_> {
     /// Locks users who are missing from the directory, and deletes those missing for longer than
     /// the retention period. Returns `false` if the change is held for confirmation.
     async fn handle_missing_users(&mut self) -> Result<bool, ServiceError> {
-        let state = self.service.read_for(&self.caller).await?;
+        let state = self.manager.backend.read_for(&self.caller).await?;
         let (mut known, mut missing, mut long_gone) = (0, Vec::new(), Vec::new());
         let before = self.deletion_cutoff(&state);
         for (name, user) in state.users.after(None) {
@@ -470,12 +477,13 @@ impl SyncRun<'_> {
             );
             let text = AuditText::with_details(summary, names.join(", "));
             let miss = Command::Users(User::Miss(sync_users.to_vec()));
-            self.service
+            self.manager
+                .backend
                 .execute_audited(&self.caller, text, miss)
                 .await?;
         }
         for name in long_gone.into_iter().take(DELETIONS_MAX) {
-            self.service.delete_user(&self.caller, name).await?;
+            self.manager.users.delete_user(&self.caller, name).await?;
             self.summary.removed += 1;
         }
         Ok(true)

@@ -9,7 +9,7 @@ use hearth_base::worker::{Next, RunResult, Task, Worker};
 use hearth_state::State;
 use sha2::{Digest, Sha256};
 
-use crate::Service;
+use super::LdapManager;
 use crate::properties::LDAP_SYNC_MINUTES;
 
 /// How often the leader checks whether a sync is due. Changed settings must be stable for this long.
@@ -17,18 +17,18 @@ const POLL_INTERVAL: Duration = Duration::from_secs(5);
 /// The delay after a sync that failed or was held.
 const RETRY_INTERVAL: Duration = Duration::from_secs(60);
 
-pub fn start_sync(service: &Arc<Service>) {
+pub fn start_sync(manager: &Arc<LdapManager>) {
     let task = LdapSync {
-        service: Arc::clone(service),
+        manager: Arc::clone(manager),
         settings: None,
         due: Instant::now(),
     };
     let worker = Worker::leader_only("ldap-sync").every(POLL_INTERVAL);
-    service.workers().spawn(worker, task);
+    manager.backend.workers().spawn(worker, task);
 }
 
 struct LdapSync {
-    service: Arc<Service>,
+    manager: Arc<LdapManager>,
     /// The fingerprint of the settings at the last poll.
     settings: Option<[u8; 32]>,
     due: Instant,
@@ -36,7 +36,7 @@ struct LdapSync {
 
 impl Task for LdapSync {
     async fn run(&mut self) -> RunResult {
-        let state = self.service.local();
+        let state = self.manager.backend.local();
         if !state.properties.has_directory() {
             let was_configured = self.settings.is_some();
             self.step_down();
@@ -55,9 +55,9 @@ impl Task for LdapSync {
         if Instant::now() < self.due {
             return Ok(Next::Skipped);
         }
-        let result = self.service.sync_directory(None, false).await;
+        let result = self.manager.sync_directory(None, false).await;
         self.due = Instant::now() + RETRY_INTERVAL;
-        let findings = self.service.findings();
+        let findings = self.manager.backend.findings();
         match result {
             Ok(summary) if summary.held.is_empty() => {
                 DirectorySyncResult::Success.count();
@@ -83,7 +83,7 @@ impl Task for LdapSync {
 
     fn step_down(&mut self) {
         self.settings = None;
-        self.service.findings().clear(Check::LdapSync);
+        self.manager.backend.findings().clear(Check::LdapSync);
     }
 }
 

@@ -18,12 +18,28 @@ use hearth_state::{Command, encoding};
 use hearth_store::{Keyspace, TableReader};
 use uuid::Uuid;
 
-use super::{AuditText, Caller, Invalid, Service, ServiceError};
+use super::{AuditText, Caller, Invalid, ServiceError};
+use crate::Backend;
+use crate::archive::ArchiveManager;
+use crate::rooms::HISTORY_LENGTH;
 
 /// How much of a message the audit log shows, in characters.
 const AUDIT_BODY_MAX: usize = 1000;
 
-impl Service {
+/// Sends, relays and retracts messages.
+pub struct MessageManager {
+    backend: Arc<Backend>,
+    archive: Arc<ArchiveManager>,
+}
+
+impl MessageManager {
+    pub(crate) fn new(backend: &Arc<Backend>, archive: &Arc<ArchiveManager>) -> Arc<Self> {
+        Arc::new(Self {
+            backend: Arc::clone(backend),
+            archive: Arc::clone(archive),
+        })
+    }
+
     /// Sends a message to all connected users.
     ///
     /// # Errors
@@ -32,10 +48,10 @@ impl Service {
         self.announce(caller, None, body).await
     }
 
-    /// Like [`Service::broadcast`], with an optional subject.
+    /// Like [`Self::broadcast`], with an optional subject.
     ///
     /// # Errors
-    /// As [`Service::broadcast`]. A subject is rejected while the cluster has nodes of older
+    /// As [`Self::broadcast`]. A subject is rejected while the cluster has nodes of older
     /// releases.
     pub async fn announce(
         &self,
@@ -59,7 +75,8 @@ impl Service {
                 text: body.into(),
             }),
         };
-        self.execute_audited(caller, text, Command::Sessions(command))
+        self.backend
+            .execute_audited(caller, text, Command::Sessions(command))
             .await
     }
 
@@ -68,7 +85,7 @@ impl Service {
     /// # Errors
     /// [`ServiceError::OverBudget`]
     pub fn check_message(&self, from: &Jid, message: &NewMessage) -> Result<(), ServiceError> {
-        affordable_messages(from, std::slice::from_ref(message), &self.local())?;
+        affordable_messages(from, std::slice::from_ref(message), &self.backend.local())?;
         Ok(())
     }
 
@@ -85,19 +102,20 @@ impl Service {
     ) -> Result<(), ServiceError> {
         let mut rest = &messages[..];
         while !rest.is_empty() {
-            let (next, later) = rest.split_at(affordable_messages(&from, rest, &self.local())?);
+            let (next, later) =
+                rest.split_at(affordable_messages(&from, rest, &self.backend.local())?);
             let command = Command::Messages(Message::Send {
                 from: from.clone(),
                 serial,
                 messages: next.to_vec(),
-                history: self.history_length(),
+                history: HISTORY_LENGTH,
             });
-            match self.execute_untracked(command).await {
+            match self.backend.execute_untracked(command).await {
                 Ok(()) => rest = later,
                 // A recipient has joined since the cost was estimated.
                 Err(ServiceError::OverBudget(_)) => tokio::task::yield_now().await,
                 Err(ServiceError::Unavailable(Unavailable::NoQuorum | Unavailable::TimedOut)) => {
-                    self.lease().acquired().await;
+                    self.backend.lease().acquired().await;
                 }
                 Err(error) => return Err(error),
             }
@@ -113,9 +131,9 @@ impl Service {
         &self,
         mut messages: Vec<u64>,
     ) -> Result<Vec<(u64, Archived)>, ServiceError> {
-        let state = self.local();
+        let state = self.backend.local();
         messages.retain(|id| !state.messages.erased.contains(*id));
-        let table = Arc::clone(&self.deps.tables);
+        let table = Arc::clone(&self.backend.tables);
         let read = move || read(table.as_ref(), &messages);
         let read = tokio::task::spawn_blocking(read).await;
         read.map_err(ServiceError::internal)?
@@ -126,17 +144,17 @@ impl Service {
     /// # Errors
     /// See [`RelayError`].
     pub fn send_to_node(&self, node: Uuid, content: Bytes) -> Result<(), RelayError> {
-        self.deps.cluster.send(node, content)
+        self.backend.cluster.send(node, content)
     }
 
     /// Waits until another node is unreachable.
     pub async fn wait_unreachable(&self, node: Uuid) {
-        self.deps.cluster.wait_unreachable(node).await;
+        self.backend.cluster.wait_unreachable(node).await;
     }
 
     /// Receives the next messages relayed by other nodes.
     pub async fn receive_from_nodes(&self) -> Option<Delivery> {
-        self.deps.cluster.receive().await
+        self.backend.cluster.receive().await
     }
 }
 

@@ -11,7 +11,8 @@ use sha2::{Digest, Sha256};
 
 use super::field::FieldValue;
 use super::sort::{RowOrder, SortKey};
-use crate::Service;
+use crate::Backend;
+use crate::feed::Feed;
 
 /// Longer row keys and sort keys are abbreviated to this many bytes and a hash.
 const ROW_KEY_MAX: usize = 128;
@@ -147,11 +148,24 @@ fn hash(bytes: &[u8]) -> String {
     URL_SAFE_NO_PAD.encode(&Sha256::digest(bytes)[..12])
 }
 
-impl Service {
+/// Issues cursors, and pins the snapshots that they refer to.
+pub struct Paginator {
+    backend: Arc<Backend>,
+    feed: Arc<Feed>,
+}
+
+impl Paginator {
+    pub(crate) fn new(backend: &Arc<Backend>, feed: &Arc<Feed>) -> Arc<Self> {
+        Arc::new(Self {
+            backend: Arc::clone(backend),
+            feed: Arc::clone(feed),
+        })
+    }
+
     /// The token that continues a list in the snapshot of this log index.
     pub fn cursor_token(&self, index: u64, position: Cursor, digest: &str) -> String {
         let cursor = Cursor {
-            life: self.position(0).epoch.to_string(),
+            life: self.feed.position(0).epoch.to_string(),
             index,
             digest: digest.to_owned(),
             ..position
@@ -161,8 +175,8 @@ impl Service {
 
     /// The snapshot of the previous page, if this node still has it. Reading it keeps it pinned.
     pub fn snapshot_of(&self, cursor: &Cursor) -> Option<Arc<State>> {
-        let is_known = cursor.life == self.position(0).epoch.to_string();
-        let cluster = &self.deps.cluster;
+        let is_known = cursor.life == self.feed.position(0).epoch.to_string();
+        let cluster = &self.backend.cluster;
         is_known
             .then(|| cluster.pinned_snapshot(cursor.index))
             .flatten()
@@ -171,7 +185,7 @@ impl Service {
     /// Pins a snapshot on every node, for a list with more than one page. It is `newest` or a later
     /// state. `None` if the Raft log is unavailable.
     pub async fn pin_snapshot(&self, newest: &State) -> Option<Arc<State>> {
-        let cluster = &self.deps.cluster;
+        let cluster = &self.backend.cluster;
         match cluster.recent_pinned_snapshot(newest.index) {
             Some(snapshot) => Some(snapshot),
             None => cluster.pin_snapshot().await,

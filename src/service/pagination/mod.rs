@@ -20,7 +20,7 @@ mod window;
 
 pub use body::{Envelope, PageBody};
 pub use cache::{SortCache, SortedListId};
-pub use cursor::{Cursor, CursorVersion};
+pub use cursor::{Cursor, CursorVersion, Paginator};
 pub use field::{FieldError, FieldPath, FieldType, FieldValue};
 pub use filter::{Filter, Predicate};
 pub use sort::{RowOrder, Sort, SortKey};

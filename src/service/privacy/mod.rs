@@ -3,13 +3,15 @@
 pub mod xml;
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
 use hearth_base::jid::{BareJid, Jid, Localpart};
 use hearth_state::blocks::{self, Change, Command as Blocks, List, Peer, Request};
 use hearth_state::groups::Viewer;
 use hearth_state::{Command, State};
 
-use super::{Service, ServiceError};
+use super::ServiceError;
+use crate::Backend;
 
 /// Whether the cluster writes a format that can hold privacy lists.
 pub fn has_privacy_lists(state: &State) -> bool {
@@ -52,7 +54,18 @@ fn groups(list: &List) -> impl Iterator<Item = &str> {
     })
 }
 
-impl Service {
+/// Changes privacy lists and blocklists.
+pub struct PrivacyManager {
+    backend: Arc<Backend>,
+}
+
+impl PrivacyManager {
+    pub(crate) fn new(backend: &Arc<Backend>) -> Arc<Self> {
+        Arc::new(Self {
+            backend: Arc::clone(backend),
+        })
+    }
+
     /// Changes a privacy list, or which one applies, on behalf of a session.
     ///
     /// # Errors
@@ -69,7 +82,8 @@ impl Service {
             serial,
             change,
         });
-        self.execute_as_node(Command::Blocks(change))
+        self.backend
+            .execute_as_node(Command::Blocks(change))
             .await
             .map(drop)
     }
@@ -80,7 +94,10 @@ impl Service {
     /// The list is full, the account no longer exists, or the cluster is unavailable.
     pub async fn block(&self, username: Localpart, jids: Vec<Jid>) -> Result<(), ServiceError> {
         let block = Blocks::Block { username, jids };
-        self.execute_as_node(Command::Blocks(block)).await.map(drop)
+        self.backend
+            .execute_as_node(Command::Blocks(block))
+            .await
+            .map(drop)
     }
 
     /// Removes JIDs from a user's blocklist. An empty `jids` clears the list.
@@ -92,7 +109,8 @@ impl Service {
             true => Blocks::UnblockAll(username),
             false => Blocks::Unblock { username, jids },
         };
-        self.execute_as_node(Command::Blocks(unblock))
+        self.backend
+            .execute_as_node(Command::Blocks(unblock))
             .await
             .map(drop)
     }

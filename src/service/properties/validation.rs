@@ -8,7 +8,7 @@ use super::property::AnyProperty;
 use crate::Invalid;
 
 /// Checks a value against the declaration of its property. Undeclared properties accept any text.
-pub(super) fn validate(key: &str, value: &str, domain: &Domain) -> Result<(), Invalid> {
+pub(crate) fn validate(key: &str, value: &str, domain: &Domain) -> Result<(), Invalid> {
     // Tools that write back all properties they have read must keep working.
     if key == DOMAIN.key && value != domain.as_str() {
         return Err(Invalid::ReadOnlyDomain(domain.to_string()));

@@ -12,16 +12,17 @@ use hearth_state::pubsub::{
 use hearth_state::vcards::{Command as Vcard, SplitVcard};
 use hearth_state::{Command, State};
 
+use super::PubSubManager;
 use super::photo::{self, Photo};
 use super::{is_pubsub_available, item_change, may_see_avatar, vcard4};
-use crate::{AuditText, Caller, Service, ServiceError};
+use crate::{AuditText, Caller, ServiceError};
 
 /// The id of the metadata item that announces that a user has no avatar.
 const NO_AVATAR: &str = "none";
 /// The bytes that the item's XML adds to the image data.
 const ITEM_OVERHEAD_BYTES: usize = 100;
 
-impl Service {
+impl PubSubManager {
     /// A user's current avatar, if any.
     ///
     /// # Errors
@@ -83,8 +84,8 @@ impl Service {
         user: &Localpart,
         reader: &BareJid,
     ) -> Result<Option<String>, ServiceError> {
-        let include_photo = may_see_avatar(self.domain(), state, user, reader);
-        if vcard4::shows_legacy(state, self.domain(), user, reader) {
+        let include_photo = may_see_avatar(self.backend.domain(), state, user, reader);
+        if vcard4::shows_legacy(state, self.backend.domain(), user, reader) {
             return self.vcard(state, user, include_photo).await;
         }
         let photo = self.avatar(state, user).await?.filter(|_| include_photo);
@@ -108,7 +109,7 @@ impl Service {
             "deleted vCard"
         };
         let text = AuditText::with_details(format!("edited user {username}"), details);
-        let state = self.read_for(caller).await?;
+        let state = self.backend.read_for(caller).await?;
         let command = match vcard {
             // Deleting the vCard of a missing user is not an error.
             None if state.users.get(&username).is_none() => Vcard::Delete(username),
@@ -125,7 +126,8 @@ impl Service {
             },
             None => Vcard::Delete(username),
         };
-        self.execute_audited(caller, text, Command::Vcards(command))
+        self.backend
+            .execute_audited(caller, text, Command::Vcards(command))
             .await
     }
 
@@ -157,14 +159,15 @@ impl Service {
     ) -> Result<(), ServiceError> {
         let text =
             AuditText::with_details(format!("edited user {username}"), "removed the picture");
-        let state = self.read_for(caller).await?;
+        let state = self.backend.read_for(caller).await?;
         let vcard = state.vcards.get(&username);
         // A vCard stored in format 1 may still contain the photo.
         let vcard =
             vcard.map(|text| photo::extract(text).map_or(text.to_string(), |(rest, _)| rest));
         let split = self.split_vcard(&state, username, vcard);
         let command = Vcard::Split(keep_directory_fields(&state, split));
-        self.execute_audited(caller, text, Command::Vcards(command))
+        self.backend
+            .execute_audited(caller, text, Command::Vcards(command))
             .await
     }
 
@@ -226,7 +229,7 @@ impl Service {
             Arc::make_mut(&mut split.vcard.revision).changes.clear();
         }
         let command = Command::Vcards(Vcard::Split(split));
-        self.execute_as_node(command).await.map(drop)
+        self.backend.execute_as_node(command).await.map(drop)
     }
 }
 

@@ -9,8 +9,9 @@ use hearth_state::pubsub::config::BOOKMARKS;
 use hearth_state::pubsub::{Address, Change, Item, Revision, Split, digest};
 use hearth_state::{Command, Refusal, State};
 
+use super::PubSubManager;
 use super::{Published, bookmark_list as list, item_change};
-use crate::{Service, ServiceError};
+use crate::ServiceError;
 
 /// Namespace and name of the list in private storage.
 pub const BOOKMARK_LIST: &str = "storage:bookmarks storage";
@@ -31,7 +32,7 @@ impl BookmarkReader {
     }
 }
 
-impl Service {
+impl PubSubManager {
     /// A user's bookmarks as a legacy list.
     ///
     /// # Errors
@@ -70,7 +71,7 @@ impl Service {
         text: &str,
         reader: BookmarkReader,
     ) -> Result<(), ServiceError> {
-        let state = self.read().await?;
+        let state = self.backend.read().await?;
         let address = Address::of_account(user, BOOKMARKS);
         let node = state.pubsub.get(&address);
         let stored = self.items_of(&state, user, BOOKMARKS).await?;
@@ -107,9 +108,10 @@ impl Service {
             settings: Vec::new(),
             limits,
         };
-        self.check_revision(&state, user, &revision)?;
+        self.quotas.check_revision(&state, user, &revision)?;
         let command = Private::Split(split(user, new.rest, revision));
-        self.execute_as_node(Command::Private(command))
+        self.backend
+            .execute_as_node(Command::Private(command))
             .await
             .map(drop)
     }
@@ -153,7 +155,7 @@ impl Service {
         let mut split = self.split_bookmarks(state, user, stored);
         split.element.expected = Some(digest(stored));
         let command = Command::Private(Private::Split(split));
-        self.execute_as_node(command).await.map(drop)
+        self.backend.execute_as_node(command).await.map(drop)
     }
 }
 

@@ -3,13 +3,13 @@
 use hearth_state::State;
 use hearth_state::pubsub::{Host, Limits};
 
-use crate::Service;
+use super::PubSubManager;
 use crate::properties::catalog;
 
-impl Service {
+impl PubSubManager {
     /// The current limits for the nodes of a host.
     pub fn pubsub_limits(&self, host: &Host) -> Limits {
-        limits(&self.local(), host)
+        limits(&self.backend.local(), host)
     }
 }
 

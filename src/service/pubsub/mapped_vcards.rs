@@ -8,10 +8,11 @@ use hearth_state::pubsub::config::AVATAR_DATA;
 use hearth_state::pubsub::{Address, Revision, Setting, Split};
 use hearth_state::users::{DirectoryUser, Entry, OwnPhoto};
 
+use super::PubSubManager;
 use super::photo::{self, Photo};
-use crate::{Service, ServiceError};
+use crate::ServiceError;
 
-impl Service {
+impl PubSubManager {
     /// Fills in what a sync does to the vCard and the avatar of `directory_user`. `mapped` is `None` without a
     /// mapping. Formats before 3 cannot store the user's own vCard and avatar, so those are
     /// overwritten.
@@ -23,7 +24,7 @@ impl Service {
         directory_user: &mut DirectoryUser,
         mapped: Option<String>,
     ) -> Result<(), ServiceError> {
-        let (state, user) = (self.local(), &directory_user.username);
+        let (state, user) = (self.backend.local(), &directory_user.username);
         let can_keep = state.nodes.format() >= 3;
         let former = state.users.get(user).and_then(|user| user.entry.as_deref());
         let Some(mapped) = mapped else {

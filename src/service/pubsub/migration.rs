@@ -1,7 +1,7 @@
 //! Migrates bookmarks and vCard photos from format 1 to PEP, account by account, once the cluster
 //! writes format 2.
 //!
-//! An account that needs them earlier is migrated on demand: see [`Service::migrate_to_pep`].
+//! An account that needs them earlier is migrated on demand: see [`Self::migrate_to_pep`].
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -10,9 +10,10 @@ use hearth_base::jid::Localpart;
 use hearth_base::worker::{Next, Worker};
 use hearth_state::State;
 
+use super::PubSubManager;
 use super::bookmarks::BOOKMARK_LIST;
 use super::is_pubsub_available;
-use crate::{Service, ServiceError};
+use crate::ServiceError;
 
 /// How often the leader checks whether the cluster writes format 2.
 const POLL_INTERVAL: Duration = Duration::from_secs(2);
@@ -20,27 +21,29 @@ const POLL_INTERVAL: Duration = Duration::from_secs(2);
 const BATCH_SIZE: usize = 100;
 
 /// Starts the worker that runs the migration once. A later leader finds nothing left to migrate.
-pub fn start_migration(service: &Arc<Service>) {
+pub fn start_migration(manager: &Arc<PubSubManager>) {
     let worker = Worker::leader_only("pep-migration").every(POLL_INTERVAL);
-    service.spawn_worker(worker, |service| async move {
-        if !is_pubsub_available(&service.local()) {
-            return Ok(Next::Skipped);
-        }
-        let moved = service.migrate_all_to_pep().await?;
-        if moved > 0 {
-            tracing::info!(moved, "migrated bookmarks and vCard photos to PEP");
-        }
-        Ok(Next::Done)
-    });
+    manager
+        .backend
+        .spawn_worker(worker, manager, |manager| async move {
+            if !is_pubsub_available(&manager.backend.local()) {
+                return Ok(Next::Skipped);
+            }
+            let moved = manager.migrate_all_to_pep().await?;
+            if moved > 0 {
+                tracing::info!(moved, "migrated bookmarks and vCard photos to PEP");
+            }
+            Ok(Next::Done)
+        });
 }
 
-impl Service {
+impl PubSubManager {
     /// Migrates an account's format 1 bookmarks and photo to PEP, unless that is already done.
     ///
     /// # Errors
     /// The cluster is unavailable.
     pub async fn migrate_to_pep(&self, user: &Localpart) -> Result<(), ServiceError> {
-        let state = self.local();
+        let state = self.backend.local();
         if !is_pubsub_available(&state) {
             return Ok(());
         }
@@ -61,7 +64,7 @@ impl Service {
         let mut moved = 0;
         let mut after = String::new();
         loop {
-            let users = candidates(&self.local(), &after);
+            let users = candidates(&self.backend.local(), &after);
             let Some(last) = users.last() else {
                 return Ok(moved);
             };

@@ -14,6 +14,7 @@ mod migration;
 pub mod names;
 mod photo;
 mod room_vcards;
+pub mod user_vcards;
 pub mod vcard4;
 
 use std::sync::Arc;
@@ -29,7 +30,9 @@ pub use migration::start_migration;
 pub use photo::Photo;
 pub use room_vcards::{has_vcards, room_avatar_hashes};
 
-use super::{AuditText, Caller, Service, ServiceError};
+use super::{AuditText, Caller, ServiceError};
+use crate::Backend;
+use crate::quotas::QuotaManager;
 
 /// An item and its payload, which is an element as canonical XML or empty.
 pub type Published = (Arc<Item>, Arc<str>);
@@ -39,13 +42,26 @@ pub fn is_pubsub_available(state: &State) -> bool {
     state.nodes.format() >= 2
 }
 
-impl Service {
+/// Changes PubSub and PEP nodes, and the vCards, avatars and bookmarks that they store.
+pub struct PubSubManager {
+    backend: Arc<Backend>,
+    quotas: Arc<QuotaManager>,
+}
+
+impl PubSubManager {
+    pub(crate) fn new(backend: &Arc<Backend>, quotas: &Arc<QuotaManager>) -> Arc<Self> {
+        Arc::new(Self {
+            backend: Arc::clone(backend),
+            quotas: Arc::clone(quotas),
+        })
+    }
+
     /// Executes a user's PubSub command. It is not audited.
     ///
     /// # Errors
     /// A [`Fault`](hearth_state::pubsub::Fault) or another refusal, or the cluster is unavailable.
     pub async fn change_pubsub(&self, command: PubSub) -> Result<Reply, ServiceError> {
-        self.execute_as_node(Command::PubSub(command)).await
+        self.backend.execute_as_node(Command::PubSub(command)).await
     }
 
     /// Reads the payloads of items. Items that were removed in the meantime are omitted.
@@ -60,7 +76,7 @@ impl Service {
         if let Some(found) = items.iter().map(in_memory).collect() {
             return Ok(found);
         }
-        let table = Arc::clone(&self.deps.tables);
+        let table = Arc::clone(&self.backend.tables);
         let read = move || {
             let read = |item| read(table.as_ref(), item).transpose();
             items.into_iter().filter_map(read).collect()
@@ -80,7 +96,8 @@ impl Service {
     ) -> Result<(), ServiceError> {
         let text = AuditText::new(format!("removed {}", self.describe(&address)));
         let command = PubSub::Delete(OwnerRequest { address, by: None });
-        self.execute_audited(caller, text, Command::PubSub(command))
+        self.backend
+            .execute_audited(caller, text, Command::PubSub(command))
             .await
     }
 
@@ -103,7 +120,8 @@ impl Service {
             ids,
             notifies: true,
         });
-        self.execute_audited(caller, text, Command::PubSub(command))
+        self.backend
+            .execute_audited(caller, text, Command::PubSub(command))
             .await
     }
 

@@ -11,11 +11,12 @@ use hearth_state::pubsub::{
 use hearth_state::rooms::{self, NewVcard};
 use hearth_state::{Command, State};
 
+use super::PubSubManager;
 use super::photo::{self, Photo};
 use super::{is_pubsub_available, item_change};
 use crate::import::check::VCARD_MAX;
 use crate::properties::MUC_VCARDS;
-use crate::{Caller, Service, ServiceError};
+use crate::{Caller, ServiceError};
 
 /// The maximum number of image formats of a room's avatar.
 const FORMATS_MAX: usize = 8;
@@ -37,7 +38,7 @@ pub fn room_avatar_hashes<'s>(
     ids.filter(|id| *id != NO_AVATAR)
 }
 
-impl Service {
+impl PubSubManager {
     /// The vCard of a room, if it has one.
     ///
     /// # Errors
@@ -68,7 +69,7 @@ impl Service {
         if vcard.as_ref().is_some_and(|vcard| vcard.len() > max_bytes) {
             return Err(ServiceError::TooLarge);
         }
-        let state = self.read().await?;
+        let state = self.backend.read().await?;
         let node = state.pubsub.get(&Address::new(host, ROOM_VCARD));
         let old = state.pubsub.vcard_of(&room).map(|item| item.id.to_string());
         let id = match &vcard {
@@ -88,7 +89,7 @@ impl Service {
             revision: revision.into(),
         };
         let command = Command::Rooms(rooms::Command::SetVcard(new));
-        self.execute_as_node(command).await.map(drop)
+        self.backend.execute_as_node(command).await.map(drop)
     }
 
     /// The avatar of a room, if it has one.

@@ -4,10 +4,11 @@ use hearth_base::jid::Resource;
 use hearth_state::Command;
 use hearth_state::rooms::{Command as Chat, Role, Settings};
 
+use super::RoomManager;
 use super::names::NamedRoom;
-use crate::{AuditText, Caller, Service, ServiceError};
+use crate::{AuditText, Caller, ServiceError};
 
-impl Service {
+impl RoomManager {
     /// Changes the role of occupants. A `role` of `None` kicks them.
     ///
     /// # Errors
@@ -39,7 +40,7 @@ impl Service {
             role,
             reason,
         });
-        self.execute_audited(caller, text, command).await
+        self.backend.execute_audited(caller, text, command).await
     }
 
     /// Changes only the settings of a room.
@@ -59,6 +60,6 @@ impl Service {
             by: None,
             settings: Box::new(settings),
         });
-        self.execute_audited(caller, text, command).await
+        self.backend.execute_audited(caller, text, command).await
     }
 }

@@ -4,8 +4,9 @@ use hearth_state::Command;
 use hearth_state::affiliations::Affiliation;
 use hearth_state::rooms::{Command as Chat, Grant};
 
+use super::RoomManager;
 use super::names::{AffiliateName, NamedRoom};
-use crate::{AuditText, Caller, Service, ServiceError};
+use crate::{AuditText, Caller, ServiceError};
 
 /// How an affiliation is granted.
 #[derive(Clone, Copy, Debug)]
@@ -17,7 +18,7 @@ pub struct GrantOptions {
     pub invite: bool,
 }
 
-impl Service {
+impl RoomManager {
     /// Grants an affiliation to users and groups.
     ///
     /// # Errors
@@ -34,7 +35,7 @@ impl Service {
             replace,
             invite,
         } = options;
-        let parsed = names.iter().map(|name| name.parse(self.domain()));
+        let parsed = names.iter().map(|name| name.parse(self.backend.domain()));
         let parsed = parsed.collect::<Result<_, _>>()?;
         let address = self.address(caller, room).await?;
         let targets: Vec<String> = names.iter().map(ToString::to_string).collect();
@@ -54,7 +55,8 @@ impl Service {
             replace,
             invite,
         };
-        self.execute_audited(caller, text, Command::Rooms(Chat::Grant(grant)))
+        self.backend
+            .execute_audited(caller, text, Command::Rooms(Chat::Grant(grant)))
             .await
     }
 
@@ -69,7 +71,7 @@ impl Service {
         affiliation: Affiliation,
         target: AffiliateName<'_>,
     ) -> Result<(), ServiceError> {
-        let name = target.parse(self.domain())?;
+        let name = target.parse(self.backend.domain())?;
         let address = self.address(caller, room).await?;
         let text = AuditText::with_details(
             format!(
@@ -83,7 +85,8 @@ impl Service {
             affiliation,
             name,
         };
-        self.execute_audited(caller, text, Command::Rooms(revoke))
+        self.backend
+            .execute_audited(caller, text, Command::Rooms(revoke))
             .await
     }
 }

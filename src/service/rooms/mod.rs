@@ -9,6 +9,8 @@ mod permissions;
 pub mod services;
 
 pub use affiliations::GrantOptions;
+use std::sync::Arc;
+
 use form::TEXT_MAX;
 pub use form::{Affiliates, RoomForm};
 use hearth_base::jid::BareJid;
@@ -16,12 +18,25 @@ use hearth_state::rooms::{Address, Command as Chat, Definition};
 use hearth_state::services::label;
 use hearth_state::{Command, Refusal, Reply, State};
 pub use names::{AffiliateName, NamedRoom};
-pub use occupants::{affiliation, start_expiry};
+pub(crate) use occupants::{HISTORY_LENGTH, start_expiry};
+pub use occupants::{affiliation, occupant_id_secret};
 use services::creates_missing;
 
-use super::{AuditText, Caller, Invalid, Service, ServiceError};
+use super::{AuditText, Caller, Invalid, ServiceError};
+use crate::Backend;
 
-impl Service {
+/// Changes MUC services, rooms, affiliations and occupants.
+pub struct RoomManager {
+    backend: Arc<Backend>,
+}
+
+impl RoomManager {
+    pub(crate) fn new(backend: &Arc<Backend>) -> Arc<Self> {
+        Arc::new(Self {
+            backend: Arc::clone(backend),
+        })
+    }
+
     /// Creates a room, or replaces its settings, subject and affiliations.
     ///
     /// # Errors
@@ -33,7 +48,7 @@ impl Service {
         form: RoomForm,
         invite: bool,
     ) -> Result<(), ServiceError> {
-        let state = self.local_for(caller);
+        let state = self.backend.local_for(caller);
         let definition = self.room_definition(&state, service, form, invite)?;
         let Address { service, room } = &definition.address;
         let verb = match state.rooms.get(service, room) {
@@ -42,7 +57,7 @@ impl Service {
         };
         let text = AuditText::with_details(format!("{verb} MUC room {room}"), details(&definition));
         let command = Command::Rooms(Chat::Define(Box::new(definition)));
-        self.execute_audited(caller, text, command).await
+        self.backend.execute_audited(caller, text, command).await
     }
 
     /// Creates or replaces many rooms in one log entry. Each room has its own result.
@@ -56,7 +71,7 @@ impl Service {
         forms: Vec<RoomForm>,
         invite: bool,
     ) -> Result<Vec<Result<(), ServiceError>>, ServiceError> {
-        let state = self.local_for(caller);
+        let state = self.backend.local_for(caller);
         let mut definitions = Vec::new();
         let mut check = |form| {
             definitions.push(self.room_definition(&state, service, form, invite)?);
@@ -90,6 +105,7 @@ impl Service {
         let text = AuditText::with_details(summary, names);
         let command = Command::Rooms(Chat::DefineEach(definitions));
         match self
+            .backend
             .execute_audited_with_reply(caller, text, command)
             .await?
         {
@@ -107,11 +123,12 @@ impl Service {
         form: RoomForm,
         invite: bool,
     ) -> Result<Definition, Invalid> {
-        let mut definition =
-            form.check(service, self.domain(), |name| state.groups.contains(name))?;
+        let mut definition = form.check(service, self.backend.domain(), |name| {
+            state.groups.contains(name)
+        })?;
         let owner = definition.affiliations.first().map(|entry| &entry.name);
-        definition.permitted = permissions::may_create(state, self.domain(), owner);
-        let name = || label(service, self.domain()).to_owned();
+        definition.permitted = permissions::may_create(state, self.backend.domain(), owner);
+        let name = || label(service, self.backend.domain()).to_owned();
         definition.service = creates_missing(state).then(name);
         definition.invite = invite;
         Ok(definition)
@@ -131,7 +148,7 @@ impl Service {
     /// Destroys a room, and notifies its occupants of the reason and of an alternative room.
     ///
     /// # Errors
-    /// As [`Service::destroy_room`].
+    /// As [`Self::destroy_room`].
     pub async fn destroy_room_with_notice(
         &self,
         caller: &Caller,
@@ -148,7 +165,7 @@ impl Service {
             format!("alt jid = {}", alternative_jid.unwrap_or_default()),
         ];
         let text = AuditText::with_details(summary, details);
-        let retire = permissions::retires_names(&self.local_for(caller));
+        let retire = permissions::retires_names(&self.backend.local_for(caller));
         let command = Command::Rooms(Chat::Destroy {
             address,
             retire,
@@ -157,7 +174,7 @@ impl Service {
             alternative,
             password: None,
         });
-        self.execute_audited(caller, text, command).await
+        self.backend.execute_audited(caller, text, command).await
     }
 
     /// Invites users and group members to a room.
@@ -171,13 +188,13 @@ impl Service {
         entries: &[String],
         reason: Option<String>,
     ) -> Result<(), ServiceError> {
-        let parse = |entry: &String| AffiliateName::Any(entry).parse(self.domain());
+        let parse = |entry: &String| AffiliateName::Any(entry).parse(self.backend.domain());
         let names: Vec<_> = entries.iter().map(parse).collect::<Result<_, _>>()?;
         let shown = reason.as_deref().unwrap_or_default();
         Invalid::check_length(shown, TEXT_MAX, "reason", room.display_name())?;
         let address = self.address(caller, room).await?;
         if names.is_empty() {
-            room.find(&*self.read_for(caller).await?)?;
+            room.find(&*self.backend.read_for(caller).await?)?;
             return Ok(());
         }
         let summary = format!("invited to MUC room {}", address.room);
@@ -188,7 +205,8 @@ impl Service {
             reason,
             by: None,
         };
-        self.execute_audited(caller, text, Command::Rooms(invite))
+        self.backend
+            .execute_audited(caller, text, Command::Rooms(invite))
             .await
     }
 
@@ -200,7 +218,7 @@ impl Service {
     ) -> Result<Address, ServiceError> {
         match room.address() {
             Some(address) => Ok(address),
-            None => Ok(room.find(&*self.read_for(caller).await?)?.0),
+            None => Ok(room.find(&*self.backend.read_for(caller).await?)?.0),
         }
     }
 }

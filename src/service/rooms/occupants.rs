@@ -13,8 +13,9 @@ use hearth_state::rooms::{
 };
 use hearth_state::{Command, Refusal, State};
 
+use super::RoomManager;
 use super::permissions;
-use crate::{Service, ServiceError};
+use crate::ServiceError;
 
 /// How long a room is kept for occupants whose node failed, in milliseconds.
 const ABANDONED_ROOM_TIMEOUT_MS: i64 = 10 * 60 * 1000;
@@ -24,7 +25,7 @@ const LOST_OCCUPANT_TIMEOUT_MS: i64 = 60 * 1000;
 /// How often the leader checks these two timeouts.
 const EXPIRY_INTERVAL: Duration = Duration::from_secs(10);
 /// How many messages the history of a room keeps.
-const HISTORY_LENGTH: u32 = 25;
+pub(crate) const HISTORY_LENGTH: u32 = 25;
 /// The default occupant limit of a room created by a client.
 const DEFAULT_MAX_USERS: u32 = 30;
 
@@ -51,10 +52,15 @@ pub fn affiliation(state: &State, room: &Room, user: &BareJid) -> Option<Affilia
     room.affiliations.effective(user, &groups)
 }
 
-impl Service {
+/// The secret from which occupant ids are derived.
+pub fn occupant_id_secret(state: &State) -> String {
+    state.properties.cluster_key().to_owned()
+}
+
+impl RoomManager {
     /// Whether the cluster writes at least this format.
     fn writes_format(&self, format: u8) -> bool {
-        self.local().nodes.format() >= format
+        self.backend.local().nodes.format() >= format
     }
 
     /// Enters a room, or changes the occupant's nickname or presence. A missing room is created if
@@ -68,14 +74,14 @@ impl Service {
         address: Address,
         mut entrant: JoinRequest,
     ) -> Result<(), ServiceError> {
-        let state = self.local();
+        let state = self.backend.local();
         if entrant.is_update {
             let room = state.rooms.get(&address.service, &address.room);
             let inside = room.and_then(|room| room.occupant(entrant.serial));
             inside.ok_or(Refusal::NotAnOccupant)?;
         } else {
             let owner = UserOrGroup::Jid(entrant.session.clone());
-            let may_create = permissions::may_create(&state, self.domain(), Some(&owner));
+            let may_create = permissions::may_create(&state, self.backend.domain(), Some(&owner));
             entrant.create = may_create.then(|| Box::new(default_room_settings(&address)));
         }
         entrant.is_update &= self.writes_format(2);
@@ -94,6 +100,7 @@ impl Service {
         farewell: Arc<str>,
     ) -> Result<(), ServiceError> {
         if !self
+            .backend
             .local()
             .rooms
             .entered_by(&serial)
@@ -117,7 +124,7 @@ impl Service {
     /// Makes a user a member of a room, or asks its admins to do that.
     ///
     /// # Errors
-    /// As [`Service::enter_room`].
+    /// As [`Self::enter_room`].
     pub async fn register_with_room(&self, registration: Registration) -> Result<(), ServiceError> {
         self.change_room(Chat::Register(registration)).await
     }
@@ -145,7 +152,7 @@ impl Service {
     /// Changes the settings on behalf of an owner.
     ///
     /// # Errors
-    /// As [`Service::moderate_room`].
+    /// As [`Self::moderate_room`].
     pub async fn configure_room(
         &self,
         address: Address,
@@ -164,7 +171,7 @@ impl Service {
     /// Destroys a room on behalf of an owner, who may name an alternative room and its password.
     ///
     /// # Errors
-    /// As [`Service::moderate_room`].
+    /// As [`Self::moderate_room`].
     pub async fn destroy_room_as_owner(
         &self,
         address: Address,
@@ -174,7 +181,7 @@ impl Service {
     ) -> Result<(), ServiceError> {
         self.change_room(Chat::Destroy {
             address,
-            retire: permissions::retires_names(&self.local()),
+            retire: permissions::retires_names(&self.backend.local()),
             by: Some(by),
             reason,
             alternative,
@@ -186,7 +193,7 @@ impl Service {
     /// Invites users on behalf of an occupant.
     ///
     /// # Errors
-    /// As [`Service::moderate_room`].
+    /// As [`Self::moderate_room`].
     pub async fn invite_to_room(
         &self,
         address: Address,
@@ -204,33 +211,27 @@ impl Service {
     }
 
     async fn change_room(&self, command: Chat) -> Result<(), ServiceError> {
-        self.execute_as_node(Command::Rooms(command))
+        self.backend
+            .execute_as_node(Command::Rooms(command))
             .await
             .map(drop)
-    }
-
-    /// How many messages the history of a room keeps.
-    pub fn history_length(&self) -> u32 {
-        HISTORY_LENGTH
-    }
-
-    /// The secret from which occupant ids are derived.
-    pub fn room_secret(&self, state: &State) -> String {
-        state.properties.cluster_key().to_owned()
     }
 }
 
 /// Starts the worker that removes occupants of failed nodes, and destroys the rooms that were kept
 /// for them.
-pub fn start_expiry(service: &Arc<Service>) {
+pub fn start_expiry(manager: &Arc<RoomManager>) {
     let worker = Worker::leader_only("room-expiry").every(EXPIRY_INTERVAL);
-    service.spawn_worker(worker, |service| async move {
-        let Some(command) = next_expiry_command(&service.local(), Timestamp::now()) else {
-            return Ok(Next::Idle);
-        };
-        service.change_room(command).await?;
-        Ok(Next::Continue)
-    });
+    manager
+        .backend
+        .spawn_worker(worker, manager, |manager| async move {
+            let Some(command) = next_expiry_command(&manager.backend.local(), Timestamp::now())
+            else {
+                return Ok(Next::Idle);
+            };
+            manager.change_room(command).await?;
+            Ok(Next::Continue)
+        });
 }
 
 fn next_expiry_command(state: &State, now: Timestamp) -> Option<Chat> {

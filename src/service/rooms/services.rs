@@ -4,8 +4,9 @@ use hearth_base::jid::Domain;
 use hearth_state::services::{Command as Chat, MucService, domain_of, label};
 use hearth_state::{Command, State};
 
+use super::RoomManager;
 use crate::properties::API_CREATE_SERVICES;
-use crate::{AuditText, Caller, Invalid, Service, ServiceError};
+use crate::{AuditText, Caller, Invalid, ServiceError};
 
 /// The name of the service that every new cluster has.
 pub const DEFAULT: &str = "conference";
@@ -28,7 +29,7 @@ pub(crate) fn creates_missing(state: &State) -> bool {
     API_CREATE_SERVICES.get(state)
 }
 
-impl Service {
+impl RoomManager {
     /// Creates a MUC service. A blank description counts as absent.
     ///
     /// # Errors
@@ -41,12 +42,12 @@ impl Service {
         hidden: bool,
     ) -> Result<(), ServiceError> {
         let name = name.ok_or(Invalid::Missing("serviceName"))?;
-        let domain = domain_of(&name, self.domain());
+        let domain = domain_of(&name, self.backend.domain());
         let domain = domain.ok_or_else(|| Invalid::ServiceName(name.clone()))?;
         let description = description.filter(|text| !text.trim().is_empty());
         let shown = description.as_deref().unwrap_or_default();
         Invalid::check_length(shown, DESCRIPTION_MAX, "description", &name)?;
-        let name = label(&name, self.domain()).to_owned();
+        let name = label(&name, self.backend.domain()).to_owned();
         let text = AuditText::with_details(
             format!("created MUC service {name}"),
             [format!("name = {name}"), format!("description = {shown}")],
@@ -57,6 +58,6 @@ impl Service {
             hidden,
         };
         let command = Command::Services(Chat::Create { domain, service });
-        self.execute_audited(caller, text, command).await
+        self.backend.execute_audited(caller, text, command).await
     }
 }

@@ -18,7 +18,8 @@ use hearth_state::{Command, Refusal, State};
 use sha2::{Digest, Sha256};
 
 use super::users::exists;
-use super::{AuditText, Caller, Invalid, Service, ServiceError};
+use super::{AuditText, Caller, Invalid, ServiceError};
+use crate::Backend;
 
 /// The maximum length of a contact's JID, in characters.
 pub const JID_MAX: usize = 1024;
@@ -180,7 +181,18 @@ fn version_label(subscription: Subscription) -> &'static str {
     }
 }
 
-impl Service {
+/// Changes rosters and presence subscriptions.
+pub struct RosterManager {
+    backend: Arc<Backend>,
+}
+
+impl RosterManager {
+    pub(crate) fn new(backend: &Arc<Backend>) -> Arc<Self> {
+        Arc::new(Self {
+            backend: Arc::clone(backend),
+        })
+    }
+
     /// Adds a contact to the roster of a user.
     ///
     /// # Errors
@@ -194,16 +206,18 @@ impl Service {
     ) -> Result<(), ServiceError> {
         let new = new_contact(jid, item).map_err(Into::into);
         let (jid, contact) = self
+            .backend
             .prefer_refusal(caller, new, |state| exists(state, owner))
             .await?;
         let summary = format!("added roster item for {owner}");
         let add = Roster::Add {
-            owner: self.jid(owner),
+            owner: self.backend.jid(owner),
             contact: jid.clone(),
             entry: contact.clone(),
         };
         let text = audit_text(summary, &jid, &contact.nickname, &contact.groups);
-        self.execute_audited(caller, text, Command::Rosters(add))
+        self.backend
+            .execute_audited(caller, text, Command::Rosters(add))
             .await
     }
 
@@ -220,14 +234,16 @@ impl Service {
         item: Option<Item>,
         omitted: OmittedFields,
     ) -> Result<(), ServiceError> {
-        let jid = self.jid(owner);
+        let jid = self.backend.jid(owner);
         let change = item.ok_or(Invalid::Missing("roster item"));
         let change = change.and_then(|item| Change::new(&contact, item));
         let precheck = |state: &State| {
             exists(state, owner)?;
             is_contact(state, &jid, &contact)
         };
-        let change = self.prefer_refusal(caller, change.map_err(Into::into), precheck);
+        let change = self
+            .backend
+            .prefer_refusal(caller, change.map_err(Into::into), precheck);
         let Some(change) = change.await? else {
             return self.remove_contact(caller, owner, contact).await;
         };
@@ -242,7 +258,8 @@ impl Service {
             subscription: change.subscription,
             replace: omitted == OmittedFields::Clear,
         };
-        self.execute_audited(caller, text, Command::Rosters(update))
+        self.backend
+            .execute_audited(caller, text, Command::Rosters(update))
             .await
     }
 
@@ -258,15 +275,16 @@ impl Service {
             format!("deleted roster item from {owner}"),
             ["roster item:".into(), format!("jid = {contact}")],
         );
-        let owner = self.jid(owner);
+        let owner = self.backend.jid(owner);
         let remove = Roster::Remove { owner, contact };
-        self.execute_audited(caller, text, Command::Rosters(remove))
+        self.backend
+            .execute_audited(caller, text, Command::Rosters(remove))
             .await
     }
 }
 
 /// Roster changes made by the owner's XMPP clients. They are not audited.
-impl Service {
+impl RosterManager {
     /// Sets the nickname and groups of a contact, adding it if necessary (RFC 6121 §2.3, §2.4).
     ///
     /// # Errors
@@ -287,7 +305,10 @@ impl Service {
             owner,
             contact,
         };
-        self.execute_as_node(Command::Rosters(set)).await.map(drop)
+        self.backend
+            .execute_as_node(Command::Rosters(set))
+            .await
+            .map(drop)
     }
 
     /// Removes a contact, and ends the subscriptions on both sides (RFC 6121 §2.5).
@@ -296,7 +317,8 @@ impl Service {
     /// There is no such contact, it comes from a shared group, or the cluster is unavailable.
     pub async fn drop_contact(&self, owner: BareJid, contact: BareJid) -> Result<(), ServiceError> {
         let remove = Roster::Remove { owner, contact };
-        self.execute_as_node(Command::Rosters(remove))
+        self.backend
+            .execute_as_node(Command::Rosters(remove))
             .await
             .map(drop)
     }
@@ -318,7 +340,10 @@ impl Service {
             stanza,
             children,
         };
-        self.execute_as_node(Command::Rosters(send)).await.map(drop)
+        self.backend
+            .execute_as_node(Command::Rosters(send))
+            .await
+            .map(drop)
     }
 }
 

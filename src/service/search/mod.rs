@@ -3,6 +3,7 @@
 mod rooms;
 mod users;
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use hearth_state::State;
@@ -11,7 +12,8 @@ use tokio::sync::Semaphore;
 use tokio::time::timeout;
 pub use users::{Condition, Field, UserSearch, fields, user_search_service};
 
-use super::{Service, ServiceError};
+use super::ServiceError;
+use crate::Backend;
 
 /// The maximum number of concurrent searches. Each scans all users or all rooms.
 const CONCURRENT_SEARCHES: usize = 2;
@@ -20,7 +22,18 @@ const QUEUE_TIMEOUT: Duration = Duration::from_secs(10);
 
 static SEARCHES: Semaphore = Semaphore::const_new(CONCURRENT_SEARCHES);
 
-impl Service {
+/// Runs searches for users and rooms.
+pub struct SearchRunner {
+    backend: Arc<Backend>,
+}
+
+impl SearchRunner {
+    pub(crate) fn new(backend: &Arc<Backend>) -> Arc<Self> {
+        Arc::new(Self {
+            backend: Arc::clone(backend),
+        })
+    }
+
     /// Runs a search on the latest state, on a blocking thread.
     ///
     /// # Errors
@@ -33,7 +46,7 @@ impl Service {
         let permit = timeout(QUEUE_TIMEOUT, SEARCHES.acquire()).await;
         let permit = permit.map_err(|_| ServiceError::Overloaded)?;
         let _permit = permit.map_err(ServiceError::internal)?;
-        let state = self.read().await?;
+        let state = self.backend.read().await?;
         let found = tokio::task::spawn_blocking(move || search(&state)).await;
         found.map_err(ServiceError::internal)
     }

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use hearth_base::jid::{Jid, Localpart};
-use hearth_cluster::{MajorityLease, Unavailable};
+use hearth_cluster::Unavailable;
 use hearth_state::devices::DeviceLogin;
 use hearth_state::sessions::{
     self, Activity, Command as Session, Move, NewSession, Presence, Received, SessionRef,
@@ -14,7 +14,8 @@ use hearth_state::sessions::{
 use hearth_state::{Command, Reply};
 use tokio::time::{Instant, sleep};
 
-use crate::{Service, ServiceError, properties};
+use super::SessionManager;
+use crate::{ServiceError, properties};
 
 /// How long to wait for the node that hosts a replaced session to close it.
 const REPLACE_TIMEOUT: Duration = Duration::from_millis(500);
@@ -35,44 +36,45 @@ pub struct Connection {
     pub device: Option<DeviceLogin>,
 }
 
-impl Service {
-    /// The majority lease, which determines whether this node may serve clients.
-    pub fn lease(&self) -> &MajorityLease {
-        self.deps.cluster.group().lease()
-    }
-
+impl SessionManager {
     /// Opens a session and returns its serial.
     ///
     /// # Errors
     /// The command is refused, or the cluster is unavailable. In the latter case the session may
-    /// exist anyway: see [`Service::abandon_session`].
+    /// exist anyway: see [`Self::abandon_session`].
     pub async fn open_session(
         &self,
         jid: Jid,
         connection: &Connection,
     ) -> Result<u64, ServiceError> {
-        let state = self.local();
+        let state = self.backend.local();
         let keeps_old = properties::CONFLICT_LIMIT.get(&state) == -1;
         if let Some(old) = state.sessions.get(&jid).filter(|_| !keeps_old) {
             self.replace_session(old).await;
         }
         let not_up =
             || ServiceError::Temporary("this node is not an active member of the cluster".into());
-        let incarnation = self.deps.cluster.incarnation().await.ok_or_else(not_up)?;
+        let incarnation = self
+            .backend
+            .cluster
+            .incarnation()
+            .await
+            .ok_or_else(not_up)?;
         let session = NewSession {
             jid,
-            node: self.deps.node,
+            node: self.backend.node,
             incarnation,
             stream: connection.stream,
             address: Some(connection.address),
             secure: connection.is_secure,
             anonymous: false,
             replace: !keeps_old,
-            limit: u32::try_from(self.config().xmpp.sessions_per_user).unwrap_or(u32::MAX),
+            limit: u32::try_from(self.backend.config().xmpp.sessions_per_user).unwrap_or(u32::MAX),
             carbons: connection.carbons,
             device: connection.device.clone().map(Box::new),
         };
         match self
+            .backend
             .execute_as_node(Command::Sessions(Session::Open(session)))
             .await?
         {
@@ -88,18 +90,23 @@ impl Service {
     pub async fn move_session(&self, session: &sessions::Session) -> Result<(), ServiceError> {
         let not_up =
             || ServiceError::Temporary("this node is not an active member of the cluster".into());
-        let incarnation = self.deps.cluster.incarnation().await.ok_or_else(not_up)?;
+        let incarnation = self
+            .backend
+            .cluster
+            .incarnation()
+            .await
+            .ok_or_else(not_up)?;
         let to = Move {
             session: SessionRef {
                 jid: session.jid.clone(),
                 serial: session.serial,
             },
             from: session.incarnation,
-            node: self.deps.node,
+            node: self.backend.node,
             incarnation,
         };
         let command = Command::Sessions(Session::Move(to));
-        self.execute_as_node(command).await.map(drop)
+        self.backend.execute_as_node(command).await.map(drop)
     }
 
     /// Replicates a session's presence.
@@ -117,7 +124,8 @@ impl Service {
             serial,
             presence,
         };
-        self.execute_as_node(Command::Sessions(command))
+        self.backend
+            .execute_as_node(Command::Sessions(command))
             .await
             .map(drop)
     }
@@ -132,12 +140,12 @@ impl Service {
             serial,
         };
         let still_exists = || {
-            let state = self.local();
+            let state = self.backend.local();
             let now = state.sessions.get(&jid);
             now.is_some_and(|now| now.serial == serial)
         };
         let replace = Command::Sessions(Session::Replace(named));
-        if self.execute_as_node(replace).await.is_ok() {
+        if self.backend.execute_as_node(replace).await.is_ok() {
             let deadline = Instant::now() + REPLACE_TIMEOUT;
             while still_exists() && Instant::now() < deadline {
                 sleep(REPLACE_POLL_INTERVAL).await;
@@ -178,26 +186,27 @@ impl Service {
 
     async fn execute_until_applied(&self, command: Session) {
         while let Err(ServiceError::Unavailable(Unavailable::NoQuorum | Unavailable::TimedOut)) =
-            self.execute_as_node(Command::Sessions(command.clone()))
+            self.backend
+                .execute_as_node(Command::Sessions(command.clone()))
                 .await
         {
-            self.lease().acquired().await;
+            self.backend.lease().acquired().await;
         }
     }
 
     /// Closes the session, if any, of a connection that never learned the outcome of opening it.
     pub async fn abandon_session(&self, jid: Jid, stream: u64) {
         let state = loop {
-            match self.read().await {
+            match self.backend.read().await {
                 Ok(state) => break state,
                 Err(ServiceError::Unavailable(Unavailable::NoQuorum | Unavailable::TimedOut)) => {
-                    self.lease().acquired().await;
+                    self.backend.lease().acquired().await;
                 }
                 Err(_) => return,
             }
         };
         let is_ours = |session: &&Arc<sessions::Session>| {
-            session.node == self.deps.node && session.stream == stream
+            session.node == self.backend.node && session.stream == stream
         };
         if let Some(session) = state.sessions.get(&jid).filter(is_ours) {
             let last = Activity {
@@ -217,7 +226,8 @@ impl Service {
     /// The session has ended, or the cluster is unavailable.
     pub async fn detach_session(&self, jid: Jid, serial: u64) -> Result<(), ServiceError> {
         let command = Session::Detach { jid, serial };
-        self.execute_as_node(Command::Sessions(command))
+        self.backend
+            .execute_as_node(Command::Sessions(command))
             .await
             .map(drop)
     }
@@ -225,7 +235,7 @@ impl Service {
     /// Resumes a session on a new connection.
     ///
     /// # Errors
-    /// As [`Service::detach_session`].
+    /// As [`Self::detach_session`].
     pub async fn resume_session(
         &self,
         jid: Jid,
@@ -239,7 +249,8 @@ impl Service {
             address: Some(address),
             secure,
         };
-        self.execute_as_node(Command::Sessions(command))
+        self.backend
+            .execute_as_node(Command::Sessions(command))
             .await
             .map(drop)
     }
@@ -247,7 +258,7 @@ impl Service {
     /// Enables or disables message carbons (XEP-0280) for a session.
     ///
     /// # Errors
-    /// As [`Service::detach_session`].
+    /// As [`Self::detach_session`].
     pub async fn set_carbons(
         &self,
         jid: Jid,
@@ -259,7 +270,8 @@ impl Service {
             serial,
             wanted,
         };
-        self.execute_as_node(Command::Sessions(command))
+        self.backend
+            .execute_as_node(Command::Sessions(command))
             .await
             .map(drop)
     }
@@ -269,7 +281,8 @@ impl Service {
     /// # Errors
     /// The cluster is unavailable.
     pub async fn touch_sessions(&self, sessions: Vec<Activity>) -> Result<(), ServiceError> {
-        self.execute_as_node(Command::Sessions(Session::Touch(sessions)))
+        self.backend
+            .execute_as_node(Command::Sessions(Session::Touch(sessions)))
             .await
             .map(drop)
     }

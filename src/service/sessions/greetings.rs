@@ -3,11 +3,12 @@
 
 use hearth_state::State;
 
+use super::SessionManager;
 use crate::properties::types::{Flag, Text};
 use crate::properties::{
     MOTD_ENABLED, MOTD_MESSAGE, MOTD_SUBJECT, Property, WELCOME_ENABLED, WELCOME_MESSAGE,
 };
-use crate::{Caller, Service, ServiceError};
+use crate::{Caller, ServiceError};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Greeting {
@@ -42,11 +43,11 @@ pub fn motd_subject(state: &State) -> Option<String> {
     MOTD_SUBJECT.get(state).map(str::to_owned)
 }
 
-impl Service {
+impl SessionManager {
     /// Sets the text of a greeting and enables it.
     ///
     /// # Errors
-    /// As [`Service::set_property`].
+    /// As [`crate::property_manager::PropertyManager::set_property`].
     pub async fn set_greeting(
         &self,
         caller: &Caller,
@@ -54,21 +55,23 @@ impl Service {
         text: String,
     ) -> Result<(), ServiceError> {
         let [switch, key] = greeting.keys();
-        self.set_property(caller, key, text).await?;
-        self.set_property(caller, switch, "true".into()).await
+        self.properties.set_property(caller, key, text).await?;
+        self.properties
+            .set_property(caller, switch, "true".into())
+            .await
     }
 
     /// Deletes a greeting, if there is one.
     ///
     /// # Errors
-    /// As [`Service::delete_property`].
+    /// As [`crate::property_manager::PropertyManager::delete_property`].
     pub async fn delete_greeting(
         &self,
         caller: &Caller,
         greeting: Greeting,
     ) -> Result<(), ServiceError> {
         for key in greeting.keys() {
-            self.delete_property(caller, key, true).await?;
+            self.properties.delete_property(caller, key, true).await?;
         }
         Ok(())
     }

@@ -8,13 +8,30 @@
 pub(crate) mod connections;
 pub mod greetings;
 
+use std::sync::Arc;
+
 use hearth_base::jid::{Jid, Localpart};
 use hearth_state::Command;
 use hearth_state::sessions::Command as Session;
 
-use super::{AuditText, Caller, Invalid, Service, ServiceError};
+use super::{AuditText, Caller, Invalid, ServiceError};
+use crate::Backend;
+use crate::property_manager::PropertyManager;
 
-impl Service {
+/// Opens, moves and closes client sessions.
+pub struct SessionManager {
+    backend: Arc<Backend>,
+    properties: Arc<PropertyManager>,
+}
+
+impl SessionManager {
+    pub(crate) fn new(backend: &Arc<Backend>, properties: &Arc<PropertyManager>) -> Arc<Self> {
+        Arc::new(Self {
+            backend: Arc::clone(backend),
+            properties: Arc::clone(properties),
+        })
+    }
+
     /// Closes all sessions of a user, so that they cannot be resumed. Succeeds if the user has no
     /// sessions or does not exist.
     ///
@@ -25,13 +42,14 @@ impl Service {
         caller: &Caller,
         username: Localpart,
     ) -> Result<(), ServiceError> {
-        let jid = self.jid(&username);
+        let jid = self.backend.jid(&username);
         let text = AuditText::new(format!("closed session for address {jid}"));
         let kick = Session::Kick {
             username,
             resource: None,
         };
-        self.execute_audited(caller, text, Command::Sessions(kick))
+        self.backend
+            .execute_audited(caller, text, Command::Sessions(kick))
             .await
     }
 
@@ -45,11 +63,12 @@ impl Service {
             username: jid.bare.localpart().ok_or_else(not_full)?,
             resource: Some(jid.resource.clone().ok_or_else(not_full)?),
         };
-        if jid.domain() != self.domain().as_str() {
+        if jid.domain() != self.backend.domain().as_str() {
             return Ok(());
         }
         let text = AuditText::new(format!("closed session for address {jid}"));
-        self.execute_audited(caller, text, Command::Sessions(kick))
+        self.backend
+            .execute_audited(caller, text, Command::Sessions(kick))
             .await
     }
 }

@@ -8,22 +8,25 @@
 //! erasure           erases an account with its data and messages (GDPR)
 //! ```
 
-pub mod deletion;
 pub mod erasure;
 pub mod lookup;
 mod private_storage;
-pub mod vcards;
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
 
 use futures_util::{StreamExt, TryStreamExt, stream};
 use hearth_base::jid::Localpart;
 use hearth_base::secrets::{DEFAULT_ITERATIONS, Secret, Verifier};
+use hearth_base::worker::{Next, Worker};
 use hearth_state::users::{Changes, Command as User, NewUser, Property};
 use hearth_state::{Command, Refusal, State};
 
-use super::auth::password_policy;
-use super::{AuditText, Caller, Invalid, Service, ServiceError};
+use super::{AuditText, Caller, Invalid, ServiceError};
+use crate::Backend;
+use crate::archive::ArchiveManager;
+use crate::backend::passwords;
 
 /// The maximum length of a username, in characters.
 pub const USERNAME_MAX: usize = 64;
@@ -31,6 +34,8 @@ pub const USERNAME_MAX: usize = 64;
 pub const NAME_MAX: usize = 100;
 /// The maximum length of a property key, in characters.
 pub const KEY_MAX: usize = 100;
+/// How often the leader looks for deleted accounts whose data is not yet removed.
+const CLEANUP_INTERVAL: Duration = Duration::from_secs(1);
 
 /// An account as submitted by a client. An update keeps the fields that are `None`.
 #[derive(Clone, Debug, Default)]
@@ -56,7 +61,30 @@ struct ValidatedAccount {
     properties: Vec<Property>,
 }
 
-impl Service {
+/// Creates, changes, deletes and erases accounts.
+pub struct UserManager {
+    backend: Arc<Backend>,
+    archive: Arc<ArchiveManager>,
+}
+
+impl UserManager {
+    pub(crate) fn new(backend: &Arc<Backend>, archive: &Arc<ArchiveManager>) -> Arc<Self> {
+        Arc::new(Self {
+            backend: Arc::clone(backend),
+            archive: Arc::clone(archive),
+        })
+    }
+
+    /// Starts the worker that finishes the deletion of large accounts, one log entry at a time.
+    pub(crate) fn start_cleanup(&self) {
+        let worker = Worker::leader_only("user-cleanup").every(CLEANUP_INTERVAL);
+        self.backend
+            .spawn_worker(worker, &self.backend, |backend| async move {
+                backend.finish_cleanups().await?;
+                Ok(Next::Idle)
+            });
+    }
+
     /// Creates these accounts atomically.
     ///
     /// # Errors
@@ -70,18 +98,18 @@ impl Service {
             .await
     }
 
-    /// Like [`Service::create_users`], for batches whose passwords take long to hash. `on_progress`
+    /// Like [`Self::create_users`], for batches whose passwords take long to hash. `on_progress`
     /// is called after each hash.
     ///
     /// # Errors
-    /// As [`Service::create_users`].
+    /// As [`Self::create_users`].
     pub async fn create_users_with_progress(
         &self,
         caller: &Caller,
         accounts: Vec<Account>,
         on_progress: impl Fn(),
     ) -> Result<(), ServiceError> {
-        let (mut names, min_length) = (BTreeSet::new(), self.min_password_length());
+        let (mut names, min_length) = (BTreeSet::new(), self.backend.min_password_length());
         let mut checked = Vec::with_capacity(accounts.len());
         for account in accounts {
             let account = ValidatedAccount::new(account, min_length)?;
@@ -92,7 +120,7 @@ impl Service {
         }
         if checked.len() > 1 {
             // Fail early: the state would refuse a duplicate only after all passwords are hashed.
-            let state = self.read_for(caller).await?;
+            let state = self.backend.read_for(caller).await?;
             let mut taken = checked.iter();
             if let Some(taken) = taken.find(|account| state.users.contains(&account.username)) {
                 return Err(Refusal::UserExists(taken.raw_username.clone()).into());
@@ -103,11 +131,12 @@ impl Service {
             .into_iter()
             .map(|account| self.hash(caller, account));
         let new = stream::iter(hashed)
-            .buffered(self.deps.hasher.threads())
+            .buffered(self.backend.hasher.threads())
             .inspect(|_| on_progress())
             .try_collect()
             .await?;
-        self.execute_audited(caller, text, Command::Users(User::Create(new)))
+        self.backend
+            .execute_audited(caller, text, Command::Users(User::Create(new)))
             .await
     }
 
@@ -126,10 +155,11 @@ impl Service {
             .changes(caller, &username, account, Blank::Removes)
             .await;
         let changes = self
+            .backend
             .prefer_refusal(caller, changes, |state| exists(state, &username))
             .await?;
         let command = Command::Users(User::Update { username, changes });
-        self.execute_audited(caller, text, command).await
+        self.backend.execute_audited(caller, text, command).await
     }
 
     /// Renames an account, with all its data, to the username in `account`, and applies the other
@@ -146,19 +176,21 @@ impl Service {
         let raw_username = account.username.clone().unwrap_or_default();
         let exists = |state: &State| exists(state, &from);
         let to = self
+            .backend
             .prefer_refusal(caller, username(&raw_username).map_err(Into::into), exists)
             .await?;
         let text =
             AuditText::with_details(format!("edited user {from}"), format!("renamed to {to}"));
         let changes = self.changes(caller, &from, account, Blank::Keeps).await;
-        let changes = self.prefer_refusal(caller, changes, exists).await?;
+        let changes = self.backend.prefer_refusal(caller, changes, exists).await?;
         let rename = User::Rename {
             from,
             to,
             raw_username,
             changes,
         };
-        self.execute_audited(caller, text, Command::Users(rename))
+        self.backend
+            .execute_audited(caller, text, Command::Users(rename))
             .await
     }
 
@@ -173,9 +205,10 @@ impl Service {
     ) -> Result<(), ServiceError> {
         let text = AuditText::with_details(
             format!("deleted user {username}"),
-            format!("full jid was {}", self.jid(&username)),
+            format!("full jid was {}", self.backend.jid(&username)),
         );
-        self.execute_audited(caller, text, Command::Users(User::Delete(username)))
+        self.backend
+            .execute_audited(caller, text, Command::Users(User::Delete(username)))
             .await
     }
 
@@ -199,8 +232,10 @@ impl Service {
         if caller.is_dry_run() {
             return Ok(Verifier::dummy(DEFAULT_ITERATIONS));
         }
-        let hasher = &self.deps.hasher;
-        hasher.derive(password, self.scram_iterations()).await
+        let hasher = &self.backend.hasher;
+        hasher
+            .derive(password, self.backend.scram_iterations())
+            .await
     }
 
     async fn changes(
@@ -217,8 +252,11 @@ impl Service {
         let verifier = match account.password {
             None => None,
             raw => {
-                let password =
-                    password_policy::validate_password(raw, self.min_password_length(), username)?;
+                let password = passwords::validate_password(
+                    raw,
+                    self.backend.min_password_length(),
+                    username,
+                )?;
                 Some(self.verifier(caller, password).await?)
             }
         };
@@ -269,11 +307,7 @@ impl ValidatedAccount {
         let raw_username = account.username.filter(|name| !name.is_empty());
         let raw_username = raw_username.ok_or(Invalid::Missing("username"))?;
         Ok(Self {
-            password: password_policy::validate_password(
-                account.password,
-                min_length,
-                &raw_username,
-            )?,
+            password: passwords::validate_password(account.password, min_length, &raw_username)?,
             username: username(&raw_username)?,
             name: bounded(account.name, "name", &raw_username)?.and_then(not_blank),
             email: bounded(account.email, "email", &raw_username)?.and_then(not_blank),

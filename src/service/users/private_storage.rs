@@ -4,9 +4,10 @@ use hearth_base::jid::Localpart;
 use hearth_state::Command;
 use hearth_state::private::Command as Private;
 
-use crate::{Service, ServiceError};
+use super::UserManager;
+use crate::ServiceError;
 
-impl Service {
+impl UserManager {
     /// Stores a user's element under a key, replacing the previous one. Not audited.
     ///
     /// # Errors
@@ -22,6 +23,9 @@ impl Service {
             key: key.into(),
             element: element.into(),
         };
-        self.execute_as_node(Command::Private(set)).await.map(drop)
+        self.backend
+            .execute_as_node(Command::Private(set))
+            .await
+            .map(drop)
     }
 }

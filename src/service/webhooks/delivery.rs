@@ -22,12 +22,13 @@ use tokio::task::JoinHandle;
 use tokio::time::sleep;
 use ureq::Agent;
 
+use super::WebhookManager;
 use super::WebhookStatus;
 use super::body::{WebhookDelivery, WebhookEvent};
 use super::health::problems;
 use super::post::{ReceiverResponse, agent, post};
+use crate::ServiceError;
 use crate::feed::{Batch, ChangesLostEvent, Filter, FollowError, PositionExpired, Reader};
-use crate::{Service, ServiceError};
 
 /// How often delivery progress is committed to the Raft log.
 const PROGRESS_INTERVAL: Duration = Duration::from_secs(1);
@@ -62,32 +63,32 @@ impl Sender {
 }
 
 /// Starts the worker that delivers events while this node is the leader.
-pub fn start_delivery(service: &Arc<Service>) {
+pub fn start_delivery(manager: &Arc<WebhookManager>) {
     let task = Dispatcher {
-        service: Arc::clone(service),
+        manager: Arc::clone(manager),
         senders: BTreeMap::new(),
     };
     let worker = Worker::leader_only("webhook-delivery").every(PROGRESS_INTERVAL);
-    service.workers().spawn(worker, task);
+    manager.backend.workers().spawn(worker, task);
 }
 
 /// Keeps one sender running for each active webhook, and writes their progress to the log.
 struct Dispatcher {
-    service: Arc<Service>,
+    manager: Arc<WebhookManager>,
     senders: BTreeMap<u64, Sender>,
 }
 
 impl Dispatcher {
     fn reconcile(&mut self, state: &State) {
-        let service = &self.service;
+        let manager = &self.manager;
         let is_active =
-            |webhook: &Webhook| service.webhook_status(webhook, state) == WebhookStatus::Active;
+            |webhook: &Webhook| manager.webhook_status(webhook, state) == WebhookStatus::Active;
         self.senders.retain(|id, sender| {
             let current = state.webhooks.get(*id).filter(|current| is_active(current));
             current.is_some_and(|current| sender.is_for(current))
         });
         for (id, webhook) in state.webhooks.iter().filter(|(_, one)| is_active(one)) {
-            let sender = || spawn_sender(service, id, Arc::clone(webhook));
+            let sender = || spawn_sender(manager, id, Arc::clone(webhook));
             self.senders.entry(id).or_insert_with(sender);
         }
     }
@@ -107,34 +108,35 @@ impl Dispatcher {
 
 impl Task for Dispatcher {
     async fn run(&mut self) -> RunResult {
-        if self.service.feed.stopped().now_or_never().is_some() {
+        if self.manager.feed.stopped().now_or_never().is_some() {
             return Ok(Next::Done);
         }
-        if !self.service.lease().is_valid() {
+        if !self.manager.backend.lease().is_valid() {
             self.senders.clear();
             return Ok(Next::Skipped);
         }
-        let state = self.service.local();
+        let state = self.manager.backend.local();
         self.reconcile(&state);
-        let problems = problems(&self.service, &state);
-        self.service
+        let problems = problems(&self.manager, &state);
+        self.manager
+            .backend
             .findings()
             .set_warning(Check::Webhooks, problems);
         let progress = self.progress(&state);
         if !progress.is_empty() {
             let advance = Command::Webhooks(Change::Advance(progress));
-            self.service.execute_untracked(advance).await?;
+            self.manager.backend.execute_untracked(advance).await?;
         }
         Ok(Next::Idle)
     }
 
     async fn woken(&mut self) {
-        self.service.feed.stopped().await;
+        self.manager.feed.stopped().await;
     }
 
     fn step_down(&mut self) {
         self.senders.clear();
-        self.service.findings().clear(Check::Webhooks);
+        self.manager.backend.findings().clear(Check::Webhooks);
     }
 }
 
@@ -143,10 +145,10 @@ fn stores_batches(state: &State) -> bool {
     state.nodes.format() >= 3
 }
 
-fn spawn_sender(service: &Arc<Service>, id: u64, webhook: Arc<Webhook>) -> Sender {
+fn spawn_sender(manager: &Arc<WebhookManager>, id: u64, webhook: Arc<Webhook>) -> Sender {
     let (status_tx, status) = watch::channel(webhook.status.clone());
     let delivery = Delivery {
-        service: Arc::clone(service),
+        manager: Arc::clone(manager),
         id,
         webhook: Arc::clone(&webhook),
         status_tx,
@@ -159,7 +161,7 @@ fn spawn_sender(service: &Arc<Service>, id: u64, webhook: Arc<Webhook>) -> Sende
 }
 
 struct Delivery {
-    service: Arc<Service>,
+    manager: Arc<WebhookManager>,
     id: u64,
     webhook: Arc<Webhook>,
     status_tx: watch::Sender<DeliveryStatus>,
@@ -189,7 +191,7 @@ impl Delivery {
 
     /// A new leader may not have applied its predecessor's last progress when this task starts.
     async fn load_progress(&self) -> Result<(), ServiceError> {
-        let state = self.service.read().await?;
+        let state = self.manager.backend.read().await?;
         let current = state.webhooks.get(self.id);
         if let Some(current) = current.filter(|current| current.tag == self.webhook.tag) {
             self.status_tx.send_replace(current.status.clone());
@@ -201,7 +203,7 @@ impl Delivery {
     async fn commit_batch(&self, end: Position) -> Result<(), ServiceError> {
         self.status_tx
             .send_modify(|status_tx| status_tx.batch_end = Some(end));
-        let state = self.service.local();
+        let state = self.manager.backend.local();
         let stored = state
             .webhooks
             .get(self.id)
@@ -216,7 +218,7 @@ impl Delivery {
             status: self.status_tx.borrow().clone(),
         };
         let advance = Command::Webhooks(Change::Advance(vec![progress]));
-        self.service.execute_untracked(advance).await
+        self.manager.backend.execute_untracked(advance).await
     }
 
     /// Waits for events and makes one delivery attempt.
@@ -226,7 +228,7 @@ impl Delivery {
             batch_end,
             ..
         } = *self.status_tx.borrow();
-        let mut reader = match self.service.follow(Some(position)).await {
+        let mut reader = match self.manager.feed.follow(Some(position)).await {
             Err(FollowError::PositionExpired(lost)) => {
                 // A retry keeps its id. Only the ids of other events have an event number.
                 let is_retry =
@@ -273,8 +275,8 @@ impl Delivery {
         let mut batch = Batch::new(BATCH_LIMITS.0, BATCH_LIMITS.1);
         loop {
             let caller = self
-                .service
-                .webhook_caller(&self.webhook, &self.service.local());
+                .manager
+                .webhook_caller(&self.webhook, &self.manager.backend.local());
             let Some(caller) = caller else {
                 return Ok(None);
             };
@@ -313,10 +315,10 @@ impl Delivery {
         };
         let body = json!(delivery).to_string();
         // Use the current secret, so that a rotation that preceded the event applies to it.
-        let now = self.service.local().webhooks.get(self.id).cloned();
+        let now = self.manager.backend.local().webhooks.get(self.id).cloned();
         let webhook = now.unwrap_or_else(|| Arc::clone(&self.webhook));
         let id = id.to_owned();
-        let config = self.service.config().webhooks.clone();
+        let config = self.manager.backend.config().webhooks.clone();
         let send = move || {
             let agent: Agent = agent(&config)?;
             post(&agent, &webhook, &id, &body)

@@ -3,17 +3,17 @@
 use hearth_base::clock::Timestamp;
 use hearth_state::State;
 
+use super::WebhookManager;
 use super::WebhookStatus;
-use crate::Service;
 
 /// The longest delay of a delivery that is not reported, in seconds.
 const MAX_DELAY: u64 = 600;
 
 /// Names the webhooks that are disabled or far behind. Their URLs may hold secrets, so it uses ids.
-pub fn problems(service: &Service, state: &State) -> Option<String> {
+pub fn problems(manager: &WebhookManager, state: &State) -> Option<String> {
     let now = Timestamp::now();
     let problems = state.webhooks.iter().filter_map(|(id, webhook)| {
-        let problem = match service.webhook_status(webhook, state) {
+        let problem = match manager.webhook_status(webhook, state) {
             WebhookStatus::Disabled => "is disabled because its receiver answered 410 Gone",
             WebhookStatus::StaleEpoch => "is disabled since the cluster was restored or recovered",
             WebhookStatus::Suspended => "is suspended because its owner has lost access",

@@ -22,7 +22,9 @@ use hearth_state::webhooks::{Command as Change, Owner, Settings, SigningKey, Web
 use hearth_state::{Authority, Command, Refusal, Reply, State};
 use ureq::http::Uri;
 
-use super::{AuditText, Caller, Invalid, Service, ServiceError};
+use super::{AuditText, Caller, Invalid, ServiceError};
+use crate::Backend;
+use crate::feed::Feed;
 
 /// The prefix of every secret, as specified by Standard Webhooks.
 const PREFIX: &str = "whsec_";
@@ -44,7 +46,20 @@ pub enum WebhookStatus {
     Suspended,
 }
 
-impl Service {
+/// Manages webhooks and delivers events to them.
+pub struct WebhookManager {
+    backend: Arc<Backend>,
+    feed: Arc<Feed>,
+}
+
+impl WebhookManager {
+    pub(crate) fn new(backend: &Arc<Backend>, feed: &Arc<Feed>) -> Arc<Self> {
+        Arc::new(Self {
+            backend: Arc::clone(backend),
+            feed: Arc::clone(feed),
+        })
+    }
+
     /// Creates a webhook. Returns its id and its secret, which is shown only once.
     ///
     /// # Errors
@@ -57,13 +72,13 @@ impl Service {
         after: Option<Position>,
     ) -> Result<(u64, Secret), ServiceError> {
         check(caller, &settings)?;
-        let state = self.read().await?;
+        let state = self.backend.read().await?;
         if state.nodes.format() < FORMAT {
             let reason = "There are no webhooks until all nodes run the new release";
             return Err(ServiceError::Temporary(reason.to_owned()));
         }
         resolve_authorization(&mut settings, None)?;
-        let seed = self.secret_bytes(caller, b"webhook")?;
+        let seed = self.backend.secret_bytes(caller, b"webhook")?;
         let secret = Secret::new(format!("{PREFIX}{}", STANDARD.encode(&seed)));
         let text = AuditText::new(format!("created a webhook to {}", settings.url));
         let create = Change::Create {
@@ -74,9 +89,11 @@ impl Service {
                 since: caller.api_key.as_ref().map(|(_, key)| key.created),
             },
             key: SigningKey(seed.into()),
-            position: after.unwrap_or_else(|| self.position(state.index)),
+            position: after.unwrap_or_else(|| self.feed.position(state.index)),
         };
-        let created = self.execute_audited_with_reply(caller, text, Command::Webhooks(create));
+        let created =
+            self.backend
+                .execute_audited_with_reply(caller, text, Command::Webhooks(create));
         match created.await? {
             Reply::Number(id) => Ok((id, secret)),
             _ => Err(ServiceError::internal("the new webhook has no id")),
@@ -86,7 +103,7 @@ impl Service {
     /// Replaces the settings of a webhook and re-enables it.
     ///
     /// # Errors
-    /// As [`Service::create_webhook`], or there is no such webhook.
+    /// As [`Self::create_webhook`], or there is no such webhook.
     pub async fn update_webhook(
         &self,
         caller: &Caller,
@@ -95,13 +112,13 @@ impl Service {
         after: Option<Position>,
     ) -> Result<(), ServiceError> {
         check(caller, &settings)?;
-        let state = self.read().await?;
+        let state = self.backend.read().await?;
         let current = state.webhooks.get(id);
         let current = current.filter(|webhook| webhook.is_managed_by(&caller.authority));
         resolve_authorization(&mut settings, current.map(|webhook| &webhook.settings))?;
         let is_old = |webhook: &Arc<Webhook>| webhook.status.position.epoch != self.epoch();
         let now = || state.webhooks.get(id).filter(|webhook| is_old(webhook));
-        let position = after.or_else(|| now().map(|_| self.position(state.index)));
+        let position = after.or_else(|| now().map(|_| self.feed.position(state.index)));
         let text = AuditText::new(format!("changed webhook {id} to {}", settings.url));
         let named = named(caller, id);
         let update = Change::Update {
@@ -109,7 +126,8 @@ impl Service {
             settings,
             position,
         };
-        self.execute_audited(caller, text, Command::Webhooks(update))
+        self.backend
+            .execute_audited(caller, text, Command::Webhooks(update))
             .await
     }
 
@@ -127,7 +145,7 @@ impl Service {
         if overlap > OVERLAP_MAX {
             return Err(Invalid::Webhook("overlap is at most 30 days").into());
         }
-        let seed = self.secret_bytes(caller, b"webhook")?;
+        let seed = self.backend.secret_bytes(caller, b"webhook")?;
         let secret = Secret::new(format!("{PREFIX}{}", STANDARD.encode(&seed)));
         let rotate = Change::Rotate {
             target: named(caller, id),
@@ -135,7 +153,8 @@ impl Service {
             until: Timestamp::now().later(overlap),
         };
         let text = AuditText::new(format!("rotated the secret of webhook {id}"));
-        self.execute_audited(caller, text, Command::Webhooks(rotate))
+        self.backend
+            .execute_audited(caller, text, Command::Webhooks(rotate))
             .await?;
         Ok(secret)
     }
@@ -145,12 +164,13 @@ impl Service {
     pub async fn delete_webhook(&self, caller: &Caller, id: u64) -> Result<(), ServiceError> {
         let text = AuditText::new(format!("deleted webhook {id}"));
         let delete = Change::Delete(named(caller, id));
-        self.execute_audited(caller, text, Command::Webhooks(delete))
+        self.backend
+            .execute_audited(caller, text, Command::Webhooks(delete))
             .await
     }
 
     fn epoch(&self) -> Epoch {
-        self.position(0).epoch
+        self.feed.position(0).epoch
     }
 
     /// The caller on whose behalf a webhook reads: its owner, with the owner's current permissions.
@@ -180,7 +200,7 @@ impl Service {
         };
         let is_locked =
             matches!(authority, Authority::DelegatedAdmin(name) if state.lockouts.contains(name));
-        (!is_locked && self.has_unexpired_permissions(&caller)).then_some(caller)
+        (!is_locked && self.feed.has_unexpired_permissions(&caller)).then_some(caller)
     }
 
     pub fn webhook_status(&self, webhook: &Webhook, state: &State) -> WebhookStatus {

@@ -22,7 +22,10 @@ use tokio::sync::Semaphore;
 use self::search::RetractionSearch;
 use self::version::Version;
 pub use self::version::repeatable;
-use crate::{Service, ServiceError};
+use super::MessageManager;
+use crate::ServiceError;
+use crate::rooms::HISTORY_LENGTH;
+use crate::rooms::occupant_id_secret;
 
 /// Placeholders for removed text in a room's history, as shown by the API and the console.
 const RETRACTED_TEXT: &str = "[retracted by the author]";
@@ -81,7 +84,7 @@ pub fn has_tombstones(state: &State) -> bool {
     state.nodes.format() >= 3
 }
 
-impl Service {
+impl MessageManager {
     /// Replaces the caller's messages with these ids, and their corrections, with tombstones.
     ///
     /// # Errors
@@ -116,14 +119,14 @@ impl Service {
     ) -> Result<(), RetractionError> {
         let find = move |search: &RetractionSearch| search.any_message(&stanza_id);
         let tombstones = self.prepare_tombstones(&request, find).await?;
-        let retracted = self.local().messages.retracted.clone();
+        let retracted = self.backend.local().messages.retracted.clone();
         if tombstones.iter().all(|one| retracted.contains(one.message)) {
             return Ok(());
         }
         let notice = Some(ModerationNotice {
             stanza: notice,
             text: MODERATION_TEXT.into(),
-            history: self.history_length(),
+            history: HISTORY_LENGTH,
         });
         let written = self.write_tombstones(&request, &tombstones, MODERATED_TEXT, notice);
         Ok(written.await?)
@@ -135,10 +138,10 @@ impl Service {
         find: impl FnOnce(&RetractionSearch) -> Result<Vec<Version>, RetractionError> + Send + 'static,
     ) -> Result<Vec<Tombstone>, RetractionError> {
         let _permit = SEARCHES.acquire().await.map_err(ServiceError::internal)?;
-        let archive = self.archive(self.read().await?).await?;
+        let archive = self.archive.archive(self.backend.read().await?).await?;
         let jid = request.by.bare.clone();
         let search = RetractionSearch {
-            secret: self.room_secret(&archive.state),
+            secret: occupant_id_secret(&archive.state),
             archive,
             conversation: request.conversation.clone(),
             user: jid.localpart().ok_or(RetractionError::NotAuthor)?,
@@ -177,7 +180,9 @@ impl Service {
                 room,
             };
             let command = messages::Command::Retract(Box::new(retraction));
-            self.execute_as_node(Command::Messages(command)).await?;
+            self.backend
+                .execute_as_node(Command::Messages(command))
+                .await?;
         }
         Ok(())
     }

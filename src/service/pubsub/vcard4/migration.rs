@@ -8,43 +8,46 @@ use hearth_base::worker::{Next, Worker};
 
 use super::write::{editable_legacy, legacy_write};
 use super::{is_enabled, is_read_only, merge, owner, parse_item};
-use crate::{Service, ServiceError};
+use crate::ServiceError;
+use crate::pubsub::PubSubManager;
 
 /// How often the leader checks whether the cluster writes format 3.
 const POLL_INTERVAL: Duration = Duration::from_secs(2);
 
 /// Starts the worker. It is idempotent: a later leader finds nothing to write.
-pub fn start_migration(service: &Arc<Service>) {
+pub fn start_migration(manager: &Arc<PubSubManager>) {
     let worker = Worker::leader_only("vcard4-migration").every(POLL_INTERVAL);
-    service.spawn_worker(worker, |service| async move {
-        if !is_enabled(&service.local()) {
-            return Ok(Next::Skipped);
-        }
-        let state = service.read().await?;
-        let nodes = state.pubsub.iter();
-        let owners = nodes.filter_map(|(address, _)| owner(&state, address));
-        let owners: Vec<Localpart> = owners.cloned().collect();
-        drop(state);
-        for user in owners {
-            match service.merge_into_legacy(&user).await {
-                // The user has saved the profile in the meantime, or was deleted.
-                Ok(()) | Err(ServiceError::Refused(_)) => {}
-                Err(ServiceError::TooLarge) => {
-                    tracing::warn!(%user, "a vCard4 is too large to be copied to vcard-temp");
-                }
-                Err(error) => return Err(error.into()),
+    manager
+        .backend
+        .spawn_worker(worker, manager, |manager| async move {
+            if !is_enabled(&manager.backend.local()) {
+                return Ok(Next::Skipped);
             }
-            tokio::task::yield_now().await;
-        }
-        Ok(Next::Done)
-    });
+            let state = manager.backend.read().await?;
+            let nodes = state.pubsub.iter();
+            let owners = nodes.filter_map(|(address, _)| owner(&state, address));
+            let owners: Vec<Localpart> = owners.cloned().collect();
+            drop(state);
+            for user in owners {
+                match manager.merge_into_legacy(&user).await {
+                    // The user has saved the profile in the meantime, or was deleted.
+                    Ok(()) | Err(ServiceError::Refused(_)) => {}
+                    Err(ServiceError::TooLarge) => {
+                        tracing::warn!(%user, "a vCard4 is too large to be copied to vcard-temp");
+                    }
+                    Err(error) => return Err(error.into()),
+                }
+                tokio::task::yield_now().await;
+            }
+            Ok(Next::Done)
+        });
 }
 
-impl Service {
+impl PubSubManager {
     /// Where the two documents have different names or birthdays, each keeps its own until the user
     /// saves that field.
     async fn merge_into_legacy(&self, user: &Localpart) -> Result<(), ServiceError> {
-        let state = self.local();
+        let state = self.backend.local();
         let item = self.stored_vcard4(&state, user).await?;
         let Some(item) = item.filter(|_| !is_read_only(&state, user)) else {
             return Ok(());
@@ -54,6 +57,6 @@ impl Service {
             return Ok(());
         };
         let write = legacy_write(&state, user, &merged, self.empty_revision(user))?;
-        self.execute_as_node(write).await.map(drop)
+        self.backend.execute_as_node(write).await.map(drop)
     }
 }

@@ -20,9 +20,10 @@ pub use merge::to_legacy;
 pub use migration::start_migration;
 pub use write::prune_item;
 
+use super::PubSubManager;
 use super::Published;
 use super::access::admit;
-use crate::{Service, ServiceError};
+use crate::ServiceError;
 
 /// The PEP node.
 pub const NODE: &str = "urn:xmpp:vcard4";
@@ -62,7 +63,7 @@ pub fn node_or_default(state: &State, address: &Address) -> Node {
 }
 
 /// Any node as clients see it. A profile that exists only as vcard-temp gets a vCard4 node with a
-/// placeholder item, whose number is 0. [`Service::shown_items`] provides the payload.
+/// placeholder item, whose number is 0. [`Self::shown_items`] provides the payload.
 pub fn shown_node(state: &State, address: &Address) -> Option<Arc<Node>> {
     let stored = state.pubsub.get(address);
     let has_legacy = owner(state, address).is_some_and(|user| state.vcards.get(user).is_some());
@@ -110,7 +111,7 @@ fn parse_item((_, payload): &Published) -> Element {
     parsed.unwrap_or_else(merge::empty_vcard4)
 }
 
-impl Service {
+impl PubSubManager {
     /// The vCard4 item that a user published last, as it is stored.
     ///
     /// # Errors

@@ -14,9 +14,10 @@ use hearth_xml::Element;
 use super::{
     DEFAULT_ACCESS, NODE, address, is_enabled, is_read_only, merge, parse_item, parse_legacy,
 };
+use crate::pubsub::PubSubManager;
+use crate::pubsub::user_vcards::USER_VCARD_MAX;
 use crate::pubsub::{Published, item_change, photo};
-use crate::users::vcards::USER_VCARD_MAX;
-use crate::{AuditText, Caller, Service, ServiceError};
+use crate::{AuditText, Caller, ServiceError};
 
 /// The maximum number of attempts when another write changes the same profile concurrently.
 const ATTEMPTS: usize = 5;
@@ -45,7 +46,7 @@ pub(super) fn editable_legacy(state: &State, user: &Localpart) -> Element {
     parse_legacy(photo::insert(stored, None).as_deref())
 }
 
-impl Service {
+impl PubSubManager {
     /// Publishes a user's vCard4, and updates the vcard-temp document to match. `vcard` is the parsed
     /// payload of `item`.
     ///
@@ -61,7 +62,7 @@ impl Service {
     ) -> Result<(), ServiceError> {
         let address = address(user);
         for _ in 0..ATTEMPTS {
-            let state = self.read_for(caller).await?;
+            let state = self.backend.read_for(caller).await?;
             let node = state.pubsub.get(&address);
             let defaults = node.is_none().then_some(DEFAULT_ACCESS);
             let publication = Publication {
@@ -83,9 +84,9 @@ impl Service {
                 settings: publication.options.clone(),
                 limits: publication.limits,
             };
-            let cx = self.next_context(&state);
+            let cx = self.quotas.next_context(&state);
             state.pubsub.check_publication(&cx, publication)?;
-            self.check_revision(&state, user, &revision)?;
+            self.quotas.check_revision(&state, user, &revision)?;
             let write = legacy_write(&state, user, &legacy, revision)?;
             // The revision is skipped if another client has replaced the item meanwhile.
             let is_stored = |state: &State| {
@@ -95,7 +96,7 @@ impl Service {
                     .and_then(|one| one.item(&item.id));
                 stored.is_some_and(|one| one.session == by.session && Some(one.number) != replaced)
             };
-            if self.try_edit(caller, user, write).await? && is_stored(&self.local()) {
+            if self.try_edit(caller, user, write).await? && is_stored(&self.backend.local()) {
                 return Ok(());
             }
         }
@@ -113,7 +114,7 @@ impl Service {
         user: &Localpart,
     ) -> Result<(), ServiceError> {
         for _ in 0..ATTEMPTS {
-            let state = self.read_for(caller).await?;
+            let state = self.backend.read_for(caller).await?;
             let legacy = editable_legacy(&state, user);
             let cleared = merge::update_legacy(&legacy, &merge::empty_vcard4());
             let Some(cleared) = cleared.filter(|_| !is_read_only(&state, user)) else {
@@ -136,7 +137,7 @@ impl Service {
         let address = address(user);
         let creation = Creation {
             by: Actor {
-                user: self.jid(user),
+                user: self.backend.jid(user),
                 session: 0,
             },
             settings: vec![DEFAULT_ACCESS],
@@ -166,7 +167,7 @@ impl Service {
         write: Command,
     ) -> Result<bool, ServiceError> {
         let text = AuditText::with_details(format!("edited user {user}"), "set vCard");
-        match self.execute_audited(caller, text, write).await {
+        match self.backend.execute_audited(caller, text, write).await {
             Err(ServiceError::Refused(Refusal::PreconditionFailed)) => Ok(false),
             done => done.map(|()| true),
         }

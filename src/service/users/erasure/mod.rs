@@ -13,8 +13,10 @@ use hearth_state::{Command, State};
 use tokio::sync::mpsc;
 
 use self::search::ErasureSearch;
+use super::UserManager;
 use super::exists;
-use crate::{AuditText, Caller, Service, ServiceError};
+use crate::Backend;
+use crate::{AuditText, Caller, ServiceError};
 
 /// Counts of the data stored for a user.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -41,8 +43,8 @@ pub struct MessageCounts {
 }
 
 impl UserDataCounts {
-    fn of(state: &State, service: &Service, username: &Localpart) -> Self {
-        let jid = service.jid(username);
+    fn of(state: &State, backend: &Backend, username: &Localpart) -> Self {
+        let jid = backend.jid(username);
         let affiliate = Affiliate::User(jid.clone());
         Self {
             contacts: state.rosters.of(username).count() as u64,
@@ -56,7 +58,7 @@ impl UserDataCounts {
     }
 }
 
-impl Service {
+impl UserManager {
     /// Counts what an erasure would delete. `on_progress` is called periodically.
     ///
     /// # Errors
@@ -66,9 +68,9 @@ impl Service {
         username: &Localpart,
         on_progress: impl Fn(),
     ) -> Result<UserDataCounts, ServiceError> {
-        let state = self.read().await?;
+        let state = self.backend.read().await?;
         exists(&state, username)?;
-        let found = UserDataCounts::of(&state, self, username);
+        let found = UserDataCounts::of(&state, &self.backend, username);
         let count = async |_| {
             on_progress();
             Ok(())
@@ -84,7 +86,7 @@ impl Service {
     /// deleted last, and is locked until then.
     ///
     /// # Errors
-    /// As [`Service::delete_user`], or the archive cannot be read.
+    /// As [`Self::delete_user`], or the archive cannot be read.
     pub async fn erase_user(
         &self,
         caller: &Caller,
@@ -96,15 +98,17 @@ impl Service {
         // changes.
         self.erase_messages(caller, Vec::new()).await?;
         // Likewise, a dry run fails early if the account cannot be deleted.
-        let dry_run = caller.nth(1).into_dry_run(&*self.read_for(caller).await?);
+        let dry_run = caller
+            .nth(1)
+            .into_dry_run(&*self.backend.read_for(caller).await?);
         self.delete_user(&dry_run, username.clone()).await?;
         let text = AuditText::with_details(
             format!("locked out user {username}"),
             "until the account is erased",
         );
         let lock = Command::Lockouts(Lockout::Lock(username.clone()));
-        self.execute_audited(caller, text, lock).await?;
-        let state = self.read_for(caller).await?;
+        self.backend.execute_audited(caller, text, lock).await?;
+        let state = self.backend.read_for(caller).await?;
         let found = UserDataCounts::of(&state, self, &username);
         let erase = async |batch| {
             on_progress();
@@ -114,13 +118,15 @@ impl Service {
             .find_user_messages(state, &username, include_sent, erase)
             .await?;
         let details = [
-            format!("full jid was {}", self.jid(&username)),
+            format!("full jid was {}", self.backend.jid(&username)),
             format!("messages that nobody else had = {}", messages.own),
             format!("messages to others = {}", messages.written),
         ];
         let text = AuditText::with_details(format!("erased user {username}"), details);
         let delete = Command::Users(User::Delete(username));
-        self.execute_audited(&caller.nth(1), text, delete).await?;
+        self.backend
+            .execute_audited(&caller.nth(1), text, delete)
+            .await?;
         Ok(UserDataCounts { messages, ..found })
     }
 
@@ -130,7 +136,10 @@ impl Service {
         erasures: Vec<Erasure>,
     ) -> Result<(), ServiceError> {
         let erase = Command::Messages(Message::Erase(erasures));
-        self.execute_privileged(caller, erase).await.map(drop)
+        self.backend
+            .execute_privileged(caller, erase)
+            .await
+            .map(drop)
     }
 
     /// Finds a user's messages and passes them to `on_batch` in batches.
@@ -143,9 +152,9 @@ impl Service {
     ) -> Result<MessageCounts, ServiceError> {
         let (batches, mut found) = mpsc::channel(1);
         let find_user_messages = ErasureSearch {
-            archive: self.archive(state).await?,
+            archive: self.archive.archive(state).await?,
             username: username.clone(),
-            jid: self.jid(username),
+            jid: self.backend.jid(username),
             include_sent,
             batches,
         };

@@ -1,21 +1,24 @@
 //! API keys: scoped, expiring secrets that grant a subset of the administrator permissions.
 
+mod usage;
+
 use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
 use data_encoding::HEXLOWER;
 use hearth_base::clock::Timestamp;
-use hearth_base::ids::random_bytes;
 use hearth_base::jid::Localpart;
-use hearth_base::secrets::{ScramHash, Secret};
+use hearth_base::secrets::Secret;
 use hearth_cluster::Quota;
 use hearth_state::keys::{Command as Change, Digest, Key};
 use hearth_state::permissions::Permissions;
 use hearth_state::{Authority, Command, State};
 
-use super::permissions::{check, describe};
-use crate::{AuditText, Caller, Invalid, Service, ServiceError};
+use crate::Backend;
+use crate::NamedKey;
+use crate::auth::permissions::{check, describe};
+use crate::{AuditText, Caller, Invalid, ServiceError};
 
 /// The prefix of every key, so that secret scanners can find leaked keys.
 const PREFIX: &str = "hearth_";
@@ -23,10 +26,20 @@ const NAME_MAX: usize = 32;
 /// The maximum time for which the old secret stays valid after a rotation.
 const OVERLAP_MAX: Duration = Duration::from_secs(30 * 86_400);
 
-/// A key with its name.
-pub type NamedKey = (String, Arc<Key>);
+/// Creates, rotates and verifies API keys.
+pub struct ApiKeyManager {
+    backend: Arc<Backend>,
+    used_keys: usage::UsedKeys,
+}
 
-impl Service {
+impl ApiKeyManager {
+    pub(crate) fn new(backend: &Arc<Backend>) -> Arc<Self> {
+        Arc::new(Self {
+            backend: Arc::clone(backend),
+            used_keys: usage::UsedKeys::default(),
+        })
+    }
+
     /// Creates a key, and returns its secret. It is shown only once.
     ///
     /// # Errors
@@ -48,7 +61,8 @@ impl Service {
             secret: Digest::of(secret.expose()),
             by: delegated_admin(caller),
         };
-        self.execute_audited(caller, text, Command::Keys(create))
+        self.backend
+            .execute_audited(caller, text, Command::Keys(create))
             .await?;
         Ok(secret)
     }
@@ -73,7 +87,8 @@ impl Service {
             permissions,
             by,
         };
-        self.execute_audited(caller, text, Command::Keys(update))
+        self.backend
+            .execute_audited(caller, text, Command::Keys(update))
             .await
     }
 
@@ -99,7 +114,8 @@ impl Service {
             by: delegated_admin(caller),
         };
         let text = AuditText::new(format!("rotated API key {name}"));
-        self.execute_audited(caller, text, Command::Keys(rotate))
+        self.backend
+            .execute_audited(caller, text, Command::Keys(rotate))
             .await?;
         Ok(secret)
     }
@@ -109,7 +125,7 @@ impl Service {
     pub async fn delete_key(&self, caller: &Caller, name: &str) -> Result<(), ServiceError> {
         let text = AuditText::new(format!("deleted API key {name}"));
         let delete = Command::Keys(Change::Delete(name.to_owned()));
-        self.execute_audited(caller, text, delete).await
+        self.backend.execute_audited(caller, text, delete).await
     }
 
     /// The key with this secret, if it can be used now and from this address.
@@ -129,30 +145,13 @@ impl Service {
             requests: rate.requests,
             window: Duration::from_secs(rate.seconds.into()),
         };
-        self.deps.cluster.spend(name, quota).await
+        self.backend.cluster.spend(name, quota).await
     }
 
     fn new_key_secret(&self, caller: &Caller, name: &str) -> Result<Secret, ServiceError> {
-        let secret_bytes = self.secret_bytes(caller, b"API key")?;
+        let secret_bytes = self.backend.secret_bytes(caller, b"API key")?;
         let text = format!("{PREFIX}{name}_{}", HEXLOWER.encode(&secret_bytes));
         Ok(Secret::new(text))
-    }
-
-    /// The bytes of a new secret. A retry with the same idempotency key gets the same bytes, since
-    /// the first response may have been lost.
-    pub(crate) fn secret_bytes(
-        &self,
-        caller: &Caller,
-        what: &[u8],
-    ) -> Result<Vec<u8>, ServiceError> {
-        let Some(key) = caller.idempotency_key else {
-            let random = random_bytes::<32>();
-            return Ok(random.map_err(ServiceError::internal)?.to_vec());
-        };
-        let state = self.local();
-        let secret = state.properties.cluster_key();
-        let text = [&key.id.as_bytes()[..], &key.fingerprint, what].concat();
-        Ok(ScramHash::Sha256.hmac(secret.as_bytes(), &text))
     }
 }
 

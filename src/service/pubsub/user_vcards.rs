@@ -2,13 +2,14 @@
 
 use hearth_base::jid::Localpart;
 
-use crate::{Caller, Service, ServiceError};
+use super::PubSubManager;
+use crate::{Caller, ServiceError};
 
 /// The maximum size in bytes of a vCard that users set themselves, since every node keeps it in
 /// memory. An administrator may set one as large as a request body, and clients can read all of it.
 pub const USER_VCARD_MAX: usize = 64 * 1024;
 
-impl Service {
+impl PubSubManager {
     /// Replaces the vCard of an account. `vcard` is a `vCard` element. Its photo becomes the user's
     /// avatar.
     ///
@@ -33,5 +34,17 @@ impl Service {
         username: Localpart,
     ) -> Result<(), ServiceError> {
         self.replace_vcard(caller, username, None).await
+    }
+
+    /// Checks that the photo in a vCard fits the quota of the account that sets it over XMPP.
+    ///
+    /// # Errors
+    /// [`Refusal::QuotaExceeded`]
+    pub fn check_vcard_quota(&self, account: &Localpart, vcard: &str) -> Result<(), ServiceError> {
+        let state = self.backend.local();
+        let split = self.split_vcard(&state, account.clone(), Some(vcard.to_owned()));
+        Ok(self
+            .quotas
+            .check_revision(&state, account, &split.vcard.revision)?)
     }
 }

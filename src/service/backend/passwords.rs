@@ -2,13 +2,19 @@
 
 use hearth_base::secrets::Secret;
 
-use crate::properties::PASSWORD_MIN_LENGTH;
-use crate::{Invalid, Service};
+use super::Backend;
+use crate::Invalid;
+use crate::properties::{PASSWORD_MIN_LENGTH, SCRAM_ITERATIONS};
 
-impl Service {
+impl Backend {
     /// The minimum length of a new password, in characters.
-    pub fn min_password_length(&self) -> usize {
+    pub(crate) fn min_password_length(&self) -> usize {
         PASSWORD_MIN_LENGTH.get(&self.local()).into()
+    }
+
+    /// The SCRAM iteration count for new passwords.
+    pub(crate) fn scram_iterations(&self) -> u32 {
+        SCRAM_ITERATIONS.get(&self.local())
     }
 }
 

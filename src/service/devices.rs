@@ -19,18 +19,30 @@ use hearth_state::sessions::Session;
 use hearth_state::{Command, State};
 use uuid::Uuid;
 
+use crate::Backend;
 use crate::properties::TOKEN_DAYS;
-use crate::{AuditText, Caller, Service, ServiceError};
+use crate::{AuditText, Caller, ServiceError};
 
 const HOUR: i64 = 60 * 60 * 1000;
 
 /// A token and its secret.
 pub type KnownToken = (Token, Secret);
 
-impl Service {
+/// Issues and revokes the login tokens of devices.
+pub struct DeviceManager {
+    backend: Arc<Backend>,
+}
+
+impl DeviceManager {
+    pub(crate) fn new(backend: &Arc<Backend>) -> Arc<Self> {
+        Arc::new(Self {
+            backend: Arc::clone(backend),
+        })
+    }
+
     /// The lifetime of a new token in milliseconds; `None` if no tokens are issued.
     pub fn token_lifetime(&self) -> Option<i64> {
-        let state = self.local();
+        let state = self.backend.local();
         let days = Some(TOKEN_DAYS.get(&state)).filter(|days| *days > 0);
         days.filter(|_| state.nodes.format() >= 2)
             .map(|days| days * DAY_MS)
@@ -45,7 +57,7 @@ impl Service {
         username: &str,
         device: Uuid,
     ) -> Result<Vec<KnownToken>, ServiceError> {
-        let state = self.read().await?;
+        let state = self.backend.read().await?;
         let found = state.devices.get(username, device).into_iter();
         let tokens = found.flat_map(Device::tokens);
         let known = |token: &Token| (*token, text(&state, username, device, token));
@@ -63,7 +75,7 @@ impl Service {
         used: Option<&Token>,
     ) -> Option<KnownToken> {
         let (lifetime, now) = (self.token_lifetime()?, Timestamp::now());
-        let state = self.local();
+        let state = self.backend.local();
         let entry = state
             .users
             .get(username)
@@ -89,7 +101,7 @@ impl Service {
 
     /// The device's last session, if it still exists.
     pub fn session_of_device(&self, username: &str, device: Uuid) -> Option<Arc<Session>> {
-        let state = self.local();
+        let state = self.backend.local();
         let serial = state.devices.get(username, device)?.session;
         let mut sessions = state.sessions.of(username);
         sessions.find(|session| session.serial == serial).cloned()
@@ -106,7 +118,7 @@ impl Service {
         login: DeviceLogin,
         session: Option<u64>,
     ) -> Result<(), ServiceError> {
-        let state = self.local();
+        let state = self.backend.local();
         let device = state.devices.get(user, login.id);
         if !needs_recording(device, &login, session) {
             return Ok(());
@@ -117,7 +129,7 @@ impl Service {
             session,
         };
         let command = Command::Devices(Change::LogIn(visit));
-        self.execute_as_node(command).await.map(drop)
+        self.backend.execute_as_node(command).await.map(drop)
     }
 
     /// Revokes one device of a user, or all of them. Their sessions are closed, and they need the
@@ -138,7 +150,8 @@ impl Service {
             }
         };
         let end = Change::End(DeviceRevocation { user, device });
-        self.execute_audited(caller, text, Command::Devices(end))
+        self.backend
+            .execute_audited(caller, text, Command::Devices(end))
             .await
     }
 }

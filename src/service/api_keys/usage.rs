@@ -9,16 +9,17 @@ use hearth_state::Command;
 use hearth_state::keys::{Command as Change, Key};
 use tokio::sync::watch;
 
-use super::console_logins::TOUCH_INTERVAL_MS;
-use crate::{NamedKey, Service};
+use super::ApiKeyManager;
+use crate::NamedKey;
+use crate::auth::console_logins::TOUCH_INTERVAL_MS;
 
 /// The names of the keys whose use is not recorded in the log yet. Bounded by the number of keys.
 pub(crate) type UsedKeys = watch::Sender<BTreeSet<String>>;
 
-impl Service {
+impl ApiKeyManager {
     /// Records that a key is in use, unless that was recorded recently.
     pub fn record_key_use(&self, (name, key): &NamedKey) {
-        if is_due(key) && self.local().nodes.format() >= 2 {
+        if is_due(key) && self.backend.local().nodes.format() >= 2 {
             let insert = |names: &mut BTreeSet<String>| names.insert(name.clone());
             self.used_keys.send_if_modified(insert);
         }
@@ -26,10 +27,12 @@ impl Service {
 
     pub fn start_key_usage(self: &Arc<Self>) {
         let task = KeyUsage {
-            service: Arc::clone(self),
+            manager: Arc::clone(self),
             used: self.used_keys.subscribe(),
         };
-        self.workers().spawn(Worker::per_node("key-usage"), task);
+        self.backend
+            .workers()
+            .spawn(Worker::per_node("key-usage"), task);
     }
 }
 
@@ -39,7 +42,7 @@ fn is_due(key: &Key) -> bool {
 }
 
 struct KeyUsage {
-    service: Arc<Service>,
+    manager: Arc<ApiKeyManager>,
     used: watch::Receiver<BTreeSet<String>>,
 }
 
@@ -48,17 +51,18 @@ impl Task for KeyUsage {
         let Some(name) = self.used.borrow_and_update().first().cloned() else {
             return Ok(Next::Idle);
         };
-        let service = &self.service;
-        if service
+        let manager = &self.manager;
+        if manager
+            .backend
             .local()
             .keys
             .get(&name)
             .is_some_and(|key| is_due(key))
         {
             let touch = Command::Keys(Change::Touch(name.clone()));
-            service.execute_untracked(touch).await?;
+            manager.backend.execute_untracked(touch).await?;
         }
-        service
+        manager
             .used_keys
             .send_if_modified(|names| names.remove(&name));
         Ok(Next::Continue)

@@ -1,16 +1,20 @@
 //! The caller of an action: identity, permissions and per-request options.
 
+mod intercept;
+
 use std::net::IpAddr;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use hearth_base::jid::Localpart;
 use hearth_base::scopes::Scope;
+use hearth_state::keys::Key;
 use hearth_state::permissions::Permissions;
 use hearth_state::{Authority, Precondition, State};
 use uuid::Uuid;
 
-use super::writes::{CommandRecorder, DryRun};
-use super::{NamedKey, Operator};
+pub(crate) use self::intercept::CommandRecorder;
+use self::intercept::DryRun;
 
 #[derive(Clone, Debug)]
 pub struct Caller {
@@ -113,19 +117,19 @@ impl Caller {
     }
 
     /// A caller authenticated by an API key. Its name is not a valid username.
-    pub fn with_api_key(idempotency_key: NamedKey, address: IpAddr, via: &'static str) -> Self {
+    pub fn with_api_key(api_key: NamedKey, address: IpAddr, via: &'static str) -> Self {
         Self {
-            authority: Authority::Key(idempotency_key.0.clone()),
-            api_key: Some(idempotency_key.clone()),
-            ..Self::new(&format!("API key {}", idempotency_key.0), address, via)
+            authority: Authority::Key(api_key.0.clone()),
+            api_key: Some(api_key.clone()),
+            ..Self::new(&format!("API key {}", api_key.0), address, via)
         }
     }
 
     /// Whether the caller has this scope. Only delegated administrators and API keys are
     /// restricted.
     pub fn has_scope(&self, scope: Scope) -> bool {
-        let idempotency_key = self.api_key.as_ref().map(|(_, key)| &key.permissions);
-        let permissions = idempotency_key.or(self.delegated_permissions.as_deref());
+        let of_key = self.api_key.as_ref().map(|(_, key)| &key.permissions);
+        let permissions = of_key.or(self.delegated_permissions.as_deref());
         permissions.is_none_or(|permissions| permissions.allows(scope))
     }
 
@@ -138,5 +142,25 @@ impl Caller {
                 .map(|idempotency_key| idempotency_key.nth(n)),
             ..self.clone()
         }
+    }
+}
+
+/// A key with its name.
+pub type NamedKey = (String, Arc<Key>);
+
+/// An administrator or delegated administrator of this server.
+#[derive(Clone, Debug)]
+pub struct Operator {
+    pub name: Localpart,
+    /// The permissions of a delegated administrator; `None` for an administrator, who can do
+    /// everything.
+    pub permissions: Option<Arc<Permissions>>,
+}
+
+impl Operator {
+    pub fn has_scope(&self, scope: Scope) -> bool {
+        self.permissions
+            .as_ref()
+            .is_none_or(|permissions| permissions.allows(scope))
     }
 }

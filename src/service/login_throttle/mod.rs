@@ -1,5 +1,8 @@
 //! Failed logins on any protocol: they are counted, audited and, after too many, throttled.
 
+use std::sync::Arc;
+mod throttle;
+
 use std::net::IpAddr;
 use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
@@ -10,8 +13,9 @@ use hearth_base::telemetry::metrics::Bound;
 use hearth_state::Command;
 use hearth_state::audit::Command as Audit;
 
-use super::throttle::Throttle;
-use crate::{AuditText, Caller, Service, ServiceError};
+use self::throttle::Throttle;
+use crate::Backend;
+use crate::{AuditText, Caller, ServiceError};
 
 /// The name of callers with the shared secret in the audit log.
 pub const SECRET_HOLDER: &str = "REST API";
@@ -79,7 +83,20 @@ impl FailedLogins {
     }
 }
 
-impl Service {
+/// Counts, audits and throttles failed logins.
+pub struct LoginThrottle {
+    backend: Arc<Backend>,
+    failed_logins: FailedLogins,
+}
+
+impl LoginThrottle {
+    pub(crate) fn new(backend: &Arc<Backend>) -> Arc<Self> {
+        Arc::new(Self {
+            backend: Arc::clone(backend),
+            failed_logins: FailedLogins::new(&backend.config.throttle),
+        })
+    }
+
     /// How many seconds a client must wait because too many logins from its address or for this
     /// name have failed.
     pub fn login_retry_after(&self, address: IpAddr, name: Option<&str>) -> Option<u32> {
@@ -131,7 +148,8 @@ impl Service {
                 AuditText::with_details(summary, format!("{more} more before it are not listed"))
             }
         };
-        self.execute_audited(&caller, text, Command::Audit(Audit::Note))
+        self.backend
+            .execute_audited(&caller, text, Command::Audit(Audit::Note))
             .await
     }
 }

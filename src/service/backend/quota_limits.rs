@@ -1,0 +1,37 @@
+//! The quota limits that a proposal carries into the log.
+
+use hearth_base::jid::BareJid;
+use hearth_state::quotas::{self, Quota, QuotaLimits};
+use hearth_state::{Command, State};
+
+use crate::properties::catalog;
+
+/// The configured limit; `None` means unlimited.
+pub fn limit(state: &State, quota: Quota) -> Option<u64> {
+    let property = match quota {
+        Quota::Rooms => &catalog::QUOTA_ROOMS,
+        Quota::MucBytes => &catalog::QUOTA_MUC_BYTES,
+        Quota::PubSubNodes => &catalog::QUOTA_PUBSUB_NODES,
+        Quota::PubSubBytes => &catalog::QUOTA_PUBSUB_BYTES,
+        Quota::PubSubAffiliations => &catalog::QUOTA_PUBSUB_AFFILIATIONS,
+        Quota::RosterBytes => &catalog::QUOTA_ROSTER_BYTES,
+        Quota::MessageBytes => &catalog::QUOTA_MESSAGE_BYTES,
+    };
+    u64::try_from(property.get(state)).ok()
+}
+
+/// The limits to put into the log entry of a command.
+pub(super) fn limits_for(state: &State, command: &Command) -> QuotaLimits {
+    let payer = quotas::payer(command);
+    payer.map_or_else(QuotaLimits::default, |(account, quotas)| {
+        limits(state, account, quotas)
+    })
+}
+
+pub(crate) fn limits(state: &State, account: &BareJid, quotas: &[Quota]) -> QuotaLimits {
+    if state.nodes.format() < quotas::FORMAT || state.properties.is_admin(account) {
+        return QuotaLimits::default();
+    }
+    let limited = |quota: &Quota| Some((*quota, limit(state, *quota)?));
+    quotas.iter().filter_map(limited).collect()
+}

@@ -1,0 +1,69 @@
+//! Routes a caller's commands: to the log, to a copy of the state for a dry run, or to a recorder
+//! for a job.
+//!
+//! Every write on behalf of a caller passes through here, so a dry run gets the same responses and
+//! refusals as the real request would.
+
+use std::sync::Arc;
+
+use hearth_state::budget::{Budget, Cost};
+use hearth_state::{Command, Outcome, Proposal, Reply, State, cleanups, users};
+
+use super::Backend;
+use crate::{Caller, ServiceError};
+
+impl Backend {
+    /// A linearizable read or, in a dry run, the scratch state with the caller's commands applied.
+    ///
+    /// # Errors
+    /// [`ServiceError::Unavailable`]
+    pub(crate) async fn read_for(&self, caller: &Caller) -> Result<Arc<State>, ServiceError> {
+        match &caller.dry_run {
+            Some(dry_run) => Ok(dry_run.state()),
+            None => self.read().await,
+        }
+    }
+
+    /// This node's local state or, in a dry run, the scratch state.
+    pub(crate) fn local_for(&self, caller: &Caller) -> Arc<State> {
+        match &caller.dry_run {
+            Some(dry_run) => dry_run.state(),
+            None => self.local(),
+        }
+    }
+
+    pub(crate) async fn write(
+        &self,
+        caller: &Caller,
+        proposal: Proposal,
+    ) -> Result<Outcome, ServiceError> {
+        let budget = Budget::ADMINISTRATIVE;
+        if let Some(recorder) = &caller.recorder {
+            budget.check(Cost::of(&proposal, &self.local()))?;
+            recorder.record(proposal);
+            return Ok(Ok(Reply::Done));
+        }
+        if let Some(dry_run) = &caller.dry_run {
+            budget.check(Cost::of(&proposal, &dry_run.state()))?;
+            return dry_run.apply(proposal);
+        }
+        let deletes_user = matches!(proposal.command, Command::Users(users::Command::Delete(_)));
+        let outcome = self.proposer.propose_within(budget, proposal).await?;
+        if deletes_user && let Err(error) = self.finish_cleanups().await {
+            tracing::debug!(%error, "the leader will remove the rest of a deleted user's data");
+        }
+        Ok(outcome)
+    }
+
+    /// Removes the remaining data of deleted accounts.
+    ///
+    /// # Errors
+    /// The cluster is unavailable.
+    pub(crate) async fn finish_cleanups(&self) -> Result<(), ServiceError> {
+        while let Some(account) = self.local().cleanups.next().cloned() {
+            let next = Command::Cleanups(cleanups::Command::Continue(account));
+            self.execute_untracked(next).await?;
+        }
+        Ok(())
+    }
+}

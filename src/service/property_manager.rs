@@ -1,0 +1,151 @@
+//! Changes system properties. [`crate::properties`] defines and reads them.
+
+use std::sync::Arc;
+
+use hearth_base::ids;
+use hearth_base::jid::BareJid;
+use hearth_state::properties::{Command as Change, MAX_KEY_CHARS, MAX_VALUE_CHARS, canonical_key};
+use hearth_state::{Command, Refusal, State};
+
+use crate::Backend;
+use crate::properties::{
+    ADMINS, API_SECRET, DOMAIN, MASK, exists, is_listed, is_masked, validation,
+};
+use crate::{AuditText, Caller, Invalid, ServiceError};
+
+/// Whether a comma-separated list contains this JID.
+fn contains_jid(list: &str, jid: &BareJid) -> bool {
+    list.split(',').any(|one| one.trim() == jid.as_str())
+}
+
+/// Validates, sets and deletes system properties.
+pub struct PropertyManager {
+    backend: Arc<Backend>,
+}
+
+impl PropertyManager {
+    pub(crate) fn new(backend: &Arc<Backend>) -> Arc<Self> {
+        Arc::new(Self {
+            backend: Arc::clone(backend),
+        })
+    }
+
+    /// Creates a property, or replaces its value.
+    ///
+    /// # Errors
+    /// [`Invalid`], [`Refusal::TooManyProperties`], or the cluster is unavailable.
+    pub async fn set_property(
+        &self,
+        caller: &Caller,
+        key: &str,
+        value: String,
+    ) -> Result<(), ServiceError> {
+        let canonical = canonical_key(key);
+        Invalid::check_xml_chars(canonical, "The property key")?;
+        let value = self.with_implied_admin(canonical, self.validated_property(canonical, value)?);
+        let text = AuditText::new(format!("Updated server property {canonical}"));
+        let key = key.to_owned(); // the state makes it canonical
+        let command = Command::Properties(Change::Set { key, value });
+        self.backend.execute_audited(caller, text, command).await
+    }
+
+    /// Replaces the value of a property that exists.
+    ///
+    /// # Errors
+    /// As [`Self::set_property`], and [`Refusal::PropertyNotFound`].
+    pub async fn update_property(
+        &self,
+        caller: &Caller,
+        key: &str,
+        value: String,
+    ) -> Result<(), ServiceError> {
+        let exists = |state: &State| match exists(state, key) {
+            true => Ok(()),
+            false => Err(Refusal::PropertyNotFound(key.into())),
+        };
+        let value = self
+            .backend
+            .prefer_refusal(caller, self.validated_property(key, value), exists)
+            .await?;
+        let value = self.with_implied_admin(key, value);
+        let text = AuditText::new(format!("Updated server property {key}"));
+        let update = Change::Update {
+            key: key.into(),
+            value,
+            registered: is_listed(key),
+        };
+        self.backend
+            .execute_audited(caller, text, Command::Properties(update))
+            .await
+    }
+
+    /// Deletes a property and everything below it. If `lenient`, it may be missing.
+    ///
+    /// # Errors
+    /// [`Refusal::PropertyNotFound`], [`Invalid::ReadOnlyDomain`], or the cluster is unavailable.
+    pub async fn delete_property(
+        &self,
+        caller: &Caller,
+        key: &str,
+        lenient: bool,
+    ) -> Result<(), ServiceError> {
+        let domain = self.backend.domain().to_string();
+        if key == DOMAIN.key {
+            return Err(Invalid::ReadOnlyDomain(domain).into());
+        }
+        let text = AuditText::new(format!("deleted server property {key}"));
+        let delete = Change::Delete {
+            key: key.into(),
+            lenient,
+            refill: vec![
+                (API_SECRET.key.into(), new_secret()?),
+                (DOMAIN.key.into(), domain),
+            ],
+        };
+        self.backend
+            .execute_audited(caller, text, Command::Properties(delete))
+            .await
+    }
+
+    /// Validates a value for every entry point, and returns the value to store. A blank shared secret becomes a random one.
+    pub(crate) fn validated_property(
+        &self,
+        key: &str,
+        value: String,
+    ) -> Result<String, ServiceError> {
+        if key.is_empty() {
+            return Err(Invalid::Missing("Property key").into());
+        }
+        Invalid::check_length(key, MAX_KEY_CHARS, "The property key", key)?;
+        Invalid::check_length(&value, MAX_VALUE_CHARS, "The property value", key)?;
+        if value == MASK && is_masked(&self.backend.local(), key) {
+            return Err(Invalid::Masked(key.into()).into());
+        }
+        validation::validate(key, &value, self.backend.domain())?;
+        if key == API_SECRET.key && value.trim().is_empty() {
+            return new_secret();
+        }
+        Ok(value)
+    }
+
+    /// While no list of administrators is stored, `admin` is the only one. Setting the first list
+    /// is meant to add administrators, so `admin` is kept in it.
+    fn with_implied_admin(&self, key: &str, value: String) -> String {
+        if key != ADMINS.key || value.trim().is_empty() {
+            return value;
+        }
+        let implied = self
+            .backend
+            .local()
+            .properties
+            .implied_admin(self.backend.domain());
+        match implied.filter(|admin| !contains_jid(&value, admin)) {
+            Some(admin) => format!("{value},{admin}"),
+            None => value,
+        }
+    }
+}
+
+fn new_secret() -> Result<String, ServiceError> {
+    ids::random_secret().map_err(ServiceError::internal)
+}
