@@ -6,8 +6,9 @@ use hearth_base::jid::Localpart;
 use hearth_state::users::{Command as User, EntryId, EntryRename};
 use hearth_state::{Command, State};
 
+use super::LdapManager;
 use super::user_entry::UserEntry;
-use crate::{AuditText, Caller, Service, ServiceError};
+use crate::{AuditText, Caller, ServiceError};
 
 /// An index from directory entries to their accounts.
 #[derive(Debug, Default)]
@@ -57,7 +58,7 @@ impl Bindings {
     }
 }
 
-impl Service {
+impl LdapManager {
     pub(super) async fn rename_entry(
         &self,
         caller: &Caller,
@@ -67,7 +68,8 @@ impl Service {
             format!("edited user {}", rename.from),
             format!("renamed to {} in the directory", rename.to),
         );
-        self.execute_audited(caller, text, Command::Users(User::RenameEntry(rename)))
+        self.backend
+            .execute_audited(caller, text, Command::Users(User::RenameEntry(rename)))
             .await
     }
 }
