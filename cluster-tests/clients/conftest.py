@@ -192,7 +192,7 @@ def node():
     assert node.stop() == 0, "".join(node.log)
 
 
-@pytest.fixture(scope="session")
+@pytest.fixture(scope="module")
 def cluster():
     nodes = start_cluster()
     yield nodes

@@ -13,7 +13,7 @@ from xmpp_client import HEADER, Client, Raw, logged_in
 MECHANISMS = ["SCRAM-SHA-256", "SCRAM-SHA-1", "PLAIN"]
 
 
-@pytest.fixture(scope="session")
+@pytest.fixture(scope="module")
 def users(node, cluster):
     for one in (node, cluster[0]):
         for name in ("ann", "bob", "cid"):

@@ -11,7 +11,7 @@ from xmpp_client import HEADER, Client, Raw, logged_in
 ANN, BOB, DEE = (f"{name}@{DOMAIN}" for name in ("ann", "bob", "dee"))
 
 
-@pytest.fixture(autouse=True, scope="session")
+@pytest.fixture(autouse=True, scope="module")
 def users(cluster):
     for name in ("ann", "bob", "cid", "dee", "eva", "fay", "gus", "hal", "ida"):
         create_user(cluster[0], name)

@@ -24,7 +24,7 @@ pub async fn handle(service: &Service, request: &HttpRequest) -> HttpResponse {
     let Some(id) = id(request) else {
         return not_found();
     };
-    let file = match service.find_file(&id).await {
+    let file = match service.files.find_file(&id).await {
         Ok(Some(file)) => file,
         Ok(None) => return not_found(),
         Err(error) => return error_response(StatusCode::SERVICE_UNAVAILABLE, error),
@@ -64,7 +64,7 @@ pub async fn handle(service: &Service, request: &HttpRequest) -> HttpResponse {
         let nothing = stream::empty::<io::Result<Bytes>>();
         return response.no_chunking(length).streaming(nothing);
     }
-    match service.read_file(&file, part.start, length).await {
+    match service.files.read_file(&file, part.start, length).await {
         Ok(chunks) => {
             let chunks = chunks.inspect_ok(|chunk| FILES_SENT.add(chunk.len() as u64));
             response.body(SizedStream::new(length, chunks))

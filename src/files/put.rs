@@ -39,7 +39,7 @@ pub async fn handle(service: &Service, request: &HttpRequest, payload: Payload) 
         Err((status, reason)) => return error_response(status, reason),
     };
     let chunks = with_minimum_rate(payload).boxed_local();
-    match service.store_upload(slot, kind, chunks).await {
+    match service.files.store_upload(slot, kind, chunks).await {
         Ok(()) => HttpResponse::Created().finish(),
         Err(reason) => {
             let status = status(&reason);
@@ -59,7 +59,7 @@ fn check<'r>(
     let text = |name| request.headers().get(name)?.to_str().ok();
     let token = text(header::AUTHORIZATION).and_then(|text| text.strip_prefix("Bearer "));
     let token = token.or_else(|| token_in_path(request));
-    let slot = token.and_then(|token| service.slot(token.trim()));
+    let slot = token.and_then(|token| service.files.slot(token.trim()));
     let Some(slot) = slot.filter(|slot| Some(slot.id) == id(request)) else {
         let reason = "Uploading requires a slot that is at most five minutes old; request one from the server";
         return Err((StatusCode::FORBIDDEN, reason.to_owned()));

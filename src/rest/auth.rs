@@ -49,7 +49,7 @@ pub fn client_address(service: &Service, request: &HttpRequest) -> IpAddr {
 /// Whether clients of this address may call.
 pub fn allows_address(service: &Service, state: &State, address: IpAddr) -> bool {
     static LIMIT: LogRateLimit = LogRateLimit::new();
-    let allowed = service.allows_address(state, address);
+    let allowed = service.auth.allows_address(state, address);
     if !allowed && let Some(left_out) = LIMIT.due() {
         tracing::warn!(%address, left_out, "refused a client whose address is not allowed");
     }
@@ -111,7 +111,7 @@ impl Credentials {
         let secret = bearer.map_or(self.header.as_str(), |(_, secret)| secret);
         let password = self.basic.as_ref().map(|(_, password)| password.as_str());
         let mut offered = [Some(secret.trim()), password].into_iter().flatten();
-        offered.find_map(|offered| service.verify_key(state, offered, address))
+        offered.find_map(|offered| service.api_keys.verify_key(state, offered, address))
     }
 
     fn name(&self) -> Option<&str> {
@@ -157,6 +157,7 @@ pub async fn authenticate(
         return Ok(Identity::Key(key));
     }
     let throttled = service
+        .login_throttle
         .login_retry_after(address, credentials.name())
         .is_some();
     if let Some(found) = verify(service, state, &credentials, address, throttled).await? {
@@ -174,10 +175,18 @@ pub async fn authenticate(
         }
     }
     let name = credentials.name();
-    Err(match service.login_failed(address, name, VIA).await {
-        Some(seconds) => ApiError::plain(StatusCode::TOO_MANY_REQUESTS, path).retry_after(seconds),
-        None => ApiError::plain(StatusCode::UNAUTHORIZED, path),
-    })
+    Err(
+        match service
+            .login_throttle
+            .login_failed(address, name, VIA)
+            .await
+        {
+            Some(seconds) => {
+                ApiError::plain(StatusCode::TOO_MANY_REQUESTS, path).retry_after(seconds)
+            }
+            None => ApiError::plain(StatusCode::UNAUTHORIZED, path),
+        },
+    )
 }
 
 /// Checks the shared secret, or a username and password. While the caller is throttled, only a
@@ -191,7 +200,7 @@ async fn verify(
 ) -> Result<Option<Identity>> {
     let accepted_kinds = accepted_kinds(state);
     if matches!(accepted_kinds, Kinds::Both | Kinds::Secret)
-        && service.verify_secret(state, &credentials.header)
+        && service.auth.verify_secret(state, &credentials.header)
     {
         return Ok(Some(Identity::SecretHolder));
     }
@@ -202,9 +211,9 @@ async fn verify(
         return Ok(None);
     };
     let login = (name.as_str(), password.as_str());
-    let mut operator = service.cached_operator(state, login, address);
+    let mut operator = service.auth.cached_operator(state, login, address);
     if operator.is_none() && !throttled {
-        operator = service.verify_operator(state, login, address).await?;
+        operator = service.auth.verify_operator(state, login, address).await?;
     }
     Ok(operator.map(Identity::Operator))
 }

@@ -17,7 +17,7 @@
 //! sessions                     client sessions and greetings
 //! messages, archive            sending and retracting messages; the archive (MAM)
 //! rooms                        multi-user chat (MUC)
-//! pubsub                       PubSub and PEP, avatars and bookmarks
+//! pubsub, profiles             PubSub and PEP; vCards, avatars and bookmarks
 //! files, stun_turn             HTTP file upload; STUN/TURN servers
 //! search                       user and room search
 //! ldap                         directory sync and logins
@@ -56,6 +56,7 @@ pub mod login_throttle;
 pub mod messages;
 pub mod pagination;
 pub mod privacy;
+pub mod profiles;
 pub mod properties;
 pub mod property_manager;
 pub mod pubsub;

@@ -30,6 +30,7 @@ use crate::login_throttle::LoginThrottle;
 use crate::messages::MessageManager;
 use crate::pagination::Paginator;
 use crate::privacy::PrivacyManager;
+use crate::profiles::ProfileManager;
 use crate::property_manager::PropertyManager;
 use crate::pubsub::PubSubManager;
 use crate::quotas::QuotaManager;
@@ -39,7 +40,9 @@ use crate::search::SearchRunner;
 use crate::sessions::SessionManager;
 use crate::users::UserManager;
 use crate::webhooks::WebhookManager;
-use crate::{Backend, Caller, ServiceError, files, jobs, ldap, pubsub, retention, rooms, webhooks};
+use crate::{
+    Backend, Caller, ServiceError, files, jobs, ldap, profiles, retention, rooms, webhooks,
+};
 
 /// This node's entry point for the protocols: the state to read, and a manager for each domain.
 ///
@@ -67,6 +70,7 @@ pub struct Service {
     pub messages: Arc<MessageManager>,
     pub pagination: Arc<Paginator>,
     pub privacy: Arc<PrivacyManager>,
+    pub profiles: Arc<ProfileManager>,
     pub properties: Arc<PropertyManager>,
     pub pubsub: Arc<PubSubManager>,
     pub quotas: Arc<QuotaManager>,
@@ -99,17 +103,26 @@ impl Service {
         let sessions = SessionManager::new(&backend, &properties);
         let messages = MessageManager::new(&backend, &archive);
         let rooms = RoomManager::new(&backend);
-        let pubsub = PubSubManager::new(&backend, &quotas);
+        let pubsub = PubSubManager::new(&backend);
+        let profiles = ProfileManager::new(&backend, &quotas, &pubsub);
         let files = FileManager::new(&backend);
         let search = SearchRunner::new(&backend);
         let users = UserManager::new(&backend, &archive);
-        let ldap = LdapManager::new(&backend, &login_throttle, &groups, &pubsub, &users);
+        let ldap = LdapManager::new(&backend, &login_throttle, &groups, &profiles, &users);
         let auth = AuthManager::new(&backend, &ldap)?;
         let webhooks = WebhookManager::new(&backend, &feed);
         let jobs = JobManager::new(&backend, &api_keys);
         let backup = BackupManager::new(&backend, &files);
         let export = Exporter::new(&backend, &archive);
-        let import = Importer::new(&backend, &properties, &audit, &archive, &pubsub, &ldap);
+        let import = Importer::new(
+            &backend,
+            &properties,
+            &audit,
+            &archive,
+            &pubsub,
+            &profiles,
+            &ldap,
+        );
         let csv_import = CsvImporter::new(&backend, &groups, &users, &auth);
         let pagination = Paginator::new(&backend, &feed);
         let cluster = ClusterManager::new(&backend, &feed);
@@ -135,6 +148,7 @@ impl Service {
             messages,
             pagination,
             privacy,
+            profiles,
             properties,
             pubsub,
             quotas,
@@ -181,8 +195,8 @@ impl Service {
         self.users.start_cleanup();
         files::start_workers(&self.files);
         rooms::start_expiry(&self.rooms);
-        pubsub::start_migration(&self.pubsub);
-        pubsub::vcard4::start_migration(&self.pubsub);
+        profiles::start_migration(&self.profiles);
+        profiles::vcard4::start_migration(&self.profiles);
         ldap::start_sync(&self.ldap);
         webhooks::start_delivery(&self.webhooks);
     }

@@ -48,6 +48,7 @@ impl IqRequest<'_> {
         let (jid, serial) = (self.session.jid.clone(), self.session.serial);
         self.session
             .service()
+            .sessions
             .set_carbons(jid, serial, is_enabled)
             .await?;
         Ok(None)

@@ -67,7 +67,9 @@ impl IqRequest<'_> {
         let service = session.service();
         let base = session.server.files_url(&service.local());
         let base = base.ok_or(StanzaCondition::ServiceUnavailable)?;
-        let slot = service.new_slot(&session.user, &name, size, kind.as_deref());
+        let slot = service
+            .files
+            .new_slot(&session.user, &name, size, kind.as_deref());
         let (slot, token) = slot.map_err(|reason| slot_error(&reason, request))?;
         let url = file_url(&base, &slot.id, &slot.name);
         let header = Element::new("header", ns::UPLOAD)

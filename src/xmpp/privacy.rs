@@ -28,7 +28,10 @@ impl IqRequest<'_> {
             (true, Some(child), None) => {
                 let change = self.privacy_change(&state, child)?;
                 let (session, service) = (self.session, self.session.service());
-                let changed = service.change_privacy(session.jid.clone(), session.serial, change);
+                let changed =
+                    service
+                        .privacy
+                        .change_privacy(session.jid.clone(), session.serial, change);
                 changed.await?;
                 Ok(None)
             }

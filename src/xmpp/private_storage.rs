@@ -2,7 +2,8 @@
 //!
 //! The bookmark list is the exception: it is a view of the PEP items that newer clients use.
 
-use hearth_service::pubsub::{BOOKMARK_LIST, is_pubsub_available};
+use hearth_service::profiles::BOOKMARK_LIST;
+use hearth_service::pubsub::is_pubsub_available;
 use hearth_xml::ns;
 use hearth_xml::{Element, Limits};
 
@@ -43,6 +44,7 @@ impl IqRequest<'_> {
             return Ok(None);
         }
         service
+            .users
             .set_private(session.user.clone(), key(element), text)
             .await?;
         Ok(None)

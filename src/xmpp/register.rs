@@ -71,7 +71,7 @@ async fn create(service: &Service, address: IpAddr, query: &Element) -> Result<(
         name: text(query, "name"),
         properties: None,
     };
-    Ok(service.create_users(&caller, vec![account]).await?)
+    Ok(service.users.create_users(&caller, vec![account]).await?)
 }
 
 fn text(query: &Element, name: &str) -> Option<String> {
@@ -126,6 +126,7 @@ impl IqRequest<'_> {
         };
         let service = session.service();
         service
+            .users
             .update_user(&session.caller(), session.user.clone(), account)
             .await?;
         Ok(None)
@@ -134,6 +135,7 @@ impl IqRequest<'_> {
     async fn remove(&self) -> IqResult {
         let (session, service) = (self.session, self.session.service());
         service
+            .users
             .delete_user(&session.caller(), session.user.clone())
             .await?;
         Ok(None)

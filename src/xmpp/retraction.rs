@@ -107,7 +107,7 @@ impl Session {
             markers: markers(stanza),
         };
         // Boxed, so that the future of every other message stays small.
-        Box::pin(service.retract_messages(request, ids)).await?;
+        Box::pin(service.messages.retract_messages(request, ids)).await?;
         // Clients that are offline learn of the retraction from the archive (§5).
         stanza.retain_children(|child| {
             !child.is("no-store", ns::HINTS) && !child.is("no-permanent-store", ns::HINTS)

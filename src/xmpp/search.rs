@@ -78,6 +78,7 @@ impl IqRequest<'_> {
             has_form,
         };
         let found = service
+            .search
             .run_search(move |state| request.execute(state))
             .await;
         found?.map(Some)

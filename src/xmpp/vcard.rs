@@ -1,7 +1,7 @@
 //! vCards (XEP-0054). They are the same ones that the REST API serves.
 
 use hearth_base::jid::BareJid;
-use hearth_service::users::vcards::USER_VCARD_MAX;
+use hearth_service::profiles::user_vcards::USER_VCARD_MAX;
 use hearth_state::State;
 use hearth_xml::Element;
 
@@ -15,7 +15,10 @@ pub async fn vcard_of(session: &Session, state: &State, owner: &BareJid) -> IqRe
     let service = session.service();
     let name = owner.local_user(service.domain());
     let name = name.ok_or(StanzaCondition::ItemNotFound)?;
-    let stored = service.vcard_for(state, &name, &session.jid.bare).await?;
+    let stored = service
+        .profiles
+        .vcard_for(state, &name, &session.jid.bare)
+        .await?;
     let stored = stored.ok_or(StanzaCondition::ItemNotFound)?;
     Element::stored(&stored)
         .map(Some)
@@ -47,7 +50,7 @@ impl IqRequest<'_> {
         }
         let (service, user) = (self.session.service(), &self.session.user);
         let state = service.local();
-        let counted = |vcard: &str| service.counted_vcard_len(&state, user, vcard);
+        let counted = |vcard: &str| service.profiles.counted_vcard_len(&state, user, vcard);
         let stored = state.vcards.get(user);
         let stored = stored.and_then(|stored| Element::stored(stored).ok());
         let stored_len = stored.map_or(0, |stored| counted(&stored.to_string()));
@@ -64,8 +67,9 @@ impl IqRequest<'_> {
             )));
         }
         let (session, service) = (self.session, self.session.service());
-        service.check_vcard_quota(&session.user, &text)?;
+        service.profiles.check_vcard_quota(&session.user, &text)?;
         service
+            .profiles
             .set_vcard(&session.caller(), session.user.clone(), text)
             .await?;
         Ok(None)

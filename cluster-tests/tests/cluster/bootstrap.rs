@@ -6,7 +6,8 @@ use crate::{CONFIG, WAIT_TIMEOUT};
 
 const BOOTSTRAP_LOG_LINE: &str = "creating a cluster";
 const WAITING_LOG_LINE: &str = "waiting for";
-const DEFERRING_LOG_LINE: &str = "to create the cluster, or for a seed that is already in a cluster";
+const DEFERRING_LOG_LINE: &str =
+    "to create the cluster, or for a seed that is already in a cluster";
 const TWO_SEEDS_LOG_LINE: &str = "seeds; 2 are reachable";
 
 fn bootstrap_count(cluster: &Cluster) -> usize {

@@ -42,7 +42,7 @@ pub fn is_allowed_host(service: &Service, request: &HttpRequest) -> bool {
     let bare = name.trim_start_matches('[').trim_end_matches(']');
     bare.parse::<IpAddr>().is_ok()
         || name == "localhost"
-        || name == service.deps.host.to_ascii_lowercase()
+        || name == service.host().to_ascii_lowercase()
         || name == service.domain().as_str()
         || is_configured(service, host)
 }

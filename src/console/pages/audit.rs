@@ -27,6 +27,7 @@ pub async fn show(call: &Call) -> Result<PageContent> {
     let (is_first, count) = (wanted.before == 0, call.state.audit.count());
     let (entries, end) = call
         .service()
+        .audit
         .search_audit(&call.state, wanted, PAGE_SIZE)
         .await?;
     let next = end.to_string();
@@ -90,6 +91,7 @@ pub async fn history_of(call: &Call, name: &str) -> Result<Markup> {
     };
     let (entries, _) = call
         .service()
+        .audit
         .search_audit(&call.state, wanted, HISTORY_SIZE)
         .await?;
     Ok(html! {
@@ -116,7 +118,7 @@ pub async fn act(call: &Call) -> Result<FormOutcome> {
     if call.form.get("do") != "verify" {
         return Err(PageError::unknown_form());
     }
-    let checked = call.service().verify_audit().await?;
+    let checked = call.service().audit.verify_audit().await?;
     let count =
         checked.map_err(|error| PageError::new(StatusCode::CONFLICT, format!("{error}.")))?;
     let text = format!(

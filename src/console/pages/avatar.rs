@@ -9,7 +9,7 @@ use actix_web::HttpResponse;
 use actix_web::http::{StatusCode, header};
 use hearth_base::jid::{BareJid, Localpart};
 use hearth_base::scopes::Area;
-use hearth_service::pubsub::Photo;
+use hearth_service::profiles::Photo;
 use hearth_state::pubsub::Item;
 use hearth_state::rooms::Address;
 
@@ -53,7 +53,7 @@ async fn of_user(call: &Call) -> Result<Option<Photo>> {
     if !is_servable(call.state.pubsub.avatar(&name)) {
         return Ok(None);
     }
-    Ok(call.service().avatar(&call.state, &name).await?)
+    Ok(call.service().profiles.avatar(&call.state, &name).await?)
 }
 
 async fn of_room(call: &Call, jid: &str) -> Result<Option<Photo>> {
@@ -67,7 +67,11 @@ async fn of_room(call: &Call, jid: &str) -> Result<Option<Photo>> {
     if !is_servable(call.state.pubsub.vcard_of(&address)) {
         return Ok(None);
     }
-    Ok(call.service().room_avatar(&call.state, &address).await?)
+    Ok(call
+        .service()
+        .profiles
+        .room_avatar(&call.state, &address)
+        .await?)
 }
 
 fn is_servable(item: Option<&Arc<Item>>) -> bool {

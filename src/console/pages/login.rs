@@ -148,26 +148,35 @@ impl Console {
     async fn log_in(&self, form: &Fields, client: &Client) -> Result<String, PageError> {
         let (name, password) = (form.get("name").trim(), form.get("password"));
         let (service, address) = (&self.service, client.address);
-        let operator = match service.login_retry_after(address, Some(name)) {
+        let operator = match service
+            .login_throttle
+            .login_retry_after(address, Some(name))
+        {
             Some(_) => None,
             None => self.operator(name, password, client).await?,
         };
         let Some(operator) = operator else {
-            return Err(match service.login_failed(address, Some(name), VIA).await {
-                Some(seconds) => {
-                    let text = format!("Too many failed logins. Try again in {seconds} s.");
-                    PageError::new(StatusCode::TOO_MANY_REQUESTS, text)
-                }
-                None => {
-                    let text =
-                        "Invalid username or password, or this user is not an administrator.";
-                    PageError::new(StatusCode::UNAUTHORIZED, text)
-                }
-            });
+            return Err(
+                match service
+                    .login_throttle
+                    .login_failed(address, Some(name), VIA)
+                    .await
+                {
+                    Some(seconds) => {
+                        let text = format!("Too many failed logins. Try again in {seconds} s.");
+                        PageError::new(StatusCode::TOO_MANY_REQUESTS, text)
+                    }
+                    None => {
+                        let text =
+                            "Invalid username or password, or this user is not an administrator.";
+                        PageError::new(StatusCode::UNAUTHORIZED, text)
+                    }
+                },
+            );
         };
         let caller = Caller::operator(&operator, client.address, VIA);
         let name = operator.name;
-        match self.service.begin_login(&caller, name.clone()).await {
+        match self.service.auth.begin_login(&caller, name.clone()).await {
             Err(ServiceError::Unavailable(_)) => Ok(self.begin_local_login(name)?),
             begun => Ok(begun?),
         }
@@ -184,7 +193,11 @@ impl Console {
             Err(_) => self.service.local(),
         };
         let (login, from) = ((name, password), client.address);
-        Ok(self.service.verify_operator(&state, login, from).await?)
+        Ok(self
+            .service
+            .auth
+            .verify_operator(&state, login, from)
+            .await?)
     }
 }
 
@@ -194,6 +207,7 @@ pub async fn log_out(call: &Call, client: &Client) -> HttpResponse {
     call.console.import.forget_login(&call.viewer.token);
     let ended = call
         .service()
+        .auth
         .end_login(&call.caller(), &call.viewer.token)
         .await;
     if let Err(error) = ended

@@ -38,7 +38,7 @@ impl Call {
         let state = latest_state(console).await;
         let viewer = console.viewer(&state, token, client.address)?;
         if viewer.needs_touch && viewer.read_only_reason.is_none() {
-            let _ = console.service.touch_login(&viewer.token).await; // the next request tries again
+            let _ = console.service.auth.touch_login(&viewer.token).await; // the next request tries again
         }
         Some(Self {
             console: Arc::clone(console),
@@ -101,7 +101,7 @@ pub async fn show(call: Call, page: &Page, request: &HttpRequest, client: &Clien
 /// Renders a page. All pages of a paginated list are read from the same pinned snapshot.
 async fn render_pinned(mut call: Call, page: &Page) -> (Call, Result<PageContent, PageError>) {
     let cursor = Cursor::read(call.query.get("after"));
-    let pinned = cursor.and_then(|cursor| call.service().snapshot_of(&cursor));
+    let pinned = cursor.and_then(|cursor| call.service().pagination.snapshot_of(&cursor));
     let is_pinned = pinned.is_some();
     if let Some(snapshot) = pinned {
         call.state = snapshot;
@@ -110,7 +110,7 @@ async fn render_pinned(mut call: Call, page: &Page) -> (Call, Result<PageContent
     if call.has_next_page.get()
         && !is_pinned
         && call.viewer.read_only_reason.is_none()
-        && let Some(snapshot) = call.service().pin_snapshot(&call.state).await
+        && let Some(snapshot) = call.service().pagination.pin_snapshot(&call.state).await
     {
         call.state = snapshot;
         let shown = page.show(&call).await;
@@ -147,6 +147,7 @@ pub async fn read_form(
     // Audited as a failed login. If the cluster is unavailable, only the warning above remains.
     let _ = call
         .service()
+        .login_throttle
         .audit_failed_login(&name, call.viewer.address, VIA, 0)
         .await;
     let text = "Nothing was changed: this form comes from another site or from an earlier session. Go back, reload the page and try again.";

@@ -115,6 +115,7 @@ impl Console {
         }
         if !self
             .service
+            .auth
             .allows_address(&self.service.local(), client.address)
         {
             return error_page(

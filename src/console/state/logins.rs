@@ -69,7 +69,7 @@ impl Console {
     /// Resolves a login token to its user.
     pub fn viewer(&self, state: &State, token: String, address: IpAddr) -> Option<Viewer> {
         let is_cut_off = !self.service.lease().is_valid();
-        if let Some(login) = self.service.logged_in(state, &token, address) {
+        if let Some(login) = self.service.auth.logged_in(state, &token, address) {
             return Some(Viewer {
                 operator: login.operator,
                 token,
@@ -82,7 +82,7 @@ impl Console {
         }
         let (name, ends) = self.local_login(&token)?;
         Some(Viewer {
-            operator: self.service.operator(state, &name, address)?,
+            operator: self.service.auth.operator(state, &name, address)?,
             token,
             expires: ends,
             address,

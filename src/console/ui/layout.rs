@@ -127,7 +127,7 @@ fn page_footer(call: &Call) -> Markup {
     let own_page = link("user", &[("name", &operator.name)]);
     html! {
         footer {
-            span { "Logged in as " (call.anchor(&own_page, operator.name.as_str())) " on " b { (call.service().deps.host) } }
+            span { "Logged in as " (call.anchor(&own_page, operator.name.as_str())) " on " b { (call.service().host()) } }
             span.quiet { "Times are in UTC" }
             span.choices {
                 a href="about" { "About" }

@@ -110,7 +110,11 @@ impl<T: Row> Listing<T> {
             Some(order) => Cursor::after_whole_sort_key(sort_key, order),
             None => Cursor::after_key(&row.key(), CursorVersion::V1),
         });
-        let next = next.map(|next| call.service().cursor_token(call.state.index, next, ""));
+        let next = next.map(|next| {
+            call.service()
+                .pagination
+                .cursor_token(call.state.index, next, "")
+        });
         Self {
             page,
             rows: found.into_iter().map(|(_, row)| row).collect(),

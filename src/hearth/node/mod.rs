@@ -25,7 +25,7 @@ use hearth_rest::routes::Base;
 use hearth_rest::server::Server;
 use hearth_rest::server::startup::StartupServer;
 use hearth_service::cluster::health::Readiness;
-use hearth_service::{Dependencies, Hasher, Service, ServiceError, archive};
+use hearth_service::{Backend, Hasher, Service, ServiceError};
 use hearth_xmpp::{CertificateError, ListenError, Listeners, Xmpp, XmppError};
 use tokio::task::JoinHandle;
 use tokio::time::sleep;
@@ -75,7 +75,8 @@ impl From<ServiceError> for StartError {
 
 pub struct Node {
     raft: hearth_raft::Node,
-    hearth: Arc<Service>,
+    cluster: Cluster,
+    service: Arc<Service>,
     server: Server,
     console: Option<Arc<Console>>,
     /// The console's server, if it has a dedicated port.
@@ -160,7 +161,7 @@ impl Node {
             wait_for_bootstrap(&raft, &cluster, &views, config.cluster.advertised()).await?;
         }
         let domain = domain::resolve(config.domain.as_ref(), &views.load())?;
-        let parts = Dependencies {
+        let backend = Backend {
             proposer: Proposer::new(members.clone(), views.clone()),
             reads: Reads::new(members, views),
             cluster: cluster.clone(),
@@ -180,54 +181,55 @@ impl Node {
                 .as_ref()
                 .map(|secret| Secret::new(secret.expose()))
         });
-        if is_founder && !domain::is_initialized(&parts.reads.local()) {
+        if is_founder && !domain::is_initialized(&backend.reads.local()) {
             cluster.group().lease().acquired().await;
-            bootstrap::initialize(&parts, options).await?;
+            bootstrap::initialize(&backend, options).await?;
         }
-        if parts.config.cluster.listen.is_none() {
+        if backend.config.cluster.listen.is_none() {
             cluster
                 .announce_standalone()
                 .await
                 .map_err(|error| StartError::Bootstrap(format!("{error:?}")))?;
         }
-        let hearth = Arc::new(Service::new(parts)?);
-        hearth_service::properties::warn_about_invalid_values(&hearth.local());
-        domain::start_repair(&hearth);
+        let service = Arc::new(Service::new(backend)?);
+        hearth_service::properties::warn_about_invalid_values(&service.local());
+        domain::start_repair(&service);
         if let Some(secret) = access {
-            restore_access::restore(&raft, &hearth, secret.as_ref()).await?;
+            restore_access::restore(&raft, &cluster, &service, secret.as_ref()).await?;
         }
         let updates = match actors.upgrade() {
             Some(actors) => actors.subscribe().await.1,
             None => return Err(StartError::Bootstrap("the actors have stopped".into())),
         };
-        register_watchdog_checks(&hearth, raft.clone(), actors);
-        start_workers(&hearth);
-        let (xmpp, files) = if hearth.config().xmpp.enabled {
+        register_watchdog_checks(&service, raft.clone(), actors);
+        service.start_workers();
+        let (xmpp, files) = if service.config().xmpp.enabled {
             let files_port = ports.files.as_ref().map(FileListener::port);
-            let xmpp = Xmpp::start(&hearth, ports.xmpp, files_port, updates)?;
-            let start = |listener| FileServer::start(&hearth, listener, xmpp.https_acceptor());
+            let xmpp = Xmpp::start(&service, ports.xmpp, files_port, updates)?;
+            let start = |listener| FileServer::start(&service, listener, xmpp.https_acceptor());
             let files = ports.files.map(start).transpose()?;
             (Some(xmpp), files)
         } else {
             (None, None)
         };
         ports.startup_server.stop().await;
-        let console = hearth.config().console.enabled;
-        let console = console.then(|| Console::start(&hearth));
+        let console = service.config().console.enabled;
+        let console = console.then(|| Console::start(&service));
         let console_server = console.as_ref().map(Console::listen).transpose()?.flatten();
         let console_router = console.clone().filter(|_| console_server.is_none());
         let console_router =
             console_router.map(|console| Arc::new(ConsoleRouter(console)) as Arc<dyn HttpService>);
         let over_http = xmpp.as_ref().map(Xmpp::websocket_service);
         let others = over_http.into_iter().chain(console_router).collect();
-        let socket = socket(&hearth.config().data_dir);
-        let server = Server::start(&hearth, ports.rest, socket, others)?;
-        hearth.mark_started();
+        let socket = socket(&service.config().data_dir);
+        let server = Server::start(&service, ports.rest, socket, others)?;
+        service.cluster.mark_started();
         let (rest, base) = (server.address(), Base::Openfire.path());
-        tracing::info!(domain = %hearth.domain(), "serving http://{rest}{base}");
+        tracing::info!(domain = %service.domain(), "serving http://{rest}{base}");
         Ok(Self {
             raft,
-            hearth,
+            cluster,
+            service,
             server,
             console,
             console_server,
@@ -240,7 +242,7 @@ impl Node {
     /// Whether the node passes the readiness probe.
     pub async fn is_ready(&self) -> bool {
         for what in Readiness::ALL {
-            if !self.hearth.is_ready(what).await {
+            if !self.service.cluster.is_ready(what).await {
                 return false;
             }
         }
@@ -249,14 +251,14 @@ impl Node {
 
     /// Whether the watchdog has found a stalled component.
     pub fn is_stuck(&self) -> bool {
-        self.hearth.deadlocked().is_some()
+        self.service.cluster.deadlocked().is_some()
     }
 
     /// Waits until the node has to stop, and returns the reason.
     pub async fn stopped(&self) -> String {
         tokio::select! {
             reason = self.raft.stopped() => reason,
-            reason = self.hearth.deps.cluster.stopped() => reason,
+            reason = self.cluster.stopped() => reason,
         }
     }
 
@@ -266,7 +268,7 @@ impl Node {
     /// # Errors
     /// An I/O error occurred.
     pub async fn stop(self) -> std::io::Result<()> {
-        self.hearth.deps.cluster.set_draining(true).await;
+        self.cluster.set_draining(true).await;
         if let Some(xmpp) = self.xmpp {
             let files = self.files;
             let stop_files = async move {
@@ -276,7 +278,7 @@ impl Node {
             };
             xmpp.stop(stop_files).await;
         }
-        self.hearth.feed.stop();
+        self.service.feed.stop();
         if let Some(console) = &self.console {
             console.stop();
         }
@@ -284,28 +286,12 @@ impl Node {
             server.stop().await;
         }
         self.server.stop().await;
-        let _ = std::fs::remove_file(self.hearth.config().data_dir.join(SOCKET)); // otherwise the next start removes it
-        self.hearth.deps.cluster.leave().await;
+        let _ = std::fs::remove_file(self.service.config().data_dir.join(SOCKET)); // otherwise the next start removes it
+        self.cluster.leave().await;
         let closed = self.raft.close().await;
         drop(self.listener);
         closed
     }
-}
-
-/// Starts the background tasks of the service. They end when the Raft node is closed.
-fn start_workers(service: &Arc<Service>) {
-    service.start_health_checks();
-    service.deps.cluster.start_state_comparison();
-    service.start_key_usage();
-    archive::start_retention(service);
-    hearth_service::jobs::start_runner(service);
-    hearth_service::users::deletion::start_worker(service);
-    hearth_service::files::start_workers(service);
-    hearth_service::rooms::start_expiry(service);
-    hearth_service::pubsub::start_migration(service);
-    hearth_service::pubsub::vcard4::start_migration(service);
-    hearth_service::ldap::start_sync(service);
-    hearth_service::webhooks::start_delivery(service);
 }
 
 /// Binds the CLI's Unix socket. The node also runs without it.
@@ -376,15 +362,18 @@ async fn wait_for_bootstrap(
 
 /// Registers watchdog checks for Raft and the actors. Both run on this runtime, so they cover it
 /// too.
-fn register_watchdog_checks(hearth: &Service, node: hearth_raft::Node, actors: Weak<Actors>) {
+fn register_watchdog_checks(service: &Service, node: hearth_raft::Node, actors: Weak<Actors>) {
     let runtime = tokio::runtime::Handle::current();
-    hearth.health.watchdog.watch("the log", &runtime, move || {
-        let raft = node.raft().clone();
-        async move { raft.with_raft_state(|_| ()).await.is_ok() }
-    });
-    hearth
-        .health
-        .watchdog
+    service
+        .cluster
+        .watchdog()
+        .watch("the log", &runtime, move || {
+            let raft = node.raft().clone();
+            async move { raft.with_raft_state(|_| ()).await.is_ok() }
+        });
+    service
+        .cluster
+        .watchdog()
         .watch("the state", &runtime, move || {
             let actors = actors.upgrade();
             async move {

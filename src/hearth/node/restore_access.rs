@@ -5,6 +5,7 @@
 use std::net::Ipv4Addr;
 
 use hearth_base::secrets::Secret;
+use hearth_cluster::Cluster;
 use hearth_service::properties::{API_ALLOWED_IPS, API_AUTH, API_ENABLED, API_SECRET};
 use hearth_service::{Caller, Service, ServiceError};
 use tokio::time::sleep;
@@ -22,14 +23,15 @@ const VIA: &str = "start with --restore-access";
 /// The node has to stop, or the secret is invalid.
 pub async fn restore(
     raft: &hearth_raft::Node,
-    hearth: &Service,
+    cluster: &Cluster,
+    service: &Service,
     secret: Option<&Secret>,
 ) -> Result<(), StartError> {
     loop {
         tokio::select! {
             reason = raft.stopped() => return Err(StartError::Bootstrap(reason)),
-            reason = hearth.deps.cluster.stopped() => return Err(StartError::Join(reason)),
-            opened = reset_access_properties(hearth, secret) => match opened {
+            reason = cluster.stopped() => return Err(StartError::Join(reason)),
+            opened = reset_access_properties(service, secret) => match opened {
                 Ok(()) => break,
                 Err(ServiceError::Unavailable(reason)) => tracing::info!(%reason, "access to the API is not restored yet"),
                 Err(error) => return Err(StartError::Access(error)),
@@ -47,21 +49,27 @@ pub async fn restore(
 /// The address restriction is lifted last, so that an old secret which others may know is replaced
 /// first.
 async fn reset_access_properties(
-    hearth: &Service,
+    service: &Service,
     secret: Option<&Secret>,
 ) -> Result<(), ServiceError> {
     let caller = Caller::new(OPERATOR, Ipv4Addr::LOCALHOST.into(), VIA);
-    hearth.deps.cluster.group().lease().acquired().await;
+    service.lease().acquired().await;
     if let Some(secret) = secret {
-        hearth
+        service
+            .properties
             .set_property(&caller, API_SECRET.key, secret.expose().to_owned())
             .await?;
     }
-    hearth
+    service
+        .properties
         .set_property(&caller, API_ENABLED.key, "true".to_owned())
         .await?;
-    hearth.delete_property(&caller, API_AUTH.key, true).await?;
-    hearth
+    service
+        .properties
+        .delete_property(&caller, API_AUTH.key, true)
+        .await?;
+    service
+        .properties
         .delete_property(&caller, API_ALLOWED_IPS.key, true)
         .await
 }

@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use hearth_base::jid::BareJid;
 use hearth_service::import::check;
 use hearth_service::import::line::{Document, Line, RoomName, RoomVcard};
+use hearth_service::profiles::VCARD_MAX;
 use hearth_state::services::label;
 use hearth_xml::{Element, ns};
 
@@ -32,7 +33,7 @@ impl Documents {
         let owner = document.username.clone();
         let checked = match is_vcard {
             true => {
-                if document.xml.len() > check::VCARD_MAX {
+                if document.xml.len() > VCARD_MAX {
                     let reason = "a vCard that is too large, so its photo is removed";
                     self.problems.push((owner.clone(), reason.into()));
                 }
@@ -60,7 +61,7 @@ fn is_room(owner: &str) -> bool {
 /// Removes the photo from an oversized vCard, and adds the namespace that some old clients omit.
 fn repair_vcard(document: Document) -> Document {
     let text = document.xml.trim();
-    let is_large = text.len() > check::VCARD_MAX;
+    let is_large = text.len() > VCARD_MAX;
     if !is_large && text.contains(ns::VCARD) {
         return document;
     }

@@ -9,7 +9,7 @@ use hearth_base::secrets::{Credential, ScramHash, Secret};
 use hearth_service::export::{JSON_NS, PERSONAL_DATA_NS};
 use hearth_service::import::check;
 use hearth_service::import::line::{Account, Contact, Line, Roster, Seen};
-use hearth_service::pubsub::vcard4;
+use hearth_service::profiles::vcard4;
 use hearth_service::rosters::NICKNAME_MAX;
 use hearth_state::rosters::Subscription;
 use hearth_xml::{Element, ns};

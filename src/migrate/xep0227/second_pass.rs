@@ -7,7 +7,7 @@ use hearth_base::jid::{Domain, Localpart};
 use hearth_service::export::JSON_NS;
 use hearth_service::import::check;
 use hearth_service::import::line::{Document, Line, Message};
-use hearth_service::pubsub::vcard4;
+use hearth_service::profiles::vcard4;
 use hearth_xml::{Element, ns};
 
 use super::nodes::{self, NodeIndexes};

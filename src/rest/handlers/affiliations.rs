@@ -110,6 +110,7 @@ async fn grant(
     };
     let granted = call
         .service
+        .rooms
         .grant_affiliation(&call.caller, &room, options, names);
     granted.await.map_err(|error| map(error, map_error))?;
     Ok(CREATED)
@@ -135,6 +136,7 @@ async fn revoke(call: &Call, target: AffiliateName<'_>) -> Result<Response> {
     };
     let revoked = call
         .service
+        .rooms
         .revoke_affiliation(&call.caller, &room, affiliation, target);
     revoked.await.map_err(|error| map(error, map_error))?;
     Ok(DONE)

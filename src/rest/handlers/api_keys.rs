@@ -53,7 +53,10 @@ pub async fn create(call: Call) -> Result<Response> {
     let body: ApiKeyRequest = call.read_json()?;
     let name = body.name.clone().unwrap_or_default();
     let permissions = requested_permissions(body, &name)?;
-    let created = call.service.create_key(&call.caller, &name, permissions);
+    let created = call
+        .service
+        .api_keys
+        .create_key(&call.caller, &name, permissions);
     let secret = created.await.map_err(|error| api_error(error, &name))?;
     Ok(Response::json(
         StatusCode::CREATED,
@@ -78,6 +81,7 @@ pub async fn update(call: Call) -> Result<Response> {
     let permissions = requested_permissions(body, name)?;
     let updated = call
         .service
+        .api_keys
         .update_key(&call.caller, name, permissions)
         .await;
     updated.map_err(|error| api_error(error, name))?;
@@ -86,7 +90,11 @@ pub async fn update(call: Call) -> Result<Response> {
 
 /// `DELETE /hearth/v1/keys/{name}`
 pub async fn delete(call: Call) -> Result<Response> {
-    let deleted = call.service.delete_key(&call.caller, call.param(0)).await;
+    let deleted = call
+        .service
+        .api_keys
+        .delete_key(&call.caller, call.param(0))
+        .await;
     deleted.map_err(|error| api_error(error, call.param(0)))?;
     Ok(DONE)
 }
@@ -95,7 +103,11 @@ pub async fn delete(call: Call) -> Result<Response> {
 pub async fn rotate(call: Call) -> Result<Response> {
     let (SecretRotation { overlap }, name) = (call.read_json()?, call.param(0));
     let overlap = Duration::from_secs(overlap);
-    let rotated = call.service.rotate_key(&call.caller, name, overlap).await;
+    let rotated = call
+        .service
+        .api_keys
+        .rotate_key(&call.caller, name, overlap)
+        .await;
     let secret = rotated.map_err(|error| api_error(error, name))?;
     Ok(Response::json(
         StatusCode::OK,

@@ -6,18 +6,22 @@ use crate::request::{Call, DONE, Response};
 
 /// `GET /hearth/v1/backup`
 pub async fn read(call: Call) -> Result<Response> {
-    let backup = call.service.backup(&call.caller, call.local_reads).await?;
+    let backup = call
+        .service
+        .backup
+        .backup(&call.caller, call.local_reads)
+        .await?;
     Ok(Response::Download(backup))
 }
 
 /// `GET /hearth/v1/export`
 pub async fn export(call: Call) -> Result<Response> {
-    let exported = call.service.export_all(&call.caller).await?;
+    let exported = call.service.export.export_all(&call.caller).await?;
     Ok(Response::Download(exported))
 }
 
 /// `POST /hearth/v1/backup`
 pub async fn record(call: Call) -> Result<Response> {
-    call.service.record_backup(&call.caller).await?;
+    call.service.backup.record_backup(&call.caller).await?;
     Ok(DONE)
 }

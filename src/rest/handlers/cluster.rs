@@ -18,7 +18,7 @@ use crate::request::{Call, Response};
 /// `GET /hearth/v1/cluster`
 pub async fn overview(call: Call) -> Result<Response> {
     let overview = load_overview(&call).await;
-    let verdict = call.service.verdict(&overview);
+    let verdict = call.service.cluster.verdict(&overview);
     Ok(Response::json(
         StatusCode::OK,
         &cluster_status(&overview, &verdict),
@@ -34,7 +34,11 @@ pub async fn nodes(call: Call) -> Result<Response> {
 /// `POST /hearth/v1/cluster/transfer`
 pub async fn transfer(call: Call) -> Result<Response> {
     let to = node_parameter(&call, "to")?;
-    let leader = call.service.transfer_leadership(&call.caller, to).await?;
+    let leader = call
+        .service
+        .cluster
+        .transfer_leadership(&call.caller, to)
+        .await?;
     Ok(Response::json(
         StatusCode::OK,
         &LeadershipTransfer { leader },
@@ -44,14 +48,17 @@ pub async fn transfer(call: Call) -> Result<Response> {
 /// `POST /hearth/v1/cluster/drain`
 pub async fn drain(call: Call) -> Result<Response> {
     let node = node_parameter(&call, "node")?;
-    call.service.drain_node(&call.caller, node, true).await?;
+    call.service
+        .cluster
+        .drain_node(&call.caller, node, true)
+        .await?;
     Ok(Response::Empty(StatusCode::OK))
 }
 
 /// `DELETE /hearth/v1/cluster/drain`
 pub async fn undrain(call: Call) -> Result<Response> {
     let node = node_parameter(&call, "node")?;
-    let undrained = call.service.drain_node(&call.caller, node, false);
+    let undrained = call.service.cluster.drain_node(&call.caller, node, false);
     undrained.await?;
     Ok(Response::Empty(StatusCode::OK))
 }
@@ -60,12 +67,16 @@ pub async fn undrain(call: Call) -> Result<Response> {
 pub async fn remove(call: Call) -> Result<Response> {
     let id = parse_node_id(&call, call.param(0))?;
     let force = call.query.flag("force");
-    call.service.remove_node(&call.caller, id, force).await?;
+    call.service
+        .cluster
+        .remove_node(&call.caller, id, force)
+        .await?;
     Ok(Response::Empty(StatusCode::OK))
 }
 
 async fn load_overview(call: &Call) -> Overview {
     call.service
+        .cluster
         .cluster_overview(call.query.flag("checksum"))
         .await
 }

@@ -39,6 +39,7 @@ async fn revoke(call: &Call, device: Option<Uuid>) -> Result<Response> {
     let name = local_user(call, unknown_user)?;
     let revoked = call
         .service
+        .devices
         .revoke_devices(&call.caller, name, device)
         .await;
     revoked.map_err(|error| map(error, |error| not_found(error, call.param(0))))?;

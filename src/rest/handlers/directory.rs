@@ -20,7 +20,11 @@ pub async fn check(call: Call) -> Result<Response> {
         false => call.read_json()?,
     };
     let login = login.map(|login| (login.username, login.password));
-    let check = call.service.check_directory(&call.caller, login).await?;
+    let check = call
+        .service
+        .ldap
+        .check_directory(&call.caller, login)
+        .await?;
     let response = DirectoryCheck {
         good: check.passed(),
         check,
@@ -33,6 +37,7 @@ pub async fn sync(call: Call) -> Result<Response> {
     let is_confirmed = call.query.flag("confirm");
     let running = call
         .service
+        .ldap
         .sync_directory(Some(&call.caller), is_confirmed);
     let mut running = pin!(running);
     loop {

@@ -19,7 +19,10 @@ pub async fn list(call: Call) -> Result<Response> {
     let by_size = call.query.flag("largest");
     let mut files = list_files(&state, user, search.unwrap_or_default(), by_size);
     if call.query.flag("unavailable") {
-        call.service.retain_unavailable(&state, &mut files).await;
+        call.service
+            .files
+            .retain_unavailable(&state, &mut files)
+            .await;
     }
     let files = files
         .into_iter()
@@ -32,7 +35,7 @@ pub async fn remove(call: Call) -> Result<Response> {
     let id = call.param(0);
     let absent = || ApiError::not_found("FileNotFoundException", "There is no such file", id);
     let number = id.parse().map_err(|_| absent())?;
-    let removed = call.service.remove_file(&call.caller, number).await;
+    let removed = call.service.files.remove_file(&call.caller, number).await;
     removed.map_err(|error| {
         map(error, |error| {
             matches!(error, ServiceError::Refused(Refusal::FileNotFound(_))).then(absent)

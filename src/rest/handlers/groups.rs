@@ -68,6 +68,7 @@ pub(crate) async fn create_one(
         error => not_found_error(error).or_else(|| validation_error(error, CREATE, &name)),
     };
     call.service
+        .groups
         .create_group(&call.caller, name.clone(), definition)
         .await
         .map_err(|error| map(error, map_error))?;
@@ -105,6 +106,7 @@ pub(crate) async fn update_one(
         not_found_error(error).or_else(|| validation_error(error, UPDATE, name))
     };
     call.service
+        .groups
         .update_group(&call.caller, name.into(), definition)
         .await
         .map_err(|error| map(error, map_error))?;
@@ -114,6 +116,7 @@ pub(crate) async fn update_one(
 /// `DELETE /groups/{groupName}`
 pub async fn delete(call: Call) -> Result<Response> {
     call.service
+        .groups
         .delete_group(&call.caller, call.param(0).into())
         .await
         .map_err(|error| map(error, not_found_error))?;
@@ -172,6 +175,7 @@ async fn join(call: &Call, groups: Vec<String>) -> Result<Response> {
         error => validation_error(error, CREATE, UNNAMED_RESOURCE),
     };
     call.service
+        .groups
         .join_groups(&call.caller, user, groups)
         .await
         .map_err(|error| map(error, map_error))?;
@@ -201,6 +205,7 @@ async fn leave(call: &Call, groups: Vec<String>) -> Result<Response> {
         error => not_found_error(error),
     };
     call.service
+        .groups
         .leave_groups(&call.caller, user, groups)
         .await
         .map_err(|error| map(error, map_error))?;

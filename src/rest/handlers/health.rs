@@ -77,7 +77,7 @@ pub async fn connections(call: Call) -> Result<Response> {
 }
 
 fn check_not_deadlocked(call: &Call) -> Result<()> {
-    match call.service.deadlocked() {
+    match call.service.cluster.deadlocked() {
         Some(what) => Err(failed(
             call,
             format!("Not live: {what} has stopped answering"),
@@ -87,7 +87,7 @@ fn check_not_deadlocked(call: &Call) -> Result<()> {
 }
 
 fn check_no_restart_needed(call: &Call) -> Result<()> {
-    match call.service.awaiting_restart() {
+    match call.service.cluster.awaiting_restart() {
         Some(key) => Err(failed(
             call,
             format!("Not live: the change of property {key} needs a restart"),
@@ -97,7 +97,7 @@ fn check_no_restart_needed(call: &Call) -> Result<()> {
 }
 
 async fn ready(call: &Call, what: Readiness) -> Result<Response> {
-    if call.service.is_ready(what).await {
+    if call.service.cluster.is_ready(what).await {
         return Ok(DONE);
     }
     let name = match what {

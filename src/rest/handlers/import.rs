@@ -18,6 +18,7 @@ pub async fn submit(call: Call) -> Result<Response> {
     let on_progress = || call.deadline.extend();
     let imported = call
         .service
+        .import
         .import(&call.caller, &mut import, lines, on_progress);
     Ok(Response::json(StatusCode::OK, &imported.await?))
 }

@@ -25,7 +25,10 @@ fn missing_body(call: &Call) -> ApiError {
 
 async fn send(call: &Call, jids: Vec<String>, reason: Option<String>) -> Result<Response> {
     let room = named_room(call);
-    let sent = call.service.invite(&call.caller, &room, &jids, reason);
+    let sent = call
+        .service
+        .rooms
+        .invite(&call.caller, &room, &jids, reason);
     sent.await.map_err(|error| {
         map(error, |error| {
             common_error(call, error, room.display_name())

@@ -8,6 +8,7 @@ use crate::request::{CREATED, Call, DONE, Response};
 pub async fn lock(call: Call) -> Result<Response> {
     let name = local_user(&call, unknown_user)?;
     call.service
+        .auth
         .lock_user(&call.caller, name)
         .await
         .map_err(|error| map(error, |error| not_found(error, call.param(0))))?;
@@ -18,6 +19,7 @@ pub async fn lock(call: Call) -> Result<Response> {
 pub async fn unlock(call: Call) -> Result<Response> {
     let name = local_user(&call, unknown_user)?;
     call.service
+        .auth
         .unlock_user(&call.caller, name)
         .await
         .map_err(|error| map(error, |error| not_found(error, call.param(0))))?;

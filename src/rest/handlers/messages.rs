@@ -15,6 +15,7 @@ pub async fn broadcast(call: Call) -> Result<Response> {
         missing.then(|| ApiError::illegal("Message content/body is null or empty", ""))
     };
     call.service
+        .messages
         .broadcast(&call.caller, &body.unwrap_or_default())
         .await
         .map_err(|error| map(error, map_error))?;

@@ -10,7 +10,7 @@ use crate::request::{Call, Response, listing};
 /// `GET /clustering/status`
 pub async fn status(call: Call) -> Result<Response> {
     let state = call.state().await?;
-    let status = match call.service.cluster_role(&state) {
+    let status = match call.service.cluster.cluster_role(&state) {
         ClusterRole::Disabled => "Disabled",
         ClusterRole::StartingUp => "Starting up",
         ClusterRole::SeniorAndOnly => "SENIOR AND ONLY MEMBER",
@@ -25,7 +25,7 @@ pub async fn status(call: Call) -> Result<Response> {
 /// `GET /clustering/nodes`
 pub async fn list(call: Call) -> Result<Response> {
     let state = call.state().await?;
-    let members = call.service.members(&state);
+    let members = call.service.cluster.members(&state);
     let cluster_nodes = members
         .iter()
         .enumerate()
@@ -40,7 +40,7 @@ pub async fn list(call: Call) -> Result<Response> {
 /// `GET /clustering/nodes/{nodeId}`
 pub async fn get(call: Call) -> Result<Response> {
     let (state, id) = (call.state().await?, call.param(0));
-    let members = call.service.members(&state);
+    let members = call.service.cluster.members(&state);
     let found = members
         .iter()
         .enumerate()

@@ -38,6 +38,7 @@ pub async fn grant(call: Call) -> Result<Response> {
     let done = if !body.administrator {
         let permissions = parse(&body.scopes, &body.expires, &body.addresses, raw_username)?;
         call.service
+            .auth
             .set_delegated_permissions(caller, &name, Some(permissions))
             .await
     } else if !body.scopes.is_empty() {
@@ -46,7 +47,7 @@ pub async fn grant(call: Call) -> Result<Response> {
     } else if !call.service.read_for(caller).await?.users.contains(&name) {
         return Err(unknown_user(raw_username));
     } else {
-        call.service.set_admin(caller, &name, true).await
+        call.service.auth.set_admin(caller, &name, true).await
     };
     done.map_err(|error| api_error(error, raw_username))?;
     Ok(DONE)
@@ -55,7 +56,11 @@ pub async fn grant(call: Call) -> Result<Response> {
 /// `DELETE /hearth/v1/users/{username}/rights`
 pub async fn revoke(call: Call) -> Result<Response> {
     let name = local_user(&call, unknown_user)?;
-    let done = call.service.revoke_permissions(&call.caller, &name).await;
+    let done = call
+        .service
+        .auth
+        .revoke_permissions(&call.caller, &name)
+        .await;
     done.map_err(|error| api_error(error, call.param(0)))?;
     Ok(DONE)
 }

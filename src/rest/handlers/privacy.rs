@@ -12,7 +12,7 @@ use crate::request::{Call, Response};
 /// `GET /hearth/v1/users/{username}/export`
 pub async fn export(call: Call) -> Result<Response> {
     let name = local_user(&call, unknown_user)?;
-    let exported = call.service.export_user(&call.caller, name).await;
+    let exported = call.service.export.export_user(&call.caller, name).await;
     Ok(Response::Download(
         exported.map_err(|error| api_error(error, &call))?,
     ))
@@ -22,7 +22,7 @@ pub async fn export(call: Call) -> Result<Response> {
 pub async fn preview_erasure(call: Call) -> Result<Response> {
     let name = local_user(&call, unknown_user)?;
     let on_progress = || call.deadline.extend();
-    let found = call.service.count_user_data(&name, on_progress).await;
+    let found = call.service.users.count_user_data(&name, on_progress).await;
     Ok(counts_response(
         &found.map_err(|error| api_error(error, &call))?,
     ))
@@ -35,6 +35,7 @@ pub async fn erase(call: Call) -> Result<Response> {
         (call.query.flag("messages"), || call.deadline.extend());
     let erased = call
         .service
+        .users
         .erase_user(&call.caller, name, with_authored_messages, on_progress)
         .await;
     Ok(counts_response(

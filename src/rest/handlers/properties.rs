@@ -43,12 +43,16 @@ pub async fn create(call: Call) -> Result<Response> {
     match value {
         // COMPAT(openfire): where it is so configured, no value means deletion.
         None if null_deletes(&call) && !key.is_empty() => {
-            hearth.delete_property(&call.caller, &key, true).await
+            hearth
+                .properties
+                .delete_property(&call.caller, &key, true)
+                .await
         }
         None if key.is_empty() => Err(Invalid::Missing("Property key").into()),
         None => Err(Invalid::Missing("Property value").into()),
         Some(value) => {
             hearth
+                .properties
                 .set_property(&call.caller, &key, value.into_owned())
                 .await
         }
@@ -89,12 +93,14 @@ pub async fn update(call: Call) -> Result<Response> {
     match value {
         None if null_deletes(&call) => {
             hearth
+                .properties
                 .delete_property(&call.caller, key, properties::is_listed(key))
                 .await
         }
         None => Err(Invalid::Missing("Property value").into()),
         Some(value) => {
             hearth
+                .properties
                 .update_property(&call.caller, key, value.into_owned())
                 .await
         }
@@ -111,6 +117,7 @@ pub async fn delete(call: Call) -> Result<Response> {
         error => validation_error(error, key),
     };
     call.service
+        .properties
         .delete_property(&call.caller, key, false)
         .await
         .map_err(|error| map(error, map_error))?;

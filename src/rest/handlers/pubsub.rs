@@ -59,7 +59,11 @@ pub async fn item(call: Call) -> Result<Response> {
     let node = state.pubsub.get(&address);
     let node = node.ok_or_else(|| no_node(&call))?;
     let item = node.item(call.param(2)).ok_or_else(|| no_item(&call))?;
-    let read = call.service.read_payloads(vec![Arc::clone(item)]).await?;
+    let read = call
+        .service
+        .pubsub
+        .read_payloads(vec![Arc::clone(item)])
+        .await?;
     let (item, payload) = read.first().ok_or_else(|| no_item(&call))?;
     let account = account(&call, &address.host);
     Ok(call.entity(&PubSubItem {
@@ -71,7 +75,11 @@ pub async fn item(call: Call) -> Result<Response> {
 /// `DELETE /hearth/v1/pubsub/{owner}/{node}`
 pub async fn remove_node(call: Call) -> Result<Response> {
     let address = address(&call)?;
-    let removed = call.service.remove_pubsub_node(&call.caller, address).await;
+    let removed = call
+        .service
+        .pubsub
+        .remove_pubsub_node(&call.caller, address)
+        .await;
     removed.map_err(|error| api_error(error, &call))?;
     Ok(DONE)
 }
@@ -81,6 +89,7 @@ pub async fn remove_item(call: Call) -> Result<Response> {
     let (address, ids) = (address(&call)?, vec![call.param(2).into()]);
     let removed = call
         .service
+        .pubsub
         .remove_pubsub_items(&call.caller, address, ids)
         .await;
     removed.map_err(|error| api_error(error, &call))?;
@@ -90,7 +99,11 @@ pub async fn remove_item(call: Call) -> Result<Response> {
 /// `DELETE /hearth/v1/users/{username}/avatar`
 pub async fn remove_avatar(call: Call) -> Result<Response> {
     let name = local_user(&call, unknown_user)?;
-    let removed = call.service.remove_avatar(&call.caller, name).await;
+    let removed = call
+        .service
+        .profiles
+        .remove_avatar(&call.caller, name)
+        .await;
     removed.map_err(|error| map(error, |error| not_found(error, call.param(0))))?;
     Ok(DONE)
 }

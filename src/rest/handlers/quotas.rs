@@ -17,7 +17,11 @@ const TOP_DEFAULT: usize = 20;
 pub async fn list(call: Call) -> Result<Response> {
     let (state, mut entities) = (call.state().await?, Vec::new());
     for quota in Quota::ALL {
-        let largest = call.service.largest_consumers(&state, quota, 1).await?;
+        let largest = call
+            .service
+            .quotas
+            .largest_consumers(&state, quota, 1)
+            .await?;
         entities.push(entity(&state, quota, largest.first()));
     }
     Ok(list_response(&call, entities))
@@ -31,7 +35,11 @@ pub async fn largest(call: Call) -> Result<Response> {
         ApiError::not_found("QuotaNotFoundException", message, call.param(0))
     })?;
     let (top, state) = (top(&call)?, call.state().await?);
-    let largest = call.service.largest_consumers(&state, quota, top).await?;
+    let largest = call
+        .service
+        .quotas
+        .largest_consumers(&state, quota, top)
+        .await?;
     let entities = largest.iter().map(|one| entity(&state, quota, Some(one)));
     Ok(list_response(&call, entities.collect()))
 }
@@ -43,7 +51,7 @@ pub async fn of_user(call: Call) -> Result<Response> {
         return Err(unknown_user(call.param(0)));
     }
     let entities = Quota::ALL.map(|quota| {
-        let usage = call.service.quota_usage(&state, &name, quota);
+        let usage = call.service.quotas.quota_usage(&state, &name, quota);
         entity(&state, quota, Some(&usage))
     });
     Ok(list_response(&call, entities.into()))

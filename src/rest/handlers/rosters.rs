@@ -48,6 +48,7 @@ pub async fn create(call: Call) -> Result<Response> {
     };
     let (jid, item) = from_entity(body);
     call.service
+        .rosters
         .add_contact(&call.caller, &name, jid, item)
         .await
         .map_err(|error| map(error, map_error))?;
@@ -76,6 +77,7 @@ pub async fn update(call: Call) -> Result<Response> {
     };
     let item = body.map(|body| from_entity(body).1);
     call.service
+        .rosters
         .update_contact(&call.caller, &name, contact, item, OmittedFields::Keep)
         .await
         .map_err(|error| map(error, map_error))?;
@@ -97,6 +99,7 @@ pub async fn delete(call: Call) -> Result<Response> {
         error => not_found(error, call.param(0)),
     };
     call.service
+        .rosters
         .remove_contact(&call.caller, &name, contact)
         .await
         .map_err(|error| map(error, map_error))?;

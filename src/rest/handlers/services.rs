@@ -50,6 +50,7 @@ pub async fn create(call: Call) -> Result<Response> {
         _ => None,
     };
     call.service
+        .rooms
         .create_service(&call.caller, service_name, description, hidden)
         .await
         .map_err(|error| map(error, map_error))?;

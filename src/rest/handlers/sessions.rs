@@ -10,7 +10,7 @@ use crate::request::{Call, DONE, Response, listing};
 
 /// `GET /sessions`
 pub async fn list(call: Call) -> Result<Response> {
-    let (state, local_node) = (call.state().await?, call.service.deps.node);
+    let (state, local_node) = (call.state().await?, call.service.own_node());
     Ok(listing::records::<Sessions, _>(
         call.accept,
         move |after, chunk| {
@@ -27,7 +27,7 @@ pub async fn list(call: Call) -> Result<Response> {
 ///
 /// COMPAT(openfire): only available sessions; clients count them as devices that are online.
 pub async fn of_user(call: Call) -> Result<Response> {
-    let (state, local_node) = (call.state().await?, call.service.deps.node);
+    let (state, local_node) = (call.state().await?, call.service.own_node());
     let sessions = match call.user.local() {
         Some(name) => state
             .sessions
@@ -43,7 +43,7 @@ pub async fn of_user(call: Call) -> Result<Response> {
 /// `DELETE /sessions/{username}`
 pub async fn kick(call: Call) -> Result<Response> {
     if let Some(name) = call.user.local() {
-        let kicked = call.service.kick_user(&call.caller, name.clone());
+        let kicked = call.service.sessions.kick_user(&call.caller, name.clone());
         kicked.await?;
     }
     Ok(DONE)
@@ -54,7 +54,10 @@ pub async fn close(call: Call) -> Result<Response> {
     let raw_jid = call.param(0);
     let jid =
         Jid::parse(raw_jid).map_err(|_| ApiError::illegal("This is not a full JID", raw_jid))?;
-    call.service.kick_session(&call.caller, jid).await?;
+    call.service
+        .sessions
+        .kick_session(&call.caller, jid)
+        .await?;
     Ok(DONE)
 }
 
@@ -62,7 +65,7 @@ pub async fn close(call: Call) -> Result<Response> {
 pub async fn count(call: Call) -> Result<Response> {
     let state = call.state().await?;
     let number = |count: usize| i32::try_from(count).unwrap_or(i32::MAX);
-    let local_sessions = number(state.sessions.len_on(call.service.deps.node));
+    let local_sessions = number(state.sessions.len_on(call.service.own_node()));
     Ok(call.entity(&SessionsCount {
         cluster_sessions: number(state.sessions.len()),
         local_sessions,

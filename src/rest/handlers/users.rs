@@ -113,6 +113,7 @@ pub async fn create(call: Call) -> Result<Response> {
         return Err(ApiError::illegal(CREATE, "users"));
     }
     call.service
+        .users
         .create_users_with_progress(&call.caller, accounts, || call.deadline.extend())
         .await
         .map_err(|error| map(error, creation_error))?;
@@ -150,6 +151,7 @@ async fn change(call: &Call, account: Account) -> Result<Response> {
     };
     let name = local_user(call, unknown_user)?;
     call.service
+        .users
         .update_user(&call.caller, name, account)
         .await
         .map_err(|error| map(error, map_error))?;
@@ -168,6 +170,7 @@ async fn rename(call: &Call, account: Account) -> Result<Response> {
     };
     let from = local_user(call, absent)?;
     call.service
+        .users
         .rename_user(&call.caller, from, account)
         .await
         .map_err(|error| map(error, map_error))?;
@@ -178,6 +181,7 @@ async fn rename(call: &Call, account: Account) -> Result<Response> {
 pub async fn delete(call: Call) -> Result<Response> {
     let name = local_user(&call, unknown_user)?;
     call.service
+        .users
         .delete_user(&call.caller, name)
         .await
         .map_err(|error| map(error, |error| not_found(error, call.param(0))))?;

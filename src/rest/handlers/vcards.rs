@@ -18,7 +18,7 @@ pub async fn get(call: Call) -> Result<Response> {
         return Ok(NO_VCARD);
     };
     let state = call.state().await?;
-    let Some(vcard) = call.service.vcard(&state, &name, true).await? else {
+    let Some(vcard) = call.service.profiles.vcard(&state, &name, true).await? else {
         return Ok(NO_VCARD);
     };
     Ok(Response::Body {
@@ -38,6 +38,7 @@ pub async fn put(call: Call) -> Result<Response> {
     })?;
     let name = name.ok_or_else(|| unknown_user(raw_username))?;
     call.service
+        .profiles
         .set_vcard(&call.caller, name, vcard)
         .await
         .map_err(|error| map(error, |error| not_found(error, raw_username)))?;
@@ -47,7 +48,10 @@ pub async fn put(call: Call) -> Result<Response> {
 /// `DELETE /users/{username}/vcard`
 pub async fn delete(call: Call) -> Result<Response> {
     if let Some(name) = owner(&call)? {
-        call.service.delete_vcard(&call.caller, name).await?;
+        call.service
+            .profiles
+            .delete_vcard(&call.caller, name)
+            .await?;
     }
     Ok(DONE)
 }

@@ -41,7 +41,10 @@ pub async fn get(call: Call) -> Result<Response> {
 pub async fn create(call: Call) -> Result<Response> {
     let body: WebhookRequest = call.read_json()?;
     let (settings, after) = (settings(&body)?, position(&body.after)?);
-    let created = call.service.create_webhook(&call.caller, settings, after);
+    let created = call
+        .service
+        .webhooks
+        .create_webhook(&call.caller, settings, after);
     let (id, secret) = created.await.map_err(|error| map_error(error, &call))?;
     let response = WebhookSecret {
         id,
@@ -56,6 +59,7 @@ pub async fn update(call: Call) -> Result<Response> {
     let (settings, after) = (settings(&body)?, position(&body.after)?);
     let updated = call
         .service
+        .webhooks
         .update_webhook(&call.caller, id, settings, after);
     updated.await.map_err(|error| map_error(error, &call))?;
     Ok(DONE)
@@ -63,7 +67,11 @@ pub async fn update(call: Call) -> Result<Response> {
 
 /// `DELETE /hearth/v1/webhooks/{webhook}`
 pub async fn delete(call: Call) -> Result<Response> {
-    let deleted = call.service.delete_webhook(&call.caller, id(&call)?).await;
+    let deleted = call
+        .service
+        .webhooks
+        .delete_webhook(&call.caller, id(&call)?)
+        .await;
     deleted.map_err(|error| map_error(error, &call))?;
     Ok(DONE)
 }
@@ -72,7 +80,11 @@ pub async fn delete(call: Call) -> Result<Response> {
 pub async fn rotate(call: Call) -> Result<Response> {
     let (id, SecretRotation { overlap }) = (id(&call)?, call.read_json()?);
     let overlap = Duration::from_secs(overlap);
-    let rotated = call.service.rotate_webhook(&call.caller, id, overlap).await;
+    let rotated = call
+        .service
+        .webhooks
+        .rotate_webhook(&call.caller, id, overlap)
+        .await;
     let secret = rotated.map_err(|error| map_error(error, &call))?;
     let response = WebhookSecret {
         id,
@@ -102,7 +114,7 @@ fn id(call: &Call) -> Result<u64> {
 fn entity(service: &Service, state: &State, id: u64, webhook: &Webhook) -> body::Webhook {
     let (settings, status) = (&webhook.settings, &webhook.status);
     let types = settings.kinds.iter().map(|kind| kind.name());
-    let activity = match service.webhook_status(webhook, state) {
+    let activity = match service.webhooks.webhook_status(webhook, state) {
         WebhookStatus::Active => WebhookState::Active,
         WebhookStatus::Disabled => WebhookState::Off,
         WebhookStatus::StaleEpoch => WebhookState::Restored,

@@ -78,7 +78,7 @@ impl Metrics {
 
     fn render(&self) -> String {
         let mut page = Page::default();
-        self.service.write_metrics(&mut page);
+        self.service.cluster.write_metrics(&mut page);
         page.number("hearth_rest_connections", self.connections.open());
         request_metrics::write(&mut page);
         page.finish()

@@ -55,7 +55,7 @@ pub(super) async fn check_rate(
     }
     match (
         key.permissions.rate,
-        service.check_rate_limit(name, key).await,
+        service.api_keys.check_rate_limit(name, key).await,
     ) {
         (Some(rate), Some(wait)) => Err(rate_limit_error(rate, wait, path)),
         _ => Ok(()),

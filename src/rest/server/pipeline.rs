@@ -103,7 +103,7 @@ impl Api {
             }
         }
         if let Some(index) = handled.position {
-            position::set_header(&mut response, self.service.position(index));
+            position::set_header(&mut response, self.service.feed.position(index));
         }
         Ok(response)
     }
@@ -124,7 +124,7 @@ impl Api {
             return Ok(anonymous());
         }
         let state = self.service.local();
-        if !self.service.api_enabled(&state) {
+        if !self.service.auth.api_enabled(&state) {
             return Err(ApiError::plain(StatusCode::FORBIDDEN, path));
         }
         if *request.method() == Method::OPTIONS {
@@ -135,7 +135,7 @@ impl Api {
         }
         let identity = authenticate(&self.service, &state, request, address).await?;
         if let Identity::Key(key) = &identity {
-            self.service.record_key_use(key);
+            self.service.api_keys.record_key_use(key);
         }
         Ok(identity.caller(address))
     }

@@ -107,7 +107,7 @@ impl UserService {
 
     fn is_enabled(&self, state: &State) -> bool {
         let stored = USER_SERVICE_ENABLED.get(state);
-        self.service.api_enabled(state)
+        self.service.auth.api_enabled(state)
             && stored.unwrap_or(self.service.config().userservice.enabled)
     }
 
@@ -124,11 +124,18 @@ impl UserService {
         let form = self.form(request, payload).await?;
         let parameters = Parameters::read(request.query_string(), &form);
         let secret = parameters.get("secret").unwrap_or_default();
-        if !self.service.verify_secret(state, secret) {
-            return Err(match self.service.login_failed(address, None, VIA).await {
-                Some(seconds) => Reply::throttled(seconds),
-                None => Code::NotAuthorised.into(),
-            });
+        if !self.service.auth.verify_secret(state, secret) {
+            return Err(
+                match self
+                    .service
+                    .login_throttle
+                    .login_failed(address, None, VIA)
+                    .await
+                {
+                    Some(seconds) => Reply::throttled(seconds),
+                    None => Code::NotAuthorised.into(),
+                },
+            );
         }
         let mut caller = Caller::new(SECRET_HOLDER, address, VIA);
         if parameters.is_dry_run().map_err(|_| Code::Illegal)? {

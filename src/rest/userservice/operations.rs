@@ -42,18 +42,22 @@ pub async fn run(
     let username = legacy_username(username).map_err(|_| illegal())?;
     match kind {
         "add" => add(service, caller, username, parameters).await?,
-        "delete" => service.delete_user(caller, username).await?,
-        "disable" => service.lock_user(caller, username).await?,
-        "enable" => service.unlock_user(caller, username).await?,
+        "delete" => service.users.delete_user(caller, username).await?,
+        "disable" => service.auth.lock_user(caller, username).await?,
+        "enable" => service.auth.unlock_user(caller, username).await?,
         "update" => update(service, caller, username, parameters).await?,
         "add_roster" => {
             let (jid, item) = roster_item(parameters)?;
             let jid = Some(jid.to_string());
-            service.add_contact(caller, &username, jid, item).await?;
+            service
+                .rosters
+                .add_contact(caller, &username, jid, item)
+                .await?;
         }
         "update_roster" => {
             let (jid, item) = roster_item(parameters)?;
             service
+                .rosters
                 .update_contact(caller, &username, jid, Some(item), OmittedFields::Clear)
                 .await?;
         }
@@ -85,11 +89,14 @@ async fn add(
     parameters: &Parameters,
 ) -> Result<(), ServiceError> {
     let accounts = vec![account(&username, parameters)];
-    service.create_users(caller, accounts).await?;
+    service.users.create_users(caller, accounts).await?;
     match parameters.list("groups") {
         Some(groups) if !groups.is_empty() => {
             let jid = service.jid(&username);
-            service.join_groups(&caller.nth(1), &jid, groups).await
+            service
+                .groups
+                .join_groups(&caller.nth(1), &jid, groups)
+                .await
         }
         _ => Ok(()),
     }
@@ -103,9 +110,14 @@ async fn update(
 ) -> Result<(), ServiceError> {
     let jid = service.jid(&username);
     let account = account(&username, parameters);
-    service.update_user(caller, username, account).await?;
+    service.users.update_user(caller, username, account).await?;
     match parameters.list("groups") {
-        Some(groups) => service.set_user_groups(&caller.nth(1), &jid, groups).await,
+        Some(groups) => {
+            service
+                .groups
+                .set_user_groups(&caller.nth(1), &jid, groups)
+                .await
+        }
         None => Ok(()),
     }
 }
@@ -134,7 +146,7 @@ async fn remove(
     username: &Localpart,
     jid: BareJid,
 ) -> Result<(), ServiceError> {
-    match service.remove_contact(caller, username, jid).await {
+    match service.rosters.remove_contact(caller, username, jid).await {
         Err(ServiceError::Refused(Refusal::ContactNotFound(_))) => Ok(()),
         removed => removed,
     }

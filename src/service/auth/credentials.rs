@@ -14,7 +14,7 @@ use hearth_base::addresses::AddressList;
 use hearth_base::clock::Timestamp;
 use hearth_base::config::Hashing;
 use hearth_base::ids::{self, NoRandomness};
-use hearth_base::jid::{BareJid, Localpart};
+use hearth_base::jid::Localpart;
 use hearth_base::secrets::{Secret, Verifier};
 use hearth_state::State;
 use hmac::{Hmac, Mac};
@@ -79,11 +79,6 @@ impl CredentialCache {
     }
 }
 
-/// Whether a user of this server is an administrator.
-pub fn is_admin(state: &State, jid: &BareJid) -> bool {
-    state.properties.is_admin(jid)
-}
-
 /// The account that a login names.
 struct Login<'s> {
     name: Localpart,
@@ -104,7 +99,7 @@ impl AuthManager {
             name: name.clone(),
             permissions,
         };
-        if is_admin(state, &self.backend.jid(name)) {
+        if state.properties.is_admin(&self.backend.jid(name)) {
             return Some(operator(None));
         }
         let permissions = user.permissions.clone()?;

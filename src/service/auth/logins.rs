@@ -21,6 +21,21 @@ use crate::properties::{CHANNEL_BINDING, SCRAM_SHA_256_ALWAYS};
 const HASH_UPGRADE_TIMEOUT: Duration = Duration::from_secs(2);
 
 impl AuthManager {
+    /// The SCRAM iteration count for new passwords.
+    pub fn scram_iterations(&self) -> u32 {
+        self.backend.scram_iterations()
+    }
+
+    /// The minimum length of a password, in characters.
+    pub fn min_password_length(&self) -> usize {
+        self.backend.min_password_length()
+    }
+
+    /// How many passwords this node hashes in parallel.
+    pub fn hashing_threads(&self) -> usize {
+        self.backend.hasher.threads()
+    }
+
     /// The hashes of the SCRAM mechanisms to offer a client, strongest first, based on the account
     /// that it names.
     ///

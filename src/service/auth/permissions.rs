@@ -10,7 +10,6 @@ use hearth_state::properties::{AdminRoleChange, Command as Property};
 use hearth_state::users::{Command as User, Delegation};
 
 use super::AuthManager;
-use super::credentials::is_admin;
 use crate::{AuditText, Caller, Invalid, ServiceError};
 
 /// The maximum window of a rate limit, in seconds.
@@ -72,10 +71,13 @@ impl AuthManager {
         caller: &Caller,
         name: &Localpart,
     ) -> Result<(), ServiceError> {
-        match is_admin(
-            &*self.backend.read_for(caller).await?,
-            &self.backend.jid(name),
-        ) {
+        match self
+            .backend
+            .read_for(caller)
+            .await?
+            .properties
+            .is_admin(&self.backend.jid(name))
+        {
             true => self.set_admin(caller, name, false).await,
             false => self.set_delegated_permissions(caller, name, None).await,
         }

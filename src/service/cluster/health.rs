@@ -6,6 +6,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use hearth_cluster::health_report::Verdict;
+use hearth_state::State;
 use tokio::runtime::Handle;
 
 use super::ClusterManager;
@@ -105,7 +106,7 @@ fn millis(span: Duration) -> u64 {
 
 #[derive(Debug, Default)]
 pub struct Health {
-    pub watchdog: Watchdog,
+    watchdog: Watchdog,
     started: AtomicBool,
     /// The last result of the health checks, for the metrics page. The probes do not depend on it.
     pub(crate) last_verdict: Mutex<Verdict>,
@@ -134,6 +135,15 @@ impl Readiness {
 }
 
 impl ClusterManager {
+    pub fn watchdog(&self) -> &Watchdog {
+        &self.health.watchdog
+    }
+
+    /// The state at the time when this node started.
+    pub fn startup_state(&self) -> &State {
+        &self.startup_state
+    }
+
     /// Records that all components have started.
     pub fn mark_started(&self) {
         self.health.started.store(true, Ordering::Release);

@@ -234,7 +234,12 @@ impl CsvImporter {
         mut on_line: impl AsyncFnMut(Line) -> Result<(), ServiceError>,
     ) -> Result<Notices, ServiceError> {
         check_scopes(caller, &rows)?;
-        let plan = Plan::new(&*self.backend.read_for(caller).await?, self, rows, options)?;
+        let plan = Plan::new(
+            &*self.backend.read_for(caller).await?,
+            &self.backend,
+            rows,
+            options,
+        )?;
         for refused in plan.refused {
             let requests = Err(line_error(refused.why, refused.username));
             on_line(Line {
@@ -292,7 +297,7 @@ impl CsvImporter {
             max_removals: Some(usize::MAX),
         };
         let state = self.backend.read_for(caller).await?;
-        Ok(Plan::new(&state, self, rows, options)?.notices)
+        Ok(Plan::new(&state, &self.backend, rows, options)?.notices)
     }
 
     async fn create_csv_users(

@@ -10,7 +10,6 @@ use hearth_state::users::User;
 use super::matching::Matched;
 use super::{AbsentUserPolicy, CsvImportOptions, CsvUser, Notices, RefusedRow};
 use crate::Backend;
-use crate::auth::credentials::is_admin;
 use crate::users::{Account, check};
 use crate::{Invalid, ServiceError};
 
@@ -228,5 +227,5 @@ impl Plan {
 
 /// Whether the user is neither an administrator nor a delegated administrator.
 fn is_ordinary(state: &State, backend: &Backend, name: &Localpart, user: &User) -> bool {
-    user.permissions.is_none() && !is_admin(state, &backend.jid(name))
+    user.permissions.is_none() && !state.properties.is_admin(&backend.jid(name))
 }

@@ -12,7 +12,6 @@ use hearth_xml::XmlWriter;
 
 use super::account::Account;
 use crate::audit::each_about;
-use crate::auth::credentials::is_admin;
 use crate::files::file_url;
 
 /// The XML namespace of this data.
@@ -21,7 +20,7 @@ pub const PERSONAL_DATA_NS: &str = "urn:hearth:person:0";
 pub fn write(account: &Account, xml: &mut XmlWriter) -> io::Result<()> {
     let state = account.state();
     let since = state.lockouts.since(account.username);
-    let is_admin = is_admin(state, &account.jid);
+    let is_admin = state.properties.is_admin(&account.jid);
     let user = state.users.get(account.username);
     let time = |at: Option<Timestamp>| at.map(Timestamp::to_stamp).unwrap_or_default();
     let attributes = [

@@ -11,7 +11,6 @@ use hearth_state::users::User;
 
 use super::Feed;
 use crate::Caller;
-use crate::auth::credentials::is_admin;
 use crate::properties::{API_ENABLED, API_SECRET};
 
 /// Stays equal until the API key, the account or the API access settings change. Up to a thousand
@@ -35,7 +34,7 @@ impl Feed {
             key: key.and_then(|(name, _)| Some(state.keys.get(name)?.without_last_used())),
             is_admin: user
                 .as_ref()
-                .is_some_and(|name| is_admin(state, &self.backend.jid(name))),
+                .is_some_and(|name| state.properties.is_admin(&self.backend.jid(name))),
             is_locked: state.lockouts.contains(&caller.name),
             user: user.and_then(|name| state.users.get(&name).cloned()),
             api_secret: API_SECRET.get(state).map(str::to_owned),

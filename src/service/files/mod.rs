@@ -62,13 +62,6 @@ pub fn media_type(text: &str) -> Option<&str> {
     (is_token(first) && is_token(second) && kind.len() <= MEDIA_TYPE_MAX).then_some(kind)
 }
 
-/// Whether the text is a valid base URL for files.
-pub fn is_valid_base_url(text: &str) -> bool {
-    let is_plain = |c: char| c.is_ascii_graphic() && !matches!(c, '?' | '#' | '"' | '<' | '>');
-    let rest = text.strip_prefix("https://").unwrap_or_default();
-    rest.starts_with(|c: char| c.is_ascii_alphanumeric() || c == '[') && rest.chars().all(is_plain)
-}
-
 /// The base URL for files: the configured one, or else the domain with this node's port.
 pub fn url(state: &State, domain: &Domain, port: Option<u16>) -> Option<String> {
     if let Some(url) = catalog::UPLOAD_URL.get(state) {
@@ -212,21 +205,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn file_urls_are_percent_encoded_and_base_urls_validated() {
+    fn file_urls_are_percent_encoded() {
         let id = FileId([1; 16]);
         let file_url = file_url("https://example.org:5443", &id, "très cool/?.jpg");
         let path = "01010101010101010101010101010101/tr%C3%A8s%20cool%2F%3F.jpg";
         assert_eq!(file_url, format!("https://example.org:5443/{path}"));
-        for (url, expected) in [
-            ("https://files.example.org", true),
-            ("https://[2001:db8::1]:5443/files/", true),
-            ("http://files.example.org", false),
-            ("https://", false),
-            ("https://files.example.org/?", false),
-            ("https://files example.org", false),
-        ] {
-            assert_eq!(is_valid_base_url(url), expected, "{url}");
-        }
     }
 
     #[test]

@@ -47,10 +47,9 @@ pub fn start_workers(manager: &Arc<FileManager>) {
         },
     );
     let sweep = Worker::per_node("file-sweep").every(SWEEP_INTERVAL);
-    let service = Arc::clone(manager);
-    workers.spawn(sweep.initial_delay(SWEEP_INTERVAL), move || {
-        sweep_files(Arc::clone(&manager))
-    });
+    manager
+        .backend
+        .spawn_worker(sweep.initial_delay(SWEEP_INTERVAL), manager, sweep_files);
 }
 
 /// Counts the files that are stored on fewer than a quorum of voters. It also covers nodes of older

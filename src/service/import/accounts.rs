@@ -19,7 +19,8 @@ use super::holders::{REASSIGNED, skipped};
 use super::line::{self, Account, Document, Roster};
 use super::{ImportOutcome, ImportResult, ImportRun, Outcomes, ServiceError, check};
 use crate::Invalid;
-use crate::pubsub::{BOOKMARK_LIST, is_pubsub_available, vcard4};
+use crate::profiles::{BOOKMARK_LIST, vcard4};
+use crate::pubsub::is_pubsub_available;
 
 /// The username and display name of the account created when a cluster first starts.
 const DEFAULT_ADMIN: (&str, &str) = ("admin", "Administrator");
@@ -94,7 +95,7 @@ impl ImportRun<'_> {
             if let Ok(user) = Localpart::parse(&document.username)
                 && let Some(item) = self
                     .importer
-                    .pubsub
+                    .profiles
                     .stored_vcard4(&self.state, &user)
                     .await?
             {
@@ -117,7 +118,7 @@ impl ImportRun<'_> {
             let whole = Some(vcard.clone());
             let mut split = self
                 .importer
-                .pubsub
+                .profiles
                 .split_vcard(&self.state, username, whole);
             let has_photo = split.vcard.rest.as_deref() != Some(&vcard);
             // A published avatar is newer than the vCard photo.
@@ -140,10 +141,10 @@ impl ImportRun<'_> {
             let old = self.state.private.get(&username, &key);
             let name = format!("{username}: {key}");
             if key == BOOKMARK_LIST && is_pubsub_available(&self.state) {
-                let split = self
-                    .importer
-                    .pubsub
-                    .split_bookmarks(&self.state, &username, &element);
+                let split =
+                    self.importer
+                        .profiles
+                        .split_bookmarks(&self.state, &username, &element);
                 let outcome = self.planned_outcome(is_same_split(old, &split.element));
                 return Ok((name, outcome, Command::Private(Private::Split(split))));
             }

@@ -23,13 +23,12 @@ use hearth_xml::{Element, StanzaText, ns};
 use super::line::{
     Account, ChatService, Document, Group, Message, Node, Room, RoomName, RoomVcard, Roster,
 };
+use crate::profiles::VCARD_MAX;
 use crate::rooms::services;
 use crate::rosters::{GROUPS_MAX, JID_MAX, NICKNAME_MAX};
 use crate::users::{KEY_MAX, NAME_MAX, USERNAME_MAX};
 use crate::{Invalid, groups};
 
-/// The largest vCard, in bytes. All nodes keep it in memory.
-pub const VCARD_MAX: usize = 1 << 20;
 /// The largest element of private storage, in bytes.
 pub const PRIVATE_MAX: usize = 256 << 10;
 /// The largest payload of an item, in bytes.

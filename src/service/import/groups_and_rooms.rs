@@ -186,11 +186,15 @@ impl ImportRun<'_> {
             plans.push(
                 match check::room_vcard(&one, self.importer.backend.domain()) {
                     Ok((room, vcard)) => {
-                        let old = self.importer.pubsub.room_vcard(&self.state, &room).await?;
+                        let old = self
+                            .importer
+                            .profiles
+                            .room_vcard(&self.state, &room)
+                            .await?;
                         let outcome = self.planned_outcome(old.map(|old| *old == *vcard));
                         let command = match outcome {
                             ImportOutcome::New | ImportOutcome::Replaced => {
-                                Some(self.importer.pubsub.restore_vcard_command(room, vcard))
+                                Some(self.importer.profiles.restore_vcard_command(room, vcard))
                             }
                             _ => None,
                         };

@@ -33,6 +33,7 @@ use crate::Backend;
 use crate::archive::ArchiveManager;
 use crate::audit::AuditManager;
 use crate::ldap::LdapManager;
+use crate::profiles::ProfileManager;
 use crate::property_manager::PropertyManager;
 use crate::pubsub::PubSubManager;
 
@@ -85,6 +86,7 @@ pub struct Importer {
     audit: Arc<AuditManager>,
     archive: Arc<ArchiveManager>,
     pubsub: Arc<PubSubManager>,
+    profiles: Arc<ProfileManager>,
     ldap: Arc<LdapManager>,
     import_history: tokio::sync::Mutex<Arc<ImportHistory>>,
 }
@@ -96,6 +98,7 @@ impl Importer {
         audit: &Arc<AuditManager>,
         archive: &Arc<ArchiveManager>,
         pubsub: &Arc<PubSubManager>,
+        profiles: &Arc<ProfileManager>,
         ldap: &Arc<LdapManager>,
     ) -> Arc<Self> {
         Arc::new(Self {
@@ -104,6 +107,7 @@ impl Importer {
             audit: Arc::clone(audit),
             archive: Arc::clone(archive),
             pubsub: Arc::clone(pubsub),
+            profiles: Arc::clone(profiles),
             ldap: Arc::clone(ldap),
             import_history: tokio::sync::Mutex::default(),
         })

@@ -7,6 +7,7 @@ use hearth_base::clock::Timestamp;
 use hearth_state::jobs::{Line, Request};
 use hearth_state::{Proposal, Refusal, encoding};
 
+use super::JobManager;
 use crate::Backend;
 use crate::{Caller, ServiceError};
 
@@ -22,10 +23,11 @@ impl<'s> Simulation<'s> {
     /// # Errors
     /// The cluster is unavailable.
     pub async fn start(
-        backend: &'s Backend,
+        jobs: &'s JobManager,
         caller: &Caller,
         job: u64,
     ) -> Result<Self, ServiceError> {
+        let backend = &*jobs.backend;
         let state = backend.read_for(caller).await?;
         let caller = Caller {
             idempotency_key: None,

@@ -65,7 +65,8 @@ impl LdapManager {
             return Ok(Some(Verdict::Rejected));
         }
         let result = match is_on {
-            true => self.query_directory(state, &name, entry, password).await?,
+            // Boxed, so that the future of every request that authenticates stays small.
+            true => Box::pin(self.query_directory(state, &name, entry, password)).await?,
             false => Err(super::not_configured()),
         };
         match (result, entry) {

@@ -44,7 +44,7 @@ use super::ServiceError;
 use crate::Backend;
 use crate::groups::GroupManager;
 use crate::login_throttle::LoginThrottle;
-use crate::pubsub::PubSubManager;
+use crate::profiles::ProfileManager;
 use crate::users::UserManager;
 
 /// The maximum number of concurrent password checks against the directory.
@@ -169,7 +169,7 @@ pub struct LdapManager {
     backend: Arc<Backend>,
     login_throttle: Arc<LoginThrottle>,
     groups: Arc<GroupManager>,
-    pubsub: Arc<PubSubManager>,
+    profiles: Arc<ProfileManager>,
     users: Arc<UserManager>,
     directory: Directory,
 }
@@ -179,14 +179,14 @@ impl LdapManager {
         backend: &Arc<Backend>,
         login_throttle: &Arc<LoginThrottle>,
         groups: &Arc<GroupManager>,
-        pubsub: &Arc<PubSubManager>,
+        profiles: &Arc<ProfileManager>,
         users: &Arc<UserManager>,
     ) -> Arc<Self> {
         Arc::new(Self {
             backend: Arc::clone(backend),
             login_throttle: Arc::clone(login_throttle),
             groups: Arc::clone(groups),
-            pubsub: Arc::clone(pubsub),
+            profiles: Arc::clone(profiles),
             users: Arc::clone(users),
             directory: Directory::default(),
         })

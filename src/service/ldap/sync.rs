@@ -19,7 +19,6 @@ use super::settings::Settings;
 use super::summary::Summary;
 use super::warnings::Warnings;
 use super::{DirectoryError, dn, no_servers, user_entry};
-use crate::auth::credentials::is_admin;
 use crate::properties::{LDAP_LEAVERS_PERCENT, LDAP_REMOVAL_DAYS};
 use crate::{AuditText, Caller, ServiceError};
 
@@ -182,7 +181,7 @@ impl LdapManager {
         found: user_entry::UserEntry,
     ) -> Result<(), ServiceError> {
         let mut user = found.user;
-        self.pubsub.map_vcard(&mut user, found.vcard).await?;
+        self.profiles.map_vcard(&mut user, found.vcard).await?;
         let command = User::Renew(SyncBatch {
             users: vec![user],
             adopts_local: false,
@@ -207,7 +206,7 @@ impl SyncRun<'_> {
             while let Some(entry) = results.next().await.map_err(failed)? {
                 if let Some(mut found) = self.process_entry(&bindings, &entry) {
                     self.manager
-                        .pubsub
+                        .profiles
                         .map_vcard(&mut found.user, found.vcard)
                         .await?;
                     self.bytes += encoding::record(&found.user).len();
@@ -324,8 +323,11 @@ impl SyncRun<'_> {
             ));
         }
         let is_local = old.is_some_and(|old| old.is_local());
-        let adopts =
-            self.settings.adopts && !is_admin(&self.state, &self.manager.backend.jid(name));
+        let adopts = self.settings.adopts
+            && !self
+                .state
+                .properties
+                .is_admin(&self.manager.backend.jid(name));
         if is_local && !adopts {
             return Err(format!(
                 "{name} is the name of a local account, which is left unchanged"

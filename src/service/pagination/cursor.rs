@@ -1,7 +1,5 @@
 //! Cursors: where a page ended, and which snapshot it came from.
 
-use std::sync::Arc;
-
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use hearth_state::State;
@@ -11,8 +9,6 @@ use sha2::{Digest, Sha256};
 
 use super::field::FieldValue;
 use super::sort::{CursorVersion, RowOrder, SortKey};
-use crate::Backend;
-use crate::feed::Feed;
 
 /// Longer row keys and sort keys are abbreviated to this many bytes and a hash.
 const ROW_KEY_MAX: usize = 128;
@@ -33,7 +29,8 @@ impl CursorVersion {
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Cursor {
     /// The epoch and log index of the snapshot.
-    life: String,
+    #[serde(rename = "life")]
+    epoch: String,
     index: u64,
     /// The key of the last row, or a prefix of it if there is a hash.
     pub key: String,
@@ -50,6 +47,22 @@ pub struct Cursor {
 }
 
 impl Cursor {
+    /// Encodes this position in the snapshot of a log index, for the request with this digest.
+    pub(super) fn into_token(self, epoch: String, index: u64, digest: &str) -> String {
+        let cursor = Self {
+            epoch,
+            index,
+            digest: digest.to_owned(),
+            ..self
+        };
+        URL_SAFE_NO_PAD.encode(serde_json::to_vec(&cursor).unwrap_or_default())
+    }
+
+    /// The log index of the cursor's snapshot, unless it is from another epoch.
+    pub(super) fn snapshot_index(&self, epoch: &str) -> Option<u64> {
+        (self.epoch == epoch).then_some(self.index)
+    }
+
     /// After the row with this key, in a list that is in its default order.
     pub fn after_key(key: &str, version: CursorVersion) -> Self {
         let is_abbreviated = version == CursorVersion::V2 && key.len() > ROW_KEY_MAX;
@@ -136,49 +149,4 @@ fn prefix(key: &str) -> &str {
 
 fn hash(bytes: &[u8]) -> String {
     URL_SAFE_NO_PAD.encode(&Sha256::digest(bytes)[..12])
-}
-
-/// Issues cursors, and pins the snapshots that they refer to.
-pub struct Paginator {
-    backend: Arc<Backend>,
-    feed: Arc<Feed>,
-}
-
-impl Paginator {
-    pub(crate) fn new(backend: &Arc<Backend>, feed: &Arc<Feed>) -> Arc<Self> {
-        Arc::new(Self {
-            backend: Arc::clone(backend),
-            feed: Arc::clone(feed),
-        })
-    }
-
-    /// The token that continues a list in the snapshot of this log index.
-    pub fn cursor_token(&self, index: u64, position: Cursor, digest: &str) -> String {
-        let cursor = Cursor {
-            life: self.feed.position(0).epoch.to_string(),
-            index,
-            digest: digest.to_owned(),
-            ..position
-        };
-        URL_SAFE_NO_PAD.encode(serde_json::to_vec(&cursor).unwrap_or_default())
-    }
-
-    /// The snapshot of the previous page, if this node still has it. Reading it keeps it pinned.
-    pub fn snapshot_of(&self, cursor: &Cursor) -> Option<Arc<State>> {
-        let is_known = cursor.life == self.feed.position(0).epoch.to_string();
-        let cluster = &self.backend.cluster;
-        is_known
-            .then(|| cluster.pinned_snapshot(cursor.index))
-            .flatten()
-    }
-
-    /// Pins a snapshot on every node, for a list with more than one page. It is `newest` or a later
-    /// state. `None` if the Raft log is unavailable.
-    pub async fn pin_snapshot(&self, newest: &State) -> Option<Arc<State>> {
-        let cluster = &self.backend.cluster;
-        match cluster.recent_pinned_snapshot(newest.index) {
-            Some(snapshot) => Some(snapshot),
-            None => cluster.pin_snapshot().await,
-        }
-    }
 }

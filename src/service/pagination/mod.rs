@@ -7,6 +7,7 @@
 //! - `filter`: the filter language
 //! - `sort`: sort keys, and the collation of each cursor version
 //! - `cursor`: where a page ended, and the snapshot that it belongs to
+//! - `paginator`: issues cursors and pins their snapshots
 //! - `window`, `cache`: sorted rows that are kept for the following pages
 //! - `body`: joins encoded rows into a page
 
@@ -15,13 +16,15 @@ mod cache;
 mod cursor;
 mod field;
 mod filter;
+mod paginator;
 mod sort;
 mod window;
 
 pub use body::{Envelope, PageBody};
 pub use cache::{SortCache, SortedListId};
-pub use cursor::{Cursor, Paginator};
+pub use cursor::Cursor;
 pub use field::{FieldError, FieldPath, FieldType, FieldValue};
 pub use filter::{Filter, Predicate};
+pub use paginator::Paginator;
 pub use sort::{CursorVersion, RowOrder, Sort, SortKey};
 pub use window::{SortedWindow, WindowBuilder};

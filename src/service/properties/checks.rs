@@ -4,8 +4,8 @@ use hearth_base::addresses::AddressList;
 use hearth_base::jid::{BareJid, Domain};
 use hearth_base::userref::{Reference, reference};
 
-use crate::search::Field;
-use crate::{files, stun_turn};
+use super::ice_server;
+use super::search_field::Field;
 
 type Checked = Result<(), &'static str>;
 
@@ -44,9 +44,16 @@ pub fn search_field(text: &str) -> Checked {
     require(is_valid, "Username, Name or Email")
 }
 
+/// Whether the text is a valid base URL for files.
+fn is_valid_base_url(text: &str) -> bool {
+    let is_plain = |c: char| c.is_ascii_graphic() && !matches!(c, '?' | '#' | '"' | '<' | '>');
+    let rest = text.strip_prefix("https://").unwrap_or_default();
+    rest.starts_with(|c: char| c.is_ascii_alphanumeric() || c == '[') && rest.chars().all(is_plain)
+}
+
 pub fn https_url(text: &str) -> Checked {
     require(
-        files::is_valid_base_url(text),
+        is_valid_base_url(text),
         "an address that begins with https://",
     )
 }
@@ -66,7 +73,26 @@ pub fn uri(text: &str) -> Checked {
 
 pub fn relay_uri(text: &str) -> Checked {
     require(
-        stun_turn::first_invalid(text).is_none(),
+        ice_server::first_invalid(text).is_none(),
         "the address of a STUN or TURN server, such as turn:relay.example.org:3478",
     )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn base_urls_are_validated() {
+        for (url, expected) in [
+            ("https://files.example.org", true),
+            ("https://[2001:db8::1]:5443/files/", true),
+            ("http://files.example.org", false),
+            ("https://", false),
+            ("https://files.example.org/?", false),
+            ("https://files example.org", false),
+        ] {
+            assert_eq!(is_valid_base_url(url), expected, "{url}");
+        }
+    }
 }

@@ -2,9 +2,11 @@
 
 pub mod catalog;
 mod checks;
+pub(crate) mod ice_server;
 pub(crate) mod ldap;
 pub mod property;
 pub mod registry;
+pub(crate) mod search_field;
 pub mod types;
 pub(crate) mod validation;
 mod values;

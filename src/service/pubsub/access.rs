@@ -6,7 +6,6 @@ use hearth_state::pubsub::{AccessModel, Address, Affiliation, Fault, Host, Node}
 use hearth_state::{State, pubsub};
 
 use super::is_pubsub_available;
-use crate::auth::credentials::is_admin;
 use crate::properties::{
     PEP_ENABLED, PUBSUB_ANYONE_CREATES, PUBSUB_CREATORS, PUBSUB_ENABLED, PUBSUB_SYSADMINS,
     list_contains_user,
@@ -36,7 +35,7 @@ pub fn may_create(state: &State, requester: &BareJid) -> bool {
 
 /// Whether a user has owner privileges on all nodes of the service.
 pub fn is_administrator(state: &State, requester: &BareJid) -> bool {
-    is_admin(state, requester) || list_contains_user(state, &PUBSUB_SYSADMINS, requester)
+    state.properties.is_admin(requester) || list_contains_user(state, &PUBSUB_SYSADMINS, requester)
 }
 
 /// Checks that an entity may subscribe to a node and read it. PEP nodes appear not to exist to

@@ -4,35 +4,21 @@
 //! on disk.
 
 pub mod access;
-mod avatars;
-pub mod bookmark_list;
-mod bookmarks;
 mod limits;
-mod mapped_vcards;
-mod migration;
 pub mod names;
-mod photo;
-mod room_vcards;
 pub mod settings;
-pub mod user_vcards;
-pub mod vcard4;
 
 use std::sync::Arc;
 
 pub use access::may_see_avatar;
-pub use bookmarks::{BOOKMARK_LIST, BookmarkReader};
 use hearth_state::pubsub::{
     Address, Change, Command as PubSub, Host, Item, Node, OwnerRequest, Retraction,
 };
 use hearth_state::{Command, Reply, State, encoding};
 use hearth_store::{Keyspace, TableReader};
-pub use migration::start_migration;
-pub use photo::Photo;
-pub use room_vcards::{has_vcards, room_avatar_hashes};
 
 use super::{AuditText, Caller, ServiceError};
 use crate::Backend;
-use crate::quotas::QuotaManager;
 
 /// An item and its payload, which is an element as canonical XML or empty.
 pub type Published = (Arc<Item>, Arc<str>);
@@ -42,17 +28,15 @@ pub fn is_pubsub_available(state: &State) -> bool {
     state.nodes.format() >= 2
 }
 
-/// Changes PubSub and PEP nodes, and the vCards, avatars and bookmarks that they store.
+/// Changes PubSub and PEP nodes, and reads their payloads.
 pub struct PubSubManager {
     backend: Arc<Backend>,
-    quotas: Arc<QuotaManager>,
 }
 
 impl PubSubManager {
-    pub(crate) fn new(backend: &Arc<Backend>, quotas: &Arc<QuotaManager>) -> Arc<Self> {
+    pub(crate) fn new(backend: &Arc<Backend>) -> Arc<Self> {
         Arc::new(Self {
             backend: Arc::clone(backend),
-            quotas: Arc::clone(quotas),
         })
     }
 
@@ -136,7 +120,12 @@ impl PubSubManager {
 }
 
 /// A change to an item, based on the item's current version.
-fn item_change(node: Option<&Arc<Node>>, name: &str, id: &str, payload: Option<String>) -> Change {
+pub(crate) fn item_change(
+    node: Option<&Arc<Node>>,
+    name: &str,
+    id: &str,
+    payload: Option<String>,
+) -> Change {
     Change {
         node: name.into(),
         id: id.into(),

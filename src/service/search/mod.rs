@@ -10,10 +10,11 @@ use hearth_state::State;
 pub use rooms::{RoomSearch, is_room_search_enabled};
 use tokio::sync::Semaphore;
 use tokio::time::timeout;
-pub use users::{Condition, Field, UserSearch, fields, user_search_service};
+pub use users::{Condition, UserSearch, fields, user_search_service};
 
 use super::ServiceError;
 use crate::Backend;
+pub use crate::properties::search_field::Field;
 
 /// The maximum number of concurrent searches. Each scans all users or all rooms.
 const CONCURRENT_SEARCHES: usize = 2;

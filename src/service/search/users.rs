@@ -9,6 +9,7 @@ use hearth_state::State;
 use hearth_state::groups::Group;
 use hearth_state::users::User;
 
+use crate::properties::search_field::Field;
 use crate::properties::{SEARCH_ENABLED, SEARCH_EXCLUDED, SEARCH_GROUP_ONLY, SEARCH_SUBDOMAIN};
 use crate::users::lookup::SearchTerms;
 
@@ -19,35 +20,6 @@ pub fn user_search_service(state: &State, domain: &Domain) -> Option<BareJid> {
         .filter(|_| SEARCH_ENABLED.get(state))?;
     let jid = BareJid::parse(&format!("{name}.{domain}")).ok();
     jid.filter(|jid| state.services.get(jid.domain()).is_none())
-}
-
-/// A searchable field of a user.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Field {
-    Username,
-    Name,
-    Email,
-}
-
-impl Field {
-    pub const ALL: [Self; 3] = [Self::Username, Self::Name, Self::Email];
-
-    pub fn as_str(self) -> &'static str {
-        match self {
-            Self::Username => "Username",
-            Self::Name => "Name",
-            Self::Email => "Email",
-        }
-    }
-
-    /// The value of this field for a user.
-    pub fn of<'u>(self, username: &'u Localpart, user: &'u User) -> Option<&'u str> {
-        match self {
-            Self::Username => Some(username),
-            Self::Name => user.name.as_deref(),
-            Self::Email => user.email.as_deref(),
-        }
-    }
 }
 
 /// The fields that clients may search and see.

@@ -34,14 +34,14 @@ impl IqRequest<'_> {
             properties: None,
         };
         let (service, caller) = (self.session.service(), self.session.caller());
-        service.create_users(&caller, vec![account]).await?;
+        service.users.create_users(&caller, vec![account]).await?;
         Ok(None)
     }
 
     pub(super) async fn delete_users(&self, submitted: Submitted<'_>) -> IqResult {
         let (service, caller) = (self.session.service(), self.session.caller());
         for user in self.users(submitted)? {
-            service.delete_user(&caller, user).await?;
+            service.users.delete_user(&caller, user).await?;
         }
         Ok(None)
     }
@@ -49,7 +49,7 @@ impl IqRequest<'_> {
     pub(super) async fn disable_users(&self, submitted: Submitted<'_>) -> IqResult {
         let (service, caller) = (self.session.service(), self.session.caller());
         for user in self.users(submitted)? {
-            service.lock_user(&caller, user).await?;
+            service.auth.lock_user(&caller, user).await?;
         }
         Ok(None)
     }
@@ -57,7 +57,7 @@ impl IqRequest<'_> {
     pub(super) async fn enable_users(&self, submitted: Submitted<'_>) -> IqResult {
         let (service, caller) = (self.session.service(), self.session.caller());
         for user in self.users(submitted)? {
-            service.unlock_user(&caller, user).await?;
+            service.auth.unlock_user(&caller, user).await?;
         }
         Ok(None)
     }
@@ -69,9 +69,12 @@ impl IqRequest<'_> {
         for address in submitted.all("accountjids") {
             let jid = Jid::parse(&address).map_err(|_| StanzaCondition::JidMalformed)?;
             if jid.resource.is_some() {
-                service.kick_session(&caller, jid).await?;
+                service.sessions.kick_session(&caller, jid).await?;
             } else {
-                service.kick_user(&caller, self.user(&address)?).await?;
+                service
+                    .sessions
+                    .kick_user(&caller, self.user(&address)?)
+                    .await?;
             }
         }
         Ok(None)
@@ -88,7 +91,7 @@ impl IqRequest<'_> {
         };
         let (service, caller) = (self.session.service(), self.session.caller());
         let user = self.user(&jid)?;
-        service.update_user(&caller, user, account).await?;
+        service.users.update_user(&caller, user, account).await?;
         Ok(None)
     }
 
@@ -96,7 +99,7 @@ impl IqRequest<'_> {
         let text = submitted.all("announcement").join("\n");
         let (service, caller) = (self.session.service(), self.session.caller());
         let subject = submitted.first("subject");
-        service.announce(&caller, subject, &text).await?;
+        service.messages.announce(&caller, subject, &text).await?;
         Ok(None)
     }
 
@@ -121,7 +124,10 @@ impl IqRequest<'_> {
         }
         let (service, caller) = (self.session.service(), self.session.caller());
         let text = lines.join("\n");
-        service.set_greeting(&caller, greeting, text).await?;
+        service
+            .sessions
+            .set_greeting(&caller, greeting, text)
+            .await?;
         Ok(None)
     }
 
@@ -131,13 +137,13 @@ impl IqRequest<'_> {
         let (service, caller) = (self.session.service(), self.session.caller());
         let title = greetings::motd_subject(&service.local());
         let text = submitted.all("motd").join("\n");
-        service.announce(&caller, title, &text).await?;
+        service.messages.announce(&caller, title, &text).await?;
         Ok(None)
     }
 
     pub(super) async fn delete_greeting(&self, greeting: Greeting) -> IqResult {
         let (service, caller) = (self.session.service(), self.session.caller());
-        service.delete_greeting(&caller, greeting).await?;
+        service.sessions.delete_greeting(&caller, greeting).await?;
         Ok(None)
     }
 
@@ -158,7 +164,10 @@ impl IqRequest<'_> {
         let address = |jid: &String| Ok(self.session.account(&self.user(jid)?).to_string());
         let admins: Result<Vec<String>, StanzaError> = addresses.iter().map(address).collect();
         let (caller, admins) = (self.session.caller(), admins?.join(","));
-        service.set_property(&caller, ADMINS, admins).await?;
+        service
+            .properties
+            .set_property(&caller, ADMINS, admins)
+            .await?;
         Ok(None)
     }
 }

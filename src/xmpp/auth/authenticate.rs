@@ -101,8 +101,8 @@ impl Negotiation<'_> {
         let service = &self.server.service;
         let name = |header: &ClientHeader| header.from.as_ref()?.local_user(service.domain());
         let name = name(&header);
-        let hashes = service.scram_hashes(name.as_deref()).await;
-        let bindings = match service.channel_binding_enabled() {
+        let hashes = service.auth.scram_hashes(name.as_deref()).await;
+        let bindings = match service.auth.channel_binding_enabled() {
             true => std::mem::take(&mut self.bindings),
             false => Vec::new(),
         };
@@ -110,7 +110,7 @@ impl Negotiation<'_> {
         // Nodes before format 2 cannot apply the commands that SASL2 logins propose.
         let offer = match service.local().nodes.format() {
             ..2 => offer,
-            _ => offer.with_sasl2(name.is_some(), service.token_lifetime().is_some()),
+            _ => offer.with_sasl2(name.is_some(), service.devices.token_lifetime().is_some()),
         };
         let features = before_login(offer.mechanisms(), offer.bindings());
         let mut bind_features = vec![ns::CARBONS, ns::SM];
@@ -151,9 +151,11 @@ impl Negotiation<'_> {
                 name.clone_from(username);
                 Some(self.tokens(login, name, *device).await)
             }
-            SaslAction::Locked(user) => Some(login.locked(self.server.service.is_locked(user))),
+            SaslAction::Locked(user) => {
+                Some(login.locked(self.server.service.auth.is_locked(user)))
+            }
             SaslAction::Salt => Some(match ids::random_bytes() {
-                Ok(salt) => login.salt(salt, self.server.service.scram_iterations()),
+                Ok(salt) => login.salt(salt, self.server.service.auth.scram_iterations()),
                 Err(_) => login.unavailable(),
             }),
             SaslAction::Upgrade(upgrade) => {
@@ -164,6 +166,7 @@ impl Negotiation<'_> {
                 } = &**upgrade;
                 let service = &self.server.service;
                 service
+                    .auth
                     .add_scram_credential(user, weak, better.clone())
                     .await;
                 Some(login.upgraded())
@@ -176,7 +179,7 @@ impl Negotiation<'_> {
         if self.is_throttled(name) {
             return login.throttled();
         }
-        let credential = self.server.service.credential(name, hash).await;
+        let credential = self.server.service.auth.credential(name, hash).await;
         match (credential, ids::random_bytes()) {
             (Ok(credential), Ok(nonce)) => login.credential(credential, nonce),
             _ => login.unavailable(),
@@ -187,7 +190,7 @@ impl Negotiation<'_> {
         if self.is_throttled(name) {
             return login.throttled();
         }
-        match self.server.service.verify_user(name, password).await {
+        match self.server.service.auth.verify_user(name, password).await {
             Ok(Verdict::Accepted) => login.password(true),
             Ok(Verdict::Rejected) => login.password(false),
             Ok(Verdict::PasswordExpired) => login.password_expired(),
@@ -200,7 +203,7 @@ impl Negotiation<'_> {
         if self.is_throttled(name) {
             return login.throttled();
         }
-        match self.server.service.tokens(name, device).await {
+        match self.server.service.devices.tokens(name, device).await {
             Ok(tokens) => login.tokens(&tokens, Timestamp::now()),
             Err(_) => login.unavailable(),
         }
@@ -211,6 +214,7 @@ impl Negotiation<'_> {
         let wait = self
             .server
             .service
+            .login_throttle
             .login_retry_after(self.address, Some(name));
         let is_throttled = wait.is_some();
         if is_throttled {
@@ -243,7 +247,10 @@ impl Negotiation<'_> {
         LOGINS.count(condition);
         if condition == "not-authorized" {
             let service = &self.server.service;
-            service.login_failed(self.address, Some(name), VIA).await;
+            service
+                .login_throttle
+                .login_failed(self.address, Some(name), VIA)
+                .await;
         }
     }
 }

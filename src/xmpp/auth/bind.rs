@@ -88,7 +88,12 @@ pub async fn open(
         carbons: options.carbons,
         device: options.device,
     };
-    match server.service.open_session(jid.clone(), &connection).await {
+    match server
+        .service
+        .sessions
+        .open_session(jid.clone(), &connection)
+        .await
+    {
         Ok(serial) => {
             // Cannot fail: this is the only place that sets it.
             let _ = client.session.set((jid.clone(), serial));
@@ -101,7 +106,7 @@ pub async fn open(
         Err(error) => {
             if matches!(error, ServiceError::Unavailable(_)) {
                 let (service, stream) = (server.service.clone(), client.stream);
-                tokio::spawn(async move { service.abandon_session(jid, stream).await });
+                tokio::spawn(async move { service.sessions.abandon_session(jid, stream).await });
             }
             Err(error)
         }

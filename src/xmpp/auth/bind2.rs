@@ -92,9 +92,9 @@ impl Negotiation<'_> {
         let bare = BareJid::new(Some(&user), service.domain());
         let jid = Jid::new(bare, Some(resource));
         // A device that binds a new session has abandoned its earlier one.
-        let earlier = own.and_then(|id| service.session_of_device(&user, id));
+        let earlier = own.and_then(|id| service.devices.session_of_device(&user, id));
         if let Some(earlier) = earlier.filter(|earlier| earlier.jid != jid) {
-            service.replace_session(&earlier).await;
+            service.sessions.replace_session(&earlier).await;
         }
         let options = SessionOptions {
             carbons: bind.carbons,
@@ -174,8 +174,12 @@ impl Negotiation<'_> {
     fn new_token(&self, user: &Localpart, request: &mut InlineRequest) -> Option<KnownToken> {
         let login = request.device.as_mut()?;
         let service = &self.server.service;
-        let token =
-            service.new_token(user, login.id, request.token, request.used_token.as_ref())?;
+        let token = service.devices.new_token(
+            user,
+            login.id,
+            request.token,
+            request.used_token.as_ref(),
+        )?;
         login.issued = Some(token.0);
         Some(token)
     }
@@ -189,7 +193,10 @@ impl Negotiation<'_> {
         match device {
             Some(login) => {
                 let service = &self.server.service;
-                service.record_device_login(user, login, session).await
+                service
+                    .devices
+                    .record_device_login(user, login, session)
+                    .await
             }
             None => Ok(()),
         }

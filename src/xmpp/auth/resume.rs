@@ -72,13 +72,13 @@ impl Negotiation<'_> {
         let Some(session) = sessions.find(|session| session.serial == serial) else {
             return;
         };
-        service.replace_session(session).await;
+        service.sessions.replace_session(session).await;
         let last = Activity {
             jid: session.jid.clone(),
             serial,
             active: session.active,
             confirmed: 0,
         };
-        service.close_session(last, false).await;
+        service.sessions.close_session(last, false).await;
     }
 }

@@ -27,7 +27,7 @@ impl IqRequest<'_> {
             return Err(StanzaCondition::BadRequest.into());
         }
         let (session, service) = (self.session, self.session.service());
-        service.block(session.user.clone(), jids).await?;
+        service.privacy.block(session.user.clone(), jids).await?;
         Ok(None)
     }
 
@@ -35,7 +35,7 @@ impl IqRequest<'_> {
     pub async fn unblock(&self) -> IqResult {
         let jids = self.requested_jids()?;
         let (session, service) = (self.session, self.session.service());
-        service.unblock(session.user.clone(), jids).await?;
+        service.privacy.unblock(session.user.clone(), jids).await?;
         Ok(None)
     }
 

@@ -313,10 +313,13 @@ impl Session {
         drop(self.client);
         let service = &self.server.service;
         match ended {
-            None => service.close_session(last, is_replaced).await,
+            None => service.sessions.close_session(last, is_replaced).await,
             Some(ended) => {
                 let messages = ended.deliveries.confirmed(last.confirmed);
-                service.record_acknowledged(self.user, messages).await;
+                service
+                    .sessions
+                    .record_acknowledged(self.user, messages)
+                    .await;
             }
         }
     }

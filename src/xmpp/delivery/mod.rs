@@ -54,7 +54,7 @@ impl Server {
         let is_match = match client.session.get() {
             Some((_, serial)) => *serial == session.serial,
             // The client is still binding, so the stream id and the node identify it.
-            None => session.node == self.service.deps.node,
+            None => session.node == self.service.own_node(),
         };
         (is_match && client.is_local.load(Ordering::Relaxed)).then_some(client)
     }

@@ -39,7 +39,7 @@ pub struct DirectedSender {
 
 /// Receives stanzas from other nodes until this node stops.
 pub async fn receive(server: Arc<Server>) {
-    while let Some(delivery) = server.service.receive_from_nodes().await {
+    while let Some(delivery) = server.service.messages.receive_from_nodes().await {
         // This node has applied what the sender had applied. Those events must reach its clients
         // first.
         server.wait_until_dispatched().await;
@@ -73,7 +73,7 @@ impl Server {
     ) {
         let mut remote = BTreeMap::<Uuid, Vec<u64>>::new();
         for session in sessions {
-            if session.node == self.service.deps.node {
+            if session.node == self.service.own_node() {
                 if !self.enqueue_or_forward(session.stream, outgoing, directed) {
                     self.bounce(&outgoing.stanza);
                 }
@@ -144,7 +144,7 @@ impl Server {
             directed: directed.cloned(),
         };
         let content = postcard::to_allocvec(&routed).map(Bytes::from);
-        let sent = content.map(|content| self.service.send_to_node(node, content));
+        let sent = content.map(|content| self.service.messages.send_to_node(node, content));
         if !matches!(sent, Ok(Ok(()))) {
             self.bounce(&outgoing.stanza);
         }

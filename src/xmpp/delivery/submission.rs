@@ -72,7 +72,8 @@ impl Submission {
             let first = first.number;
             let messages = std::mem::take(&mut self.queued);
             self.bytes = 0;
-            let proposal = Arc::clone(service).send_messages(jid.clone(), serial, messages);
+            let proposal =
+                Arc::clone(&service.messages).send_messages(jid.clone(), serial, messages);
             self.in_flight = Some((first, Box::pin(proposal)));
         }
         let Some((_, proposal)) = &mut self.in_flight else {

@@ -12,9 +12,8 @@ mod server;
 use std::sync::Arc;
 
 use hearth_base::jid::{BareJid, Domain};
-use hearth_service::auth::credentials::is_admin;
+use hearth_service::profiles::vcard4;
 use hearth_service::pubsub::access::{is_pep_enabled, service};
-use hearth_service::pubsub::vcard4;
 use hearth_service::rosters::visibility::{is_blocked, is_granted};
 use hearth_service::search::user_search_service;
 use hearth_state::State;
@@ -196,6 +195,10 @@ impl IqRequest<'_> {
     }
 
     pub fn is_by_admin(&self) -> bool {
-        is_admin(&self.session.service().local(), &self.session.jid.bare)
+        self.session
+            .service()
+            .local()
+            .properties
+            .is_admin(&self.session.jid.bare)
     }
 }

@@ -60,7 +60,7 @@ impl Session {
         let MessageOutcome::Logged(message) = &outcome else {
             return outcome;
         };
-        let Err(error) = self.service().check_message(&self.jid, message) else {
+        let Err(error) = self.service().messages.check_message(&self.jid, message) else {
             return outcome;
         };
         let (from, to) = (self.jid.to_string(), message.to.to_string());

@@ -189,6 +189,7 @@ async fn change(
     let (jid, serial) = (session.jid.clone(), session.serial);
     let service = session.service();
     Ok(service
+        .rooms
         .moderate_room(at.clone(), jid, serial, changes)
         .await?)
 }

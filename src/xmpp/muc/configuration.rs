@@ -252,6 +252,7 @@ pub async fn set(session: &Session, to: &Jid, query: &Element) -> Result<(), Sta
         let password = destroy.child("password", ns::MUC_OWNER);
         let next = (alternative, password.map(|one| Password::new(one.text())));
         return Ok(service
+            .rooms
             .destroy_room_as_owner(address, by, reason, next)
             .await?);
     }
@@ -266,6 +267,7 @@ pub async fn set(session: &Session, to: &Jid, query: &Element) -> Result<(), Sta
         (Some("cancel"), _) if room.is_locked => {
             let next = (None, None);
             Ok(service
+                .rooms
                 .destroy_room_as_owner(address, by, None, next)
                 .await?)
         }
@@ -275,13 +277,17 @@ pub async fn set(session: &Session, to: &Jid, query: &Element) -> Result<(), Sta
             let changes = appointments::changes(room, form)?;
             // Apply the settings first: the affiliation changes may remove the caller's ownership.
             service
+                .rooms
                 .configure_room(address.clone(), by, settings)
                 .await?;
             if changes.is_empty() {
                 return Ok(());
             }
             let (jid, serial) = (session.jid.clone(), session.serial);
-            Ok(service.moderate_room(address, jid, serial, changes).await?)
+            Ok(service
+                .rooms
+                .moderate_room(address, jid, serial, changes)
+                .await?)
         }
         _ => Err(StanzaCondition::BadRequest.into()),
     }

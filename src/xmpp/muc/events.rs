@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use hearth_base::jid::{BareJid, Jid, Resource};
+use hearth_service::rooms::occupant_id_secret;
 use hearth_state::affiliations::Affiliation;
 use hearth_state::rooms::{
     Address, Cause, GroupchatMessage, HistoryRequest, LeaveReason, Occupant, Room, RoomEvent,
@@ -135,7 +136,7 @@ impl Server {
 
     /// Whether the occupant's client is connected to this node.
     fn is_local_occupant(&self, occupant: &Occupant) -> bool {
-        occupant.node == self.service.deps.node
+        occupant.node == self.service.own_node()
     }
 
     fn push(&self, occupant: &Occupant, outgoing: Outgoing) {
@@ -165,7 +166,7 @@ impl Server {
         occupant: &Occupant,
         appearance: &PresenceDetails,
     ) {
-        let secret = self.service.room_secret(at.state);
+        let secret = occupant_id_secret(at.state);
         let id = occupant_id(&secret, &at.address.jid(), &occupant.session.bare);
         let presence = Presence {
             address: at.address,
@@ -214,9 +215,9 @@ impl Server {
         is_transient: bool,
     ) {
         let from = Jid::new(at.address.jid(), Some(message.nick.clone()));
-        let secret = self.service.room_secret(at.state);
+        let secret = occupant_id_secret(at.state);
         let id = occupant_id(&secret, &from.bare, &message.from.bare);
-        let in_archive = self.service.archive_ids(at.state).of(message.id);
+        let in_archive = self.service.archive.archive_ids(at.state).of(message.id);
         // Moderators need a stanza id for every message with a body, even one that is not archived.
         let in_archive = (!is_transient || !message.body.is_empty()).then_some(in_archive);
         let text = room_message(&from, stanza, in_archive, &[id_element(&id)]);
@@ -227,7 +228,7 @@ impl Server {
     }
 
     fn broadcast_moderation(&self, at: &RoomEventContext, notice: u64, stanza: &str) {
-        let id = self.service.archive_ids(at.state).of(notice);
+        let id = self.service.archive.archive_ids(at.state).of(notice);
         let text = room_message(&at.address.jid().into(), stanza, Some(id), &[]);
         let outgoing = Outgoing::to_client(Arc::new(text));
         for one in at.room.iter().filter(|one| self.is_local_occupant(one)) {
@@ -299,7 +300,7 @@ impl Server {
     fn presences(&self, at: &RoomEventContext, own: &Arc<Occupant>, is_renamed: bool) -> List {
         let (address, room, own) = (at.address.clone(), Arc::clone(at.room), Arc::clone(own));
         let (jid, sees_jid) = (address.jid(), sees_jids(&room, &own));
-        let secret = self.service.room_secret(at.state);
+        let secret = occupant_id_secret(at.state);
         let others: Vec<_> = room
             .iter()
             .filter(|one| one.serial != own.serial && is_broadcast(&room, one))

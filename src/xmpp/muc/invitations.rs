@@ -42,6 +42,7 @@ pub async fn send(session: &Session, to: &Jid, stanza: &Element) -> Result<(), S
     let by = (session.jid.clone(), session.serial);
     Ok(session
         .service()
+        .rooms
         .invite_to_room(address, names, reasons, by)
         .await?)
 }

@@ -23,6 +23,7 @@ use std::sync::Arc;
 
 pub use events::RoomEventContext;
 use hearth_base::jid::{BareJid, Jid, Resource};
+use hearth_service::rooms::occupant_id_secret;
 use hearth_state::blocks::StanzaKind;
 use hearth_state::rooms::{Address, Occupant, Room};
 use hearth_state::{State, sessions};
@@ -77,7 +78,7 @@ impl Session {
     /// A user's `<occupant-id/>` in a room (XEP-0421).
     pub fn occupant_id(&self, room: &BareJid, user: &BareJid) -> Element {
         let service = self.service();
-        let secret = service.room_secret(&service.local());
+        let secret = occupant_id_secret(&service.local());
         id_element(&occupant_id(&secret, room, user))
     }
 

@@ -119,7 +119,10 @@ pub async fn change(session: &Session, to: &Jid, query: &Element) -> Result<(), 
     }
     let (jid, serial) = (session.jid.clone(), session.serial);
     let service = session.service();
-    Ok(service.moderate_room(address, jid, serial, changes).await?)
+    Ok(service
+        .rooms
+        .moderate_room(address, jid, serial, changes)
+        .await?)
 }
 
 /// The nickname reservation in an affiliation item, if any. An empty nickname removes the

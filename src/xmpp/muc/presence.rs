@@ -42,7 +42,7 @@ pub async fn set(session: &Session, to: &Jid, stanza: &Element) -> Result<(), St
                 history: x.map(history).transpose()?.unwrap_or_default(),
                 is_update: x.is_none(),
             };
-            match service.enter_room(address(to)?, entrant).await {
+            match service.rooms.enter_room(address(to)?, entrant).await {
                 Err(ServiceError::Refused(Refusal::NotAnOccupant)) => {
                     session.client.outbox.push(not_an_occupant(to).into());
                     Ok(())
@@ -52,6 +52,7 @@ pub async fn set(session: &Session, to: &Jid, stanza: &Element) -> Result<(), St
         }
         Some("unavailable") => match address(to) {
             Ok(address) => Ok(service
+                .rooms
                 .leave_room(address, serial, children(stanza))
                 .await?),
             Err(_) => Ok(()),
@@ -66,7 +67,10 @@ pub async fn leave_all(session: &Session, stanza: &Element) -> Result<(), Stanza
     let (service, serial) = (session.service(), session.serial);
     let rooms: Vec<_> = service.local().rooms.entered_by(&serial).cloned().collect();
     for room in rooms {
-        service.leave_room(room, serial, children(stanza)).await?;
+        service
+            .rooms
+            .leave_room(room, serial, children(stanza))
+            .await?;
     }
     Ok(())
 }

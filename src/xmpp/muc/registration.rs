@@ -72,7 +72,11 @@ pub async fn set(session: &Session, to: &Jid, query: &Element) -> Result<(), Sta
         nick,
         approval_request: question.unwrap_or_default(),
     };
-    Ok(session.service().register_with_room(registration).await?)
+    Ok(session
+        .service()
+        .rooms
+        .register_with_room(registration)
+        .await?)
 }
 
 fn requested_nick(query: &Element) -> Result<Resource, StanzaError> {

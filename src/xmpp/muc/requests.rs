@@ -4,8 +4,9 @@ use std::sync::Arc;
 
 use hearth_base::jid::{BareJid, Jid};
 use hearth_service::archive::Owner;
-use hearth_service::pubsub::has_vcards;
+use hearth_service::profiles::has_vcards;
 use hearth_service::rooms::affiliation;
+use hearth_service::rooms::occupant_id_secret;
 use hearth_service::search::is_room_search_enabled;
 use hearth_state::State;
 use hearth_state::affiliations::Affiliation;
@@ -166,14 +167,14 @@ async fn to_occupant(session: &Session, to: &Jid, stanza: &Element, is_request: 
         true => {
             let others = session.recipient_occupants(&state, room, &own, to, StanzaKind::Iq)?;
             let first = others.into_iter().next();
-            let marked = id_prefix(session, &state, &own, &session.jid) + id;
+            let marked = id_prefix(&state, &own, &session.jid) + id;
             let shares = room
                 .with_nick(own.resource.as_deref().unwrap_or_default())
                 .count()
                 > 1;
             (first, if shares { marked } else { id.to_owned() })
         }
-        false => find_requester(session, &state, room, to, id),
+        false => find_requester(&state, room, to, id),
     };
     let occupant = occupant.ok_or(StanzaCondition::ItemNotFound)?;
     if is_request && payload.is_some_and(|one| one.is("vCard", ns::VCARD)) {
@@ -197,14 +198,13 @@ async fn to_occupant(session: &Session, to: &Jid, stanza: &Element, is_request: 
 
 /// The prefix of a forwarded IQ's id when several clients share a nickname. It identifies the
 /// requesting client without revealing its JID.
-fn id_prefix(session: &Session, state: &State, room: &Jid, client: &Jid) -> String {
-    let secret = session.service().room_secret(state);
+fn id_prefix(state: &State, room: &Jid, client: &Jid) -> String {
+    let secret = occupant_id_secret(state);
     occupant_id(&secret, &room.bare, &client.to_string()) + "-"
 }
 
 /// The client that an IQ response is for, and the original id of its request.
 fn find_requester(
-    session: &Session,
     state: &State,
     room: &Room,
     to: &Jid,
@@ -213,7 +213,7 @@ fn find_requester(
     let nick = to.resource.as_deref().unwrap_or_default();
     let mut clients = room.with_nick(nick);
     let own_id = |one: &Arc<Occupant>| {
-        let id = id.strip_prefix(&id_prefix(session, state, to, &one.session))?;
+        let id = id.strip_prefix(&id_prefix(state, to, &one.session))?;
         Some((Some(Arc::clone(one)), id.to_owned()))
     };
     let marked = clients.find_map(own_id);

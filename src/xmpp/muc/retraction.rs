@@ -90,7 +90,9 @@ pub async fn moderate(session: &Session, to: &Jid, payload: &Element) -> Result<
         markers: moderation.markers(),
     };
     let notice = StanzaText::new(moderation.notice(&stanza_id));
-    let moderated = service.moderate_message(request, stanza_id, notice.as_str().into());
+    let moderated = service
+        .messages
+        .moderate_message(request, stanza_id, notice.as_str().into());
     Ok(Box::pin(moderated).await?)
 }
 

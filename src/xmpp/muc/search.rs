@@ -60,7 +60,7 @@ pub async fn handle_iq(session: &Session, to: &Jid, request: &Element) -> IqResu
     let (query, wanted) = (parse_form(form)?, RsmRequest::of(request)?);
     let service = to.domain().to_owned();
     let search = move |state: &State| query.page(state, &service, &wanted);
-    let found = session.service().run_search(search).await;
+    let found = session.service().search.run_search(search).await;
     found
         .map_err(|error| with_retry_after(error.into()))?
         .map(Some)

@@ -1,7 +1,7 @@
 //! Room vCards, which hold the room's avatar (XEP-0486).
 
 use hearth_base::jid::Jid;
-use hearth_service::pubsub::room_avatar_hashes;
+use hearth_service::profiles::room_avatar_hashes;
 use hearth_state::State;
 use hearth_state::rooms::Address;
 use hearth_xml::Element;
@@ -17,7 +17,12 @@ pub async fn get(session: &Session, state: &State, to: &Jid) -> IqResult {
     let address = address(to)?;
     let room = state.rooms.get(&address.service, &address.room);
     room.ok_or(StanzaCondition::ItemNotFound)?;
-    let Some(stored) = session.service().room_vcard(state, &address).await? else {
+    let Some(stored) = session
+        .service()
+        .profiles
+        .room_vcard(state, &address)
+        .await?
+    else {
         return Ok(Some(Element::new("vCard", ns::VCARD)));
     };
     let vcard = Element::stored(&stored).map_err(|_| StanzaCondition::InternalServerError)?;
@@ -29,7 +34,10 @@ pub async fn set(session: &Session, to: &Jid, vcard: &Element) -> Result<(), Sta
     let is_empty = vcard.children().next().is_none();
     let text = (!is_empty).then(|| vcard.to_string());
     let (service, by) = (session.service(), session.jid.bare.clone());
-    Ok(service.set_room_vcard(address(to)?, by, text).await?)
+    Ok(service
+        .profiles
+        .set_room_vcard(address(to)?, by, text)
+        .await?)
 }
 
 /// The avatar hash (SHA-1) field of the room's disco#info form.

@@ -53,7 +53,9 @@ async fn set(session: &Session, stanza: &Element) -> Result<(), StanzaError> {
     let was_available = old.is_some_and(|old| old.presence.available);
     let is_initial = presence.available && !was_available;
     let is_unavailable = !presence.available;
-    let set = service.set_presence(jid.clone(), session.serial, presence);
+    let set = service
+        .sessions
+        .set_presence(jid.clone(), session.serial, presence);
     set.await?;
     if is_unavailable {
         muc::leave_all(session, stanza).await?;

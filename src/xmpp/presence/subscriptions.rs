@@ -65,6 +65,8 @@ pub async fn send(
     }
     blocking::check_recipient(session, &to)?;
     let children: Option<Arc<str>> = serialize_children(stanza.children());
-    let change = service.change_subscription(own.clone(), to.bare, kind, children);
+    let change = service
+        .rosters
+        .change_subscription(own.clone(), to.bare, kind, children);
     Ok(change.await?)
 }

@@ -2,7 +2,7 @@
 
 use std::sync::atomic::Ordering;
 
-use hearth_service::pubsub::BookmarkReader;
+use hearth_service::profiles::BookmarkReader;
 use hearth_state::State;
 use hearth_state::pubsub::{AccessModel, Fault, Host, Setting};
 use hearth_xml::ns;
@@ -28,7 +28,11 @@ impl Session {
     /// The current list. Records that the client has seen it, which allows the client to remove its
     /// entries.
     pub async fn bookmark_list(&self, state: &State) -> Result<Element, StanzaError> {
-        let list = self.service().bookmark_list(state, &self.user).await?;
+        let list = self
+            .service()
+            .profiles
+            .bookmark_list(state, &self.user)
+            .await?;
         let seen = &self.client.seen_bookmarks;
         seen.store(state.pubsub.payloads().end, Ordering::Relaxed);
         let list = Element::parse(list.as_bytes(), &Limits::stored(&list));
@@ -42,7 +46,10 @@ impl Session {
             seen: seen.checked_sub(1),
         };
         let service = self.service();
-        Ok(service.set_bookmark_list(&self.user, list, reader).await?)
+        Ok(service
+            .profiles
+            .set_bookmark_list(&self.user, list, reader)
+            .await?)
     }
 }
 

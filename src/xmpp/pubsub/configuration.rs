@@ -1,7 +1,7 @@
 //! Creating, configuring, purging and deleting nodes (XEP-0060 §8.1 to §8.5).
 
+use hearth_service::profiles::vcard4::DEFAULT_ACCESS;
 use hearth_service::pubsub::access::may_create;
-use hearth_service::pubsub::vcard4::DEFAULT_ACCESS;
 use hearth_state::pubsub::{Address, Command, Config, Configuration, Creation, Host, OwnerRequest};
 use hearth_xml::Element;
 use hearth_xml::forms::Submitted;
@@ -34,9 +34,12 @@ impl NodeRequest<'_> {
             address: Address::new(self.host.clone(), &name),
             by: self.session.actor(),
             settings: defaults.chain(settings.unwrap_or_default()).collect(),
-            limits: service.pubsub_limits(&self.host),
+            limits: service.pubsub.pubsub_limits(&self.host),
         };
-        service.change_pubsub(Command::Create(creation)).await?;
+        service
+            .pubsub
+            .change_pubsub(Command::Create(creation))
+            .await?;
         self.result(Element::new("create", ns::PUBSUB).with_attr("node", name))
     }
 
@@ -71,7 +74,7 @@ impl NodeRequest<'_> {
             settings,
         };
         let command = Command::Configure(configuration);
-        self.session.service().change_pubsub(command).await?;
+        self.session.service().pubsub.change_pubsub(command).await?;
         Ok(None)
     }
 
@@ -87,7 +90,7 @@ impl NodeRequest<'_> {
             "purge" => Command::Purge(order),
             _ => Command::Delete(order),
         };
-        self.session.service().change_pubsub(command).await?;
+        self.session.service().pubsub.change_pubsub(command).await?;
         Ok(None)
     }
 }

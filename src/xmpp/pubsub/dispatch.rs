@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use hearth_base::jid::{BareJid, Jid};
+use hearth_service::profiles::vcard4;
 use hearth_service::pubsub::access::admit;
-use hearth_service::pubsub::vcard4;
 use hearth_service::rosters::visibility::{is_granted, watchers};
 use hearth_state::blocks::StanzaKind;
 use hearth_state::pubsub::config::BOOKMARKS;
@@ -266,7 +266,7 @@ impl Server {
 
     /// Unregisters a client that has become unavailable.
     pub fn unregister_interest(&self, session: &Session) {
-        if session.node == self.service.deps.node {
+        if session.node == self.service.own_node() {
             let mut table = self.interests.lock();
             table.remove(&session.jid.bare, session.stream);
         }

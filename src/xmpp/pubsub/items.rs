@@ -33,10 +33,13 @@ impl NodeRequest<'_> {
             by: self.session.actor(),
             item,
             options,
-            limits: service.pubsub_limits(&self.host),
+            limits: service.pubsub.pubsub_limits(&self.host),
             address,
         };
-        service.change_pubsub(Command::Publish(publication)).await?;
+        service
+            .pubsub
+            .change_pubsub(Command::Publish(publication))
+            .await?;
         self.published(id)
     }
 
@@ -81,7 +84,10 @@ impl NodeRequest<'_> {
             address,
         };
         let service = self.session.service();
-        service.change_pubsub(Command::Retract(retraction)).await?;
+        service
+            .pubsub
+            .change_pubsub(Command::Retract(retraction))
+            .await?;
         Ok(None)
     }
 
@@ -89,7 +95,10 @@ impl NodeRequest<'_> {
         let (service, address) = (self.session.service(), self.address()?);
         let node = &readable_node(self.session, &self.state, &address)?;
         let (items, set) = self.page(node)?;
-        let read = service.shown_items(&self.state, &address, items).await?;
+        let read = service
+            .profiles
+            .shown_items(&self.state, &address, items)
+            .await?;
         let items = read.iter();
         let items = items.map(|(item, payload)| write(ns::PUBSUB, node, item, payload));
         let items = Element::new("items", ns::PUBSUB)

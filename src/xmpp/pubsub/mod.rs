@@ -22,8 +22,8 @@ use std::sync::Arc;
 pub use disco::{FEATURES, PEP_FEATURES, items, node_info};
 use hearth_base::ids;
 use hearth_base::jid::Jid;
+use hearth_service::profiles::vcard4::shown_node;
 use hearth_service::pubsub::access::{admit, is_administrator, service};
-use hearth_service::pubsub::vcard4::shown_node;
 use hearth_state::State;
 use hearth_state::pubsub::config::{AVATAR_DATA, AVATAR_METADATA, BOOKMARKS};
 use hearth_state::pubsub::{Actor, Address, Affiliation, Fault, Host, Node};
@@ -130,7 +130,7 @@ pub async fn handle_iq(session: &Session, host: Host, payload: &Element, is_set:
     if let (Host::Account(name), Some(BOOKMARKS | AVATAR_DATA | AVATAR_METADATA)) =
         (&host, operation.attr("node"))
     {
-        session.service().migrate_to_pep(name).await?;
+        session.service().profiles.migrate_to_pep(name).await?;
     }
     let mut request = NodeRequest {
         session,

@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use hearth_base::jid::{BareJid, Domain, Jid, Localpart};
 use hearth_service::Service;
+use hearth_service::profiles::vcard4;
 use hearth_service::pubsub::access::admit;
-use hearth_service::pubsub::vcard4;
 use hearth_service::rosters::visibility::is_granted;
 use hearth_state::State;
 use hearth_state::blocks::StanzaKind;
@@ -107,7 +107,10 @@ impl Session {
         {
             return Ok(None);
         }
-        let read = service.shown_items(&state, address, vec![Arc::clone(&notification.item)]);
+        let read =
+            service
+                .profiles
+                .shown_items(&state, address, vec![Arc::clone(&notification.item)]);
         let read = read.await.map_err(read_failed)?;
         let from = notification.address.host.jid(service.domain());
         let from = from.filter(|from| {

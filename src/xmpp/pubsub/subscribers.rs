@@ -90,11 +90,11 @@ pub async fn handle_authorization(
     let changes = SubscriptionChanges {
         by: Some(session.actor()),
         changes: vec![(jid, subscription)],
-        limits: service.pubsub_limits(&address.host),
+        limits: service.pubsub.pubsub_limits(&address.host),
         address,
     };
     let command = Command::SetSubscriptions(changes);
-    service.change_pubsub(command).await?;
+    service.pubsub.change_pubsub(command).await?;
     Ok(true)
 }
 
@@ -127,10 +127,13 @@ impl NodeRequest<'_> {
                 requester,
             ),
             approval_request: authorization_request.as_str().into(),
-            limits: service.pubsub_limits(&address.host),
+            limits: service.pubsub.pubsub_limits(&address.host),
             address: address.clone(),
         };
-        service.change_pubsub(Command::Subscribe(request)).await?;
+        service
+            .pubsub
+            .change_pubsub(Command::Subscribe(request))
+            .await?;
         let state = service.local();
         let node = state.pubsub.get(&address).ok_or(Fault::NoNode)?;
         let how = node.subscription(&jid);
@@ -145,7 +148,7 @@ impl NodeRequest<'_> {
         };
         self.check_visible(&request.address)?;
         let command = Command::Unsubscribe(request);
-        self.session.service().change_pubsub(command).await?;
+        self.session.service().pubsub.change_pubsub(command).await?;
         Ok(None)
     }
 
@@ -225,11 +228,11 @@ impl NodeRequest<'_> {
         let changes = SubscriptionChanges {
             by: self.owner(),
             changes: changes?,
-            limits: service.pubsub_limits(&address.host),
+            limits: service.pubsub.pubsub_limits(&address.host),
             address,
         };
         let command = Command::SetSubscriptions(changes);
-        service.change_pubsub(command).await?;
+        service.pubsub.change_pubsub(command).await?;
         Ok(None)
     }
 
@@ -268,7 +271,7 @@ impl NodeRequest<'_> {
             by: self.owner(),
             changes,
         });
-        let reply = self.session.service().change_pubsub(command).await?;
+        let reply = self.session.service().pubsub.change_pubsub(command).await?;
         let Reply::Each(refusals) = reply else {
             return Ok(None);
         };

@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use hearth_base::jid::Localpart;
 use hearth_service::ServiceError;
-use hearth_service::pubsub::vcard4::{self, ITEM_ID, NODE};
-use hearth_service::users::vcards::USER_VCARD_MAX;
+use hearth_service::profiles::user_vcards::USER_VCARD_MAX;
+use hearth_service::profiles::vcard4::{self, ITEM_ID, NODE};
 use hearth_state::pubsub::{Address, Fault, Host, NewItem, NodeChange, NodeEvent, Setting};
 use hearth_state::{Event, State};
 use hearth_xml::Element;
@@ -27,7 +27,7 @@ pub async fn handle_iq(session: &Session, host: Host, vcard: &Element, is_set: b
     let user = vcard4::owner(&state, &address).ok_or(StanzaCondition::ServiceUnavailable)?;
     if !is_set {
         readable_node(session, &state, &address)?;
-        let profile = session.service().vcard4(&state, user).await?;
+        let profile = session.service().profiles.vcard4(&state, user).await?;
         return Ok(Some(profile.ok_or(Fault::NoNode)?));
     }
     let item = NewItem {
@@ -48,7 +48,10 @@ async fn publish(
         return Err(Fault::NotPublisher.into());
     }
     let (service, caller) = (session.service(), session.caller());
-    let published = service.publish_vcard4(&caller, (owner, session.actor()), item, options);
+    let published =
+        service
+            .profiles
+            .publish_vcard4(&caller, (owner, session.actor()), item, options);
     published.await.map_err(|error| match error {
         ServiceError::TooLarge => StanzaError::new(StanzaCondition::PolicyViolation)
             .with_text(format!("the vCard exceeds {} KiB", USER_VCARD_MAX / 1024)),
@@ -90,7 +93,7 @@ impl NodeRequest<'_> {
             _ => is_own,
         };
         if needs_node && self.state.pubsub.get(&address).is_none() {
-            service.create_vcard4_node(owner).await?;
+            service.profiles.create_vcard4_node(owner).await?;
             self.state = service.local();
         }
         let is_named = |id: &str| {
@@ -112,7 +115,7 @@ impl NodeRequest<'_> {
             return Err(Fault::NotPrivileged.into());
         }
         let caller = self.session.caller();
-        service.clear_shared_fields(&caller, owner).await?;
+        service.profiles.clear_shared_fields(&caller, owner).await?;
         Ok(action == "retract" && retracted.is_some_and(|item| item.number == 0))
     }
 }

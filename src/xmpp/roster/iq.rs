@@ -48,12 +48,14 @@ impl IqRequest<'_> {
         let contact = BareJid::parse(jid).map_err(|_| StanzaCondition::JidMalformed)?;
         let (service, owner) = (self.session.service(), self.session.jid.bare.clone());
         if item.attr("subscription") == Some("remove") {
-            service.drop_contact(owner, contact).await?;
+            service.rosters.drop_contact(owner, contact).await?;
             return Ok(None);
         }
         let nickname = item.attr("name").map(str::to_owned);
         let groups = groups(item)?;
-        let set = service.set_contact(owner, contact, nickname, groups);
+        let set = service
+            .rosters
+            .set_contact(owner, contact, nickname, groups);
         set.await?;
         Ok(None)
     }

@@ -66,7 +66,11 @@ fn reload_certificate(server: &Server) -> RunResult {
 /// The cluster is unavailable.
 pub async fn report_activity(server: &Server, activity: Vec<Activity>) -> Result<(), ServiceError> {
     for batch in activity.chunks(ACTIVITY_BATCH_SIZE) {
-        server.service.touch_sessions(batch.to_vec()).await?;
+        server
+            .service
+            .sessions
+            .touch_sessions(batch.to_vec())
+            .await?;
     }
     Ok(())
 }

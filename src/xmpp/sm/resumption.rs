@@ -99,7 +99,7 @@ impl Session {
         // A session that has moved here from another node is already detached.
         let state = service.local();
         let session = state.sessions.get(&self.jid)?;
-        if session.node != service.deps.node {
+        if session.node != service.own_node() {
             return Some(time); // it is moving to another node
         }
         let Some(since) = session.detached else {
@@ -112,9 +112,11 @@ impl Session {
                     active: session.active,
                     confirmed,
                 };
-                service.touch_sessions(vec![activity]).await.ok()?;
+                service.sessions.touch_sessions(vec![activity]).await.ok()?;
             }
-            let detach = service.detach_session(self.jid.clone(), self.serial);
+            let detach = service
+                .sessions
+                .detach_session(self.jid.clone(), self.serial);
             return detach.await.is_ok().then_some(time);
         };
         let detached_for = Timestamp::now().millis().saturating_sub(since.millis());
@@ -149,9 +151,12 @@ impl Session {
         // A resumed client is active until it says otherwise (XEP-0352 §5.2).
         progress.set_active();
         let (address, is_secure) = (connection.address, connection.is_secure);
-        let resume =
-            self.service()
-                .resume_session(self.jid.clone(), self.serial, address, is_secure);
+        let resume = self.service().sessions.resume_session(
+            self.jid.clone(),
+            self.serial,
+            address,
+            is_secure,
+        );
         let resumed = resume.await;
         resumed.map_err(|_| StreamCondition::ResourceConstraint.into())
     }

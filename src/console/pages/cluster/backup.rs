@@ -39,8 +39,8 @@ pub async fn download(call: &Call) -> HttpResponse {
         return error_page(fault.status, &fault.text);
     }
     download_response(match call.form.get("what") {
-        "export" => call.service().export_all(&call.caller()).await,
-        _ => call.service().backup(&call.caller(), false).await,
+        "export" => call.service().export.export_all(&call.caller()).await,
+        _ => call.service().backup.backup(&call.caller(), false).await,
     })
 }
 
@@ -50,7 +50,12 @@ pub async fn export_user(call: &Call) -> HttpResponse {
         return error_page(fault.status, &fault.text);
     }
     match Localpart::parse(call.form.get("name")) {
-        Ok(name) => download_response(call.service().export_user(&call.caller(), name).await),
+        Ok(name) => download_response(
+            call.service()
+                .export
+                .export_user(&call.caller(), name)
+                .await,
+        ),
         Err(_) => error_page(StatusCode::NOT_FOUND, "There is no such user."),
     }
 }

@@ -12,7 +12,7 @@ use crate::ui::format::number;
 
 /// The headline, and below it every finding with a link to the page that helps with it.
 pub fn health(call: &Call, overview: &Overview) -> Markup {
-    let verdict = call.service().verdict(overview);
+    let verdict = call.service().cluster.verdict(overview);
     html! {
         (call.block("verdict", html! {
             h1.state {

@@ -156,7 +156,7 @@ pub async fn act(call: &Call) -> Result<FormOutcome> {
         };
         return Ok(question.render(call));
     }
-    call.service().stop_job(&call.caller(), job).await?;
+    call.service().jobs.stop_job(&call.caller(), job).await?;
     let text = match is_over {
         true => format!("The job {name} was deleted."),
         false => format!("The job {name} was stopped."),

@@ -21,7 +21,7 @@ pub async fn show(call: &Call) -> Result<PageContent> {
     if call.query.get("do") == "remove" && call.may_send("node", "remove") {
         return Ok(confirm_removal(call, member));
     }
-    let warnings = call.service().node_warnings(member.id).await;
+    let warnings = call.service().cluster.node_warnings(member.id).await;
     let main = html! {
         h1 { (display_name(member)) " " small { (call.value("state", state(&overview, member))) } }
         (call.block("figures", details(call, member)))
@@ -157,15 +157,15 @@ pub async fn act(call: &Call) -> Result<FormOutcome> {
     let node_name = node_name.ok_or_else(|| PageError::not_found("node", &id.to_string()))?;
     let done = match call.form.get("do") {
         "lead" => {
-            service.transfer_leadership(&caller, node).await?;
+            service.cluster.transfer_leadership(&caller, node).await?;
             FormOutcome::flash(page, format!("{node_name} is now the leader."))
         }
         "hand-over" => {
-            let leader = service.transfer_leadership(&caller, None).await?;
+            let leader = service.cluster.transfer_leadership(&caller, None).await?;
             FormOutcome::flash(page, format!("Node {leader} is now the leader."))
         }
         "drain" => {
-            service.drain_node(&caller, node, true).await?;
+            service.cluster.drain_node(&caller, node, true).await?;
             FormOutcome::flash(
                 page,
                 format!(
@@ -174,7 +174,7 @@ pub async fn act(call: &Call) -> Result<FormOutcome> {
             )
         }
         "undrain" => {
-            service.drain_node(&caller, node, false).await?;
+            service.cluster.drain_node(&caller, node, false).await?;
             FormOutcome::flash(page, format!("{node_name} is back in service."))
         }
         "remove" if call.form.get("typed").trim() != node_name => {
@@ -183,7 +183,7 @@ pub async fn act(call: &Call) -> Result<FormOutcome> {
             )));
         }
         "remove" => {
-            service.remove_node(&caller, id, false).await?;
+            service.cluster.remove_node(&caller, id, false).await?;
             FormOutcome::flash(
                 "cluster",
                 format!("{node_name} was removed from the cluster."),

@@ -165,6 +165,7 @@ pub async fn act(call: &Call) -> Result<FormOutcome> {
     match call.form.get("do") {
         "add" => {
             call.service()
+                .groups
                 .join_groups(&caller, user, vec![name.to_owned()])
                 .await?;
             Ok(
@@ -174,6 +175,7 @@ pub async fn act(call: &Call) -> Result<FormOutcome> {
         }
         "remove" => {
             call.service()
+                .groups
                 .leave_groups(&caller, user, vec![name.to_owned()])
                 .await?;
             Ok(
@@ -197,6 +199,7 @@ pub async fn act(call: &Call) -> Result<FormOutcome> {
                 ..GroupInput::default()
             };
             call.service()
+                .groups
                 .update_group(&caller, name.to_owned(), group)
                 .await?;
             Ok(FormOutcome::flash(
@@ -209,6 +212,7 @@ pub async fn act(call: &Call) -> Result<FormOutcome> {
         )),
         "delete" => {
             call.service()
+                .groups
                 .delete_group(&caller, name.to_owned())
                 .await?;
             Ok(FormOutcome::flash(

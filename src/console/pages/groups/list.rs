@@ -107,6 +107,7 @@ pub async fn create(call: &Call) -> Result<FormOutcome> {
         ..GroupInput::default()
     };
     call.service()
+        .groups
         .create_group(&call.caller(), name.clone(), group)
         .await?;
     Ok(FormOutcome::flash(

@@ -18,7 +18,7 @@ pub async fn show(call: &Call) -> Result<PageContent> {
         p { "The Openfire REST API and XMPP, served by a cluster. Free software under the Apache License 2.0." }
         dl.facts {
             div { dt { "Domain" } dd { (call.service().domain()) } }
-            div { dt { "This node" } dd { (call.service().deps.host) } }
+            div { dt { "This node" } dd { (call.service().host()) } }
             div { dt { "Cluster" } dd { (count(overview.members.len(), "node", "nodes")) } }
             div { dt { "Accounts" } dd { (count(state.users.len(), "user", "users")) } }
         }

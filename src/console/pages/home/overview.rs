@@ -120,6 +120,7 @@ async fn last(call: &Call) -> Result<Markup> {
     };
     let (entries, _) = call
         .service()
+        .audit
         .search_audit(&call.state, newest, RECENT_ENTRIES)
         .await?;
     Ok(call.block(

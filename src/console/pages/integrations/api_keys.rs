@@ -114,6 +114,7 @@ pub async fn create(call: &Call) -> Result<FormOutcome> {
     );
     let secret = call
         .service()
+        .api_keys
         .create_key(&caller, name, permissions)
         .await?;
     let main = html! {
@@ -136,7 +137,10 @@ pub async fn act(call: &Call) -> Result<FormOutcome> {
         return Err(PageError::unknown_form());
     }
     if call.is_confirmed() {
-        call.service().delete_key(&call.caller(), name).await?;
+        call.service()
+            .api_keys
+            .delete_key(&call.caller(), name)
+            .await?;
         return Ok(FormOutcome::flash(
             "keys",
             format!("The API key {name} was revoked."),

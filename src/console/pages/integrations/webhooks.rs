@@ -50,7 +50,7 @@ fn row(call: &Call, number: u64, webhook: &Webhook) -> Markup {
             "minutes",
         ),
     };
-    let activity = call.service().webhook_status(webhook, &call.state);
+    let activity = call.service().webhooks.webhook_status(webhook, &call.state);
     let state = html! {
         @match (activity, &status.failure) {
             (WebhookStatus::Active, None) => { span.good aria-hidden="true" { "●" } " active" },
@@ -113,7 +113,10 @@ pub async fn create(call: &Call) -> Result<FormOutcome> {
         )),
     };
     let (caller, service) = (call.caller(), call.service());
-    let (_, secret) = service.create_webhook(&caller, settings, None).await?;
+    let (_, secret) = service
+        .webhooks
+        .create_webhook(&caller, settings, None)
+        .await?;
     let main = html! {
         h1 { "Webhook created" }
         p { b { "Copy its secret now. It is not shown again." } }
@@ -138,6 +141,7 @@ pub async fn act(call: &Call) -> Result<FormOutcome> {
     }
     if call.is_confirmed() {
         call.service()
+            .webhooks
             .delete_webhook(&call.caller(), number)
             .await?;
         return Ok(FormOutcome::flash("webhooks", "The webhook was deleted."));

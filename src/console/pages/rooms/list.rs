@@ -207,6 +207,7 @@ pub async fn create(call: &Call) -> Result<FormOutcome> {
     };
     let label = hearth_state::services::label(service, call.service().domain());
     call.service()
+        .rooms
         .put_room(&call.caller(), label, form, false)
         .await?;
     let address = Address {

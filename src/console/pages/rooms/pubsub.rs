@@ -246,7 +246,11 @@ async fn items(call: &Call, view: &HostView<'_>, name: &str, node: &Node) -> Mar
 
 /// An item with its payload, which is shown as escaped text.
 async fn payload(call: &Call, view: &HostView<'_>, name: &str, item: &Arc<Item>) -> Result<Markup> {
-    let read = call.service().read_payloads(vec![Arc::clone(item)]).await?;
+    let read = call
+        .service()
+        .pubsub
+        .read_payloads(vec![Arc::clone(item)])
+        .await?;
     let payload = read.first().map_or("", |(_, payload)| payload.as_ref());
     Ok(html! {
         h2 { (item.id) a href=(view.link(&[("node", name)])) { (name) } }
@@ -262,13 +266,17 @@ async fn remove(call: &Call, view: &HostView<'_>) -> Result<FormOutcome> {
     }
     let (address, caller) = (Address::new(view.host.clone(), name), call.caller());
     let Some(item) = item else {
-        call.service().remove_pubsub_node(&caller, address).await?;
+        call.service()
+            .pubsub
+            .remove_pubsub_node(&caller, address)
+            .await?;
         return Ok(FormOutcome::flash(
             view.link(&[]),
             format!("The node {name} was removed."),
         ));
     };
     call.service()
+        .pubsub
         .remove_pubsub_items(&caller, address, vec![item.into()])
         .await?;
     Ok(FormOutcome::flash(

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use hearth_base::jid::{BareJid, Resource};
 use hearth_base::scopes::Area;
-use hearth_service::pubsub::room_avatar_hashes;
+use hearth_service::profiles::room_avatar_hashes;
 use hearth_service::rooms::{AffiliateName, GrantOptions, NamedRoom};
 use hearth_state::Item;
 use hearth_state::affiliations::Affiliation;
@@ -296,6 +296,7 @@ pub async fn act(call: &Call) -> Result<FormOutcome> {
                 invite: false,
             };
             service
+                .rooms
                 .grant_affiliation(&caller, &room, options, &[AffiliateName::Any(target)])
                 .await?;
             Ok(FormOutcome::flash(
@@ -310,6 +311,7 @@ pub async fn act(call: &Call) -> Result<FormOutcome> {
             let reason = Some(call.form.get("why")).filter(|reason| !reason.is_empty());
             let invited = [target.to_owned()];
             service
+                .rooms
                 .invite(&caller, &room, &invited, reason.map(Into::into))
                 .await?;
             Ok(FormOutcome::flash(
@@ -320,6 +322,7 @@ pub async fn act(call: &Call) -> Result<FormOutcome> {
         "revoke" => {
             let old = affiliation()?;
             service
+                .rooms
                 .revoke_affiliation(&caller, &room, old, AffiliateName::Any(target))
                 .await?;
             let text = format!(
@@ -336,7 +339,7 @@ pub async fn act(call: &Call) -> Result<FormOutcome> {
         }
         "remove-picture" => {
             let (address, _) = room.find(&call.state)?;
-            service.remove_room_vcard(&caller, address).await?;
+            service.profiles.remove_room_vcard(&caller, address).await?;
             let text = format!("The avatar of {name} was removed.");
             Ok(FormOutcome::flash(page, text))
         }
@@ -351,6 +354,7 @@ pub async fn act(call: &Call) -> Result<FormOutcome> {
             });
             let reason = Some(call.form.get("reason")).filter(|reason| !reason.is_empty());
             service
+                .rooms
                 .destroy_room_with_notice(
                     &caller,
                     &room,
@@ -380,6 +384,7 @@ async fn set_role(call: &Call, room: &NamedRoom<'_>, page: String) -> Result<For
     let reason = Some(call.form.get("reason")).filter(|reason| !reason.is_empty());
     let occupants = count(nicks.len(), "occupant", "occupants");
     call.service()
+        .rooms
         .set_roles(&call.caller(), room, nicks, role, reason.map(Into::into))
         .await?;
     let text = match role {
@@ -403,6 +408,7 @@ async fn save(call: &Call, room: &NamedRoom<'_>, page: String) -> Result<FormOut
     let caller = edit_conflict::unless_changed(call, Item::Room(address));
     let settings = parse_settings(&call.form, &stored.settings)?;
     call.service()
+        .rooms
         .set_room_settings(&caller, room, settings)
         .await?;
     Ok(FormOutcome::flash(page, "The settings were saved."))

@@ -29,7 +29,10 @@ pub async fn act(call: &Call) -> Result<FormOutcome> {
     }
     let clients = count(call.state.sessions.len(), "client", "clients");
     if call.is_confirmed() {
-        call.service().broadcast(&call.caller(), text).await?;
+        call.service()
+            .messages
+            .broadcast(&call.caller(), text)
+            .await?;
         return Ok(FormOutcome::flash(
             "announce",
             format!("The message was sent to {clients}."),

@@ -236,7 +236,10 @@ pub async fn act(call: &Call) -> Result<FormOutcome> {
         "end-all" => {
             let name = call.form.get("name");
             let user = Localpart::parse(name).map_err(|_| PageError::not_found("user", name))?;
-            call.service().kick_user(&call.caller(), user).await?;
+            call.service()
+                .sessions
+                .kick_user(&call.caller(), user)
+                .await?;
             Ok(FormOutcome::flash(
                 link("user", &[("name", name)]),
                 format!("All sessions of {name} were closed."),
@@ -265,7 +268,10 @@ async fn close(call: &Call, selected: &[&str]) -> Result<FormOutcome> {
     let caller = call.caller();
     for (n, jid) in selected.iter().enumerate() {
         let jid = Jid::parse(jid).map_err(|_| PageError::not_found("session", jid))?;
-        call.service().kick_session(&caller.nth(n), jid).await?;
+        call.service()
+            .sessions
+            .kick_session(&caller.nth(n), jid)
+            .await?;
     }
     let text = match selected {
         [one] => format!("The session {one} was closed."),

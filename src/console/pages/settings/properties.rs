@@ -164,6 +164,7 @@ pub async fn act(call: &Call) -> Result<FormOutcome> {
         "set" => {
             let caller = edit_conflict::unless_changed(call, Item::Property(key.to_owned()));
             call.service()
+                .properties
                 .set_property(&caller, key, value.to_owned())
                 .await?;
             let done = FormOutcome::flash(page, format!("{key} was saved."));
@@ -177,6 +178,7 @@ pub async fn act(call: &Call) -> Result<FormOutcome> {
         }
         "reset" => {
             call.service()
+                .properties
                 .delete_property(&call.caller(), key, true)
                 .await?;
             let done = FormOutcome::flash("settings", format!("{key} is no longer set."));

@@ -58,6 +58,7 @@ pub async fn revoke(call: &Call, name: &Localpart, all: bool) -> Result<FormOutc
     };
     let (service, caller) = (call.service(), call.caller());
     service
+        .devices
         .revoke_devices(&caller, name.clone(), device)
         .await?;
     let text = match all {

@@ -142,7 +142,10 @@ pub async fn remove(call: &Call, owner: Option<&Localpart>) -> Result<FormOutcom
         };
         return Ok(question.render(call));
     }
-    call.service().remove_file(&call.caller(), number).await?;
+    call.service()
+        .files
+        .remove_file(&call.caller(), number)
+        .await?;
     let text = format!("The file {} was removed.", file.name);
     Ok(FormOutcome::flash(link(page, &fields), text))
 }

@@ -5,7 +5,6 @@ use std::sync::Arc;
 use hearth_base::jid::Localpart;
 use hearth_base::scopes::Area;
 use hearth_base::secrets::Secret;
-use hearth_service::auth::credentials::is_admin;
 use hearth_service::pagination::FieldType;
 use hearth_service::users::Account;
 use hearth_service::users::lookup::SearchTerms;
@@ -106,7 +105,7 @@ fn table(call: &Call, users: &Listing<(&Localpart, &Arc<User>)>) -> Markup {
 /// administrator.
 pub fn state(call: &Call, name: &Localpart) -> Markup {
     let sessions = call.state.sessions.of(name).count();
-    let is_admin = is_admin(&call.state, &call.service().jid(name));
+    let is_admin = call.state.properties.is_admin(&call.service().jid(name));
     let user = call.state.users.get(name);
     html! {
         @if call.state.lockouts.contains(name) {
@@ -127,7 +126,7 @@ pub fn state(call: &Call, name: &Localpart) -> Markup {
 
 /// The minimum length of a new password, if one is configured.
 pub fn min_password_length(call: &Call) -> Option<usize> {
-    Some(call.service().min_password_length()).filter(|min_length| *min_length > 1)
+    Some(call.service().auth.min_password_length()).filter(|min_length| *min_length > 1)
 }
 
 pub async fn new(call: &Call) -> Result<PageContent> {
@@ -163,6 +162,7 @@ pub async fn create(call: &Call) -> Result<FormOutcome> {
         properties: None,
     };
     call.service()
+        .users
         .create_users(&call.caller(), vec![account])
         .await?;
     let name = Localpart::parse(name).map_err(|_| PageError::not_found("user", name))?;

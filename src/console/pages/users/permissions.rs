@@ -3,7 +3,6 @@
 use std::sync::Arc;
 
 use hearth_base::jid::Localpart;
-use hearth_service::auth::credentials::is_admin;
 use hearth_state::permissions::Permissions;
 use hearth_state::users::User;
 use maud::{Markup, html};
@@ -19,7 +18,7 @@ use crate::ui::permission_form::{describe, fields, parse_form};
 pub fn may_change(call: &Call, name: &Localpart, user: &User) -> bool {
     let covers = |own: &Arc<Permissions>| {
         let theirs = user.permissions.as_deref();
-        !is_admin(&call.state, &call.service().jid(name))
+        !call.state.properties.is_admin(&call.service().jid(name))
             && theirs.is_none_or(|theirs| own.covers(theirs))
     };
     call.viewer.operator.permissions.as_ref().is_none_or(covers)
@@ -46,7 +45,7 @@ pub fn of_user(call: &Call, name: &Localpart, user: &User) -> Markup {
         (call.button("main", "Save"))
     };
     html! {
-        @if is_admin(&call.state, &call.service().jid(name)) {
+        @if call.state.properties.is_admin(&call.service().jid(name)) {
             p { (name) " is an administrator with full access." }
             @if let Some(group) = call.state.properties.admin_group_of(&call.service().jid(name)) {
                 p { "To revoke that, remove " (name) " from the group " (call.anchor(&link("group", &[("name", group)]), group)) "." }
@@ -77,19 +76,20 @@ pub async fn act(call: &Call, name: &Localpart) -> Result<FormOutcome> {
     let (page, service, caller) = (link("user", &about), call.service(), call.caller());
     match call.form.get("do") {
         "appoint" => {
-            service.set_admin(&caller, name, true).await?;
+            service.auth.set_admin(&caller, name, true).await?;
             let text = format!("{name} is an administrator with full access.");
             Ok(FormOutcome::flash(page, text).with_undo("Undo", "user", "dismiss", &about))
         }
         "dismiss" => {
             reject_own_account(call, name, "revoke the permissions of")?;
-            service.set_admin(&caller, name, false).await?;
+            service.auth.set_admin(&caller, name, false).await?;
             let text = format!("{name} is no longer an administrator.");
             Ok(FormOutcome::flash(page, text).with_undo("Undo", "user", "appoint", &about))
         }
         "release" => {
             reject_own_account(call, name, "revoke the permissions of")?;
             service
+                .auth
                 .set_delegated_permissions(&caller, name, None)
                 .await?;
             Ok(FormOutcome::flash(
@@ -104,6 +104,7 @@ pub async fn act(call: &Call, name: &Localpart) -> Result<FormOutcome> {
                 describe(&permissions)
             );
             service
+                .auth
                 .set_delegated_permissions(&caller, name, Some(permissions))
                 .await?;
             Ok(FormOutcome::flash(page, text))

@@ -21,7 +21,10 @@ pub async fn show(call: &Call) -> Result<PageContent> {
     let mut rankings = Vec::new();
     if !call.is_update {
         for quota in Quota::ALL {
-            let largest = call.service().largest_consumers(&call.state, quota, TOP);
+            let largest = call
+                .service()
+                .quotas
+                .largest_consumers(&call.state, quota, TOP);
             rankings.push((quota, largest.await?));
         }
     }
@@ -49,7 +52,7 @@ pub fn of_user(call: &Call, name: &Localpart) -> Markup {
         div.scroll { table {
             thead { tr { th { "Quota" } th.n { "Used" } th.n { "Limit" } th.n { "% of limit" } } }
             tbody { @for quota in Quota::ALL {
-                @let usage = call.service().quota_usage(&call.state, name, quota);
+                @let usage = call.service().quotas.quota_usage(&call.state, name, quota);
                 @let id = quota as u8;
                 tr {
                     td { (call.anchor(&setting(quota), title(quota))) }

@@ -105,6 +105,7 @@ pub async fn add(call: &Call, name: &Localpart) -> Result<FormOutcome> {
         subscription: call.form.get("subscription").parse().unwrap_or_default(),
     };
     call.service()
+        .rosters
         .add_contact(&call.caller(), name, Some(jid.to_owned()), item)
         .await?;
     Ok(FormOutcome::flash(
@@ -117,6 +118,7 @@ pub async fn remove(call: &Call, name: &Localpart) -> Result<FormOutcome> {
     let text = call.form.get("jid");
     let jid = BareJid::parse(text).map_err(|_| PageError::not_found("contact", text))?;
     call.service()
+        .rosters
         .remove_contact(&call.caller(), name, jid)
         .await?;
     Ok(FormOutcome::flash(

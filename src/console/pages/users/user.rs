@@ -193,7 +193,11 @@ fn groups(call: &Call, name: &Localpart) -> Markup {
 
 /// The vCard without its photo, which is shown beside the name.
 async fn vcard(call: &Call, name: &Localpart) -> Result<Markup> {
-    let vcard = call.service().vcard(&call.state, name, false).await?;
+    let vcard = call
+        .service()
+        .profiles
+        .vcard(&call.state, name, false)
+        .await?;
     Ok(html! {
         @match vcard {
             Some(vcard) => {
@@ -276,12 +280,15 @@ pub async fn act(call: &Call) -> Result<FormOutcome> {
     match call.form.get("do") {
         "lock" => {
             permissions::reject_own_account(call, &name, "lock")?;
-            call.service().lock_user(&caller, name.clone()).await?;
+            call.service().auth.lock_user(&caller, name.clone()).await?;
             let text = format!("{name} is locked, and all their sessions were closed.");
             Ok(FormOutcome::flash(page, text).with_undo("Unlock", "user", "unlock", &about))
         }
         "unlock" => {
-            call.service().unlock_user(&caller, name.clone()).await?;
+            call.service()
+                .auth
+                .unlock_user(&caller, name.clone())
+                .await?;
             let text = format!("{name} was unlocked.");
             Ok(FormOutcome::flash(page, text).with_undo("Lock", "user", "lock", &about))
         }
@@ -291,6 +298,7 @@ pub async fn act(call: &Call) -> Result<FormOutcome> {
             let group = call.form.get("group").to_owned();
             let text = format!("{name} was added to the group {group}.");
             call.service()
+                .groups
                 .join_groups(&caller, &name, vec![group])
                 .await?;
             Ok(FormOutcome::flash(
@@ -301,14 +309,20 @@ pub async fn act(call: &Call) -> Result<FormOutcome> {
         "add-contact" => roster::add(call, &name).await,
         "remove-contact" => roster::remove(call, &name).await,
         "delete-vcard" => {
-            call.service().delete_vcard(&caller, name.clone()).await?;
+            call.service()
+                .profiles
+                .delete_vcard(&caller, name.clone())
+                .await?;
             Ok(FormOutcome::flash(
                 page,
                 format!("The vCard of {name} was deleted."),
             ))
         }
         "remove-avatar" => {
-            call.service().remove_avatar(&caller, name.clone()).await?;
+            call.service()
+                .profiles
+                .remove_avatar(&caller, name.clone())
+                .await?;
             Ok(FormOutcome::flash(
                 page,
                 format!("The avatar of {name} was removed."),
@@ -325,6 +339,7 @@ pub async fn act(call: &Call) -> Result<FormOutcome> {
                 ..Account::default()
             };
             call.service()
+                .users
                 .rename_user(&caller, name.clone(), account)
                 .await?;
             Ok(FormOutcome::flash(
@@ -340,7 +355,10 @@ pub async fn act(call: &Call) -> Result<FormOutcome> {
                 )));
             }
             if !call.form.has("messages") {
-                call.service().delete_user(&caller, name.clone()).await?;
+                call.service()
+                    .users
+                    .delete_user(&caller, name.clone())
+                    .await?;
                 return Ok(FormOutcome::flash(
                     "users",
                     format!("The user {name} was deleted."),
@@ -349,6 +367,7 @@ pub async fn act(call: &Call) -> Result<FormOutcome> {
             call.check_form("user", "erase")?;
             let erasure = call
                 .service()
+                .users
                 .erase_user(&caller, name.clone(), true, || ());
             let MessageCounts { own, written } = erasure.await?.messages;
             let count = number(own + written);
@@ -369,6 +388,7 @@ async fn edit(call: &Call, name: &Localpart, page: String) -> Result<FormOutcome
         ..Account::default()
     };
     call.service()
+        .users
         .update_user(&caller, name.clone(), account)
         .await?;
     let text = match password {

@@ -61,7 +61,7 @@ fn original(state: &State) -> Option<Domain> {
 
 /// Restores `xmpp.domain` if [`resolve`] had to overrule it. Waits for a quorum.
 pub fn start_repair(service: &Arc<Service>) {
-    if stored(&service.startup_state).as_ref() == Some(service.domain()) {
+    if stored(service.cluster.startup_state()).as_ref() == Some(service.domain()) {
         return;
     }
     let owner = Arc::clone(service);
@@ -78,13 +78,14 @@ pub fn start_repair(service: &Arc<Service>) {
 
 async fn restore(service: &Service) -> Result<(), ServiceError> {
     let domain = service.domain();
-    let damaged = service.startup_state.properties.value(DOMAIN.key);
+    let damaged = service.cluster.startup_state().properties.value(DOMAIN.key);
     if service.read().await?.properties.value(DOMAIN.key) != damaged {
         return Ok(()); // another node was first
     }
     tracing::warn!(stored = damaged, %domain, "xmpp.domain was overwritten or deleted; restoring it");
     let caller = Caller::new("the server", Ipv4Addr::LOCALHOST.into(), "startup repair");
     service
+        .properties
         .set_property(&caller, DOMAIN.key, domain.to_string())
         .await
 }

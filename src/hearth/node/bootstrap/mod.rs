@@ -16,7 +16,7 @@ use hearth_base::jid::Localpart;
 use hearth_base::secrets::{DEFAULT_ITERATIONS, Secret};
 use hearth_base::telemetry::journal;
 use hearth_service::rooms::services;
-use hearth_service::{Dependencies, ServiceError, properties};
+use hearth_service::{Backend, ServiceError, properties};
 use hearth_state::users::{Command as User, NewUser};
 use hearth_state::{Authority, Command, Proposal, Refusal, RequestId, properties as stored};
 use serde::{Deserialize, Serialize};
@@ -53,11 +53,11 @@ struct GeneratedSecrets {
 ///
 /// # Errors
 /// The secrets cannot be generated or stored, or the log cannot be written.
-pub async fn initialize(parts: &Dependencies, options: StartOptions) -> Result<(), StartError> {
-    if domain::is_initialized(&parts.reads.local()) {
-        return ensure_cluster_key(parts).await;
+pub async fn initialize(backend: &Backend, options: StartOptions) -> Result<(), StartError> {
+    if domain::is_initialized(&backend.reads.local()) {
+        return ensure_cluster_key(backend).await;
     }
-    let generated = load_or_generate_secrets(&parts.config.data_dir, &options)
+    let generated = load_or_generate_secrets(&backend.config.data_dir, &options)
         .map_err(|error| bootstrap_error(&format!("{SECRETS_FILE}: {error}")))?;
     let password = options
         .admin_password
@@ -68,7 +68,7 @@ pub async fn initialize(parts: &Dependencies, options: StartOptions) -> Result<(
         .or_else(|| generated.api_secret.clone().map(Secret::new))
         .ok_or_else(|| bootstrap_error(&"no secret"))?;
     let username = Localpart::parse(ADMIN).map_err(|error| bootstrap_error(&error))?;
-    let verifier = parts.hasher.derive(password, DEFAULT_ITERATIONS).await?;
+    let verifier = backend.hasher.derive(password, DEFAULT_ITERATIONS).await?;
     let admin = NewUser {
         username,
         raw_username: ADMIN.into(),
@@ -77,18 +77,18 @@ pub async fn initialize(parts: &Dependencies, options: StartOptions) -> Result<(
         verifier,
         properties: Vec::new(),
     };
-    match propose(parts, Command::Users(User::Create(vec![admin]))).await {
+    match propose(backend, Command::Users(User::Create(vec![admin]))).await {
         Ok(()) | Err(ServiceError::Refused(Refusal::UserExists(_))) => {} // an earlier start got this far
         Err(error) => return Err(error.into()),
     }
-    if let Some(seed) = services::seed(&parts.domain) {
-        propose(parts, seed).await?;
+    if let Some(seed) = services::seed(&backend.domain) {
+        propose(backend, seed).await?;
     }
     // The domain property marks the directory as initialized, so it is written last.
     let key = ids::random_secret().map_err(|error| bootstrap_error(&error))?;
-    let seeds = properties::initial_properties(&parts.domain, secret.expose(), &key);
-    propose(parts, Command::Properties(stored::Command::Seed(seeds))).await?;
-    print_secrets(&generated, &parts.config.data_dir.join(SECRETS_FILE));
+    let seeds = properties::initial_properties(&backend.domain, secret.expose(), &key);
+    propose(backend, Command::Properties(stored::Command::Seed(seeds))).await?;
+    print_secrets(&generated, &backend.config.data_dir.join(SECRETS_FILE));
     Ok(())
 }
 
@@ -98,29 +98,29 @@ fn bootstrap_error(error: &dyn std::fmt::Display) -> StartError {
 
 /// Generates a cluster key if there is none. In format 1 it was a property that an administrator
 /// could delete.
-async fn ensure_cluster_key(parts: &Dependencies) -> Result<(), StartError> {
-    let state = parts.reads.local();
+async fn ensure_cluster_key(backend: &Backend) -> Result<(), StartError> {
+    let state = backend.reads.local();
     if state.nodes.format() >= 2 && state.properties.cluster_key().is_empty() {
         let key = ids::random_secret().map_err(|error| bootstrap_error(&error))?;
         let seeds = vec![(stored::CLUSTER_KEY.into(), key)];
-        propose(parts, Command::Properties(stored::Command::Seed(seeds))).await?;
+        propose(backend, Command::Properties(stored::Command::Seed(seeds))).await?;
     }
     Ok(())
 }
 
-async fn propose(parts: &Dependencies, command: Command) -> Result<(), ServiceError> {
+async fn propose(backend: &Backend, command: Command) -> Result<(), ServiceError> {
     let proposal = Proposal {
         id: Some(RequestId(Uuid::new_v4())),
         fingerprint: None,
         at: Timestamp::now(),
-        domain: parts.domain.clone(),
+        domain: backend.domain.clone(),
         audit: None,
         command,
         precondition: None,
         authority: Authority::Full,
         quotas: Default::default(),
     };
-    parts.proposer.propose(proposal).await??;
+    backend.proposer.propose(proposal).await??;
     Ok(())
 }
 

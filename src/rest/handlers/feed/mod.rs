@@ -40,7 +40,7 @@ async fn poll(call: Call) -> Result<Response> {
     let wait = number(&call, "wait", 0, 0..=WAIT_MAX)?;
     let until = Instant::now() + Duration::from_secs(wait as u64);
     let after = call.query.get("after").unwrap_or_default().to_owned();
-    let found = match call.service.follow(position(&after)?).await {
+    let found = match call.service.feed.follow(position(&after)?).await {
         Ok(reader) => collect(&call, reader, &filter, limit, until).await,
         Err(error) => Err(error),
     };
@@ -69,7 +69,7 @@ async fn collect(
     until: Instant,
 ) -> std::result::Result<(Vec<ChangeEvent>, Position), FollowError> {
     let service = &call.service;
-    let auth = service.auth_snapshot(&call.caller, &service.local());
+    let auth = service.feed.auth_snapshot(&call.caller, &service.local());
     let (mut batch, mut examined) = (Batch::new(limit, usize::MAX), 0);
     while examined < EXAMINED_MAX && !batch.is_full() {
         call.deadline.extend();
@@ -88,7 +88,7 @@ async fn collect(
             () = service.feed.stopped() => break,
             () = service.lease().lost() => break,
         }
-        if service.auth_snapshot(&call.caller, &service.local()) != auth {
+        if service.feed.auth_snapshot(&call.caller, &service.local()) != auth {
             break; // the next request is authorized with the new permissions
         }
     }

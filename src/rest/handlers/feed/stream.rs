@@ -54,13 +54,13 @@ pub async fn open(call: Call) -> Result<Response> {
         FollowError::PositionExpired(_) => ServiceError::Overloaded.into(), // it has just restarted at the current position
     };
     let mut first = "retry: 1000\n".to_owned();
-    let reader = match call.service.follow(position(requested)?).await {
+    let reader = match call.service.feed.follow(position(requested)?).await {
         Err(FollowError::PositionExpired(lost)) => {
             first += &frame(
                 &lost.now,
                 &StreamData::Lost(ChangesLostEvent::new(&lost, requested)),
             );
-            call.service.follow(Some(lost.now)).await
+            call.service.feed.follow(Some(lost.now)).await
         }
         found => found,
     };
@@ -69,6 +69,7 @@ pub async fn open(call: Call) -> Result<Response> {
     let events = EventStream {
         auth: call
             .service
+            .feed
             .auth_snapshot(&call.caller, &call.service.local()),
         service: call.service,
         caller: call.caller,
@@ -149,9 +150,10 @@ impl EventStream {
     /// Whether this node is still serving, and the caller's permissions are unchanged.
     fn may_continue(&self) -> bool {
         self.service.lease().is_valid()
-            && self.service.has_unexpired_permissions(&self.caller)
+            && self.service.feed.has_unexpired_permissions(&self.caller)
             && self
                 .service
+                .feed
                 .auth_snapshot(&self.caller, &self.service.local())
                 == self.auth
     }
@@ -159,7 +161,7 @@ impl EventStream {
     /// Skips to the current position for a client that fell too far behind.
     async fn skip(&mut self, lost: &PositionExpired) -> Option<String> {
         let requested = self.reader.position().to_string();
-        self.reader = self.service.follow(Some(lost.now)).await.ok()?;
+        self.reader = self.service.feed.follow(Some(lost.now)).await.ok()?;
         Some(frame(
             &lost.now,
             &StreamData::Lost(ChangesLostEvent::new(lost, &requested)),

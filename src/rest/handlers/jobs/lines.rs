@@ -63,9 +63,9 @@ pub async fn read(call: &Call, upload: Upload, intake: &mut JobUpload<'_>) -> Re
         let line = line.map_err(|error| upload_error(error, call))?;
         Ok::<_, ApiError>((number, prepare(call, without_bom(&line)).await, line))
     });
-    let concurrency = call.service.deps.hasher.threads() * LINES_PER_THREAD;
+    let concurrency = call.service.auth.hashing_threads() * LINES_PER_THREAD;
     let mut prepared = pin!(prepared.buffered(concurrency));
-    let simulation = Simulation::start(&call.service, &call.caller, intake.job()).await?;
+    let simulation = Simulation::start(&call.service.jobs, &call.caller, intake.job()).await?;
     while let Some(next) = prepared.next().await {
         let (number, line, bytes) = next?;
         let requests = match line {

@@ -43,7 +43,7 @@ pub async fn create(mut call: Call) -> Result<Response> {
     let payload = payload.ok_or_else(|| ApiError::plain(StatusCode::BAD_REQUEST, &call.path))?;
     let upload = Upload::new(payload, idle_timeout, call.deadline.clone(), max_line_bytes);
     let (service, caller) = (Arc::clone(&call.service), call.caller.clone());
-    let mut intake = JobUpload::begin(&service, &caller, stop_on_error).await?;
+    let mut intake = JobUpload::begin(&service.jobs, &caller, stop_on_error).await?;
     let job = intake.job();
     let taken = match call.is_csv {
         true => add_csv_rows(&mut call, upload, &mut intake).await.map(Some),
@@ -120,21 +120,27 @@ async fn add_csv_rows(
     let (table, rules) = (csv_import::read_csv(call)?, csv_import::rules(&call.query)?);
     let parsing = CsvParsing::from(&table);
     if intake.is_started() {
-        let notices = call.service.csv_import_notices(&call.caller, table.users);
+        let notices = call
+            .service
+            .csv_import
+            .csv_import_notices(&call.caller, table.users);
         let notices = notices.await?;
         return Ok(CsvJobReport { parsing, notices });
     }
     let mut to_skip = intake.known();
-    let kept =
-        call.service
-            .csv_import_job_lines(&call.caller, table.users, rules, async |line: Line| {
-                call.deadline.extend();
-                if to_skip > 0 {
-                    to_skip -= 1;
-                    return Ok(());
-                }
-                intake.add(line, 0).await
-            });
+    let kept = call.service.csv_import.csv_import_job_lines(
+        &call.caller,
+        table.users,
+        rules,
+        async |line: Line| {
+            call.deadline.extend();
+            if to_skip > 0 {
+                to_skip -= 1;
+                return Ok(());
+            }
+            intake.add(line, 0).await
+        },
+    );
     let notices = kept.await?;
     Ok(CsvJobReport { parsing, notices })
 }
@@ -182,7 +188,7 @@ pub async fn failures(call: Call) -> Result<Response> {
 pub async fn stop(call: Call) -> Result<Response> {
     let state = call.service.read_for(&call.caller).await?;
     let (number, _) = find(&call, &state)?;
-    let stopped = call.service.stop_job(&call.caller, number).await;
+    let stopped = call.service.jobs.stop_job(&call.caller, number).await;
     stopped.map_err(|error| map(error, |error| not_found_error(error, call.param(0))))?;
     Ok(DONE)
 }

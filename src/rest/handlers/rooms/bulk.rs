@@ -20,6 +20,7 @@ pub async fn create(call: Call) -> Result<Response> {
     let (service, invite) = (lookup::service(&call), call.query.flag("sendInvitations"));
     let outcomes = call
         .service
+        .rooms
         .put_rooms(&call.caller, service, forms, invite)
         .await?;
     let mut results = RoomResults::default();

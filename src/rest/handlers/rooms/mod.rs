@@ -153,7 +153,7 @@ pub async fn update(call: Call) -> Result<Response> {
 /// `DELETE /chatrooms/{roomName}`
 pub async fn delete(call: Call) -> Result<Response> {
     let room = named_room(&call);
-    let destroyed = call.service.destroy_room(&call.caller, &room).await;
+    let destroyed = call.service.rooms.destroy_room(&call.caller, &room).await;
     destroyed.map_err(|error| map(error, |error| common_error(&call, error, call.param(0))))?;
     Ok(DONE)
 }
@@ -162,6 +162,7 @@ async fn put(call: &Call, form: RoomForm, message: &'static str, room_name: &str
     let (service, invite) = (lookup::service(call), call.query.flag("sendInvitations"));
     let put = call
         .service
+        .rooms
         .put_room(&call.caller, service, form, invite)
         .await;
     put.map_err(|error| {

@@ -48,7 +48,7 @@ pub async fn read(endpoint: &Endpoint, call: Call) -> Result<Response> {
     };
     let (newest, service) = (call.state().await?, &call.service);
     let cursor = request.cursor.as_ref();
-    let snapshot = cursor.and_then(|cursor| service.snapshot_of(cursor));
+    let snapshot = cursor.and_then(|cursor| service.pagination.snapshot_of(cursor));
     let mut list = ListView {
         endpoint,
         call: &call,
@@ -58,7 +58,9 @@ pub async fn read(endpoint: &Endpoint, call: Call) -> Result<Response> {
     };
     let page = read_page(&mut list).await?;
     if let Some(next) = page.next {
-        let token = service.cursor_token(list.state.index, next, &request.digest);
+        let token = service
+            .pagination
+            .cursor_token(list.state.index, next, &request.digest);
         call.headers.add("link", link(&call, &token));
     }
     call.read_index.set(Some(list.state.index));
@@ -77,7 +79,7 @@ async fn read_page(list: &mut ListView<'_>) -> Result<Page> {
         let cursor = request.cursor.as_ref().filter(|_| request.sort.is_none());
         let page = unsorted::page(list, cursor).await?;
         if page.next.is_some()
-            && let Some(snapshot) = call.service.pin_snapshot(&list.state).await
+            && let Some(snapshot) = call.service.pagination.pin_snapshot(&list.state).await
         {
             list.state = snapshot;
             list.is_pinned = true;

@@ -28,7 +28,10 @@ pub async fn page(list: &ListView<'_>, sort: &Sort) -> Result<Page> {
             next: last.map(|last| Cursor::after_sort_key(&last, &order)),
         })
     };
-    let (cache, id) = (&list.call.service.sort_cache, list_id(list, &order));
+    let (cache, id) = (
+        &list.call.service.pagination.sort_cache,
+        list_id(list, &order),
+    );
     let from_window = |window: &SortedWindow| match abbreviated {
         Some(cursor) => cut(window, window.find(cursor, &after)?),
         None => cut(window, &after),
@@ -84,7 +87,7 @@ async fn build_window(
 ) -> Result<SortedWindow> {
     let (_permit, max_bytes) = match list.is_pinned {
         true => {
-            let permit = list.call.service.sort_cache.build_permit().await;
+            let permit = list.call.service.pagination.sort_cache.build_permit().await;
             (permit, SortCache::WINDOW_BYTES_MAX)
         }
         false => (None, UNCACHED_WINDOW_BYTES),

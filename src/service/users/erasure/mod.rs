@@ -109,7 +109,7 @@ impl UserManager {
         let lock = Command::Lockouts(Lockout::Lock(username.clone()));
         self.backend.execute_audited(caller, text, lock).await?;
         let state = self.backend.read_for(caller).await?;
-        let found = UserDataCounts::of(&state, self, &username);
+        let found = UserDataCounts::of(&state, &self.backend, &username);
         let erase = async |batch| {
             on_progress();
             self.erase_messages(caller, batch).await

@@ -76,7 +76,7 @@ impl Server {
         };
         let content = Bytes::from(content);
         loop {
-            match self.service.send_to_node(node, content.clone()) {
+            match self.service.messages.send_to_node(node, content.clone()) {
                 Ok(()) => return true,
                 Err(RelayError::Gone) => return false,
                 Err(RelayError::Full) => sleep(QUEUE_FULL_RETRY_DELAY).await,
@@ -87,7 +87,7 @@ impl Server {
     /// Applies a session move: releases the client on the old node, or starts dispatching to it on
     /// the new one.
     pub fn relocate(&self, before: &Session, session: &Session) {
-        let here = self.service.deps.node;
+        let here = self.service.own_node();
         let (stream, user) = (session.stream, &session.jid.bare);
         if before.node == here
             && let Some(client) = self.local_client(before)

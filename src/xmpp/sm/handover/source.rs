@@ -35,7 +35,7 @@ impl Server {
         }
         let nodes = state.nodes.iter().map(|member| member.node);
         nodes
-            .filter(|node| *node != self.service.deps.node)
+            .filter(|node| *node != self.service.own_node())
             .collect()
     }
 }

@@ -69,13 +69,13 @@ impl Server {
         let (stream, jid) = (session.stream, session.jid.clone());
         let registered = self.clients.add_moving(&session)?;
         let encoded = self.handovers.expect_session(stream);
-        let moved = self.service.move_session(&session).await;
+        let moved = self.service.sessions.move_session(&session).await;
         let arrived = match &moved {
             Ok(()) => tokio::select! {
                 biased;
                 encoded = encoded => encoded.ok(),
                 () = session_ended(&registered) => None,
-                () = self.service.wait_unreachable(session.node) => None,
+                () = self.service.messages.wait_unreachable(session.node) => None,
                 () = sleep(STATE_TRANSFER_TIMEOUT) => None,
             },
             Err(_) => None,
@@ -89,12 +89,15 @@ impl Server {
             (None, Ok(())) => {
                 // It is unknown what the client has received. Its messages remain in the replicated
                 // state.
-                self.service.lose_session(jid, session.serial).await;
+                self.service
+                    .sessions
+                    .lose_session(jid, session.serial)
+                    .await;
                 None
             }
             (None, Err(error)) => {
                 if matches!(error, ServiceError::Unavailable(_)) {
-                    self.service.abandon_session(jid, stream).await;
+                    self.service.sessions.abandon_session(jid, stream).await;
                 }
                 None
             }

@@ -11,7 +11,7 @@ use std::io::{self, BufRead, Write};
 use clap::ValueEnum;
 use data_encoding::BASE64;
 use hearth_service::export::SERVER_NS;
-use hearth_service::pubsub::bookmark_list;
+use hearth_service::profiles::bookmark_list;
 use quick_xml::escape::unescape;
 use quick_xml::events::{BytesStart, Event};
 use quick_xml::reader::Reader;

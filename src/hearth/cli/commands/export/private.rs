@@ -5,7 +5,7 @@
 
 use std::io::{self, Write};
 
-use hearth_service::pubsub::bookmark_list;
+use hearth_service::profiles::bookmark_list;
 
 #[derive(Default)]
 pub struct PrivateStorage {

@@ -9,9 +9,10 @@ use hearth_state::pubsub::config::BOOKMARKS;
 use hearth_state::pubsub::{Address, Change, Item, Revision, Split, digest};
 use hearth_state::{Command, Refusal, State};
 
-use super::PubSubManager;
-use super::{Published, bookmark_list as list, item_change};
+use super::ProfileManager;
+use super::bookmark_list as list;
 use crate::ServiceError;
+use crate::pubsub::{Published, item_change};
 
 /// Namespace and name of the list in private storage.
 pub const BOOKMARK_LIST: &str = "storage:bookmarks storage";
@@ -32,7 +33,7 @@ impl BookmarkReader {
     }
 }
 
-impl PubSubManager {
+impl ProfileManager {
     /// A user's bookmarks as a legacy list.
     ///
     /// # Errors
@@ -57,7 +58,7 @@ impl PubSubManager {
     ) -> Result<Vec<Published>, ServiceError> {
         let node = state.pubsub.get(&Address::of_account(user, node));
         let items = node.map(|node| node.items().to_vec());
-        self.read_payloads(items.unwrap_or_default()).await
+        self.pubsub.read_payloads(items.unwrap_or_default()).await
     }
 
     /// Stores the bookmark list of a legacy client. Changes that other clients made since it read
@@ -76,7 +77,7 @@ impl PubSubManager {
         let node = state.pubsub.get(&address);
         let stored = self.items_of(&state, user, BOOKMARKS).await?;
         let new = list::split_list(text);
-        let limits = self.pubsub_limits(&address.host);
+        let limits = self.pubsub.pubsub_limits(&address.host);
         if new.rooms.len() > usize::try_from(limits.items).unwrap_or(usize::MAX) {
             return Err(Refusal::TooMany("bookmarks".into()).into());
         }
@@ -135,7 +136,7 @@ impl PubSubManager {
             changes: changes.collect(),
             session: 0,
             settings: Vec::new(),
-            limits: self.pubsub_limits(&address.host),
+            limits: self.pubsub.pubsub_limits(&address.host),
         };
         split(user, old.rest, revision)
     }

@@ -9,13 +9,13 @@ use hearth_base::worker::{Next, Worker};
 use super::write::{editable_legacy, legacy_write};
 use super::{is_enabled, is_read_only, merge, owner, parse_item};
 use crate::ServiceError;
-use crate::pubsub::PubSubManager;
+use crate::profiles::ProfileManager;
 
 /// How often the leader checks whether the cluster writes format 3.
 const POLL_INTERVAL: Duration = Duration::from_secs(2);
 
 /// Starts the worker. It is idempotent: a later leader finds nothing to write.
-pub fn start_migration(manager: &Arc<PubSubManager>) {
+pub(crate) fn start_migration(manager: &Arc<ProfileManager>) {
     let worker = Worker::leader_only("vcard4-migration").every(POLL_INTERVAL);
     manager
         .backend
@@ -43,7 +43,7 @@ pub fn start_migration(manager: &Arc<PubSubManager>) {
         });
 }
 
-impl PubSubManager {
+impl ProfileManager {
     /// Where the two documents have different names or birthdays, each keeps its own until the user
     /// saves that field.
     async fn merge_into_legacy(&self, user: &Localpart) -> Result<(), ServiceError> {

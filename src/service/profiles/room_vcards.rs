@@ -11,11 +11,11 @@ use hearth_state::pubsub::{
 use hearth_state::rooms::{self, NewVcard};
 use hearth_state::{Command, State};
 
-use super::PubSubManager;
+use super::ProfileManager;
+use super::VCARD_MAX;
 use super::photo::{self, Photo};
-use super::{is_pubsub_available, item_change};
-use crate::import::check::VCARD_MAX;
 use crate::properties::MUC_VCARDS;
+use crate::pubsub::{is_pubsub_available, item_change};
 use crate::{Caller, ServiceError};
 
 /// The maximum number of image formats of a room's avatar.
@@ -38,7 +38,7 @@ pub fn room_avatar_hashes<'s>(
     ids.filter(|id| *id != NO_AVATAR)
 }
 
-impl PubSubManager {
+impl ProfileManager {
     /// The vCard of a room, if it has one.
     ///
     /// # Errors
@@ -49,7 +49,10 @@ impl PubSubManager {
         room: &rooms::Address,
     ) -> Result<Option<Arc<str>>, ServiceError> {
         let item = state.pubsub.vcard_of(room).cloned();
-        let read = self.read_payloads(item.into_iter().collect()).await?;
+        let read = self
+            .pubsub
+            .read_payloads(item.into_iter().collect())
+            .await?;
         Ok(read.into_iter().map(|(_, vcard)| vcard).next())
     }
 
@@ -64,7 +67,7 @@ impl PubSubManager {
         vcard: Option<String>,
     ) -> Result<(), ServiceError> {
         let host = Host::Room(room.clone());
-        let limits = self.pubsub_limits(&host);
+        let limits = self.pubsub.pubsub_limits(&host);
         let max_bytes = usize::try_from(limits.payload).unwrap_or(usize::MAX);
         if vcard.as_ref().is_some_and(|vcard| vcard.len() > max_bytes) {
             return Err(ServiceError::TooLarge);
@@ -115,7 +118,7 @@ impl PubSubManager {
         room: rooms::Address,
     ) -> Result<(), ServiceError> {
         let address = Address::new(Host::Room(room), ROOM_VCARD);
-        self.remove_pubsub_node(caller, address).await
+        self.pubsub.remove_pubsub_node(caller, address).await
     }
 
     /// The command that imports a room's vCard from another server, replacing any existing one.
@@ -123,7 +126,7 @@ impl PubSubManager {
         let (host, now) = (Host::Room(room), Timestamp::now());
         let limits = Limits {
             payload: u32::try_from(VCARD_MAX).unwrap_or(u32::MAX),
-            ..self.pubsub_limits(&host)
+            ..self.pubsub.pubsub_limits(&host)
         };
         Command::PubSub(PubSub::Restore(NodeImport {
             address: Address::new(host, ROOM_VCARD),

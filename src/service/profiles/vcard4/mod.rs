@@ -17,13 +17,13 @@ use hearth_state::State;
 use hearth_state::pubsub::{AccessModel, Address, Config, Host, Item, Node, Setting};
 use hearth_xml::{Element, ns};
 pub use merge::to_legacy;
-pub use migration::start_migration;
+pub(crate) use migration::start_migration;
 pub use write::prune_item;
 
-use super::PubSubManager;
-use super::Published;
-use super::access::admit;
+use super::ProfileManager;
 use crate::ServiceError;
+use crate::pubsub::Published;
+use crate::pubsub::access::admit;
 
 /// The PEP node.
 pub const NODE: &str = "urn:xmpp:vcard4";
@@ -111,7 +111,7 @@ fn parse_item((_, payload): &Published) -> Element {
     parsed.unwrap_or_else(merge::empty_vcard4)
 }
 
-impl PubSubManager {
+impl ProfileManager {
     /// The vCard4 item that a user published last, as it is stored.
     ///
     /// # Errors
@@ -127,7 +127,7 @@ impl PubSubManager {
             .filter(|_| is_enabled(state));
         let item = node.and_then(|node| node.items().last());
         let items = item.into_iter().cloned().collect();
-        Ok(self.read_payloads(items).await?.pop())
+        Ok(self.pubsub.read_payloads(items).await?.pop())
     }
 
     /// The profile of a user as vCard4, if there is one.
@@ -164,7 +164,7 @@ impl PubSubManager {
         mut items: Vec<Arc<Item>>,
     ) -> Result<Vec<Published>, ServiceError> {
         let Some(user) = owner(state, address) else {
-            return self.read_payloads(items).await;
+            return self.pubsub.read_payloads(items).await;
         };
         let profile = self.vcard4(state, user).await?;
         let payload = profile.map(|profile| Arc::from(profile.to_string()));

@@ -14,9 +14,10 @@ use hearth_xml::Element;
 use super::{
     DEFAULT_ACCESS, NODE, address, is_enabled, is_read_only, merge, parse_item, parse_legacy,
 };
-use crate::pubsub::PubSubManager;
-use crate::pubsub::user_vcards::USER_VCARD_MAX;
-use crate::pubsub::{Published, item_change, photo};
+use crate::profiles::ProfileManager;
+use crate::profiles::photo;
+use crate::profiles::user_vcards::USER_VCARD_MAX;
+use crate::pubsub::{Published, item_change};
 use crate::{AuditText, Caller, ServiceError};
 
 /// The maximum number of attempts when another write changes the same profile concurrently.
@@ -46,7 +47,7 @@ pub(super) fn editable_legacy(state: &State, user: &Localpart) -> Element {
     parse_legacy(photo::insert(stored, None).as_deref())
 }
 
-impl PubSubManager {
+impl ProfileManager {
     /// Publishes a user's vCard4, and updates the vcard-temp document to match. `vcard` is the parsed
     /// payload of `item`.
     ///
@@ -70,10 +71,13 @@ impl PubSubManager {
                 by: by.clone(),
                 item: Some(item.clone()),
                 options: defaults.into_iter().chain(options.clone()).collect(),
-                limits: self.pubsub_limits(&address.host),
+                limits: self.pubsub.pubsub_limits(&address.host),
             };
             let Some(legacy) = merge::update_legacy(&editable_legacy(&state, user), vcard) else {
-                let published = self.change_pubsub(PubSub::Publish(publication)).await;
+                let published = self
+                    .pubsub
+                    .change_pubsub(PubSub::Publish(publication))
+                    .await;
                 return published.map(drop);
             };
             let change = item_change(node, NODE, &item.id, Some(item.payload.to_string()));
@@ -141,10 +145,10 @@ impl PubSubManager {
                 session: 0,
             },
             settings: vec![DEFAULT_ACCESS],
-            limits: self.pubsub_limits(&address.host),
+            limits: self.pubsub.pubsub_limits(&address.host),
             address,
         };
-        match self.change_pubsub(PubSub::Create(creation)).await {
+        match self.pubsub.change_pubsub(PubSub::Create(creation)).await {
             Ok(_) | Err(ServiceError::Refused(Refusal::PubSub(Fault::NodeExists))) => Ok(()),
             Err(error) => Err(error),
         }
@@ -155,7 +159,7 @@ impl PubSubManager {
             changes: Vec::new(),
             session: 0,
             settings: Vec::new(),
-            limits: self.pubsub_limits(&address(user).host),
+            limits: self.pubsub.pubsub_limits(&address(user).host),
         }
     }
 

@@ -8,11 +8,11 @@ use hearth_state::pubsub::config::AVATAR_DATA;
 use hearth_state::pubsub::{Address, Revision, Setting, Split};
 use hearth_state::users::{DirectoryUser, Entry, OwnPhoto};
 
-use super::PubSubManager;
+use super::ProfileManager;
 use super::photo::{self, Photo};
 use crate::ServiceError;
 
-impl PubSubManager {
+impl ProfileManager {
     /// Fills in what a sync does to the vCard and the avatar of `directory_user`. `mapped` is `None` without a
     /// mapping. Formats before 3 cannot store the user's own vCard and avatar, so those are
     /// overwritten.

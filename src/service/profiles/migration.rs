@@ -10,10 +10,10 @@ use hearth_base::jid::Localpart;
 use hearth_base::worker::{Next, Worker};
 use hearth_state::State;
 
-use super::PubSubManager;
+use super::ProfileManager;
 use super::bookmarks::BOOKMARK_LIST;
-use super::is_pubsub_available;
 use crate::ServiceError;
+use crate::pubsub::is_pubsub_available;
 
 /// How often the leader checks whether the cluster writes format 2.
 const POLL_INTERVAL: Duration = Duration::from_secs(2);
@@ -21,7 +21,7 @@ const POLL_INTERVAL: Duration = Duration::from_secs(2);
 const BATCH_SIZE: usize = 100;
 
 /// Starts the worker that runs the migration once. A later leader finds nothing left to migrate.
-pub fn start_migration(manager: &Arc<PubSubManager>) {
+pub(crate) fn start_migration(manager: &Arc<ProfileManager>) {
     let worker = Worker::leader_only("pep-migration").every(POLL_INTERVAL);
     manager
         .backend
@@ -37,7 +37,7 @@ pub fn start_migration(manager: &Arc<PubSubManager>) {
         });
 }
 
-impl PubSubManager {
+impl ProfileManager {
     /// Migrates an account's format 1 bookmarks and photo to PEP, unless that is already done.
     ///
     /// # Errors

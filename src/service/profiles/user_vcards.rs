@@ -2,14 +2,14 @@
 
 use hearth_base::jid::Localpart;
 
-use super::PubSubManager;
+use super::ProfileManager;
 use crate::{Caller, ServiceError};
 
 /// The maximum size in bytes of a vCard that users set themselves, since every node keeps it in
 /// memory. An administrator may set one as large as a request body, and clients can read all of it.
 pub const USER_VCARD_MAX: usize = 64 * 1024;
 
-impl PubSubManager {
+impl ProfileManager {
     /// Replaces the vCard of an account. `vcard` is a `vCard` element. Its photo becomes the user's
     /// avatar.
     ///

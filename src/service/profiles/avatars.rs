@@ -10,11 +10,12 @@ use hearth_state::pubsub::{
 };
 use hearth_state::vcards::{Command as Vcard, SplitVcard};
 use hearth_state::{Command, State};
-use hearth_xml::spans::ElementSpan as Element;
+use hearth_xml::spans::ElementSpan;
 
-use super::PubSubManager;
+use super::ProfileManager;
 use super::photo::{self, Photo};
-use super::{is_pubsub_available, item_change, may_see_avatar, vcard4};
+use super::vcard4;
+use crate::pubsub::{is_pubsub_available, item_change, may_see_avatar};
 use crate::{AuditText, Caller, ServiceError};
 
 /// The id of the metadata item that announces that a user has no avatar.
@@ -22,7 +23,7 @@ const NO_AVATAR: &str = "none";
 /// The bytes that the item's XML adds to the image data.
 const ITEM_OVERHEAD_BYTES: usize = 100;
 
-impl PubSubManager {
+impl ProfileManager {
     /// A user's current avatar, if any.
     ///
     /// # Errors
@@ -38,15 +39,15 @@ impl PubSubManager {
         let of = |name| state.pubsub.get(&Address::of_account(user, name));
         let shown = of(AVATAR_METADATA).and_then(|node| node.items().last());
         let both: Vec<_> = [item].into_iter().chain(shown).cloned().collect();
-        let both = self.read_payloads(both).await?;
+        let both = self.pubsub.read_payloads(both).await?;
         let [(_, data), (_, metadata)] = &both[..] else {
             return Ok(None); // removed concurrently
         };
-        let info = Element::parse(metadata);
+        let info = ElementSpan::parse(metadata);
         let info = info.iter().flat_map(|root| &root.children);
         let mut info = info.filter(|info| info.attribute("id") == Some(&*item.id));
         let kind = info.find_map(|info| info.attribute("type").map(str::to_owned));
-        Ok(Element::parse(data).map(|root| Photo {
+        Ok(ElementSpan::parse(data).map(|root| Photo {
             kind: kind.unwrap_or_else(|| "image/png".into()),
             data: root.content(data).to_owned(),
         }))
@@ -178,7 +179,7 @@ impl PubSubManager {
         username: Localpart,
         vcard: Option<String>,
     ) -> SplitVcard {
-        let limits = self.pubsub_limits(&Host::Account(username.clone()));
+        let limits = self.pubsub.pubsub_limits(&Host::Account(username.clone()));
         let vcard = split(state, &username, vcard, limits);
         SplitVcard { username, vcard }
     }
@@ -198,7 +199,7 @@ impl PubSubManager {
             payload: u32::MAX,
             items: u32::MAX,
             bytes: u64::MAX,
-            ..self.pubsub_limits(&Host::Account(user.clone()))
+            ..self.pubsub.pubsub_limits(&Host::Account(user.clone()))
         };
         let mut split = split(state, user, Some(vcard), limits);
         let entry = state.users.get(user).and_then(|user| user.entry.as_ref());

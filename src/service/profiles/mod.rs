@@ -1,0 +1,55 @@
+//! vCards, avatars and bookmarks. Each has a legacy protocol and a PEP node, which are kept in sync.
+//!
+//! ```text
+//! user_vcards, room_vcards   vCards of users and of rooms (XEP-0054)
+//! avatars, photo             the photo of a vCard as an avatar (XEP-0084, XEP-0398)
+//! vcard4                     vCard4 (XEP-0292)
+//! mapped_vcards              vCards that are mapped from an LDAP entry
+//! bookmarks, bookmark_list   bookmarks in PEP (XEP-0402) and in private storage (XEP-0048)
+//! migration                  moves stored photos and bookmarks to PEP
+//! ```
+
+mod avatars;
+pub mod bookmark_list;
+mod bookmarks;
+mod mapped_vcards;
+mod migration;
+mod photo;
+mod room_vcards;
+pub mod user_vcards;
+pub mod vcard4;
+
+use std::sync::Arc;
+
+pub use bookmarks::{BOOKMARK_LIST, BookmarkReader};
+pub(crate) use migration::start_migration;
+pub use photo::Photo;
+pub use room_vcards::{has_vcards, room_avatar_hashes};
+
+use crate::Backend;
+use crate::pubsub::PubSubManager;
+use crate::quotas::QuotaManager;
+
+/// The largest vCard, in bytes. All nodes keep it in memory.
+pub const VCARD_MAX: usize = 1 << 20;
+
+/// Reads and changes vCards, avatars and bookmarks.
+pub struct ProfileManager {
+    backend: Arc<Backend>,
+    quotas: Arc<QuotaManager>,
+    pubsub: Arc<PubSubManager>,
+}
+
+impl ProfileManager {
+    pub(crate) fn new(
+        backend: &Arc<Backend>,
+        quotas: &Arc<QuotaManager>,
+        pubsub: &Arc<PubSubManager>,
+    ) -> Arc<Self> {
+        Arc::new(Self {
+            backend: Arc::clone(backend),
+            quotas: Arc::clone(quotas),
+            pubsub: Arc::clone(pubsub),
+        })
+    }
+}
