@@ -8,7 +8,7 @@ use actix::{Actor, Context as ActorContext, Handler, Message, MessageResult};
 use hearth_state::{Collection, Context, Report, Task};
 
 #[derive(Debug)]
-pub struct CollectionActor<C>(pub C);
+pub(crate) struct CollectionActor<C>(pub C);
 
 impl<C: Collection + Unpin> Actor for CollectionActor<C> {
     type Context = ActorContext<Self>;
@@ -16,7 +16,7 @@ impl<C: Collection + Unpin> Actor for CollectionActor<C> {
 
 /// See [`Collection::perform`].
 #[derive(Debug)]
-pub struct Perform<C>(pub Context, pub Task<C>);
+pub(crate) struct Perform<C>(pub Context, pub Task<C>);
 
 impl<C> Message for Perform<C> {
     type Result = Report;
@@ -36,7 +36,7 @@ impl<C: Collection + Unpin> Handler<Perform<C::Command>> for CollectionActor<C> 
 
 /// Requests a clone of the collection.
 #[derive(Debug)]
-pub struct Copy<C>(pub PhantomData<C>);
+pub(crate) struct Copy<C>(pub PhantomData<C>);
 
 impl<C: Collection> Message for Copy<C> {
     type Result = C;
@@ -52,7 +52,7 @@ impl<C: Collection + Unpin> Handler<Copy<C>> for CollectionActor<C> {
 
 /// Replaces the collection with one from a snapshot.
 #[derive(Debug)]
-pub struct Replace<C>(pub C);
+pub(crate) struct Replace<C>(pub C);
 
 impl<C: Collection> Message for Replace<C> {
     type Result = ();

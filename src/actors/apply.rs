@@ -19,7 +19,7 @@ pub type Views = Arc<ArcSwap<State>>;
 
 /// What applying entries needs: the actors' mailboxes and the published state.
 #[derive(Debug)]
-pub struct ApplyContext {
+pub(crate) struct ApplyContext {
     mailboxes: Mailboxes,
     pending: Mutex<PendingBatch>,
     pub views: Views,
@@ -37,7 +37,7 @@ struct PendingBatch {
 }
 
 impl ApplyContext {
-    pub fn new(mailboxes: Mailboxes) -> Self {
+    pub(crate) fn new(mailboxes: Mailboxes) -> Self {
         Self {
             mailboxes,
             pending: Mutex::default(),
@@ -47,7 +47,7 @@ impl ApplyContext {
     }
 
     /// See [`super::Replica::apply_batch`].
-    pub async fn apply_batch<O: BatchObserver>(
+    pub(crate) async fn apply_batch<O: BatchObserver>(
         &self,
         entries: Vec<(u64, Bytes)>,
         upto: u64,
@@ -114,14 +114,14 @@ impl ApplyContext {
     }
 
     /// Health check: makes a round trip to every actor, serialized with log entries.
-    pub async fn check(&self) -> Result<(), FatalError> {
+    pub(crate) async fn check(&self) -> Result<(), FatalError> {
         let _guard = self.pending.lock().await;
         let all = CollectionId::ALL.iter().copied().collect();
         self.mailboxes.copy(&all, &mut State::default()).await
     }
 
     /// Replaces the whole state with `state`.
-    pub async fn replace(&self, state: State) -> Result<(), FatalError> {
+    pub(crate) async fn replace(&self, state: State) -> Result<(), FatalError> {
         let mut pending = self.pending.lock().await;
         self.mailboxes.replace(&state).await?;
         pending.requests = state.requests.clone();
@@ -132,7 +132,7 @@ impl ApplyContext {
     }
 
     /// See [`super::Actors::subscribe`].
-    pub async fn subscribe(&self) -> (Arc<State>, Updates) {
+    pub(crate) async fn subscribe(&self) -> (Arc<State>, Updates) {
         let mut pending = self.pending.lock().await;
         (self.views.load_full(), pending.subscriber.subscribe())
     }

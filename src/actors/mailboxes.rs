@@ -14,7 +14,7 @@ use super::replica::FatalError;
 macro_rules! mailboxes {
     ($($module:ident: $Collection:ident = $number:literal,)*) => {
         #[derive(Debug)]
-        pub struct Mailboxes {
+        pub(crate) struct Mailboxes {
             $($module: Addr<CollectionActor<hearth_state::$module::$Collection>>,)*
         }
 

@@ -29,18 +29,18 @@ pub type Updates = mpsc::Receiver<Update>;
 
 /// The sending end of the queue. Without a subscriber, updates are dropped.
 #[derive(Debug, Default)]
-pub struct Subscriber(Option<mpsc::Sender<Update>>);
+pub(crate) struct Subscriber(Option<mpsc::Sender<Update>>);
 
 impl Subscriber {
     /// Starts a new queue. The previous one closes once it is drained.
-    pub fn subscribe(&mut self) -> Updates {
+    pub(crate) fn subscribe(&mut self) -> Updates {
         let (sender, receiver) = mpsc::channel(QUEUE_CAPACITY);
         self.0 = Some(sender);
         receiver
     }
 
     /// Waits until there is room.
-    pub async fn send(&mut self, update: Update) {
+    pub(crate) async fn send(&mut self, update: Update) {
         if let Some(sender) = &self.0
             && sender.send(update).await.is_err()
         {

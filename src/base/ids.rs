@@ -13,7 +13,7 @@ use uuid::{Builder, Uuid};
 pub struct NoRandomness(getrandom::Error);
 
 /// The length of a generated secret, in characters.
-pub const SECRET_LENGTH: usize = 16;
+pub(crate) const SECRET_LENGTH: usize = 16;
 
 const SECRET_ALPHABET: &[u8; 62] =
     b"0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ";

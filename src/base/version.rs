@@ -15,7 +15,7 @@ pub fn set_commit(commit: &'static str) {
 }
 
 /// The abbreviated commit hash, or `unknown`.
-pub fn commit() -> &'static str {
+pub(crate) fn commit() -> &'static str {
     COMMIT.get().copied().unwrap_or("unknown")
 }
 

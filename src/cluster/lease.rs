@@ -58,12 +58,12 @@ impl MajorityLease {
     }
 
     /// A lease that never expires, for a node that is a quorum by itself.
-    pub fn unlimited() -> Self {
+    pub(crate) fn unlimited() -> Self {
         Self::new(Expiry::Never)
     }
 
     /// The lease of a newly started cluster member. Requests wait for its first contact.
-    pub fn awaiting_first_contact() -> Self {
+    pub(crate) fn awaiting_first_contact() -> Self {
         Self::new(Expiry::AwaitingFirstContact(
             uptime() + FIRST_CONTACT_TIMEOUT,
         ))
@@ -141,14 +141,14 @@ impl MajorityLease {
 /// The lease counts from when the heartbeat was sent. The leader counts from when it received it,
 /// so it always waits longer.
 #[derive(Clone, Copy, Debug)]
-pub struct LeaseTimer {
+pub(crate) struct LeaseTimer {
     sent_at: Option<Duration>,
     duration: Duration,
 }
 
 impl LeaseTimer {
     /// A timer for leases that last `duration`, with no contact yet.
-    pub fn new(duration: Duration) -> Self {
+    pub(crate) fn new(duration: Duration) -> Self {
         Self {
             sent_at: None,
             duration,
@@ -156,24 +156,24 @@ impl LeaseTimer {
     }
 
     /// Records that a heartbeat sent at this time has succeeded.
-    pub fn renew(&mut self, sent_at: Duration) {
+    pub(crate) fn renew(&mut self, sent_at: Duration) {
         self.sent_at = self.sent_at.max(Some(sent_at));
     }
 
     /// When the lease expires.
-    pub fn end(&self) -> Option<Duration> {
+    pub(crate) fn end(&self) -> Option<Duration> {
         Some(self.sent_at? + self.duration)
     }
 
     /// The time left on the lease; `None` if it has expired.
-    pub fn remaining(&self, now: Duration) -> Option<Duration> {
+    pub(crate) fn remaining(&self, now: Duration) -> Option<Duration> {
         let remaining = self.end()?.saturating_sub(now);
         (!remaining.is_zero()).then_some(remaining)
     }
 
     /// When to check again: at `next`, or at the lease's expiry if that falls between `since` and
     /// `next`.
-    pub fn next_check(&self, since: Duration, next: Duration) -> Duration {
+    pub(crate) fn next_check(&self, since: Duration, next: Duration) -> Duration {
         self.remaining(since)
             .map_or(next, |remaining| next.min(since + remaining))
     }

@@ -52,7 +52,7 @@ pub use lease::MajorityLease;
 pub use local_node::LocalNode;
 pub use membership::admin::AdminError;
 pub use openraft_group::OpenraftGroup;
-pub use raft_group::RaftCallError;
+pub(crate) use raft_group::RaftCallError;
 pub use rate_limit::Quota;
 pub use relay::{Delivery, RelayError};
 pub use rpc::client::PeerClient;

@@ -36,7 +36,7 @@ impl LocalNode {
     }
 
     /// The command that announces that a process of this node has started.
-    pub fn up(&self) -> Nodes {
+    pub(crate) fn up(&self) -> Nodes {
         Nodes::Up {
             node: self.uuid,
             host: self.host.clone(),
@@ -46,7 +46,7 @@ impl LocalNode {
 }
 
 /// Encodes a command in `format`, or in the cluster's current store format if that is `None`.
-pub fn encode<G: RaftClient>(
+pub(crate) fn encode<G: RaftClient>(
     group: &G,
     views: &Views,
     id: Uuid,

@@ -75,12 +75,12 @@ impl OpenraftGroup {
     ///
     /// # Errors
     /// This node is standalone.
-    pub fn peer_client(&self) -> Result<&PeerClient, RaftCallError> {
+    pub(crate) fn peer_client(&self) -> Result<&PeerClient, RaftCallError> {
         self.peer_client.as_ref().ok_or(RaftCallError::Retry)
     }
 
     /// The id of the member with this UUID.
-    pub fn id_of(&self, uuid: Uuid) -> Option<NodeId> {
+    pub(crate) fn id_of(&self, uuid: Uuid) -> Option<NodeId> {
         let has_uuid = |member: &GroupMember| {
             member
                 .address

@@ -37,7 +37,7 @@ pub enum RaftCallError {
 
 /// Maps an openraft error. Only a fatal error means that this node has stopped; any other is
 /// retryable, because another node may be the leader.
-pub fn call_error<C: RaftTypeConfig, E: Display>(error: RaftError<C, E>) -> RaftCallError {
+pub(crate) fn call_error<C: RaftTypeConfig, E: Display>(error: RaftError<C, E>) -> RaftCallError {
     match error {
         RaftError::APIError(_) => RaftCallError::Retry,
         RaftError::Fatal(fatal) => RaftCallError::Stopped(fatal.to_string()),
@@ -236,7 +236,7 @@ pub trait RaftMember: RaftClient {
 }
 
 /// The additional operations needed for leader failover.
-pub trait RaftCandidate: RaftMember {
+pub(crate) trait RaftCandidate: RaftMember {
     fn election_hints(&self) -> &ElectionHints;
 
     fn suspects(&self, voter: NodeId, leader: NodeId) -> impl Future<Output = bool> + Send;
@@ -255,7 +255,7 @@ pub trait RaftCandidate: RaftMember {
 }
 
 /// The read index, if this node is the leader and a quorum confirms it.
-pub async fn confirmed_read_index(group: &impl RaftClient) -> Option<u64> {
+pub(crate) async fn confirmed_read_index(group: &impl RaftClient) -> Option<u64> {
     if group.leader() != Some(group.me()) {
         return None;
     }
@@ -263,7 +263,7 @@ pub async fn confirmed_read_index(group: &impl RaftClient) -> Option<u64> {
 }
 
 /// Never completes if Raft has stopped, so that callers waiting for a change do not busy-loop.
-pub async fn hang_if_stopped<E>(changed: Result<(), E>) {
+pub(crate) async fn hang_if_stopped<E>(changed: Result<(), E>) {
     if changed.is_err() {
         future::pending().await
     }

@@ -124,13 +124,13 @@ impl Quotas {
 
 /// Enforces quotas across the cluster. Clones share the budgets.
 #[derive(Clone)]
-pub struct RateLimiter {
+pub(crate) struct RateLimiter {
     group: OpenraftGroup,
     quotas: Quotas,
 }
 
 impl RateLimiter {
-    pub fn new(group: OpenraftGroup) -> Self {
+    pub(crate) fn new(group: OpenraftGroup) -> Self {
         Self {
             group,
             quotas: Quotas::default(),
@@ -141,7 +141,7 @@ impl RateLimiter {
     ///
     /// Nothing is counted while there is no leader, when a request can only read local state
     /// anyway.
-    pub async fn spend(&self, name: &str, quota: Quota) -> Option<Duration> {
+    pub(crate) async fn spend(&self, name: &str, quota: Quota) -> Option<Duration> {
         loop {
             match self.quotas.spend(name, quota, self.group.now()) {
                 SpendResult::Allowed => return None,
@@ -173,7 +173,7 @@ impl RateLimiter {
     }
 
     /// Handles another node's request for a share.
-    pub fn share(&self, request: &ShareRequest) -> ShareResponse {
+    pub(crate) fn share(&self, request: &ShareRequest) -> ShareResponse {
         if self.group.leader() != Some(self.group.me()) {
             return ShareResponse::default();
         }

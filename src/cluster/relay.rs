@@ -49,7 +49,7 @@ pub struct Delivery {
 
 /// Sends and receives parcels. Clones share the queues.
 #[derive(Clone)]
-pub struct Relay {
+pub(crate) struct Relay {
     group: OpenraftGroup,
     views: Views,
     outboxes: Arc<Mutex<HashMap<Uuid, Outbox>>>,
@@ -88,7 +88,7 @@ impl Outbox {
 }
 
 impl Relay {
-    pub fn new(group: OpenraftGroup, views: Views) -> Self {
+    pub(crate) fn new(group: OpenraftGroup, views: Views) -> Self {
         let (deliver, deliveries) = mpsc::channel(MAX_QUEUED_DELIVERIES);
         Self {
             group,
@@ -103,7 +103,7 @@ impl Relay {
     ///
     /// # Errors
     /// See [`RelayError`].
-    pub fn send(&self, node: Uuid, content: Bytes) -> Result<(), RelayError> {
+    pub(crate) fn send(&self, node: Uuid, content: Bytes) -> Result<(), RelayError> {
         let member = self.views.load().nodes.get(node).cloned();
         let incarnation = member.ok_or(RelayError::Gone)?.incarnation;
         let mut outboxes = self.outboxes.lock().unwrap_or_else(PoisonError::into_inner);
@@ -124,13 +124,13 @@ impl Relay {
 
     /// Receives the next parcels from other nodes. The queues are bounded, so senders get
     /// backpressure while this is not called.
-    pub async fn receive(&self) -> Option<Delivery> {
+    pub(crate) async fn receive(&self) -> Option<Delivery> {
         self.deliveries.lock().await.recv().await
     }
 
     /// Waits until another node is unreachable. A connection can break spuriously, so this takes
     /// two consecutive failed pings.
-    pub async fn wait_unreachable(&self, node: Uuid) {
+    pub(crate) async fn wait_unreachable(&self, node: Uuid) {
         let mut failed = 0;
         while let Some(id) = self.group.id_of(node)
             && failed < 2
@@ -176,7 +176,7 @@ impl Relay {
     }
 
     /// Delivers parcels locally, once this node has applied the log as far as their sender.
-    pub async fn accept(&self, from: NodeId, parcels: Parcels) {
+    pub(crate) async fn accept(&self, from: NodeId, parcels: Parcels) {
         self.group.wait_applied(parcels.applied).await;
         let Some(from) = self.group.address_of(from) else {
             return; // removed from the cluster meanwhile

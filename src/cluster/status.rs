@@ -161,7 +161,11 @@ impl Cluster {
 
     /// This node's status. With `checksum_at`, it includes the checksum of the snapshot pinned at
     /// that index, unless this node does not reach the index within `limit`.
-    pub async fn own_status(&self, checksum_at: Option<u64>, limit: Duration) -> StatusResponse {
+    pub(crate) async fn own_status(
+        &self,
+        checksum_at: Option<u64>,
+        limit: Duration,
+    ) -> StatusResponse {
         let checksum = match checksum_at {
             Some(index) => self.checksum(index, limit).await,
             None => None,

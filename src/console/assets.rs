@@ -11,21 +11,21 @@ use sha2::{Digest, Sha256};
 
 use crate::http::headers;
 
-pub struct Asset {
+pub(crate) struct Asset {
     pub name: String,
     content_type: &'static str,
     content: &'static str,
 }
 
-pub static STYLE: LazyLock<Asset> = LazyLock::new(|| {
+pub(crate) static STYLE: LazyLock<Asset> = LazyLock::new(|| {
     let content = include_str!("assets/console.css");
     Asset::new("console", "css", "text/css; charset=utf-8", content)
 });
-pub static SCRIPT: LazyLock<Asset> = LazyLock::new(|| {
+pub(crate) static SCRIPT: LazyLock<Asset> = LazyLock::new(|| {
     let content = include_str!("assets/console.js");
     Asset::new("console", "js", "text/javascript; charset=utf-8", content)
 });
-pub static ICON: LazyLock<Asset> = LazyLock::new(|| {
+pub(crate) static ICON: LazyLock<Asset> = LazyLock::new(|| {
     let content = include_str!("assets/icon.svg");
     Asset::new("icon", "svg", "image/svg+xml", content)
 });
@@ -40,12 +40,12 @@ impl Asset {
         }
     }
 
-    pub fn find(name: &str) -> Option<&'static Self> {
+    pub(crate) fn find(name: &str) -> Option<&'static Self> {
         let all: [&'static Self; 3] = [&STYLE, &SCRIPT, &ICON];
         all.into_iter().find(|asset| asset.name == name)
     }
 
-    pub fn response(&self) -> HttpResponse {
+    pub(crate) fn response(&self) -> HttpResponse {
         headers::response(StatusCode::OK)
             .insert_header((header::CACHE_CONTROL, "public, max-age=31536000, immutable"))
             .content_type(self.content_type)

@@ -14,7 +14,7 @@ use hearth_service::Service;
 use super::headers::{FILE_HEADERS, RequestedRange, disposition, etag, parse_range};
 use super::request::{error_response, id};
 
-pub async fn handle(service: &Service, request: &HttpRequest) -> HttpResponse {
+pub(crate) async fn handle(service: &Service, request: &HttpRequest) -> HttpResponse {
     let not_found = || {
         error_response(
             StatusCode::NOT_FOUND,

@@ -7,7 +7,7 @@ use hearth_service::files::encode_name;
 use hearth_state::files::File;
 
 /// Sent with every file. Files are immutable, and their URLs are secret.
-pub const FILE_HEADERS: [(HeaderName, &str); 5] = [
+pub(crate) const FILE_HEADERS: [(HeaderName, &str); 5] = [
     (
         header::CONTENT_SECURITY_POLICY,
         "sandbox; default-src 'none'",
@@ -22,7 +22,7 @@ pub const FILE_HEADERS: [(HeaderName, &str); 5] = [
 ];
 
 /// Adds CORS headers, so that web clients of any origin can upload and download files.
-pub fn add_cors_headers(headers: &mut HeaderMap, methods: &'static str) {
+pub(crate) fn add_cors_headers(headers: &mut HeaderMap, methods: &'static str) {
     for (name, value) in [
         (header::ACCESS_CONTROL_ALLOW_ORIGIN, "*"),
         (header::ACCESS_CONTROL_ALLOW_METHODS, methods),
@@ -51,7 +51,7 @@ fn is_safe_inline(kind: &str) -> bool {
 }
 
 /// The `Content-Disposition`: inline or attachment, and the file name (RFC 6266).
-pub fn disposition(file: &File) -> String {
+pub(crate) fn disposition(file: &File) -> String {
     let mode = match is_safe_inline(&file.media_type) {
         true => "inline",
         false => "attachment",
@@ -59,13 +59,13 @@ pub fn disposition(file: &File) -> String {
     format!("{mode}; filename*=UTF-8''{}", encode_name(&file.name))
 }
 
-pub fn etag(file: &File) -> String {
+pub(crate) fn etag(file: &File) -> String {
     format!("\"{}\"", file.hash)
 }
 
 /// The byte range that a client requests (RFC 9110 §14).
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum RequestedRange {
+pub(crate) enum RequestedRange {
     All,
     Part(Range<u64>),
     /// The range starts past the end of the file.
@@ -73,7 +73,7 @@ pub enum RequestedRange {
 }
 
 /// Parses `Range`. A malformed header, or one with several ranges, is ignored.
-pub fn parse_range(range: Option<&str>, size: u64) -> RequestedRange {
+pub(crate) fn parse_range(range: Option<&str>, size: u64) -> RequestedRange {
     let range = range.and_then(|range| range.strip_prefix("bytes="));
     let Some((first, last)) = range.and_then(|range| range.split_once('-')) else {
         return RequestedRange::All;

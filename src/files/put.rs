@@ -33,7 +33,11 @@ enum UploadAborted {
     Slow,
 }
 
-pub async fn handle(service: &Service, request: &HttpRequest, payload: Payload) -> HttpResponse {
+pub(crate) async fn handle(
+    service: &Service,
+    request: &HttpRequest,
+    payload: Payload,
+) -> HttpResponse {
     let (slot, kind) = match check(service, request) {
         Ok(checked) => checked,
         Err((status, reason)) => return error_response(status, reason),

@@ -16,13 +16,13 @@ use futures_util::StreamExt;
 use super::connections::Connection;
 
 /// The body of a request, shared with the server.
-pub type SharedPayload = Rc<RefCell<dev::Payload>>;
+pub(crate) type SharedPayload = Rc<RefCell<dev::Payload>>;
 
 /// Shares a chunked request body between the handler and the server.
 ///
 /// If the handler drops such a body, actix-http waits indefinitely for its end. While the server
 /// still holds it, actix-http closes the connection instead.
-pub async fn share(
+pub(crate) async fn share(
     request: &HttpRequest,
     payload: Payload,
 ) -> actix_web::Result<(Option<SharedPayload>, Payload)> {
@@ -40,7 +40,7 @@ pub async fn share(
 }
 
 /// A response body that holds guards until it has been sent.
-pub struct GuardedBody<T> {
+pub(crate) struct GuardedBody<T> {
     pub body: BoxBody,
     /// Marked as active each time the client reads a chunk.
     pub connection: Option<Arc<Connection>>,

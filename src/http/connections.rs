@@ -21,7 +21,7 @@ const IDLE_CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
 /// An open connection.
 #[derive(Debug)]
-pub struct Connection {
+pub(crate) struct Connection {
     socket: TcpStream,
     /// When the last request was served, or the client last read part of a response.
     last_active: Mutex<Instant>,
@@ -38,13 +38,13 @@ impl Drop for Connection {
 
 impl Connection {
     /// Keeps the connection open until the guard is dropped, however long the response takes.
-    pub fn serve(self: &Arc<Self>) -> ServingGuard {
+    pub(crate) fn serve(self: &Arc<Self>) -> ServingGuard {
         self.serving.fetch_add(1, Ordering::Relaxed);
         ServingGuard(Arc::clone(self))
     }
 
     /// Resets the idle timer.
-    pub fn touch(&self) {
+    pub(crate) fn touch(&self) {
         *self
             .last_active
             .lock()
@@ -62,7 +62,7 @@ impl Connection {
 
 /// A request that is being served.
 #[derive(Debug)]
-pub struct ServingGuard(Arc<Connection>);
+pub(crate) struct ServingGuard(Arc<Connection>);
 
 impl Drop for ServingGuard {
     fn drop(&mut self) {

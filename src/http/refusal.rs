@@ -22,7 +22,7 @@ const CAUSES: [(&str, &str); 3] = [
 ];
 
 /// The response with an explanatory body, if it is one of the library's.
-pub fn with_cause(response: &[u8]) -> Option<Vec<u8>> {
+pub(crate) fn with_cause(response: &[u8]) -> Option<Vec<u8>> {
     let has_status = |(status, _): &&(&str, &str)| response.starts_with(status.as_bytes());
     let (status, cause) = CAUSES.iter().find(has_status)?;
     let other_headers = response.get(status.len()..)?.strip_prefix(EMPTY)?;

@@ -14,7 +14,7 @@ use super::target::TargetEscaper;
 /// A connection that percent-encodes request targets and adds explanations to the parser's error
 /// responses.
 #[derive(Debug)]
-pub struct Stream<T> {
+pub(crate) struct Stream<T> {
     pub io: T,
     targets: TargetEscaper,
     /// Escaped bytes that did not fit into the read buffer yet.
@@ -25,7 +25,7 @@ pub struct Stream<T> {
 }
 
 impl<T> Stream<T> {
-    pub fn new(io: T, peer: Option<SocketAddr>) -> Self {
+    pub(crate) fn new(io: T, peer: Option<SocketAddr>) -> Self {
         Self {
             io,
             targets: TargetEscaper::default(),

@@ -39,7 +39,7 @@ enum BodyLength {
 
 /// Tracks the request boundaries of one connection.
 #[derive(Debug)]
-pub struct TargetEscaper {
+pub(crate) struct TargetEscaper {
     state: ScanState,
     /// The start of the current method or line.
     line: Vec<u8>,
@@ -58,7 +58,7 @@ impl Default for TargetEscaper {
 
 impl TargetEscaper {
     /// The bytes with every target escaped; `None` if nothing needs escaping.
-    pub fn escape(&mut self, bytes: &[u8]) -> Option<Vec<u8>> {
+    pub(crate) fn escape(&mut self, bytes: &[u8]) -> Option<Vec<u8>> {
         let mut escaped = Vec::new();
         let (mut rest, mut kept) = (bytes, bytes);
         while !rest.is_empty() {

@@ -1,10 +1,10 @@
 //! The part of ASN.1's Basic Encoding Rules that LDAP uses (RFC 4511 §5.1).
 
-pub const BOOLEAN: u8 = 0x01;
-pub const INTEGER: u8 = 0x02;
-pub const OCTETS: u8 = 0x04;
-pub const ENUMERATED: u8 = 0x0a;
-pub const SEQUENCE: u8 = 0x30;
+pub(crate) const BOOLEAN: u8 = 0x01;
+pub(crate) const INTEGER: u8 = 0x02;
+pub(crate) const OCTETS: u8 = 0x04;
+pub(crate) const ENUMERATED: u8 = 0x0a;
+pub(crate) const SEQUENCE: u8 = 0x30;
 pub const SET: u8 = 0x31;
 
 /// The maximum size of a length field, in bytes.
@@ -90,7 +90,7 @@ impl<'b> Reader<'b> {
 }
 
 /// Encodes an element with these contents.
-pub fn element(tag: u8, contents: &[u8]) -> Vec<u8> {
+pub(crate) fn element(tag: u8, contents: &[u8]) -> Vec<u8> {
     let length = contents.len();
     let mut bytes = vec![tag];
     match u8::try_from(length) {
@@ -108,7 +108,7 @@ pub fn element(tag: u8, contents: &[u8]) -> Vec<u8> {
 }
 
 /// Encodes a constructed element.
-pub fn constructed(tag: u8, parts: &[Vec<u8>]) -> Vec<u8> {
+pub(crate) fn constructed(tag: u8, parts: &[Vec<u8>]) -> Vec<u8> {
     element(tag, &parts.concat())
 }
 

@@ -125,7 +125,7 @@ pub fn bind(id: u32, dn: &str, password: &str) -> Vec<u8> {
     message(id, ber::constructed(BIND_REQUEST, &parts), None)
 }
 
-pub fn start_tls(id: u32) -> Vec<u8> {
+pub(crate) fn start_tls(id: u32) -> Vec<u8> {
     let name = ber::element(CONTEXT_0, START_TLS_OID.as_bytes());
     message(id, ber::element(EXTENDED_REQUEST, &name), None)
 }

@@ -11,14 +11,14 @@ const LINE_ITEMS_MAX: usize = 100;
 const LINE_BYTES_MAX: usize = 256 << 10;
 
 /// Potentially large documents, spooled in their original order.
-pub type Documents = Spool<(), Line>;
+pub(crate) type Documents = Spool<(), Line>;
 
 /// Passes the documents to `sink`.
-pub fn emit(documents: Documents, sink: &mut dyn FnMut(Line) -> Result<()>) -> Result<()> {
+pub(crate) fn emit(documents: Documents, sink: &mut dyn FnMut(Line) -> Result<()>) -> Result<()> {
     documents.sorted()?.try_for_each(|document| sink(document?))
 }
 
-pub struct AccountData {
+pub(crate) struct AccountData {
     /// The nodes, without their items.
     nodes: Vec<Node>,
     /// Sorted by node number, then by time.
@@ -27,7 +27,7 @@ pub struct AccountData {
 }
 
 impl AccountData {
-    pub fn new(nodes: Vec<Node>) -> Self {
+    pub(crate) fn new(nodes: Vec<Node>) -> Self {
         Self {
             nodes,
             items: Spool::new(),
@@ -36,18 +36,18 @@ impl AccountData {
     }
 
     /// Adds an item to the node with this number.
-    pub fn item(&mut self, node: u64, item: &Item) -> Result<()> {
+    pub(crate) fn item(&mut self, node: u64, item: &Item) -> Result<()> {
         let at = item.at.map_or(0, |at| at.0);
         // The spool serializes an owned value.
         Ok(self.items.push((node, at), &(node, item.clone()))?)
     }
 
-    pub fn document(&mut self, document: &Line) -> Result<()> {
+    pub(crate) fn document(&mut self, document: &Line) -> Result<()> {
         Ok(self.documents.push((), document)?)
     }
 
     /// Passes all nodes and documents to `sink`.
-    pub fn emit(self, sink: &mut dyn FnMut(Line) -> Result<()>) -> Result<()> {
+    pub(crate) fn emit(self, sink: &mut dyn FnMut(Line) -> Result<()>) -> Result<()> {
         let mut items = self.items.sorted()?.peekable();
         for (number, node) in (0..).zip(self.nodes) {
             let (mut line, mut size) = (node.clone(), 0);

@@ -18,13 +18,13 @@ const SAMPLE_SIZE: u32 = 10_000;
 
 /// Counts intact and garbled non-ASCII values.
 #[derive(Default)]
-pub struct MojibakeDetector {
+pub(crate) struct MojibakeDetector {
     good: u32,
     garbled: u32,
 }
 
 impl MojibakeDetector {
-    pub fn sample(&mut self, row: &Row) {
+    pub(crate) fn sample(&mut self, row: &Row) {
         if self.good + self.garbled >= SAMPLE_SIZE {
             return;
         }
@@ -39,7 +39,7 @@ impl MojibakeDetector {
 
     /// Whether most values are garbled. A few may be, because users also quote mojibake in
     /// messages.
-    pub fn is_garbled(&self) -> bool {
+    pub(crate) fn is_garbled(&self) -> bool {
         self.garbled > self.good
     }
 }

@@ -12,7 +12,7 @@ const GZIP_MAGIC: &[u8] = &[0x1f, 0x8b];
 const GZIP_LAYERS_MAX: usize = 8;
 
 /// The normalized contents of a file.
-pub struct Input {
+pub(crate) struct Input {
     inner: Box<dyn BufRead>,
     /// Whether lines end with CRLF. `None` until the first line has ended.
     is_crlf: Option<bool>,
@@ -23,7 +23,7 @@ pub struct Input {
 impl Input {
     /// # Errors
     /// The file cannot be read, or its compressed data is damaged.
-    pub fn new(file: impl Read + 'static) -> io::Result<Self> {
+    pub(crate) fn new(file: impl Read + 'static) -> io::Result<Self> {
         let mut inner: Box<dyn BufRead> = Box::new(BufReader::with_capacity(BUFFER_BYTES, file));
         let mut layers = 0;
         while inner.fill_buf()?.starts_with(GZIP_MAGIC) {
@@ -60,7 +60,7 @@ impl Input {
     ///
     /// # Errors
     /// The file cannot be read.
-    pub fn start(&mut self) -> io::Result<&[u8]> {
+    pub(crate) fn start(&mut self) -> io::Result<&[u8]> {
         self.inner.fill_buf()
     }
 }

@@ -10,7 +10,7 @@ use super::problem::{DumpError, Result};
 use super::sql::Dialect;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum DumpFormat {
+pub(crate) enum DumpFormat {
     /// SQL. `is_mysql` is set for MySQL and MariaDB, where a backslash is an escape.
     Sql { is_mysql: bool },
     /// Openfire's embedded database, with the path of its `.script` file.
@@ -70,7 +70,7 @@ const SQL_MARKERS: [&str; 8] = [
 impl DumpFormat {
     /// # Errors
     /// The path is not a supported dump, or cannot be read.
-    pub fn of(path: &Path) -> Result<Self> {
+    pub(crate) fn of(path: &Path) -> Result<Self> {
         let with_path = |reason: &dyn std::fmt::Display| {
             DumpError::new(format!("{}: {reason}", path.display()))
         };

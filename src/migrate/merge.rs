@@ -20,7 +20,7 @@ const COPY_WINDOW_MS: i64 = 60_000;
 const COPY_WINDOW_MESSAGES: usize = 10_000;
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct SpooledMessage {
+pub(crate) struct SpooledMessage {
     pub message: Message,
     /// A hash that is equal for all copies of the message.
     pub same: [u8; 16],
@@ -30,7 +30,7 @@ pub struct SpooledMessage {
 
 impl SpooledMessage {
     /// Copies are identified by the two bare JIDs and by `texts`.
-    pub fn new(message: Message, texts: &[&str], is_copied: bool) -> Self {
+    pub(crate) fn new(message: Message, texts: &[&str], is_copied: bool) -> Self {
         let bare = |jid: &str| jid.split('/').next().unwrap_or_default().to_lowercase();
         let mut hash = Sha256::new();
         let jids = [bare(&message.from), bare(&message.to)];
@@ -53,10 +53,10 @@ impl SpooledMessage {
 }
 
 /// Sorted by time, then by the source server's sequence number.
-pub type MessageSpool = Spool<(i64, i64), SpooledMessage>;
+pub(crate) type MessageSpool = Spool<(i64, i64), SpooledMessage>;
 
 /// Passes the deduplicated messages to `sink`.
-pub fn emit(messages: MessageSpool, sink: &mut dyn FnMut(Line) -> Result<()>) -> Result<()> {
+pub(crate) fn emit(messages: MessageSpool, sink: &mut dyn FnMut(Line) -> Result<()>) -> Result<()> {
     let mut held: VecDeque<SpooledMessage> = VecDeque::new();
     for next in messages.sorted()? {
         let next = next?;
@@ -81,7 +81,7 @@ pub fn emit(messages: MessageSpool, sink: &mut dyn FnMut(Line) -> Result<()>) ->
 
 /// A digest of all messages of a dump that is independent of their order.
 #[derive(Clone, Debug, Default)]
-pub struct MessageDigest {
+pub(crate) struct MessageDigest {
     sum: [u64; 4],
     count: u64,
     /// The time of the oldest message.
@@ -90,7 +90,11 @@ pub struct MessageDigest {
 
 impl MessageDigest {
     /// Adds a message, given as the strings that identify it.
-    pub fn add<'t>(&mut self, at: Option<Timestamp>, texts: impl IntoIterator<Item = &'t str>) {
+    pub(crate) fn add<'t>(
+        &mut self,
+        at: Option<Timestamp>,
+        texts: impl IntoIterator<Item = &'t str>,
+    ) {
         self.oldest = self.oldest.into_iter().chain(at).min();
         let mut hash = Sha256::new();
         for text in texts {
@@ -105,11 +109,11 @@ impl MessageDigest {
         self.count += 1;
     }
 
-    pub fn count(&self) -> u64 {
+    pub(crate) fn count(&self) -> u64 {
         self.count
     }
 
-    pub fn digest(&self) -> ImportId {
+    pub(crate) fn digest(&self) -> ImportId {
         let mut hash = Sha256::new();
         hash.update(self.count.to_be_bytes());
         for sum in self.sum {

@@ -64,7 +64,7 @@ impl Parts {
     }
 
     /// Whether a line belongs to a selected part.
-    pub fn has_line(&self, line: &Line) -> bool {
+    pub(crate) fn has_line(&self, line: &Line) -> bool {
         let part = match line {
             Line::Begin(_) | Line::End(_) => return true,
             Line::Node(node) if node.username.is_none() => Part::Rooms,

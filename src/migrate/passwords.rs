@@ -66,14 +66,14 @@ impl SecurityFile {
 
 /// Decrypts values that Openfire has encrypted with Blowfish.
 #[derive(Default)]
-pub struct SecretDecryptor {
+pub(crate) struct SecretDecryptor {
     /// The candidate keys, most likely first.
     keys: Vec<Vec<u8>>,
 }
 
 impl SecretDecryptor {
     /// New installations derive the key with a salt. Older passwords still use the unsalted key.
-    pub fn new(key: Option<&str>, security: Option<&SecurityFile>) -> Self {
+    pub(crate) fn new(key: Option<&str>, security: Option<&SecurityFile>) -> Self {
         let Some(key) = key else {
             return Self::default();
         };
@@ -88,7 +88,7 @@ impl SecretDecryptor {
     }
 
     /// The decryptor for encrypted properties.
-    pub fn for_properties(security: Option<&SecurityFile>) -> Self {
+    pub(crate) fn for_properties(security: Option<&SecurityFile>) -> Self {
         let default = Self::new(Some(DEFAULT_KEY), security);
         let own = security.and_then(|security| security.key.as_ref());
         let own = own.and_then(|own| default.decrypt_text(own.expose()));
@@ -100,7 +100,7 @@ impl SecretDecryptor {
 
     /// Moves to the front the key that decrypts a password to one that matches its SCRAM
     /// credential.
-    pub fn detect_key<'r>(&mut self, rows: impl Iterator<Item = (&'r str, &'r Credential)>) {
+    pub(crate) fn detect_key<'r>(&mut self, rows: impl Iterator<Item = (&'r str, &'r Credential)>) {
         for (text, credential) in rows.take(KEY_PROBE_ROWS) {
             let is_right_key = |key: &Vec<u8>| {
                 decrypt(text, key).is_some_and(|one| matches_password(credential, &one))
@@ -113,7 +113,7 @@ impl SecretDecryptor {
     }
 
     /// Decrypts with the first key that yields valid padding and valid UTF-16.
-    pub fn decrypt_text(&self, text: &str) -> Option<String> {
+    pub(crate) fn decrypt_text(&self, text: &str) -> Option<String> {
         self.keys.iter().find_map(|key| decrypt(text, key))
     }
 }
@@ -161,7 +161,12 @@ fn decrypt(text: &str, key: &[u8]) -> Option<String> {
 }
 
 /// Parses a SCRAM credential as Openfire and XEP-0227 write it. Ejabberd applies Base64 twice.
-pub fn credential(salt: &str, iterations: i64, stored: &str, server: &str) -> Option<Credential> {
+pub(crate) fn credential(
+    salt: &str,
+    iterations: i64,
+    stored: &str,
+    server: &str,
+) -> Option<Credential> {
     let decode = |text: &str| BASE64.decode(text.trim().as_bytes()).ok();
     let (mut salt, mut stored, mut server) = (decode(salt)?, decode(stored)?, decode(server)?);
     if ![20, 32].contains(&stored.len()) {
@@ -173,7 +178,7 @@ pub fn credential(salt: &str, iterations: i64, stored: &str, server: &str) -> Op
 }
 
 /// An account, with its plaintext password if that is recoverable.
-pub struct SourceAccount {
+pub(crate) struct SourceAccount {
     pub account: Account,
     pub password: Option<Secret>,
 }
@@ -214,7 +219,10 @@ impl SourceAccount {
 }
 
 /// Upgrades the credentials of many accounts, using all CPUs.
-pub fn upgrade_credentials(source_accounts: Vec<SourceAccount>, iterations: u32) -> Vec<Account> {
+pub(crate) fn upgrade_credentials(
+    source_accounts: Vec<SourceAccount>,
+    iterations: u32,
+) -> Vec<Account> {
     let iterations = iterations.max(DEFAULT_ITERATIONS);
     if source_accounts
         .iter()

@@ -12,10 +12,10 @@ use hearth_xml::Element;
 use super::report::Report;
 
 #[derive(Default)]
-pub struct PrivacyLists(BTreeMap<Localpart, Lists>);
+pub(crate) struct PrivacyLists(BTreeMap<Localpart, Lists>);
 
 /// A list as the other server has stored it.
-pub struct StoredList<'a> {
+pub(crate) struct StoredList<'a> {
     pub name: &'a str,
     pub element: &'a Element,
     pub is_default: bool,
@@ -23,7 +23,7 @@ pub struct StoredList<'a> {
 
 impl PrivacyLists {
     /// Add an account's default list first, so that it is not the one that exceeds a limit.
-    pub fn add(&mut self, owner: &Localpart, stored: &StoredList<'_>, report: &mut Report) {
+    pub(crate) fn add(&mut self, owner: &Localpart, stored: &StoredList<'_>, report: &mut Report) {
         let what = format!("{owner} ({})", stored.name);
         let list = read_items(stored.element, &what, report);
         let mut lists = self.0.get(owner).cloned().unwrap_or_default();
@@ -46,7 +46,7 @@ impl PrivacyLists {
     }
 
     /// Adds the lists in a `<query/>` of XEP-0227.
-    pub fn add_query(&mut self, owner: &Localpart, query: &Element, report: &mut Report) {
+    pub(crate) fn add_query(&mut self, owner: &Localpart, query: &Element, report: &mut Report) {
         let default = xml::default_name(query);
         let lists = query.children().filter(|child| child.name() == "list");
         let mut lists = Vec::from_iter(lists.map(|element| StoredList {
@@ -60,12 +60,12 @@ impl PrivacyLists {
         }
     }
 
-    pub fn count(&self, report: &mut Report) {
+    pub(crate) fn count(&self, report: &mut Report) {
         let count: usize = self.0.values().map(|lists| lists.iter().count()).sum();
         report.count("privacy lists", count as u64);
     }
 
-    pub fn into_lines(self) -> impl Iterator<Item = Line> {
+    pub(crate) fn into_lines(self) -> impl Iterator<Item = Line> {
         self.0.into_iter().map(|(owner, lists)| {
             Line::Blocks(Blocks {
                 username: owner.to_string(),

@@ -19,14 +19,14 @@ impl DumpError {
     }
 
     /// The dump is truncated.
-    pub fn truncated(location: &str) -> Self {
+    pub(crate) fn truncated(location: &str) -> Self {
         Self::Dump(format!(
             "the dump is cut off {location}: check that the disk is not full, and create it again"
         ))
     }
 
     /// The dump contains something that no dump tool writes.
-    pub fn damaged(reason: &str) -> Self {
+    pub(crate) fn damaged(reason: &str) -> Self {
         Self::Dump(format!(
             "{reason}, so the dump is damaged: create it again, without the tool's log messages in the file"
         ))

@@ -53,7 +53,7 @@ impl Notes {
 
 /// A property of the target cluster that makes a decision unnecessary.
 #[derive(Clone, Copy, Debug)]
-pub struct Remedy {
+pub(crate) struct Remedy {
     pub key: &'static str,
     pub accepts: fn(&str) -> bool,
 }
@@ -135,7 +135,7 @@ pub struct Passwords {
 
 impl Report {
     /// Sets whether the data that follows is part of the import. If not, it is not recorded.
-    pub fn set_recording(&mut self, is_wanted: bool) {
+    pub(crate) fn set_recording(&mut self, is_wanted: bool) {
         self.is_silent = !is_wanted;
     }
 
@@ -146,21 +146,30 @@ impl Report {
     }
 
     /// Records that something is not imported, or is imported with changes.
-    pub fn record_loss(&mut self, subject: impl Into<String>, reason: impl Into<String>) {
+    pub(crate) fn record_loss(&mut self, subject: impl Into<String>, reason: impl Into<String>) {
         if !self.is_silent {
             self.lost.add(subject.into(), reason.into());
         }
     }
 
     /// Records a decision that the operator must make before importing.
-    pub fn require_decision(&mut self, subject: impl Into<String>, reason: impl Into<String>) {
+    pub(crate) fn require_decision(
+        &mut self,
+        subject: impl Into<String>,
+        reason: impl Into<String>,
+    ) {
         if !self.is_silent {
             self.decisions.add(subject.into(), reason.into());
         }
     }
 
     /// Like [`Report::require_decision`], for a decision that [`Report::apply_remedies`] can clear.
-    pub fn require_decision_unless(&mut self, remedy: Remedy, subject: &str, reason: &'static str) {
+    pub(crate) fn require_decision_unless(
+        &mut self,
+        remedy: Remedy,
+        subject: &str,
+        reason: &'static str,
+    ) {
         if !self.is_silent {
             self.require_decision(subject, reason);
             self.remedies.push((reason, remedy));

@@ -8,10 +8,10 @@ use hearth_base::clock::Timestamp;
 use hearth_base::xml::is_allowed;
 
 /// Column names, in lowercase.
-pub type Columns = Rc<[String]>;
+pub(crate) type Columns = Rc<[String]>;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Row {
+pub(crate) struct Row {
     pub columns: Columns,
     /// In the order of the columns. `None` is NULL.
     pub values: Vec<Option<String>>,
@@ -19,40 +19,40 @@ pub struct Row {
 
 impl Row {
     /// The text of a column, unless it is NULL or missing.
-    pub fn text(&self, column: &str) -> Option<&str> {
+    pub(crate) fn text(&self, column: &str) -> Option<&str> {
         let at = self.columns.iter().position(|name| name == column)?;
         self.values.get(at)?.as_deref()
     }
 
     /// Like [`Row::text`], but moves the value out of the row.
-    pub fn take(&mut self, column: &str) -> Option<String> {
+    pub(crate) fn take(&mut self, column: &str) -> Option<String> {
         let at = self.columns.iter().position(|name| name == column)?;
         self.values.get_mut(at)?.take()
     }
 
     /// The text of a required column, or the empty string.
-    pub fn name(&self, column: &str) -> &str {
+    pub(crate) fn name(&self, column: &str) -> &str {
         self.text(column).unwrap_or_default()
     }
 
-    pub fn number(&self, column: &str) -> Option<i64> {
+    pub(crate) fn number(&self, column: &str) -> Option<i64> {
         self.text(column)?.trim().parse().ok()
     }
 
     /// Whether a flag is set: a non-zero number, or a database's literal for true.
-    pub fn is_set(&self, column: &str) -> bool {
+    pub(crate) fn is_set(&self, column: &str) -> bool {
         let text = self.name(column).trim();
         matches!(text, "t" | "true" | "TRUE" | "\u{1}") || text.parse().is_ok_and(|n: i64| n != 0)
     }
 
     /// A timestamp in milliseconds. Zero means none.
-    pub fn time(&self, column: &str) -> Option<Timestamp> {
+    pub(crate) fn time(&self, column: &str) -> Option<Timestamp> {
         self.number(column).filter(|time| *time > 0).map(Timestamp)
     }
 }
 
 /// Removes characters that XML cannot contain, and truncates to `max_chars` characters.
-pub fn sanitized(text: &str, max_chars: usize) -> String {
+pub(crate) fn sanitized(text: &str, max_chars: usize) -> String {
     let chars = text.chars().filter(|c| is_allowed(*c));
     chars.take(max_chars).collect()
 }

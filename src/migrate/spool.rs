@@ -19,7 +19,7 @@ const RUN_BYTES: usize = if cfg!(test) { 64 } else { 64 << 20 };
 const BUFFER_BYTES: usize = 64 << 10;
 
 /// Values sorted by key. The sort is stable.
-pub struct Spool<K, T> {
+pub(crate) struct Spool<K, T> {
     buffered: Vec<(K, u64, Vec<u8>)>,
     size: usize,
     count: u64,
@@ -30,7 +30,7 @@ pub struct Spool<K, T> {
 }
 
 impl<K: Ord + Copy + Serialize + DeserializeOwned, T: Serialize + DeserializeOwned> Spool<K, T> {
-    pub fn new() -> Self {
+    pub(crate) fn new() -> Self {
         Self {
             buffered: Vec::new(),
             size: 0,
@@ -43,7 +43,7 @@ impl<K: Ord + Copy + Serialize + DeserializeOwned, T: Serialize + DeserializeOwn
 
     /// # Errors
     /// The disk is full.
-    pub fn push(&mut self, key: K, value: &T) -> io::Result<()> {
+    pub(crate) fn push(&mut self, key: K, value: &T) -> io::Result<()> {
         let bytes = postcard::to_allocvec(value).map_err(io::Error::other)?;
         self.size += bytes.len() + size_of::<(K, u64, Vec<u8>)>();
         self.buffered.push((key, self.count, bytes));
@@ -79,7 +79,7 @@ impl<K: Ord + Copy + Serialize + DeserializeOwned, T: Serialize + DeserializeOwn
     ///
     /// # Errors
     /// The disk failed.
-    pub fn sorted(mut self) -> io::Result<Sorted<K, T>> {
+    pub(crate) fn sorted(mut self) -> io::Result<Sorted<K, T>> {
         self.buffered.sort_unstable();
         let file = self.file.map(Arc::new);
         let runs = self.runs.iter().zip(file.iter().cycle());
@@ -150,7 +150,7 @@ impl<K: DeserializeOwned> Run<K> {
 type HeapEntry<K> = Reverse<(K, u64, usize, Vec<u8>)>;
 
 /// An iterator over the values of a [`Spool`] in sorted order.
-pub struct Sorted<K, T> {
+pub(crate) struct Sorted<K, T> {
     runs: Vec<Run<K>>,
     /// The next record of each run.
     next: BinaryHeap<HeapEntry<K>>,

@@ -29,7 +29,7 @@ impl Batch {
     }
 }
 
-pub type SendBatch<'s> = &'s mut dyn FnMut(Batch) -> Result<ImportResult>;
+pub(crate) type SendBatch<'s> = &'s mut dyn FnMut(Batch) -> Result<ImportResult>;
 
 struct Batcher<'s> {
     send: SendBatch<'s>,

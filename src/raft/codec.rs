@@ -18,7 +18,7 @@ use super::types::{
 
 /// A log id as it is stored.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct StoredLogId {
+pub(crate) struct StoredLogId {
     term: u64,
     node: u64,
     index: u64,
@@ -49,7 +49,7 @@ impl From<StoredLogId> for LogId {
 /// A membership as it is stored: the voter sets (two during joint consensus) and every member's
 /// address.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct StoredMembers {
+pub(crate) struct StoredMembers {
     voters: Vec<BTreeSet<u64>>,
     nodes: BTreeMap<u64, String>,
 }
@@ -85,7 +85,7 @@ impl TryFrom<StoredMembers> for Membership {
 
 /// A membership with the id of its log entry.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct StoredMembersAt {
+pub(crate) struct StoredMembersAt {
     at: Option<StoredLogId>,
     members: StoredMembers,
 }
@@ -136,14 +136,14 @@ struct StoredSnapshotMeta {
     membership: StoredMembersAt,
 }
 
-pub fn encode_meta(meta: &SnapshotMeta) -> io::Result<Bytes> {
+pub(crate) fn encode_meta(meta: &SnapshotMeta) -> io::Result<Bytes> {
     encode(&StoredSnapshotMeta {
         last: meta.last_log_id.map(StoredLogId::from),
         membership: StoredMembersAt::from(&meta.last_membership),
     })
 }
 
-pub fn decode_meta(bytes: &[u8]) -> io::Result<SnapshotMeta> {
+pub(crate) fn decode_meta(bytes: &[u8]) -> io::Result<SnapshotMeta> {
     let StoredSnapshotMeta { last, membership } = decode(bytes)?;
     Ok(SnapshotMeta {
         last_log_id: last.map(LogId::from),
@@ -169,15 +169,15 @@ fn decode<T: DeserializeOwned>(bytes: &[u8]) -> io::Result<T> {
     }
 }
 
-pub fn encode_log_id(id: LogId) -> io::Result<Bytes> {
+pub(crate) fn encode_log_id(id: LogId) -> io::Result<Bytes> {
     encode(&StoredLogId::from(id))
 }
 
-pub fn decode_log_id(bytes: &[u8]) -> io::Result<LogId> {
+pub(crate) fn decode_log_id(bytes: &[u8]) -> io::Result<LogId> {
     decode::<StoredLogId>(bytes).map(LogId::from)
 }
 
-pub fn encode_vote(vote: &Vote) -> io::Result<Bytes> {
+pub(crate) fn encode_vote(vote: &Vote) -> io::Result<Bytes> {
     encode(&StoredVote {
         term: vote.leader_id.term,
         node: vote.leader_id.node_id,
@@ -185,7 +185,7 @@ pub fn encode_vote(vote: &Vote) -> io::Result<Bytes> {
     })
 }
 
-pub fn decode_vote(bytes: &[u8]) -> io::Result<Vote> {
+pub(crate) fn decode_vote(bytes: &[u8]) -> io::Result<Vote> {
     let vote: StoredVote = decode(bytes)?;
     Ok(Vote {
         leader_id: LeaderId {
@@ -196,7 +196,7 @@ pub fn decode_vote(bytes: &[u8]) -> io::Result<Vote> {
     })
 }
 
-pub fn encode_entry(entry: &Entry) -> io::Result<Bytes> {
+pub(crate) fn encode_entry(entry: &Entry) -> io::Result<Bytes> {
     let content = match &entry.payload {
         EntryPayload::Blank => StoredPayload::Blank,
         EntryPayload::Normal(payload) => StoredPayload::Proposal(payload.0.clone()),
@@ -211,7 +211,7 @@ pub fn encode_entry(entry: &Entry) -> io::Result<Bytes> {
 }
 
 /// Decodes the entry that was stored under `index`.
-pub fn decode_entry(index: u64, bytes: &[u8]) -> io::Result<Entry> {
+pub(crate) fn decode_entry(index: u64, bytes: &[u8]) -> io::Result<Entry> {
     let stored: StoredEntry = decode(bytes)?;
     if stored.at.index != index {
         return Err(damaged(format_args!(

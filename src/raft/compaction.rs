@@ -130,7 +130,7 @@ impl LogGrowth {
 
     /// Records a snapshot of the log up to the index `last`. It counts only if no other snapshot,
     /// such as one installed in the meantime, covers more.
-    pub fn took_snapshot(&self, covered: LogSize, last: u64, snapshot_bytes: u64) {
+    pub(crate) fn took_snapshot(&self, covered: LogSize, last: u64, snapshot_bytes: u64) {
         let mut counts = self.counts();
         if covered.entries >= counts.covered.entries {
             counts.covered = covered;
@@ -147,17 +147,17 @@ impl LogGrowth {
     }
 
     /// Records that a snapshot has replaced the state.
-    pub fn installed_snapshot(&self, last: u64, snapshot_bytes: u64) {
+    pub(crate) fn installed_snapshot(&self, last: u64, snapshot_bytes: u64) {
         self.took_snapshot(self.total(), last, snapshot_bytes);
     }
 
     /// Watches the last index that a snapshot covers.
-    pub fn covered_index(&self) -> watch::Receiver<u64> {
+    pub(crate) fn covered_index(&self) -> watch::Receiver<u64> {
         self.covered_index.subscribe()
     }
 
     /// The index up to which the log may be purged, if a snapshot covers it.
-    pub fn purgeable(&self) -> Option<u64> {
+    pub(crate) fn purgeable(&self) -> Option<u64> {
         self.counts().kept.purgeable(Instant::now())
     }
 
@@ -181,7 +181,7 @@ impl LogGrowth {
     ///
     /// openraft ignores a request while it is still building the previous snapshot, so the request
     /// is repeated as long as a snapshot is due.
-    pub async fn request_snapshots<F: Future<Output = bool>>(
+    pub(crate) async fn request_snapshots<F: Future<Output = bool>>(
         &self,
         mut request: impl FnMut() -> F,
     ) {

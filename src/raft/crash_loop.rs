@@ -67,7 +67,7 @@ impl Crash {
 
 /// Records which entries are being applied. The default records nothing.
 #[derive(Debug, Default)]
-pub struct ApplyTracker {
+pub(crate) struct ApplyTracker {
     dir: PathBuf,
     file: Option<File>,
     previous: Option<Crash>,
@@ -80,7 +80,7 @@ pub struct ApplyTracker {
 impl ApplyTracker {
     /// `log_end` is the index of the last entry at startup. A node starts even if the file cannot
     /// be written.
-    pub fn open(dir: &Path, log_end: u64) -> Self {
+    pub(crate) fn open(dir: &Path, log_end: u64) -> Self {
         let path = dir.join(FILE);
         let (has_crashed, previous) = (path.exists(), Crash::read(dir));
         let mut options = OpenOptions::new();
@@ -100,7 +100,7 @@ impl ApplyTracker {
 
     /// Logs the entry at which the previous run ended. The node then tries that entry again: it may
     /// have more memory now, or the crash may have had another cause.
-    pub async fn report(&self, log: &mut LogStore) -> io::Result<()> {
+    pub(crate) async fn report(&self, log: &mut LogStore) -> io::Result<()> {
         let Some(crash) = &self.previous else {
             return Ok(());
         };
@@ -132,7 +132,7 @@ impl ApplyTracker {
     }
 
     /// Whether this entry must be applied in a batch of its own.
-    pub fn is_suspect(&self, index: u64) -> bool {
+    pub(crate) fn is_suspect(&self, index: u64) -> bool {
         let crashed = self.previous.as_ref().map(|crash| &crash.entries);
         let mut suspects = crashed.into_iter().chain(&self.suspected_tail);
         suspects.any(|entries| entries.contains(&index))
@@ -140,7 +140,7 @@ impl ApplyTracker {
 
     /// Records that these entries are being applied, if they are tracked. Returns whether they are;
     /// then [`ApplyTracker::finish`] must follow.
-    pub fn begin(&self, first: u64, last: u64) -> bool {
+    pub(crate) fn begin(&self, first: u64, last: u64) -> bool {
         if self.file.is_none() || first > self.tracked_until {
             return false;
         }
@@ -153,13 +153,13 @@ impl ApplyTracker {
     }
 
     /// Records that the process has survived the entries.
-    pub fn finish(&self) {
+    pub(crate) fn finish(&self) {
         self.write(0, 0, 0);
         self.is_applying.store(false, Ordering::Relaxed);
     }
 
     /// Records a clean shutdown, unless an entry has failed or is still being applied.
-    pub fn close(&self) {
+    pub(crate) fn close(&self) {
         if self.file.is_some() && !self.is_applying.load(Ordering::Relaxed) {
             // If the file stays, the next start only applies some entries more slowly.
             let _ = Crash::clear(&self.dir);

@@ -106,7 +106,7 @@ pub(super) struct DataDir {
 
 impl DataDir {
     /// Opens the directory, or creates it for the identity that `new` returns. Blocks.
-    pub fn open(
+    pub(crate) fn open(
         dir: &Path,
         engine: &Engine,
         new: impl FnOnce() -> io::Result<Identity>,
@@ -119,7 +119,7 @@ impl DataDir {
 
     /// Opens the directory. `decide` gets the saved identity, if any, and the log, and returns the
     /// identity to use. Blocks.
-    pub fn open_as(
+    pub(crate) fn open_as(
         dir: &Path,
         engine: &Engine,
         decide: impl FnOnce(Option<Identity>, &RecoveredLog) -> Result<Identity, OpenError>,

@@ -121,7 +121,7 @@ pub(super) struct SnapshotCheck<R: Replica> {
 
 impl<R: Replica> SnapshotCheck<R> {
     /// Compares a received record with the one that this node has under its key. Blocks on the disk.
-    pub fn record(&self, space: Keyspace, key: u64, value: &Bytes) -> io::Result<()> {
+    pub(crate) fn record(&self, space: Keyspace, key: u64, value: &Bytes) -> io::Result<()> {
         let mut ends = self.ends.iter();
         if !ends.any(|(_, compared, end)| *compared == space && key < *end) {
             return Ok(());
@@ -141,7 +141,7 @@ impl<R: Replica> SnapshotCheck<R> {
     }
 
     /// Checks that installing the snapshot has not shortened a table.
-    pub fn installed(&self) -> Result<(), Diverged> {
+    pub(crate) fn installed(&self) -> Result<(), Diverged> {
         for (table, space, before) in &self.ends {
             let now = self.node.inner.replica.table_keys(*table).end;
             if now < *before {

@@ -22,7 +22,7 @@ pub(super) struct DivergenceGuard {
 }
 
 impl DivergenceGuard {
-    pub fn new(dir: &Path, log: LogStore) -> Self {
+    pub(crate) fn new(dir: &Path, log: LogStore) -> Self {
         Self {
             dir: dir.to_owned(),
             log,
@@ -31,12 +31,12 @@ impl DivergenceGuard {
     }
 
     /// Why the node has stopped, if it has diverged.
-    pub fn reason(&self) -> Option<String> {
+    pub(crate) fn reason(&self) -> Option<String> {
         self.reason.get().cloned()
     }
 
     /// Logs the first finding and returns the task that saves it. Later findings are ignored.
-    pub fn record(&self, finding: String) -> Option<JoinHandle<io::Result<()>>> {
+    pub(crate) fn record(&self, finding: String) -> Option<JoinHandle<io::Result<()>>> {
         let (dir, reason) = (self.dir.clone(), explain(&self.dir, &finding));
         self.reason.set(reason.clone()).ok()?;
         tracing::error!("{reason}");

@@ -16,7 +16,7 @@ use uuid::Uuid;
 
 use super::types::NodeId;
 
-pub const IDENTITY_FILE: &str = "node.json";
+pub(crate) const IDENTITY_FILE: &str = "node.json";
 
 const FORMAT: u32 = 1;
 
@@ -75,7 +75,7 @@ impl Identity {
 
     /// The same node in the cluster that a fingerprint names. `None` if the fingerprint is that of
     /// another node.
-    pub fn in_cluster_of(&self, fingerprint: &[u8]) -> Option<Self> {
+    pub(crate) fn in_cluster_of(&self, fingerprint: &[u8]) -> Option<Self> {
         let cluster_id = Uuid::from_slice(fingerprint.get(16..32)?).ok()?;
         Some(Self {
             cluster_id,
@@ -88,7 +88,7 @@ impl Identity {
     ///
     /// # Errors
     /// The system's random number generator failed.
-    pub fn in_new_cluster(&self) -> io::Result<Self> {
+    pub(crate) fn in_new_cluster(&self) -> io::Result<Self> {
         Ok(Self {
             cluster_id: random_uuid().map_err(io::Error::other)?,
             ..self.clone()

@@ -58,7 +58,7 @@ pub use data_dir::OpenError;
 pub use election_hints::ElectionHints;
 pub use entry_info::EntryInfo;
 pub use identity::Identity;
-pub use node::RaftNode;
+pub(crate) use node::RaftNode;
 pub use peer_addresses::PeerAddresses;
 pub use recovery::StoppedNode;
 pub use server::RaftService;

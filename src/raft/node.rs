@@ -28,7 +28,7 @@ use super::state_machine::StateMachine;
 use super::types::TypeConfig;
 
 /// openraft's handle for this node.
-pub type Raft<R> = openraft::Raft<TypeConfig, StateMachine<R>>;
+pub(crate) type Raft<R> = openraft::Raft<TypeConfig, StateMachine<R>>;
 
 /// A running Raft node. Clones are handles to the same node.
 pub struct RaftNode<R: Replica> {

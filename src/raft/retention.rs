@@ -22,7 +22,7 @@ pub struct LogPart {
 
 /// The retained log. Its first checkpoint is the newest one that may be purged.
 #[derive(Debug)]
-pub struct RetainedLog {
+pub(crate) struct RetainedLog {
     max_bytes: u64,
     /// The bytes of all parts so far.
     total: u64,
@@ -38,7 +38,7 @@ struct Checkpoint {
 }
 
 impl RetainedLog {
-    pub fn new(max_bytes: u64) -> Self {
+    pub(crate) fn new(max_bytes: u64) -> Self {
         Self {
             max_bytes,
             total: 0,
@@ -48,7 +48,7 @@ impl RetainedLog {
 
     /// Records the next part. Known parts are ignored, because after a restart the log is first
     /// read and then replayed.
-    pub fn add(&mut self, part: LogPart, now: Instant) {
+    pub(crate) fn add(&mut self, part: LogPart, now: Instant) {
         let newest = self.checkpoints.back();
         if newest.is_some_and(|newest| part.last <= newest.last) {
             return;
@@ -69,7 +69,7 @@ impl RetainedLog {
     }
 
     /// The index up to which the log may be purged.
-    pub fn purgeable(&mut self, now: Instant) -> Option<u64> {
+    pub(crate) fn purgeable(&mut self, now: Instant) -> Option<u64> {
         self.forget_old(now);
         let oldest = self.checkpoints.front()?;
         self.is_old(oldest, now).then_some(oldest.last)

@@ -108,7 +108,7 @@ impl<R: Replica> StateMachine<R> {
     }
 
     /// Records what is being applied, so that a crash can be traced to its entry.
-    pub fn with_tracker(self, tracker: Arc<ApplyTracker>) -> Self {
+    pub(crate) fn with_tracker(self, tracker: Arc<ApplyTracker>) -> Self {
         Self { tracker, ..self }
     }
 

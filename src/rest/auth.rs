@@ -9,14 +9,14 @@ use base64::engine::general_purpose::STANDARD;
 use hearth_base::telemetry::LogRateLimit;
 use hearth_http::LocalUser;
 use hearth_service::properties::API_AUTH;
-pub use hearth_service::properties::AuthKinds as Kinds;
+pub(crate) use hearth_service::properties::AuthKinds as Kinds;
 use hearth_service::{Caller, NamedKey, Operator, SECRET_HOLDER, Service};
 use hearth_state::State;
 
 use crate::request::error::{ApiError, Result};
 
 /// The name of the API in the audit log.
-pub const VIA: &str = "REST API";
+pub(crate) const VIA: &str = "REST API";
 
 /// The name of the socket in the audit log.
 const VIA_SOCKET: &str = "hearth.sock";
@@ -26,7 +26,7 @@ const VIA_SOCKET: &str = "hearth.sock";
 ///
 /// # Errors
 /// 403 for users other than root and the owner of the process.
-pub fn local_caller(request: &HttpRequest) -> Result<Option<Caller>> {
+pub(crate) fn local_caller(request: &HttpRequest) -> Result<Option<Caller>> {
     let Some(user) = request.conn_data::<LocalUser>() else {
         return Ok(None);
     };
@@ -37,7 +37,7 @@ pub fn local_caller(request: &HttpRequest) -> Result<Option<Caller>> {
 }
 
 /// The address of the client: that of the connection, or the one that a trusted proxy names.
-pub fn client_address(service: &Service, request: &HttpRequest) -> IpAddr {
+pub(crate) fn client_address(service: &Service, request: &HttpRequest) -> IpAddr {
     let Some(peer) = request.peer_addr() else {
         return IpAddr::V4(Ipv4Addr::UNSPECIFIED);
     };
@@ -47,7 +47,7 @@ pub fn client_address(service: &Service, request: &HttpRequest) -> IpAddr {
 }
 
 /// Whether clients of this address may call.
-pub fn allows_address(service: &Service, state: &State, address: IpAddr) -> bool {
+pub(crate) fn allows_address(service: &Service, state: &State, address: IpAddr) -> bool {
     static LIMIT: LogRateLimit = LogRateLimit::new();
     let allowed = service.auth.allows_address(state, address);
     if !allowed && let Some(left_out) = LIMIT.due() {
@@ -57,7 +57,7 @@ pub fn allows_address(service: &Service, state: &State, address: IpAddr) -> bool
 }
 
 /// The kinds of credentials that are accepted.
-pub fn accepted_kinds(state: &State) -> Kinds {
+pub(crate) fn accepted_kinds(state: &State) -> Kinds {
     static LIMIT: LogRateLimit = LogRateLimit::new();
     let accepted_kinds = API_AUTH.get(state);
     if accepted_kinds == Kinds::None
@@ -120,14 +120,14 @@ impl Credentials {
 }
 
 /// An authenticated caller.
-pub enum Identity {
+pub(crate) enum Identity {
     SecretHolder,
     Operator(Operator),
     Key(NamedKey),
 }
 
 impl Identity {
-    pub fn caller(self, address: IpAddr) -> Caller {
+    pub(crate) fn caller(self, address: IpAddr) -> Caller {
         match self {
             Self::SecretHolder => Caller::new(SECRET_HOLDER, address, VIA),
             Self::Operator(operator) => Caller::operator(&operator, address, VIA),
@@ -140,7 +140,7 @@ impl Identity {
 ///
 /// # Errors
 /// 401, or 429 after many failures.
-pub async fn authenticate(
+pub(crate) async fn authenticate(
     service: &Service,
     state: &State,
     request: &HttpRequest,

@@ -18,7 +18,7 @@
 mod auth;
 mod bodies;
 pub mod entities;
-pub mod handlers;
+mod handlers;
 mod meter;
 mod openapi;
 pub mod request;

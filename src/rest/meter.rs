@@ -11,11 +11,11 @@ const STATUSES: [u16; 22] = [
     500, 502, 503,
 ];
 /// The label of other statuses and methods.
-pub const OTHER: &str = "other";
+pub(crate) const OTHER: &str = "other";
 
 /// The metrics of one method of a route.
 #[derive(Debug)]
-pub struct Meter {
+pub(crate) struct Meter {
     pub endpoint: String,
     pub method: &'static str,
     latency: Histogram,
@@ -24,7 +24,7 @@ pub struct Meter {
 }
 
 impl Meter {
-    pub fn new(endpoint: String, method: &'static str) -> Self {
+    pub(crate) fn new(endpoint: String, method: &'static str) -> Self {
         Self {
             endpoint,
             method,
@@ -34,7 +34,7 @@ impl Meter {
     }
 
     /// Records the response to a request that arrived at `started`.
-    pub fn record(&self, started: Instant, response: &HttpResponse) {
+    pub(crate) fn record(&self, started: Instant, response: &HttpResponse) {
         self.latency.record_duration(started.elapsed());
         let at = STATUSES
             .binary_search(&response.status().as_u16())
@@ -42,11 +42,11 @@ impl Meter {
         self.responses[at].add(1);
     }
 
-    pub fn is_used(&self) -> bool {
+    pub(crate) fn is_used(&self) -> bool {
         self.responses.iter().any(|count| count.get() > 0)
     }
 
-    pub fn write_counts(&self, page: &mut Page) {
+    pub(crate) fn write_counts(&self, page: &mut Page) {
         for (at, count) in self.responses.iter().enumerate() {
             if count.get() == 0 {
                 continue;
@@ -62,7 +62,7 @@ impl Meter {
         }
     }
 
-    pub fn write_latency(&self, page: &mut Page) {
+    pub(crate) fn write_latency(&self, page: &mut Page) {
         let labels = [
             ("endpoint", self.endpoint.as_str()),
             ("method", self.method),

@@ -6,20 +6,20 @@ use hearth_base::single_line::one_line;
 ///
 /// Names and values come from clients, so line breaks in them are escaped to prevent log injection.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct AuditText {
+pub(crate) struct AuditText {
     pub(crate) summary: String,
     pub(crate) details: Option<String>,
 }
 
 impl AuditText {
-    pub fn new(summary: impl Into<String>) -> Self {
+    pub(crate) fn new(summary: impl Into<String>) -> Self {
         Self {
             summary: one_line(summary.into()),
             details: None,
         }
     }
 
-    pub fn with_details(summary: impl Into<String>, details: impl Into<Lines>) -> Self {
+    pub(crate) fn with_details(summary: impl Into<String>, details: impl Into<Lines>) -> Self {
         let Lines(lines) = details.into();
         let lines: Vec<String> = lines.into_iter().map(one_line).collect();
         Self {
@@ -30,7 +30,7 @@ impl AuditText {
 }
 
 /// The detail lines of an entry.
-pub struct Lines(Vec<String>);
+pub(crate) struct Lines(Vec<String>);
 
 impl From<&str> for Lines {
     fn from(line: &str) -> Self {

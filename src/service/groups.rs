@@ -13,14 +13,14 @@ use crate::Backend;
 /// The maximum length of a group name, in characters.
 pub const NAME_MAX: usize = 50;
 /// The maximum length of a group description, in characters.
-pub const DESCRIPTION_MAX: usize = 255;
+pub(crate) const DESCRIPTION_MAX: usize = 255;
 /// The maximum length of a member's JID, in characters.
-pub const MEMBER_MAX: usize = 100;
+pub(crate) const MEMBER_MAX: usize = 100;
 /// The maximum length of a group's display name in rosters, in characters. It is the limit for any
 /// roster group.
-pub const DISPLAY_NAME_MAX: usize = 255;
+pub(crate) const DISPLAY_NAME_MAX: usize = 255;
 /// The maximum number of other groups that a group can be shared with.
-pub const SHARED_WITH_MAX: usize = 1000;
+pub(crate) const SHARED_WITH_MAX: usize = 1000;
 /// How much of a list the audit log shows, in characters.
 const AUDIT_LIST_MAX: usize = 1000;
 

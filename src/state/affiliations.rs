@@ -12,7 +12,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 /// How many users and groups can have an affiliation with one room.
-pub const MAX_AFFILIATES: usize = 20_000;
+pub(crate) const MAX_AFFILIATES: usize = 20_000;
 
 /// A long-lived relationship to a room, independent of being an occupant.
 ///
@@ -133,7 +133,7 @@ impl Affiliations {
             .collect()
     }
 
-    pub fn affiliates(&self) -> impl Iterator<Item = &Affiliate> {
+    pub(crate) fn affiliates(&self) -> impl Iterator<Item = &Affiliate> {
         self.granted.keys()
     }
 

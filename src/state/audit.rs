@@ -15,7 +15,7 @@ use super::encoding::{self, DecodeError};
 use super::{Collection, Context, Effect, Output, ReadSet, Records, Refusal, Table, TablePut};
 
 /// The longest summary, in characters. A longer one is truncated and ends in `...`.
-pub const MAX_SUMMARY_CHARS: usize = 250;
+pub(crate) const MAX_SUMMARY_CHARS: usize = 250;
 
 /// An entry as a node proposes it. It is written if the command is executed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -15,7 +15,7 @@ use super::{
 };
 
 /// How many references to a deleted account one collection removes in one entry.
-pub const CLEANUP_SLICE_SIZE: usize = 500;
+pub(crate) const CLEANUP_SLICE_SIZE: usize = 500;
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Command {

@@ -8,12 +8,12 @@ use hearth_base::single_line::one_line;
 const MAX_VALUE_CHARS: usize = 200;
 
 /// Named values of one version of something.
-pub type Values = Vec<(&'static str, String)>;
+pub(crate) type Values = Vec<(&'static str, String)>;
 
 /// A line for each value that differs: `mail: 'a@b' → 'c@d'`. Both versions have the same names in
 /// the same order. From format 2 on, line breaks in values are escaped, so user input cannot start
 /// a line.
-pub fn difference(format: u8, old: &Values, new: &Values) -> Option<String> {
+pub(crate) fn difference(format: u8, old: &Values, new: &Values) -> Option<String> {
     let shown = |text| match format {
         1 => truncate(text).to_owned(),
         _ => one_line(truncate(text).to_owned()),

@@ -19,7 +19,7 @@ use super::{
 };
 
 /// The maximum number of API keys.
-pub const MAX_KEYS: usize = 1000;
+pub(crate) const MAX_KEYS: usize = 1000;
 
 /// SHA-256 of a secret.
 #[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]

@@ -115,7 +115,8 @@ pub use apply::collection::{
 pub use apply::command::{CollectionId, Command, Step};
 pub use apply::effect::Effect;
 pub use apply::event::Event;
-pub use apply::lookups::{Lookup, LookupResult, ReadSet};
+pub(crate) use apply::lookups::LookupResult;
+pub use apply::lookups::{Lookup, ReadSet};
 pub use apply::precondition::{Item, Precondition, Tag, TagKey, Tags};
 pub use apply::proposal::{LogEntry, Proposal, RequestId};
 pub use apply::refusal::Refusal;

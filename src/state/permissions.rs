@@ -45,7 +45,7 @@ impl Permissions {
     }
 
     /// Reduces them to what `to` also allows. If nothing is left, they expire.
-    pub fn restrict_to(&mut self, to: &Self, at: Timestamp) {
+    pub(crate) fn restrict_to(&mut self, to: &Self, at: Timestamp) {
         let kept = |scope: &Scope| {
             let reading = Scope {
                 writes: false,

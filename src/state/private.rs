@@ -15,7 +15,7 @@ use super::pubsub::{Host, Split};
 use super::{Collection, Context, Effect, Lookup, Output, ReadSet, Records, Refusal};
 
 /// The maximum number of elements per user.
-pub const MAX_ELEMENTS_PER_USER: usize = 100;
+pub(crate) const MAX_ELEMENTS_PER_USER: usize = 100;
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub enum Command {

@@ -13,9 +13,9 @@ use super::encoding::{self, DecodeError};
 use super::{LogEntry, Outcome, Records, Refusal, Reply, RequestId};
 
 /// How many outcomes are kept for ids from the cluster.
-pub const MAX_INTERNAL_OUTCOMES: usize = 16_384;
+pub(crate) const MAX_INTERNAL_OUTCOMES: usize = 16_384;
 /// How many outcomes are kept for ids from clients.
-pub const MAX_KEYED_OUTCOMES: usize = 100_000;
+pub(crate) const MAX_KEYED_OUTCOMES: usize = 100_000;
 
 /// See [`super::Proposal::fingerprint`].
 type Fingerprint = Option<[u8; 16]>;
@@ -108,7 +108,7 @@ impl Requests {
 
     /// The outcome of an entry that must not be executed: it is a retry, or so late that it may be
     /// one.
-    pub fn deduplicate(&self, entry: &LogEntry) -> Option<Outcome> {
+    pub(crate) fn deduplicate(&self, entry: &LogEntry) -> Option<Outcome> {
         let proposal = &entry.proposal;
         let ids = match proposal.fingerprint {
             Some(_) => &self.keyed,
@@ -120,7 +120,7 @@ impl Requests {
     }
 
     /// Remembers the outcome of the entry at `index`.
-    pub fn remember(
+    pub(crate) fn remember(
         &mut self,
         index: u64,
         id: RequestId,

@@ -12,7 +12,7 @@ use super::encoding::{self, DecodeError};
 use super::{Collection, Context, Effect, Lookup, LookupResult, Output, ReadSet, Records, Refusal};
 
 /// How many chat services there can be.
-pub const MAX_SERVICES: usize = 1_000;
+pub(crate) const MAX_SERVICES: usize = 1_000;
 
 /// A chat service.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

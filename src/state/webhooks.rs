@@ -17,7 +17,7 @@ use super::encoding::{self, DecodeError};
 use super::{Authority, Collection, Context, Output, ReadSet, Records, Refusal, Reply};
 
 /// The maximum number of webhooks.
-pub const MAX_WEBHOOKS: usize = 100;
+pub(crate) const MAX_WEBHOOKS: usize = 100;
 
 /// The secret that deliveries are signed with. Signing needs the secret itself, so it cannot be
 /// hashed.

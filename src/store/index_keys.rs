@@ -13,7 +13,7 @@ use super::engine::damaged;
 const INDEX_KEY_LEN: usize = size_of::<IndexKey>();
 
 /// Appends the index keys to the value, followed by their count as one byte.
-pub fn append(mut value: Vec<u8>, index_keys: &[IndexKey]) -> Vec<u8> {
+pub(crate) fn append(mut value: Vec<u8>, index_keys: &[IndexKey]) -> Vec<u8> {
     let count = u8::try_from(index_keys.len()).unwrap_or(u8::MAX);
     value.reserve_exact(index_keys.len() * INDEX_KEY_LEN + 1);
     for index_key in index_keys.iter().take(count.into()) {

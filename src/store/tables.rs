@@ -90,7 +90,7 @@ impl Tables {
     }
 
     /// Waits until records may be deleted. Choose the records before calling this.
-    pub async fn deletions_allowed(&self) {
+    pub(crate) async fn deletions_allowed(&self) {
         let mut guards = self.guards.subscribe();
         let _ = guards.wait_for(|guards| *guards == 0).await; // the sender lives as long as `self`
     }

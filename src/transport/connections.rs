@@ -71,7 +71,7 @@ impl Dialer {
     ///
     /// # Errors
     /// The attempt times out, or a different node responds.
-    pub async fn dial(
+    pub(crate) async fn dial(
         &self,
         address: &str,
         expected: PeerName,

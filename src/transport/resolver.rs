@@ -25,7 +25,7 @@ type LookupFn = dyn Fn(String) -> BoxFuture<'static, io::Result<Vec<SocketAddr>>
 
 /// Resolves `host:port`. Clones share the cache.
 #[derive(Clone)]
-pub struct Resolver {
+pub(crate) struct Resolver {
     lookup: Arc<LookupFn>,
     /// One entry for each node that was ever dialed.
     cache: Arc<Mutex<HashMap<String, CacheEntry>>>,
@@ -46,7 +46,7 @@ impl std::fmt::Debug for Resolver {
 
 impl Resolver {
     /// Uses the system resolver.
-    pub fn new() -> Self {
+    pub(crate) fn new() -> Self {
         Self::with_lookup(|name| async { Ok(lookup_host(name).await?.collect()) }.boxed())
     }
 
@@ -66,7 +66,7 @@ impl Resolver {
     ///
     /// # Errors
     /// The name does not resolve, or the lookup is still pending. A later call may succeed.
-    pub async fn resolve(&self, host_port: &str) -> io::Result<Vec<SocketAddr>> {
+    pub(crate) async fn resolve(&self, host_port: &str) -> io::Result<Vec<SocketAddr>> {
         if let Ok(address) = host_port.parse() {
             return Ok(vec![address]);
         }

@@ -8,7 +8,7 @@ use hearth_base::xml::{EscapeContext, escaped};
 use super::text::attribute;
 
 /// Attribute names and values. An attribute with an empty value is omitted.
-pub type Attributes<'a> = &'a [(&'static str, &'a str)];
+pub(crate) type Attributes<'a> = &'a [(&'static str, &'a str)];
 
 pub struct XmlWriter<'o>(&'o mut dyn Write);
 

@@ -3,11 +3,11 @@
 /// Stanzas between client and server.
 pub const CLIENT: &str = "jabber:client";
 /// The stream itself, its features and its errors.
-pub const STREAMS: &str = "http://etherx.jabber.org/streams";
+pub(crate) const STREAMS: &str = "http://etherx.jabber.org/streams";
 /// The stream itself over WebSocket (RFC 7395).
-pub const FRAMING: &str = "urn:ietf:params:xml:ns:xmpp-framing";
+pub(crate) const FRAMING: &str = "urn:ietf:params:xml:ns:xmpp-framing";
 /// Conditions of stream errors.
-pub const STREAM_ERRORS: &str = "urn:ietf:params:xml:ns:xmpp-streams";
+pub(crate) const STREAM_ERRORS: &str = "urn:ietf:params:xml:ns:xmpp-streams";
 /// Conditions of stanza errors.
 pub const STANZA_ERRORS: &str = "urn:ietf:params:xml:ns:xmpp-stanzas";
 /// STARTTLS.
@@ -15,15 +15,15 @@ pub const TLS: &str = "urn:ietf:params:xml:ns:xmpp-tls";
 /// SASL.
 pub const SASL: &str = "urn:ietf:params:xml:ns:xmpp-sasl";
 /// SASL channel binding types (XEP-0440).
-pub const CHANNEL_BINDING: &str = "urn:xmpp:sasl-cb:0";
+pub(crate) const CHANNEL_BINDING: &str = "urn:xmpp:sasl-cb:0";
 /// Resource binding.
 pub const BIND: &str = "urn:ietf:params:xml:ns:xmpp-bind";
 /// Legacy session establishment (RFC 3921), a no-op.
 pub const SESSION: &str = "urn:ietf:params:xml:ns:xmpp-session";
 /// The namespace of `xml:lang`.
-pub const XML: &str = "http://www.w3.org/XML/1998/namespace";
+pub(crate) const XML: &str = "http://www.w3.org/XML/1998/namespace";
 /// The namespace of `xmlns:prefix`.
-pub const XMLNS: &str = "http://www.w3.org/2000/xmlns/";
+pub(crate) const XMLNS: &str = "http://www.w3.org/2000/xmlns/";
 /// Ping (XEP-0199).
 pub const PING: &str = "urn:xmpp:ping";
 /// Software version (XEP-0092).

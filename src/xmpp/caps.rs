@@ -6,12 +6,12 @@ use hearth_xml::{Element, ns};
 use sha1::{Digest, Sha1};
 
 /// The verification string (`ver`) of a `disco#info` result.
-pub fn version(info: &Element) -> String {
+pub(crate) fn version(info: &Element) -> String {
     STANDARD.encode(Sha1::digest(hash_input(info)))
 }
 
 /// The input of the hash (§5.1): every identity, feature, field and value, each followed by `<`.
-pub fn hash_input(info: &Element) -> String {
+pub(crate) fn hash_input(info: &Element) -> String {
     let attr = |one: &Element, name| one.attr(name).unwrap_or_default().to_owned();
     let named = |name| {
         let all = info.children();

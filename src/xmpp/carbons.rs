@@ -16,14 +16,14 @@ use crate::stanza_error::StanzaCondition;
 
 /// Whether a carbon copies a received message, or one sent by another of the user's clients.
 #[derive(Clone, Copy, Debug)]
-pub enum Direction {
+pub(crate) enum Direction {
     Received,
     Sent,
 }
 
 impl Direction {
     /// The direction of the carbons for the recipient's clients.
-    pub fn to_recipient(from: &Jid, to: &Jid) -> Self {
+    pub(crate) fn to_recipient(from: &Jid, to: &Jid) -> Self {
         match from.bare == to.bare {
             true => Self::Sent,
             false => Self::Received,
@@ -40,7 +40,7 @@ impl Direction {
 
 impl IqRequest<'_> {
     /// Enables or disables message carbons.
-    pub async fn carbons(&self, is_enabled: bool) -> IqResult {
+    pub(crate) async fn carbons(&self, is_enabled: bool) -> IqResult {
         self.require_target(&[IqTarget::Account])?;
         if !self.is_set {
             return Err(StanzaCondition::BadRequest.into());
@@ -58,7 +58,12 @@ impl IqRequest<'_> {
 impl Server {
     /// The sender's other sessions that have enabled carbons. None for a message to oneself, which
     /// reaches all clients anyway.
-    pub fn sender_carbon_sessions(&self, state: &State, from: &Jid, to: &Jid) -> Vec<Arc<Session>> {
+    pub(crate) fn sender_carbon_sessions(
+        &self,
+        state: &State,
+        from: &Jid,
+        to: &Jid,
+    ) -> Vec<Arc<Session>> {
         let sender = from.bare.local_user(self.service.domain());
         let sender = sender.filter(|_| from.bare != to.bare);
         let sessions = sender.iter().flat_map(|sender| state.sessions.of(sender));
@@ -70,7 +75,7 @@ impl Server {
 }
 
 /// A carbon for sessions of one user. It keeps the type of the message (§9).
-pub fn copy(
+pub(crate) fn copy(
     direction: Direction,
     sessions: &[Arc<Session>],
     kind: Option<&str>,

@@ -22,13 +22,13 @@ const STANZAS_MAX: usize = 1000;
 const BYTES_MAX: usize = 512 << 10;
 
 /// The stream feature, advertised before resource binding.
-pub fn feature(state: &State) -> Option<Element> {
+pub(crate) fn feature(state: &State) -> Option<Element> {
     let is_on = properties::CSI_ENABLED.get(state);
     is_on.then(|| Element::new("csi", ns::CLIENT_STATE))
 }
 
 /// Sleeps until the queue is due to be flushed, or forever if there is no deadline.
-pub async fn wait_for_flush(due: Option<Instant>) {
+pub(crate) async fn wait_for_flush(due: Option<Instant>) {
     match due {
         Some(due) => Box::pin(sleep_until(due)).await, // boxed, because idle sessions must be small
         None => std::future::pending().await,
@@ -37,7 +37,7 @@ pub async fn wait_for_flush(due: Option<Instant>) {
 
 /// The deferred stanzas of an inactive client, oldest first.
 #[derive(Debug)]
-pub struct CsiQueue {
+pub(crate) struct CsiQueue {
     capacity: usize,
     max_delay: Duration,
     due: Option<Instant>,
@@ -49,7 +49,7 @@ pub struct CsiQueue {
 }
 
 impl CsiQueue {
-    pub fn new(state: &State) -> Self {
+    pub(crate) fn new(state: &State) -> Self {
         let capacity = usize::try_from(properties::CSI_CAPACITY.get(state));
         Self {
             capacity: capacity.unwrap_or(usize::MAX).min(STANZAS_MAX),
@@ -63,12 +63,12 @@ impl CsiQueue {
     }
 
     /// When the queue must be flushed at the latest.
-    pub fn due(&self) -> Option<Instant> {
+    pub(crate) fn due(&self) -> Option<Instant> {
         self.due
     }
 
     /// Defers a stanza for the client `own`, or returns it if it must be sent immediately.
-    pub fn hold(&mut self, own: &Jid, one: Outgoing) -> Result<(), Outgoing> {
+    pub(crate) fn hold(&mut self, own: &Jid, one: Outgoing) -> Result<(), Outgoing> {
         // Archived messages are acknowledged by position, so they cannot be deferred.
         let subject = Some(&one.stanza).filter(|_| !one.is_archived);
         let subject = subject.and_then(|stanza| stanza.subject(dedup_key));
@@ -100,7 +100,7 @@ impl CsiQueue {
         }
     }
 
-    pub fn take(&mut self) -> Vec<Outgoing> {
+    pub(crate) fn take(&mut self) -> Vec<Outgoing> {
         (self.due, self.bytes) = (None, 0);
         self.positions.clear();
         let stanzas = std::mem::take(&mut self.stanzas);

@@ -2,13 +2,13 @@
 
 use hearth_xml::{Element, ns};
 
-pub fn identity(category: &str, kind: &str) -> Element {
+pub(crate) fn identity(category: &str, kind: &str) -> Element {
     Element::new("identity", ns::DISCO_INFO)
         .with_attr("category", category)
         .with_attr("type", kind)
 }
 
-pub fn info(identities: impl IntoIterator<Item = Element>, features: &[&str]) -> Element {
+pub(crate) fn info(identities: impl IntoIterator<Item = Element>, features: &[&str]) -> Element {
     let feature = |name: &&str| Element::new("feature", ns::DISCO_INFO).with_attr("var", *name);
     Element::new("query", ns::DISCO_INFO)
         .with_children(identities)

@@ -21,7 +21,7 @@ use crate::presence::Transition;
 use crate::server::Server;
 
 /// Dispatches events until the node stops.
-pub async fn run(server: Arc<Server>, mut updates: Updates) {
+pub(crate) async fn run(server: Arc<Server>, mut updates: Updates) {
     let state = server.service.local();
     server
         .interests
@@ -173,7 +173,7 @@ impl Server {
     }
 
     /// A headline message from the server to its clients.
-    pub fn announcement(&self, subject: Option<&str>, text: &str) -> Outgoing {
+    pub(crate) fn announcement(&self, subject: Option<&str>, text: &str) -> Outgoing {
         let subject = subject.map(|text| Element::new("subject", ns::CLIENT).with_text(text));
         let message = Element::new("message", ns::CLIENT)
             .with_attr("from", self.service.domain().as_str())

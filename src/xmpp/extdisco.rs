@@ -10,7 +10,7 @@ use crate::stanza_error::{StanzaCondition, StanzaError};
 
 impl IqRequest<'_> {
     /// Lists all servers, or those of one type, with credentials where they are required.
-    pub fn relays(&self) -> IqResult {
+    pub(crate) fn relays(&self) -> IqResult {
         let kind = self.payload.attr("type");
         let wanted = |relay: &IceServer| kind.is_none_or(|kind| relay.kind == kind);
         let services = self.services(wanted)?;
@@ -19,7 +19,7 @@ impl IqRequest<'_> {
     }
 
     /// Returns credentials for one server. A server that requires none is listed without them.
-    pub fn relay_login(&self) -> IqResult {
+    pub(crate) fn relay_login(&self) -> IqResult {
         let requested = self.payload.child("service", ns::EXTDISCO);
         let requested = requested.ok_or(StanzaCondition::BadRequest)?;
         let (Some(host), Some(kind)) = (requested.attr("host"), requested.attr("type")) else {

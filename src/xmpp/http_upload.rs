@@ -15,18 +15,18 @@ use crate::session::Session;
 use crate::stanza_error::{StanzaCondition, StanzaError};
 
 /// The service's name in service discovery.
-pub const NAME: &str = "File Upload";
+pub(crate) const NAME: &str = "File Upload";
 
 impl Server {
     /// The base URL of all files. `None` if clients cannot reach a file upload port.
-    pub fn files_url(&self, state: &State) -> Option<String> {
+    pub(crate) fn files_url(&self, state: &State) -> Option<String> {
         let domain = self.service.domain();
         files::service(state, domain)?;
         files::url(state, domain, self.files_port)
     }
 
     /// The JID of the upload service, if it is offered to clients.
-    pub fn file_service(&self) -> Option<BareJid> {
+    pub(crate) fn file_service(&self) -> Option<BareJid> {
         let state = self.service.local();
         self.files_url(&state)?;
         files::service(&state, self.service.domain())
@@ -34,7 +34,7 @@ impl Server {
 }
 
 /// The service's features and its maximum file size.
-pub fn service_info(state: &State) -> Element {
+pub(crate) fn service_info(state: &State) -> Element {
     let identity = identity("store", "file").with_attr("name", NAME);
     let features = [ns::DISCO_INFO, ns::DISCO_ITEMS, ns::PING, ns::UPLOAD];
     let largest = vec![max_file_size(state).to_string()];
@@ -43,13 +43,13 @@ pub fn service_info(state: &State) -> Element {
 }
 
 /// COMPAT(openfire): the address of Openfire's upload plugin, which Spark uses without discovery.
-pub fn openfire_alias(session: &Session) -> Option<BareJid> {
+pub(crate) fn openfire_alias(session: &Session) -> Option<BareJid> {
     session.server.file_service()?;
     BareJid::parse(&format!("httpfileupload.{}", session.service().domain())).ok()
 }
 
 impl IqRequest<'_> {
-    pub fn slot(&self) -> IqResult {
+    pub(crate) fn slot(&self) -> IqResult {
         self.require_get()?;
         self.require_target(&[IqTarget::Upload])?;
         let (session, request) = (self.session, self.payload);

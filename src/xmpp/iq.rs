@@ -13,10 +13,10 @@ use crate::session::Session;
 use crate::stanza_error::{StanzaCondition, StanzaError};
 
 /// The result of an IQ handler: the payload of the response, if any.
-pub type IqResult = Result<Option<Element>, StanzaError>;
+pub(crate) type IqResult = Result<Option<Element>, StanzaError>;
 
 /// An IQ request, as passed to a handler.
-pub struct IqRequest<'r> {
+pub(crate) struct IqRequest<'r> {
     pub session: &'r Session,
     pub is_set: bool,
     /// The stanza's only child element.
@@ -26,7 +26,7 @@ pub struct IqRequest<'r> {
 
 /// The recipient of a request.
 #[derive(Debug, PartialEq, Eq)]
-pub enum IqTarget {
+pub(crate) enum IqTarget {
     Server,
     /// The client's own account.
     Account,
@@ -42,7 +42,7 @@ pub enum IqTarget {
 
 impl IqRequest<'_> {
     /// The PubSub host that the request addresses: the service or a PEP account.
-    pub fn host(&self) -> Option<Host> {
+    pub(crate) fn host(&self) -> Option<Host> {
         let service = self.session.service();
         let name = match &self.to {
             IqTarget::PubSub => return Some(Host::Service),
@@ -55,7 +55,7 @@ impl IqRequest<'_> {
     }
 
     /// Rejects a `set` on a read-only resource.
-    pub fn require_get(&self) -> Result<(), StanzaError> {
+    pub(crate) fn require_get(&self) -> Result<(), StanzaError> {
         match self.is_set {
             true => Err(StanzaCondition::NotAllowed.into()),
             false => Ok(()),
@@ -63,7 +63,7 @@ impl IqRequest<'_> {
     }
 
     /// Rejects a request that is not addressed to one of these recipients.
-    pub fn require_target(&self, to: &[IqTarget]) -> Result<(), StanzaError> {
+    pub(crate) fn require_target(&self, to: &[IqTarget]) -> Result<(), StanzaError> {
         match to.contains(&self.to) {
             true => Ok(()),
             false => Err(StanzaCondition::ServiceUnavailable.into()),
@@ -73,7 +73,7 @@ impl IqRequest<'_> {
 
 /// Builds the result of a request. A MAM result is queued in the outbox instead, because it must
 /// follow the messages of its page.
-pub fn result_response(
+pub(crate) fn result_response(
     session: &Session,
     stanza: &Element,
     payload: Option<Element>,

@@ -12,7 +12,7 @@ use super::iq::{IqRequest, IqResult, IqTarget};
 use crate::stanza_error::{StanzaCondition, StanzaError};
 
 impl IqRequest<'_> {
-    pub fn last_activity(&self) -> IqResult {
+    pub(crate) fn last_activity(&self) -> IqResult {
         self.require_get()?;
         let state = self.session.service().local();
         let now = Timestamp::now();

@@ -95,5 +95,4 @@ mod vcard;
 
 pub use connection::certificate::{CertificateError, CertificateProblem};
 pub use connection::tls::check as check_certificate;
-pub use hearth_xml::ns;
 pub use listeners::{ListenError, Listeners, Xmpp, XmppError};

@@ -36,20 +36,20 @@ const FORM_TYPE: &str = "FORM_TYPE";
 
 impl IqRequest<'_> {
     /// Handles a query, or a request for the query form.
-    pub async fn archive(&self) -> IqResult {
+    pub(crate) async fn archive(&self) -> IqResult {
         self.require_own_archive()?;
         self.own_archive().handle(self.is_set).await
     }
 
     /// The oldest and the newest message.
-    pub async fn archive_metadata(&self) -> IqResult {
+    pub(crate) async fn archive_metadata(&self) -> IqResult {
         self.require_own_archive()?;
         self.require_get()?;
         self.own_archive().metadata().await
     }
 
     /// Archiving preferences (XEP-0441): everything is archived, and that cannot be changed.
-    pub fn archive_preferences(&self) -> IqResult {
+    pub(crate) fn archive_preferences(&self) -> IqResult {
         self.require_own_archive()?;
         let excluded = self.payload.child("never", ns::MAM);
         let excludes_somebody = excluded.is_some_and(|never| never.children().next().is_some());
@@ -84,7 +84,7 @@ impl IqRequest<'_> {
 }
 
 /// A request to an archive that the client may read.
-pub struct ArchiveRequest<'r> {
+pub(crate) struct ArchiveRequest<'r> {
     pub session: &'r Session,
     pub payload: &'r Element,
     pub owner: Owner,
@@ -95,7 +95,7 @@ pub struct ArchiveRequest<'r> {
 }
 
 impl ArchiveRequest<'_> {
-    pub async fn handle(self, is_set: bool) -> IqResult {
+    pub(crate) async fn handle(self, is_set: bool) -> IqResult {
         if !is_set {
             return Ok(Some(Element::new("query", ns::MAM).with_child(form())));
         }
@@ -127,7 +127,7 @@ impl ArchiveRequest<'_> {
         Ok(Some(fin))
     }
 
-    pub async fn metadata(self) -> IqResult {
+    pub(crate) async fn metadata(self) -> IqResult {
         metadata(self.session.service(), self.owner).await.map(Some)
     }
 
@@ -172,7 +172,7 @@ impl From<ArchiveError> for StanzaError {
 }
 
 /// The oldest and the newest message of an archive.
-pub async fn metadata(service: &Service, owner: Owner) -> Result<Element, StanzaError> {
+pub(crate) async fn metadata(service: &Service, owner: Owner) -> Result<Element, StanzaError> {
     let ends = service.archive.archive_bounds(owner).await??;
     let state = service.local();
     let ids = service.archive.archive_ids(&state);

@@ -11,7 +11,7 @@ use super::iq::{IqRequest, IqResult, IqTarget};
 use crate::stanza_error::{StanzaCondition, StanzaError};
 
 impl IqRequest<'_> {
-    pub async fn privacy(&self) -> IqResult {
+    pub(crate) async fn privacy(&self) -> IqResult {
         self.require_target(&[IqTarget::Account, IqTarget::Server])?;
         let state = self.session.service().local();
         let mut children = self.payload.children();

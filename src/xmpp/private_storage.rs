@@ -14,7 +14,7 @@ use crate::stanza_error::{StanzaCondition, StanzaError};
 const MAX_ELEMENT_BYTES: usize = 64 * 1024;
 
 impl IqRequest<'_> {
-    pub async fn private(&self) -> IqResult {
+    pub(crate) async fn private(&self) -> IqResult {
         if self.to != IqTarget::Account {
             return Err(StanzaCondition::Forbidden.into());
         }

@@ -17,12 +17,12 @@ use crate::session::VIA;
 use crate::stanza_error::{StanzaCondition, StanzaError};
 
 /// Whether registration or password change is enabled.
-pub fn is_enabled(state: &State) -> bool {
+pub(crate) fn is_enabled(state: &State) -> bool {
     REGISTRATION.get(state) || PASSWORD_CHANGE.get(state)
 }
 
 /// The stream feature offered before authentication.
-pub fn stream_feature(state: &State) -> Option<Element> {
+pub(crate) fn stream_feature(state: &State) -> Option<Element> {
     REGISTRATION
         .get(state)
         .then(|| Element::new("register", ns::REGISTER_FEATURE))
@@ -30,7 +30,7 @@ pub fn stream_feature(state: &State) -> Option<Element> {
 
 /// Handles a registration request from an unauthenticated client. `None` if the stanza is something
 /// else.
-pub async fn handle_pre_auth(
+pub(crate) async fn handle_pre_auth(
     service: &Service,
     address: IpAddr,
     stanza: &Element,
@@ -90,7 +90,7 @@ fn credentials(query: &Element) -> Result<(String, Secret), StanzaError> {
 }
 
 impl IqRequest<'_> {
-    pub async fn register(&self) -> IqResult {
+    pub(crate) async fn register(&self) -> IqResult {
         self.require_target(&[IqTarget::Server, IqTarget::Account])?;
         let state = self.session.service().local();
         if !is_enabled(&state) {

@@ -14,7 +14,7 @@ use super::session::Session;
 use crate::stanza_error::{StanzaCondition, StanzaError};
 
 /// The features of an archive that replaces retracted messages with tombstones.
-pub fn features(state: &State) -> &'static [&'static str] {
+pub(crate) fn features(state: &State) -> &'static [&'static str] {
     match has_tombstones(state) {
         true => &[
             ns::RETRACT,
@@ -34,7 +34,7 @@ fn references(stanza: &Element) -> impl Iterator<Item = &Element> {
     })
 }
 
-pub fn is_retraction(stanza: &Element) -> bool {
+pub(crate) fn is_retraction(stanza: &Element) -> bool {
     references(stanza).next().is_some()
 }
 
@@ -67,7 +67,7 @@ fn markers(retraction: &Element) -> Vec<Element> {
 
 impl Session {
     /// If a message to a local user is a retraction, executes it.
-    pub async fn retract_in_chat(
+    pub(crate) async fn retract_in_chat(
         &self,
         stanza: &mut Element,
         to: Option<&Jid>,
@@ -90,7 +90,7 @@ impl Session {
 
     /// Replaces the message that a retraction names with a tombstone. The caller then routes the
     /// retraction. While the cluster writes an older format, that is all that happens.
-    pub async fn retract(
+    pub(crate) async fn retract(
         &self,
         stanza: &mut Element,
         conversation: Conversation,

@@ -9,7 +9,7 @@ use crate::stanza_error::{StanzaCondition, StanzaError};
 
 /// The page that a client requests. Items are identified by their ids in the list.
 #[derive(Debug, Default, PartialEq, Eq)]
-pub struct RsmRequest {
+pub(crate) struct RsmRequest {
     /// The maximum number of items.
     pub max: Option<usize>,
     /// The page starts after this item.
@@ -25,7 +25,7 @@ impl RsmRequest {
     ///
     /// # Errors
     /// The request has an `<index/>`, or its `<max/>` is not a number.
-    pub fn of(request: &Element) -> Result<Self, StanzaError> {
+    pub(crate) fn of(request: &Element) -> Result<Self, StanzaError> {
         let Some(set) = request.child("set", ns::RSM) else {
             return Ok(Self::default());
         };
@@ -46,7 +46,7 @@ impl RsmRequest {
 
 /// A page, selected in a single pass over the whole list.
 #[derive(Debug)]
-pub struct Page<K, V> {
+pub(crate) struct Page<K, V> {
     pub items: BTreeMap<K, V>,
     /// The effective page size.
     limit: usize,
@@ -60,7 +60,7 @@ impl RsmRequest {
     ///
     /// # Errors
     /// `after` or `before` is not a valid id.
-    pub fn page<'w, K: Ord, V>(
+    pub(crate) fn page<'w, K: Ord, V>(
         &'w self,
         all: impl Iterator<Item = (K, V)>,
         limit: usize,
@@ -97,12 +97,12 @@ impl RsmRequest {
 
 impl<K, V> Page<K, V> {
     /// Whether there are other pages.
-    pub fn is_partial(&self) -> bool {
+    pub(crate) fn is_partial(&self) -> bool {
         self.items.len() < self.count
     }
 
     /// The `<set/>` of the response: the first and last id, the page size and the total count.
-    pub fn set(&self, id: impl Fn(&K) -> String) -> Element {
+    pub(crate) fn set(&self, id: impl Fn(&K) -> String) -> Element {
         let number =
             |name, number: usize| Element::new(name, ns::RSM).with_text(number.to_string());
         let mut keys = self.items.keys();
@@ -115,7 +115,7 @@ impl<K, V> Page<K, V> {
 }
 
 /// A `<set/>` with the ids of the first and last item, if the page is not empty.
-pub fn ends(ends: Option<(String, String)>) -> Element {
+pub(crate) fn ends(ends: Option<(String, String)>) -> Element {
     let named = |name, id| Element::new(name, ns::RSM).with_text(id);
     let ends = ends.map(|(first, last)| [named("first", first), named("last", last)]);
     Element::new("set", ns::RSM).with_children(ends.into_iter().flatten())

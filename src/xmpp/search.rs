@@ -15,7 +15,7 @@ use crate::rsm::RsmRequest;
 use crate::stanza_error::{StanzaCondition, StanzaError};
 
 /// The service's name in service discovery.
-pub const NAME: &str = "User Search";
+pub(crate) const NAME: &str = "User Search";
 /// The maximum number of users in one response.
 const LISTED_MAX: usize = 100;
 /// The maximum length of a search term, in bytes.
@@ -40,7 +40,7 @@ const LEGACY_COLUMNS: [(&str, Option<Field>); 4] = [
     ("email", Some(Field::Email)),
 ];
 
-pub fn service_info() -> Element {
+pub(crate) fn service_info() -> Element {
     let identity = identity("directory", "user").with_attr("name", NAME);
     let features = [
         ns::DISCO_INFO,
@@ -53,7 +53,7 @@ pub fn service_info() -> Element {
 }
 
 impl IqRequest<'_> {
-    pub async fn search(&self) -> IqResult {
+    pub(crate) async fn search(&self) -> IqResult {
         self.require_target(&[IqTarget::Search])?;
         let service = self.session.service();
         if !self.is_set {

@@ -15,7 +15,7 @@ use super::session::clients::Clients;
 use super::session::fairness::ListScheduler;
 use super::sm::handover::Handovers;
 
-pub struct Server {
+pub(crate) struct Server {
     pub service: Arc<Service>,
     pub clients: Arc<Clients>,
     pub directed: DirectedPresence,
@@ -36,7 +36,12 @@ pub struct Server {
 }
 
 impl Server {
-    pub fn new(service: Arc<Service>, tls: Tls, files_port: Option<u16>, runtime: Handle) -> Self {
+    pub(crate) fn new(
+        service: Arc<Service>,
+        tls: Tls,
+        files_port: Option<u16>,
+        runtime: Handle,
+    ) -> Self {
         Self {
             admission: Admission::new(&service.config().xmpp),
             turns: ListScheduler::new(service.config().xmpp.worker_threads()),
@@ -55,13 +60,13 @@ impl Server {
     }
 
     /// Records that all events up to this log index have been dispatched.
-    pub fn set_dispatched(&self, index: u64) {
+    pub(crate) fn set_dispatched(&self, index: u64) {
         self.dispatched.send_replace(index);
     }
 
     /// Waits until everything that this node has applied has been dispatched, so that no response
     /// overtakes an earlier event.
-    pub async fn wait_until_dispatched(&self) {
+    pub(crate) async fn wait_until_dispatched(&self) {
         let index = self.service.local().index;
         let mut dispatched = self.dispatched.subscribe();
         // The sender lives as long as the server.
@@ -70,12 +75,12 @@ impl Server {
 
     /// Whether the node is shutting down. The cluster then ends its sessions without a command for
     /// each.
-    pub fn is_stopping(&self) -> bool {
+    pub(crate) fn is_stopping(&self) -> bool {
         *self.is_stopping.borrow()
     }
 
     /// Stores a client's final activity, to be reported once all clients have disconnected.
-    pub fn record_final_activity(&self, activity: Option<Activity>) {
+    pub(crate) fn record_final_activity(&self, activity: Option<Activity>) {
         let mut all = self
             .final_activity
             .lock()
@@ -83,7 +88,7 @@ impl Server {
         all.extend(activity);
     }
 
-    pub fn final_activity(&self) -> Vec<Activity> {
+    pub(crate) fn final_activity(&self) -> Vec<Activity> {
         let mut all = self
             .final_activity
             .lock()
@@ -92,12 +97,12 @@ impl Server {
     }
 
     /// Waits until the node starts to shut down.
-    pub async fn stopped(&self) {
+    pub(crate) async fn stopped(&self) {
         // The sender lives as long as `self`.
         let _ = self.is_stopping.subscribe().wait_for(|stops| *stops).await;
     }
 
-    pub fn set_stopping(&self) {
+    pub(crate) fn set_stopping(&self) {
         self.is_stopping.send_replace(true);
     }
 }

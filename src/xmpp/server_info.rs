@@ -7,10 +7,10 @@ use hearth_xml::ns;
 use crate::iq::{IqRequest, IqResult, IqTarget};
 
 /// The software name.
-pub const SOFTWARE_NAME: &str = "Hearth";
+pub(crate) const SOFTWARE_NAME: &str = "Hearth";
 
 impl IqRequest<'_> {
-    pub fn ping(&self) -> IqResult {
+    pub(crate) fn ping(&self) -> IqResult {
         self.require_get()?;
         self.require_target(&[
             IqTarget::Server,
@@ -22,7 +22,7 @@ impl IqRequest<'_> {
         Ok(None)
     }
 
-    pub fn version(&self) -> IqResult {
+    pub(crate) fn version(&self) -> IqResult {
         self.require_get()?;
         self.require_target(&[IqTarget::Server])?;
         let text = |name, text: &str| Element::new(name, ns::VERSION).with_text(text);
@@ -32,7 +32,7 @@ impl IqRequest<'_> {
         Ok(Some(query))
     }
 
-    pub fn time(&self) -> IqResult {
+    pub(crate) fn time(&self) -> IqResult {
         self.require_get()?;
         self.require_target(&[IqTarget::Server])?;
         let text = |name, text: String| Element::new(name, ns::TIME).with_text(text);

@@ -11,7 +11,7 @@ use crate::stanza_error::{StanzaCondition, StanzaError};
 
 /// A user's vCard, with the photo if the client may see it. An account without a vCard is
 /// indistinguishable from one that does not exist.
-pub async fn vcard_of(session: &Session, state: &State, owner: &BareJid) -> IqResult {
+pub(crate) async fn vcard_of(session: &Session, state: &State, owner: &BareJid) -> IqResult {
     let service = session.service();
     let name = owner.local_user(service.domain());
     let name = name.ok_or(StanzaCondition::ItemNotFound)?;
@@ -26,7 +26,7 @@ pub async fn vcard_of(session: &Session, state: &State, owner: &BareJid) -> IqRe
 }
 
 impl IqRequest<'_> {
-    pub async fn vcard(&self) -> IqResult {
+    pub(crate) async fn vcard(&self) -> IqResult {
         match (&self.to, self.is_set) {
             (IqTarget::Account, true) => self.set_vcard().await,
             (IqTarget::Account, false) => self.show_vcard(&self.session.jid.bare).await,

@@ -2,7 +2,7 @@
 
 /// What to measure.
 #[derive(Clone, Debug)]
-pub struct Plan {
+pub(crate) struct Plan {
     /// The benchmarks to run, by name. Empty means the default single-node set.
     pub only: Vec<String>,
     /// Users in the large directory.
@@ -18,11 +18,11 @@ pub struct Plan {
 }
 
 impl Plan {
-    pub fn wants(&self, name: &str) -> bool {
+    pub(crate) fn wants(&self, name: &str) -> bool {
         self.only.is_empty() || self.selects_explicitly(name)
     }
 
-    pub fn selects_explicitly(&self, name: &str) -> bool {
+    pub(crate) fn selects_explicitly(&self, name: &str) -> bool {
         self.only.iter().any(|only| only == name)
     }
 }

@@ -27,7 +27,7 @@ const CLIENT_PAIRS_PER_ROUND: usize = 2;
 const LOGINS_PER_SAMPLE: usize = 200;
 const MESSAGES_PER_SENDER: usize = 300;
 
-pub fn measure(plan: &Plan, table: &mut Table) {
+pub(crate) fn measure(plan: &Plan, table: &mut Table) {
     let Some(before) = std::env::var_os("HEARTH_BEFORE") else {
         return table.note("An earlier release", "skipped: HEARTH_BEFORE is not set");
     };

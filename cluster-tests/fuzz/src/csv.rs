@@ -4,7 +4,7 @@ use hearth_migrate::csv_users::CsvUserList;
 
 /// The CLI reads a file and sends it in canonical form. The server may refuse that, but must never
 /// read other users or values from it.
-pub fn any(bytes: &[u8]) {
+pub(crate) fn any(bytes: &[u8]) {
     let Ok(list) = CsvUserList::read(bytes, None) else {
         return;
     };

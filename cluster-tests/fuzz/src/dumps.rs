@@ -10,7 +10,7 @@ use hearth_service::import::line::Line;
 const FILE_SEPARATOR: u8 = 0x1c;
 
 /// A dump of PostgreSQL, MySQL, SQL Server or Oracle.
-pub fn sql(bytes: &[u8]) {
+pub(crate) fn sql(bytes: &[u8]) {
     let folder = tempfile::tempdir().expect("a folder");
     let path = folder.path().join("openfire.sql");
     fs::write(&path, bytes).expect("a file");
@@ -18,7 +18,7 @@ pub fn sql(bytes: &[u8]) {
 }
 
 /// The `.script`, `.log` and `.lobs` files of the embedded database.
-pub fn hsqldb(bytes: &[u8]) {
+pub(crate) fn hsqldb(bytes: &[u8]) {
     let folder = tempfile::tempdir().expect("a folder");
     let files = bytes.splitn(3, |byte| *byte == FILE_SEPARATOR);
     for (extension, content) in ["script", "log", "lobs"].into_iter().zip(files) {

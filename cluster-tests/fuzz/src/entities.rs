@@ -25,18 +25,18 @@ macro_rules! each {
     };
 }
 
-pub fn xml(bytes: &[u8]) {
+pub(crate) fn xml(bytes: &[u8]) {
     each!(from_xml(bytes));
     let _ = NewUsers::from_xml(bytes, &Limits::default());
 }
 
-pub fn json(bytes: &[u8]) {
+pub(crate) fn json(bytes: &[u8]) {
     each!(from_json(bytes));
     let _ = NewUsers::from_json(bytes, &Limits::default());
 }
 
 /// Parsing an accepted vCard again does not change it.
-pub fn vcard(bytes: &[u8]) {
+pub(crate) fn vcard(bytes: &[u8]) {
     if let Ok(text) = hearth_rest::entities::vcard::read(bytes, &Limits::default()) {
         assert!(text.starts_with('<') && text.ends_with('>'));
         assert_eq!(

@@ -3,7 +3,7 @@
 use hearth_rest::request::negotiation::{self, Accept};
 
 /// Each line is an Accept header; the last one is the Content-Type.
-pub fn any(bytes: &[u8]) {
+pub(crate) fn any(bytes: &[u8]) {
     let text = String::from_utf8_lossy(bytes);
     let accept = Accept::parse(text.lines());
     let chosen = accept.success();

@@ -7,7 +7,7 @@ use hearth_service::ldap::dn::key as dn_key;
 
 /// The connection frames a message by its length, so nothing after that length may matter, and
 /// nothing shorter may parse.
-pub fn message(bytes: &[u8]) {
+pub(crate) fn message(bytes: &[u8]) {
     let parsed = read_message(bytes).ok();
     let length = element_length(bytes).ok().flatten();
     match length.and_then(|length| bytes.get(..length)) {
@@ -20,7 +20,7 @@ pub fn message(bytes: &[u8]) {
 }
 
 /// A filter encodes to exactly one BER element, and an escaped value cannot change its structure.
-pub fn filter(bytes: &[u8]) {
+pub(crate) fn filter(bytes: &[u8]) {
     const EQUALITY_MATCH: u8 = 0xa3;
     let text = String::from_utf8_lossy(bytes);
     if let Ok(encoded) = encode_filter(&text) {
@@ -32,7 +32,7 @@ pub fn filter(bytes: &[u8]) {
 }
 
 /// Letter case and the style of escaping do not change a name, and no value can imitate a separator.
-pub fn dn(bytes: &[u8]) {
+pub(crate) fn dn(bytes: &[u8]) {
     let text = String::from_utf8_lossy(bytes);
     assert_eq!(dn_key(&text), dn_key(&text.to_ascii_uppercase()));
     let hex = |byte: u8| format!("\\{byte:02x}");

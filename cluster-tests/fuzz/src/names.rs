@@ -5,7 +5,7 @@ use hearth_base::jid::{BareJid, Domain, Jid, Localpart, Resource};
 use hearth_base::{escape, groupjid, userref};
 
 /// Reads the same text as each kind of name.
-pub fn any(bytes: &[u8]) {
+pub(crate) fn any(bytes: &[u8]) {
     let text = String::from_utf8_lossy(bytes);
     jids(&text);
     references(&text);

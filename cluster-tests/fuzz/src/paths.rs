@@ -4,7 +4,7 @@ use hearth_rest::request::path::{Query, segments};
 use hearth_rest::routes::{Base, find};
 
 /// The first line is a path, the rest a query.
-pub fn any(bytes: &[u8]) {
+pub(crate) fn any(bytes: &[u8]) {
     let text = String::from_utf8_lossy(bytes);
     let (path, query) = text.split_once('\n').unwrap_or((&text, ""));
     if let Ok(found) = segments(path) {

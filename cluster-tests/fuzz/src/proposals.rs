@@ -9,7 +9,7 @@ use hearth_state::{LogEntry, State};
 const LOG: &str = include_str!("../../../src/state/tests/golden/1/log.txt");
 
 /// The input is a sequence of entries, each prefixed with its length in two bytes.
-pub fn any(mut bytes: &[u8]) {
+pub(crate) fn any(mut bytes: &[u8]) {
     let mut state = State::default();
     let mut index = 0;
     while let Some((length, rest)) = bytes.split_first_chunk::<2>() {

@@ -9,7 +9,7 @@ use hearth_xmpp::connection::proxy_protocol::read_header as read_proxy_header;
 
 /// The result must not depend on how many bytes were available at the first peek, or on the
 /// client's bytes after the header, which must stay unread.
-pub fn any(bytes: &[u8]) {
+pub(crate) fn any(bytes: &[u8]) {
     let Ok((address, length)) = read(bytes, 12) else {
         return;
     };

@@ -15,7 +15,7 @@ const LIMITS: Limits = Limits {
 };
 
 /// The first byte is the chunk size. The rest is what a client sends.
-pub fn any(bytes: &[u8]) {
+pub(crate) fn any(bytes: &[u8]) {
     let Some((size, text)) = bytes.split_first() else {
         return;
     };

@@ -11,7 +11,7 @@ use super::{Action, Cell, Operation, Outcome};
 
 /// Whether these operations on one key are linearizable. `None` if the search needs more than
 /// `steps` steps.
-pub fn is_linearizable(operations: &[&Operation], steps: u64) -> Option<bool> {
+pub(crate) fn is_linearizable(operations: &[&Operation], steps: u64) -> Option<bool> {
     let mut search = Search::new(operations);
     for _ in 0..steps {
         match search.step() {

@@ -9,7 +9,7 @@ use super::{Operation, Outcome};
 const CONTEXT_OPERATIONS: usize = 12;
 
 /// Shows the first response for a key that no order explains, with the operations around it.
-pub fn explain(key: &str, operations: &[&Operation], steps: u64) -> String {
+pub(crate) fn explain(key: &str, operations: &[&Operation], steps: u64) -> String {
     let last = first_violation(operations, steps);
     let until = last.map_or(Duration::MAX, |operation| operation.to);
     let mut before: Vec<_> = operations

@@ -9,27 +9,27 @@ const UNREAD: u64 = u64::MAX;
 
 /// Counts the operations that are not linearized yet, by value.
 #[derive(Default)]
-pub struct Tally {
+pub(crate) struct Tally {
     reads: HashMap<u64, usize>,
     writes: HashMap<u64, usize>,
 }
 
 impl Tally {
-    pub fn new(operations: &[&Operation]) -> Self {
+    pub(crate) fn new(operations: &[&Operation]) -> Self {
         let mut tally = Self::default();
         operations.iter().for_each(|operation| tally.add(operation));
         tally
     }
 
     /// Counts an operation as not linearized.
-    pub fn add(&mut self, operation: &Operation) {
+    pub(crate) fn add(&mut self, operation: &Operation) {
         if let Some((counts, value)) = self.counts(operation) {
             *counts.entry(value).or_default() += 1;
         }
     }
 
     /// Stops counting an operation that has been linearized.
-    pub fn remove(&mut self, operation: &Operation) {
+    pub(crate) fn remove(&mut self, operation: &Operation) {
         if let Some((counts, value)) = self.counts(operation) {
             *counts.entry(value).or_default() -= 1;
         }
@@ -37,26 +37,26 @@ impl Tally {
 
     /// Whether a remaining read returns a value that the key does not have and no remaining write
     /// sets.
-    pub fn is_hopeless(&self, cell: Cell) -> bool {
+    pub(crate) fn is_hopeless(&self, cell: Cell) -> bool {
         self.reads
             .keys()
             .any(|value| cell != Some(*value) && self.is_missed(Some(*value)))
     }
 
     /// Whether this value will be read later, but cannot be written again.
-    pub fn is_missed(&self, cell: Cell) -> bool {
+    pub(crate) fn is_missed(&self, cell: Cell) -> bool {
         cell.is_some_and(|value| {
             self.is_read(value) && self.writes.get(&value).is_none_or(|count| *count == 0)
         })
     }
 
     /// The value of the key, as far as later operations can tell.
-    pub fn canonical_value(&self, cell: Cell) -> Cell {
+    pub(crate) fn canonical_value(&self, cell: Cell) -> Cell {
         cell.map(|value| if self.is_read(value) { value } else { UNREAD })
     }
 
     /// The operation, as far as later operations can tell.
-    pub fn canonical_action(&self, act: Action) -> Action {
+    pub(crate) fn canonical_action(&self, act: Action) -> Action {
         let value = |value| if self.is_read(value) { value } else { UNREAD };
         match act {
             Action::Put(it) => Action::Put(value(it)),

@@ -33,7 +33,7 @@ const IMPURE: &[&str] = &[
 ];
 
 /// The forbidden words in a source.
-pub fn faults(source: &Source) -> Vec<String> {
+pub(crate) fn faults(source: &Source) -> Vec<String> {
     if source.module() != "state" || source.is_test() {
         return Vec::new();
     }

@@ -5,7 +5,7 @@
 use std::path::{Path, PathBuf};
 
 /// A source file.
-pub struct Source {
+pub(crate) struct Source {
     /// Its path below `src/`.
     pub path: String,
     /// Its text, line for line, with comments and the contents of literals blanked.
@@ -14,7 +14,7 @@ pub struct Source {
 
 impl Source {
     /// The source at `path` below `src/`.
-    pub fn new(path: &str, text: &str) -> Self {
+    pub(crate) fn new(path: &str, text: &str) -> Self {
         Self {
             path: path.to_owned(),
             code: blank(text),
@@ -22,7 +22,7 @@ impl Source {
     }
 
     /// The top-level module: the folder below `src/`, or the file itself.
-    pub fn module(&self) -> &str {
+    pub(crate) fn module(&self) -> &str {
         self.path
             .split('/')
             .next()
@@ -31,7 +31,7 @@ impl Source {
     }
 
     /// Whether the whole file is test code: tests, simulations or generators of random values.
-    pub fn is_test(&self) -> bool {
+    pub(crate) fn is_test(&self) -> bool {
         self.path.ends_with("/tests.rs")
             || self.path.ends_with("/arbitrary.rs")
             || ["/tests/", "/testing/", "/sim/"]
@@ -40,13 +40,13 @@ impl Source {
     }
 
     /// Its code without tests.
-    pub fn shipped(&self) -> String {
+    pub(crate) fn shipped(&self) -> String {
         without_tests(&self.code)
     }
 }
 
 /// All sources of the server.
-pub fn all() -> Vec<Source> {
+pub(crate) fn all() -> Vec<Source> {
     let root = repository().join("src");
     let mut found = Vec::new();
     collect(&root, &root, &mut found);
@@ -61,7 +61,7 @@ pub fn all() -> Vec<Source> {
 }
 
 /// The repository.
-pub fn repository() -> PathBuf {
+pub(crate) fn repository() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR"))
         .parent()
         .unwrap()
@@ -86,12 +86,12 @@ fn collect(root: &Path, folder: &Path, found: &mut Vec<Source>) {
 }
 
 /// The line, from 1, of an offset.
-pub fn line(text: &str, at: usize) -> usize {
+pub(crate) fn line(text: &str, at: usize) -> usize {
     text[..at].matches('\n').count() + 1
 }
 
 /// The offset of every whole-word occurrence of `word`.
-pub fn words<'t>(text: &'t str, word: &'t str) -> impl Iterator<Item = usize> + 't {
+pub(crate) fn words<'t>(text: &'t str, word: &'t str) -> impl Iterator<Item = usize> + 't {
     let is_part =
         |byte: Option<&u8>| byte.is_some_and(|byte| byte.is_ascii_alphanumeric() || *byte == b'_');
     text.match_indices(word)

@@ -10,7 +10,7 @@ use crate::nemesis::inject_faults;
 use crate::seniority_checker::SeniorityChecker;
 
 /// Runs clients of every node while faults happen.
-pub fn round(
+pub(crate) fn round(
     cluster: &mut Cluster,
     rng: &mut SeededRng,
     name: &str,
@@ -42,7 +42,7 @@ pub fn round(
 }
 
 /// Checks the recorded traffic once the cluster is healthy again.
-pub fn check(cluster: &Cluster, record: Record) {
+pub(crate) fn check(cluster: &Cluster, record: Record) {
     cluster.wait_until_settled();
     let clients: Vec<_> = (0..cluster.size())
         .map(|node| cluster.client(node))

@@ -42,7 +42,12 @@ const FAULTS: &[Fault] = &[
 
 /// Injects faults for a while and repairs everything. Nodes in `spared` are cut off and paused, but
 /// never killed.
-pub fn inject_faults(cluster: &mut Cluster, rng: &mut SeededRng, time: Duration, spared: &[usize]) {
+pub(crate) fn inject_faults(
+    cluster: &mut Cluster,
+    rng: &mut SeededRng,
+    time: Duration,
+    spared: &[usize],
+) {
     let since = Instant::now();
     while since.elapsed() < time {
         let fault = rng.pick(FAULTS);

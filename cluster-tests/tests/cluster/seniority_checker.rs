@@ -53,14 +53,14 @@ impl Order {
 }
 
 /// A thread that polls until it is stopped.
-pub struct SeniorityChecker {
+pub(crate) struct SeniorityChecker {
     stop: Arc<AtomicBool>,
     work: JoinHandle<Result<usize, String>>,
 }
 
 impl SeniorityChecker {
     /// Starts polling all nodes of a cluster.
-    pub fn start(cluster: &Cluster) -> Self {
+    pub(crate) fn start(cluster: &Cluster) -> Self {
         let clients: Vec<Client> = (0..cluster.size())
             .map(|node| cluster.client(node).timeout(RESPONSE_TIMEOUT))
             .collect();
@@ -85,7 +85,7 @@ impl SeniorityChecker {
 
     /// Returns the number of consistent responses. Fails the test if one was inconsistent.
     #[track_caller]
-    pub fn stop(self) -> usize {
+    pub(crate) fn stop(self) -> usize {
         self.stop.store(true, Ordering::Relaxed);
         self.work
             .join()

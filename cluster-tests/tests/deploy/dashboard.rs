@@ -8,7 +8,7 @@ use serde_json::Value;
 use super::text;
 
 /// The metrics in an expression.
-pub fn metric_names(expression: &str) -> BTreeSet<String> {
+pub(crate) fn metric_names(expression: &str) -> BTreeSet<String> {
     let words = expression.split(|c: char| !c.is_ascii_alphanumeric() && c != '_');
     words
         .filter(|word| word.starts_with("hearth_") || word.starts_with("process_"))
@@ -17,7 +17,7 @@ pub fn metric_names(expression: &str) -> BTreeSet<String> {
 }
 
 /// The metric that a series belongs to, if it is described.
-pub fn metric(series: &str) -> Option<&'static str> {
+pub(crate) fn metric(series: &str) -> Option<&'static str> {
     let is_part = |name: &str, kind: &str| {
         kind == "histogram"
             && ["_bucket", "_sum", "_count"]

@@ -9,7 +9,7 @@ use super::support::SeededRng;
 
 /// A client that writes to its own users. It tracks which changes were acknowledged and which is
 /// pending.
-pub struct Writer {
+pub(crate) struct Writer {
     name: String,
     rng: SeededRng,
     /// The number of its last write. Every field of the user gets this number.
@@ -53,7 +53,7 @@ fn second(name: &str, n: u64) -> String {
 
 impl Writer {
     /// Creates the user.
-    pub fn new(name: &str, rng: SeededRng, client: &Client) -> Self {
+    pub(crate) fn new(name: &str, rng: SeededRng, client: &Client) -> Self {
         let mut writer = Self {
             name: name.to_owned(),
             rng,
@@ -80,7 +80,7 @@ impl Writer {
     }
 
     /// Writes until `stop` is set or the node dies.
-    pub fn run(&mut self, client: &Client, stop: &AtomicBool) {
+    pub(crate) fn run(&mut self, client: &Client, stop: &AtomicBool) {
         while !stop.load(Ordering::Relaxed) {
             let write = self.choose();
             self.pending = Some(write.clone());
@@ -159,7 +159,7 @@ impl Writer {
     }
 
     /// Expects every acknowledged change. A pending one must be applied completely or not at all.
-    pub fn check(&self, client: &Client) {
+    pub(crate) fn check(&self, client: &Client) {
         let client = client.clone().json();
         let found = client.get(&format!("/users/{}", self.name)).value();
         let n: u64 = found["name"].as_str().unwrap().parse().unwrap();
@@ -199,7 +199,7 @@ impl Writer {
     }
 
     /// Retries the pending request with the same idempotency key.
-    pub fn retry(&mut self, client: &Client) {
+    pub(crate) fn retry(&mut self, client: &Client) {
         if let Some(write) = self.pending.clone() {
             self.send(client, &write).expect("a running node answers");
             self.done();
@@ -208,13 +208,13 @@ impl Writer {
 }
 
 /// Several writers at once.
-pub struct Load {
+pub(crate) struct Load {
     pub writers: Vec<Writer>,
 }
 
 impl Load {
     /// Creates the writers and their users.
-    pub fn new(writers: usize, rng: &mut SeededRng, node: &Node) -> Self {
+    pub(crate) fn new(writers: usize, rng: &mut SeededRng, node: &Node) -> Self {
         let client = node.client();
         Self {
             writers: (0..writers)
@@ -224,7 +224,7 @@ impl Load {
     }
 
     /// Writes for a while, then calls `end` while the writers are still running.
-    pub fn run<T>(&mut self, node: Node, time: Duration, end: impl FnOnce(Node) -> T) -> T {
+    pub(crate) fn run<T>(&mut self, node: Node, time: Duration, end: impl FnOnce(Node) -> T) -> T {
         let (client, stop) = (node.client(), AtomicBool::new(false));
         std::thread::scope(|scope| {
             for writer in &mut self.writers {
@@ -239,7 +239,7 @@ impl Load {
     }
 
     /// See [`Writer::check`] and [`Writer::retry`].
-    pub fn check_and_retry(&mut self, node: &Node) {
+    pub(crate) fn check_and_retry(&mut self, node: &Node) {
         let client = node.client();
         for writer in &mut self.writers {
             writer.check(&client);
@@ -249,7 +249,7 @@ impl Load {
     }
 
     /// How many changes were acknowledged.
-    pub fn acknowledged(&self) -> u64 {
+    pub(crate) fn acknowledged(&self) -> u64 {
         self.writers.iter().map(|writer| writer.acknowledged).sum()
     }
 }

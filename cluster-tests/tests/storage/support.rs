@@ -4,12 +4,12 @@ use std::fs;
 use std::path::Path;
 use std::process::{Command, Stdio};
 
-pub use cluster_tests::SeededRng;
+pub(crate) use cluster_tests::SeededRng;
 use cluster_tests::node::{binary, run_expecting_failure, serve};
 
 /// A command that serves `data` with these settings of `[store]`. The configuration file is beside
 /// `data`.
-pub fn serve_with(data: &Path, store: &str) -> Command {
+pub(crate) fn serve_with(data: &Path, store: &str) -> Command {
     let config = data.with_extension("toml");
     fs::write(&config, format!("[store]\n{store}")).unwrap();
     let mut command = serve(data);
@@ -19,14 +19,14 @@ pub fn serve_with(data: &Path, store: &str) -> Command {
 
 /// The output of `hearth state` for a data directory.
 #[derive(Debug, PartialEq, Eq)]
-pub struct StoredState {
+pub(crate) struct StoredState {
     pub checksum: String,
     pub users: u64,
     pub audited: u64,
 }
 
 /// The command `hearth state`.
-pub fn state(data: &Path) -> Command {
+pub(crate) fn state(data: &Path) -> Command {
     let mut command = Command::new(binary());
     command.arg("state").arg("--data-dir").arg(data);
     command
@@ -37,7 +37,7 @@ pub fn state(data: &Path) -> Command {
 }
 
 /// The contents of the data directory of a stopped node.
-pub fn stored_state(data: &Path) -> StoredState {
+pub(crate) fn stored_state(data: &Path) -> StoredState {
     let output = state(data).stdout(Stdio::piped()).output().unwrap();
     let (text, stderr) = (
         String::from_utf8(output.stdout).unwrap(),
@@ -61,7 +61,7 @@ pub fn stored_state(data: &Path) -> StoredState {
 }
 
 /// Copies a directory with everything in it, except sockets.
-pub fn copy(from: &Path, to: &Path) {
+pub(crate) fn copy(from: &Path, to: &Path) {
     fs::create_dir_all(to).unwrap();
     for file in fs::read_dir(from).unwrap() {
         let file = file.unwrap();
@@ -76,7 +76,7 @@ pub fn copy(from: &Path, to: &Path) {
 }
 
 /// Every file below a directory with its bytes, in order, so that two trees can be compared.
-pub fn files(dir: &Path) -> Vec<(String, Vec<u8>)> {
+pub(crate) fn files(dir: &Path) -> Vec<(String, Vec<u8>)> {
     let mut found = Vec::new();
     let mut waiting = vec![dir.to_owned()];
     while let Some(next) = waiting.pop() {
@@ -98,7 +98,7 @@ pub fn files(dir: &Path) -> Vec<(String, Vec<u8>)> {
 
 /// Runs a command that must fail. Returns its one line of output, without JSON log lines.
 #[track_caller]
-pub fn failure_message(command: Command) -> String {
+pub(crate) fn failure_message(command: Command) -> String {
     let (code, text) = run_expecting_failure(command);
     let lines: Vec<_> = text.lines().filter(|line| !line.starts_with('{')).collect();
     assert!(

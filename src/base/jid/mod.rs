@@ -13,7 +13,6 @@ mod text;
 
 pub use bare::BareJid;
 pub use full::Jid;
-pub use prep::MAX_PART_BYTES;
 pub use text::{Domain, Localpart, Resource};
 
 /// Why a string is not a valid JID or JID part.

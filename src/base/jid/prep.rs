@@ -17,7 +17,7 @@ use unicode_properties::{GeneralCategoryGroup, UnicodeGeneralCategory};
 use super::BadJid;
 
 /// The longest part of a JID, in bytes of prepared UTF-8 (RFC 3920 §3.1).
-pub const MAX_PART_BYTES: usize = 1023;
+pub(crate) const MAX_PART_BYTES: usize = 1023;
 
 /// The ASCII characters that a domain cannot contain. Beside letters, digits, hyphen and dot it may
 /// have an underscore.

@@ -7,7 +7,7 @@ mod secret;
 mod tests;
 mod verifier;
 
-pub use credential::{BadCredential, Credential};
+pub use credential::Credential;
 pub use hash::ScramHash;
 pub use secret::Secret;
 pub use verifier::{DEFAULT_ITERATIONS, ITERATIONS, Verifier};

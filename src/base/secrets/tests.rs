@@ -3,6 +3,7 @@
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 
+use super::credential::BadCredential;
 use super::*;
 
 const SALTS: [[u8; 16]; 2] = [[7; 16], [8; 16]];

@@ -42,7 +42,7 @@ pub(super) struct ErrorOutput {
 }
 
 impl ErrorOutput {
-    pub fn new() -> Self {
+    pub(crate) fn new() -> Self {
         let is_journal = is_journal_fd(2);
         Self { is_journal }
     }

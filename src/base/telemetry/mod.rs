@@ -22,7 +22,7 @@ use tracing_subscriber::util::SubscriberInitExt;
 use crate::config::{Log, LogFormat};
 
 /// The environment variable that overrides `log.filter`.
-pub const FILTER_VARIABLE: &str = "HEARTH_LOG";
+pub(crate) const FILTER_VARIABLE: &str = "HEARTH_LOG";
 
 #[derive(Debug, thiserror::Error)]
 pub enum TelemetryError {

@@ -1,4 +1,4 @@
 //! Writes to the log and reads the latest state, from any node.
 
-pub mod propose;
-pub mod read;
+pub(crate) mod propose;
+pub(crate) mod read;

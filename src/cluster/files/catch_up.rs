@@ -38,7 +38,7 @@ struct Source {
 
 impl FileReplicator {
     /// Fetches files in the given order, and returns the ones that failed.
-    pub async fn fetch_files(&self, files: Vec<Arc<File>>) -> HashMap<FileHash, FetchError> {
+    pub(crate) async fn fetch_files(&self, files: Vec<Arc<File>>) -> HashMap<FileHash, FetchError> {
         let mut sources = Vec::new();
         for member in self.group.members() {
             if member.id != self.group.me()

@@ -56,7 +56,7 @@ impl Inventory {
         }
     }
 
-    pub fn has_answered(&self, node: NodeId) -> bool {
+    pub(crate) fn has_answered(&self, node: NodeId) -> bool {
         self.stored.contains_key(&node)
     }
 
@@ -148,7 +148,7 @@ async fn probe(mut client: FilesClient<Channel>, hash: FileHash) -> Result<bool,
 }
 
 /// Answers the `Inventory` call of another node.
-pub async fn handle_inventory(
+pub(crate) async fn handle_inventory(
     store: &FileStore,
     request: &InventoryRequest,
 ) -> Result<InventoryResponse, Status> {

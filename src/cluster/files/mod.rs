@@ -20,7 +20,7 @@ use hearth_state::files::{File, FileHash};
 use hearth_store::FileStore;
 use hearth_transport::files::files_client::FilesClient;
 use hearth_transport::files::{KeepRequest, Piece, ReadRequest};
-pub use inventory::{Inventory, handle_inventory};
+pub(crate) use inventory::{Inventory, handle_inventory};
 use ring::digest::{self, SHA256};
 use tokio::time::timeout;
 use tonic::Status;
@@ -35,7 +35,7 @@ use super::rpc::client::PeerClient;
 /// How long a peer may take to start its response.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(5);
 /// How long a peer may stall in the middle of a file.
-pub const IDLE_TIMEOUT: Duration = Duration::from_secs(10);
+pub(crate) const IDLE_TIMEOUT: Duration = Duration::from_secs(10);
 /// The time a node gets to fetch a file is this plus one second per [`FETCH_BYTES_PER_S`].
 const FETCH_BASE_TIMEOUT: Duration = Duration::from_secs(20);
 const FETCH_BYTES_PER_S: u64 = 1024 * 1024;
@@ -57,13 +57,13 @@ pub struct FileGauges {
 
 /// Transfers files between this node and its peers. Clones share the uploads in progress.
 #[derive(Clone)]
-pub struct FileReplicator {
+pub(crate) struct FileReplicator {
     group: OpenraftGroup,
     uploads: Uploads,
 }
 
 impl FileReplicator {
-    pub fn new(group: OpenraftGroup) -> Self {
+    pub(crate) fn new(group: OpenraftGroup) -> Self {
         Self {
             group,
             uploads: Uploads::default(),
@@ -71,7 +71,7 @@ impl FileReplicator {
     }
 
     /// The files on the disk of this node.
-    pub fn store(&self) -> &FileStore {
+    pub(crate) fn store(&self) -> &FileStore {
         self.group.node().files()
     }
 
@@ -141,7 +141,12 @@ impl FileReplicator {
 
     /// Streams a byte range of a file, from a peer if this node has no intact copy. `None` if no
     /// reachable node has one.
-    pub async fn read_file(&self, file: &File, from: u64, length: u64) -> Option<ChunkStream> {
+    pub(crate) async fn read_file(
+        &self,
+        file: &File,
+        from: u64,
+        length: u64,
+    ) -> Option<ChunkStream> {
         let is_whole = length == file.size;
         // A whole download is worth hashing the file again; a range relies on a recent result.
         if (!is_whole || self.store().verify(file.hash).await.is_ok())
@@ -247,7 +252,7 @@ fn fetch_timeout(size: u64) -> Duration {
 }
 
 /// Parses a file name, which is its hash, from a peer's request.
-pub fn parse_name(name: &str) -> Result<FileHash, Status> {
+pub(crate) fn parse_name(name: &str) -> Result<FileHash, Status> {
     let wrong = |()| Status::invalid_argument("the file name is not a valid hash");
     name.parse().map_err(wrong)
 }

@@ -40,7 +40,7 @@ pub enum StoreFileError<E> {
 
 /// Uploads that another node can fetch from this one, under unguessable names. Clones share them.
 #[derive(Clone, Default)]
-pub struct Uploads(Arc<Mutex<HashMap<FileHash, ChunkStream>>>);
+pub(crate) struct Uploads(Arc<Mutex<HashMap<FileHash, ChunkStream>>>);
 
 /// An upload offered to nodes with disk space. Dropping this withdraws the offer.
 struct Offer(Uploads, FileHash);
@@ -75,7 +75,7 @@ impl Drop for Offer {
 
 impl FileReplicator {
     /// Claims the stream of an upload that this node offers. Only the first caller gets it.
-    pub fn claim_upload(&self, name: &FileHash) -> Option<ChunkStream> {
+    pub(crate) fn claim_upload(&self, name: &FileHash) -> Option<ChunkStream> {
         self.uploads.take(name)
     }
 
@@ -83,7 +83,7 @@ impl FileReplicator {
     ///
     /// # Errors
     /// See [`StoreFileError`].
-    pub async fn store_upload<E>(
+    pub(crate) async fn store_upload<E>(
         &self,
         size: u64,
         chunks: impl Stream<Item = Result<Bytes, E>> + Unpin,
@@ -158,7 +158,7 @@ impl FileReplicator {
     }
 
     /// Stores an upload forwarded by a node that is out of disk space.
-    pub async fn store_forwarded(
+    pub(crate) async fn store_forwarded(
         &self,
         node: NodeId,
         request: &TakeRequest,

@@ -31,7 +31,7 @@ const RESPONSE_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// The task that announces this process to the cluster.
 #[derive(Clone)]
-pub struct Announcer<G = OpenraftGroup> {
+pub(crate) struct Announcer<G = OpenraftGroup> {
     pub group: G,
     pub views: Views,
     /// Used while this node is the leader.
@@ -47,7 +47,7 @@ pub struct Announcer<G = OpenraftGroup> {
 
 impl<G: RaftMember> Announcer<G> {
     /// Runs until the node stops. Announces only while this node holds a majority lease.
-    pub async fn run(self) {
+    pub(crate) async fn run(self) {
         let (mut is_reported, mut id) = (false, Uuid::new_v4());
         loop {
             let next = self.group.now() + INTERVAL;
@@ -171,7 +171,7 @@ impl<G: RaftMember> Announcer<G> {
     /// Reports the address to every member and seed, and checks that this node is still a member.
     /// Returns the reason if it was removed. Peers do not contact a node that was removed or has
     /// changed its address, and the leader known to it may be long outdated.
-    pub async fn check_membership(&self) -> Option<String> {
+    pub(crate) async fn check_membership(&self) -> Option<String> {
         let (me, request) = (self.group.me(), self.request(false));
         let members = self.group.members().into_iter();
         let members = members.filter(|member| member.id != me).map(|member| {

@@ -80,7 +80,7 @@ impl Latency {
 
 /// The leader that this node suspects of having failed. Clones share the same state.
 #[derive(Clone, Debug, Default)]
-pub struct Suspicion {
+pub(crate) struct Suspicion {
     inner: Arc<Suspected>,
 }
 
@@ -113,12 +113,12 @@ impl Suspicion {
 }
 
 /// Answers a ping.
-pub async fn handle_ping(group: &impl RaftCandidate) {
+pub(crate) async fn handle_ping(group: &impl RaftCandidate) {
     group.sleep_until(group.now() + PING_INTERVAL).await;
 }
 
 /// Whether this node also suspects `leader`, as asked by another voter.
-pub async fn handle_suspects(
+pub(crate) async fn handle_suspects(
     group: &impl RaftCandidate,
     suspicion: &Suspicion,
     leader: NodeId,
@@ -130,7 +130,7 @@ pub async fn handle_suspects(
 }
 
 /// The task that monitors the leader and replaces it when it fails.
-pub struct FastFailover<G = OpenraftGroup> {
+pub(crate) struct FastFailover<G = OpenraftGroup> {
     pub group: G,
     pub views: Views,
     pub suspicion: Suspicion,
@@ -138,7 +138,7 @@ pub struct FastFailover<G = OpenraftGroup> {
 
 impl<G: RaftCandidate> FastFailover<G> {
     /// Monitors the current leader until this node stops.
-    pub async fn run(self) {
+    pub(crate) async fn run(self) {
         let (me, mut latency) = (self.group.me(), Latency::default());
         loop {
             let another = |leader: Option<NodeId>, _| leader.is_some_and(|leader| leader != me);

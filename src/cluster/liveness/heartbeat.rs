@@ -22,7 +22,7 @@ const INTERVAL: Duration = Duration::from_millis(500);
 const FAILURE_THRESHOLD: u32 = 10;
 
 /// The task that sends heartbeats and renews the majority lease.
-pub struct HeartbeatSender<G = OpenraftGroup> {
+pub(crate) struct HeartbeatSender<G = OpenraftGroup> {
     pub group: G,
     pub announcer: Announcer<G>,
     /// Receives the reason when the cluster removes this node.
@@ -31,7 +31,7 @@ pub struct HeartbeatSender<G = OpenraftGroup> {
 
 impl<G: RaftMember> HeartbeatSender<G> {
     /// Runs until the node stops. An answered heartbeat renews the lease for `lease`.
-    pub async fn run(self, lease: Duration) {
+    pub(crate) async fn run(self, lease: Duration) {
         let (mut timer, mut failures) = (LeaseTimer::new(lease), 0);
         loop {
             let sent_at = self.group.now();

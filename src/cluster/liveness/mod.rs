@@ -1,6 +1,6 @@
 //! Heartbeats, failure detection and leader failover, and a node's startup and shutdown.
 
-pub mod announcement;
-pub mod failover;
-pub mod heartbeat;
-pub mod shutdown;
+pub(crate) mod announcement;
+pub(crate) mod failover;
+pub(crate) mod heartbeat;
+pub(crate) mod shutdown;

@@ -20,7 +20,7 @@ use crate::raft_group::RaftMember;
 const STEP_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// The cluster-level steps of shutting down this node.
-pub struct GracefulShutdown<G = OpenraftGroup> {
+pub(crate) struct GracefulShutdown<G = OpenraftGroup> {
     pub group: G,
     pub views: Views,
     /// Used while this node is the leader.
@@ -31,7 +31,7 @@ pub struct GracefulShutdown<G = OpenraftGroup> {
 impl<G: RaftMember> GracefulShutdown<G> {
     /// Transfers leadership to another voter, if this node is the leader. It does not get
     /// leadership back, even if it is the senior member.
-    pub async fn resign_leadership(&self) {
+    pub(crate) async fn resign_leadership(&self) {
         self.own.draining.store(true, Ordering::Relaxed);
         if self.group.leader() != Some(self.group.me()) || self.is_alone() {
             return;
@@ -49,7 +49,7 @@ impl<G: RaftMember> GracefulShutdown<G> {
 
     /// Writes to the log that this process is stopping, and returns whether that succeeded. No task
     /// may announce the node again afterwards.
-    pub async fn announce_stop(&self, incarnation: u64) -> bool {
+    pub(crate) async fn announce_stop(&self, incarnation: u64) -> bool {
         if self.is_alone() {
             return false;
         }

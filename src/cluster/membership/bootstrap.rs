@@ -25,7 +25,7 @@ const RETRY_INTERVAL: Duration = Duration::from_millis(250);
 const LOG_INTERVAL: Duration = Duration::from_secs(10);
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum SeedStatus {
+pub(crate) enum SeedStatus {
     /// Carries the connection error.
     Unreachable(String),
     /// The seed has no cluster. Carries its seed list and the newest store format that it may
@@ -37,7 +37,7 @@ pub enum SeedStatus {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum BootstrapStep {
+pub(crate) enum BootstrapStep {
     CreateCluster,
     /// Join through these seeds, given as indexes into the seed list.
     Join(Vec<usize>),
@@ -74,7 +74,7 @@ pub enum BootstrapOutcome {
 
 impl JoiningNode {
     /// Chooses the next step from the other seeds' probe results.
-    pub fn next_step(&self, statuses: &[(usize, SeedStatus)]) -> BootstrapStep {
+    pub(crate) fn next_step(&self, statuses: &[(usize, SeedStatus)]) -> BootstrapStep {
         if let Some((seed, _)) = statuses
             .iter()
             .find(|(_, statuses)| *statuses == SeedStatus::SameNode)

@@ -13,7 +13,7 @@ use uuid::Uuid;
 pub(super) const EXIT_TIMEOUT: Duration = Duration::from_millis(1500);
 
 #[derive(Clone, Debug)]
-pub struct DuplicateNodeDetector {
+pub(crate) struct DuplicateNodeDetector {
     incumbent: Uuid,
     last_heard: Duration,
     newcomer: Option<Uuid>,
@@ -24,7 +24,7 @@ pub struct DuplicateNodeDetector {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum ProcessVerdict {
+pub(crate) enum ProcessVerdict {
     /// The process is accepted as the node.
     Accepted,
     /// The process will be accepted if the other one turns out to have exited.
@@ -34,7 +34,7 @@ pub enum ProcessVerdict {
 }
 
 impl DuplicateNodeDetector {
-    pub fn first(process: Uuid, now: Duration) -> Self {
+    pub(crate) fn first(process: Uuid, now: Duration) -> Self {
         Self {
             incumbent: process,
             last_heard: now,
@@ -45,12 +45,12 @@ impl DuplicateNodeDetector {
     }
 
     /// Whether another process has recently sent a heartbeat.
-    pub fn has_other_process(&self, process: Uuid, now: Duration) -> bool {
+    pub(crate) fn has_other_process(&self, process: Uuid, now: Duration) -> bool {
         self.incumbent != process && now.saturating_sub(self.last_heard) <= EXIT_TIMEOUT
     }
 
     /// Classifies the process that has sent a heartbeat.
-    pub fn observe(&mut self, process: Uuid, now: Duration) -> ProcessVerdict {
+    pub(crate) fn observe(&mut self, process: Uuid, now: Duration) -> ProcessVerdict {
         if self.refused == Some(process) {
             return ProcessVerdict::Duplicate;
         }

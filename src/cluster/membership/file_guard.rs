@@ -16,13 +16,13 @@ use crate::{OpenraftGroup, Reads};
 
 /// A membership change: a learner that becomes a voter, a member that leaves, or both.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub struct Change {
+pub(crate) struct Change {
     pub promoted: Option<NodeId>,
     pub removed: Option<NodeId>,
 }
 
 impl Change {
-    pub fn removal(node: NodeId) -> Self {
+    pub(crate) fn removal(node: NodeId) -> Self {
         Self {
             promoted: None,
             removed: Some(node),
@@ -32,7 +32,7 @@ impl Change {
 
 /// Clones share the lock that serializes guarded changes.
 #[derive(Clone)]
-pub struct FileGuard {
+pub(crate) struct FileGuard {
     group: OpenraftGroup,
     reads: Reads,
     /// Two changes that are each safe on their own may be unsafe together.
@@ -41,7 +41,7 @@ pub struct FileGuard {
 }
 
 impl FileGuard {
-    pub fn new(group: OpenraftGroup, views: Views) -> Self {
+    pub(crate) fn new(group: OpenraftGroup, views: Views) -> Self {
         Self {
             reads: Reads::new(group.clone(), views),
             group,
@@ -54,7 +54,7 @@ impl FileGuard {
     ///
     /// # Errors
     /// The change is not safe, or `apply` failed.
-    pub async fn run(
+    pub(crate) async fn run(
         &self,
         change: Change,
         apply: impl Future<Output = Result<(), AdminError>>,
@@ -66,7 +66,7 @@ impl FileGuard {
 
     /// Like [`FileGuard::run`], but in a task of its own, because an inventory can take seconds. Does
     /// nothing if the same change is still in flight, and gives up if the members change first.
-    pub fn spawn(
+    pub(crate) fn spawn(
         &self,
         change: Change,
         apply: impl Future<Output = Result<(), AdminError>> + Send + 'static,
@@ -97,7 +97,7 @@ impl FileGuard {
     ///
     /// # Errors
     /// The change is not safe, or the cluster has no majority.
-    pub async fn check(&self, change: Change) -> Result<(), AdminError> {
+    pub(crate) async fn check(&self, change: Change) -> Result<(), AdminError> {
         let state = self.reads.linearizable().await;
         let state = state.map_err(|error| AdminError::Temporary(error.to_string()))?;
         if state.files.is_empty() {

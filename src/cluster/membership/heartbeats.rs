@@ -33,7 +33,7 @@ pub struct Heartbeat {
 }
 
 impl Heartbeat {
-    pub fn from_request(at: Duration, request: HeartbeatRequest) -> Self {
+    pub(crate) fn from_request(at: Duration, request: HeartbeatRequest) -> Self {
         let format = |format: u32| u8::try_from(format).unwrap_or(u8::MAX);
         let HeartbeatRequest {
             applied,
@@ -58,7 +58,7 @@ impl Heartbeat {
 
 /// The last heartbeat of each node. Clones share the table.
 #[derive(Clone, Debug, Default)]
-pub struct HeartbeatTable {
+pub(crate) struct HeartbeatTable {
     latest: Arc<Mutex<HashMap<NodeId, Heartbeat>>>,
     processes: Arc<Mutex<HashMap<NodeId, DuplicateNodeDetector>>>,
     /// The last term in which this node was the leader, and since when.
@@ -71,18 +71,18 @@ impl HeartbeatTable {
     }
 
     /// The caller has checked that the node is a member, so the table is bounded.
-    pub fn record(&self, node: NodeId, heartbeat: Heartbeat) {
+    pub(crate) fn record(&self, node: NodeId, heartbeat: Heartbeat) {
         self.latest().insert(node, heartbeat);
     }
 
     /// The last heartbeat of a node.
-    pub fn of(&self, node: NodeId) -> Option<Heartbeat> {
+    pub(crate) fn of(&self, node: NodeId) -> Option<Heartbeat> {
         self.latest().get(&node).cloned()
     }
 
     /// Cluster time: the median of all recently reported clocks. With an even number, the middle
     /// value that is closer to this node's clock.
-    pub fn time(&self, now: Duration) -> Timestamp {
+    pub(crate) fn time(&self, now: Duration) -> Timestamp {
         let latest = self.latest();
         let fresh = latest
             .values()
@@ -99,7 +99,7 @@ impl HeartbeatTable {
     }
 
     /// When this node became the leader in this term, taken as the time of the first call.
-    pub fn leader_since(&self, term: u64, now: Duration) -> Duration {
+    pub(crate) fn leader_since(&self, term: u64, now: Duration) -> Duration {
         let mut leadership = self
             .leadership
             .lock()
@@ -109,7 +109,7 @@ impl HeartbeatTable {
     }
 
     /// See [`DuplicateNodeDetector`].
-    pub fn observe(&self, node: NodeId, process: Uuid, now: Duration) -> ProcessVerdict {
+    pub(crate) fn observe(&self, node: NodeId, process: Uuid, now: Duration) -> ProcessVerdict {
         let mut processes = self
             .processes
             .lock()
@@ -121,7 +121,7 @@ impl HeartbeatTable {
     }
 
     /// Whether another process has recently sent heartbeats as this node.
-    pub fn has_other_process(&self, node: NodeId, process: Uuid, now: Duration) -> bool {
+    pub(crate) fn has_other_process(&self, node: NodeId, process: Uuid, now: Duration) -> bool {
         let processes = self
             .processes
             .lock()
@@ -132,7 +132,7 @@ impl HeartbeatTable {
     }
 
     /// Keeps only these members.
-    pub fn retain(&self, members: &[NodeId]) {
+    pub(crate) fn retain(&self, members: &[NodeId]) {
         self.processes
             .lock()
             .unwrap_or_else(PoisonError::into_inner)
@@ -142,7 +142,7 @@ impl HeartbeatTable {
 }
 
 /// The error for the second process of a node.
-pub const DUPLICATE_PROCESS: &str =
+pub(crate) const DUPLICATE_PROCESS: &str =
     "another process runs as the same node already; a copy of a data directory cannot be used";
 
 /// Checks that only one process runs as this node.
@@ -174,7 +174,7 @@ fn check_not_duplicate(
 ///
 /// # Errors
 /// The sender is no longer a member, or is a duplicate process of a node.
-pub async fn receive_heartbeat(
+pub(crate) async fn receive_heartbeat(
     group: &impl RaftMember,
     heartbeats: &HeartbeatTable,
     from: NodeId,

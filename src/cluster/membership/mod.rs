@@ -1,9 +1,9 @@
 //! Cluster membership: bootstrap, joins, removals, voter promotion and leadership transfer.
 
-pub mod admin;
+pub(crate) mod admin;
 pub mod bootstrap;
-pub mod duplicates;
+pub(crate) mod duplicates;
 pub(crate) mod file_guard;
-pub mod heartbeats;
+pub(crate) mod heartbeats;
 pub mod plan;
-pub mod reconciler;
+pub(crate) mod reconciler;

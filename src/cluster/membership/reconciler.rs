@@ -35,7 +35,7 @@ const GUARDED_LOG_INTERVAL: Duration = Duration::from_secs(60);
 const PING_ALL_ROUNDS: u64 = 10;
 
 /// The task that runs the reconciliation loop.
-pub struct Reconciler<G = OpenraftGroup> {
+pub(crate) struct Reconciler<G = OpenraftGroup> {
     pub group: G,
     pub views: Views,
     pub heartbeats: HeartbeatTable,
@@ -97,7 +97,7 @@ impl LastLogged {
 
 impl<G: RaftMember> Reconciler<G> {
     /// Runs until the node stops.
-    pub async fn run(self, timeouts: Timeouts) {
+    pub(crate) async fn run(self, timeouts: Timeouts) {
         let (mut planner, mut logged) = (Planner::new(timeouts), LastLogged::default());
         let guarded_log = GuardedLog::default();
         for number in 0_u64.. {

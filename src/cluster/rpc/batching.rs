@@ -12,7 +12,7 @@ type Round<T> = Shared<BoxFuture<'static, T>>;
 
 /// Gives each caller the result of a query that was sent after its call. Clones share the queries.
 #[derive(Clone)]
-pub struct CoalescedQuery<T: Clone> {
+pub(crate) struct CoalescedQuery<T: Clone> {
     state: Arc<Mutex<State<T>>>,
 }
 
@@ -36,7 +36,7 @@ impl<T: Clone> Default for CoalescedQuery<T> {
 
 impl<T: Clone + Send + Sync + 'static> CoalescedQuery<T> {
     /// Joins the next query, creating it with `query` if there is none yet.
-    pub fn join<A, F>(&self, query: A) -> impl Future<Output = T> + Send + use<A, F, T>
+    pub(crate) fn join<A, F>(&self, query: A) -> impl Future<Output = T> + Send + use<A, F, T>
     where
         A: FnOnce() -> F + Send + 'static,
         F: Future<Output = T> + Send + 'static,

@@ -25,7 +25,7 @@ use super::proposals::ProposalStream;
 use crate::raft_group::RaftCallError;
 
 /// The maximum message size in bytes; see [`hearth_state::budget::Budget::ADMINISTRATIVE`].
-pub const MAX_MESSAGE_BYTES: usize = 64 * 1024 * 1024;
+pub(crate) const MAX_MESSAGE_BYTES: usize = 64 * 1024 * 1024;
 /// The flow-control window of a connection for files, in bytes.
 const FILE_WINDOW: u32 = 1024 * 1024;
 /// The timeout for short RPCs, which includes the leader's round trip to a quorum.
@@ -85,10 +85,6 @@ impl PeerClient {
         })
     }
 
-    pub fn dialer(&self) -> &Dialer {
-        &self.inner.dialer
-    }
-
     fn connection(&self, node: NodeId, address: &MemberAddress) -> PeerConnection {
         let mut connections = self
             .inner
@@ -123,7 +119,7 @@ impl PeerClient {
     }
 
     /// A new connection for file contents. Its small window limits buffering for a slow reader.
-    pub fn channel_for_files(&self, node: NodeId, address: &MemberAddress) -> Channel {
+    pub(crate) fn channel_for_files(&self, node: NodeId, address: &MemberAddress) -> Channel {
         let _entered = self.inner.runtime.enter();
         let dialer = &self.inner.dialer;
         dialer.channel_with_window(&address.host_port, self.name(node), FILE_WINDOW)
@@ -160,7 +156,7 @@ impl PeerClient {
 
     /// # Errors
     /// The leader is unreachable, cannot confirm its leadership, or does not know this node.
-    pub async fn heartbeat(
+    pub(crate) async fn heartbeat(
         &self,
         leader: NodeId,
         address: &MemberAddress,
@@ -188,7 +184,12 @@ impl PeerClient {
     }
 
     /// Asks a voter whether it suspects the leader. No response counts as no.
-    pub async fn suspects(&self, voter: NodeId, address: &MemberAddress, leader: NodeId) -> bool {
+    pub(crate) async fn suspects(
+        &self,
+        voter: NodeId,
+        address: &MemberAddress,
+        leader: NodeId,
+    ) -> bool {
         let mut client = self.connection(voter, address).pings;
         within(RPC_TIMEOUT, client.suspects(SuspectsRequest { leader }))
             .await
@@ -196,7 +197,7 @@ impl PeerClient {
     }
 
     /// Requests a share of a quota from the leader.
-    pub async fn share(
+    pub(crate) async fn share(
         &self,
         leader: NodeId,
         address: &MemberAddress,
@@ -229,7 +230,7 @@ impl PeerClient {
     }
 
     /// Identifies the node at this address.
-    pub async fn probe(&self, at: &str) -> Result<ProbeResponse, Status> {
+    pub(crate) async fn probe(&self, at: &str) -> Result<ProbeResponse, Status> {
         within(
             RPC_TIMEOUT,
             seed(&self.inner.dialer, at).probe(ProbeRequest {
@@ -241,7 +242,11 @@ impl PeerClient {
 
     /// Asks the node at this address to forward the request to the leader. It must belong to this
     /// cluster.
-    pub async fn join_via(&self, at: &str, request: JoinRequest) -> Result<JoinResponse, Status> {
+    pub(crate) async fn join_via(
+        &self,
+        at: &str,
+        request: JoinRequest,
+    ) -> Result<JoinResponse, Status> {
         let probed = self.probe(at).await?;
         if probed.cluster.as_deref() != Some(self.inner.cluster.as_bytes()) {
             return Err(Status::unavailable("it is not in this cluster"));
@@ -285,7 +290,7 @@ impl PeerClient {
 }
 
 /// The response, or an error after `limit`.
-pub async fn within<T>(
+pub(crate) async fn within<T>(
     limit: Duration,
     call: impl Future<Output = Result<Response<T>, Status>>,
 ) -> Result<T, Status> {
@@ -296,6 +301,6 @@ pub async fn within<T>(
 }
 
 /// A client for a node known only by its address.
-pub fn seed(dialer: &Dialer, at: &str) -> ClusterClient<Channel> {
+pub(crate) fn seed(dialer: &Dialer, at: &str) -> ClusterClient<Channel> {
     ClusterClient::new(dialer.channel(at, PeerName::Member))
 }

@@ -32,7 +32,7 @@ struct PendingProposal {
 
 /// Opens the stream on demand, and reopens it after a failure. Clones share it.
 #[derive(Clone)]
-pub struct ProposalStream {
+pub(crate) struct ProposalStream {
     /// The stream runs on this runtime, because the first caller's thread may be busy or exit
     /// earlier.
     runtime: Handle,
@@ -41,7 +41,7 @@ pub struct ProposalStream {
 }
 
 impl ProposalStream {
-    pub fn new(runtime: Handle, client: ClusterClient<Channel>) -> Self {
+    pub(crate) fn new(runtime: Handle, client: ClusterClient<Channel>) -> Self {
         Self {
             runtime,
             client,
@@ -53,7 +53,7 @@ impl ProposalStream {
     ///
     /// # Errors
     /// [`RaftCallError::Retry`]: the proposal may or may not be in the log.
-    pub async fn propose(&self, payload: Bytes) -> Result<u64, RaftCallError> {
+    pub(crate) async fn propose(&self, payload: Bytes) -> Result<u64, RaftCallError> {
         let (waiter, response) = oneshot::channel();
         self.queue()
             .send(PendingProposal { payload, waiter })

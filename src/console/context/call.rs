@@ -13,19 +13,19 @@ use crate::state::Console;
 use crate::state::logins::Viewer;
 
 /// The name of the console in the audit log.
-pub const VIA: &str = "admin console";
+pub(crate) const VIA: &str = "admin console";
 /// The purpose string for signing the CSRF token.
-pub const CSRF_PURPOSE: &str = "form";
+pub(crate) const CSRF_PURPOSE: &str = "form";
 
 /// The parts of a page that receive live updates.
 #[derive(Clone, Debug, Default)]
-pub struct LiveParts {
+pub(crate) struct LiveParts {
     /// Element ids and their HTML.
     pub values: Vec<(String, String)>,
     pub rows: Vec<String>,
 }
 
-pub struct Call {
+pub(crate) struct Call {
     pub console: Arc<Console>,
     pub state: Arc<State>,
     pub viewer: Viewer,
@@ -43,13 +43,13 @@ pub struct Call {
 }
 
 impl Call {
-    pub fn service(&self) -> &Arc<Service> {
+    pub(crate) fn service(&self) -> &Arc<Service> {
         &self.console.service
     }
 
     /// The caller, with an idempotency key derived from the form's id, so that a resubmission acts
     /// once.
-    pub fn caller(&self) -> Caller {
+    pub(crate) fn caller(&self) -> Caller {
         let digest = |text: &str| {
             let hash: [u8; 32] = Sha256::digest(text).into();
             *hash.first_chunk::<16>().unwrap_or(&[0; 16])
@@ -68,7 +68,7 @@ impl Call {
     }
 
     /// Whether this form was already submitted and applied.
-    pub fn was_applied(&self) -> bool {
+    pub(crate) fn was_applied(&self) -> bool {
         let key = self.caller().idempotency_key;
         let outcome = key.and_then(|key| {
             let id = hearth_state::RequestId(key.id);

@@ -7,17 +7,17 @@ use hearth_service::{Invalid, ServiceError};
 use hearth_state::Refusal;
 
 #[derive(Clone, Debug)]
-pub struct PageError {
+pub(crate) struct PageError {
     pub status: StatusCode,
     pub text: String,
     /// Whether the change may have been applied despite the error.
     pub is_uncertain: bool,
 }
 
-pub type Result<T> = std::result::Result<T, PageError>;
+pub(crate) type Result<T> = std::result::Result<T, PageError>;
 
 impl PageError {
-    pub fn new(status: StatusCode, text: impl Into<String>) -> Self {
+    pub(crate) fn new(status: StatusCode, text: impl Into<String>) -> Self {
         Self {
             status,
             text: text.into(),
@@ -26,17 +26,17 @@ impl PageError {
     }
 
     /// The form's input is invalid.
-    pub fn invalid(text: impl Into<String>) -> Self {
+    pub(crate) fn invalid(text: impl Into<String>) -> Self {
         Self::new(StatusCode::UNPROCESSABLE_ENTITY, text)
     }
 
     /// No page has a form with this action.
-    pub fn unknown_form() -> Self {
+    pub(crate) fn unknown_form() -> Self {
         Self::invalid("Unknown form action.")
     }
 
     /// The named object does not exist.
-    pub fn not_found(kind: &str, name: &str) -> Self {
+    pub(crate) fn not_found(kind: &str, name: &str) -> Self {
         Self::new(
             StatusCode::NOT_FOUND,
             format!("There is no {kind} “{name}”. It may have been deleted or renamed."),

@@ -40,10 +40,10 @@ const MAX_DISK_RESERVE: u64 = 10 << 30;
 const DISK_CHECK_BYTES: u64 = 64 << 20;
 
 /// The uploaded file's name, and the temporary file.
-pub type UploadedFile = (String, std::fs::File);
+pub(crate) type UploadedFile = (String, std::fs::File);
 
 /// Whether the request is a form with a file.
-pub fn has_file(request: &HttpRequest) -> bool {
+pub(crate) fn has_file(request: &HttpRequest) -> bool {
     boundary(request).is_some()
 }
 
@@ -52,7 +52,7 @@ pub fn has_file(request: &HttpRequest) -> bool {
 ///
 /// # Errors
 /// The form is malformed or too large, or fails the CSRF check.
-pub async fn receive(
+pub(crate) async fn receive(
     call: &mut Call,
     request: &HttpRequest,
     payload: Payload,

@@ -11,25 +11,25 @@ use super::errors::{PageError, Result};
 
 /// The permission that a page or a form requires.
 #[derive(Clone, Copy, Debug)]
-pub enum RequiredPermission {
+pub(crate) enum RequiredPermission {
     Nothing,
     Scope(Scope),
     /// Only full administrators have access.
     Administrator,
 }
 
-pub const fn read(area: Area) -> RequiredPermission {
+pub(crate) const fn read(area: Area) -> RequiredPermission {
     let writes = false;
     RequiredPermission::Scope(Scope { area, writes })
 }
 
-pub const fn write(area: Area) -> RequiredPermission {
+pub(crate) const fn write(area: Area) -> RequiredPermission {
     let writes = true;
     RequiredPermission::Scope(Scope { area, writes })
 }
 
 /// The permission that a delegated administrator needs to see each page.
-pub const PAGE_PERMISSIONS: &[(&str, RequiredPermission)] = &[
+pub(crate) const PAGE_PERMISSIONS: &[(&str, RequiredPermission)] = &[
     ("", RequiredPermission::Nothing),
     ("cluster", read(Area::Cluster)),
     ("node", read(Area::Cluster)),
@@ -63,7 +63,7 @@ pub const PAGE_PERMISSIONS: &[(&str, RequiredPermission)] = &[
 ];
 
 /// The permission that a page requires, or `None` if there is no such page.
-pub fn page_permission(page: &str) -> Option<RequiredPermission> {
+pub(crate) fn page_permission(page: &str) -> Option<RequiredPermission> {
     let found = PAGE_PERMISSIONS.iter().find(|(name, _)| *name == page);
     found.map(|(_, permission)| *permission)
 }
@@ -101,30 +101,30 @@ impl Call {
         }
     }
 
-    pub fn may_read(&self, area: Area) -> bool {
+    pub(crate) fn may_read(&self, area: Area) -> bool {
         self.has(read(area))
     }
 
     /// Whether the viewer can see the page that a link leads to.
-    pub fn may_open(&self, href: &str) -> bool {
+    pub(crate) fn may_open(&self, href: &str) -> bool {
         let name = href.split(['?', '#']).next().unwrap_or_default();
         page_permission(name.trim_start_matches("./")).is_none_or(|need| self.has(need))
     }
 
     /// Whether the viewer can submit this form.
-    pub fn may_send(&self, page: &str, action: &str) -> bool {
+    pub(crate) fn may_send(&self, page: &str, action: &str) -> bool {
         self.has(form_permission(page, action))
     }
 
     /// # Errors
     /// 403 if the viewer cannot see this page.
-    pub fn check_page(&self, page: &str) -> Result<()> {
+    pub(crate) fn check_page(&self, page: &str) -> Result<()> {
         self.check(page_permission(page).unwrap_or(RequiredPermission::Administrator))
     }
 
     /// # Errors
     /// 503 while the login is read-only, and 403 if the viewer cannot submit this form.
-    pub fn check_form(&self, page: &str, action: &str) -> Result<()> {
+    pub(crate) fn check_form(&self, page: &str, action: &str) -> Result<()> {
         match self.viewer.read_only_reason {
             Some(reason) => Err(PageError::new(StatusCode::SERVICE_UNAVAILABLE, reason)),
             None => self.check(form_permission(page, action)),
@@ -133,7 +133,7 @@ impl Call {
 
     /// # Errors
     /// 403 if the viewer lacks the permission.
-    pub fn check(&self, need: RequiredPermission) -> Result<()> {
+    pub(crate) fn check(&self, need: RequiredPermission) -> Result<()> {
         let text = match need {
             _ if self.has(need) => return Ok(()),
             RequiredPermission::Scope(scope) => format!("This action requires the scope {scope}."),

@@ -9,7 +9,7 @@ use sha2::{Digest, Sha256};
 use subtle::ConstantTimeEq;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Cookie {
+pub(crate) enum Cookie {
     Login,
     /// A flash message for the next page.
     Flash,
@@ -29,7 +29,7 @@ impl Cookie {
         }
     }
 
-    pub fn of(self, request: &HttpRequest, is_secure: bool) -> Option<String> {
+    pub(crate) fn of(self, request: &HttpRequest, is_secure: bool) -> Option<String> {
         let headers = request.headers().get_all(header::COOKIE);
         let pairs = headers.filter_map(|value| value.to_str().ok());
         let mut pairs = pairs.flat_map(|value| value.split(';'));
@@ -42,7 +42,7 @@ impl Cookie {
 
     /// The `Set-Cookie` value; an empty `value` removes the cookie. `seconds` is its lifetime;
     /// without it, it is a session cookie.
-    pub fn set(self, value: &str, is_secure: bool, seconds: Option<u32>) -> String {
+    pub(crate) fn set(self, value: &str, is_secure: bool, seconds: Option<u32>) -> String {
         let name = self.name(is_secure);
         let mut cookie = format!("{name}={value}; Path=/; HttpOnly; SameSite=Strict");
         if is_secure {
@@ -57,7 +57,7 @@ impl Cookie {
 }
 
 /// Signs `text` with the login token as the key, for example to make the CSRF token.
-pub fn sign(login: &str, purpose: &str, text: &str) -> String {
+pub(crate) fn sign(login: &str, purpose: &str, text: &str) -> String {
     let mut hash = Sha256::new();
     for part in [login, purpose, text] {
         hash.update((part.len() as u64).to_be_bytes());
@@ -67,7 +67,7 @@ pub fn sign(login: &str, purpose: &str, text: &str) -> String {
 }
 
 /// Verifies `signature` in constant time.
-pub fn is_signed(login: &str, purpose: &str, text: &str, signature: &str) -> bool {
+pub(crate) fn is_signed(login: &str, purpose: &str, text: &str, signature: &str) -> bool {
     let expected = sign(login, purpose, text);
     expected.as_bytes().ct_eq(signature.as_bytes()).into()
 }

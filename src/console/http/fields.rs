@@ -7,45 +7,49 @@ use hearth_http::reading;
 
 /// Name-value pairs in their original order. A name can repeat.
 #[derive(Clone, Debug, Default)]
-pub struct Fields(Vec<(String, String)>);
+pub(crate) struct Fields(Vec<(String, String)>);
 
 impl Fields {
-    pub fn parse(encoded: &[u8]) -> Self {
+    pub(crate) fn parse(encoded: &[u8]) -> Self {
         Self(form_urlencoded::parse(encoded).into_owned().collect())
     }
 
-    pub fn add(&mut self, name: String, value: String) {
+    pub(crate) fn add(&mut self, name: String, value: String) {
         self.0.push((name, value));
     }
 
     /// The first value; empty if there is none.
-    pub fn get(&self, name: &str) -> &str {
+    pub(crate) fn get(&self, name: &str) -> &str {
         self.find(name).unwrap_or_default()
     }
 
-    pub fn find(&self, name: &str) -> Option<&str> {
+    pub(crate) fn find(&self, name: &str) -> Option<&str> {
         let mut found = self.0.iter().filter(|(key, _)| key == name);
         found.next().map(|(_, value)| value.as_str())
     }
 
-    pub fn all<'s>(&'s self, name: &'s str) -> impl Iterator<Item = &'s str> {
+    pub(crate) fn all<'s>(&'s self, name: &'s str) -> impl Iterator<Item = &'s str> {
         let found = self.0.iter().filter(move |(key, _)| key == name);
         found.map(|(_, value)| value.as_str())
     }
 
-    pub fn has(&self, name: &str) -> bool {
+    pub(crate) fn has(&self, name: &str) -> bool {
         self.find(name).is_some()
     }
 
     /// Reads a form body of at most `max_bytes` bytes.
-    pub async fn read(payload: Payload, max_bytes: usize, timeout: Duration) -> Option<Self> {
+    pub(crate) async fn read(
+        payload: Payload,
+        max_bytes: usize,
+        timeout: Duration,
+    ) -> Option<Self> {
         let body = reading::read_payload(payload, max_bytes, timeout).await;
         body.ok().map(|body| Self::parse(&body))
     }
 }
 
 /// A page's URL, relative to the console: `user?name=ann`.
-pub fn link(page: &str, fields: &[(&str, &str)]) -> String {
+pub(crate) fn link(page: &str, fields: &[(&str, &str)]) -> String {
     if fields.is_empty() {
         return page.to_owned();
     }

@@ -10,7 +10,7 @@ const CSP: &str = "default-src 'none'; script-src 'self'; style-src 'self'; img-
     connect-src 'self'; form-action 'self'; frame-ancestors 'none'; base-uri 'none'";
 
 /// A response that other sites cannot read or frame, and that leaks no referrer.
-pub fn response(status: StatusCode) -> HttpResponseBuilder {
+pub(crate) fn response(status: StatusCode) -> HttpResponseBuilder {
     const HEADERS: [(HeaderName, &str); 6] = [
         (header::CONTENT_SECURITY_POLICY, CSP),
         (header::X_CONTENT_TYPE_OPTIONS, "nosniff"),
@@ -31,12 +31,12 @@ pub fn response(status: StatusCode) -> HttpResponseBuilder {
 }
 
 /// Redirects to a console page.
-pub fn redirect(to: &str) -> HttpResponseBuilder {
+pub(crate) fn redirect(to: &str) -> HttpResponseBuilder {
     let mut response = response(StatusCode::SEE_OTHER);
     response.insert_header((header::LOCATION, to));
     response
 }
 
-pub fn html(mut response: HttpResponseBuilder, page: String) -> HttpResponse {
+pub(crate) fn html(mut response: HttpResponseBuilder, page: String) -> HttpResponse {
     response.content_type("text/html; charset=utf-8").body(page)
 }

@@ -9,14 +9,14 @@ use hearth_service::Service;
 const FETCH_SITE: HeaderName = HeaderName::from_static("sec-fetch-site");
 
 /// The client of a request.
-pub struct Client {
+pub(crate) struct Client {
     pub address: IpAddr,
     /// Whether the client uses TLS, as reported by a trusted proxy.
     pub is_secure: bool,
 }
 
 /// The request's client, using forwarding headers only from trusted proxies.
-pub fn client(service: &Service, request: &HttpRequest) -> Client {
+pub(crate) fn client(service: &Service, request: &HttpRequest) -> Client {
     let peer = request.peer_addr().map(|peer| peer.ip().to_canonical());
     let peer = peer.unwrap_or(Ipv4Addr::UNSPECIFIED.into());
     let values = |name: HeaderName| {
@@ -36,7 +36,7 @@ pub fn client(service: &Service, request: &HttpRequest) -> Client {
 ///
 /// Otherwise another site could point its own name here and count as the same origin (DNS
 /// rebinding).
-pub fn is_allowed_host(service: &Service, request: &HttpRequest) -> bool {
+pub(crate) fn is_allowed_host(service: &Service, request: &HttpRequest) -> bool {
     let host = text(request, &header::HOST).unwrap_or_default();
     let name = host_name(host).to_ascii_lowercase();
     let bare = name.trim_start_matches('[').trim_end_matches(']');
@@ -64,7 +64,7 @@ fn host_name(host: &str) -> &str {
 }
 
 /// Whether a form was submitted from this origin, according to `Sec-Fetch-Site` or `Origin`.
-pub fn is_same_origin(service: &Service, request: &HttpRequest) -> bool {
+pub(crate) fn is_same_origin(service: &Service, request: &HttpRequest) -> bool {
     if let Some(site) = text(request, &FETCH_SITE) {
         return site == "same-origin";
     }
@@ -80,7 +80,7 @@ fn is_own_host(service: &Service, request: &HttpRequest, host: &str) -> bool {
 }
 
 /// Whether this is a cross-site navigation, for which the browser withholds the login cookie.
-pub fn is_cross_site(service: &Service, request: &HttpRequest) -> bool {
+pub(crate) fn is_cross_site(service: &Service, request: &HttpRequest) -> bool {
     if let Some(site) = text(request, &FETCH_SITE) {
         return site == "cross-site";
     }

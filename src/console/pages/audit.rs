@@ -16,7 +16,7 @@ const PAGE_SIZE: usize = 50;
 /// Entries in the history of a single object.
 const HISTORY_SIZE: usize = 20;
 
-pub async fn show(call: &Call) -> Result<PageContent> {
+pub(crate) async fn show(call: &Call) -> Result<PageContent> {
     let text = |name: &str| call.query.get(name).trim().to_owned();
     let wanted = Search {
         by: text("by"),
@@ -84,7 +84,7 @@ fn changes(entry: &Entry) -> Markup {
 }
 
 /// The recent audit entries about a user, room, group or setting.
-pub async fn history_of(call: &Call, name: &str) -> Result<Markup> {
+pub(crate) async fn history_of(call: &Call, name: &str) -> Result<Markup> {
     let wanted = Search {
         about: name.to_owned(),
         ..Search::default()
@@ -105,7 +105,7 @@ pub async fn history_of(call: &Call, name: &str) -> Result<Markup> {
 }
 
 /// The client address, if the entry records one: `, from 10.0.3.17`.
-pub fn origin(entry: &Entry) -> String {
+pub(crate) fn origin(entry: &Entry) -> String {
     let details = entry.text.details.as_deref().unwrap_or_default();
     let last = details.lines().last().unwrap_or_default();
     let address = last
@@ -114,7 +114,7 @@ pub fn origin(entry: &Entry) -> String {
     address.map_or_else(String::new, |(_, address)| format!(", from {address}"))
 }
 
-pub async fn act(call: &Call) -> Result<FormOutcome> {
+pub(crate) async fn act(call: &Call) -> Result<FormOutcome> {
     if call.form.get("do") != "verify" {
         return Err(PageError::unknown_form());
     }

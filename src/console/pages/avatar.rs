@@ -24,7 +24,7 @@ const MAX_AVATAR_SIZE: u32 = 1024 * 1024;
 const IMAGE_CSP: &str = "default-src 'none'; sandbox";
 
 /// Sends the avatar of the user or the room that the query names.
-pub async fn response(call: &Call) -> HttpResponse {
+pub(crate) async fn response(call: &Call) -> HttpResponse {
     match picture(call).await {
         Ok(Some((kind, picture))) => headers::response(StatusCode::OK)
             .insert_header((header::CONTENT_SECURITY_POLICY, IMAGE_CSP))

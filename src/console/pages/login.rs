@@ -25,7 +25,7 @@ use crate::ui::layout::{self, error_page};
 const MAX_FORM_SIZE: usize = 8 * 1024;
 
 /// Redirects to the login page, which returns to the requested page afterwards.
-pub fn redirect_to_login(
+pub(crate) fn redirect_to_login(
     service: &Service,
     request: &HttpRequest,
     client: &Client,
@@ -56,7 +56,7 @@ fn reload_page() -> HttpResponse {
     html(response(StatusCode::OK), page.to_owned())
 }
 
-pub fn show(request: &HttpRequest, client: &Client) -> HttpResponse {
+pub(crate) fn show(request: &HttpRequest, client: &Client) -> HttpResponse {
     let query = Fields::parse(request.query_string().as_bytes());
     let message = match query.get("why") {
         "ended" => Some("Your session has ended."),
@@ -98,7 +98,7 @@ fn page(status: StatusCode, theme: &str, to: &str, name: &str, message: Markup) 
 }
 
 /// Handles the login form.
-pub async fn submit(
+pub(crate) async fn submit(
     console: &Arc<Console>,
     request: &HttpRequest,
     payload: Payload,
@@ -202,7 +202,7 @@ impl Console {
 }
 
 /// Logs out on all nodes.
-pub async fn log_out(call: &Call, client: &Client) -> HttpResponse {
+pub(crate) async fn log_out(call: &Call, client: &Client) -> HttpResponse {
     call.console.end_local_login(&call.viewer.token);
     call.console.import.forget_login(&call.viewer.token);
     let ended = call

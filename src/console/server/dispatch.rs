@@ -28,7 +28,7 @@ const MAX_FLASH_SIZE: usize = 3000;
 
 impl Call {
     /// `None` if nobody is logged in.
-    pub async fn of(
+    pub(crate) async fn of(
         console: &Arc<Console>,
         request: &HttpRequest,
         client: &Client,
@@ -66,7 +66,12 @@ async fn latest_state(console: &Console) -> Arc<State> {
 }
 
 /// Responds to a GET request for a page.
-pub async fn show(call: Call, page: &Page, request: &HttpRequest, client: &Client) -> HttpResponse {
+pub(crate) async fn show(
+    call: Call,
+    page: &Page,
+    request: &HttpRequest,
+    client: &Client,
+) -> HttpResponse {
     let flash = Cookie::Flash.of(request, client.is_secure);
     let message = flash
         .as_deref()
@@ -128,7 +133,7 @@ fn error_content(fault: &PageError) -> PageContent {
 }
 
 /// Reads a form and checks its origin and CSRF token. A failed check is rejected and audited.
-pub async fn read_form(
+pub(crate) async fn read_form(
     call: Call,
     request: &HttpRequest,
     payload: Payload,
@@ -155,7 +160,7 @@ pub async fn read_form(
 }
 
 /// Handles a form with a file upload.
-pub async fn handle_upload(
+pub(crate) async fn handle_upload(
     mut call: Call,
     page: &Page,
     request: &HttpRequest,
@@ -170,7 +175,7 @@ pub async fn handle_upload(
 }
 
 /// Executes a form's action.
-pub async fn act(call: Call, page: &Page, client: &Client) -> HttpResponse {
+pub(crate) async fn act(call: Call, page: &Page, client: &Client) -> HttpResponse {
     let done = match (page.act, call.check_form(page.name, call.form.get("do"))) {
         (_, Err(fault)) => Err(fault),
         (None, Ok(())) => Err(PageError::unknown_form()),

@@ -66,7 +66,7 @@ impl Drop for LiveStream {
     }
 }
 
-pub fn stream(call: Call) -> HttpResponse {
+pub(crate) fn stream(call: Call) -> HttpResponse {
     let path = call.query.get("page");
     let (name, query) = path.split_once('?').unwrap_or((path, ""));
     let Some(page) = page_table::find(name.trim_start_matches("./")) else {
@@ -100,7 +100,7 @@ pub fn stream(call: Call) -> HttpResponse {
 }
 
 /// The response to a stream request without a valid login. `EventSource` does not expose redirects.
-pub fn logged_out() -> HttpResponse {
+pub(crate) fn logged_out() -> HttpResponse {
     last_event(LOGGED_OUT)
 }
 

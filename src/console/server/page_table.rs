@@ -26,7 +26,7 @@ type FormHandler = for<'c> fn(&'c Call) -> LocalBoxFuture<'c, Result<FormOutcome
 type UploadHandler =
     for<'c> fn(&'c mut Call, &'c HttpRequest, Payload) -> LocalBoxFuture<'c, Result<FormOutcome>>;
 
-pub struct Page {
+pub(crate) struct Page {
     /// The path relative to the console.
     pub name: &'static str,
     /// The navigation entry that the page belongs to.
@@ -40,7 +40,7 @@ pub struct Page {
 impl Page {
     /// # Errors
     /// The page's subject does not exist, or the viewer may not see it.
-    pub async fn show(&self, call: &Call) -> Result<PageContent> {
+    pub(crate) async fn show(&self, call: &Call) -> Result<PageContent> {
         call.check_page(self.name)?;
         (self.show)(call).await
     }
@@ -95,7 +95,7 @@ const PAGES: &[Page] = &[
     page!("find" in "find"; search::show),
 ];
 
-pub fn find(name: &str) -> Option<&'static Page> {
+pub(crate) fn find(name: &str) -> Option<&'static Page> {
     PAGES.iter().find(|page| page.name == name)
 }
 

@@ -53,7 +53,7 @@ impl CsvImports {
         }
     }
 
-    pub fn step(&self, uploader: &Localpart) -> Step {
+    pub(crate) fn step(&self, uploader: &Localpart) -> Step {
         let steps = self.steps.lock().unwrap_or_else(PoisonError::into_inner);
         let step = steps.iter().find(|(name, _)| name == uploader);
         step.map_or(Step::Idle, |(_, step)| step.clone())

@@ -16,7 +16,7 @@ const MAX_SAMPLES: usize = 61;
 
 /// The statistics at one point in time.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Sample {
+pub(crate) struct Sample {
     pub at: Timestamp,
     pub online_users: u64,
     pub rooms: u64,
@@ -34,13 +34,13 @@ pub struct History {
 
 impl History {
     /// Oldest first.
-    pub fn samples(&self) -> Vec<Sample> {
+    pub(crate) fn samples(&self) -> Vec<Sample> {
         let samples = self.samples.lock().unwrap_or_else(PoisonError::into_inner);
         samples.iter().copied().collect()
     }
 
     /// When this node lost contact with a quorum, if it has none.
-    pub fn quorum_lost_at(&self) -> Option<Timestamp> {
+    pub(crate) fn quorum_lost_at(&self) -> Option<Timestamp> {
         *self
             .quorum_lost_at
             .lock()
@@ -65,7 +65,7 @@ impl History {
 
 impl Console {
     /// The current statistics. This only reads counters, so it is cheap.
-    pub fn current_sample(&self) -> Sample {
+    pub(crate) fn current_sample(&self) -> Sample {
         let state = self.service.local();
         Sample {
             at: Timestamp::now(),
@@ -78,7 +78,7 @@ impl Console {
 }
 
 /// Starts the worker that samples the statistics for the charts.
-pub fn start_sampling(console: &Arc<Console>) {
+pub(crate) fn start_sampling(console: &Arc<Console>) {
     let sampled = Arc::clone(console);
     let sample = move || {
         sampled.history.add(sampled.current_sample());
@@ -89,7 +89,7 @@ pub fn start_sampling(console: &Arc<Console>) {
 }
 
 /// Records when this node loses and regains contact with a quorum.
-pub async fn watch_quorum(console: Weak<Console>) {
+pub(crate) async fn watch_quorum(console: Weak<Console>) {
     while let Some(lease) = console
         .upgrade()
         .map(|console| console.service.lease().clone())

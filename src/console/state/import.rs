@@ -54,7 +54,7 @@ impl ImportState {
         }
     }
 
-    pub fn step(&self) -> Step {
+    pub(crate) fn step(&self) -> Step {
         self.step
             .lock()
             .unwrap_or_else(PoisonError::into_inner)
@@ -69,13 +69,13 @@ impl ImportState {
         *self.starter.lock().unwrap_or_else(PoisonError::into_inner) = signature;
     }
 
-    pub fn is_starter(&self, token: &str) -> bool {
+    pub(crate) fn is_starter(&self, token: &str) -> bool {
         let signature = self.starter.lock().unwrap_or_else(PoisonError::into_inner);
         is_signed(token, STARTER_PURPOSE, "", &signature)
     }
 
     /// Revokes the token's access to the status page on logout.
-    pub fn forget_login(&self, token: &str) {
+    pub(crate) fn forget_login(&self, token: &str) {
         if self.is_starter(token) {
             self.set_starter(String::new());
         }

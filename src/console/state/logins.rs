@@ -24,7 +24,7 @@ const LOCAL_LOGIN_REASON: &str =
 
 /// The logged-in user.
 #[derive(Clone, Debug)]
-pub struct Viewer {
+pub(crate) struct Viewer {
     pub operator: Operator,
     /// The token of the login.
     pub token: String,
@@ -40,7 +40,7 @@ pub struct Viewer {
 
 impl Console {
     /// Starts a read-only login that only this node knows.
-    pub fn begin_local_login(&self, name: Localpart) -> Result<String, ServiceError> {
+    pub(crate) fn begin_local_login(&self, name: Localpart) -> Result<String, ServiceError> {
         let token = console_logins::new_token()?;
         let mut local_logins = self
             .local_logins
@@ -55,7 +55,7 @@ impl Console {
     }
 
     /// The user and expiry time of a local login.
-    pub fn local_login(&self, token: &str) -> Option<(Localpart, Timestamp)> {
+    pub(crate) fn local_login(&self, token: &str) -> Option<(Localpart, Timestamp)> {
         let local_logins = self
             .local_logins
             .lock()
@@ -67,7 +67,7 @@ impl Console {
     }
 
     /// Resolves a login token to its user.
-    pub fn viewer(&self, state: &State, token: String, address: IpAddr) -> Option<Viewer> {
+    pub(crate) fn viewer(&self, state: &State, token: String, address: IpAddr) -> Option<Viewer> {
         let is_cut_off = !self.service.lease().is_valid();
         if let Some(login) = self.service.auth.logged_in(state, &token, address) {
             return Some(Viewer {
@@ -96,7 +96,7 @@ impl Console {
         })
     }
 
-    pub fn end_local_login(&self, token: &str) {
+    pub(crate) fn end_local_login(&self, token: &str) {
         let mut local_logins = self
             .local_logins
             .lock()

@@ -21,7 +21,7 @@ pub(super) type CachedOverview = Option<(Instant, Arc<Overview>)>;
 impl Console {
     /// The cluster overview, at most a few seconds old. A caller waits for the other nodes only if
     /// there is no recent one in the cache.
-    pub async fn overview(self: &Arc<Self>) -> Arc<Overview> {
+    pub(crate) async fn overview(self: &Arc<Self>) -> Arc<Overview> {
         let cached_overview = self.cached_overview().clone();
         let Some((since, overview)) =
             cached_overview.filter(|(since, _)| since.elapsed() < OVERVIEW_MAX_AGE)
@@ -51,12 +51,12 @@ impl Console {
     }
 
     /// Invalidates the cached overview after a cluster change.
-    pub fn refresh(&self) {
+    pub(crate) fn refresh(&self) {
         *self.cached_overview() = None;
     }
 
     /// A node's display name.
-    pub fn node_name(&self, state: &State, node: Uuid) -> String {
+    pub(crate) fn node_name(&self, state: &State, node: Uuid) -> String {
         let cached_overview = self.cached_overview();
         let members = cached_overview
             .iter()
@@ -71,7 +71,7 @@ impl Console {
 }
 
 /// A node's display name.
-pub fn display_name(member: &MemberStatus) -> String {
+pub(crate) fn display_name(member: &MemberStatus) -> String {
     let host = member.host.clone();
     host.unwrap_or_else(|| format!("node {}", member.id))
 }

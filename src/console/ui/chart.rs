@@ -9,7 +9,7 @@ const WIDTH: u64 = 120;
 const HEIGHT: u64 = 24;
 
 /// Renders `values`, which are ordered oldest first.
-pub fn chart(values: &[u64]) -> Markup {
+pub(crate) fn chart(values: &[u64]) -> Markup {
     let (min, max) = (values.iter().min(), values.iter().max());
     let (Some(min), Some(max)) = (min, max) else {
         return Markup::default();

@@ -8,7 +8,7 @@ use crate::context::call::Call;
 /// The field that marks a form as confirmed.
 const CONFIRMED_FIELD: &str = "sure";
 
-pub struct Confirmation<'q> {
+pub(crate) struct Confirmation<'q> {
     /// The action to confirm: `Remove the file tea.jpg`.
     pub title: String,
     /// Its consequences.
@@ -22,7 +22,7 @@ pub struct Confirmation<'q> {
 }
 
 impl Confirmation<'_> {
-    pub fn render(self, call: &Call) -> FormOutcome {
+    pub(crate) fn render(self, call: &Call) -> FormOutcome {
         let (page, action) = self.form;
         let main = html! {
             h1 { (self.title) "?" }
@@ -41,7 +41,7 @@ impl Confirmation<'_> {
 
 impl Call {
     /// Whether the submitted form is confirmed.
-    pub fn is_confirmed(&self) -> bool {
+    pub(crate) fn is_confirmed(&self) -> bool {
         self.form.has(CONFIRMED_FIELD)
     }
 }

@@ -3,7 +3,7 @@
 use maud::Markup;
 
 /// A page's title and content, without the shared layout.
-pub struct PageContent {
+pub(crate) struct PageContent {
     pub title: String,
     pub main: Markup,
     /// A page to redirect to instead.
@@ -11,7 +11,7 @@ pub struct PageContent {
 }
 
 impl PageContent {
-    pub fn new(title: impl Into<String>, main: Markup) -> Self {
+    pub(crate) fn new(title: impl Into<String>, main: Markup) -> Self {
         Self {
             title: title.into(),
             main,
@@ -19,7 +19,7 @@ impl PageContent {
         }
     }
 
-    pub fn redirect(page: String) -> Self {
+    pub(crate) fn redirect(page: String) -> Self {
         Self {
             redirect_to: Some(page),
             ..Self::new("", Markup::default())
@@ -28,7 +28,7 @@ impl PageContent {
 }
 
 /// The outcome of a form submission.
-pub enum FormOutcome {
+pub(crate) enum FormOutcome {
     /// The action was executed. Redirects to `to`, which shows `text` as a flash message.
     Redirect {
         to: String,
@@ -40,7 +40,7 @@ pub enum FormOutcome {
 }
 
 impl FormOutcome {
-    pub fn flash(to: impl Into<String>, text: impl Into<String>) -> Self {
+    pub(crate) fn flash(to: impl Into<String>, text: impl Into<String>) -> Self {
         Self::Redirect {
             to: to.into(),
             text: text.into(),
@@ -49,7 +49,13 @@ impl FormOutcome {
     }
 
     #[must_use]
-    pub fn with_undo(self, label: &str, page: &str, action: &str, fields: &[(&str, &str)]) -> Self {
+    pub(crate) fn with_undo(
+        self,
+        label: &str,
+        page: &str,
+        action: &str,
+        fields: &[(&str, &str)],
+    ) -> Self {
         let Self::Redirect { to, text, .. } = self else {
             return self;
         };
@@ -68,7 +74,7 @@ impl FormOutcome {
 
 /// A form that undoes an action.
 #[derive(Clone, Debug, serde::Serialize, serde::Deserialize)]
-pub struct Undo {
+pub(crate) struct Undo {
     pub label: String,
     pub page: String,
     pub action: String,

@@ -17,7 +17,7 @@ const VERSION_FIELD: &str = "version";
 
 /// The hidden version field. After a conflict it also shows `current`, the stored value in readable
 /// form.
-pub fn version_field(call: &Call, item: &Item, current: &str) -> Markup {
+pub(crate) fn version_field(call: &Call, item: &Item, current: &str) -> Markup {
     let tag = call.state.tag(&call.service().tag_key(), item);
     let version = tag.map_or_else(String::new, |Tag(tag)| HEXLOWER.encode(&tag));
     let sent = call.form.find(VERSION_FIELD);
@@ -28,7 +28,7 @@ pub fn version_field(call: &Call, item: &Item, current: &str) -> Markup {
 }
 
 /// The caller, with the precondition that the item still has the form's version.
-pub fn unless_changed(call: &Call, item: Item) -> Caller {
+pub(crate) fn unless_changed(call: &Call, item: Item) -> Caller {
     let mut caller = call.caller();
     let Some(version) = call.form.find(VERSION_FIELD) else {
         return caller;

@@ -5,7 +5,7 @@ use hearth_base::clock::{DAY_MS, Timestamp};
 use maud::{Markup, html};
 
 /// `1048702` as `1,048,702`.
-pub fn number(value: u64) -> String {
+pub(crate) fn number(value: u64) -> String {
     let digits = value.to_string();
     let mut text = String::with_capacity(digits.len() * 4 / 3);
     for (at, digit) in digits.char_indices() {
@@ -18,13 +18,13 @@ pub fn number(value: u64) -> String {
 }
 
 /// `1 node`, `3 nodes`.
-pub fn count(value: usize, one: &str, many: &str) -> String {
+pub(crate) fn count(value: usize, one: &str, many: &str) -> String {
     let unit = if value == 1 { one } else { many };
     format!("{} {unit}", number(value as u64))
 }
 
 /// In the unit that gives the shortest number: `212 MB`.
-pub fn size(bytes: u64) -> String {
+pub(crate) fn size(bytes: u64) -> String {
     let units = [
         (1 << 40, "TB"),
         (1 << 30, "GB"),
@@ -50,7 +50,7 @@ fn formatted(at: Timestamp, format: &str) -> String {
 }
 
 /// A time in UTC, with the date unless it is today.
-pub fn time(at: Timestamp) -> Markup {
+pub(crate) fn time(at: Timestamp) -> Markup {
     let day = |at: Timestamp| at.0.div_euclid(DAY_MS);
     let format = match day(Timestamp::now()) - day(at) {
         0 => "%H:%M",
@@ -61,12 +61,12 @@ pub fn time(at: Timestamp) -> Markup {
 }
 
 /// The day, in UTC.
-pub fn day(at: Timestamp) -> String {
+pub(crate) fn day(at: Timestamp) -> String {
     formatted(at, "%-d %B %Y")
 }
 
 /// How long ago, roughly: `4 min`.
-pub fn ago(at: Timestamp) -> String {
+pub(crate) fn ago(at: Timestamp) -> String {
     let seconds = (Timestamp::now().0 - at.0).max(0) / 1000;
     match seconds {
         0..60 => "now".into(),
@@ -77,7 +77,7 @@ pub fn ago(at: Timestamp) -> String {
 }
 
 /// Encodes a name as an HTML id, which cannot contain spaces.
-pub fn id(kind: &str, name: &str) -> String {
+pub(crate) fn id(kind: &str, name: &str) -> String {
     let name: String = form_urlencoded::byte_serialize(name.as_bytes()).collect();
     format!("{kind}-{name}")
 }

@@ -9,7 +9,7 @@ use crate::http::cookies::sign;
 
 impl Call {
     /// The hidden fields of every form: the CSRF token, the idempotency id and the action.
-    pub fn hidden_fields(&self, action: &str) -> Markup {
+    pub(crate) fn hidden_fields(&self, action: &str) -> Markup {
         let id = match self.is_uncertain.get() {
             true => self.form.get("id").to_owned(),
             false => {
@@ -24,13 +24,19 @@ impl Call {
     }
 
     /// A submit button, disabled while the login is read-only.
-    pub fn button(&self, class: &str, label: &str) -> Markup {
+    pub(crate) fn button(&self, class: &str, label: &str) -> Markup {
         let reason = self.viewer.read_only_reason;
         html! { button class=(class) disabled[reason.is_some()] title=[reason] { (label) } }
     }
 
     /// Renders a form, or nothing if the viewer may not submit it.
-    pub fn form(&self, class: &str, to: &str, action: &str, content: impl maud::Render) -> Markup {
+    pub(crate) fn form(
+        &self,
+        class: &str,
+        to: &str,
+        action: &str,
+        content: impl maud::Render,
+    ) -> Markup {
         html! {
             @if self.may_send(to, action) {
                 form class=[Some(class).filter(|class| !class.is_empty())] method="post" action=(to) { (self.hidden_fields(action)) (content) }
@@ -39,7 +45,7 @@ impl Call {
     }
 
     /// A form that consists of one button.
-    pub fn action_button(
+    pub(crate) fn action_button(
         &self,
         to: &str,
         action: &str,
@@ -54,7 +60,7 @@ impl Call {
     }
 
     /// A field's value: the submitted one after a failed submission, otherwise the stored one.
-    pub fn field_value<'s>(&'s self, name: &str, stored: &'s str) -> &'s str {
+    pub(crate) fn field_value<'s>(&'s self, name: &str, stored: &'s str) -> &'s str {
         self.form.find(name).unwrap_or(stored)
     }
 }

@@ -16,13 +16,13 @@ use crate::state::logins::Viewer;
 const FLAME: &str = r#"<svg viewBox="0 0 20 20" fill="none" stroke="currentColor" stroke-width="1.8" stroke-linecap="round" stroke-linejoin="round" aria-hidden="true"><path d="M2.5 17.5v-7L10 3l7.5 7.5v7"/><path d="M10 17.5c-2 0-3.2-1.3-3.2-3 0-2.3 2.2-2.9 2.6-5 2 1 3.8 2.9 3.8 5 0 1.7-1.2 3-3.2 3Z"/></svg>"#;
 
 /// A flash message: the result of the previous form submission.
-pub enum Message {
+pub(crate) enum Message {
     Done { text: String, undo: Option<Undo> },
     Failed(String),
 }
 
 /// The whole document. `theme` is `light`, `dark` or empty.
-pub fn document(title: &str, theme: &str, body: Markup) -> String {
+pub(crate) fn document(title: &str, theme: &str, body: Markup) -> String {
     let theme = Some(theme).filter(|theme| !theme.is_empty());
     let page = html! {
         (DOCTYPE)
@@ -41,13 +41,13 @@ pub fn document(title: &str, theme: &str, body: Markup) -> String {
     page.into_string()
 }
 
-pub fn brand() -> Markup {
+pub(crate) fn brand() -> Markup {
     html! { a.brand href="./" { (PreEscaped(FLAME)) "Hearth" } }
 }
 
 /// Renders a page in the layout. `path` is its URL, and `tab` the navigation entry that it belongs
 /// to.
-pub fn page(
+pub(crate) fn page(
     call: &Call,
     tab: &str,
     path: &str,
@@ -90,7 +90,7 @@ fn bar(call: &Call, tab: &str) -> Markup {
 }
 
 /// A notice if this node has lost its quorum or the login is read-only.
-pub fn quorum_notice(call: &Call) -> Markup {
+pub(crate) fn quorum_notice(call: &Call) -> Markup {
     let quorum_lost_at = call.console.history.quorum_lost_at();
     let notice = html! {
         @if let Some(since) = quorum_lost_at {
@@ -149,7 +149,7 @@ fn page_footer(call: &Call) -> Markup {
 }
 
 /// A minimal error page that needs no login.
-pub fn error_page(status: StatusCode, text: &str) -> HttpResponse {
+pub(crate) fn error_page(status: StatusCode, text: &str) -> HttpResponse {
     let body = html! {
         body.alone { main { (brand()) h1 { (text) } p { a href="./" { "Go to the overview" } } } }
     };

@@ -6,18 +6,18 @@ use maud::{Markup, html};
 
 use crate::context::call::Call;
 
-pub fn user<'c>(call: &'c Call, name: &str) -> Option<&'c users::Entry> {
+pub(crate) fn user<'c>(call: &'c Call, name: &str) -> Option<&'c users::Entry> {
     let entry = call.state.users.get(name)?.entry.as_deref();
     entry.filter(|_| call.state.properties.has_directory())
 }
 
-pub fn group<'c>(call: &'c Call, name: &str) -> Option<&'c groups::Entry> {
+pub(crate) fn group<'c>(call: &'c Call, name: &str) -> Option<&'c groups::Entry> {
     let entry = call.state.groups.get(name)?.entry.as_ref();
     entry.filter(|_| call.state.properties.has_directory())
 }
 
 /// The label beside the name of a group.
-pub fn group_tag(call: &Call, name: &str) -> Markup {
+pub(crate) fn group_tag(call: &Call, name: &str) -> Markup {
     html! {
         @if let Some(entry) = group(call, name) {
             " " span.tag { @if entry.missing_since.is_some() { "removed from the directory" } @else { "directory" } }
@@ -26,7 +26,7 @@ pub fn group_tag(call: &Call, name: &str) -> Markup {
 }
 
 /// Why an account is locked. Empty if it is not.
-pub fn lock_reason(call: &Call, name: &str) -> String {
+pub(crate) fn lock_reason(call: &Call, name: &str) -> String {
     let lockouts = &call.state.lockouts;
     let entry = call
         .state

@@ -27,10 +27,10 @@ const SORT: &str = "sort";
 const AFTER: &str = "after";
 
 /// The names and types of fields.
-pub type Fields = &'static [(&'static str, FieldType)];
+pub(crate) type Fields = &'static [(&'static str, FieldType)];
 
 /// A row of a paginated list.
-pub trait Row {
+pub(crate) trait Row {
     /// The fields that the list can be sorted and filtered by, named as in the API.
     const FIELDS: Fields;
 
@@ -41,7 +41,7 @@ pub trait Row {
 }
 
 /// The rows of one page.
-pub struct Listing<T> {
+pub(crate) struct Listing<T> {
     page: &'static str,
     pub rows: Vec<T>,
     /// How many rows follow this page, capped at one page.
@@ -54,7 +54,7 @@ pub struct Listing<T> {
 impl<T: Row> Listing<T> {
     /// Reads one page. `rows` receives the key of the previous page's last row and the search
     /// words, and yields `None` for each record that does not match.
-    pub async fn read<'c, I: Iterator<Item = Option<T>>>(
+    pub(crate) async fn read<'c, I: Iterator<Item = Option<T>>>(
         call: &'c Call,
         page: &'static str,
         rows: impl FnOnce(&str, &'c str) -> I,
@@ -125,13 +125,13 @@ impl<T: Row> Listing<T> {
     }
 
     /// The "new rows" button. It stays hidden until the script detects some.
-    pub fn new_rows_button(&self) -> Markup {
+    pub(crate) fn new_rows_button(&self) -> Markup {
         html! { button type="button" id="news" hidden data-spare=(self.spare) {} }
     }
 
     /// A column header. Successive clicks sort by this field, reverse the order, and clear the
     /// sort.
-    pub fn column(&self, call: &Call, class: &str, field: &str, title: &str) -> Markup {
+    pub(crate) fn column(&self, call: &Call, class: &str, field: &str, title: &str) -> Markup {
         let first = Sort::parse(field);
         let sort = self.sort.as_ref().filter(|sort| sort.field == first.field);
         let aria_sort = sort.map(|sort| match sort.is_descending {
@@ -152,7 +152,7 @@ impl<T: Row> Listing<T> {
     }
 
     /// Links to the first and the next page.
-    pub fn pagination(&self, call: &Call) -> Markup {
+    pub(crate) fn pagination(&self, call: &Call) -> Markup {
         let sort = (SORT, call.query.get(SORT));
         html! {
             nav.more aria-label="More" {
@@ -189,7 +189,10 @@ fn sort_key(call: &Call, row: &impl Row, order: &RowOrder) -> SortKey {
 
 /// Passes matching records to `take` until it returns true. Yields periodically, as there may be
 /// millions.
-pub async fn scan<T>(records: impl Iterator<Item = Option<T>>, mut take: impl FnMut(T) -> bool) {
+pub(crate) async fn scan<T>(
+    records: impl Iterator<Item = Option<T>>,
+    mut take: impl FnMut(T) -> bool,
+) {
     for (count, record) in iter::zip(1.., records) {
         if record.is_some_and(&mut take) {
             return;
@@ -201,7 +204,7 @@ pub async fn scan<T>(records: impl Iterator<Item = Option<T>>, mut take: impl Fn
 }
 
 /// The search field, which accepts words or a filter expression.
-pub fn search(call: &Call, page: &str, label: &str) -> Markup {
+pub(crate) fn search(call: &Call, page: &str, label: &str) -> Markup {
     let others = PRESERVED_PARAMS.into_iter().filter(|name| *name != FIND);
     let others = others
         .chain([SORT])

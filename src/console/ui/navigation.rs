@@ -9,7 +9,7 @@ use crate::context::permission::read;
 use crate::http::fields::link;
 
 /// The entries of the navigation bar: the first page of each section, and its title.
-pub const SECTIONS: &[(&str, &str)] = &[
+pub(crate) const SECTIONS: &[(&str, &str)] = &[
     ("", "Overview"),
     ("cluster", "Cluster"),
     ("sessions", "Sessions"),
@@ -22,14 +22,14 @@ pub const SECTIONS: &[(&str, &str)] = &[
 ];
 
 /// A tab: its name, its title, and the area that the viewer must be able to read.
-pub type Tab = (&'static str, &'static str, Area);
+pub(crate) type Tab = (&'static str, &'static str, Area);
 
 impl Call {
     /// Renders the tabs of an object's page. The `tab` query parameter selects the current one.
     ///
     /// # Errors
     /// 403 if the viewer may not see the selected tab.
-    pub fn tabs(&self, page: &str, name: &str, tabs: &[Tab]) -> Result<Markup> {
+    pub(crate) fn tabs(&self, page: &str, name: &str, tabs: &[Tab]) -> Result<Markup> {
         let current = self.query.get("tab");
         if let Some((.., area)) = tabs.iter().find(|(key, ..)| *key == current) {
             self.check(read(*area))?;
@@ -44,7 +44,7 @@ impl Call {
     }
 
     /// A link to another page, or its text alone if the viewer cannot see that page.
-    pub fn anchor(&self, href: &str, text: impl maud::Render) -> Markup {
+    pub(crate) fn anchor(&self, href: &str, text: impl maud::Render) -> Markup {
         html! { @if self.may_open(href) { a href=(href) { (text) } } @else { (text) } }
     }
 }

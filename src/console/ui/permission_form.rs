@@ -30,7 +30,7 @@ const AREAS: [(Area, &str); Area::ALL.len()] = [
 ];
 
 /// Describes the scopes and their expiry.
-pub fn describe(permissions: &Permissions) -> String {
+pub(crate) fn describe(permissions: &Permissions) -> String {
     let scopes = permissions.scopes.iter().map(Scope::to_string);
     let scopes = scopes.collect::<Vec<_>>().join(", ");
     let until = permissions.expires.map(last_day);
@@ -41,7 +41,7 @@ pub fn describe(permissions: &Permissions) -> String {
 }
 
 /// The last full day of permissions that expire at `end`.
-pub fn last_day(end: Timestamp) -> String {
+pub(crate) fn last_day(end: Timestamp) -> String {
     day(end.earlier(Duration::from_millis(1)))
 }
 
@@ -52,7 +52,7 @@ fn date(end: Timestamp) -> String {
 }
 
 /// The fields of a form that grants permissions. Only scopes that the viewer has are offered.
-pub fn fields(call: &Call, current: &Permissions) -> Markup {
+pub(crate) fn fields(call: &Call, current: &Permissions) -> Markup {
     let sent: Vec<&str> = call.form.all("scope").collect();
     let is_chosen = |scope: Scope| match sent.is_empty() {
         true => current.scopes.contains(&scope),
@@ -92,7 +92,7 @@ pub fn fields(call: &Call, current: &Permissions) -> Markup {
 }
 
 /// Parses the permissions of a submitted form.
-pub fn parse_form(call: &Call) -> Result<Permissions> {
+pub(crate) fn parse_form(call: &Call) -> Result<Permissions> {
     let scope = |text: &str| {
         let scope = text.parse::<Scope>();
         scope.map_err(|()| PageError::invalid(format!("“{text}” is not a valid scope.")))

@@ -15,14 +15,14 @@ use super::output::SUBSCRIPTIONS;
 use super::verb::{BodySource, ConfirmPolicy, Verb};
 
 /// Ids of the arguments that do not come from the API.
-pub const FILE: &str = "-file";
-pub const YES: &str = "-yes";
-pub const CONFIRM: &str = "-confirm";
-pub const DRY_RUN: &str = "-try";
+pub(crate) const FILE: &str = "-file";
+pub(crate) const YES: &str = "-yes";
+pub(crate) const CONFIRM: &str = "-confirm";
+pub(crate) const DRY_RUN: &str = "-try";
 
 /// The type of value that a field's option takes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum FieldKind {
+pub(crate) enum FieldKind {
     Text,
     Number,
     Boolean,
@@ -38,7 +38,7 @@ pub enum FieldKind {
 
 /// A field of an entity.
 #[derive(Clone, Debug)]
-pub struct Field {
+pub(crate) struct Field {
     pub key: String,
     pub kind: FieldKind,
     /// The option's name, which is singular for lists.
@@ -53,7 +53,7 @@ static SCHEMAS: LazyLock<HashMap<&'static str, Value>> = LazyLock::new(|| {
 
 impl Verb {
     /// The entity fields that the user can set.
-    pub fn fields(&self) -> Vec<Field> {
+    pub(crate) fn fields(&self) -> Vec<Field> {
         let entity = match self.target.route().map(|(_, endpoint)| endpoint.takes) {
             Some(RequestKind::Entity(name) | RequestKind::Bulk(name)) => SCHEMAS.get(name),
             _ => None,
@@ -69,7 +69,7 @@ impl Verb {
     }
 
     /// The ids of the positional arguments, in order.
-    pub fn positional(&self) -> Vec<&'static str> {
+    pub(crate) fn positional(&self) -> Vec<&'static str> {
         let in_path = self
             .target
             .path
@@ -78,7 +78,7 @@ impl Verb {
         in_path.chain(self.named.iter().copied()).collect()
     }
 
-    pub fn command(&self) -> Command {
+    pub(crate) fn command(&self) -> Command {
         let fields = self.fields();
         let (name, takes) = (
             self.name,
@@ -284,14 +284,14 @@ fn option(field: &Field, form: BodySource) -> Arg {
 
 /// The query parameters that get an option. The remaining pagination parameters are for API
 /// clients.
-pub fn parameters(endpoint: &Endpoint) -> impl Iterator<Item = &'static Parameter> {
+pub(crate) fn parameters(endpoint: &Endpoint) -> impl Iterator<Item = &'static Parameter> {
     let has_option = |page: &&Parameter| ["limit", "sort", "filter"].contains(&page.name);
     let pages = endpoint.page_parameters().filter(has_option);
     endpoint.query.iter().chain(pages)
 }
 
 /// The argument id of a query parameter, distinct from that of a field with the same name.
-pub fn query_id(name: &str) -> String {
+pub(crate) fn query_id(name: &str) -> String {
     format!("?{name}")
 }
 
@@ -350,7 +350,7 @@ fn file(is_required: bool) -> Arg {
         .help("Send this XML or JSON file as the request body; - for standard input")
 }
 
-pub fn dry_run() -> Arg {
+pub(crate) fn dry_run() -> Arg {
     Arg::new(DRY_RUN)
         .long("dry-run")
         .action(ArgAction::SetTrue)

@@ -11,7 +11,7 @@ use super::{Failure, Status, prompt, refusal};
 ///
 /// # Errors
 /// The user declines, or there is no terminal and the confirmation option is missing.
-pub fn confirm(
+pub(crate) fn confirm(
     shell: &CommandContext,
     verb: &Verb,
     matches: &ArgMatches,

@@ -19,13 +19,13 @@ use crate::node::SOCKET;
 
 /// Generous, because a node may query all others and each may compute a checksum of its state.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(60);
-pub const DEFAULT_URL: &str = "http://127.0.0.1:9090";
+pub(crate) const DEFAULT_URL: &str = "http://127.0.0.1:9090";
 /// The default data directories of a local node.
 const DATA_DIRS: [&str; 2] = ["./data", "/var/lib/hearth"];
 
 // Not a doc comment: clap would use it as the help text of every command that flattens this.
 #[derive(Args, Clone, Debug, Default)]
-pub struct ConnectOptions {
+pub(crate) struct ConnectOptions {
     /// URLs of one or more nodes, tried in order. Set the API secret in HEARTH_API_SECRET [env:
     /// HEARTH_URL].
     #[arg(
@@ -54,7 +54,7 @@ pub struct ConnectOptions {
 impl ConnectOptions {
     /// # Errors
     /// A URL, context or file is invalid.
-    pub fn client(&self) -> Result<Client, Failure> {
+    pub(crate) fn client(&self) -> Result<Client, Failure> {
         if let Some(dir) = &self.data_dir {
             return connect_to_socket(&dir.join(SOCKET));
         }
@@ -100,7 +100,7 @@ fn connect_to_socket(socket: &Path) -> Result<Client, Failure> {
 ///
 /// # Errors
 /// An address or the CA file is invalid.
-pub fn connect(context: &Context) -> Result<Client, Failure> {
+pub(crate) fn connect(context: &Context) -> Result<Client, Failure> {
     let basic = context.user.as_ref().map(|user| {
         let password = context.password.as_deref().unwrap_or_default();
         format!("Basic {}", STANDARD.encode(format!("{user}:{password}")))
@@ -122,7 +122,7 @@ fn sockets() -> impl Iterator<Item = PathBuf> {
 }
 
 /// The socket of a local node, ignoring permission errors. This is enough for health checks.
-pub fn find_local_socket() -> Option<PathBuf> {
+pub(crate) fn find_local_socket() -> Option<PathBuf> {
     sockets().find(|path| path.symlink_metadata().is_ok())
 }
 

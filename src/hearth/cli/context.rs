@@ -18,7 +18,7 @@ const CURRENT_CONTEXT_FILE: &str = "context";
 
 #[derive(Clone, Debug, Default, Deserialize, Serialize)]
 #[serde(deny_unknown_fields)]
-pub struct Context {
+pub(crate) struct Context {
     /// Tried in this order.
     pub addresses: Vec<String>,
     /// The API secret or an API key.
@@ -37,7 +37,7 @@ pub struct Context {
 impl Context {
     /// # Errors
     /// An address is invalid.
-    pub fn parse_addresses(&self) -> Result<Vec<Address>, Failure> {
+    pub(crate) fn parse_addresses(&self) -> Result<Vec<Address>, Failure> {
         self.addresses
             .iter()
             .map(|url| Address::parse(url))
@@ -47,14 +47,14 @@ impl Context {
 
 /// The contexts of this user.
 #[derive(Debug)]
-pub struct Contexts {
+pub(crate) struct Contexts {
     dir: PathBuf,
 }
 
 impl Contexts {
     /// # Errors
     /// The user has no home directory.
-    pub fn of_user() -> Result<Self, Failure> {
+    pub(crate) fn of_user() -> Result<Self, Failure> {
         let set = |name| std::env::var_os(name).filter(|value| !value.is_empty());
         let config = set("XDG_CONFIG_HOME").map(PathBuf::from);
         let config = config.or_else(|| Some(PathBuf::from(set("HOME")?).join(".config")));
@@ -82,7 +82,7 @@ impl Contexts {
 
     /// # Errors
     /// The context does not exist, or its file is corrupt.
-    pub fn read(&self, name: &str) -> Result<Context, Failure> {
+    pub(crate) fn read(&self, name: &str) -> Result<Context, Failure> {
         let file = self.file(name)?;
         let text = fs::read_to_string(&file).map_err(|error| match error.kind() {
             io::ErrorKind::NotFound => {
@@ -99,7 +99,7 @@ impl Contexts {
     ///
     /// # Errors
     /// An I/O error occurred.
-    pub fn write(&self, name: &str, context: &Context) -> Result<(), Failure> {
+    pub(crate) fn write(&self, name: &str, context: &Context) -> Result<(), Failure> {
         let file = self.file(name)?;
         self.save(&file, &toml::to_string(context)?)
     }
@@ -121,7 +121,7 @@ impl Contexts {
 
     /// # Errors
     /// The context does not exist.
-    pub fn remove(&self, name: &str) -> Result<(), Failure> {
+    pub(crate) fn remove(&self, name: &str) -> Result<(), Failure> {
         self.read(name)?;
         fs::remove_file(self.file(name)?)?;
         if self.in_use().as_deref() == Some(name) {
@@ -134,7 +134,7 @@ impl Contexts {
     ///
     /// # Errors
     /// The directory cannot be read.
-    pub fn names(&self) -> Result<Vec<String>, Failure> {
+    pub(crate) fn names(&self) -> Result<Vec<String>, Failure> {
         let entries = match fs::read_dir(self.dir.join("contexts")) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Vec::new()),
             entries => entries?,
@@ -149,14 +149,14 @@ impl Contexts {
     }
 
     /// The current context, which is used unless another is named.
-    pub fn in_use(&self) -> Option<String> {
+    pub(crate) fn in_use(&self) -> Option<String> {
         let name = fs::read_to_string(self.dir.join(CURRENT_CONTEXT_FILE)).ok()?;
         Some(name.trim().to_owned()).filter(|name| !name.is_empty())
     }
 
     /// # Errors
     /// The context does not exist, or an I/O error occurred.
-    pub fn select(&self, name: &str) -> Result<(), Failure> {
+    pub(crate) fn select(&self, name: &str) -> Result<(), Failure> {
         self.read(name)?;
         self.save(&self.dir.join(CURRENT_CONTEXT_FILE), &format!("{name}\n"))
     }

@@ -3,11 +3,11 @@
 use std::process::ExitCode;
 
 /// A one-line error for the user. A [`Refusal`] determines the exit status; otherwise it is 1.
-pub type Failure = Box<dyn std::error::Error + Send + Sync>;
+pub(crate) type Failure = Box<dyn std::error::Error + Send + Sync>;
 
 /// The exit statuses of commands that call the API.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Status {
+pub(crate) enum Status {
     Failed = 1,
     /// The command line is incomplete.
     Usage = 2,
@@ -25,7 +25,7 @@ pub enum Status {
 
 impl Status {
     /// Maps an HTTP status code.
-    pub const fn of_http(status: u16) -> Self {
+    pub(crate) const fn of_http(status: u16) -> Self {
         match status {
             404 => Self::NotFound,
             401 | 403 => Self::NotAllowed,
@@ -38,19 +38,19 @@ impl Status {
 
 #[derive(Debug, thiserror::Error)]
 #[error("{text}")]
-pub struct Refusal {
+pub(crate) struct Refusal {
     pub status: Status,
     pub text: String,
 }
 
 /// A failure with a specific exit status.
-pub fn refusal(status: Status, text: impl Into<String>) -> Failure {
+pub(crate) fn refusal(status: Status, text: impl Into<String>) -> Failure {
     let text = text.into();
     Refusal { status, text }.into()
 }
 
 /// The exit status of a failure.
-pub fn exit_code(failure: &Failure) -> ExitCode {
+pub(crate) fn exit_code(failure: &Failure) -> ExitCode {
     let refusal = failure.downcast_ref::<Refusal>();
     ExitCode::from(refusal.map_or(1, |refusal| refusal.status as u8))
 }

@@ -10,7 +10,7 @@ use super::Failure;
 use super::client::{ApiRequest, Client};
 
 /// The document that the list would be without pagination.
-pub struct Pages<'c> {
+pub(crate) struct Pages<'c> {
     client: &'c Client,
     /// The request without `limit` and `after`.
     request: ApiRequest,
@@ -29,7 +29,11 @@ impl<'c> Pages<'c> {
     ///
     /// # Errors
     /// As [`Client::execute`].
-    pub fn open(client: &'c Client, request: ApiRequest, limit: usize) -> Result<Self, Failure> {
+    pub(crate) fn open(
+        client: &'c Client,
+        request: ApiRequest,
+        limit: usize,
+    ) -> Result<Self, Failure> {
         let mut pages = Self {
             client,
             request,
@@ -45,7 +49,7 @@ impl<'c> Pages<'c> {
 
     /// # Errors
     /// A page could not be fetched.
-    pub fn finish(self) -> Result<(), Failure> {
+    pub(crate) fn finish(self) -> Result<(), Failure> {
         self.failure.map_or(Ok(()), Err)
     }
 

@@ -8,20 +8,20 @@ const REDRAW_INTERVAL: Duration = Duration::from_millis(250);
 const MIB: u64 = 1024 * 1024;
 
 /// A status line that is redrawn in place and cleared on drop.
-pub struct Ticker {
+pub(crate) struct Ticker {
     /// When to redraw next. `None` if standard error is not a terminal.
     next: Option<Instant>,
 }
 
 impl Ticker {
-    pub fn new() -> Self {
+    pub(crate) fn new() -> Self {
         let is_terminal = io::stderr().is_terminal();
         Self {
             next: is_terminal.then(|| Instant::now() + REDRAW_INTERVAL),
         }
     }
 
-    pub fn show(&mut self, line: impl FnOnce() -> String) -> io::Result<()> {
+    pub(crate) fn show(&mut self, line: impl FnOnce() -> String) -> io::Result<()> {
         if self.next.is_some_and(|next| next <= Instant::now()) {
             eprint!("\r{}\x1b[K", line());
             io::stderr().flush()?;
@@ -40,7 +40,7 @@ impl Drop for Ticker {
 }
 
 /// A reader that reports how many bytes it has read.
-pub struct Progress<R> {
+pub(crate) struct Progress<R> {
     input: R,
     /// The activity, such as `restoring`.
     label: &'static str,
@@ -51,7 +51,7 @@ pub struct Progress<R> {
 }
 
 impl<R: Read> Progress<R> {
-    pub fn new(input: R, label: &'static str, total: Option<u64>) -> Self {
+    pub(crate) fn new(input: R, label: &'static str, total: Option<u64>) -> Self {
         Self {
             input,
             label,

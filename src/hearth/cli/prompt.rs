@@ -16,12 +16,12 @@ const MAX_FILE_SIZE: u64 = 256 << 20;
 const MAX_LINE_LENGTH: u64 = 64 << 10;
 
 /// Whether the command runs on an interactive terminal.
-pub fn is_interactive() -> bool {
+pub(crate) fn is_interactive() -> bool {
     io::stdin().is_terminal() && io::stderr().is_terminal()
 }
 
 /// Prompts and returns the reply without its line ending.
-pub fn ask(question: &str) -> Result<String, Failure> {
+pub(crate) fn ask(question: &str) -> Result<String, Failure> {
     eprint!("{question} ");
     io::stderr().flush()?;
     line(io::stdin().lock())
@@ -31,7 +31,7 @@ pub fn ask(question: &str) -> Result<String, Failure> {
 ///
 /// # Errors
 /// The command does not run on a terminal.
-pub fn password(question: &str) -> Result<String, Failure> {
+pub(crate) fn password(question: &str) -> Result<String, Failure> {
     if !is_interactive() {
         return Err(
             "cannot prompt for a password without a terminal: use --password-file, with - for standard input"
@@ -48,7 +48,7 @@ pub fn password(question: &str) -> Result<String, Failure> {
 ///
 /// # Errors
 /// As [`password`], or the two differ.
-pub fn new_password() -> Result<String, Failure> {
+pub(crate) fn new_password() -> Result<String, Failure> {
     let first = password("New password:")?;
     if first != password("Again:")? {
         return Err("the passwords do not match".into());
@@ -58,7 +58,7 @@ pub fn new_password() -> Result<String, Failure> {
 
 /// The first line of a file, without the byte-order mark that some editors write; `-` is standard
 /// input.
-pub fn password_from_file(file: &Path) -> Result<String, Failure> {
+pub(crate) fn password_from_file(file: &Path) -> Result<String, Failure> {
     let read = match file == Path::new("-") {
         true => line(io::stdin().lock()),
         false => open(file).and_then(|file| line(io::BufReader::new(file))),
@@ -71,7 +71,7 @@ pub fn password_from_file(file: &Path) -> Result<String, Failure> {
 }
 
 /// Reads a whole file; `-` is standard input.
-pub fn read(file: &Path) -> Result<Vec<u8>, Failure> {
+pub(crate) fn read(file: &Path) -> Result<Vec<u8>, Failure> {
     let mut bytes = Vec::new();
     let read = match file == Path::new("-") {
         true => io::stdin()

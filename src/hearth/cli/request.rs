@@ -27,7 +27,11 @@ const ENCODE_SET: &AsciiSet = &NON_ALPHANUMERIC
     .remove(b'~')
     .remove(b'@');
 
-pub fn run(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
+pub(crate) fn run(
+    shell: &CommandContext,
+    verb: &Verb,
+    matches: &ArgMatches,
+) -> Result<(), Failure> {
     let last = verb.positional().pop().unwrap_or_default();
     if !verb.many {
         let name = text(matches, last);
@@ -50,7 +54,7 @@ pub fn run(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<
 type ArgLookup<'n> = &'n dyn Fn(&str) -> Option<String>;
 
 /// Sends the verb's request and returns the response.
-pub fn fetch(
+pub(crate) fn fetch(
     shell: &CommandContext,
     verb: &Verb,
     matches: &ArgMatches,
@@ -140,13 +144,16 @@ fn route(target: Target) -> Result<(&'static str, &'static Endpoint), Failure> {
 }
 
 /// Builds a request to the endpoint.
-pub fn build_request(target: Target, path: &str) -> Result<ApiRequest, Failure> {
+pub(crate) fn build_request(target: Target, path: &str) -> Result<ApiRequest, Failure> {
     let method = Method::from_bytes(target.method.as_bytes())?;
     Ok(ApiRequest::new(method, path))
 }
 
 /// The endpoint's path with its parameters filled in from `names`.
-pub fn path(target: Target, names: impl Fn(&str) -> Option<String>) -> Result<String, Failure> {
+pub(crate) fn path(
+    target: Target,
+    names: impl Fn(&str) -> Option<String>,
+) -> Result<String, Failure> {
     let parts = target.path.split('/').skip(1).map(|part| {
         if !part.starts_with('{') {
             return Ok(part.to_owned());
@@ -159,7 +166,7 @@ pub fn path(target: Target, names: impl Fn(&str) -> Option<String>) -> Result<St
     Ok(format!("{}/{}", target.base.path(), parts.join("/")))
 }
 
-pub fn encoded(text: &str) -> String {
+pub(crate) fn encoded(text: &str) -> String {
     // Dot segments would change the path.
     match text {
         "." => "%2E".to_owned(),
@@ -172,7 +179,7 @@ pub fn encoded(text: &str) -> String {
 ///
 /// # Errors
 /// There is no such endpoint.
-pub fn query(target: Target, matches: &ArgMatches) -> Result<String, Failure> {
+pub(crate) fn query(target: Target, matches: &ArgMatches) -> Result<String, Failure> {
     Ok(query_from_args(route(target)?.1, matches))
 }
 
@@ -204,12 +211,12 @@ fn is_specified(matches: &ArgMatches, id: &str) -> bool {
 }
 
 /// The last value of an argument.
-pub fn text(matches: &ArgMatches, id: &str) -> Option<String> {
+pub(crate) fn text(matches: &ArgMatches, id: &str) -> Option<String> {
     texts(matches, id).pop()
 }
 
 /// All values of an argument.
-pub fn texts(matches: &ArgMatches, id: &str) -> Vec<String> {
+pub(crate) fn texts(matches: &ArgMatches, id: &str) -> Vec<String> {
     let values = matches.try_get_many::<String>(id).ok().flatten();
     values.into_iter().flatten().cloned().collect()
 }
@@ -304,7 +311,7 @@ fn properties(existing: Option<&Value>, changes: &[String]) -> Value {
 ///
 /// # Errors
 /// The object does not exist, or no node is available.
-pub fn current(
+pub(crate) fn current(
     shell: &CommandContext,
     verb: &Verb,
     matches: &ArgMatches,

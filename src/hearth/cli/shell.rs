@@ -5,14 +5,14 @@ use std::io::IsTerminal;
 use super::client::Client;
 use super::output::Output;
 
-pub struct CommandContext {
+pub(crate) struct CommandContext {
     pub client: Client,
     pub output: Output,
 }
 
 impl CommandContext {
     /// Reports success on a terminal. Scripts use the exit status.
-    pub fn done(&self, verb: &str, name: &str) {
+    pub(crate) fn done(&self, verb: &str, name: &str) {
         if std::io::stderr().is_terminal() && !self.output.is_quiet() {
             let what = format!("{verb} {name}");
             let done = match self.client.is_dry_run() {

@@ -7,7 +7,7 @@ use hearth_base::clock::{Timestamp, unit_seconds};
 ///
 /// # Errors
 /// The text is none of these.
-pub fn seconds(text: &str) -> Result<i64, String> {
+pub(crate) fn seconds(text: &str) -> Result<i64, String> {
     seconds_at(Timestamp::now().seconds(), text).ok_or_else(|| {
         "expected a date (2026-12-17), a timestamp (2026-12-17T09:30:00Z) or an age (90m, 12h, 7d)".to_owned()
     })

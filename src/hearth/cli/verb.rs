@@ -5,7 +5,7 @@
 //! lines and picks up new API parameters automatically.
 
 use clap::{Arg, ArgMatches};
-pub use hearth_rest::routes::Base;
+pub(crate) use hearth_rest::routes::Base;
 use hearth_rest::routes::{Endpoint, Route};
 use serde_json::Value;
 
@@ -15,7 +15,7 @@ use super::shell::CommandContext;
 
 /// An endpoint as the route table names it, such as `GET /users/{username}`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Target {
+pub(crate) struct Target {
     pub base: Base,
     pub method: &'static str,
     pub path: &'static str,
@@ -23,12 +23,12 @@ pub struct Target {
 
 impl Target {
     /// The same path in Hearth's own API instead of Openfire's.
-    pub const fn own(mut self) -> Self {
+    pub(crate) const fn own(mut self) -> Self {
         self.base = Base::Hearth;
         self
     }
 
-    pub fn route(self) -> Option<(&'static Route, &'static Endpoint)> {
+    pub(crate) fn route(self) -> Option<(&'static Route, &'static Endpoint)> {
         self.base.routes().find_map(|route| {
             let mut endpoints = route.endpoints.iter();
             let found = endpoints.find(|endpoint| endpoint.method.as_str() == self.method);
@@ -41,7 +41,7 @@ impl Target {
 
 /// The confirmation that a command requires before an irreversible change.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum ConfirmPolicy {
+pub(crate) enum ConfirmPolicy {
     None,
     /// Prompts on a terminal; scripts need no confirmation.
     AskOnTerminal,
@@ -53,7 +53,7 @@ pub enum ConfirmPolicy {
 
 /// Where the body of a request comes from.
 #[derive(Clone, Copy, Debug)]
-pub enum BodySource {
+pub(crate) enum BodySource {
     /// Only the fields that the user sets.
     New,
     /// The user's fields on top of this JSON, where the API's defaults are unsuitable.
@@ -64,7 +64,7 @@ pub enum BodySource {
 
 /// An object's state before a change.
 #[derive(Debug, Default)]
-pub struct CurrentEntity {
+pub(crate) struct CurrentEntity {
     pub value: Value,
     /// Its entity tag, if the node sends one.
     pub tag: Option<String>,
@@ -73,7 +73,7 @@ pub struct CurrentEntity {
 type Run = fn(&CommandContext, &Verb, &ArgMatches) -> Result<(), Failure>;
 
 #[derive(Clone, Copy, Debug)]
-pub struct Verb {
+pub(crate) struct Verb {
     /// One word, or two such as `affiliation add`.
     pub name: &'static str,
     /// Former names of the last word, which still work but are not in the help.
@@ -103,7 +103,7 @@ pub struct Verb {
 
 macro_rules! with {
     ($($field:ident: $type:ty),+ $(,)?) => {
-        $(pub const fn $field(mut self, $field: $type) -> Self {
+        $(pub(crate) const fn $field(mut self, $field: $type) -> Self {
             self.$field = $field;
             self
         })+
@@ -142,19 +142,19 @@ impl Verb {
     }
 
     /// Sets a custom handler.
-    pub const fn run(mut self, run: Run) -> Self {
+    pub(crate) const fn run(mut self, run: Run) -> Self {
         self.run = Some(run);
         self
     }
 
     /// See [`Verb::prompts`].
-    pub const fn prompting(mut self) -> Self {
+    pub(crate) const fn prompting(mut self) -> Self {
         self.prompts = true;
         self
     }
 
     /// See [`Verb::many`].
-    pub const fn for_each(mut self) -> Self {
+    pub(crate) const fn for_each(mut self) -> Self {
         self.many = true;
         self
     }
@@ -173,6 +173,6 @@ macro_rules! methods {
 
 methods!(get "GET", post "POST", put "PUT", delete "DELETE");
 
-pub const fn verb(name: &'static str, about: &'static str, target: Target) -> Verb {
+pub(crate) const fn verb(name: &'static str, about: &'static str, target: Target) -> Verb {
     Verb::new(name, about, target)
 }

@@ -10,7 +10,7 @@ use std::path::Path;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
-pub use bootstrap::StartOptions;
+pub(crate) use bootstrap::StartOptions;
 use bootstrap::domain;
 use hearth_actors::{Actors, FatalError, Views};
 use hearth_base::config::Config;
@@ -34,11 +34,11 @@ use tokio::time::sleep;
 const WAIT_LOG_INTERVAL: Duration = Duration::from_secs(10);
 
 /// The name of the CLI's Unix socket in the data directory.
-pub const SOCKET: &str = "hearth.sock";
+pub(crate) const SOCKET: &str = "hearth.sock";
 
 /// Why a node cannot start. Each error is one line for the operator.
 #[derive(Debug, thiserror::Error)]
-pub enum StartError {
+pub(crate) enum StartError {
     #[error("{0}")]
     Port(std::io::Error),
     #[error(transparent)]
@@ -73,7 +73,7 @@ impl From<ServiceError> for StartError {
     }
 }
 
-pub struct Node {
+pub(crate) struct Node {
     raft: hearth_raft::Node,
     cluster: Cluster,
     service: Arc<Service>,
@@ -116,7 +116,7 @@ struct Ports {
 impl Node {
     /// `options` holds the secrets for the first start. Must be called on a multi-threaded Tokio
     /// runtime.
-    pub async fn start(config: Config, options: StartOptions) -> Result<Self, StartError> {
+    pub(crate) async fn start(config: Config, options: StartOptions) -> Result<Self, StartError> {
         // Check now rather than when XMPP starts: before that, a new node may wait long for others.
         hearth_xmpp::check_certificate(&config)?;
         let rest = system::listen(config.rest.listen).map_err(StartError::Port)?;
@@ -240,7 +240,7 @@ impl Node {
     }
 
     /// Whether the node passes the readiness probe.
-    pub async fn is_ready(&self) -> bool {
+    pub(crate) async fn is_ready(&self) -> bool {
         for what in Readiness::ALL {
             if !self.service.cluster.is_ready(what).await {
                 return false;
@@ -250,12 +250,12 @@ impl Node {
     }
 
     /// Whether the watchdog has found a stalled component.
-    pub fn is_stuck(&self) -> bool {
+    pub(crate) fn is_stuck(&self) -> bool {
         self.service.cluster.deadlocked().is_some()
     }
 
     /// Waits until the node has to stop, and returns the reason.
-    pub async fn stopped(&self) -> String {
+    pub(crate) async fn stopped(&self) -> String {
         tokio::select! {
             reason = self.raft.stopped() => reason,
             reason = self.cluster.stopped() => reason,
@@ -267,7 +267,7 @@ impl Node {
     ///
     /// # Errors
     /// An I/O error occurred.
-    pub async fn stop(self) -> std::io::Result<()> {
+    pub(crate) async fn stop(self) -> std::io::Result<()> {
         self.cluster.set_draining(true).await;
         if let Some(xmpp) = self.xmpp {
             let files = self.files;

@@ -21,7 +21,7 @@ const VIA: &str = "start with --restore-access";
 ///
 /// # Errors
 /// The node has to stop, or the secret is invalid.
-pub async fn restore(
+pub(crate) async fn restore(
     raft: &hearth_raft::Node,
     cluster: &Cluster,
     service: &Service,

@@ -4,7 +4,7 @@ use csv::StringRecord;
 
 /// The meaning of a column.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Column {
+pub(crate) enum Column {
     Username,
     /// First and last name.
     FullName,
@@ -241,7 +241,7 @@ const KNOWN_HEADERS: &[(Column, &[&str])] = &[
 
 /// The columns of a file.
 #[derive(Clone, Debug, Default)]
-pub struct Columns {
+pub(crate) struct Columns {
     /// The recognized columns, each with its index and its header.
     known: Vec<(Column, usize, String)>,
     /// The headers of the unrecognized columns.
@@ -252,7 +252,7 @@ pub struct Columns {
 
 impl Columns {
     /// `None` if this row is not a header: it needs a username or an email column.
-    pub fn of(names: &StringRecord) -> Option<Self> {
+    pub(crate) fn of(names: &StringRecord) -> Option<Self> {
         let folded: Vec<String> = names.iter().map(fold_header).collect();
         let index = |name: &&str| folded.iter().position(|own| own == name);
         let known =
@@ -276,32 +276,32 @@ impl Columns {
     }
 
     /// The number of recognized columns.
-    pub fn len(&self) -> usize {
+    pub(crate) fn len(&self) -> usize {
         self.known.len()
     }
 
-    pub fn has(&self, column: Column) -> bool {
+    pub(crate) fn has(&self, column: Column) -> bool {
         self.known.iter().any(|(known, ..)| *known == column)
     }
 
     /// The raw cell of a row in this column.
-    pub fn get<'r>(&self, line: &'r StringRecord, column: Column) -> Option<&'r str> {
+    pub(crate) fn get<'r>(&self, line: &'r StringRecord, column: Column) -> Option<&'r str> {
         let (_, index, _) = self.known.iter().find(|(known, ..)| *known == column)?;
         line.get(*index)
     }
 
     /// Whether the header of the username column is `name`, given in folded form.
-    pub fn username_header_is(&self, name: &str) -> bool {
+    pub(crate) fn username_header_is(&self, name: &str) -> bool {
         let mut known = self.known.iter();
         known.any(|(column, _, header)| *column == Column::Username && fold_header(header) == name)
     }
 
-    pub fn has_principal_names(&self) -> bool {
+    pub(crate) fn has_principal_names(&self) -> bool {
         self.username_header_is(PRINCIPAL_NAME)
     }
 
     /// Each used column with its header and its cell in `row`.
-    pub fn cells<'r>(
+    pub(crate) fn cells<'r>(
         &'r self,
         row: &'r StringRecord,
     ) -> impl Iterator<Item = (Column, &'r str, &'r str)> {
@@ -310,7 +310,7 @@ impl Columns {
     }
 
     /// Each used column as `header (meaning)`.
-    pub fn mapping(&self) -> Vec<String> {
+    pub(crate) fn mapping(&self) -> Vec<String> {
         let known = self.known.iter();
         known
             .map(|(column, _, header)| format!("{header} ({})", column.label()))
@@ -318,13 +318,13 @@ impl Columns {
     }
 
     /// The headers of the recognized columns, as spelled in the file.
-    pub fn names(&self) -> impl Iterator<Item = &str> {
+    pub(crate) fn names(&self) -> impl Iterator<Item = &str> {
         self.known.iter().map(|(.., name)| name.as_str())
     }
 }
 
 /// Whether a cell holds a known column header.
-pub fn is_header(cell: &str) -> bool {
+pub(crate) fn is_header(cell: &str) -> bool {
     let cell = fold_header(cell);
     KNOWN_HEADERS
         .iter()
@@ -340,7 +340,7 @@ fn fold_header(header: &str) -> String {
 }
 
 /// Lowercases a text and drops everything but letters and digits.
-pub fn fold(name: &str) -> String {
+pub(crate) fn fold(name: &str) -> String {
     let chars = name.chars().filter(|c| c.is_alphanumeric());
     chars.flat_map(char::to_lowercase).collect()
 }

@@ -2,7 +2,7 @@
 
 /// Returns the line of the first quote that is never closed, or that is only closed by the opening
 /// quote of a cell in a later line.
-pub fn find_unclosed(text: &str, separator: u8) -> Option<u64> {
+pub(crate) fn find_unclosed(text: &str, separator: u8) -> Option<u64> {
     let mut bytes = text.bytes().peekable();
     let (mut line, mut opened_in, mut at_cell_start) = (1, None, true);
     while let Some(byte) = bytes.next() {
@@ -29,7 +29,7 @@ pub fn find_unclosed(text: &str, separator: u8) -> Option<u64> {
 
 /// Whether a record spans several lines that each have enough cells to be a row, as happens when two
 /// stray quotes pair up.
-pub fn spans_rows(record: &csv::StringRecord, separator: char, columns: usize) -> bool {
+pub(crate) fn spans_rows(record: &csv::StringRecord, separator: char, columns: usize) -> bool {
     if !record.as_slice().contains('\n') {
         return false;
     }

@@ -90,7 +90,7 @@ impl Rows {
 
 /// Cell values that were not taken literally, or are probably not what was meant.
 #[derive(Default)]
-pub struct Findings {
+pub(crate) struct Findings {
     error_values: Rows,
     masked_passwords: Rows,
     rounded_usernames: Rows,
@@ -99,7 +99,7 @@ pub struct Findings {
 }
 
 impl Findings {
-    pub fn warnings(self) -> impl Iterator<Item = String> {
+    pub(crate) fn warnings(self) -> impl Iterator<Item = String> {
         let errors = [
             self.error_values.warning("spreadsheet errors such as #N/A are treated as empty cells"),
             self.masked_passwords.warning("masked passwords such as **** are treated as empty cells"),
@@ -119,7 +119,7 @@ impl Findings {
 
 /// # Errors
 /// A cell holds something that its column cannot.
-pub fn parse_user(
+pub(crate) fn parse_user(
     columns: &Columns,
     row: &StringRecord,
     line: u64,
@@ -261,7 +261,7 @@ fn split_groups(cell: &str) -> Vec<String> {
 
 /// The inverse of [`split_groups`]. The cell always contains its separator, so that punctuation in a
 /// single name is not mistaken for one.
-pub fn join_groups(groups: &[String]) -> String {
+pub(crate) fn join_groups(groups: &[String]) -> String {
     match groups {
         [] => ";".to_owned(),
         // A trailing line break would be trimmed, so the name is repeated instead.
@@ -272,7 +272,7 @@ pub fn join_groups(groups: &[String]) -> String {
 }
 
 /// Trims invisible characters, and unwraps the `="007"` that keeps a spreadsheet from reading a number.
-pub fn clean(cell: &str) -> &str {
+pub(crate) fn clean(cell: &str) -> &str {
     let is_invisible = |c: char| c.is_whitespace() || matches!(c, '\u{feff}' | '\u{200b}');
     let mut cell = cell.trim_matches(is_invisible);
     while let Some(text) = cell

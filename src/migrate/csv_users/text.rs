@@ -15,7 +15,7 @@ const NON_LATIN_RUN: usize = 4;
 /// The bytes that windows-1252 leaves unassigned.
 const UNASSIGNED: [u8; 5] = [0x81, 0x8D, 0x8F, 0x90, 0x9D];
 
-pub struct Decoded<'b> {
+pub(crate) struct Decoded<'b> {
     pub text: Cow<'b, str>,
     pub encoding: &'static Encoding,
     /// Other encodings would fit the bytes as well.
@@ -48,7 +48,7 @@ pub fn to_utf8<'b>(
 ///
 /// # Errors
 /// The file is not text, or not valid in its encoding.
-pub fn decode<'b>(
+pub(crate) fn decode<'b>(
     bytes: &'b [u8],
     declared: Option<&'static Encoding>,
 ) -> Result<Decoded<'b>, CsvError> {

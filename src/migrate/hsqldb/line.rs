@@ -6,7 +6,7 @@
 use crate::problem::{DumpError, Result};
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub enum Value {
+pub(crate) enum Value {
     Null,
     Text(String),
     /// Anything that is not in quotes.
@@ -14,7 +14,7 @@ pub enum Value {
 }
 
 impl Value {
-    pub fn into_text(self) -> Option<String> {
+    pub(crate) fn into_text(self) -> Option<String> {
         match self {
             Self::Null => None,
             Self::Text(text) | Self::Number(text) => Some(text),
@@ -31,7 +31,7 @@ const CREATE_PREFIXES: [(&str, bool); 3] = [
 
 /// A parsed statement. Names are in lowercase.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Line {
+pub(crate) enum Line {
     /// A table and its columns, each with whether it is a LOB.
     Create(String, Vec<(String, bool)>),
     /// A table whose rows are in another file.
@@ -46,7 +46,7 @@ pub enum Line {
 
 impl Line {
     /// Returns `None` for statements that are irrelevant to the import.
-    pub fn parse(text: &str) -> Result<Option<Self>> {
+    pub(crate) fn parse(text: &str) -> Result<Option<Self>> {
         // Skip the comment that identifies the session.
         let text = match text.strip_prefix("/*") {
             Some(rest) => rest.split_once("*/").map_or("", |(_, text)| text),

@@ -13,7 +13,7 @@ use crate::problem::{DumpError, Result};
 /// The maximum size of a LOB, in bytes.
 const LOB_BYTES_MAX: u64 = 256 << 20;
 
-pub struct Lobs {
+pub(crate) struct Lobs {
     path: PathBuf,
     /// The block size in bytes.
     block_size: u64,
@@ -24,7 +24,7 @@ pub struct Lobs {
 }
 
 impl Lobs {
-    pub fn new(path: PathBuf) -> Self {
+    pub(crate) fn new(path: PathBuf) -> Self {
         Self {
             path,
             block_size: 32 << 10,
@@ -33,12 +33,12 @@ impl Lobs {
         }
     }
 
-    pub fn scale(&mut self, kibibytes: u64) {
+    pub(crate) fn scale(&mut self, kibibytes: u64) {
         self.block_size = kibibytes.clamp(1, 1024) << 10;
     }
 
     /// Records a row of one of the two system tables that locate LOBs.
-    pub fn record(&mut self, table: &str, values: &[Value]) {
+    pub(crate) fn record(&mut self, table: &str, values: &[Value]) {
         let number = |at: usize| match values.get(at) {
             Some(Value::Number(number)) => number.parse::<u64>().ok(),
             _ => None,
@@ -56,7 +56,7 @@ impl Lobs {
         }
     }
 
-    pub fn text(&self, lob: &str) -> Result<String> {
+    pub(crate) fn text(&self, lob: &str) -> Result<String> {
         let missing = || {
             DumpError::new(format!(
                 "the large object {lob} of the embedded database is missing"

@@ -26,7 +26,7 @@ struct Changes {
 }
 
 #[derive(Default)]
-pub struct Log {
+pub(crate) struct Log {
     tables: HashMap<String, Changes>,
 }
 
@@ -44,7 +44,7 @@ fn key(key_columns: &[String], table: &str, values: &[Value], tables: &Tables) -
 }
 
 impl Log {
-    pub fn read(
+    pub(crate) fn read(
         &mut self,
         mut input: impl BufRead,
         tables: &mut Tables,
@@ -91,7 +91,7 @@ impl Log {
     }
 
     /// Whether the log deletes this row of the script. Each deletion matches once.
-    pub fn deletes(&mut self, table: &str, values: &[Value], tables: &Tables) -> bool {
+    pub(crate) fn deletes(&mut self, table: &str, values: &[Value], tables: &Tables) -> bool {
         let Some(changes) = self
             .tables
             .get_mut(table)
@@ -110,7 +110,7 @@ impl Log {
     }
 
     /// The inserted rows, in log order within each table.
-    pub fn inserted(self) -> impl Iterator<Item = (String, Vec<Value>)> {
+    pub(crate) fn inserted(self) -> impl Iterator<Item = (String, Vec<Value>)> {
         self.tables.into_iter().flat_map(|(table, changes)| {
             let rows = changes.rows.into_iter().filter(|row| !row.is_empty());
             rows.map(move |row| (table.clone(), row))

@@ -34,7 +34,7 @@ struct Table {
 type Tables = HashMap<String, Table>;
 
 /// The `.script` file in a folder, if the folder contains Openfire's database.
-pub fn script(folder: &Path) -> Option<PathBuf> {
+pub(crate) fn script(folder: &Path) -> Option<PathBuf> {
     let folders = [folder.to_owned(), folder.join("embedded-db")];
     folders
         .map(|folder| folder.join("openfire.script"))
@@ -71,7 +71,7 @@ fn open(file: &Path) -> Result<BufReader<Input>> {
 ///
 /// # Errors
 /// Files are missing or damaged.
-pub fn read<S: Sink>(
+pub(crate) fn read<S: Sink>(
     script: &Path,
     wrap: impl FnOnce(File) -> Box<dyn Read>,
     sink: &mut S,

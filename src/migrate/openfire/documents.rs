@@ -14,7 +14,7 @@ use super::{Openfire, normalize_username};
 use crate::row::Row;
 
 #[derive(Default)]
-pub struct Documents {
+pub(crate) struct Documents {
     /// The number of documents of each user or room.
     vcards: BTreeMap<String, u64>,
     elements: BTreeMap<String, u64>,
@@ -23,7 +23,7 @@ pub struct Documents {
 }
 
 impl Documents {
-    pub fn record(&mut self, table: &str, row: &Row) {
+    pub(crate) fn record(&mut self, table: &str, row: &Row) {
         let is_vcard = table == "ofvcard";
         let column = if is_vcard { "vcard" } else { "privatedata" };
         let document = Document {

@@ -19,7 +19,7 @@ use crate::parts::{Part, Parts};
 use crate::row::{Row, sanitized};
 
 #[derive(Default)]
-pub struct Messages {
+pub(crate) struct Messages {
     /// The JID of each imported room, by room id.
     rooms: HashMap<String, BareJid>,
     /// The same JIDs as a set.
@@ -49,17 +49,23 @@ fn domain_of(jid: &str) -> &str {
 }
 
 impl Messages {
-    pub fn add_room(&mut self, id: String, room: BareJid) {
+    pub(crate) fn add_room(&mut self, id: String, room: BareJid) {
         self.addresses.insert(room.to_string());
         self.rooms.insert(id, room);
     }
 
     /// Whether the room with this JID is imported.
-    pub fn has_room(&self, address: &BareJid) -> bool {
+    pub(crate) fn has_room(&self, address: &BareJid) -> bool {
         self.addresses.contains(address.as_str())
     }
 
-    pub fn record(&mut self, table: &str, row: &Row, parts: &Parts, tally: &mut MessageDigest) {
+    pub(crate) fn record(
+        &mut self,
+        table: &str,
+        row: &Row,
+        parts: &Parts,
+        tally: &mut MessageDigest,
+    ) {
         let part = match table {
             "ofoffline" => Part::Messages,
             _ => Part::History,

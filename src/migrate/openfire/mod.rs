@@ -86,7 +86,7 @@ const MIN_SCHEMA_VERSION: i64 = 22;
 const CREDENTIAL_BATCH_SIZE: usize = 512;
 
 #[derive(Default)]
-pub struct Openfire {
+pub(crate) struct Openfire {
     options: Options,
     report: Report,
     tally: MessageDigest,
@@ -177,7 +177,7 @@ fn read(
 }
 
 impl Openfire {
-    pub fn read(
+    pub(crate) fn read(
         path: &Path,
         kind: &DumpFormat,
         options: Options,
@@ -194,11 +194,11 @@ impl Openfire {
         Ok(openfire)
     }
 
-    pub fn report(&self) -> Report {
+    pub(crate) fn report(&self) -> Report {
         self.report.clone()
     }
 
-    pub fn tally(&self) -> MessageDigest {
+    pub(crate) fn tally(&self) -> MessageDigest {
         self.tally.clone()
     }
 
@@ -358,7 +358,7 @@ impl Openfire {
         Ok(())
     }
 
-    pub fn emit(
+    pub(crate) fn emit(
         mut self,
         path: &Path,
         kind: &DumpFormat,

@@ -16,7 +16,7 @@ use super::Openfire;
 use crate::Part;
 use crate::row::Row;
 
-pub const TABLES: [&str; 5] = [
+pub(crate) const TABLES: [&str; 5] = [
     "ofpubsubnode",
     "ofpubsubnodegroups",
     "ofpubsubaffiliation",
@@ -32,7 +32,7 @@ const CURRENT: &str = "current";
 type Key = (String, String);
 
 #[derive(Default)]
-pub struct Nodes(BTreeMap<Key, SourceNode>);
+pub(crate) struct Nodes(BTreeMap<Key, SourceNode>);
 
 #[derive(Default)]
 struct SourceNode {
@@ -79,7 +79,7 @@ fn is_bookmark_list(node: &str) -> bool {
 }
 
 impl Nodes {
-    pub fn add_row(&mut self, table: &str, row: &Row) {
+    pub(crate) fn add_row(&mut self, table: &str, row: &Row) {
         let key = (row.name("serviceid"), row.name("nodeid"));
         // The root node of an account or of the service. Contacts are subscribed to it.
         if key.1.is_empty() || key.0 == key.1 {
@@ -130,7 +130,7 @@ impl Nodes {
     }
 
     /// Takes the nodes to import, in index order.
-    pub fn take(&mut self) -> Vec<Node> {
+    pub(crate) fn take(&mut self) -> Vec<Node> {
         let all = self.0.values_mut().filter(|found| found.index.is_some());
         all.map(|found| std::mem::take(&mut found.node)).collect()
     }
@@ -299,7 +299,7 @@ impl Openfire {
     }
 }
 
-pub enum Published {
+pub(crate) enum Published {
     Item(u64, Item),
     Element(Line),
 }

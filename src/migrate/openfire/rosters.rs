@@ -13,7 +13,7 @@ use crate::row::{Row, sanitized};
 
 /// The rows of `ofRoster` and `ofRosterGroups`, in compact form because there may be millions.
 #[derive(Default)]
-pub struct Contacts {
+pub(crate) struct Contacts {
     /// Entries by the owner's username as stored.
     lists: BTreeMap<String, Vec<(i64, Entry)>>,
     /// The rank and name of each roster group, by roster item id.
@@ -26,7 +26,7 @@ enum Entry {
 }
 
 impl Contacts {
-    pub fn record(&mut self, mut row: Row) {
+    pub(crate) fn record(&mut self, mut row: Row) {
         let number = |column| row.number(column).unwrap_or(-1);
         let (id, sub) = (number("rosterid"), number("sub"));
         let (pending_out, pending_in) = (number("ask") == 0, number("recv") == 1);
@@ -58,7 +58,7 @@ impl Contacts {
         list.push((id, Entry::Contact(contact)));
     }
 
-    pub fn record_group(&mut self, row: &Row) {
+    pub(crate) fn record_group(&mut self, row: &Row) {
         let (id, rank) = (row.number("rosterid"), row.number("rank"));
         let group = row.text("groupname");
         if let (Some(id), Some(group)) = (id, group.map(|name| sanitized(name, NICKNAME_MAX))) {

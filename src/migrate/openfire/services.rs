@@ -21,10 +21,10 @@ const GLOBAL_SETTINGS: [&str; 5] = [
 ];
 
 /// Service names by service ID.
-pub struct Services(HashMap<String, String>);
+pub(crate) struct Services(HashMap<String, String>);
 
 impl Services {
-    pub fn name(&self, id: &str) -> &str {
+    pub(crate) fn name(&self, id: &str) -> &str {
         self.0.get(id).map_or(DEFAULT_SERVICE, String::as_str)
     }
 }

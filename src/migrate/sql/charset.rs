@@ -11,7 +11,7 @@ use crate::problem::{DumpError, Result};
 /// This many non-ASCII bytes of a legacy encoding are not valid UTF-8 by accident.
 const UTF8_EVIDENCE: usize = 32;
 
-pub struct Charset {
+pub(crate) struct Charset {
     dialect: Dialect,
     /// The declared name in lower case, without `-` and `_`. Empty if the dump declares none.
     name: String,
@@ -23,7 +23,7 @@ pub struct Charset {
 }
 
 impl Charset {
-    pub fn new(dialect: Dialect) -> Self {
+    pub(crate) fn new(dialect: Dialect) -> Self {
         Self {
             dialect,
             name: String::new(),
@@ -37,7 +37,7 @@ impl Charset {
     ///
     /// # Errors
     /// The encoding is not supported.
-    pub fn declare(&mut self, declared: &str) -> Result<()> {
+    pub(crate) fn declare(&mut self, declared: &str) -> Result<()> {
         let name = declared.to_lowercase().replace(['-', '_'], "");
         self.encoding = lookup(&name).ok_or_else(|| {
             let advice = self.advice();
@@ -50,20 +50,20 @@ impl Charset {
     }
 
     /// Whether this byte starts a character whose second byte can look like a backslash.
-    pub fn is_lead_byte(&self, byte: u8) -> bool {
+    pub(crate) fn is_lead_byte(&self, byte: u8) -> bool {
         match self.encoding == SHIFT_JIS {
             true => matches!(byte, 0x81..=0x9f | 0xe0..=0xfc),
             false => self.has_lead_bytes() && matches!(byte, 0x81..=0xfe),
         }
     }
 
-    pub fn has_lead_bytes(&self) -> bool {
+    pub(crate) fn has_lead_bytes(&self) -> bool {
         [SHIFT_JIS, GBK, GB18030, BIG5].contains(&self.encoding)
     }
 
     /// # Errors
     /// The bytes are not valid in the dump's encoding.
-    pub fn decode(&self, bytes: Vec<u8>) -> Result<String> {
+    pub(crate) fn decode(&self, bytes: Vec<u8>) -> Result<String> {
         // Columns that are declared as Latin-1 often hold UTF-8.
         let prefers_utf8 = [UTF_8, WINDOWS_1252].contains(&self.encoding);
         let bytes = match String::from_utf8(bytes) {
@@ -103,7 +103,7 @@ impl Charset {
     ///
     /// # Errors
     /// The file was converted to Unicode, but still declares its old encoding.
-    pub fn verify(&self) -> Result<()> {
+    pub(crate) fn verify(&self) -> Result<()> {
         if self.has_legacy_text.get() || self.utf8_bytes.get() < UTF8_EVIDENCE {
             return Ok(());
         }
@@ -115,7 +115,7 @@ impl Charset {
 
     /// The character set of a MySQL dump, if it cannot represent all characters of tables with these
     /// character sets. `mysqldump` replaces such characters with question marks.
-    pub fn narrow(&self, tables: &HashSet<String>) -> Option<String> {
+    pub(crate) fn narrow(&self, tables: &HashSet<String>) -> Option<String> {
         let charset = match self.name.as_str() {
             "" if self.has_legacy_text.get() => "latin1",
             "" | "utf8mb4" | "binary" => return None,

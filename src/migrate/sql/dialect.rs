@@ -2,7 +2,7 @@
 
 /// The dialects differ in quoting, escapes and statement terminators.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Dialect {
+pub(crate) enum Dialect {
     /// Also any standard SQL that has no marker of another dialect.
     Postgres,
     MySql,
@@ -73,7 +73,7 @@ const MARKERS: [(Dialect, &[&str]); 4] = [
 
 impl Dialect {
     /// The earliest marker decides, because later ones may be part of a chat message.
-    pub fn detect(start: &[u8]) -> Self {
+    pub(crate) fn detect(start: &[u8]) -> Self {
         let text = String::from_utf8_lossy(&start[..start.len().min(SAMPLE)]);
         let found = MARKERS.iter().filter_map(|(dialect, markers)| {
             let first = markers.iter().filter_map(|marker| text.find(marker)).min();
@@ -84,7 +84,7 @@ impl Dialect {
     }
 
     /// Whether dumps are scripts for `sqlcmd` or SQL*Plus, with batches and expressions as values.
-    pub const fn is_script(self) -> bool {
+    pub(crate) const fn is_script(self) -> bool {
         matches!(self, Self::SqlServer | Self::Oracle)
     }
 }

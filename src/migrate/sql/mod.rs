@@ -10,20 +10,20 @@ mod dialect;
 mod scanner;
 mod script;
 #[cfg(test)]
-pub mod tests;
+pub(crate) mod tests;
 
 use std::collections::{HashMap, HashSet};
 use std::io::Read;
 use std::rc::Rc;
 
-pub use dialect::Dialect;
+pub(crate) use dialect::Dialect;
 use scanner::{Scanner, Token};
 
 use super::problem::{DumpError, Result};
 use super::row::{Columns, Row};
 
 /// Receives the rows, with their table name in lower case.
-pub trait Sink {
+pub(crate) trait Sink {
     /// Whether the rows of this table are wanted.
     fn wants(&self, table: &str) -> bool;
 
@@ -34,7 +34,7 @@ pub trait Sink {
 
 /// What a dump declares about itself.
 #[derive(Debug, Default)]
-pub struct DumpInfo {
+pub(crate) struct DumpInfo {
     /// The tables that it defines. Some dumps define none.
     pub tables: HashSet<String>,
     /// The dump's character set, if it cannot represent all characters of the tables. Those were
@@ -76,7 +76,7 @@ struct Dump<'s, R, S> {
 ///
 /// # Errors
 /// The dump is truncated or damaged, or has the tables of several servers.
-pub fn read<S: Sink>(input: impl Read, is_mysql: bool, sink: &mut S) -> Result<DumpInfo> {
+pub(crate) fn read<S: Sink>(input: impl Read, is_mysql: bool, sink: &mut S) -> Result<DumpInfo> {
     let mut dump = Dump {
         scanner: Scanner::new(input, is_mysql)?,
         sink,

@@ -11,10 +11,10 @@ use crate::problem::{DumpError, Result};
 
 const BUFFER_BYTES: usize = 256 << 10;
 /// The maximum length of a string in a dump, in bytes.
-pub const TEXT_MAX: usize = 256 << 20;
+pub(crate) const TEXT_MAX: usize = 256 << 20;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Token {
+pub(crate) enum Token {
     /// A keyword, unquoted identifier or number, as written.
     Word(String),
     /// A quoted identifier.
@@ -27,19 +27,19 @@ pub enum Token {
 
 impl Token {
     /// The word or identifier, in lower case.
-    pub fn name(&self) -> Option<String> {
+    pub(crate) fn name(&self) -> Option<String> {
         match self {
             Self::Word(name) | Self::Name(name) => Some(name.to_lowercase()),
             Self::Text(_) | Self::Sign(_) => None,
         }
     }
 
-    pub fn is(&self, word: &str) -> bool {
+    pub(crate) fn is(&self, word: &str) -> bool {
         matches!(self, Self::Word(found) if found.eq_ignore_ascii_case(word))
     }
 }
 
-pub struct Scanner<R> {
+pub(crate) struct Scanner<R> {
     input: R,
     buffer: Vec<u8>,
     at: usize,
@@ -59,13 +59,13 @@ pub struct Scanner<R> {
 
 /// How many comments marked the start of a dump, and how many its completion.
 #[derive(Clone, Copy, Debug, Default)]
-pub struct DumpMarkers {
+pub(crate) struct DumpMarkers {
     pub begun: u32,
     pub complete: u32,
 }
 
 impl<R: Read> Scanner<R> {
-    pub fn new(input: R, is_mysql: bool) -> io::Result<Self> {
+    pub(crate) fn new(input: R, is_mysql: bool) -> io::Result<Self> {
         let mut scanner = Self {
             input,
             buffer: Vec::new(),
@@ -100,14 +100,14 @@ impl<R: Read> Scanner<R> {
         Ok(read > 0)
     }
 
-    pub fn peek(&mut self) -> io::Result<Option<u8>> {
+    pub(crate) fn peek(&mut self) -> io::Result<Option<u8>> {
         if self.at == self.buffer.len() && !self.fill()? {
             return Ok(None);
         }
         Ok(self.buffer.get(self.at).copied())
     }
 
-    pub fn next(&mut self) -> io::Result<Option<u8>> {
+    pub(crate) fn next(&mut self) -> io::Result<Option<u8>> {
         let byte = self.peek()?;
         self.at += usize::from(byte.is_some());
         Ok(byte)
@@ -137,7 +137,7 @@ impl<R: Read> Scanner<R> {
     }
 
     /// Reads the rest of the line, without the line break. `None` at the end of the dump.
-    pub fn line(&mut self, out: &mut Vec<u8>) -> Result<Option<()>> {
+    pub(crate) fn line(&mut self, out: &mut Vec<u8>) -> Result<Option<()>> {
         out.clear();
         let has_end = self.until(b"\n", Some(out))?;
         self.next()?;
@@ -176,14 +176,14 @@ impl<R: Read> Scanner<R> {
     }
 
     /// Takes an opening parenthesis if one follows.
-    pub fn take_parenthesis(&mut self) -> io::Result<bool> {
+    pub(crate) fn take_parenthesis(&mut self) -> io::Result<bool> {
         let is_next = self.peek_in_line()? == Some(b'(');
         self.at += usize::from(is_next);
         Ok(is_next)
     }
 
     /// The next token; `None` at the end of the dump.
-    pub fn token(&mut self) -> Result<Option<Token>> {
+    pub(crate) fn token(&mut self) -> Result<Option<Token>> {
         self.is_batch_end = false;
         if let Some(token) = self.pending.take() {
             return Ok(Some(token));

@@ -7,7 +7,7 @@ use super::*;
 
 /// Keeps all rows.
 #[derive(Debug, Default, PartialEq, Eq)]
-pub struct Rows(pub Vec<(String, Vec<Option<String>>)>);
+pub(crate) struct Rows(pub Vec<(String, Vec<Option<String>>)>);
 
 impl Sink for Rows {
     fn wants(&self, _: &str) -> bool {

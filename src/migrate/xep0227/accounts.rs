@@ -32,7 +32,7 @@ const SCRAM: &str = "urn:xmpp:pie:0#scram";
 const HASH_BATCH_SIZE: usize = 512;
 
 #[derive(Default)]
-pub struct Accounts {
+pub(crate) struct Accounts {
     options: Options,
     report: Report,
     tally: MessageDigest,
@@ -56,7 +56,7 @@ pub struct Accounts {
 }
 
 impl Accounts {
-    pub fn read(path: &Path, options: Options, wrap: ReaderWrapper) -> Result<Self> {
+    pub(crate) fn read(path: &Path, options: Options, wrap: ReaderWrapper) -> Result<Self> {
         let mut accounts = Self {
             options,
             exported: offline::export_time(path)?,
@@ -77,11 +77,11 @@ impl Accounts {
         Ok(accounts)
     }
 
-    pub fn report(&self) -> Report {
+    pub(crate) fn report(&self) -> Report {
         self.report.clone()
     }
 
-    pub fn tally(&self) -> MessageDigest {
+    pub(crate) fn tally(&self) -> MessageDigest {
         self.tally.clone()
     }
 
@@ -142,7 +142,7 @@ impl Accounts {
             });
     }
 
-    pub fn emit(
+    pub(crate) fn emit(
         self,
         path: &Path,
         wrap: ReaderWrapper,

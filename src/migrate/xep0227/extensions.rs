@@ -12,7 +12,7 @@ use crate::report::Report;
 
 /// The records that are small enough to keep in memory.
 #[derive(Default)]
-pub struct ServerExtensions {
+pub(crate) struct ServerExtensions {
     pub services: Vec<Line>,
     /// Groups and rooms, which must be imported after the accounts.
     pub groups_and_rooms: Vec<Line>,
@@ -20,12 +20,12 @@ pub struct ServerExtensions {
 }
 
 /// Parses a record. `None` if a newer release wrote it.
-pub fn line(element: &Element) -> Option<Line> {
+pub(crate) fn line(element: &Element) -> Option<Line> {
     serde_json::from_str(&element.text()).ok()
 }
 
 impl ServerExtensions {
-    pub fn add(
+    pub(crate) fn add(
         &mut self,
         element: &Element,
         domain: &Domain,

@@ -15,7 +15,7 @@ use std::fs::{self, File};
 use std::io::Read;
 use std::path::{Component, Path, PathBuf};
 
-pub use accounts::Accounts;
+pub(crate) use accounts::Accounts;
 use chrono::DateTime;
 use hearth_base::clock::Timestamp;
 use hearth_service::export::SERVER_NS;
@@ -32,7 +32,7 @@ const INCLUDE: &str = "http://www.w3.org/2001/XInclude";
 const MAX_FILES: usize = 1_000_000;
 
 /// The XML files in an export directory.
-pub fn files(folder: &Path) -> Result<Vec<PathBuf>> {
+pub(crate) fn files(folder: &Path) -> Result<Vec<PathBuf>> {
     let mut files = Vec::new();
     for entry in fs::read_dir(folder)? {
         let path = entry?.path();

@@ -16,14 +16,14 @@ use super::parse_time;
 
 /// All nodes without their items, by owner and name.
 #[derive(Default)]
-pub struct Nodes(BTreeMap<(Localpart, String), Node>);
+pub(crate) struct Nodes(BTreeMap<(Localpart, String), Node>);
 
 /// The index of each node, by owner and name.
-pub type NodeIndexes = BTreeMap<(Localpart, String), u64>;
+pub(crate) type NodeIndexes = BTreeMap<(Localpart, String), u64>;
 
 impl Nodes {
     /// A user's node, which is created on first mention.
-    pub fn get_or_create(&mut self, owner: &str, name: &str) -> Option<&mut Node> {
+    pub(crate) fn get_or_create(&mut self, owner: &str, name: &str) -> Option<&mut Node> {
         let owner = Localpart::parse(owner).ok()?;
         // The legacy bookmark list is not a node in Hearth.
         if !check::is_node_name(name) || name == ns::BOOKMARK_LIST {
@@ -38,7 +38,7 @@ impl Nodes {
     }
 
     /// Reads the `pubsub#owner` data: configuration, affiliations and subscriptions.
-    pub fn configure(&mut self, owner: &str, all: &Element) {
+    pub(crate) fn configure(&mut self, owner: &str, all: &Element) {
         for part in all.children() {
             let name = part.attr("node").unwrap_or_default();
             let Some(node) = self.get_or_create(owner, name) else {
@@ -67,19 +67,19 @@ impl Nodes {
         }
     }
 
-    pub fn count(&self) -> u64 {
+    pub(crate) fn count(&self) -> u64 {
         self.0.len() as u64
     }
 
     /// The nodes in index order, with the map of their indexes.
-    pub fn into_indexed(self) -> (NodeIndexes, Vec<Node>) {
+    pub(crate) fn into_indexed(self) -> (NodeIndexes, Vec<Node>) {
         let (keys, nodes): (Vec<_>, Vec<_>) = self.0.into_iter().unzip();
         (keys.into_iter().zip(0..).collect(), nodes)
     }
 }
 
 /// An item of a node.
-pub fn item(element: &Element) -> Item {
+pub(crate) fn item(element: &Element) -> Item {
     let payload = element.children().next().map(ToString::to_string);
     let publisher = element.attr("publisher");
     Item {

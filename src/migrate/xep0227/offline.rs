@@ -12,7 +12,7 @@ use hearth_xml::Element;
 use super::delay_stamp;
 
 /// When the message was sent, according to XEP-0203 or its predecessor XEP-0091.
-pub fn sent(message: &Element) -> Option<Timestamp> {
+pub(crate) fn sent(message: &Element) -> Option<Timestamp> {
     delay_stamp(message).or_else(|| {
         let legacy = message.child("x", "jabber:x:delay")?.attr("stamp")?;
         let at = NaiveDateTime::parse_from_str(legacy, "%Y%m%dT%H:%M:%S").ok()?;
@@ -21,7 +21,7 @@ pub fn sent(message: &Element) -> Option<Timestamp> {
 }
 
 /// The time for messages that have none: that of the export, which is the same in a repeated import.
-pub fn export_time(path: &Path) -> io::Result<Timestamp> {
+pub(crate) fn export_time(path: &Path) -> io::Result<Timestamp> {
     let modified = fs::metadata(path)?.modified()?;
     let since_epoch = modified.duration_since(UNIX_EPOCH).unwrap_or_default();
     let millis = i64::try_from(since_epoch.as_millis()).unwrap_or(i64::MAX);

@@ -17,7 +17,7 @@ use crate::merge::{self, SpooledMessage};
 use crate::problem::Result;
 use crate::{Part, Parts};
 
-pub struct SecondPass<'t> {
+pub(crate) struct SecondPass<'t> {
     domain: &'t Domain,
     parts: &'t Parts,
     node_indexes: &'t NodeIndexes,
@@ -33,7 +33,7 @@ pub struct SecondPass<'t> {
 }
 
 /// Where data is buffered until its turn in the import.
-pub struct SecondPassOutput<'t> {
+pub(crate) struct SecondPassOutput<'t> {
     pub belongings: &'t mut AccountData,
     /// Data that must be imported after its room.
     pub of_rooms: &'t mut Documents,
@@ -41,7 +41,7 @@ pub struct SecondPassOutput<'t> {
 }
 
 impl<'t> SecondPass<'t> {
-    pub fn new(
+    pub(crate) fn new(
         domain: &'t Domain,
         parts: &'t Parts,
         (node_indexes, vcards): (&'t NodeIndexes, &'t BTreeMap<Localpart, bool>),

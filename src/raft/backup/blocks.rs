@@ -11,10 +11,10 @@ use std::io::{self, Read, Write};
 use std::rc::Rc;
 
 /// Writes one block per call to `write`.
-pub struct BlockWriter<W>(W);
+pub(crate) struct BlockWriter<W>(W);
 
 impl<W: Write> BlockWriter<W> {
-    pub const fn new(out: W) -> Self {
+    pub(crate) const fn new(out: W) -> Self {
         Self(out)
     }
 
@@ -28,7 +28,7 @@ impl<W: Write> BlockWriter<W> {
     ///
     /// # Errors
     /// The stream failed.
-    pub fn finish(mut self) -> io::Result<()> {
+    pub(crate) fn finish(mut self) -> io::Result<()> {
         self.block(&[])?;
         self.0.flush()
     }
@@ -49,7 +49,7 @@ impl<W: Write> Write for BlockWriter<W> {
 
 /// The progress of a [`BlockReader`], shared with the code that reports its errors.
 #[derive(Clone, Debug, Default)]
-pub struct ReadStatus {
+pub(crate) struct ReadStatus {
     /// How many bytes were read.
     pub bytes: Rc<Cell<u64>>,
     /// Whether the stream ended before the last block.
@@ -57,7 +57,7 @@ pub struct ReadStatus {
 }
 
 /// Reads the bytes of all blocks.
-pub struct BlockReader<R> {
+pub(crate) struct BlockReader<R> {
     input: R,
     status: ReadStatus,
     /// Bytes remaining in the current block. `None` after the last block.
@@ -65,7 +65,7 @@ pub struct BlockReader<R> {
 }
 
 impl<R: Read> BlockReader<R> {
-    pub const fn new(input: R, status: ReadStatus) -> Self {
+    pub(crate) const fn new(input: R, status: ReadStatus) -> Self {
         Self {
             input,
             status,

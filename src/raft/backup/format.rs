@@ -102,12 +102,12 @@ impl Record {
 }
 
 /// Writes a backup.
-pub struct BackupWriter<W: Write>(SnapshotWriter<BlockWriter<W>>);
+pub(crate) struct BackupWriter<W: Write>(SnapshotWriter<BlockWriter<W>>);
 
 impl<W: Write> BackupWriter<W> {
     /// # Errors
     /// The stream failed.
-    pub fn begin(mut out: W, header: &BackupHeader) -> io::Result<Self> {
+    pub(crate) fn begin(mut out: W, header: &BackupHeader) -> io::Result<Self> {
         let json = serde_json::to_vec(header)?;
         let length = u32::try_from(json.len()).map_err(io::Error::other)?;
         let mut bytes = [&MAGIC[..], &CONTAINER_VERSION.to_be_bytes()].concat();
@@ -125,26 +125,26 @@ impl<W: Write> BackupWriter<W> {
 
     /// # Errors
     /// The stream failed, or the record is too long.
-    pub fn state(&mut self, collection: u8, record: &[u8]) -> io::Result<()> {
+    pub(crate) fn state(&mut self, collection: u8, record: &[u8]) -> io::Result<()> {
         self.0.push(collection, record)
     }
 
     /// # Errors
     /// As [`BackupWriter::state`].
-    pub fn table(&mut self, space: Keyspace, key: u64, value: &[u8]) -> io::Result<()> {
+    pub(crate) fn table(&mut self, space: Keyspace, key: u64, value: &[u8]) -> io::Result<()> {
         let record = [&key.to_be_bytes(), value].concat();
         self.0.push(TABLE | space as u8, &record)
     }
 
     /// # Errors
     /// As [`BackupWriter::state`].
-    pub fn file(&mut self, hash: &FileHash, chunk: &[u8]) -> io::Result<()> {
+    pub(crate) fn file(&mut self, hash: &FileHash, chunk: &[u8]) -> io::Result<()> {
         self.0.push(FILE_TAG, &[&hash.0, chunk].concat())
     }
 
     /// # Errors
     /// The stream failed.
-    pub fn finish(self) -> io::Result<()> {
+    pub(crate) fn finish(self) -> io::Result<()> {
         self.0.finish()?.0.finish()
     }
 }
@@ -153,7 +153,7 @@ impl<W: Write> BackupWriter<W> {
 ///
 /// # Errors
 /// See [`BackupError`].
-pub fn read_header(input: &mut impl Read) -> Result<(BackupHeader, u64), BackupError> {
+pub(crate) fn read_header(input: &mut impl Read) -> Result<(BackupHeader, u64), BackupError> {
     let mut bytes = vec![0; MAGIC.len()];
     read_exactly(input, &mut bytes)?;
     if bytes != MAGIC {

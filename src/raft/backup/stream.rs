@@ -38,7 +38,7 @@ const NICE_INCREMENT: i32 = 19;
 ///
 /// # Errors
 /// The thread cannot be started.
-pub fn stream_from_thread<W>(
+pub(crate) fn stream_from_thread<W>(
     name: &'static str,
     progress: ApplyProgress,
     write: W,

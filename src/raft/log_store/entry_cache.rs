@@ -26,7 +26,7 @@ impl Default for CacheLimits {
 /// The tail of the log. When the cache is full its oldest entries are evicted, but never before the
 /// engine has them.
 #[derive(Debug)]
-pub struct EntryCache {
+pub(crate) struct EntryCache {
     entries: VecDeque<Entry>,
     /// Index of the first cached entry, or of the next entry if the cache is empty.
     start: u64,
@@ -40,7 +40,7 @@ pub struct EntryCache {
 
 impl EntryCache {
     /// An empty cache. All entries before `next` are in the engine.
-    pub fn new(next: u64, limits: CacheLimits) -> Self {
+    pub(crate) fn new(next: u64, limits: CacheLimits) -> Self {
         Self {
             entries: VecDeque::new(),
             start: next,
@@ -51,17 +51,17 @@ impl EntryCache {
         }
     }
 
-    pub fn limits(&self) -> CacheLimits {
+    pub(crate) fn limits(&self) -> CacheLimits {
         self.limits
     }
 
     /// Index of the first cached entry, or of the next entry if the cache is empty.
-    pub fn start(&self) -> u64 {
+    pub(crate) fn start(&self) -> u64 {
         self.start
     }
 
     /// Adds the next entry. An empty cache takes an entry of any index.
-    pub fn push(&mut self, entry: Entry) {
+    pub(crate) fn push(&mut self, entry: Entry) {
         if self.entries.is_empty() {
             self.start = entry.log_id.index;
         }
@@ -69,14 +69,14 @@ impl EntryCache {
         self.entries.push_back(entry);
     }
 
-    pub fn truncations(&self) -> u64 {
+    pub(crate) fn truncations(&self) -> u64 {
         self.truncations
     }
 
     /// Records that the engine has all entries below `end`, and evicts the oldest ones if the cache
     /// is full. `end` is ignored if the log was truncated since they were added, because other
     /// entries may have their indexes by now.
-    pub fn set_written(&mut self, end: u64, truncations: u64) {
+    pub(crate) fn set_written(&mut self, end: u64, truncations: u64) {
         if truncations == self.truncations {
             self.written = self.written.max(end);
         }
@@ -88,7 +88,7 @@ impl EntryCache {
     }
 
     /// Removes the entries from `from` on.
-    pub fn truncate(&mut self, from: u64) {
+    pub(crate) fn truncate(&mut self, from: u64) {
         while self.start + self.entries.len() as u64 > from {
             match self.entries.pop_back() {
                 Some(entry) => self.bytes -= entry_size(&entry),
@@ -100,7 +100,7 @@ impl EntryCache {
         self.truncations += 1;
     }
 
-    pub fn remove_before(&mut self, first: u64) {
+    pub(crate) fn remove_before(&mut self, first: u64) {
         while self.start < first && !self.entries.is_empty() {
             self.pop_front();
         }
@@ -109,7 +109,7 @@ impl EntryCache {
     }
 
     /// The cached entries in `range`, up to `max_bytes` but at least one.
-    pub fn get(&self, range: Range<u64>, max_bytes: usize) -> Vec<Entry> {
+    pub(crate) fn get(&self, range: Range<u64>, max_bytes: usize) -> Vec<Entry> {
         let mut left = max_bytes;
         let from = usize::try_from(range.start.saturating_sub(self.start)).unwrap_or(usize::MAX);
         let count = usize::try_from(range.end.saturating_sub(range.start)).unwrap_or(usize::MAX);
@@ -134,7 +134,7 @@ impl EntryCache {
 }
 
 /// An estimate of the memory that an entry takes, in bytes.
-pub fn entry_size(entry: &Entry) -> usize {
+pub(crate) fn entry_size(entry: &Entry) -> usize {
     let content = match &entry.payload {
         EntryPayload::Blank => 0,
         EntryPayload::Normal(payload) => payload.0.len(),

@@ -19,11 +19,11 @@ use hearth_store::engine::{Keyspace, Op, TableReader};
 use hearth_store::writer::{Callback, Job, Writer};
 use openraft::storage::{IOFlushed, LogState, RaftLogStorage};
 
-pub use self::entry_cache::CacheLimits;
+pub(crate) use self::entry_cache::CacheLimits;
 use self::entry_cache::EntryCache;
 use self::purger::Purger;
 use self::recover::{META_COMMITTED, META_PURGED, META_VOTE};
-pub use self::recover::{META_IDENTITY, META_RECOVERED, META_SKIPPED, RecoveredLog};
+pub(crate) use self::recover::{META_IDENTITY, META_RECOVERED, META_SKIPPED, RecoveredLog};
 use super::codec;
 use super::types::{Entry, LogId, TypeConfig, Vote};
 
@@ -81,7 +81,7 @@ impl LogStore {
 
     /// The newest committed entry, which this leader's log must contain. `None` for a deposed
     /// leader, which may lack entries that were committed since.
-    pub fn committed_required_of(&self, leader: &Vote) -> Option<LogId> {
+    pub(crate) fn committed_required_of(&self, leader: &Vote) -> Option<LogId> {
         let log = self.log();
         let committed = log.committed.max(log.purged)?;
         let is_current = log

@@ -9,7 +9,7 @@ use tokio::sync::watch;
 
 /// The background task's handle. The task ends with the writer, or when this is dropped.
 #[derive(Debug)]
-pub struct Purger {
+pub(crate) struct Purger {
     purged: watch::Sender<Purged>,
 }
 
@@ -24,7 +24,7 @@ struct Purged {
 
 impl Purger {
     /// Starts the task, which deletes `keys` first. Must be called on a tokio runtime.
-    pub fn start(deleter: RangeDeleter, keys: Range<u64>) -> Self {
+    pub(crate) fn start(deleter: RangeDeleter, keys: Range<u64>) -> Self {
         let (purged, receiver) = watch::channel(Purged {
             end: keys.end,
             gap: 0..0,
@@ -34,7 +34,7 @@ impl Purger {
     }
 
     /// Deletes `keys` too. They must follow those of earlier calls.
-    pub fn delete(&self, keys: Range<u64>) {
+    pub(crate) fn delete(&self, keys: Range<u64>) {
         if keys.is_empty() {
             return;
         }

@@ -20,11 +20,11 @@ pub(super) const META_VOTE: u64 = 1;
 pub(super) const META_COMMITTED: u64 = 2;
 pub(super) const META_PURGED: u64 = 3;
 /// The node's identity, to be compared with its identity file.
-pub const META_IDENTITY: u64 = 4;
+pub(crate) const META_IDENTITY: u64 = 4;
 /// The identity that the node had before `hearth recover`.
-pub const META_RECOVERED: u64 = 5;
+pub(crate) const META_RECOVERED: u64 = 5;
 /// The index of the last entry that `hearth recover` has skipped.
-pub const META_SKIPPED: u64 = 6;
+pub(crate) const META_SKIPPED: u64 = 6;
 
 /// The size of a [`LogPart`].
 const PART_BYTES: u64 = 1024 * 1024;
@@ -112,7 +112,7 @@ impl RecoveredLog {
     ///
     /// # Errors
     /// The records cannot be encoded.
-    pub fn force_membership(
+    pub(crate) fn force_membership(
         &self,
         voters: &BTreeMap<NodeId, BasicNode>,
         leader: NodeId,

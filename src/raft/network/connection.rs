@@ -33,7 +33,7 @@ type Error = RPCError<TypeConfig>;
 type Appended<'s> = BoxStream<'s, Result<StreamAppendResult<TypeConfig>, Error>>;
 
 /// Implements [`RaftNetworkV2`] over gRPC.
-pub struct RaftConnection {
+pub(crate) struct RaftConnection {
     target: Option<Target>,
 }
 

@@ -16,7 +16,7 @@ fn missing(what: &str) -> Status {
     Status::invalid_argument(format!("{what} is missing"))
 }
 
-pub fn vote(vote: &Vote) -> wire::Ballot {
+pub(crate) fn vote(vote: &Vote) -> wire::Ballot {
     wire::Ballot {
         term: vote.leader_id.term,
         node: vote.leader_id.node_id,
@@ -24,7 +24,7 @@ pub fn vote(vote: &Vote) -> wire::Ballot {
     }
 }
 
-pub fn from_vote(ballot: Option<wire::Ballot>) -> Result<Vote, Status> {
+pub(crate) fn from_vote(ballot: Option<wire::Ballot>) -> Result<Vote, Status> {
     let ballot = ballot.ok_or_else(|| missing("the vote"))?;
     Ok(Vote {
         leader_id: LeaderId {
@@ -35,7 +35,7 @@ pub fn from_vote(ballot: Option<wire::Ballot>) -> Result<Vote, Status> {
     })
 }
 
-pub fn log_id(id: LogId) -> wire::LogId {
+pub(crate) fn log_id(id: LogId) -> wire::LogId {
     wire::LogId {
         term: id.leader_id.term,
         node: id.leader_id.node_id,
@@ -43,7 +43,7 @@ pub fn log_id(id: LogId) -> wire::LogId {
     }
 }
 
-pub fn from_log_id(id: wire::LogId) -> LogId {
+pub(crate) fn from_log_id(id: wire::LogId) -> LogId {
     LogId {
         leader_id: LeaderId {
             term: id.term,
@@ -53,7 +53,7 @@ pub fn from_log_id(id: wire::LogId) -> LogId {
     }
 }
 
-pub fn append_request(
+pub(crate) fn append_request(
     request: &AppendEntriesRequest<TypeConfig>,
 ) -> io::Result<wire::AppendRequest> {
     let entries = request
@@ -74,7 +74,7 @@ pub fn append_request(
 }
 
 /// The entries directly follow `previous`, so their indexes are not sent.
-pub fn from_append_request(
+pub(crate) fn from_append_request(
     request: wire::AppendRequest,
 ) -> Result<AppendEntriesRequest<TypeConfig>, Status> {
     let prev_log_id = request.previous.map(from_log_id);
@@ -90,7 +90,7 @@ pub fn from_append_request(
     })
 }
 
-pub fn append_response(result: StreamAppendResult<TypeConfig>) -> wire::AppendResponse {
+pub(crate) fn append_response(result: StreamAppendResult<TypeConfig>) -> wire::AppendResponse {
     use wire::append_response::Result as WireResult;
     let outcome = match result {
         Ok(last) => WireResult::Matched(wire::Matched {
@@ -104,7 +104,7 @@ pub fn append_response(result: StreamAppendResult<TypeConfig>) -> wire::AppendRe
     }
 }
 
-pub fn from_append_response(
+pub(crate) fn from_append_response(
     response: wire::AppendResponse,
 ) -> Result<StreamAppendResult<TypeConfig>, Status> {
     use wire::append_response::Result as WireResult;
@@ -119,7 +119,7 @@ pub fn from_append_response(
     )
 }
 
-pub fn vote_request(request: &VoteRequest<TypeConfig>) -> wire::VoteRequest {
+pub(crate) fn vote_request(request: &VoteRequest<TypeConfig>) -> wire::VoteRequest {
     let last = request.last_log_id.map(log_id);
     wire::VoteRequest {
         vote: Some(vote(&request.vote)),
@@ -128,13 +128,15 @@ pub fn vote_request(request: &VoteRequest<TypeConfig>) -> wire::VoteRequest {
     }
 }
 
-pub fn from_vote_request(request: wire::VoteRequest) -> Result<VoteRequest<TypeConfig>, Status> {
+pub(crate) fn from_vote_request(
+    request: wire::VoteRequest,
+) -> Result<VoteRequest<TypeConfig>, Status> {
     let mut read = VoteRequest::new(from_vote(request.vote)?, request.last.map(from_log_id));
     read.leadership_transfer = request.leadership_transfer;
     Ok(read)
 }
 
-pub fn vote_response(response: &VoteResponse<TypeConfig>) -> wire::VoteResponse {
+pub(crate) fn vote_response(response: &VoteResponse<TypeConfig>) -> wire::VoteResponse {
     wire::VoteResponse {
         vote: Some(vote(&response.vote)),
         last: response.last_log_id.map(log_id),
@@ -142,7 +144,7 @@ pub fn vote_response(response: &VoteResponse<TypeConfig>) -> wire::VoteResponse 
     }
 }
 
-pub fn from_vote_response(
+pub(crate) fn from_vote_response(
     response: wire::VoteResponse,
 ) -> Result<VoteResponse<TypeConfig>, Status> {
     Ok(VoteResponse::new(
@@ -152,7 +154,9 @@ pub fn from_vote_response(
     ))
 }
 
-pub fn transfer_request(request: &TransferLeaderRequest<TypeConfig>) -> wire::TransferRequest {
+pub(crate) fn transfer_request(
+    request: &TransferLeaderRequest<TypeConfig>,
+) -> wire::TransferRequest {
     let last = request.last_log_id().copied().map(log_id);
     wire::TransferRequest {
         from: Some(vote(request.from_leader())),
@@ -161,7 +165,7 @@ pub fn transfer_request(request: &TransferLeaderRequest<TypeConfig>) -> wire::Tr
     }
 }
 
-pub fn from_transfer_request(
+pub(crate) fn from_transfer_request(
     request: wire::TransferRequest,
 ) -> Result<TransferLeaderRequest<TypeConfig>, Status> {
     Ok(TransferLeaderRequest::new(
@@ -171,7 +175,9 @@ pub fn from_transfer_request(
     ))
 }
 
-pub fn transfer_response(response: TransferLeaderResponse<TypeConfig>) -> wire::TransferResponse {
+pub(crate) fn transfer_response(
+    response: TransferLeaderResponse<TypeConfig>,
+) -> wire::TransferResponse {
     use wire::transfer_response::Refused;
     let refused = response.err().map(|error| match error {
         TransferLeaderError::VoteChanged { actual, .. } => Refused::VoteChanged(vote(&actual)),
@@ -184,7 +190,7 @@ pub fn transfer_response(response: TransferLeaderResponse<TypeConfig>) -> wire::
     wire::TransferResponse { refused }
 }
 
-pub fn from_transfer_response(
+pub(crate) fn from_transfer_response(
     request: &TransferLeaderRequest<TypeConfig>,
     response: wire::TransferResponse,
 ) -> Result<TransferLeaderResponse<TypeConfig>, Status> {

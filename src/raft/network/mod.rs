@@ -27,7 +27,7 @@ use super::types::{NodeId, TypeConfig};
 
 /// Maximum message size in bytes. A batch of entries is at most 4 MiB, but a single entry may be
 /// larger.
-pub const MAX_MESSAGE_BYTES: usize = 64 * 1024 * 1024;
+pub(crate) const MAX_MESSAGE_BYTES: usize = 64 * 1024 * 1024;
 
 /// What a connection is used for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -40,7 +40,7 @@ enum ChannelPurpose {
 
 /// Creates connections to the other nodes. A standalone node has none.
 #[derive(Clone, Default)]
-pub struct Network {
+pub(crate) struct Network {
     channels: Option<Arc<Channels>>,
 }
 
@@ -55,12 +55,12 @@ struct Channels {
 }
 
 impl Network {
-    pub fn none() -> Self {
+    pub(crate) fn none() -> Self {
         Self::default()
     }
 
     /// Snapshots are accompanied by the tables' new records, and by the `retracted` ones again.
-    pub fn new(
+    pub(crate) fn new(
         cluster: Uuid,
         dialer: Dialer,
         tables: Arc<dyn TableReader>,

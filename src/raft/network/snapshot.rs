@@ -57,7 +57,7 @@ impl PartSender {
 type OpenraftSnapshot = openraft::alias::SnapshotOf<TypeConfig, SnapshotFile>;
 
 /// Sends a snapshot and waits until the other node has installed it.
-pub async fn send(
+pub(crate) async fn send(
     client: &mut RaftClient<Channel>,
     tables: Arc<dyn TableReader>,
     retracted: Erased,

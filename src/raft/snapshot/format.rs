@@ -39,7 +39,7 @@ const CHUNK_MAX: usize = UNSPLIT_RECORD_MAX + CHUNK_BYTES + 16;
 
 /// How much a snapshot file holds.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Counts {
+pub(crate) struct Counts {
     chunks: u64,
     pub records: u64,
     /// The length of all records, uncompressed.
@@ -47,7 +47,7 @@ pub struct Counts {
 }
 
 /// Writes a snapshot file.
-pub struct SnapshotWriter<W: Write> {
+pub(crate) struct SnapshotWriter<W: Write> {
     out: Hashing<BufWriter<W>>,
     chunk: Vec<u8>,
     counts: Counts,
@@ -58,7 +58,7 @@ impl<W: Write> SnapshotWriter<W> {
     ///
     /// # Errors
     /// The disk failed.
-    pub fn begin(out: W, meta: &SnapshotMeta) -> io::Result<Self> {
+    pub(crate) fn begin(out: W, meta: &SnapshotMeta) -> io::Result<Self> {
         let mut out = Hashing {
             inner: BufWriter::new(out),
             hasher: Sha256::new(),
@@ -80,7 +80,7 @@ impl<W: Write> SnapshotWriter<W> {
     ///
     /// # Errors
     /// The disk failed, or the record is 4 GiB or larger, which the state's limits rule out.
-    pub fn push(&mut self, collection: u8, record: &[u8]) -> io::Result<()> {
+    pub(crate) fn push(&mut self, collection: u8, record: &[u8]) -> io::Result<()> {
         self.chunk.push(collection);
         self.chunk
             .extend_from_slice(&length(record.len())?.to_be_bytes());
@@ -119,7 +119,7 @@ impl<W: Write> SnapshotWriter<W> {
     ///
     /// # Errors
     /// The disk failed.
-    pub fn finish(mut self) -> io::Result<(W, Counts)> {
+    pub(crate) fn finish(mut self) -> io::Result<(W, Counts)> {
         if !self.chunk.is_empty() {
             self.flush_chunk()?;
         }
@@ -272,7 +272,7 @@ impl<R: Read> Iterator for SnapshotReader<R> {
 ///
 /// # Errors
 /// The disk failed, or the snapshot is corrupt.
-pub fn verify(input: impl Read) -> io::Result<(SnapshotMeta, Counts)> {
+pub(crate) fn verify(input: impl Read) -> io::Result<(SnapshotMeta, Counts)> {
     let mut reader = SnapshotReader::open(input)?;
     for record in &mut reader {
         record?;

@@ -10,7 +10,7 @@
 //!
 //! [`mod@format`] describes the bytes.
 
-pub mod format;
+pub(crate) mod format;
 mod receiver;
 
 use std::fs::{self, File, OpenOptions};
@@ -22,7 +22,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use hearth_store::engine::damaged;
 
 use self::format::{SnapshotReader, SnapshotWriter};
-pub use self::receiver::{ReceivedTables, SnapshotReceiver, table_space};
+pub(crate) use self::receiver::{ReceivedTables, SnapshotReceiver, table_space};
 use super::types::{LogId, SnapshotMeta};
 
 const EXTENSION: &str = "snapshot";

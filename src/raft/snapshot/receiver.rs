@@ -17,7 +17,7 @@ const MAX_UNSYNCED: usize = 8 * 1024 * 1024;
 
 /// An incoming snapshot. Its methods block. If it is dropped before it is finished, its files are
 /// deleted.
-pub struct SnapshotReceiver {
+pub(crate) struct SnapshotReceiver {
     file: File,
     bytes_left: u64,
     /// The table records, in the snapshot file format.
@@ -52,7 +52,7 @@ impl SnapshotReceiver {
     ///
     /// # Errors
     /// The disk failed.
-    pub fn begin(store: &SnapshotStore, length: u64) -> io::Result<Self> {
+    pub(crate) fn begin(store: &SnapshotStore, length: u64) -> io::Result<Self> {
         let (path, file) = store.create_temporary()?;
         let (tables_path, tables) = store.create_temporary()?;
         Ok(Self {
@@ -70,7 +70,7 @@ impl SnapshotReceiver {
     ///
     /// # Errors
     /// The disk failed, or more bytes came than were announced.
-    pub fn add_file_part(&mut self, part: &[u8]) -> io::Result<()> {
+    pub(crate) fn add_file_part(&mut self, part: &[u8]) -> io::Result<()> {
         self.bytes_left = self
             .bytes_left
             .checked_sub(part.len() as u64)
@@ -83,7 +83,7 @@ impl SnapshotReceiver {
     ///
     /// # Errors
     /// The disk failed, or the record belongs to no table or is out of order.
-    pub fn add_record(&mut self, space: u8, key: u64, value: &[u8]) -> io::Result<()> {
+    pub(crate) fn add_record(&mut self, space: u8, key: u64, value: &[u8]) -> io::Result<()> {
         let space = table_space(space)?;
         let last = self.last_record.replace((space, key));
         if last.is_some_and(|last| last >= (space, key)) {
@@ -109,7 +109,7 @@ impl SnapshotReceiver {
     ///
     /// # Errors
     /// The disk failed, bytes are missing, or the snapshot is corrupt or does not match `meta`.
-    pub fn finish(self, meta: &SnapshotMeta) -> io::Result<SnapshotFile> {
+    pub(crate) fn finish(self, meta: &SnapshotMeta) -> io::Result<SnapshotFile> {
         if self.bytes_left > 0 {
             return Err(damaged(format_args!(
                 "{} bytes of a snapshot are missing",
@@ -160,7 +160,7 @@ impl ReceivedTables {
 ///
 /// # Errors
 /// The number does not identify a table.
-pub fn table_space(number: u8) -> io::Result<Keyspace> {
+pub(crate) fn table_space(number: u8) -> io::Result<Keyspace> {
     [
         Keyspace::Audit,
         Keyspace::Archive,

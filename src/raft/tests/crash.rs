@@ -17,7 +17,7 @@ use crate::types::{Entry, LogId, TypeConfig, Vote};
 
 /// Everything that a store holds.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub struct Model {
+pub(crate) struct Model {
     vote: Option<Vote>,
     committed: Option<LogId>,
     purged: Option<LogId>,
@@ -41,7 +41,7 @@ impl Model {
 }
 
 /// Reads everything from a store.
-pub async fn read_all(log: &LogStore, reader: &dyn TableReader) -> Model {
+pub(crate) async fn read_all(log: &LogStore, reader: &dyn TableReader) -> Model {
     let mut log = log.clone();
     let state = log.get_log_state().await.unwrap();
     let audit = reader
@@ -61,7 +61,7 @@ pub async fn read_all(log: &LogStore, reader: &dyn TableReader) -> Model {
 }
 
 /// A store under random operations, with the model after each step.
-pub struct Run {
+pub(crate) struct Run {
     stack: Stack,
     tables: Tables,
     model: Model,
@@ -71,7 +71,7 @@ pub struct Run {
 }
 
 impl Run {
-    pub async fn new(engine: impl LogEngine, snapshots: &std::path::Path) -> Self {
+    pub(crate) async fn new(engine: impl LogEngine, snapshots: &std::path::Path) -> Self {
         let stack = stack(
             engine,
             snapshots,
@@ -94,7 +94,7 @@ impl Run {
     }
 
     /// Performs one random step. `false` once the store has failed.
-    pub async fn step(&mut self, rng: &mut SeededRng) -> bool {
+    pub(crate) async fn step(&mut self, rng: &mut SeededRng) -> bool {
         let number = self.states.len();
         let ok = match rng.below(10) {
             0 => self.vote().await,
@@ -117,11 +117,11 @@ impl Run {
         *durable = (*durable).max(number);
     }
 
-    pub fn durable(&self) -> usize {
+    pub(crate) fn durable(&self) -> usize {
         *self.durable.lock().unwrap()
     }
 
-    pub async fn barrier(&self) -> bool {
+    pub(crate) async fn barrier(&self) -> bool {
         let number = self.states.len() - 1;
         let ok = self.stack.writer.barrier().await.is_ok();
         if ok {
@@ -131,7 +131,7 @@ impl Run {
     }
 
     /// Waits until the writer's queue is empty, without a sync.
-    pub async fn idle(&self) {
+    pub(crate) async fn idle(&self) {
         let (sender, receiver) = tokio::sync::oneshot::channel();
         let done = Box::new(move |_| sender.send(()).unwrap());
         self.stack
@@ -148,11 +148,11 @@ impl Run {
     }
 
     /// Reads the running store.
-    pub async fn read(&self) -> Model {
+    pub(crate) async fn read(&self) -> Model {
         read_all(&self.stack.log, &self.tables).await
     }
 
-    pub async fn stop(self) {
+    pub(crate) async fn stop(self) {
         let _ = self.stack.writer.stop().await;
     }
 

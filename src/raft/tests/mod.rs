@@ -41,14 +41,14 @@ use super::types::{Entry, LeaderId, LogId, Payload, Vote};
 /// Holds the newest value of each key with its log index. The first byte of a payload is the key,
 /// the rest the value.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Values {
+pub(crate) struct Values {
     index: u64,
     applied: u64,
     map: BTreeMap<u8, (u64, Vec<u8>)>,
 }
 
 #[derive(Default)]
-pub struct TestReplica {
+pub(crate) struct TestReplica {
     values: Mutex<Values>,
     published: Mutex<Values>,
     publishes: Mutex<Vec<u64>>,
@@ -174,7 +174,7 @@ impl Replica for TestReplica {
 }
 
 /// Everything below openraft.
-pub struct Stack {
+pub(crate) struct Stack {
     writer: Writer,
     reader: Arc<dyn TableReader>,
     log: LogStore,

@@ -16,12 +16,12 @@ use super::{INVALID, TestReplica};
 use crate::start::open_with;
 use crate::{Payload, RaftNode, StartMode};
 
-pub const SLED: Engine = Engine::Sled {
+pub(crate) const SLED: Engine = Engine::Sled {
     cache_bytes: 8 << 20,
 };
 
 /// The node takes no snapshots.
-pub fn no_snapshots() -> Store {
+pub(crate) fn no_snapshots() -> Store {
     Store {
         snapshot_log_bytes: u64::MAX,
         snapshot_log_entries: u64::MAX,
@@ -31,19 +31,19 @@ pub fn no_snapshots() -> Store {
 }
 
 /// The node takes a snapshot every 40 entries.
-pub fn frequent_snapshots() -> Store {
+pub(crate) fn frequent_snapshots() -> Store {
     Store {
         snapshot_log_entries: 40,
         ..no_snapshots()
     }
 }
 
-pub struct TestNode {
+pub(crate) struct TestNode {
     pub node: RaftNode<TestReplica>,
     pub replica: Arc<TestReplica>,
 }
 
-pub async fn start(dir: &Path, engine: Engine, config: &Store) -> TestNode {
+pub(crate) async fn start(dir: &Path, engine: Engine, config: &Store) -> TestNode {
     let replica = Arc::new(TestReplica::default());
     let node = open_with(
         dir,
@@ -59,7 +59,7 @@ pub async fn start(dir: &Path, engine: Engine, config: &Store) -> TestNode {
 
 impl TestNode {
     /// Proposes a write and returns the index it was applied at.
-    pub async fn write(&self, key: u8, value: &[u8]) -> Result<u64, String> {
+    pub(crate) async fn write(&self, key: u8, value: &[u8]) -> Result<u64, String> {
         let payload = [&[key], value].concat();
         let written = self
             .node
@@ -89,7 +89,7 @@ impl TestNode {
             .map(|id| id.index)
     }
 
-    pub async fn wait_for_snapshot_after(&self, index: u64) -> u64 {
+    pub(crate) async fn wait_for_snapshot_after(&self, index: u64) -> u64 {
         let wait = self.node.raft().wait(Some(Duration::from_secs(20)));
         let metrics = wait
             .metrics(

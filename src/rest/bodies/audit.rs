@@ -5,7 +5,7 @@ use serde::Serialize;
 
 /// The result of verifying the hash chain of the audit log.
 #[derive(Serialize, JsonSchema)]
-pub struct AuditVerification {
+pub(crate) struct AuditVerification {
     /// Whether the chain is unbroken.
     pub intact: bool,
     /// The number of verified entries, if the chain is intact.

@@ -6,7 +6,7 @@ use serde::Serialize;
 
 /// Consecutive events of the change feed.
 #[derive(Serialize, JsonSchema)]
-pub struct ChangeBatch {
+pub(crate) struct ChangeBatch {
     /// The events, oldest first.
     pub events: Vec<ChangeEvent>,
     /// The position to pass as `after` in the next request.
@@ -15,7 +15,7 @@ pub struct ChangeBatch {
 
 /// The error for a position whose changes are no longer kept.
 #[derive(Serialize, JsonSchema)]
-pub struct ChangesLostError {
+pub(crate) struct ChangesLostError {
     /// `GoneException`
     pub exception: &'static str,
     /// What went wrong.
@@ -26,7 +26,7 @@ pub struct ChangesLostError {
 
 impl ChangesLostError {
     /// `requested` is the position that the client asked for.
-    pub fn new(expired: &PositionExpired, requested: &str) -> Self {
+    pub(crate) fn new(expired: &PositionExpired, requested: &str) -> Self {
         Self {
             exception: "GoneException",
             message: "These changes are no longer kept",
@@ -37,7 +37,7 @@ impl ChangesLostError {
 
 /// The data of the server-sent events `position` and `heartbeat`.
 #[derive(Serialize, JsonSchema)]
-pub struct StreamPosition {
+pub(crate) struct StreamPosition {
     /// The current position in the feed.
     pub position: String,
 }
@@ -45,7 +45,7 @@ pub struct StreamPosition {
 /// The data of a server-sent event.
 #[derive(Serialize, JsonSchema)]
 #[serde(untagged)]
-pub enum StreamData {
+pub(crate) enum StreamData {
     Change(ChangeEvent),
     Lost(ChangesLostEvent),
     Position(StreamPosition),

@@ -6,7 +6,7 @@ use serde::Serialize;
 /// The cluster, as the responding node sees it.
 #[derive(Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
-pub struct ClusterStatus {
+pub(crate) struct ClusterStatus {
     /// The UUID of the cluster.
     pub cluster_id: String,
     /// The id of the responding node.
@@ -40,7 +40,7 @@ pub struct ClusterStatus {
 #[derive(Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 #[schemars(inline)]
-pub struct FormatUpgrade {
+pub(crate) struct FormatUpgrade {
     /// The next storage format.
     pub format: u32,
     /// The members that are not ready for it.
@@ -49,7 +49,7 @@ pub struct FormatUpgrade {
 
 /// A member that delays the upgrade of the storage format.
 #[derive(Serialize, JsonSchema)]
-pub struct UpgradeBlocker {
+pub(crate) struct UpgradeBlocker {
     /// The id of the member.
     pub id: u64,
     /// Why it is not ready.
@@ -58,12 +58,12 @@ pub struct UpgradeBlocker {
 
 /// The members in order of seniority. Members that are down come last.
 #[derive(Serialize, JsonSchema)]
-pub struct ClusterMembers(pub Vec<ClusterMember>);
+pub(crate) struct ClusterMembers(pub Vec<ClusterMember>);
 
 /// A node of the cluster. The fields that it reports itself are null while it is unreachable.
 #[derive(Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
-pub struct ClusterMember {
+pub(crate) struct ClusterMember {
     /// The id of the node. Ids are never reused.
     pub id: u64,
     /// The `nodeID` in Openfire's API.
@@ -106,7 +106,7 @@ pub struct ClusterMember {
 
 #[derive(Serialize, JsonSchema)]
 #[schemars(inline)]
-pub struct StateChecksum {
+pub(crate) struct StateChecksum {
     /// The log index of the state.
     pub index: u64,
     /// The checksum in hexadecimal.
@@ -115,7 +115,7 @@ pub struct StateChecksum {
 
 /// The result of the health checks.
 #[derive(Serialize, JsonSchema)]
-pub struct ClusterHealth {
+pub(crate) struct ClusterHealth {
     /// The highest severity among the findings.
     #[schemars(extend("enum" = ["ok", "warning", "degraded", "critical"]))]
     pub status: &'static str,
@@ -129,7 +129,7 @@ pub struct ClusterHealth {
 
 /// A problem that a health check has found.
 #[derive(Serialize, JsonSchema)]
-pub struct HealthFinding {
+pub(crate) struct HealthFinding {
     /// The name of the check.
     pub check: String,
     /// How serious the problem is.
@@ -144,7 +144,7 @@ pub struct HealthFinding {
 /// A background task of a node. Dates are in milliseconds since 1970.
 #[derive(Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
-pub struct Worker {
+pub(crate) struct Worker {
     /// The id of the node.
     pub node: u64,
     /// The name of the task.
@@ -163,7 +163,7 @@ pub struct Worker {
 
 /// The result of a leadership transfer.
 #[derive(Serialize, JsonSchema)]
-pub struct LeadershipTransfer {
+pub(crate) struct LeadershipTransfer {
     /// The id of the new leader.
     pub leader: u64,
 }

@@ -7,14 +7,14 @@ use super::DateTime;
 
 /// The devices of a user.
 #[derive(Serialize, JsonSchema)]
-pub struct Devices {
+pub(crate) struct Devices {
     pub devices: Vec<Device>,
 }
 
 /// A client installation that identified itself when it logged in.
 #[derive(Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
-pub struct Device {
+pub(crate) struct Device {
     /// The UUID of the device.
     pub id: String,
     /// The name of the software, as the client reported it.

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 /// The credentials of a directory user whose login is tested.
 #[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-pub struct DirectoryLogin {
+pub(crate) struct DirectoryLogin {
     pub username: String,
     #[schemars(with = "String", extend("format" = "password"))]
     pub password: Secret,
@@ -16,7 +16,7 @@ pub struct DirectoryLogin {
 
 /// The result of testing the directory settings.
 #[derive(Serialize, JsonSchema)]
-pub struct DirectoryCheck {
+pub(crate) struct DirectoryCheck {
     /// Whether every step succeeded.
     pub good: bool,
     #[serde(flatten)]

@@ -11,7 +11,7 @@ use serde::Serialize;
 
 /// What a CSV import changed, and how the file was read.
 #[derive(Serialize, JsonSchema)]
-pub struct CsvImportResult {
+pub(crate) struct CsvImportResult {
     #[serde(flatten)]
     pub taken: CsvImportSummary,
     #[serde(flatten)]
@@ -20,7 +20,7 @@ pub struct CsvImportResult {
 
 // How a CSV file was read.
 #[derive(Serialize, JsonSchema)]
-pub struct CsvParsing {
+pub(crate) struct CsvParsing {
     /// The columns that were used.
     pub columns: Vec<String>,
     /// The columns that were ignored.
@@ -50,7 +50,7 @@ impl From<&CsvUserList> for CsvParsing {
 
 /// The schema of a [`Line`]. Its parts are inlined, because names such as `Group` and `Property`
 /// already belong to other schemas.
-pub struct ImportLine;
+pub(crate) struct ImportLine;
 
 impl JsonSchema for ImportLine {
     fn schema_name() -> Cow<'static, str> {

@@ -12,7 +12,7 @@ use super::import::CsvParsing;
 #[derive(Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 #[schemars(rename = "JobLine")]
-pub struct JobLineFields {
+pub(crate) struct JobLineFields {
     /// `POST`, `PUT` or `DELETE`.
     pub method: String,
     /// The path with its query: absolute, or relative to `/plugins/restapi/v1`.
@@ -36,13 +36,13 @@ fn any_body(_: &mut SchemaGenerator) -> Schema {
 
 /// The jobs that the caller may see.
 #[derive(Serialize, JsonSchema)]
-pub struct Jobs {
+pub(crate) struct Jobs {
     pub jobs: Vec<Job>,
 }
 
 /// A job and its progress.
 #[derive(Serialize, JsonSchema)]
-pub struct Job {
+pub(crate) struct Job {
     /// The id of the job.
     pub id: String,
     pub state: JobState,
@@ -62,7 +62,7 @@ pub struct Job {
 
 /// A job whose upload is complete. For a CSV file it also reports how the file was read.
 #[derive(Serialize, JsonSchema)]
-pub struct SubmittedJob {
+pub(crate) struct SubmittedJob {
     #[serde(flatten)]
     pub job: Job,
     /// The lines that would fail. Only the response to a dry run has this field.
@@ -73,7 +73,7 @@ pub struct SubmittedJob {
 }
 
 #[derive(Serialize, JsonSchema)]
-pub struct CsvJobReport {
+pub(crate) struct CsvJobReport {
     #[serde(flatten)]
     pub parsing: CsvParsing,
     #[serde(flatten)]
@@ -83,7 +83,7 @@ pub struct CsvJobReport {
 /// The state of a job. It is `arriving` until its upload is complete.
 #[derive(Serialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
-pub enum JobState {
+pub(crate) enum JobState {
     Arriving,
     Running,
     Done,
@@ -92,13 +92,13 @@ pub enum JobState {
 
 /// The failed lines of a job.
 #[derive(Serialize, JsonSchema)]
-pub struct JobFailures {
+pub(crate) struct JobFailures {
     pub failures: Vec<JobFailure>,
 }
 
 /// A failed line, with the error of its endpoint.
 #[derive(Serialize, JsonSchema)]
-pub struct JobFailure {
+pub(crate) struct JobFailure {
     /// The number of the line, from 1.
     pub line: u64,
     /// The HTTP status.

@@ -11,7 +11,7 @@ use super::permissions::Grant;
 #[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 #[schemars(extend("required" = ["scopes", "expires"]))]
-pub struct ApiKeyRequest {
+pub(crate) struct ApiKeyRequest {
     /// The name of the key. It is required for a new key, and cannot be changed.
     pub name: Option<String>,
     /// What the key may do, such as `users:read`.
@@ -29,7 +29,7 @@ pub struct ApiKeyRequest {
 #[derive(Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 #[schemars(inline)]
-pub struct RateLimit {
+pub(crate) struct RateLimit {
     /// The number of requests in each window.
     pub requests: u32,
     /// The length of the window.
@@ -39,21 +39,21 @@ pub struct RateLimit {
 /// How the secret of an API key or a webhook is replaced.
 #[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-pub struct SecretRotation {
+pub(crate) struct SecretRotation {
     /// For how many seconds the old secret stays in use, at most 30 days.
     pub overlap: u64,
 }
 
 /// All API keys.
 #[derive(Serialize, JsonSchema)]
-pub struct ApiKeys {
+pub(crate) struct ApiKeys {
     pub keys: Vec<ApiKey>,
 }
 
 /// An API key, without its secret.
 #[derive(Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
-pub struct ApiKey {
+pub(crate) struct ApiKey {
     /// The name of the key.
     pub name: String,
     #[serde(flatten)]
@@ -74,7 +74,7 @@ pub struct ApiKey {
 
 /// The secret of an API key. It is shown only once.
 #[derive(Serialize, JsonSchema)]
-pub struct ApiKeySecret {
+pub(crate) struct ApiKeySecret {
     /// The name of the key.
     pub name: String,
     /// The token for `Authorization: Bearer`.

@@ -10,7 +10,7 @@ use super::keys::{ApiKey, ApiKeys};
 use super::permissions::{PermissionsList, UserPermissions};
 use super::webhooks::{Webhook, Webhooks};
 
-pub trait JsonList {
+pub(crate) trait JsonList {
     type Row: Serialize + JsonSchema + 'static;
     /// The name of the array, unless the body is a bare array.
     const KEY: Option<&'static str>;

@@ -4,21 +4,21 @@
 //! comments appear in the document, so renaming a type renames it in generated clients. Bodies that
 //! also have an XML form are in [`entities`](super::entities).
 
-pub mod audit;
-pub mod changes;
-pub mod cluster;
-pub mod devices;
-pub mod directory;
-pub mod import;
-pub mod jobs;
-pub mod keys;
+pub(crate) mod audit;
+pub(crate) mod changes;
+pub(crate) mod cluster;
+pub(crate) mod devices;
+pub(crate) mod directory;
+pub(crate) mod import;
+pub(crate) mod jobs;
+pub(crate) mod keys;
 mod lists;
-pub mod permissions;
-pub mod privacy;
-pub mod webhooks;
+pub(crate) mod permissions;
+pub(crate) mod privacy;
+pub(crate) mod webhooks;
 
-pub use hearth_service::DateTime;
-pub use lists::JsonList;
+pub(crate) use hearth_service::DateTime;
+pub(crate) use lists::JsonList;
 use schemars::{JsonSchema, Schema, SchemaGenerator};
 
 /// The type of a JSON body, as the routing table names it.
@@ -31,7 +31,7 @@ impl JsonType {
     }
 
     /// Adds the type to the generator's definitions, and returns a reference to it.
-    pub fn register(self, generator: &mut SchemaGenerator) -> Schema {
+    pub(crate) fn register(self, generator: &mut SchemaGenerator) -> Schema {
         (self.0)(generator)
     }
 }

@@ -11,7 +11,7 @@ use super::DateTime;
 #[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 #[schemars(rename = "RightsRequest")]
-pub struct PermissionsRequest {
+pub(crate) struct PermissionsRequest {
     /// Whether the user becomes an administrator. It cannot be combined with `scopes`.
     #[serde(default)]
     pub administrator: bool,
@@ -31,14 +31,14 @@ pub struct PermissionsRequest {
 /// All administrators and delegated administrators.
 #[derive(Serialize, JsonSchema)]
 #[schemars(rename = "RightsList")]
-pub struct PermissionsList {
+pub(crate) struct PermissionsList {
     pub rights: Vec<UserPermissions>,
 }
 
 /// An administrator or a delegated administrator.
 #[derive(Serialize, JsonSchema)]
 #[schemars(rename = "UserRights")]
-pub struct UserPermissions {
+pub(crate) struct UserPermissions {
     /// The username, or the JID of an administrator of another domain.
     pub username: String,
     /// Whether the user may do everything. Administrators have no scopes.
@@ -49,7 +49,7 @@ pub struct UserPermissions {
 
 // The fields that API keys and delegated administrators share.
 #[derive(Serialize, JsonSchema)]
-pub struct Grant {
+pub(crate) struct Grant {
     /// What is permitted, such as `users:read`.
     pub scopes: Vec<String>,
     /// When the permission expires; null if it never does.

@@ -6,7 +6,7 @@ use serde::Serialize;
 /// How much personal data a user has, or how much was erased.
 #[derive(Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
-pub struct PersonalDataCounts {
+pub(crate) struct PersonalDataCounts {
     /// Roster items.
     pub contacts: u64,
     /// Group memberships.

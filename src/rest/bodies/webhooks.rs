@@ -8,7 +8,7 @@ use super::DateTime;
 /// The settings of a webhook.
 #[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-pub struct WebhookRequest {
+pub(crate) struct WebhookRequest {
     /// Where events are posted.
     pub url: String,
     /// The kinds of items to report, such as `users`; all that the caller may read if it is empty.
@@ -24,14 +24,14 @@ pub struct WebhookRequest {
 
 /// The webhooks that the caller may see.
 #[derive(Serialize, JsonSchema)]
-pub struct Webhooks {
+pub(crate) struct Webhooks {
     pub webhooks: Vec<Webhook>,
 }
 
 /// A webhook and the progress of its deliveries.
 #[derive(Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
-pub struct Webhook {
+pub(crate) struct Webhook {
     /// The id of the webhook.
     pub id: u64,
     /// Where events are posted.
@@ -59,7 +59,7 @@ pub struct Webhook {
 /// backup was restored, and `resting` while its owner lacks the permissions.
 #[derive(Serialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
-pub enum WebhookState {
+pub(crate) enum WebhookState {
     Active,
     Off,
     Restored,
@@ -68,7 +68,7 @@ pub enum WebhookState {
 
 /// The signing secret of a webhook. It is shown only once.
 #[derive(Serialize, JsonSchema)]
-pub struct WebhookSecret {
+pub(crate) struct WebhookSecret {
     /// The id of the webhook.
     pub id: u64,
     /// The secret in the form of Standard Webhooks: `whsec_…`.

@@ -30,7 +30,7 @@ const fn affiliation(list: AffiliationList) -> Affiliation {
 }
 
 /// `GET /chatrooms/{roomName}/{affiliation}`
-pub async fn list(call: Call) -> Result<Response> {
+pub(crate) async fn list(call: Call) -> Result<Response> {
     let list = list_of(&call)?;
     let state = call.state().await?;
     let (_, room) = room(&call, &state)?;
@@ -49,12 +49,12 @@ pub(crate) fn list_response(list: AffiliationList, jids: Vec<String>, format: Fo
 }
 
 /// `PUT /chatrooms/{roomName}/{affiliation}`
-pub async fn replace(call: Call) -> Result<Response> {
+pub(crate) async fn replace(call: Call) -> Result<Response> {
     grant_all(call, true).await
 }
 
 /// `POST /chatrooms/{roomName}/{affiliation}`
-pub async fn add(call: Call) -> Result<Response> {
+pub(crate) async fn add(call: Call) -> Result<Response> {
     grant_all(call, false).await
 }
 
@@ -73,13 +73,13 @@ async fn grant_all(call: Call, replace: bool) -> Result<Response> {
 }
 
 /// `POST /chatrooms/{roomName}/{affiliation}/{jid}`
-pub async fn add_one(call: Call) -> Result<Response> {
+pub(crate) async fn add_one(call: Call) -> Result<Response> {
     let name = AffiliateName::Any(call.param(2));
     grant(&call, list_of(&call)?, false, &[name]).await
 }
 
 /// `POST /chatrooms/{roomName}/{affiliation}/group/{groupname}`
-pub async fn add_group(call: Call) -> Result<Response> {
+pub(crate) async fn add_group(call: Call) -> Result<Response> {
     let name = AffiliateName::Group(call.param(2));
     grant(&call, list_of(&call)?, false, &[name]).await
 }
@@ -117,12 +117,12 @@ async fn grant(
 }
 
 /// `DELETE /chatrooms/{roomName}/{affiliation}/{jid}`
-pub async fn remove_one(call: Call) -> Result<Response> {
+pub(crate) async fn remove_one(call: Call) -> Result<Response> {
     revoke(&call, AffiliateName::Any(call.param(2))).await
 }
 
 /// `DELETE /chatrooms/{roomName}/{affiliation}/group/{groupname}`
-pub async fn remove_group(call: Call) -> Result<Response> {
+pub(crate) async fn remove_group(call: Call) -> Result<Response> {
     revoke(&call, AffiliateName::Group(call.param(2))).await
 }
 

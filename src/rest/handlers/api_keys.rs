@@ -20,7 +20,7 @@ use crate::request::error::{ApiError, Result, map};
 use crate::request::{Call, DONE, Response};
 
 /// `GET /hearth/v1/keys`
-pub async fn list(call: Call) -> Result<Response> {
+pub(crate) async fn list(call: Call) -> Result<Response> {
     let state = call.state().await?;
     let keys = state
         .keys
@@ -31,7 +31,7 @@ pub async fn list(call: Call) -> Result<Response> {
 }
 
 /// `GET /hearth/v1/keys/{name}`
-pub async fn get(call: Call) -> Result<Response> {
+pub(crate) async fn get(call: Call) -> Result<Response> {
     let state = call.state().await?;
     let name = call.param(0);
     let key = state.keys.get(name).ok_or_else(|| key_not_found(name))?;
@@ -39,7 +39,7 @@ pub async fn get(call: Call) -> Result<Response> {
 }
 
 /// `GET /hearth/v1/keys/self`
-pub async fn get_self(call: Call) -> Result<Response> {
+pub(crate) async fn get_self(call: Call) -> Result<Response> {
     let (name, key) = call
         .caller
         .api_key
@@ -49,7 +49,7 @@ pub async fn get_self(call: Call) -> Result<Response> {
 }
 
 /// `POST /hearth/v1/keys`
-pub async fn create(call: Call) -> Result<Response> {
+pub(crate) async fn create(call: Call) -> Result<Response> {
     let body: ApiKeyRequest = call.read_json()?;
     let name = body.name.clone().unwrap_or_default();
     let permissions = requested_permissions(body, &name)?;
@@ -65,7 +65,7 @@ pub async fn create(call: Call) -> Result<Response> {
 }
 
 /// `PUT /hearth/v1/keys/{name}`
-pub async fn update(call: Call) -> Result<Response> {
+pub(crate) async fn update(call: Call) -> Result<Response> {
     let (body, name): (ApiKeyRequest, _) = (call.read_json()?, call.param(0));
     if body.name.as_deref().is_some_and(|other| other != name) {
         return Err(ApiError::illegal("A key keeps its name", name));
@@ -89,7 +89,7 @@ pub async fn update(call: Call) -> Result<Response> {
 }
 
 /// `DELETE /hearth/v1/keys/{name}`
-pub async fn delete(call: Call) -> Result<Response> {
+pub(crate) async fn delete(call: Call) -> Result<Response> {
     let deleted = call
         .service
         .api_keys
@@ -100,7 +100,7 @@ pub async fn delete(call: Call) -> Result<Response> {
 }
 
 /// `POST /hearth/v1/keys/{name}/rotate`
-pub async fn rotate(call: Call) -> Result<Response> {
+pub(crate) async fn rotate(call: Call) -> Result<Response> {
     let (SecretRotation { overlap }, name) = (call.read_json()?, call.param(0));
     let overlap = Duration::from_secs(overlap);
     let rotated = call

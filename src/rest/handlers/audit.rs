@@ -16,7 +16,7 @@ use crate::request::{Call, Response, listing};
 const DEFAULT_LIMIT: i32 = 100;
 
 /// `GET /logs/security`
-pub async fn list(call: Call) -> Result<Response> {
+pub(crate) async fn list(call: Call) -> Result<Response> {
     let max_entries = call.service.config().limits.audit_entries;
     let mut query = query(&call.query, max_entries)?;
     let mut before = None;
@@ -40,7 +40,7 @@ pub async fn list(call: Call) -> Result<Response> {
 }
 
 /// `GET /hearth/v1/audit/verification`
-pub async fn verification(call: Call) -> Result<Response> {
+pub(crate) async fn verification(call: Call) -> Result<Response> {
     call.state().await?; // read barrier: this node has applied all entries
     let verified = call.service.audit.verify_audit().await?;
     let checked = AuditVerification {

@@ -5,7 +5,7 @@ use crate::request::error::Result;
 use crate::request::{Call, DONE, Response};
 
 /// `GET /hearth/v1/backup`
-pub async fn read(call: Call) -> Result<Response> {
+pub(crate) async fn read(call: Call) -> Result<Response> {
     let backup = call
         .service
         .backup
@@ -15,13 +15,13 @@ pub async fn read(call: Call) -> Result<Response> {
 }
 
 /// `GET /hearth/v1/export`
-pub async fn export(call: Call) -> Result<Response> {
+pub(crate) async fn export(call: Call) -> Result<Response> {
     let exported = call.service.export.export_all(&call.caller).await?;
     Ok(Response::Download(exported))
 }
 
 /// `POST /hearth/v1/backup`
-pub async fn record(call: Call) -> Result<Response> {
+pub(crate) async fn record(call: Call) -> Result<Response> {
     call.service.backup.record_backup(&call.caller).await?;
     Ok(DONE)
 }

@@ -16,7 +16,7 @@ use crate::request::error::{ApiError, Result};
 use crate::request::{Call, Response};
 
 /// `GET /hearth/v1/cluster`
-pub async fn overview(call: Call) -> Result<Response> {
+pub(crate) async fn overview(call: Call) -> Result<Response> {
     let overview = load_overview(&call).await;
     let verdict = call.service.cluster.verdict(&overview);
     Ok(Response::json(
@@ -26,13 +26,13 @@ pub async fn overview(call: Call) -> Result<Response> {
 }
 
 /// `GET /hearth/v1/cluster/nodes`
-pub async fn nodes(call: Call) -> Result<Response> {
+pub(crate) async fn nodes(call: Call) -> Result<Response> {
     let overview = load_overview(&call).await;
     Ok(Response::json_list(members(&overview)))
 }
 
 /// `POST /hearth/v1/cluster/transfer`
-pub async fn transfer(call: Call) -> Result<Response> {
+pub(crate) async fn transfer(call: Call) -> Result<Response> {
     let to = node_parameter(&call, "to")?;
     let leader = call
         .service
@@ -46,7 +46,7 @@ pub async fn transfer(call: Call) -> Result<Response> {
 }
 
 /// `POST /hearth/v1/cluster/drain`
-pub async fn drain(call: Call) -> Result<Response> {
+pub(crate) async fn drain(call: Call) -> Result<Response> {
     let node = node_parameter(&call, "node")?;
     call.service
         .cluster
@@ -56,7 +56,7 @@ pub async fn drain(call: Call) -> Result<Response> {
 }
 
 /// `DELETE /hearth/v1/cluster/drain`
-pub async fn undrain(call: Call) -> Result<Response> {
+pub(crate) async fn undrain(call: Call) -> Result<Response> {
     let node = node_parameter(&call, "node")?;
     let undrained = call.service.cluster.drain_node(&call.caller, node, false);
     undrained.await?;
@@ -64,7 +64,7 @@ pub async fn undrain(call: Call) -> Result<Response> {
 }
 
 /// `DELETE /hearth/v1/cluster/nodes/{id}`
-pub async fn remove(call: Call) -> Result<Response> {
+pub(crate) async fn remove(call: Call) -> Result<Response> {
     let id = parse_node_id(&call, call.param(0))?;
     let force = call.query.flag("force");
     call.service

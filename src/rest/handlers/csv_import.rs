@@ -10,7 +10,7 @@ use crate::request::path::Query;
 use crate::request::{Call, Response};
 
 /// `POST /hearth/v1/users`
-pub async fn import(call: Call) -> Result<Response> {
+pub(crate) async fn import(call: Call) -> Result<Response> {
     let (list, rules) = (read_csv(&call)?, rules(&call.query)?);
     let parsing = CsvParsing::from(&list);
     let on_progress = || call.deadline.extend();
@@ -29,7 +29,7 @@ pub async fn import(call: Call) -> Result<Response> {
 ///
 /// # Errors
 /// 400 if it is not a valid user list.
-pub fn read_csv(call: &Call) -> Result<CsvUserList> {
+pub(crate) fn read_csv(call: &Call) -> Result<CsvUserList> {
     let encoding = call.query.get("encoding").filter(|label| !label.is_empty());
     let known = |label: &str| {
         encoding_for_label(label).map_err(|message| ApiError::illegal(message, label))
@@ -45,7 +45,7 @@ pub fn read_csv(call: &Call) -> Result<CsvUserList> {
 ///
 /// # Errors
 /// 400 if a query parameter is invalid.
-pub fn rules(query: &Query) -> Result<CsvImportOptions> {
+pub(crate) fn rules(query: &Query) -> Result<CsvImportOptions> {
     let absent = match query.get("absent") {
         None | Some("stay") => AbsentUserPolicy::Stay,
         Some("lock") => AbsentUserPolicy::Lock,

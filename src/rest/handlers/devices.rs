@@ -12,7 +12,7 @@ use crate::request::error::{ApiError, Result, map};
 use crate::request::{Call, DONE, Response};
 
 /// `GET /hearth/v1/users/{username}/devices`
-pub async fn list(call: Call) -> Result<Response> {
+pub(crate) async fn list(call: Call) -> Result<Response> {
     let (state, name) = (call.state().await?, local_user(&call, unknown_user)?);
     if !state.users.contains(&name) {
         return Err(unknown_user(call.param(0)));
@@ -23,12 +23,12 @@ pub async fn list(call: Call) -> Result<Response> {
 }
 
 /// `DELETE /hearth/v1/users/{username}/devices`
-pub async fn revoke_all(call: Call) -> Result<Response> {
+pub(crate) async fn revoke_all(call: Call) -> Result<Response> {
     revoke(&call, None).await
 }
 
 /// `DELETE /hearth/v1/users/{username}/devices/{id}`
-pub async fn revoke_one(call: Call) -> Result<Response> {
+pub(crate) async fn revoke_one(call: Call) -> Result<Response> {
     let raw_id = call.param(1);
     let id = Uuid::try_parse(raw_id);
     let id = id.map_err(|_| ApiError::illegal("This is not the id of a device", raw_id))?;

@@ -14,7 +14,7 @@ use crate::request::{Call, Response};
 const DEADLINE_EXTENSION_INTERVAL: Duration = Duration::from_secs(5);
 
 /// `POST /hearth/v1/directory/check`
-pub async fn check(call: Call) -> Result<Response> {
+pub(crate) async fn check(call: Call) -> Result<Response> {
     let login: Option<DirectoryLogin> = match call.body.is_empty() {
         true => None,
         false => call.read_json()?,
@@ -33,7 +33,7 @@ pub async fn check(call: Call) -> Result<Response> {
 }
 
 /// `POST /hearth/v1/directory/renewal`
-pub async fn sync(call: Call) -> Result<Response> {
+pub(crate) async fn sync(call: Call) -> Result<Response> {
     let is_confirmed = call.query.flag("confirm");
     let running = call
         .service

@@ -13,7 +13,7 @@ use crate::request::error::{ApiError, Result, map};
 use crate::request::{Call, DONE, Response, listing};
 
 /// `GET /hearth/v1/files`
-pub async fn list(call: Call) -> Result<Response> {
+pub(crate) async fn list(call: Call) -> Result<Response> {
     let state = call.state().await?;
     let (user, search) = (call.query.get("username"), call.query.get("search"));
     let by_size = call.query.flag("largest");
@@ -31,7 +31,7 @@ pub async fn list(call: Call) -> Result<Response> {
 }
 
 /// `DELETE /hearth/v1/files/{file}`
-pub async fn remove(call: Call) -> Result<Response> {
+pub(crate) async fn remove(call: Call) -> Result<Response> {
     let id = call.param(0);
     let absent = || ApiError::not_found("FileNotFoundException", "There is no such file", id);
     let number = id.parse().map_err(|_| absent())?;

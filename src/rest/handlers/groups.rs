@@ -20,7 +20,7 @@ const REMOVE: &str = "Could not remove user from groups";
 const UNNAMED_RESOURCE: &str = "groups";
 
 /// `GET /groups`
-pub async fn list(call: Call) -> Result<Response> {
+pub(crate) async fn list(call: Call) -> Result<Response> {
     let state = call.state().await?;
     Ok(listing::records::<Groups, _>(
         call.accept,
@@ -33,7 +33,7 @@ pub async fn list(call: Call) -> Result<Response> {
 }
 
 /// `GET /groups/{groupName}`
-pub async fn get(call: Call) -> Result<Response> {
+pub(crate) async fn get(call: Call) -> Result<Response> {
     let state = call.state().await?;
     let name = call.param(0);
     let group = state.groups.get(name).ok_or_else(|| unknown_group(name))?;
@@ -41,7 +41,7 @@ pub async fn get(call: Call) -> Result<Response> {
 }
 
 /// `POST /groups`
-pub async fn create(call: Call) -> Result<Response> {
+pub(crate) async fn create(call: Call) -> Result<Response> {
     create_one(&call, call.read()?, None).await
 }
 
@@ -76,7 +76,7 @@ pub(crate) async fn create_one(
 }
 
 /// `PUT /groups/{groupName}`
-pub async fn update(call: Call) -> Result<Response> {
+pub(crate) async fn update(call: Call) -> Result<Response> {
     update_one(&call, call.read()?, None).await
 }
 
@@ -114,7 +114,7 @@ pub(crate) async fn update_one(
 }
 
 /// `DELETE /groups/{groupName}`
-pub async fn delete(call: Call) -> Result<Response> {
+pub(crate) async fn delete(call: Call) -> Result<Response> {
     call.service
         .groups
         .delete_group(&call.caller, call.param(0).into())
@@ -124,7 +124,7 @@ pub async fn delete(call: Call) -> Result<Response> {
 }
 
 /// `GET /users/{username}/groups`
-pub async fn of_user(call: Call) -> Result<Response> {
+pub(crate) async fn of_user(call: Call) -> Result<Response> {
     let raw_username = call.param(0);
     let name = match &call.user {
         PathUser::Local(name) => name,
@@ -152,7 +152,7 @@ pub async fn of_user(call: Call) -> Result<Response> {
 }
 
 /// `POST /users/{username}/groups`
-pub async fn join_many(call: Call) -> Result<Response> {
+pub(crate) async fn join_many(call: Call) -> Result<Response> {
     let Some(groups) = call.read::<UserGroups>()? else {
         return Ok(CREATED);
     };
@@ -163,7 +163,7 @@ pub async fn join_many(call: Call) -> Result<Response> {
 }
 
 /// `POST /users/{username}/groups/{groupName}`
-pub async fn join_one(call: Call) -> Result<Response> {
+pub(crate) async fn join_one(call: Call) -> Result<Response> {
     join(&call, vec![call.param(1).to_owned()]).await
 }
 
@@ -183,7 +183,7 @@ async fn join(call: &Call, groups: Vec<String>) -> Result<Response> {
 }
 
 /// `DELETE /users/{username}/groups`
-pub async fn leave_many(call: Call) -> Result<Response> {
+pub(crate) async fn leave_many(call: Call) -> Result<Response> {
     let Some(groups) = call.read::<UserGroups>()? else {
         return Ok(DONE);
     };
@@ -194,7 +194,7 @@ pub async fn leave_many(call: Call) -> Result<Response> {
 }
 
 /// `DELETE /users/{username}/groups/{groupName}`
-pub async fn leave_one(call: Call) -> Result<Response> {
+pub(crate) async fn leave_one(call: Call) -> Result<Response> {
     leave(&call, vec![call.param(1).to_owned()]).await
 }
 

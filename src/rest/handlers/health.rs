@@ -18,26 +18,26 @@ const CONNECTION_TYPES: [&str; 6] = [
 ];
 
 /// `GET /system/liveness`
-pub async fn liveness(call: Call) -> Result<Response> {
+pub(crate) async fn liveness(call: Call) -> Result<Response> {
     check_not_deadlocked(&call)?;
     check_no_restart_needed(&call)?;
     Ok(DONE)
 }
 
 /// `GET /system/liveness/deadlock`
-pub async fn deadlock(call: Call) -> Result<Response> {
+pub(crate) async fn deadlock(call: Call) -> Result<Response> {
     check_not_deadlocked(&call)?;
     Ok(DONE)
 }
 
 /// `GET /system/liveness/properties`
-pub async fn restart(call: Call) -> Result<Response> {
+pub(crate) async fn restart(call: Call) -> Result<Response> {
     check_no_restart_needed(&call)?;
     Ok(DONE)
 }
 
 /// `GET /system/readiness`
-pub async fn readiness(call: Call) -> Result<Response> {
+pub(crate) async fn readiness(call: Call) -> Result<Response> {
     for what in Readiness::ALL {
         ready(&call, what).await?;
     }
@@ -45,17 +45,17 @@ pub async fn readiness(call: Call) -> Result<Response> {
 }
 
 /// `GET /system/readiness/server`
-pub async fn server(call: Call) -> Result<Response> {
+pub(crate) async fn server(call: Call) -> Result<Response> {
     ready(&call, Readiness::Server).await
 }
 
 /// `GET /system/readiness/cluster`
-pub async fn cluster(call: Call) -> Result<Response> {
+pub(crate) async fn cluster(call: Call) -> Result<Response> {
     ready(&call, Readiness::Cluster).await
 }
 
 /// `GET /system/readiness/plugins`
-pub async fn plugins(call: Call) -> Result<Response> {
+pub(crate) async fn plugins(call: Call) -> Result<Response> {
     ready(&call, Readiness::Plugins).await
 }
 
@@ -64,7 +64,7 @@ pub async fn plugins(call: Call) -> Result<Response> {
 /// Every listener type passes, encrypted or not: the XMPP client listeners open before this one,
 /// and the others are not enabled. So `encrypted` (and `encypted`, as upstream's documentation
 /// spells it) makes no difference.
-pub async fn connections(call: Call) -> Result<Response> {
+pub(crate) async fn connections(call: Call) -> Result<Response> {
     let kind = call.query.get("connectionType").unwrap_or_default();
     if !kind.is_empty()
         && !CONNECTION_TYPES

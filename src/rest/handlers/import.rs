@@ -12,7 +12,7 @@ use crate::request::{Call, Response};
 const LINES_MAX: usize = 10_000;
 
 /// `POST /hearth/v1/import`
-pub async fn submit(call: Call) -> Result<Response> {
+pub(crate) async fn submit(call: Call) -> Result<Response> {
     let mut import = import(&call)?;
     let lines = lines(&call)?;
     let on_progress = || call.deadline.extend();

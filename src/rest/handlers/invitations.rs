@@ -6,14 +6,14 @@ use crate::request::error::{ApiError, Result, map};
 use crate::request::{Call, DONE, Response};
 
 /// `POST /chatrooms/{roomName}/invite/{jid}`
-pub async fn one(call: Call) -> Result<Response> {
+pub(crate) async fn one(call: Call) -> Result<Response> {
     let invitation: Invitation = call.read()?.ok_or_else(|| missing_body(&call))?;
     let jids = vec![call.param(1).to_owned()];
     send(&call, jids, invitation.reason).await
 }
 
 /// `POST /chatrooms/{roomName}/invite`
-pub async fn many(call: Call) -> Result<Response> {
+pub(crate) async fn many(call: Call) -> Result<Response> {
     let invitations: Invitations = call.read()?.ok_or_else(|| missing_body(&call))?;
     let jids = invitations.jids_to_invite.unwrap_or_default();
     send(&call, jids, invitations.reason).await

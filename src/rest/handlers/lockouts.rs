@@ -5,7 +5,7 @@ use crate::request::error::{Result, map};
 use crate::request::{CREATED, Call, DONE, Response};
 
 /// `POST /lockouts/{username}`
-pub async fn lock(call: Call) -> Result<Response> {
+pub(crate) async fn lock(call: Call) -> Result<Response> {
     let name = local_user(&call, unknown_user)?;
     call.service
         .auth
@@ -16,7 +16,7 @@ pub async fn lock(call: Call) -> Result<Response> {
 }
 
 /// `DELETE /lockouts/{username}`
-pub async fn unlock(call: Call) -> Result<Response> {
+pub(crate) async fn unlock(call: Call) -> Result<Response> {
     let name = local_user(&call, unknown_user)?;
     call.service
         .auth

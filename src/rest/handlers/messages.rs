@@ -8,7 +8,7 @@ use crate::request::error::{ApiError, Result, map};
 use crate::request::{CREATED, Call, Response};
 
 /// `POST /messages/users`
-pub async fn broadcast(call: Call) -> Result<Response> {
+pub(crate) async fn broadcast(call: Call) -> Result<Response> {
     let Message { body } = call.read()?.unwrap_or_default();
     let map_error = |error: &ServiceError| {
         let missing = matches!(error, ServiceError::Invalid(Invalid::Missing(_)));
@@ -23,7 +23,7 @@ pub async fn broadcast(call: Call) -> Result<Response> {
 }
 
 /// `GET /archive/messages/unread/{jid}`
-pub async fn unread(call: Call) -> Result<Response> {
+pub(crate) async fn unread(call: Call) -> Result<Response> {
     let raw_jid = call.param(0);
     let jid = BareJid::parse(raw_jid).map_err(|_| ApiError::illegal("Illegal JID", raw_jid))?;
     let state = call.state().await?;

@@ -32,4 +32,4 @@ pub(crate) mod shared_groups;
 pub(crate) mod user_search;
 pub(crate) mod users;
 pub(crate) mod vcards;
-pub mod webhooks;
+pub(crate) mod webhooks;

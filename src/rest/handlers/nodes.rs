@@ -8,7 +8,7 @@ use crate::request::error::{ApiError, Result};
 use crate::request::{Call, Response, listing};
 
 /// `GET /clustering/status`
-pub async fn status(call: Call) -> Result<Response> {
+pub(crate) async fn status(call: Call) -> Result<Response> {
     let state = call.state().await?;
     let status = match call.service.cluster.cluster_role(&state) {
         ClusterRole::Disabled => "Disabled",
@@ -23,7 +23,7 @@ pub async fn status(call: Call) -> Result<Response> {
 }
 
 /// `GET /clustering/nodes`
-pub async fn list(call: Call) -> Result<Response> {
+pub(crate) async fn list(call: Call) -> Result<Response> {
     let state = call.state().await?;
     let members = call.service.cluster.members(&state);
     let cluster_nodes = members
@@ -38,7 +38,7 @@ pub async fn list(call: Call) -> Result<Response> {
 }
 
 /// `GET /clustering/nodes/{nodeId}`
-pub async fn get(call: Call) -> Result<Response> {
+pub(crate) async fn get(call: Call) -> Result<Response> {
     let (state, id) = (call.state().await?, call.param(0));
     let members = call.service.cluster.members(&state);
     let found = members

@@ -37,7 +37,7 @@ fn live_occupants<'s>(state: &'s State, room: &'s Room) -> impl Iterator<Item = 
 }
 
 /// `GET /chatrooms/{roomName}/participants`
-pub async fn participants(call: Call) -> Result<Response> {
+pub(crate) async fn participants(call: Call) -> Result<Response> {
     let state = call.state().await?;
     let (address, room) = room(&call, &state)?;
     // COMPAT(openfire): neither moderators nor visitors.
@@ -53,7 +53,7 @@ pub async fn participants(call: Call) -> Result<Response> {
 }
 
 /// `GET /chatrooms/{roomName}/occupants`
-pub async fn occupants(call: Call) -> Result<Response> {
+pub(crate) async fn occupants(call: Call) -> Result<Response> {
     let state = call.state().await?;
     let (address, room) = room(&call, &state)?;
     let occupants = live_occupants(&state, room)
@@ -68,7 +68,7 @@ pub async fn occupants(call: Call) -> Result<Response> {
 }
 
 /// `GET /chatrooms/{roomName}/chathistory`
-pub async fn history(call: Call) -> Result<Response> {
+pub(crate) async fn history(call: Call) -> Result<Response> {
     let state = call.state().await?;
     let (address, room) = room(&call, &state)?;
     let messages = room

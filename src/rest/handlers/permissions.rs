@@ -13,7 +13,7 @@ use crate::request::error::{ApiError, Result, map};
 use crate::request::{Call, DONE, Response};
 
 /// `GET /hearth/v1/rights`
-pub async fn list(call: Call) -> Result<Response> {
+pub(crate) async fn list(call: Call) -> Result<Response> {
     let (state, domain) = (call.state().await?, call.service.domain());
     let of = |username: String, administrator: bool, permissions: &Permissions| UserPermissions {
         username,
@@ -32,7 +32,7 @@ pub async fn list(call: Call) -> Result<Response> {
 }
 
 /// `PUT /hearth/v1/users/{username}/rights`
-pub async fn grant(call: Call) -> Result<Response> {
+pub(crate) async fn grant(call: Call) -> Result<Response> {
     let (body, raw_username): (PermissionsRequest, _) = (call.read_json()?, call.param(0));
     let (name, caller) = (local_user(&call, unknown_user)?, &call.caller);
     let done = if !body.administrator {
@@ -54,7 +54,7 @@ pub async fn grant(call: Call) -> Result<Response> {
 }
 
 /// `DELETE /hearth/v1/users/{username}/rights`
-pub async fn revoke(call: Call) -> Result<Response> {
+pub(crate) async fn revoke(call: Call) -> Result<Response> {
     let name = local_user(&call, unknown_user)?;
     let done = call
         .service
@@ -78,7 +78,7 @@ fn api_error(error: ServiceError, raw_username: &str) -> ApiError {
 ///
 /// # Errors
 /// 400, with `name` as the resource.
-pub fn parse(
+pub(crate) fn parse(
     scopes: &[String],
     expires: &Value,
     addresses: &[String],

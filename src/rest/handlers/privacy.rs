@@ -10,7 +10,7 @@ use crate::request::error::{Result, map};
 use crate::request::{Call, Response};
 
 /// `GET /hearth/v1/users/{username}/export`
-pub async fn export(call: Call) -> Result<Response> {
+pub(crate) async fn export(call: Call) -> Result<Response> {
     let name = local_user(&call, unknown_user)?;
     let exported = call.service.export.export_user(&call.caller, name).await;
     Ok(Response::Download(
@@ -19,7 +19,7 @@ pub async fn export(call: Call) -> Result<Response> {
 }
 
 /// `GET /hearth/v1/users/{username}/erasure`
-pub async fn preview_erasure(call: Call) -> Result<Response> {
+pub(crate) async fn preview_erasure(call: Call) -> Result<Response> {
     let name = local_user(&call, unknown_user)?;
     let on_progress = || call.deadline.extend();
     let found = call.service.users.count_user_data(&name, on_progress).await;
@@ -29,7 +29,7 @@ pub async fn preview_erasure(call: Call) -> Result<Response> {
 }
 
 /// `POST /hearth/v1/users/{username}/erasure`
-pub async fn erase(call: Call) -> Result<Response> {
+pub(crate) async fn erase(call: Call) -> Result<Response> {
     let name = local_user(&call, unknown_user)?;
     let (with_authored_messages, on_progress) =
         (call.query.flag("messages"), || call.deadline.extend());

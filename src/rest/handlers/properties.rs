@@ -12,7 +12,7 @@ use crate::request::{CREATED, Call, DONE, Response, listing};
 const NOT_FOUND: &str = "PropertyNotFoundException";
 
 /// `GET /system/properties`
-pub async fn list(call: Call) -> Result<Response> {
+pub(crate) async fn list(call: Call) -> Result<Response> {
     let (state, mask) = (call.state().await?, masks_secrets(&call));
     let keys = properties::keys(&state).into_iter();
     Ok(listing::items::<Properties>(
@@ -22,7 +22,7 @@ pub async fn list(call: Call) -> Result<Response> {
 }
 
 /// `GET /system/properties/{propertyKey}`
-pub async fn get(call: Call) -> Result<Response> {
+pub(crate) async fn get(call: Call) -> Result<Response> {
     let (state, key) = (call.state().await?, call.param(0));
     if !properties::exists(&state, key) {
         return Err(unknown(key));
@@ -36,7 +36,7 @@ pub async fn get(call: Call) -> Result<Response> {
 }
 
 /// `POST /system/properties`
-pub async fn create(call: Call) -> Result<Response> {
+pub(crate) async fn create(call: Call) -> Result<Response> {
     let Property { key, value } = call.read()?.unwrap_or_default();
     let key = key.unwrap_or_default();
     let hearth = &call.service;
@@ -62,7 +62,7 @@ pub async fn create(call: Call) -> Result<Response> {
 }
 
 /// `PUT /system/properties/{propertyKey}`
-pub async fn update(call: Call) -> Result<Response> {
+pub(crate) async fn update(call: Call) -> Result<Response> {
     let key = call.param(0);
     let Property {
         key: body_key,
@@ -110,7 +110,7 @@ pub async fn update(call: Call) -> Result<Response> {
 }
 
 /// `DELETE /system/properties/{propertyKey}`
-pub async fn delete(call: Call) -> Result<Response> {
+pub(crate) async fn delete(call: Call) -> Result<Response> {
     let key = call.param(0);
     let map_error = |error: &ServiceError| match error {
         ServiceError::Refused(Refusal::PropertyNotFound(_)) => Some(unknown(key)),

@@ -15,7 +15,7 @@ use crate::request::error::{ApiError, Result, map};
 use crate::request::{Call, DONE, Response, listing};
 
 /// `GET /hearth/v1/pubsub/{owner}`
-pub async fn nodes(call: Call) -> Result<Response> {
+pub(crate) async fn nodes(call: Call) -> Result<Response> {
     let (host, state) = (host(&call)?, call.state().await?);
     if let Host::Account(name) = &host
         && !state.users.contains(name)
@@ -35,7 +35,7 @@ pub async fn nodes(call: Call) -> Result<Response> {
 }
 
 /// `GET /hearth/v1/pubsub/{owner}/{node}`
-pub async fn items(call: Call) -> Result<Response> {
+pub(crate) async fn items(call: Call) -> Result<Response> {
     let (address, state) = (address(&call)?, call.state().await?);
     let node = state.pubsub.get(&address).cloned();
     let node = node.ok_or_else(|| no_node(&call))?;
@@ -54,7 +54,7 @@ pub async fn items(call: Call) -> Result<Response> {
 }
 
 /// `GET /hearth/v1/pubsub/{owner}/{node}/{item}`
-pub async fn item(call: Call) -> Result<Response> {
+pub(crate) async fn item(call: Call) -> Result<Response> {
     let (address, state) = (address(&call)?, call.state().await?);
     let node = state.pubsub.get(&address);
     let node = node.ok_or_else(|| no_node(&call))?;
@@ -73,7 +73,7 @@ pub async fn item(call: Call) -> Result<Response> {
 }
 
 /// `DELETE /hearth/v1/pubsub/{owner}/{node}`
-pub async fn remove_node(call: Call) -> Result<Response> {
+pub(crate) async fn remove_node(call: Call) -> Result<Response> {
     let address = address(&call)?;
     let removed = call
         .service
@@ -85,7 +85,7 @@ pub async fn remove_node(call: Call) -> Result<Response> {
 }
 
 /// `DELETE /hearth/v1/pubsub/{owner}/{node}/{item}`
-pub async fn remove_item(call: Call) -> Result<Response> {
+pub(crate) async fn remove_item(call: Call) -> Result<Response> {
     let (address, ids) = (address(&call)?, vec![call.param(2).into()]);
     let removed = call
         .service
@@ -97,7 +97,7 @@ pub async fn remove_item(call: Call) -> Result<Response> {
 }
 
 /// `DELETE /hearth/v1/users/{username}/avatar`
-pub async fn remove_avatar(call: Call) -> Result<Response> {
+pub(crate) async fn remove_avatar(call: Call) -> Result<Response> {
     let name = local_user(&call, unknown_user)?;
     let removed = call
         .service

@@ -14,7 +14,7 @@ use crate::request::{Call, Response, listing};
 const TOP_DEFAULT: usize = 20;
 
 /// `GET /hearth/v1/quotas`
-pub async fn list(call: Call) -> Result<Response> {
+pub(crate) async fn list(call: Call) -> Result<Response> {
     let (state, mut entities) = (call.state().await?, Vec::new());
     for quota in Quota::ALL {
         let largest = call
@@ -28,7 +28,7 @@ pub async fn list(call: Call) -> Result<Response> {
 }
 
 /// `GET /hearth/v1/quotas/{quota}`
-pub async fn largest(call: Call) -> Result<Response> {
+pub(crate) async fn largest(call: Call) -> Result<Response> {
     let quota = Quota::from_name(call.param(0)).ok_or_else(|| {
         let names = Quota::ALL.map(Quota::name).join(", ");
         let message = format!("There is no such quota. The quotas are: {names}");
@@ -45,7 +45,7 @@ pub async fn largest(call: Call) -> Result<Response> {
 }
 
 /// `GET /hearth/v1/users/{username}/quotas`
-pub async fn of_user(call: Call) -> Result<Response> {
+pub(crate) async fn of_user(call: Call) -> Result<Response> {
     let (name, state) = (local_user(&call, unknown_user)?, call.state().await?);
     if !state.users.contains(&name) {
         return Err(unknown_user(call.param(0)));

@@ -16,7 +16,7 @@ const CREATE: &str = "Could not create roster item";
 const UPDATE: &str = "Could not update the roster";
 
 /// `GET /users/{username}/roster`
-pub async fn get(call: Call) -> Result<Response> {
+pub(crate) async fn get(call: Call) -> Result<Response> {
     let state = call.state().await?;
     let name = local_user(&call, unknown_owner)?;
     if !state.users.contains(&name) {
@@ -29,7 +29,7 @@ pub async fn get(call: Call) -> Result<Response> {
 }
 
 /// `POST /users/{username}/roster`
-pub async fn create(call: Call) -> Result<Response> {
+pub(crate) async fn create(call: Call) -> Result<Response> {
     let name = local_user(&call, unknown_owner)?;
     let body = call.read::<RosterItem>()?.unwrap_or_default();
     let map_error = |error: &ServiceError| match error {
@@ -56,7 +56,7 @@ pub async fn create(call: Call) -> Result<Response> {
 }
 
 /// `PUT /users/{username}/roster/{rosterJid}`
-pub async fn update(call: Call) -> Result<Response> {
+pub(crate) async fn update(call: Call) -> Result<Response> {
     let name = local_user(&call, unknown_user)?;
     let body = call.read::<RosterItem>()?;
     let contact = contact(&call, || {
@@ -85,7 +85,7 @@ pub async fn update(call: Call) -> Result<Response> {
 }
 
 /// `DELETE /users/{username}/roster/{rosterJid}`
-pub async fn delete(call: Call) -> Result<Response> {
+pub(crate) async fn delete(call: Call) -> Result<Response> {
     let name = local_user(&call, unknown_user)?;
     let absent =
         |jid: &str| ApiError::not_found("RosterItemNotFound", "Roster Item could not deleted", jid);

@@ -13,7 +13,7 @@ const DEFAULT_DESCRIPTION: &str = "Public Chatrooms";
 const CREATE: &str = "Could not create the chat service";
 
 /// `GET /chatservices`
-pub async fn list(call: Call) -> Result<Response> {
+pub(crate) async fn list(call: Call) -> Result<Response> {
     let state = call.state().await?;
     let mut services: Vec<ChatService> = state
         .services
@@ -25,7 +25,7 @@ pub async fn list(call: Call) -> Result<Response> {
 }
 
 /// `POST /chatservices`
-pub async fn create(call: Call) -> Result<Response> {
+pub(crate) async fn create(call: Call) -> Result<Response> {
     let service = call
         .read::<ChatService>()?
         .ok_or_else(|| ApiError::illegal(CREATE, ""))?;

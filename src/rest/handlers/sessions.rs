@@ -9,7 +9,7 @@ use crate::request::error::{ApiError, Result};
 use crate::request::{Call, DONE, Response, listing};
 
 /// `GET /sessions`
-pub async fn list(call: Call) -> Result<Response> {
+pub(crate) async fn list(call: Call) -> Result<Response> {
     let (state, local_node) = (call.state().await?, call.service.own_node());
     Ok(listing::records::<Sessions, _>(
         call.accept,
@@ -26,7 +26,7 @@ pub async fn list(call: Call) -> Result<Response> {
 /// `GET /sessions/{username}`
 ///
 /// COMPAT(openfire): only available sessions; clients count them as devices that are online.
-pub async fn of_user(call: Call) -> Result<Response> {
+pub(crate) async fn of_user(call: Call) -> Result<Response> {
     let (state, local_node) = (call.state().await?, call.service.own_node());
     let sessions = match call.user.local() {
         Some(name) => state
@@ -41,7 +41,7 @@ pub async fn of_user(call: Call) -> Result<Response> {
 }
 
 /// `DELETE /sessions/{username}`
-pub async fn kick(call: Call) -> Result<Response> {
+pub(crate) async fn kick(call: Call) -> Result<Response> {
     if let Some(name) = call.user.local() {
         let kicked = call.service.sessions.kick_user(&call.caller, name.clone());
         kicked.await?;
@@ -50,7 +50,7 @@ pub async fn kick(call: Call) -> Result<Response> {
 }
 
 /// `DELETE /hearth/v1/sessions/{jid}`
-pub async fn close(call: Call) -> Result<Response> {
+pub(crate) async fn close(call: Call) -> Result<Response> {
     let raw_jid = call.param(0);
     let jid =
         Jid::parse(raw_jid).map_err(|_| ApiError::illegal("This is not a full JID", raw_jid))?;
@@ -62,7 +62,7 @@ pub async fn close(call: Call) -> Result<Response> {
 }
 
 /// `GET /system/statistics/sessions`
-pub async fn count(call: Call) -> Result<Response> {
+pub(crate) async fn count(call: Call) -> Result<Response> {
     let state = call.state().await?;
     let number = |count: usize| i32::try_from(count).unwrap_or(i32::MAX);
     let local_sessions = number(state.sessions.len_on(call.service.own_node()));

@@ -11,7 +11,7 @@ use crate::request::error::Result;
 use crate::request::{Call, Response, listing};
 
 /// `GET /hearth/v1/groups`
-pub async fn list(call: Call) -> Result<Response> {
+pub(crate) async fn list(call: Call) -> Result<Response> {
     let state = call.state().await?;
     Ok(listing::records::<SharedGroups, _>(
         call.accept,
@@ -24,7 +24,7 @@ pub async fn list(call: Call) -> Result<Response> {
 }
 
 /// `GET /hearth/v1/groups/{groupName}`
-pub async fn get(call: Call) -> Result<Response> {
+pub(crate) async fn get(call: Call) -> Result<Response> {
     let state = call.state().await?;
     let found = state.groups.find(call.param(0));
     let (name, group) = found.ok_or_else(|| unknown_group(call.param(0)))?;
@@ -32,13 +32,13 @@ pub async fn get(call: Call) -> Result<Response> {
 }
 
 /// `POST /hearth/v1/groups`
-pub async fn create(call: Call) -> Result<Response> {
+pub(crate) async fn create(call: Call) -> Result<Response> {
     let (group, sharing) = call.read::<SharedGroup>()?.map(split_sharing).unzip();
     create_one(&call, group, sharing).await
 }
 
 /// `PUT /hearth/v1/groups/{groupName}`
-pub async fn update(call: Call) -> Result<Response> {
+pub(crate) async fn update(call: Call) -> Result<Response> {
     let (group, sharing) = call.read::<SharedGroup>()?.map(split_sharing).unzip();
     update_one(&call, group, sharing).await
 }

@@ -14,7 +14,7 @@ use crate::request::error::Result;
 use crate::request::{Call, Response, listing};
 
 /// `GET /hearth/v1/users`
-pub async fn list(call: Call) -> Result<Response> {
+pub(crate) async fn list(call: Call) -> Result<Response> {
     let state = call.state().await?;
     let (search, has_property) = (
         SearchTerms::new(call.query.get("search").unwrap_or_default()),
@@ -35,7 +35,7 @@ pub async fn list(call: Call) -> Result<Response> {
 }
 
 /// `GET /hearth/v1/users/{username}`
-pub async fn get(call: Call) -> Result<Response> {
+pub(crate) async fn get(call: Call) -> Result<Response> {
     let state = call.state().await?;
     let name = local_user(&call, unknown_user)?;
     let user = state.users.get(&name);

@@ -23,18 +23,18 @@ const CREATE: &str = "Could not create new user";
 const UPDATE: &str = "Could not update user";
 
 /// The local user that the path names, or the 404 of the endpoint.
-pub fn local_user(call: &Call, absent: impl FnOnce(&str) -> ApiError) -> Result<Localpart> {
+pub(crate) fn local_user(call: &Call, absent: impl FnOnce(&str) -> ApiError) -> Result<Localpart> {
     let name = call.user.local();
     name.cloned().ok_or_else(|| absent(call.param(0)))
 }
 
 /// The 404 for an unknown user.
-pub fn unknown_user(raw_name: &str) -> ApiError {
+pub(crate) fn unknown_user(raw_name: &str) -> ApiError {
     ApiError::not_found(NOT_FOUND, GET, raw_name)
 }
 
 /// `GET /users`
-pub async fn list(call: Call) -> Result<Response> {
+pub(crate) async fn list(call: Call) -> Result<Response> {
     let state = call.state().await?;
     let user_filter = user_filter(&call);
     let is_search = call.query.get("search").is_some();
@@ -81,7 +81,7 @@ fn user_filter(call: &Call) -> impl Fn(&Localpart, &Stored) -> bool + use<> {
 }
 
 /// A filter for the property in the query. Without one, it matches all users.
-pub fn has_property(call: &Call) -> impl Fn(&Stored) -> bool + use<> {
+pub(crate) fn has_property(call: &Call) -> impl Fn(&Stored) -> bool + use<> {
     let text = |name| call.query.get(name).map(str::to_owned);
     let (key, value) = (text("propertyKey"), text("propertyValue"));
     move |user| {
@@ -94,7 +94,7 @@ pub fn has_property(call: &Call) -> impl Fn(&Stored) -> bool + use<> {
 }
 
 /// `GET /users/{username}`
-pub async fn get(call: Call) -> Result<Response> {
+pub(crate) async fn get(call: Call) -> Result<Response> {
     let state = call.state().await?;
     let name = local_user(&call, unknown_user)?;
     let user = state.users.get(&name);
@@ -103,7 +103,7 @@ pub async fn get(call: Call) -> Result<Response> {
 }
 
 /// `POST /users`
-pub async fn create(call: Call) -> Result<Response> {
+pub(crate) async fn create(call: Call) -> Result<Response> {
     let accounts: Vec<Account> = match call.read::<NewUsers>()? {
         None => Vec::new(),
         Some(NewUsers::One(user)) => vec![account(user)],
@@ -121,7 +121,7 @@ pub async fn create(call: Call) -> Result<Response> {
 }
 
 /// `PUT /users/{username}`
-pub async fn update(call: Call) -> Result<Response> {
+pub(crate) async fn update(call: Call) -> Result<Response> {
     let Some(body) = call.read::<NewUsers>()? else {
         return Ok(DONE);
     };
@@ -178,7 +178,7 @@ async fn rename(call: &Call, account: Account) -> Result<Response> {
 }
 
 /// `DELETE /users/{username}`
-pub async fn delete(call: Call) -> Result<Response> {
+pub(crate) async fn delete(call: Call) -> Result<Response> {
     let name = local_user(&call, unknown_user)?;
     call.service
         .users
@@ -189,7 +189,7 @@ pub async fn delete(call: Call) -> Result<Response> {
 }
 
 /// Maps a missing user to the 404 for the user in the path.
-pub fn not_found(error: &ServiceError, raw_name: &str) -> Option<ApiError> {
+pub(crate) fn not_found(error: &ServiceError, raw_name: &str) -> Option<ApiError> {
     matches!(error, ServiceError::Refused(Refusal::UserNotFound(_))).then(|| unknown_user(raw_name))
 }
 
@@ -246,7 +246,7 @@ fn entity<'a>(username: &'a Localpart, user: &'a Stored) -> entities::User<'a> {
 }
 
 /// A user's custom properties.
-pub fn properties<'a>(user: &'a Stored) -> Vec<Property<'a>> {
+pub(crate) fn properties<'a>(user: &'a Stored) -> Vec<Property<'a>> {
     let property = |(key, value): &'a (String, String)| Property {
         key: Some(key.into()),
         value: Some(value.into()),

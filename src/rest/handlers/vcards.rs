@@ -13,7 +13,7 @@ use crate::request::{Call, DONE, Response};
 const NO_VCARD: Response = Response::Empty(StatusCode::NO_CONTENT);
 
 /// `GET /users/{username}/vcard`
-pub async fn get(call: Call) -> Result<Response> {
+pub(crate) async fn get(call: Call) -> Result<Response> {
     let Some(name) = owner(&call)? else {
         return Ok(NO_VCARD);
     };
@@ -29,7 +29,7 @@ pub async fn get(call: Call) -> Result<Response> {
 }
 
 /// `PUT /users/{username}/vcard`
-pub async fn put(call: Call) -> Result<Response> {
+pub(crate) async fn put(call: Call) -> Result<Response> {
     let raw_username = call.param(0);
     let name = owner(&call)?;
     let vcard = vcard::read(&call.body, &call.limits()).map_err(|_| {
@@ -46,7 +46,7 @@ pub async fn put(call: Call) -> Result<Response> {
 }
 
 /// `DELETE /users/{username}/vcard`
-pub async fn delete(call: Call) -> Result<Response> {
+pub(crate) async fn delete(call: Call) -> Result<Response> {
     if let Some(name) = owner(&call)? {
         call.service
             .profiles

@@ -18,7 +18,7 @@ use crate::request::error::{ApiError, Result, map};
 use crate::request::{Call, DONE, Response};
 
 /// `GET /hearth/v1/webhooks`
-pub async fn list(call: Call) -> Result<Response> {
+pub(crate) async fn list(call: Call) -> Result<Response> {
     let state = call.state().await?;
     let own = state.webhooks.iter();
     let own = own.filter(|(_, webhook)| webhook.is_managed_by(&call.caller.authority));
@@ -28,7 +28,7 @@ pub async fn list(call: Call) -> Result<Response> {
 }
 
 /// `GET /hearth/v1/webhooks/{webhook}`
-pub async fn get(call: Call) -> Result<Response> {
+pub(crate) async fn get(call: Call) -> Result<Response> {
     let (id, state) = (id(&call)?, call.state().await?);
     let webhook = state.webhooks.get(id);
     let webhook = webhook.filter(|webhook| webhook.is_managed_by(&call.caller.authority));
@@ -38,7 +38,7 @@ pub async fn get(call: Call) -> Result<Response> {
 }
 
 /// `POST /hearth/v1/webhooks`
-pub async fn create(call: Call) -> Result<Response> {
+pub(crate) async fn create(call: Call) -> Result<Response> {
     let body: WebhookRequest = call.read_json()?;
     let (settings, after) = (settings(&body)?, position(&body.after)?);
     let created = call
@@ -54,7 +54,7 @@ pub async fn create(call: Call) -> Result<Response> {
 }
 
 /// `PUT /hearth/v1/webhooks/{webhook}`
-pub async fn update(call: Call) -> Result<Response> {
+pub(crate) async fn update(call: Call) -> Result<Response> {
     let (id, body): (_, WebhookRequest) = (id(&call)?, call.read_json()?);
     let (settings, after) = (settings(&body)?, position(&body.after)?);
     let updated = call
@@ -66,7 +66,7 @@ pub async fn update(call: Call) -> Result<Response> {
 }
 
 /// `DELETE /hearth/v1/webhooks/{webhook}`
-pub async fn delete(call: Call) -> Result<Response> {
+pub(crate) async fn delete(call: Call) -> Result<Response> {
     let deleted = call
         .service
         .webhooks
@@ -77,7 +77,7 @@ pub async fn delete(call: Call) -> Result<Response> {
 }
 
 /// `POST /hearth/v1/webhooks/{webhook}/rotate`
-pub async fn rotate(call: Call) -> Result<Response> {
+pub(crate) async fn rotate(call: Call) -> Result<Response> {
     let (id, SecretRotation { overlap }) = (id(&call)?, call.read_json()?);
     let overlap = Duration::from_secs(overlap);
     let rotated = call

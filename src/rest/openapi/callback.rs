@@ -23,7 +23,7 @@ const HEADERS: [(&str, &str); 3] = [
     ),
 ];
 
-pub fn delivery(schemas: &Schemas) -> Value {
+pub(crate) fn delivery(schemas: &Schemas) -> Value {
     let body = content::json_only(schemas.response(JsonType::of::<WebhookDelivery>()));
     let parameters = HEADERS.map(|(name, about)| headers::parameter(name, about, true));
     let post = json!({

@@ -14,7 +14,7 @@ use crate::routes::{RequestKind, ResponseKind};
 /// Names the schema of each line or event in a stream, for which OpenAPI 3.0 has no keyword.
 const ITEM_SCHEMA: &str = "x-itemSchema";
 
-pub fn request(schemas: &Schemas, takes: RequestKind, text: Option<&Text>) -> Option<Value> {
+pub(crate) fn request(schemas: &Schemas, takes: RequestKind, text: Option<&Text>) -> Option<Value> {
     let string = json!({ "type": "string" });
     Some(match takes {
         RequestKind::Nothing => return None,
@@ -44,7 +44,7 @@ pub fn request(schemas: &Schemas, takes: RequestKind, text: Option<&Text>) -> Op
     })
 }
 
-pub fn success(schemas: &Schemas, gives: ResponseKind) -> Option<Value> {
+pub(crate) fn success(schemas: &Schemas, gives: ResponseKind) -> Option<Value> {
     Some(match gives {
         ResponseKind::Nothing => return None,
         ResponseKind::Entity(name) => entity(name),
@@ -62,7 +62,7 @@ pub fn success(schemas: &Schemas, gives: ResponseKind) -> Option<Value> {
     })
 }
 
-pub fn error(schemas: &Schemas, gives: ResponseKind, status: u16) -> Value {
+pub(crate) fn error(schemas: &Schemas, gives: ResponseKind, status: u16) -> Value {
     match (gives, status) {
         (ResponseKind::Changes, 410) => {
             json_only(schemas.response(JsonType::of::<ChangesLostError>()))
@@ -71,7 +71,7 @@ pub fn error(schemas: &Schemas, gives: ResponseKind, status: u16) -> Value {
     }
 }
 
-pub fn json_only(schema: Value) -> Value {
+pub(crate) fn json_only(schema: Value) -> Value {
     let mut content = json!({});
     content["application/json"]["schema"] = schema;
     content

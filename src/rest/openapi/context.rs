@@ -8,7 +8,7 @@ use crate::auth::Kinds;
 use crate::routes::Base;
 
 /// The inputs of one document: the API, its credential types and its reference texts.
-pub struct Context {
+pub(crate) struct Context {
     pub base: Base,
     /// The credentials that are accepted.
     pub kinds: Kinds,
@@ -18,7 +18,7 @@ pub struct Context {
 }
 
 impl Context {
-    pub fn new(base: Base, kinds: Kinds) -> Self {
+    pub(crate) fn new(base: Base, kinds: Kinds) -> Self {
         Self {
             base,
             kinds,
@@ -28,11 +28,11 @@ impl Context {
     }
 
     /// What the reference says under a heading.
-    pub fn text(&self, heading: &str) -> Option<&Text> {
+    pub(crate) fn text(&self, heading: &str) -> Option<&Text> {
         self.texts.get(heading)
     }
 
-    pub fn about(&self, heading: &str) -> &str {
+    pub(crate) fn about(&self, heading: &str) -> &str {
         self.text(heading).map_or("", |text| &text.about)
     }
 }

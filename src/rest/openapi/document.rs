@@ -17,12 +17,12 @@ use crate::routes::{Base, Route};
 const VERSION: &str = "3.0.3";
 
 /// Builds the document of one API.
-pub struct DocumentBuilder {
+pub(crate) struct DocumentBuilder {
     context: Context,
 }
 
 impl DocumentBuilder {
-    pub fn new(base: Base, kinds: Kinds) -> Self {
+    pub(crate) fn new(base: Base, kinds: Kinds) -> Self {
         let context = Context::new(base, kinds);
         Self { context }
     }
@@ -42,7 +42,7 @@ impl DocumentBuilder {
         routes.filter(|route| !route.path.starts_with("/openapi."))
     }
 
-    pub fn document(&self) -> Value {
+    pub(crate) fn document(&self) -> Value {
         let [title, server, _] = self.names();
         let paths = self.paths(); // first, because it collects the schemas
         json!({

@@ -58,7 +58,7 @@ const RESPONSE_HEADERS: [(&str, &str, &str); 10] = [
 ];
 
 /// Whether the endpoint evaluates `If-Match` and `If-None-Match`.
-pub fn is_conditional(route: &Route, endpoint: &Endpoint) -> bool {
+pub(crate) fn is_conditional(route: &Route, endpoint: &Endpoint) -> bool {
     match endpoint.is_read() {
         true => !matches!(
             endpoint.gives,
@@ -73,7 +73,7 @@ fn reads_state(endpoint: &Endpoint) -> bool {
     endpoint.is_read() && endpoint.access == Access::Admin
 }
 
-pub fn parameter(name: &str, description: &str, is_required: bool) -> Value {
+pub(crate) fn parameter(name: &str, description: &str, is_required: bool) -> Value {
     json!({
         "name": name,
         "in": "header",
@@ -84,7 +84,7 @@ pub fn parameter(name: &str, description: &str, is_required: bool) -> Value {
 }
 
 /// The request headers, as parameters.
-pub fn parameters(route: &Route, endpoint: &Endpoint) -> Vec<Value> {
+pub(crate) fn parameters(route: &Route, endpoint: &Endpoint) -> Vec<Value> {
     let mut all = Vec::new();
     if is_conditional(route, endpoint) {
         let about = "Respond with 412 unless the resource has one of these entity tags";
@@ -119,7 +119,7 @@ pub fn parameters(route: &Route, endpoint: &Endpoint) -> Vec<Value> {
 }
 
 /// The headers that a response with this status can have.
-pub fn of_response(endpoint: &Endpoint, status: u16) -> Map<String, Value> {
+pub(crate) fn of_response(endpoint: &Endpoint, status: u16) -> Map<String, Value> {
     let is_read = reads_state(endpoint) && status < 400;
     let is_download = matches!(endpoint.gives, ResponseKind::Download);
     let is_feed = matches!(endpoint.gives, ResponseKind::Changes);
@@ -142,13 +142,13 @@ pub fn of_response(endpoint: &Endpoint, status: u16) -> Map<String, Value> {
 }
 
 /// An entry for the `headers` of a response.
-pub fn reference(name: &str) -> (String, Value) {
+pub(crate) fn reference(name: &str) -> (String, Value) {
     let target = format!("#/components/headers/{}", component_name(name));
     (name.to_owned(), json!({ "$ref": target }))
 }
 
 /// The definitions that responses refer to.
-pub fn components() -> Map<String, Value> {
+pub(crate) fn components() -> Map<String, Value> {
     let define = |(name, kind, description): (&str, &str, &str)| {
         let mut schema = json!({ "type": kind });
         if kind == "integer" {

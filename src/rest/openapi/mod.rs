@@ -22,7 +22,8 @@ use std::sync::OnceLock;
 use actix_web::http::StatusCode;
 use bytes::Bytes;
 use document::DocumentBuilder;
-pub use page::{DOCS, File, file};
+pub(crate) use page::DOCS;
+pub(crate) use page::{File, file};
 
 use super::request::error::Result;
 use super::request::{Call, Response};
@@ -40,12 +41,12 @@ static RENDERED: [[OnceLock<RenderedDocument>; 3]; 2] =
     [const { [const { OnceLock::new() }; 3] }; 2];
 
 /// `GET /openapi.yaml`
-pub async fn yaml(call: Call) -> Result<Response> {
+pub(crate) async fn yaml(call: Call) -> Result<Response> {
     Ok(response("application/yaml", &rendered(&call).yaml))
 }
 
 /// `GET /openapi.json`
-pub async fn json(call: Call) -> Result<Response> {
+pub(crate) async fn json(call: Call) -> Result<Response> {
     Ok(response("application/json", &rendered(&call).json))
 }
 

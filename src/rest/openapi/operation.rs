@@ -12,7 +12,7 @@ use super::reference::Text;
 use super::{callback, content, headers, security};
 use crate::routes::{Access, Endpoint, RequestKind, ResponseKind, Route};
 
-pub fn operation(context: &Context, route: &Route, endpoint: &Endpoint) -> Value {
+pub(crate) fn operation(context: &Context, route: &Route, endpoint: &Endpoint) -> Value {
     let text = context.text(&format!("## {} {}", endpoint.method, route.path));
     let scope = endpoint
         .scope()
@@ -116,7 +116,7 @@ fn responses(
 }
 
 /// The error statuses of an endpoint: its own, and those of the checks that run before its handler.
-pub fn error_statuses(route: &Route, endpoint: &Endpoint) -> BTreeSet<u16> {
+pub(crate) fn error_statuses(route: &Route, endpoint: &Endpoint) -> BTreeSet<u16> {
     // Any request can have an invalid target or parameter, hit an internal error, or find the
     // cluster unavailable.
     let mut all = BTreeSet::from([400, 500, 503]);

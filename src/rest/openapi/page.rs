@@ -5,7 +5,7 @@ use miniz_oxide::inflate::decompress_to_vec_with_limit;
 use utoipa_swagger_ui_vendored::SWAGGER_UI_VENDORED as ARCHIVE;
 
 /// The path of the page.
-pub const DOCS: &str = "/plugins/restapi/docs";
+pub(crate) const DOCS: &str = "/plugins/restapi/docs";
 
 const INDEX: &str = include_str!("page.html");
 /// The gzip header.
@@ -13,7 +13,7 @@ const GZIP_HEADER: [u8; 10] = [0x1F, 0x8B, 8, 0, 0, 0, 0, 0, 0, 0xFF];
 
 /// A file of the page.
 #[derive(Debug)]
-pub struct File {
+pub(crate) struct File {
     pub content_type: &'static str,
     pub bytes: Bytes,
     /// Whether the bytes are compressed (`Content-Encoding: gzip`).
@@ -22,7 +22,7 @@ pub struct File {
 
 impl File {
     /// The file, decompressed.
-    pub fn decompressed(self) -> Option<Self> {
+    pub(crate) fn decompressed(self) -> Option<Self> {
         if !self.gzipped {
             return Some(self);
         }
@@ -40,7 +40,7 @@ impl File {
 }
 
 /// The file of this name below [`DOCS`].
-pub fn file(name: &str) -> Option<File> {
+pub(crate) fn file(name: &str) -> Option<File> {
     let content_type = match name {
         "" | "index.html" => {
             return Some(File {

@@ -45,7 +45,7 @@ const PATH_PARAMETERS: [(&str, &str, &str); 18] = [
 /// The values of `{affiliation}`. Its other spellings exist only for old clients.
 const AFFILIATIONS: [&str; 4] = ["owners", "admins", "members", "outcasts"];
 
-pub fn path_parameter(name: &str) -> Value {
+pub(crate) fn path_parameter(name: &str) -> Value {
     let mut schema = match name {
         "affiliation" => json!({ "type": "string", "enum": AFFILIATIONS }),
         _ => json!({ "type": "string", "minLength": 1 }),
@@ -58,7 +58,7 @@ pub fn path_parameter(name: &str) -> Value {
     json!({ "name": name, "in": "path", "description": about, "required": true, "schema": schema })
 }
 
-pub fn query_parameter(parameter: &Parameter) -> Value {
+pub(crate) fn query_parameter(parameter: &Parameter) -> Value {
     let schema = match parameter.values {
         [] => json!({ "type": parameter.kind }),
         values => json!({ "type": parameter.kind, "enum": values }),
@@ -71,7 +71,7 @@ pub fn query_parameter(parameter: &Parameter) -> Value {
     })
 }
 
-pub fn reason(status: u16) -> &'static str {
+pub(crate) fn reason(status: u16) -> &'static str {
     StatusCode::from_u16(status)
         .ok()
         .and_then(|status| status.canonical_reason())

@@ -13,13 +13,13 @@ use crate::bodies::JsonType;
 ///
 /// The direction decides what is required: a request may omit a nullable field, and a response
 /// always has it.
-pub struct Schemas {
+pub(crate) struct Schemas {
     requests: RefCell<SchemaGenerator>,
     responses: RefCell<SchemaGenerator>,
 }
 
 impl Schemas {
-    pub fn new() -> Self {
+    pub(crate) fn new() -> Self {
         let transform = RecursiveTransform(simplify as fn(&mut Schema));
         let settings = SchemaSettings::openapi3().with_transform(transform);
         Self {
@@ -29,17 +29,17 @@ impl Schemas {
     }
 
     /// A reference to the schema of a body that Hearth reads.
-    pub fn request(&self, body: JsonType) -> Value {
+    pub(crate) fn request(&self, body: JsonType) -> Value {
         body.register(&mut self.requests.borrow_mut()).to_value()
     }
 
     /// A reference to the schema of a body that Hearth writes.
-    pub fn response(&self, body: JsonType) -> Value {
+    pub(crate) fn response(&self, body: JsonType) -> Value {
         body.register(&mut self.responses.borrow_mut()).to_value()
     }
 
     /// Removes and returns all schemas that have been referred to, by name.
-    pub fn take(&self) -> impl Iterator<Item = (String, Value)> + use<> {
+    pub(crate) fn take(&self) -> impl Iterator<Item = (String, Value)> + use<> {
         [&self.requests, &self.responses]
             .map(|generator| generator.borrow_mut().take_definitions(true))
             .into_iter()

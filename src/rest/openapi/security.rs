@@ -9,7 +9,7 @@ use crate::routes::Access;
 const BASIC: &str = "AdminAccount";
 const SECRET: &str = "SecretKey";
 
-pub fn schemes(kinds: Kinds) -> Value {
+pub(crate) fn schemes(kinds: Kinds) -> Value {
     let mut schemes = json!({});
     if kinds != Kinds::Secret {
         schemes[BASIC] = json!({
@@ -29,7 +29,7 @@ pub fn schemes(kinds: Kinds) -> Value {
     schemes
 }
 
-pub fn requirements(access: Access, kinds: Kinds) -> Value {
+pub(crate) fn requirements(access: Access, kinds: Kinds) -> Value {
     match (access, kinds) {
         (Access::Public | Access::Document, _) => json!([]),
         (Access::Admin, Kinds::Basic) => json!([{ BASIC: [] }]),

@@ -9,7 +9,7 @@ use super::parts::{query_parameter, reason};
 use crate::routes::Parameter;
 use crate::userservice::TYPES;
 
-pub const TAG: &str = "User Service";
+pub(crate) const TAG: &str = "User Service";
 
 const PARAMETERS: [(&str, &str); 8] = [
     ("username", "The user; needed unless `type` is `grouplist`"),
@@ -23,7 +23,7 @@ const PARAMETERS: [(&str, &str); 8] = [
 ];
 
 /// Its path with the operations.
-pub fn path(context: &Context) -> (String, Value) {
+pub(crate) fn path(context: &Context) -> (String, Value) {
     let about = context.about("## GET /userservice");
     let operations = json!({ "get": operation("get", about), "post": operation("post", about) });
     ("/restapi/v1/userservice".to_owned(), operations)

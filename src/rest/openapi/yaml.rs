@@ -4,7 +4,7 @@
 use serde_json::Value;
 
 /// The whole document.
-pub fn write(value: &Value) -> String {
+pub(crate) fn write(value: &Value) -> String {
     let mut out = String::new();
     block(value, 0, &mut out);
     out

@@ -6,14 +6,14 @@ use super::error::{ApiError, Result};
 use super::path::Query;
 
 /// The query parameter of all writes that support a dry run.
-pub const DRY_RUN: &str = "dryRun";
+pub(crate) const DRY_RUN: &str = "dryRun";
 
 /// Whether the query requests a dry run. A typo must not turn it into a real write, so anything
 /// that resembles the parameter must be spelled exactly.
 ///
 /// # Errors
 /// 400 if the parameter is misspelled, is not a boolean, or has conflicting values.
-pub fn is_requested(query: &Query) -> Result<bool> {
+pub(crate) fn is_requested(query: &Query) -> Result<bool> {
     let mut requested = None;
     for (name, value) in query.iter().filter(|(name, _)| resembles_dry_run(name)) {
         let value = boolean::parse(value).ok_or_else(|| invalid_parameter(name))?;

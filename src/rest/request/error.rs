@@ -45,13 +45,16 @@ impl ApiError {
     }
 
     /// 400 `IllegalArgumentException`.
-    pub fn illegal(message: impl Into<Cow<'static, str>>, resource: impl Into<String>) -> Self {
+    pub(crate) fn illegal(
+        message: impl Into<Cow<'static, str>>,
+        resource: impl Into<String>,
+    ) -> Self {
         let exception = "IllegalArgumentException";
         Self::new(StatusCode::BAD_REQUEST, exception, message, resource)
     }
 
     /// 404
-    pub fn not_found(
+    pub(crate) fn not_found(
         exception: &'static str,
         message: impl Into<Cow<'static, str>>,
         resource: impl Into<String>,
@@ -60,7 +63,7 @@ impl ApiError {
     }
 
     /// 409
-    pub fn conflict(
+    pub(crate) fn conflict(
         exception: &'static str,
         message: impl Into<Cow<'static, str>>,
         resource: impl Into<String>,
@@ -70,7 +73,7 @@ impl ApiError {
 
     /// An error that Openfire leaves to its web server. The message is the reason phrase, and the
     /// resource is the path.
-    pub fn plain(status: StatusCode, path: &str) -> Self {
+    pub(crate) fn plain(status: StatusCode, path: &str) -> Self {
         let exception = match status {
             StatusCode::UNAUTHORIZED => "NotAuthorizedException",
             StatusCode::FORBIDDEN => "ForbiddenException",
@@ -103,7 +106,7 @@ impl ApiError {
     }
 
     #[must_use]
-    pub fn retry_after(mut self, seconds: u32) -> Self {
+    pub(crate) fn retry_after(mut self, seconds: u32) -> Self {
         self.retry_after = Some(seconds);
         self
     }
@@ -111,7 +114,7 @@ impl ApiError {
 
 /// Maps a service error to an API error. `specific` handles the errors that an endpoint words
 /// differently; the others get the default mapping.
-pub fn map(
+pub(crate) fn map(
     error: ServiceError,
     specific: impl FnOnce(&ServiceError) -> Option<ApiError>,
 ) -> ApiError {

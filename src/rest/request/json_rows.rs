@@ -16,7 +16,7 @@ use crate::entities::Layout;
 
 impl Response {
     /// 200 with a list that can be paginated.
-    pub fn json_list<L: JsonList>(list: L) -> Self {
+    pub(crate) fn json_list<L: JsonList>(list: L) -> Self {
         Self::List(Box::new(JsonRows {
             key: L::KEY,
             schema: LazyCell::new(schema::<L::Row> as fn() -> Value),

@@ -22,7 +22,7 @@ const CHUNK_BYTES: usize = 32 * 1024;
 const MAX_RECORDS_PER_CHUNK: usize = 1024;
 
 /// Receives the next rows of a list.
-pub enum RowSink<'p, L> {
+pub(crate) enum RowSink<'p, L> {
     /// Encodes them, for the whole list.
     Encode(&'p mut ListWriter<L>),
     /// Passes them on, for a page.
@@ -32,7 +32,7 @@ pub enum RowSink<'p, L> {
 impl<L: List> RowSink<'_, L> {
     /// Adds the `item` of each record, if it has one, until the chunk is full. Returns the key of
     /// the last record, after which the next chunk resumes; `None` at the end of the list.
-    pub fn fill<'r, K: Clone + 'r, V>(
+    pub(crate) fn fill<'r, K: Clone + 'r, V>(
         &mut self,
         records: impl Iterator<Item = (&'r K, V)>,
         item: impl Fn(&'r K, V) -> Option<L::Item<'r>>,
@@ -54,7 +54,7 @@ impl<L: List> RowSink<'_, L> {
 }
 
 /// A key at which a list can resume.
-pub trait Resume: Sized {
+pub(crate) trait Resume: Sized {
     fn resume(key: &str) -> Option<Self>;
 }
 
@@ -205,7 +205,7 @@ fn from_iterator<L: List + 'static>(
 
 /// The list that `fill` produces, chunk by chunk. `fill` receives the key at which the previous
 /// chunk or page ended.
-pub fn records<L: List + 'static, K: Resume + 'static>(
+pub(crate) fn records<L: List + 'static, K: Resume + 'static>(
     format: Format,
     fill: impl FnMut(Option<&K>, &mut RowSink<L>) -> Option<K> + 'static,
 ) -> Response {
@@ -213,7 +213,7 @@ pub fn records<L: List + 'static, K: Resume + 'static>(
 }
 
 /// A list of these items.
-pub fn items<L: List + 'static>(
+pub(crate) fn items<L: List + 'static>(
     format: Format,
     items: impl Iterator<Item = L::Item<'static>> + 'static,
 ) -> Response {
@@ -221,12 +221,15 @@ pub fn items<L: List + 'static>(
 }
 
 /// A list that is in memory, and is always sent with a `Content-Length`.
-pub fn buffered<L: List + 'static>(format: Format, items: Vec<L::Item<'static>>) -> Response {
+pub(crate) fn buffered<L: List + 'static>(
+    format: Format,
+    items: Vec<L::Item<'static>>,
+) -> Response {
     from_iterator::<L>(format, Source::Buffered, items.into_iter())
 }
 
 /// The items that a handler has loaded for the `PageRange` of its call.
-pub fn range<L: List + 'static>(
+pub(crate) fn range<L: List + 'static>(
     format: Format,
     items: impl Iterator<Item = L::Item<'static>> + 'static,
     has_more: bool,

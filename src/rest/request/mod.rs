@@ -1,13 +1,13 @@
 //! The request that a handler receives ([`Call`]), and the response that it returns.
 
 mod deadline;
-pub mod dry_run;
+pub(crate) mod dry_run;
 pub mod error;
 mod json_rows;
-pub mod listing;
+pub(crate) mod listing;
 pub mod negotiation;
 pub mod path;
-pub mod rows;
+pub(crate) mod rows;
 
 use std::cell::{Cell, RefCell};
 use std::fmt::Display;
@@ -17,7 +17,7 @@ use std::sync::Arc;
 use actix_web::http::StatusCode;
 use actix_web::web::Payload;
 use bytes::Bytes;
-pub use deadline::Deadline;
+pub(crate) use deadline::Deadline;
 use error::{ApiError, Result};
 use futures_util::stream::LocalBoxStream;
 use hearth_base::userref::PathUser;
@@ -37,7 +37,7 @@ use super::entities::{self, BadBody, Entity, Format, Limits, Readable};
 pub struct Headers(Rc<RefCell<Vec<(&'static str, String)>>>);
 
 impl Headers {
-    pub fn add(&self, name: &'static str, value: String) {
+    pub(crate) fn add(&self, name: &'static str, value: String) {
         self.0.borrow_mut().push((name, value));
     }
 
@@ -90,7 +90,7 @@ pub struct EventStreamRequest {
 
 impl Call {
     /// The `n`th path parameter, as received.
-    pub fn param(&self, n: usize) -> &str {
+    pub(crate) fn param(&self, n: usize) -> &str {
         self.params.get(n).map_or("", String::as_str)
     }
 
@@ -106,7 +106,7 @@ impl Call {
     ///
     /// # Errors
     /// 400 when the body cannot be read.
-    pub fn read_with<T>(
+    pub(crate) fn read_with<T>(
         &self,
         decode: impl FnOnce(&[u8], Format, &Limits) -> std::result::Result<Option<T>, BadBody>,
     ) -> Result<Option<T>> {
@@ -120,7 +120,7 @@ impl Call {
     ///
     /// # Errors
     /// 400 if the body is not valid JSON for `T`.
-    pub fn read_json<T: DeserializeOwned>(&self) -> Result<T> {
+    pub(crate) fn read_json<T: DeserializeOwned>(&self) -> Result<T> {
         let text = entities::json_text(&self.body).map_err(|error| self.bad_body(&error))?;
         serde_json::from_str(&text).map_err(|error| self.bad_body(&error))
     }
@@ -155,7 +155,7 @@ impl Call {
     }
 
     /// 200 with an entity.
-    pub fn entity(&self, entity: &impl Entity) -> Response {
+    pub(crate) fn entity(&self, entity: &impl Entity) -> Response {
         Response::Body {
             status: StatusCode::OK,
             content_type: self.accept.content_type(),
@@ -199,6 +199,6 @@ impl Response {
 }
 
 /// 200 without a body.
-pub const DONE: Response = Response::Empty(StatusCode::OK);
+pub(crate) const DONE: Response = Response::Empty(StatusCode::OK);
 /// 201 without a body.
-pub const CREATED: Response = Response::Empty(StatusCode::CREATED);
+pub(crate) const CREATED: Response = Response::Empty(StatusCode::CREATED);

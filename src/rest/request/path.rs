@@ -54,7 +54,7 @@ impl Query {
     }
 
     /// Adds a value that applies unless the query has the parameter.
-    pub fn with_default(mut self, name: &str, value: Option<&str>) -> Self {
+    pub(crate) fn with_default(mut self, name: &str, value: Option<&str>) -> Self {
         self.0
             .extend(value.map(|value| (name.to_owned(), value.to_owned())));
         self

@@ -6,7 +6,7 @@ use super::Response;
 use crate::entities::{Layout, Row};
 
 /// Receives rows, and returns whether it wants another one.
-pub type Visitor<'v> = dyn FnMut(&dyn Row) -> bool + 'v;
+pub(crate) type Visitor<'v> = dyn FnMut(&dyn Row) -> bool + 'v;
 
 /// A list that can be read once, either whole or row by row.
 pub trait Rows {

@@ -15,7 +15,7 @@ const OWN_KEY: Section = Section {
     area: None,
 };
 
-pub static OWN_ROUTES: &[Route] = &[
+pub(crate) static OWN_ROUTES: &[Route] = &[
     Route {
         path: "/keys",
         endpoints: &[

@@ -9,7 +9,7 @@ use crate::{bodies, entities};
 
 const AUDIT: Section = section("Security Audit Log", Area::Audit);
 
-pub static ROUTES: &[Route] = &[Route {
+pub(crate) static ROUTES: &[Route] = &[Route {
     path: "/logs/security",
     endpoints: &[get(
         AUDIT,
@@ -34,7 +34,7 @@ pub static ROUTES: &[Route] = &[Route {
 }];
 
 /// Routes that only Hearth has.
-pub static OWN_ROUTES: &[Route] = &[Route {
+pub(crate) static OWN_ROUTES: &[Route] = &[Route {
     path: "/audit/verification",
     endpoints: &[get(
         AUDIT,

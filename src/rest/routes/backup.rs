@@ -10,7 +10,7 @@ use crate::handlers::{backup, import};
 const IMPORT: Section = section("Import", Area::Users);
 const BACKUP: Section = section("Backup", Area::Backup);
 
-pub static OWN_ROUTES: &[Route] = &[
+pub(crate) static OWN_ROUTES: &[Route] = &[
     Route {
         path: "/backup",
         endpoints: &[

@@ -17,7 +17,7 @@ const CHECKSUM: Parameter = boolean(
     "Whether each node computes a checksum of its state",
 );
 
-pub static ROUTES: &[Route] = &[
+pub(crate) static ROUTES: &[Route] = &[
     Route {
         path: "/clustering/nodes",
         endpoints: &[get(
@@ -50,7 +50,7 @@ pub static ROUTES: &[Route] = &[
 ];
 
 /// Routes that only Hearth has.
-pub static OWN_ROUTES: &[Route] = &[
+pub(crate) static OWN_ROUTES: &[Route] = &[
     Route {
         path: "/cluster",
         endpoints: &[get(
@@ -110,7 +110,7 @@ pub static OWN_ROUTES: &[Route] = &[
 ];
 
 /// The removal of a node, which only Hearth has.
-pub static REMOVAL_ROUTES: &[Route] = &[Route {
+pub(crate) static REMOVAL_ROUTES: &[Route] = &[Route {
     path: "/cluster/nodes/{id}",
     endpoints: &[delete(
         CLUSTERING,

@@ -10,7 +10,7 @@ use crate::handlers::directory;
 
 const DIRECTORY: Section = section("Directory", Area::Users);
 
-pub static OWN_ROUTES: &[Route] = &[
+pub(crate) static OWN_ROUTES: &[Route] = &[
     Route {
         path: "/directory/check",
         endpoints: &[post(

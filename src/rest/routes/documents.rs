@@ -10,7 +10,7 @@ const DOCUMENT: Section = Section {
     area: None,
 };
 
-pub static ROUTES: &[Route] = &[
+pub(crate) static ROUTES: &[Route] = &[
     Route {
         path: "/openapi.yaml",
         endpoints: &[get(DOCUMENT, "This document", handler!(openapi::yaml))

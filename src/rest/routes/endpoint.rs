@@ -12,7 +12,7 @@ use crate::request::dry_run::DRY_RUN;
 use crate::request::error::Result;
 use crate::request::{Call, Response};
 
-pub type Handler = fn(Call) -> LocalBoxFuture<'static, Result<Response>>;
+pub(crate) type Handler = fn(Call) -> LocalBoxFuture<'static, Result<Response>>;
 
 /// The handler of an endpoint, from an async function.
 macro_rules! handler {
@@ -86,12 +86,12 @@ pub struct Parameter {
 }
 
 impl Parameter {
-    pub const fn one_of(self, values: &'static [&'static str]) -> Self {
+    pub(crate) const fn one_of(self, values: &'static [&'static str]) -> Self {
         Self { values, ..self }
     }
 }
 
-pub const DRY_RUN_PARAMETER: Parameter = boolean(
+pub(crate) const DRY_RUN_PARAMETER: Parameter = boolean(
     DRY_RUN,
     "Dry run: return the response that the request would get, without changing anything",
 );
@@ -132,7 +132,7 @@ pub struct Section {
     pub area: Option<Area>,
 }
 
-pub const fn section(heading: &'static str, area: Area) -> Section {
+pub(crate) const fn section(heading: &'static str, area: Area) -> Section {
     Section {
         heading,
         area: Some(area),
@@ -186,19 +186,19 @@ const fn endpoint(
     }
 }
 
-pub const fn get(section: Section, summary: &'static str, handler: Handler) -> Endpoint {
+pub(crate) const fn get(section: Section, summary: &'static str, handler: Handler) -> Endpoint {
     endpoint(Method::GET, section, summary, handler).without_dry_run()
 }
 
-pub const fn post(section: Section, summary: &'static str, handler: Handler) -> Endpoint {
+pub(crate) const fn post(section: Section, summary: &'static str, handler: Handler) -> Endpoint {
     endpoint(Method::POST, section, summary, handler).success(201)
 }
 
-pub const fn put(section: Section, summary: &'static str, handler: Handler) -> Endpoint {
+pub(crate) const fn put(section: Section, summary: &'static str, handler: Handler) -> Endpoint {
     endpoint(Method::PUT, section, summary, handler)
 }
 
-pub const fn delete(section: Section, summary: &'static str, handler: Handler) -> Endpoint {
+pub(crate) const fn delete(section: Section, summary: &'static str, handler: Handler) -> Endpoint {
     endpoint(Method::DELETE, section, summary, handler)
 }
 
@@ -217,7 +217,7 @@ impl Endpoint {
     }
 
     /// All parameters of the query.
-    pub fn parameters(&self) -> impl Iterator<Item = &'static Parameter> {
+    pub(crate) fn parameters(&self) -> impl Iterator<Item = &'static Parameter> {
         let dry_run = self.supports_dry_run.then_some(&DRY_RUN_PARAMETER);
         self.query
             .iter()
@@ -241,7 +241,7 @@ impl Endpoint {
         Some(Scope { area, writes })
     }
 
-    pub const fn access(self, access: Access) -> Self {
+    pub(crate) const fn access(self, access: Access) -> Self {
         with!(self, access: access)
     }
 
@@ -249,31 +249,31 @@ impl Endpoint {
         with!(self, takes: RequestKind::Entity(E::NAME))
     }
 
-    pub const fn takes_many<E: Entity>(self) -> Self {
+    pub(crate) const fn takes_many<E: Entity>(self) -> Self {
         with!(self, takes: RequestKind::Bulk(E::NAME))
     }
 
-    pub const fn takes_vcard(self) -> Self {
+    pub(crate) const fn takes_vcard(self) -> Self {
         with!(self, takes: RequestKind::Vcard)
     }
 
-    pub const fn takes_json<T: JsonSchema>(self) -> Self {
+    pub(crate) const fn takes_json<T: JsonSchema>(self) -> Self {
         with!(self, takes: RequestKind::Json { body: JsonType::of::<T>(), is_required: true })
     }
 
-    pub const fn takes_optional_json<T: JsonSchema>(self) -> Self {
+    pub(crate) const fn takes_optional_json<T: JsonSchema>(self) -> Self {
         with!(self, takes: RequestKind::Json { body: JsonType::of::<T>(), is_required: false })
     }
 
-    pub const fn takes_lines(self) -> Self {
+    pub(crate) const fn takes_lines(self) -> Self {
         with!(self, takes: RequestKind::Lines)
     }
 
-    pub const fn takes_csv(self) -> Self {
+    pub(crate) const fn takes_csv(self) -> Self {
         with!(self, takes: RequestKind::Table)
     }
 
-    pub const fn takes_upload(self) -> Self {
+    pub(crate) const fn takes_upload(self) -> Self {
         with!(self, takes: RequestKind::Upload)
     }
 
@@ -281,30 +281,30 @@ impl Endpoint {
         with!(self, gives: ResponseKind::Entity(E::NAME))
     }
 
-    pub const fn gives_vcard(self) -> Self {
+    pub(crate) const fn gives_vcard(self) -> Self {
         with!(self, gives: ResponseKind::Vcard)
     }
 
-    pub const fn gives_json<T: JsonSchema>(self) -> Self {
+    pub(crate) const fn gives_json<T: JsonSchema>(self) -> Self {
         with!(self, gives: ResponseKind::Json(JsonType::of::<T>()))
     }
 
-    pub const fn gives_changes(self) -> Self {
+    pub(crate) const fn gives_changes(self) -> Self {
         with!(self, gives: ResponseKind::Changes)
     }
 
-    pub const fn gives_download(self) -> Self {
+    pub(crate) const fn gives_download(self) -> Self {
         with!(self, gives: ResponseKind::Download)
     }
 
     /// Marks the response as a list whose items are identified by this field, or by themselves if
     /// it is empty.
-    pub const fn keyed_by(self, key: &'static str) -> Self {
+    pub(crate) const fn keyed_by(self, key: &'static str) -> Self {
         with!(self, key: Some(key))
     }
 
     /// Like [`Endpoint::keyed_by`], for a short list in which several items can have the same key.
-    pub const fn keyed_by_non_unique(self, key: &'static str) -> Self {
+    pub(crate) const fn keyed_by_non_unique(self, key: &'static str) -> Self {
         let endpoint = self.keyed_by(key);
         with!(endpoint, has_duplicate_keys: true)
     }
@@ -314,7 +314,7 @@ impl Endpoint {
     }
 
     /// Marks the endpoint as not supporting a dry run.
-    pub const fn without_dry_run(self) -> Self {
+    pub(crate) const fn without_dry_run(self) -> Self {
         with!(self, supports_dry_run: false)
     }
 
@@ -322,12 +322,12 @@ impl Endpoint {
         with!(self, success: success)
     }
 
-    pub const fn refusals(self, refusals: &'static [u16]) -> Self {
+    pub(crate) const fn refusals(self, refusals: &'static [u16]) -> Self {
         with!(self, refusals: refusals)
     }
 }
 
-pub const fn boolean(name: &'static str, about: &'static str) -> Parameter {
+pub(crate) const fn boolean(name: &'static str, about: &'static str) -> Parameter {
     Parameter {
         name,
         about,
@@ -336,7 +336,7 @@ pub const fn boolean(name: &'static str, about: &'static str) -> Parameter {
     }
 }
 
-pub const fn string(name: &'static str, about: &'static str) -> Parameter {
+pub(crate) const fn string(name: &'static str, about: &'static str) -> Parameter {
     Parameter {
         name,
         about,
@@ -345,7 +345,7 @@ pub const fn string(name: &'static str, about: &'static str) -> Parameter {
     }
 }
 
-pub const fn integer(name: &'static str, about: &'static str) -> Parameter {
+pub(crate) const fn integer(name: &'static str, about: &'static str) -> Parameter {
     Parameter {
         name,
         about,

@@ -17,7 +17,7 @@ const WEBHOOKS: Section = Section {
     area: None,
 };
 
-pub static OWN_ROUTES: &[Route] = &[
+pub(crate) static OWN_ROUTES: &[Route] = &[
     Route {
         path: "/changes",
         endpoints: &[get(CHANGES, "Read the change feed", handler!(feed::read))

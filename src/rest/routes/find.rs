@@ -54,7 +54,7 @@ fn matches_segment(want: &str, have: &str) -> bool {
 }
 
 /// Whether `segments` lie below a public path.
-pub fn is_below_public(base: Base, segments: &[String]) -> bool {
+pub(crate) fn is_below_public(base: Base, segments: &[String]) -> bool {
     let parents = (1..segments.len()).filter_map(|length| find(base, &segments[..length]));
     parents
         .into_iter()
@@ -64,13 +64,13 @@ pub fn is_below_public(base: Base, segments: &[String]) -> bool {
 impl Route {
     /// Who may call. All endpoints of a path have the same access, so it also holds for the methods
     /// that the path does not have.
-    pub fn access(&self) -> Access {
+    pub(crate) fn access(&self) -> Access {
         let first = self.endpoints.first();
         first.map_or(Access::Admin, |endpoint| endpoint.access)
     }
 
     /// The endpoint of a method; `HEAD` is `GET` without a body.
-    pub fn endpoint(&self, method: &Method) -> Option<&'static Endpoint> {
+    pub(crate) fn endpoint(&self, method: &Method) -> Option<&'static Endpoint> {
         let method = match *method {
             Method::HEAD => &Method::GET,
             _ => method,

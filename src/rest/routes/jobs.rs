@@ -11,7 +11,7 @@ const JOBS: Section = Section {
     area: None,
 };
 
-pub static OWN_ROUTES: &[Route] = &[
+pub(crate) static OWN_ROUTES: &[Route] = &[
     Route {
         path: "/jobs",
         endpoints: &[

@@ -20,11 +20,10 @@ mod sessions;
 mod system;
 mod users;
 
-pub use endpoint::{
-    Access, DRY_RUN_PARAMETER, Endpoint, PAGE_LIMIT_MAX, Parameter, RequestKind, ResponseKind,
-    Section,
-};
-pub use find::{find, is_below_public};
+pub(crate) use endpoint::Section;
+pub use endpoint::{Access, Endpoint, PAGE_LIMIT_MAX, Parameter, RequestKind, ResponseKind};
+pub use find::find;
+pub(crate) use find::is_below_public;
 
 /// A path with its endpoints.
 #[derive(Debug)]

@@ -9,7 +9,7 @@ use crate::handlers::pubsub;
 
 const PUBSUB: Section = section("Publish-Subscribe", Area::PubSub);
 
-pub static OWN_ROUTES: &[Route] = &[
+pub(crate) static OWN_ROUTES: &[Route] = &[
     Route {
         path: "/pubsub/{owner}",
         endpoints: &[get(

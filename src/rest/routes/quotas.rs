@@ -9,7 +9,7 @@ use crate::handlers::quotas;
 
 const QUOTAS: Section = section("Quotas", Area::Users);
 
-pub static OWN_ROUTES: &[Route] = &[
+pub(crate) static OWN_ROUTES: &[Route] = &[
     Route {
         path: "/quotas",
         endpoints: &[get(

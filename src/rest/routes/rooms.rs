@@ -25,7 +25,7 @@ const SEND: Parameter = boolean(
     "Whether newly affiliated users are invited",
 );
 
-pub static ROUTES: &[Route] = &[
+pub(crate) static ROUTES: &[Route] = &[
     Route {
         path: "/chatservices",
         endpoints: &[

@@ -10,7 +10,7 @@ use crate::handlers::{messages, sessions};
 const SESSIONS: Section = section("Client Sessions", Area::Sessions);
 const MESSAGE: Section = section("Message", Area::Messages);
 
-pub static ROUTES: &[Route] = &[
+pub(crate) static ROUTES: &[Route] = &[
     Route {
         path: "/sessions",
         endpoints: &[
@@ -48,7 +48,7 @@ pub static ROUTES: &[Route] = &[
 ];
 
 /// Routes that only Hearth has.
-pub static OWN_ROUTES: &[Route] = &[Route {
+pub(crate) static OWN_ROUTES: &[Route] = &[Route {
     path: "/sessions/{jid}",
     endpoints: &[delete(
         SESSIONS,

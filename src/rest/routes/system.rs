@@ -19,7 +19,7 @@ const fn probe(summary: &'static str, handler: Handler) -> Endpoint {
         .refusals(&[503])
 }
 
-pub static ROUTES: &[Route] = &[
+pub(crate) static ROUTES: &[Route] = &[
     Route {
         path: "/system/properties",
         endpoints: &[

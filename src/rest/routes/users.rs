@@ -19,7 +19,7 @@ const DEVICES: Section = section("Users", Area::Sessions);
 const FILES: Section = section("Files", Area::Users);
 const PRIVACY: Section = section("Users", Area::Privacy);
 
-pub static ROUTES: &[Route] = &[
+pub(crate) static ROUTES: &[Route] = &[
     Route {
         path: "/users",
         endpoints: &[
@@ -165,7 +165,7 @@ pub static ROUTES: &[Route] = &[
 ];
 
 /// Routes that only Hearth has.
-pub static OWN_ROUTES: &[Route] = &[
+pub(crate) static OWN_ROUTES: &[Route] = &[
     Route {
         path: "/files",
         endpoints: &[get(FILES, "List uploaded files", handler!(files::list))

@@ -35,20 +35,20 @@ enum TagList {
 
 /// The preconditions of a request.
 #[derive(Debug, Default, PartialEq, Eq)]
-pub struct Conditions {
+pub(crate) struct Conditions {
     matches: Option<TagList>,
     none_matches: Option<TagList>,
 }
 
 /// A response with its entity tag.
-pub type Tagged = (Response, Option<String>);
+pub(crate) type Tagged = (Response, Option<String>);
 
 impl Conditions {
     /// `None` if the request has neither preconditions nor a bearer token.
     ///
     /// # Errors
     /// 400 if a header cannot be read.
-    pub fn of(request: &HttpRequest) -> Result<Option<Self>> {
+    pub(crate) fn of(request: &HttpRequest) -> Result<Option<Self>> {
         let conditions = Self {
             matches: tag_list(request, &header::IF_MATCH)?,
             none_matches: tag_list(request, &header::IF_NONE_MATCH)?,
@@ -61,7 +61,7 @@ impl Conditions {
     ///
     /// # Errors
     /// 400 if one cannot be read.
-    pub fn parse(matches: Option<&str>, none_matches: Option<&str>) -> Result<Option<Self>> {
+    pub(crate) fn parse(matches: Option<&str>, none_matches: Option<&str>) -> Result<Option<Self>> {
         let read = |value: Option<&str>, name: &header::HeaderName| {
             let read = |value| parse(value).ok_or_else(|| unreadable(name));
             value.map(read).transpose()
@@ -77,7 +77,7 @@ impl Conditions {
     ///
     /// # Errors
     /// 400 if the path has no tag.
-    pub fn guard(&self, call: &mut Call, resource: Resource) -> Result<()> {
+    pub(crate) fn guard(&self, call: &mut Call, resource: Resource) -> Result<()> {
         if *self == Self::default() {
             return Ok(());
         }
@@ -99,7 +99,7 @@ impl Conditions {
     ///
     /// # Errors
     /// 503 without a quorum.
-    pub async fn version(&self, call: &mut Call, resource: Resource) -> Result<Option<Tag>> {
+    pub(crate) async fn version(&self, call: &mut Call, resource: Resource) -> Result<Option<Tag>> {
         let Resource::Item(Some(item)) = resource else {
             return Ok(None);
         };
@@ -113,7 +113,7 @@ impl Conditions {
     ///
     /// # Errors
     /// 412 if `If-Match` names other tags.
-    pub async fn tag(&self, version: Option<Tag>, response: Response) -> Result<Tagged> {
+    pub(crate) async fn tag(&self, version: Option<Tag>, response: Response) -> Result<Tagged> {
         let response = buffer(response).await;
         let tag = match &response {
             Response::Empty(_) => return Ok((response, None)),

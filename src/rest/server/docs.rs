@@ -15,7 +15,7 @@ use crate::openapi::{DOCS, File, file};
 use crate::request::error::ApiError;
 
 /// Whether the page is served.
-pub struct Docs(pub bool);
+pub(crate) struct Docs(pub bool);
 
 impl HttpService for Docs {
     fn serves(&self, path: &str) -> bool {

@@ -16,7 +16,7 @@ use crate::routes::Endpoint;
 /// # Errors
 /// 400 if the parameter is malformed or the endpoint does not support dry runs. Also fails if the
 /// cluster is unavailable.
-pub async fn resolve_caller(
+pub(crate) async fn resolve_caller(
     service: &Service,
     endpoint: &Endpoint,
     query: &Query,

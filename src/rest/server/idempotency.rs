@@ -15,7 +15,11 @@ const MAX_KEY_BYTES: usize = 255;
 const NAMESPACE: Uuid = Uuid::from_u128(0x7d2b_54b1_4c7e_4f0d_9a53_6f0c_5d0e_8a11);
 
 /// The idempotency key of a write request. Keys are scoped to the caller.
-pub fn key(request: &HttpRequest, caller: &str, body: &[u8]) -> Result<Option<IdempotencyKey>> {
+pub(crate) fn key(
+    request: &HttpRequest,
+    caller: &str,
+    body: &[u8],
+) -> Result<Option<IdempotencyKey>> {
     let is_read = matches!(*request.method(), Method::GET | Method::HEAD);
     let Some(value) = request.headers().get(HEADER).filter(|_| !is_read) else {
         return Ok(None);

@@ -8,7 +8,7 @@ use crate::request::Call;
 use crate::routes::Route;
 
 /// The resource that a path addresses, for conditional requests.
-pub enum Resource {
+pub(crate) enum Resource {
     /// A single item. `None` if the name is invalid.
     Item(Option<Item>),
     /// A collection, or an unversioned resource.
@@ -16,13 +16,13 @@ pub enum Resource {
 }
 
 impl Resource {
-    pub fn of(route: &Route, call: &Call) -> Self {
+    pub(crate) fn of(route: &Route, call: &Call) -> Self {
         locator(route).map_or(Self::Other, |locate| Self::Item(locate(call)))
     }
 }
 
 /// Whether the route addresses a single item, so that writes to it can be conditional.
-pub fn has_version(route: &Route) -> bool {
+pub(crate) fn has_version(route: &Route) -> bool {
     locator(route).is_some()
 }
 

@@ -15,7 +15,7 @@ use crate::request::path::Query;
 use crate::request::{Call, dry_run};
 use crate::routes::{Base, Endpoint, RequestKind, ResponseKind};
 
-pub struct JobLine {
+pub(crate) struct JobLine {
     method: Method,
     path: String,
     query: String,
@@ -29,7 +29,7 @@ impl JobLine {
     ///
     /// # Errors
     /// 400 if the line is not a request, 405 if its method is not a write.
-    pub fn parse(line: &[u8], resource: &str) -> Result<Self> {
+    pub(crate) fn parse(line: &[u8], resource: &str) -> Result<Self> {
         let fields: JobLineFields = serde_json::from_slice(line).map_err(|error| {
             ApiError::illegal(format!("Could not parse the line: {error}"), resource)
         })?;
@@ -55,7 +55,7 @@ impl JobLine {
         })
     }
 
-    pub fn is_dry_run(&self) -> bool {
+    pub(crate) fn is_dry_run(&self) -> bool {
         dry_run::is_requested(&Query::parse(&self.query)) == Ok(true)
     }
 
@@ -63,7 +63,7 @@ impl JobLine {
     ///
     /// # Errors
     /// Those of the same request over HTTP, and 400 if the endpoint cannot be used in a job.
-    pub async fn send(&self, outer: &Call, caller: Caller) -> Result<()> {
+    pub(crate) async fn send(&self, outer: &Call, caller: Caller) -> Result<()> {
         let not_found = || ApiError::plain(StatusCode::NOT_FOUND, &self.path);
         let target = Target::of(&self.path).ok_or_else(not_found)??;
         let deadline = Some(outer.deadline.clone());

@@ -27,7 +27,7 @@ const IDLE_TIMEOUT: Duration = Duration::from_secs(75);
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(1);
 
 #[derive(Clone)]
-pub struct Metrics {
+pub(crate) struct Metrics {
     service: Arc<Service>,
     /// The connections of the API port.
     connections: Connections,
@@ -37,7 +37,7 @@ pub struct Metrics {
 
 impl Metrics {
     /// Creates the endpoint for the API port.
-    pub fn new(service: Arc<Service>, connections: Connections) -> Self {
+    pub(crate) fn new(service: Arc<Service>, connections: Connections) -> Self {
         Self {
             service,
             connections,
@@ -49,7 +49,7 @@ impl Metrics {
     ///
     /// # Errors
     /// The address cannot be bound.
-    pub fn listen(mut self) -> io::Result<Option<hearth_http::Server>> {
+    pub(crate) fn listen(mut self) -> io::Result<Option<hearth_http::Server>> {
         let config = &self.service.config().metrics;
         let Some(address) = config.listen.filter(|_| config.enabled) else {
             return Ok(None);

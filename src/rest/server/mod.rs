@@ -3,17 +3,17 @@
 mod conditions;
 mod dispatch;
 mod docs;
-pub mod dry_run;
+pub(crate) mod dry_run;
 mod idempotency;
-pub mod item;
-pub mod job_line;
+pub(crate) mod item;
+pub(crate) mod job_line;
 mod metrics;
 mod pagination;
-pub mod permission;
+pub(crate) mod permission;
 mod pipeline;
 mod position;
-pub mod request_metrics;
-pub mod respond;
+pub(crate) mod request_metrics;
+pub(crate) mod respond;
 pub mod startup;
 
 use std::io;

@@ -13,7 +13,7 @@ use crate::routes::Route;
 
 /// # Errors
 /// 403 if the caller lacks the scope.
-pub fn check_scope(caller: &Caller, scope: Option<Scope>, path: &str) -> Result<()> {
+pub(crate) fn check_scope(caller: &Caller, scope: Option<Scope>, path: &str) -> Result<()> {
     if let Some(scope) = scope.filter(|scope| !caller.has_scope(*scope)) {
         // RFC 6750 §3.1.
         let challenge = format!(r#"Bearer error="insufficient_scope", scope="{scope}""#);
@@ -63,7 +63,11 @@ pub(super) async fn check_rate(
 }
 
 /// 429, with the headers of draft-ietf-httpapi-ratelimit-headers-10.
-pub fn rate_limit_error(Rate { requests, seconds }: Rate, wait: Duration, path: &str) -> ApiError {
+pub(crate) fn rate_limit_error(
+    Rate { requests, seconds }: Rate,
+    wait: Duration,
+    path: &str,
+) -> ApiError {
     let wait = u32::try_from(wait.as_millis().div_ceil(1000)).unwrap_or(seconds);
     let policy = format!(r#""key";q={requests};w={seconds}"#);
     let remaining = format!(r#""key";r=0;t={wait}"#);

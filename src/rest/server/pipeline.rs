@@ -29,7 +29,7 @@ use crate::routes::{Access, Endpoint, RequestKind, ResponseKind};
 const CONSISTENCY_HEADER: &str = "x-hearth-consistency";
 
 /// The HTTP service of the REST API.
-pub struct Api {
+pub(crate) struct Api {
     service: Arc<Service>,
 }
 
@@ -63,7 +63,7 @@ impl HttpService for Api {
 }
 
 impl Api {
-    pub fn new(service: Arc<Service>) -> Self {
+    pub(crate) fn new(service: Arc<Service>) -> Self {
         Self { service }
     }
 

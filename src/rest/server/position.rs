@@ -8,7 +8,7 @@ const HEADER: HeaderName = HeaderName::from_static("hearth-position");
 
 /// Sets the header to the position that the response reflects. It is only sent to clients that use
 /// a feature that Openfire lacks, so that responses to Openfire clients stay identical.
-pub fn set_header(response: &mut HttpResponse, position: Position) {
+pub(crate) fn set_header(response: &mut HttpResponse, position: Position) {
     let headers = response.headers_mut();
     if let Ok(value) = HeaderValue::from_str(&position.to_string()) {
         headers.insert(HEADER, value);

@@ -21,8 +21,8 @@ static ROUTE_METERS: LazyLock<HashMap<(Base, &'static str), Vec<Meter>>> = LazyL
     Base::ALL.into_iter().flat_map(of_base).collect()
 });
 /// Requests that match no route.
-pub static UNMATCHED: LazyLock<Meter> = LazyLock::new(|| Meter::new("none".into(), OTHER));
-pub static DOCS: LazyLock<Meter> = LazyLock::new(|| Meter::new(openapi::DOCS.into(), "GET"));
+pub(crate) static UNMATCHED: LazyLock<Meter> = LazyLock::new(|| Meter::new("none".into(), OTHER));
+pub(crate) static DOCS: LazyLock<Meter> = LazyLock::new(|| Meter::new(openapi::DOCS.into(), "GET"));
 
 fn route_meters(base: Base, route: &Route) -> Vec<Meter> {
     let has = |method: &&str| {
@@ -38,7 +38,7 @@ fn route_meters(base: Base, route: &Route) -> Vec<Meter> {
 }
 
 /// The meter for a method of a route.
-pub fn of(base: Base, route: Option<&Route>, method: &Method) -> &'static Meter {
+pub(crate) fn of(base: Base, route: Option<&Route>, method: &Method) -> &'static Meter {
     let method = match *method {
         Method::HEAD => "GET",
         _ => method.as_str(),
@@ -52,7 +52,7 @@ pub fn of(base: Base, route: Option<&Route>, method: &Method) -> &'static Meter 
 }
 
 /// Writes the metrics in route table order.
-pub fn write(page: &mut Page) {
+pub(crate) fn write(page: &mut Page) {
     let routes = Base::ALL
         .into_iter()
         .flat_map(|base| base.routes().map(move |route| (base, route.path)));

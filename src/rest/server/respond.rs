@@ -19,7 +19,7 @@ use crate::request::negotiation::Accept;
 const APPLIED_HEADER: HeaderName = HeaderName::from_static("x-hearth-applied");
 
 /// The parts of a request that determine the format of its response.
-pub struct RequestInfo {
+pub(crate) struct RequestInfo {
     pub path: String,
     pub accept: Accept,
     pub content_type: Option<String>,
@@ -27,7 +27,7 @@ pub struct RequestInfo {
 }
 
 impl RequestInfo {
-    pub fn of(request: &HttpRequest) -> Self {
+    pub(crate) fn of(request: &HttpRequest) -> Self {
         let headers = request.headers();
         let accept = headers.get_all(header::ACCEPT);
         let content_type = headers.get(header::CONTENT_TYPE);
@@ -40,7 +40,7 @@ impl RequestInfo {
     }
 
     /// Whether the request body is CSV.
-    pub fn has_csv_body(&self) -> bool {
+    pub(crate) fn has_csv_body(&self) -> bool {
         let kind = self.content_type.as_deref().unwrap_or_default();
         kind.trim_start()
             .to_ascii_lowercase()
@@ -49,7 +49,7 @@ impl RequestInfo {
 }
 
 /// A response builder with the headers common to all API responses.
-pub fn with_headers(status: StatusCode) -> HttpResponseBuilder {
+pub(crate) fn with_headers(status: StatusCode) -> HttpResponseBuilder {
     const HEADERS: [(HeaderName, &str); 5] = [
         (header::ACCESS_CONTROL_ALLOW_ORIGIN, "*"),
         (
@@ -71,7 +71,11 @@ pub fn with_headers(status: StatusCode) -> HttpResponseBuilder {
 }
 
 /// `applied` is the last log index that a local read reflects.
-pub fn respond((reply, tag): Tagged, applied: Option<u64>, heads: &RequestInfo) -> HttpResponse {
+pub(crate) fn respond(
+    (reply, tag): Tagged,
+    applied: Option<u64>,
+    heads: &RequestInfo,
+) -> HttpResponse {
     let status = match &reply {
         Response::Empty(status) | Response::Body { status, .. } => *status,
         Response::Stream { .. }
@@ -129,7 +133,7 @@ pub fn respond((reply, tag): Tagged, applied: Option<u64>, heads: &RequestInfo) 
 }
 
 /// Encodes an error in a format that the client accepts.
-pub fn error_response(error: &ApiError, heads: &RequestInfo) -> HttpResponse {
+pub(crate) fn error_response(error: &ApiError, heads: &RequestInfo) -> HttpResponse {
     let format = heads.accept.error(heads.content_type.as_deref());
     let body = ErrorBody {
         exception: Some(error.exception.into()),

@@ -22,7 +22,7 @@ use hearth_http::reading::{self, BodyError};
 use hearth_service::properties::USER_SERVICE_ENABLED;
 use hearth_service::{Caller, SECRET_HOLDER, Service};
 use hearth_state::State;
-pub use operations::TYPES;
+pub(crate) use operations::TYPES;
 use parameters::Parameters;
 use reply::{Code, Reply};
 
@@ -33,7 +33,7 @@ use crate::meter::{Meter, OTHER};
 const VIA: &str = "User Service";
 const ALLOW: &str = "GET,POST,OPTIONS";
 
-pub static METER: LazyLock<Meter> =
+pub(crate) static METER: LazyLock<Meter> =
     LazyLock::new(|| Meter::new("/plugins/userService/userservice".into(), OTHER));
 
 /// The path under which the service is called.
@@ -60,7 +60,7 @@ impl ServicePath {
     }
 }
 
-pub struct UserService {
+pub(crate) struct UserService {
     service: Arc<Service>,
 }
 
@@ -80,7 +80,7 @@ impl HttpService for UserService {
 }
 
 impl UserService {
-    pub fn new(service: Arc<Service>) -> Self {
+    pub(crate) fn new(service: Arc<Service>) -> Self {
         Self { service }
     }
 

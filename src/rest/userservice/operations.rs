@@ -12,7 +12,7 @@ use super::parameters::Parameters;
 use super::reply::{Code, Reply};
 
 /// The valid values of `type`.
-pub const TYPES: [&str; 10] = [
+pub(crate) const TYPES: [&str; 10] = [
     "add",
     "delete",
     "disable",
@@ -26,7 +26,7 @@ pub const TYPES: [&str; 10] = [
 ];
 
 /// Executes the operation that `type` selects.
-pub async fn run(
+pub(crate) async fn run(
     service: &Service,
     caller: &Caller,
     parameters: &Parameters,

@@ -5,13 +5,13 @@ use crate::request::error::ApiError;
 use crate::request::path::Query;
 
 /// Holds secrets, so it has no `Debug`.
-pub struct Parameters {
+pub(crate) struct Parameters {
     query: Query,
     form: Query,
 }
 
 impl Parameters {
-    pub fn read(query: &str, form: &[u8]) -> Self {
+    pub(crate) fn read(query: &str, form: &[u8]) -> Self {
         Self {
             query: Query::parse(query),
             form: Query::parse(&String::from_utf8_lossy(form)),
@@ -19,7 +19,7 @@ impl Parameters {
     }
 
     /// The first value of the parameter. The query takes precedence over the form.
-    pub fn get(&self, name: &str) -> Option<&str> {
+    pub(crate) fn get(&self, name: &str) -> Option<&str> {
         self.query.get(name).or_else(|| self.form.get(name))
     }
 
@@ -27,16 +27,16 @@ impl Parameters {
     ///
     /// # Errors
     /// The `dryRun` parameter is malformed.
-    pub fn is_dry_run(&self) -> Result<bool, ApiError> {
+    pub(crate) fn is_dry_run(&self) -> Result<bool, ApiError> {
         Ok(is_requested(&self.query)? | is_requested(&self.form)?)
     }
 
-    pub fn text(&self, name: &str) -> Option<String> {
+    pub(crate) fn text(&self, name: &str) -> Option<String> {
         self.get(name).map(str::to_owned)
     }
 
     /// Splits a value at commas and drops empty parts. Whitespace is not trimmed.
-    pub fn list(&self, name: &str) -> Option<Vec<String>> {
+    pub(crate) fn list(&self, name: &str) -> Option<Vec<String>> {
         let parts = |value: &str| {
             let parts = value.split(',').filter(|part| !part.is_empty());
             parts.map(str::to_owned).collect()

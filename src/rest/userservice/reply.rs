@@ -9,7 +9,7 @@ use hearth_state::Refusal;
 
 /// An error code; clients match on its text.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Code {
+pub(crate) enum Code {
     /// A parameter is missing or invalid.
     Illegal,
     /// The user or roster item does not exist.
@@ -41,7 +41,7 @@ impl Code {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Reply {
+pub(crate) struct Reply {
     pub status: StatusCode,
     /// The value of `Retry-After`, in seconds.
     pub retry_after: Option<u32>,
@@ -58,12 +58,12 @@ impl Reply {
     }
 
     /// COMPAT(openfire): lower case, contrary to Openfire's documentation.
-    pub fn done() -> Self {
+    pub(crate) fn done() -> Self {
         Self::ok("<result>ok</result>".into())
     }
 
     /// A list of group names.
-    pub fn groups<'a>(names: impl Iterator<Item = &'a str>) -> Self {
+    pub(crate) fn groups<'a>(names: impl Iterator<Item = &'a str>) -> Self {
         let name = |name| {
             format!(
                 "<groupname>{}</groupname>",
@@ -74,7 +74,7 @@ impl Reply {
         Self::ok(format!("<result>{names}</result>"))
     }
 
-    pub fn error(status: StatusCode, code: Code) -> Self {
+    pub(crate) fn error(status: StatusCode, code: Code) -> Self {
         Self {
             status,
             ..code.into()
@@ -82,14 +82,14 @@ impl Reply {
     }
 
     /// The response to a caller with too many failed logins.
-    pub fn throttled(seconds: u32) -> Self {
+    pub(crate) fn throttled(seconds: u32) -> Self {
         Self {
             retry_after: Some(seconds),
             ..Self::error(StatusCode::TOO_MANY_REQUESTS, Code::NotAuthorised)
         }
     }
 
-    pub fn respond(self) -> HttpResponse {
+    pub(crate) fn respond(self) -> HttpResponse {
         let mut response = HttpResponse::build(self.status);
         response
             .content_type("text/xml;charset=utf-8")

@@ -25,7 +25,7 @@ impl ApiKeyManager {
         }
     }
 
-    pub fn start_key_usage(self: &Arc<Self>) {
+    pub(crate) fn start_key_usage(self: &Arc<Self>) {
         let task = KeyUsage {
             manager: Arc::clone(self),
             used: self.used_keys.subscribe(),

@@ -40,7 +40,7 @@ impl Archive {
     }
 
     /// The messages in a user's archive that were exchanged with one contact.
-    pub fn conversation(
+    pub(crate) fn conversation(
         &self,
         username: &Localpart,
         contact: &BareJid,
@@ -55,7 +55,7 @@ impl Archive {
 
     /// The messages that a user wrote but that are not in the user's own archive: messages to
     /// rooms, and those that no archive may list.
-    pub fn written_elsewhere(
+    pub(crate) fn written_elsewhere(
         &self,
         username: &Localpart,
         jid: &BareJid,
@@ -76,7 +76,7 @@ impl Archive {
 
     /// The public messages of a room. `since` distinguishes it from an earlier room with the same
     /// JID.
-    pub fn of_room(
+    pub(crate) fn of_room(
         &self,
         room: &BareJid,
         since: u64,

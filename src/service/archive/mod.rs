@@ -21,10 +21,10 @@ use hearth_state::messages::Archived;
 use hearth_state::{State, Table};
 use tokio::sync::Semaphore;
 
-pub use self::by_user::{Archive, IndexedMessage};
+pub(crate) use self::by_user::{Archive, IndexedMessage};
 pub use self::ids::ArchiveIds;
 use self::reader::Reader;
-pub use self::verify::ExpectedMessage;
+pub(crate) use self::verify::ExpectedMessage;
 use super::ServiceError;
 use crate::Backend;
 

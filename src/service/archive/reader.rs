@@ -24,7 +24,7 @@ const READ_MAX: usize = 5_000;
 const COUNTED_MAX: usize = 10_000;
 
 /// Runs queries on the archive of one owner.
-pub struct Reader {
+pub(crate) struct Reader {
     pub table: Arc<dyn TableReader>,
     pub index: Arc<dyn FindByIndexKey>,
     /// The id range of all archived messages, across all users.
@@ -37,7 +37,7 @@ pub struct Reader {
 }
 
 impl Reader {
-    pub fn page(&self, query: &Query) -> Result<Page, ArchiveError> {
+    pub(crate) fn page(&self, query: &Query) -> Result<Page, ArchiveError> {
         // An erased message is still a valid paging cursor.
         let cursors = query.after.iter().chain(&query.before);
         let cursors = cursors.filter(|id| !self.erased.contains(**id));
@@ -67,7 +67,7 @@ impl Reader {
     }
 
     /// The oldest and the newest message.
-    pub fn bounds(&self) -> Result<Option<(ArchiveBound, ArchiveBound)>, ArchiveError> {
+    pub(crate) fn bounds(&self) -> Result<Option<(ArchiveBound, ArchiveBound)>, ArchiveError> {
         let end = |order| -> Result<Option<ArchiveBound>, ArchiveError> {
             let all = self.backfill.segments(self.archived.clone());
             let found = self.find(self.index_key(None), all, order, 1)?;

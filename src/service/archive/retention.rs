@@ -14,7 +14,7 @@ use crate::ServiceError;
 
 impl ArchiveManager {
     /// Messages from before the returned time have expired at `now`.
-    pub fn archive_cutoff(&self, now: Timestamp) -> Timestamp {
+    pub(crate) fn archive_cutoff(&self, now: Timestamp) -> Timestamp {
         match self.backend.config().xmpp.archive_days {
             0 => Timestamp(i64::MIN),
             days => now.earlier(DAY * days),

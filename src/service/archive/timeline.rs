@@ -9,7 +9,7 @@ use hearth_store::{Keyspace, Order, TableReader};
 
 use super::record::decode;
 
-pub struct Timeline<'a> {
+pub(crate) struct Timeline<'a> {
     pub table: &'a dyn TableReader,
     pub times: &'a ArchiveClock,
     pub backfill: &'a Backfill,
@@ -17,7 +17,7 @@ pub struct Timeline<'a> {
 
 impl Timeline<'_> {
     /// Narrows a segment to the messages from `start` to `end`, both inclusive.
-    pub fn between(
+    pub(crate) fn between(
         &self,
         segment: &Segment,
         start: Option<Timestamp>,
@@ -46,7 +46,7 @@ impl Timeline<'_> {
 
     /// The end of the messages before that time, or the start of the segment. A message dated by a
     /// clock that was ahead counts as being as old as the message after it.
-    pub fn end_before(&self, segment: &Segment, time: Timestamp) -> io::Result<u64> {
+    pub(crate) fn end_before(&self, segment: &Segment, time: Timestamp) -> io::Result<u64> {
         for run in self.runs(segment).iter().rev() {
             let end = self.bisect(run, time)?;
             if end > run.ids.start {
@@ -79,7 +79,7 @@ impl Timeline<'_> {
     }
 
     /// Reads the first message of the segment that is still on disk, and moves the segment past it.
-    pub fn pop_first(&self, segment: &mut Segment) -> io::Result<Option<(u64, Archived)>> {
+    pub(crate) fn pop_first(&self, segment: &mut Segment) -> io::Result<Option<(u64, Archived)>> {
         loop {
             let ids = self.backfill.trim(segment);
             if ids.is_empty() {

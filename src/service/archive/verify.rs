@@ -15,7 +15,7 @@ use super::{Archive, QUERIES};
 use crate::ServiceError;
 
 /// A message that should be in the archive.
-pub struct ExpectedMessage {
+pub(crate) struct ExpectedMessage {
     pub at: Timestamp,
     pub message: Message,
     /// An index key for each archive that should list it. `None` only requires that it is stored.
@@ -28,7 +28,7 @@ impl ArchiveManager {
     ///
     /// # Errors
     /// The archive cannot be read.
-    pub async fn verify_archived(
+    pub(crate) async fn verify_archived(
         &self,
         state: Arc<State>,
         mut expected: Vec<ExpectedMessage>,

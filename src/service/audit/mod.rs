@@ -18,7 +18,7 @@ use crate::Backend;
 const CHUNK_SIZE: usize = 512;
 /// The maximum number of entries that one query examines. Beyond that, the caller must narrow the
 /// time range.
-pub const MAX_EXAMINED: usize = 200_000;
+pub(crate) const MAX_EXAMINED: usize = 200_000;
 /// The maximum number of entries that one search examines.
 const MAX_SEARCHED: u64 = 20_000;
 /// How many queries run at once. Each blocks a thread.
@@ -189,7 +189,7 @@ fn mentions(text: &str, name: &str) -> bool {
 ///
 /// # Errors
 /// The log cannot be read, or `visit` fails.
-pub fn each_about(
+pub(crate) fn each_about(
     table: &dyn TableReader,
     ids: Range<u64>,
     username: &str,

@@ -14,7 +14,7 @@ use super::*;
 
 /// An in-memory audit table.
 #[derive(Default)]
-pub struct MemoryAuditTable(pub BTreeMap<u64, Bytes>);
+pub(crate) struct MemoryAuditTable(pub BTreeMap<u64, Bytes>);
 
 impl TableReader for MemoryAuditTable {
     fn get(&self, _: Keyspace, key: u64) -> io::Result<Option<Bytes>> {
@@ -37,7 +37,7 @@ impl TableReader for MemoryAuditTable {
 }
 
 /// A log of `n` entries one second apart, alternately by `ann` and `bob`.
-pub fn sample_log(n: u64) -> (MemoryAuditTable, Audit) {
+pub(crate) fn sample_log(n: u64) -> (MemoryAuditTable, Audit) {
     let (mut table, mut audit) = (MemoryAuditTable::default(), Audit::default());
     for index in 1..=n {
         let cx = Context {

@@ -17,7 +17,7 @@ use super::AuthManager;
 use crate::{AuditText, Caller, Operator, ServiceError};
 
 /// The minimum time, in milliseconds, between updates of the last-used time of a login or API key.
-pub const TOUCH_INTERVAL_MS: i64 = 5 * 60 * 1000;
+pub(crate) const TOUCH_INTERVAL_MS: i64 = 5 * 60 * 1000;
 
 /// A valid login.
 #[derive(Clone, Debug)]

@@ -29,7 +29,7 @@ type Digest = [u8; 32];
 
 /// A cache of recently verified passwords.
 #[derive(Debug)]
-pub struct CredentialCache {
+pub(crate) struct CredentialCache {
     key: Digest,
     capacity: usize,
     lifetime: Duration,
@@ -39,7 +39,7 @@ pub struct CredentialCache {
 impl CredentialCache {
     /// # Errors
     /// The operating system's random number generator failed.
-    pub fn new(config: &Hashing) -> Result<Self, NoRandomness> {
+    pub(crate) fn new(config: &Hashing) -> Result<Self, NoRandomness> {
         Ok(Self {
             key: ids::random_bytes()?,
             capacity: config.remembered,

@@ -9,7 +9,7 @@
 //! ```
 
 pub mod console_logins;
-pub mod credentials;
+pub(crate) mod credentials;
 mod lockouts;
 mod logins;
 pub(crate) mod permissions;

@@ -74,7 +74,7 @@ impl Hasher {
     ///
     /// # Errors
     /// As [`Hasher::derive`].
-    pub async fn upgrade_hash(
+    pub(crate) async fn upgrade_hash(
         &self,
         verifier: Verifier,
         password: Secret,

@@ -79,7 +79,7 @@ impl Watchdog {
     }
 
     /// The name of a stuck component, if any.
-    pub fn stuck(&self) -> Option<&'static str> {
+    pub(crate) fn stuck(&self) -> Option<&'static str> {
         self.stuck_at(self.started.elapsed())
     }
 

@@ -24,7 +24,7 @@ impl ClusterManager {
         Verdict::of(overview, self.backend.lease().is_valid(), Timestamp::now())
     }
 
-    pub fn start_health_checks(self: &Arc<Self>) {
+    pub(crate) fn start_health_checks(self: &Arc<Self>) {
         let worker = Worker::per_node("health-checks").every(CHECK_INTERVAL);
         self.backend.spawn_worker(
             worker.initial_delay(STARTUP_DELAY),

@@ -15,7 +15,7 @@ use crate::Invalid;
 const SUMMARY_LABELS: [&str; 6] = ["total", "totals", "subtotal", "totale", "summe", "gesamt"];
 
 #[derive(Default)]
-pub struct Matched {
+pub(crate) struct Matched {
     /// One merged row for each user, in the order of the file.
     pub users: Vec<(Localpart, CsvUser)>,
     /// Every account that a row could mean, refused rows included. None of them counts as absent.
@@ -26,7 +26,7 @@ pub struct Matched {
 impl Matched {
     /// # Errors
     /// Absent users are to be locked or deleted, but the list does not show who is absent.
-    pub fn new(
+    pub(crate) fn new(
         state: &State,
         backend: &Backend,
         rows: Vec<CsvUser>,

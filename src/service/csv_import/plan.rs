@@ -18,7 +18,7 @@ const MIN_REMOVAL_LIMIT: usize = 5;
 
 /// An account to create.
 #[derive(Clone, Debug)]
-pub struct NewUser {
+pub(crate) struct NewUser {
     pub line: u64,
     pub name: Localpart,
     pub account: Account,
@@ -27,7 +27,7 @@ pub struct NewUser {
 
 /// An account to update.
 #[derive(Clone, Debug)]
-pub struct UserUpdate {
+pub(crate) struct UserUpdate {
     pub line: u64,
     pub name: Localpart,
     /// Only the name and email address, if they changed.
@@ -48,7 +48,7 @@ impl UserUpdate {
             && !self.locks
     }
 
-    pub fn descriptions(&self) -> Vec<String> {
+    pub(crate) fn descriptions(&self) -> Vec<String> {
         let Account { name, email, .. } = &self.account;
         let texts = [("name", name), ("email", email)].into_iter();
         let texts = texts.filter_map(|(what, text)| Some(format!("{what} = {}", text.as_ref()?)));
@@ -60,7 +60,7 @@ impl UserUpdate {
 }
 
 #[derive(Debug, Default)]
-pub struct Plan {
+pub(crate) struct Plan {
     pub new: Vec<NewUser>,
     pub changes: Vec<UserUpdate>,
     pub leaving: Vec<Localpart>,
@@ -73,7 +73,7 @@ pub struct Plan {
 impl Plan {
     /// # Errors
     /// The removal limit would be exceeded, or the list does not show which users are absent.
-    pub fn new(
+    pub(crate) fn new(
         state: &State,
         backend: &Backend,
         rows: Vec<CsvUser>,

@@ -14,7 +14,7 @@ use super::secrets::without_passwords;
 use super::{ExportOptions, ExportSource};
 use crate::privacy;
 
-pub struct Account<'s> {
+pub(crate) struct Account<'s> {
     pub source: &'s ExportSource,
     pub username: &'s Localpart,
     pub jid: BareJid,
@@ -22,7 +22,11 @@ pub struct Account<'s> {
 }
 
 impl<'s> Account<'s> {
-    pub fn new(source: &'s ExportSource, username: &'s Localpart, contents: ExportOptions) -> Self {
+    pub(crate) fn new(
+        source: &'s ExportSource,
+        username: &'s Localpart,
+        contents: ExportOptions,
+    ) -> Self {
         Self {
             jid: BareJid::new(Some(username), &source.domain),
             source,
@@ -31,12 +35,12 @@ impl<'s> Account<'s> {
         }
     }
 
-    pub fn state(&self) -> &'s State {
+    pub(crate) fn state(&self) -> &'s State {
         &self.source.archive.state
     }
 
     /// Writes the children of `<user>` that XEP-0227 defines.
-    pub fn write_portable_data(&self, xml: &mut XmlWriter) -> io::Result<()> {
+    pub(crate) fn write_portable_data(&self, xml: &mut XmlWriter) -> io::Result<()> {
         if self.contents.secrets {
             self.credentials(xml)?;
         }
@@ -53,7 +57,7 @@ impl<'s> Account<'s> {
     }
 
     /// Client-supplied XML, with passwords removed unless the export includes secrets.
-    pub fn redacted<'x>(&self, client_xml: &'x str) -> Cow<'x, str> {
+    pub(crate) fn redacted<'x>(&self, client_xml: &'x str) -> Cow<'x, str> {
         match self.contents.secrets {
             true => Cow::Borrowed(client_xml),
             false => without_passwords(client_xml),

@@ -17,7 +17,7 @@ use crate::files::file_url;
 /// The XML namespace of this data.
 pub const PERSONAL_DATA_NS: &str = "urn:hearth:person:0";
 
-pub fn write(account: &Account, xml: &mut XmlWriter) -> io::Result<()> {
+pub(crate) fn write(account: &Account, xml: &mut XmlWriter) -> io::Result<()> {
     let state = account.state();
     let since = state.lockouts.since(account.username);
     let is_admin = state.properties.is_admin(&account.jid);

@@ -10,7 +10,7 @@ const PASSWORD: &str = "password";
 
 /// Removes elements and attributes named `password`. Malformed XML that may contain one is dropped
 /// entirely.
-pub fn without_passwords(xml: &str) -> Cow<'_, str> {
+pub(crate) fn without_passwords(xml: &str) -> Cow<'_, str> {
     match xml.to_ascii_lowercase().contains(PASSWORD) {
         true => Cow::Owned(strip(xml).unwrap_or_default()),
         false => Cow::Borrowed(xml),

@@ -28,11 +28,11 @@ pub const SERVER_NS: &str = "urn:hearth:server:0";
 /// The namespace of JSON containers (XEP-0335).
 pub const JSON_NS: &str = "urn:xmpp:json:0";
 /// The attribute with an item's publication time.
-pub const PUBLISHED_AT_ATTRIBUTE: &str = "h:at";
+pub(crate) const PUBLISHED_AT_ATTRIBUTE: &str = "h:at";
 /// The maximum size of the PubSub items in one JSON object, in bytes.
 const ITEM_BATCH_BYTES: u64 = 256 << 10;
 
-pub fn write(source: &ExportSource, xml: &mut XmlWriter) -> io::Result<()> {
+pub(crate) fn write(source: &ExportSource, xml: &mut XmlWriter) -> io::Result<()> {
     let state = &source.archive.state;
     let domain = &source.domain;
     xml.open("server", &[("xmlns", SERVER_NS)])?;

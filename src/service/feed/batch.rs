@@ -35,7 +35,7 @@ impl Batch {
         self.is_full
     }
 
-    pub fn last_id(&self) -> &str {
+    pub(crate) fn last_id(&self) -> &str {
         self.events.last().map_or("", |event| &event.id)
     }
 

@@ -17,7 +17,7 @@ impl Feed {
     ///
     /// # Errors
     /// The table cannot be read, or the cluster is unavailable.
-    pub async fn expire_changes(&self, at: Timestamp) -> Result<(), ServiceError> {
+    pub(crate) async fn expire_changes(&self, at: Timestamp) -> Result<(), ServiceError> {
         let state = self.backend.local();
         let days = Some(FEED_DAYS.get(&state)).filter(|days| *days >= 0);
         let before = days.map_or(i64::MIN, |days| {

@@ -163,7 +163,7 @@ impl Feed {
     }
 
     /// The age of the oldest retained change. Reads from disk.
-    pub fn oldest_change_age(&self, state: &State) -> Option<Duration> {
+    pub(crate) fn oldest_change_age(&self, state: &State) -> Option<Duration> {
         let oldest = state.changes.keys().start;
         let stored = self.backend.tables.get(Keyspace::Changes, oldest).ok()??;
         let age = Timestamp::now().0 - Entry::decode(&stored).ok()?.at.0;

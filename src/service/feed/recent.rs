@@ -15,7 +15,7 @@ use super::{BATCH_SIZE, Entries, read};
 /// The maximum number of cached entries.
 const CAPACITY: usize = 256;
 
-pub struct Recent {
+pub(crate) struct Recent {
     /// The cached entries with their numbers, without gaps.
     entries: RwLock<VecDeque<(u64, Arc<Entry>)>>,
     /// The number of the newest entry that a reader has seen in the state.
@@ -36,7 +36,7 @@ impl Default for Recent {
 
 impl Recent {
     /// The entries from this number on, if it is cached.
-    pub fn from(&self, number: u64) -> Option<Entries> {
+    pub(crate) fn from(&self, number: u64) -> Option<Entries> {
         let entries = self.entries.read().unwrap_or_else(PoisonError::into_inner);
         let (first, _) = entries.front()?;
         let skip = usize::try_from(number.checked_sub(*first)?).ok()?;
@@ -50,7 +50,7 @@ impl Recent {
     }
 
     /// Waits until the feed has an entry with this number.
-    pub async fn wait_for(&self, feed: &Feed, number: u64) {
+    pub(crate) async fn wait_for(&self, feed: &Feed, number: u64) {
         let mut newest = self.newest.subscribe();
         loop {
             let seen = *newest.borrow_and_update();

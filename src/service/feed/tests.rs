@@ -18,7 +18,7 @@ use uuid::Uuid;
 use super::*;
 
 /// An in-memory feed table.
-pub struct MemoryFeedTable(BTreeMap<u64, Bytes>);
+pub(crate) struct MemoryFeedTable(BTreeMap<u64, Bytes>);
 
 impl TableReader for MemoryFeedTable {
     fn get(&self, _: Keyspace, key: u64) -> io::Result<Option<Bytes>> {
@@ -50,7 +50,7 @@ fn cx(index: u64) -> Context {
 }
 
 /// A feed of this many entries, each touching three items. Their log indexes are 10, 20 and so on.
-pub fn sample_feed(entries: u64) -> (MemoryFeedTable, Changes) {
+pub(crate) fn sample_feed(entries: u64) -> (MemoryFeedTable, Changes) {
     let (mut table, mut changes) = (BTreeMap::new(), Changes::default());
     for number in 1..=entries {
         let touch = |name: &str| ItemChange {

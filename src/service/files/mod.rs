@@ -23,8 +23,9 @@ use hearth_state::{Command, Refusal, Reply, State};
 pub use hearth_store::ReceiveError;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 pub use slots::{Slot, SlotError};
-pub use upkeep::start_workers;
-pub use upload::{UploadError, Uploads};
+pub(crate) use upkeep::start_workers;
+pub use upload::UploadError;
+pub(crate) use upload::Uploads;
 
 use super::properties::catalog;
 use super::{AuditText, Caller, ServiceError};

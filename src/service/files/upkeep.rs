@@ -24,7 +24,7 @@ const INVENTORY_RECHECK: Duration = Duration::from_secs(1);
 const INVENTORY_PAUSE_FACTOR: u32 = 10;
 
 /// Starts the workers.
-pub fn start_workers(manager: &Arc<FileManager>) {
+pub(crate) fn start_workers(manager: &Arc<FileManager>) {
     let workers = manager.backend.workers();
     workers.spawn(
         Worker::per_node("file-replication").every(replication::INTERVAL),

@@ -35,7 +35,7 @@ pub enum UploadError<E> {
 
 /// The owners of the uploads in progress on this node.
 #[derive(Clone, Debug, Default)]
-pub struct Uploads(Arc<Mutex<Vec<Localpart>>>);
+pub(crate) struct Uploads(Arc<Mutex<Vec<Localpart>>>);
 
 /// Counts an upload as in progress until it is dropped.
 struct UploadPermit(Uploads, Localpart);

@@ -30,9 +30,9 @@ use crate::users::{KEY_MAX, NAME_MAX, USERNAME_MAX};
 use crate::{Invalid, groups};
 
 /// The largest element of private storage, in bytes.
-pub const PRIVATE_MAX: usize = 256 << 10;
+pub(crate) const PRIVATE_MAX: usize = 256 << 10;
 /// The largest payload of an item, in bytes.
-pub const PAYLOAD_MAX: usize = 1 << 20;
+pub(crate) const PAYLOAD_MAX: usize = 1 << 20;
 /// The longest name of a node or an item, in bytes.
 const NODE_NAME_MAX: usize = 1023;
 /// The maximum length of a room's title, description, subject or password.
@@ -45,7 +45,7 @@ fn invalid(reason: impl Into<String>) -> Invalid {
 }
 
 /// Validates a username.
-pub fn username(raw_username: &str) -> Checked<Localpart> {
+pub(crate) fn username(raw_username: &str) -> Checked<Localpart> {
     let name =
         Localpart::parse(raw_username).map_err(|_| Invalid::Username(raw_username.to_owned()))?;
     Invalid::check_length(&name, USERNAME_MAX, "username", raw_username)?;

@@ -16,11 +16,11 @@ use super::Importer;
 use super::ServiceError;
 
 /// The summaries of an import's two audit entries. The first is followed by the source.
-pub const BEGIN_SUMMARY: &str = "began to import ";
-pub const END_SUMMARY: &str = "ended an import";
+pub(crate) const BEGIN_SUMMARY: &str = "began to import ";
+pub(crate) const END_SUMMARY: &str = "ended an import";
 
 #[derive(Clone, Debug, Default)]
-pub struct ImportHistory {
+pub(crate) struct ImportHistory {
     /// The id of the next audit entry to read.
     next: u64,
     /// The start of each import, and its end. Only the last one can be unfinished.
@@ -94,18 +94,18 @@ impl ImportHistory {
         }
     }
 
-    pub fn has_import(&self) -> bool {
+    pub(crate) fn has_import(&self) -> bool {
         !self.runs.is_empty()
     }
 
     /// When the last finished import that reported this kind of object ended.
-    pub fn last_report(&self, kind: &str) -> Option<Timestamp> {
+    pub(crate) fn last_report(&self, kind: &str) -> Option<Timestamp> {
         self.last_report.get(kind).copied()
     }
 
     /// Whether the account took its name after an earlier holder released it. An account that an
     /// import has recreated from the dump is that earlier holder.
-    pub fn is_successor(&self, name: &str, user: &User) -> bool {
+    pub(crate) fn is_successor(&self, name: &str, user: &User) -> bool {
         let Some(released) = self.users.released.get(name) else {
             return false;
         };
@@ -119,7 +119,7 @@ impl ImportHistory {
     }
 
     /// Whether a group of this name was renamed or deleted.
-    pub fn is_released_group(&self, name: &str) -> bool {
+    pub(crate) fn is_released_group(&self, name: &str) -> bool {
         self.groups
             .released
             .contains_key(&one_line(name.to_owned()))

@@ -12,10 +12,10 @@ const NO_SUCH_ACCOUNT: &str =
     "there is no such account here or in the directory: add it and import again";
 const NO_SUCH_GROUP: &str =
     "there is no such group here or in the directory: add it and import again";
-pub const REASSIGNED: &str =
+pub(crate) const REASSIGNED: &str =
     "the name has changed hands: its holder was renamed or deleted after the first import";
 
-pub fn skipped(what: String, reason: &str) -> (String, ImportOutcome) {
+pub(crate) fn skipped(what: String, reason: &str) -> (String, ImportOutcome) {
     (what, ImportOutcome::Skipped(Some(reason.to_owned())))
 }
 

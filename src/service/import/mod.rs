@@ -26,7 +26,8 @@ use hearth_state::audit::{Command as Audit, ImportId};
 use hearth_state::{Authority, Command, Refusal, Reply, State};
 pub(super) use history::ImportHistory;
 use line::{Beginning, Ending, Line};
-pub use tally::{ImportOutcome, ImportResult, Tally};
+pub(crate) use tally::ImportOutcome;
+pub use tally::{ImportResult, Tally};
 
 use super::{AuditText, Caller, Invalid, ServiceError};
 use crate::Backend;

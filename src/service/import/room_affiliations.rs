@@ -12,7 +12,7 @@ use super::holders::skipped;
 use super::{ImportOutcome, ImportRun, Outcomes, Plan};
 
 /// The report key for affiliations. It counts only those that are skipped or changed later.
-pub const AFFILIATIONS: &str = "room affiliations";
+pub(crate) const AFFILIATIONS: &str = "room affiliations";
 
 impl ImportRun<'_> {
     /// Removes the affiliations and nicknames that have no holder, and reports each affiliation.

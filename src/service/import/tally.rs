@@ -13,7 +13,7 @@ use super::line::Line;
 const REPORTED_NAMES_MAX: usize = 100;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum ImportOutcome {
+pub(crate) enum ImportOutcome {
     New,
     /// An identical object already exists.
     Same,

@@ -21,7 +21,7 @@ const RESULT_RETENTION: Duration = Duration::from_secs(7 * 24 * 3600);
 /// An incomplete upload is discarded after this long without new lines.
 const UPLOAD_IDLE_TIMEOUT: Duration = Duration::from_secs(300);
 
-pub fn start_runner(manager: &Arc<JobManager>) {
+pub(crate) fn start_runner(manager: &Arc<JobManager>) {
     let task = JobRunner {
         manager: Arc::clone(manager),
         pacers: HashMap::new(),

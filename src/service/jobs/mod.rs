@@ -11,7 +11,7 @@ use std::sync::Arc;
 
 use hearth_state::Command;
 use hearth_state::jobs::{Command as Change, Job};
-pub use leader::start_runner;
+pub(crate) use leader::start_runner;
 pub use retry::UploadDigest;
 pub use simulation::Simulation;
 pub use submission::JobUpload;

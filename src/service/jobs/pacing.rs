@@ -29,7 +29,7 @@ pub(super) struct Pacer {
 
 impl Pacer {
     /// Charges the lines of the job's next chunk. Returns how long to wait if the limit is reached.
-    pub async fn charge(
+    pub(crate) async fn charge(
         &mut self,
         manager: &JobManager,
         state: &State,

@@ -51,7 +51,7 @@ const ACTIVE_DIRECTORY_CODES: [(&str, Verdict, &str); 8] = [
 
 /// A bind that the directory refused.
 #[derive(Debug)]
-pub struct Denial {
+pub(crate) struct Denial {
     pub verdict: Verdict,
     /// The explanation shown to operators.
     pub reason: String,
@@ -73,7 +73,7 @@ impl From<Outcome> for Denial {
 }
 
 /// Binds as a user. `None` means success.
-pub async fn bind(
+pub(crate) async fn bind(
     connection: &mut Connection,
     dn: &str,
     password: &Secret,

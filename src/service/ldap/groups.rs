@@ -26,7 +26,7 @@ const MAX_UNCONFIRMED_REMOVALS: usize = 10;
 
 /// A group entry found in the directory.
 #[derive(Debug)]
-pub struct DirectoryGroup {
+pub(crate) struct DirectoryGroup {
     pub dn: String,
     pub id: Option<EntryId>,
     /// All values of the name attribute, at least one.
@@ -41,7 +41,7 @@ pub struct DirectoryGroup {
 
 impl DirectoryGroup {
     /// Whether the group of this name was last synced from this DN.
-    pub fn was_synced_to(&self, groups: &groups::Groups, name: &str) -> bool {
+    pub(crate) fn was_synced_to(&self, groups: &groups::Groups, name: &str) -> bool {
         let entry = groups.get(name).and_then(|group| group.entry.as_ref());
         entry.is_some_and(|entry| dn::key(&entry.dn) == dn::key(&self.dn))
     }

@@ -12,14 +12,14 @@ use crate::{AuditText, Caller, ServiceError};
 
 /// An index from directory entries to their accounts.
 #[derive(Debug, Default)]
-pub struct Bindings {
+pub(crate) struct Bindings {
     by_id: HashMap<EntryId, Localpart>,
     /// Current accounts that have no id.
     by_dn: HashMap<Box<str>, Localpart>,
 }
 
 impl Bindings {
-    pub fn of(state: &State) -> Self {
+    pub(crate) fn of(state: &State) -> Self {
         let mut bindings = Self::default();
         for (name, user) in state.users.after(None) {
             let Some(entry) = &user.entry else {
@@ -35,13 +35,13 @@ impl Bindings {
     }
 
     /// The account without an id that was last synced from this DN.
-    pub fn unbound_at(&self, dn: &str) -> Option<&Localpart> {
+    pub(crate) fn unbound_at(&self, dn: &str) -> Option<&Localpart> {
         self.by_dn.get(dn)
     }
 
     /// Gives `found` the username that its account has now. Returns the rename that is due if the
     /// entry no longer has that name.
-    pub fn resolve(&self, state: &State, found: &mut UserEntry) -> Option<EntryRename> {
+    pub(crate) fn resolve(&self, state: &State, found: &mut UserEntry) -> Option<EntryRename> {
         let user = &mut found.user;
         let unbound = self.unbound_at(&user.entry.dn);
         if let Some(name) = unbound.filter(|name| found.usernames.contains(name)) {

@@ -37,7 +37,7 @@ use hearth_ldap::{Connection, LdapError, Server};
 use rustls::ClientConfig;
 use settings::Settings;
 pub use summary::Summary;
-pub use sync_worker::start_sync;
+pub(crate) use sync_worker::start_sync;
 use tokio::sync::Semaphore;
 
 use super::ServiceError;

@@ -6,13 +6,13 @@
 const ALWAYS_ALLOWED: usize = 3;
 
 /// Whether it is suspicious that `missing` of `known` entries are no longer found.
-pub fn is_mass_removal(known: usize, missing: usize, percent: usize) -> bool {
+pub(crate) fn is_mass_removal(known: usize, missing: usize, percent: usize) -> bool {
     let is_everybody = known > 0 && missing == known;
     is_everybody || missing > ALWAYS_ALLOWED.max(known.saturating_mul(percent) / 100)
 }
 
 /// Whether it is suspicious that `renamed` of `known` users or groups have a new name.
-pub fn is_mass_rename(known: usize, renamed: usize, percent: usize) -> bool {
+pub(crate) fn is_mass_rename(known: usize, renamed: usize, percent: usize) -> bool {
     renamed > ALWAYS_ALLOWED && is_mass_removal(known, renamed, percent)
 }
 

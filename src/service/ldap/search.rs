@@ -17,12 +17,12 @@ impl Settings {
     }
 
     /// A search for users under a base DN.
-    pub fn search_users<'s>(&'s self, base: &'s str, filter: &'s str) -> Search<'s> {
+    pub(crate) fn search_users<'s>(&'s self, base: &'s str, filter: &'s str) -> Search<'s> {
         self.search(base, filter, user_entry::attributes(self))
     }
 
     /// A search for all groups under a base DN.
-    pub fn search_groups<'s>(&self, base: &'s str, groups: &'s GroupSettings) -> Search<'s> {
+    pub(crate) fn search_groups<'s>(&self, base: &'s str, groups: &'s GroupSettings) -> Search<'s> {
         let attributes = [&groups.name, &groups.description, &groups.member];
         let attributes = attributes.into_iter().chain(&self.id_attributes).cloned();
         let attributes = attributes.chain([user_entry::SID.to_owned()]);

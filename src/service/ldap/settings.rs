@@ -68,7 +68,7 @@ const IGNORED_PROPERTIES: [(&str, &str); 16] = [
 const DEFAULT_PAGE_SIZE: u32 = 500;
 
 #[derive(Clone, Debug)]
-pub struct Settings {
+pub(crate) struct Settings {
     pub servers: Vec<Server>,
     /// The base DNs under which users and groups are searched.
     pub bases: Vec<String>,
@@ -95,7 +95,7 @@ pub struct Settings {
 
 /// How groups are stored in the directory.
 #[derive(Clone, Debug)]
-pub struct GroupSettings {
+pub(crate) struct GroupSettings {
     pub filter: String,
     pub name: String,
     pub description: String,
@@ -120,7 +120,7 @@ impl Settings {
     ///
     /// # Errors
     /// [`DirectoryError::Setting`]
-    pub fn read(state: &State) -> Result<Option<Self>, DirectoryError> {
+    pub(crate) fn read(state: &State) -> Result<Option<Self>, DirectoryError> {
         let Some(hosts) = properties::LDAP_HOST.get(state) else {
             return Ok(None);
         };
@@ -189,12 +189,12 @@ impl Settings {
     }
 
     /// The filter that matches all users.
-    pub fn all_users_filter(&self) -> String {
+    pub(crate) fn all_users_filter(&self) -> String {
         self.user_filter.replace("{0}", "*")
     }
 
     /// The filter that matches one username.
-    pub fn filter_for_user(&self, username: &Localpart) -> String {
+    pub(crate) fn filter_for_user(&self, username: &Localpart) -> String {
         let ldap_name = unescape_node(username) + &self.suffix;
         self.user_filter.replace("{0}", &escape(&ldap_name))
     }
@@ -316,7 +316,7 @@ fn is_loopback_host(host: &str) -> bool {
 }
 
 /// Warnings about `ldap.*` properties that are set but ignored.
-pub fn ignored_property_warnings(state: &State) -> impl Iterator<Item = String> {
+pub(crate) fn ignored_property_warnings(state: &State) -> impl Iterator<Item = String> {
     let keys = state.properties.iter().map(|(key, _)| key);
     let own = keys.filter(|key| key.starts_with("ldap."));
     own.filter_map(|key| {

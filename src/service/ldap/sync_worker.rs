@@ -17,7 +17,7 @@ const POLL_INTERVAL: Duration = Duration::from_secs(5);
 /// The delay after a sync that failed or was held.
 const RETRY_INTERVAL: Duration = Duration::from_secs(60);
 
-pub fn start_sync(manager: &Arc<LdapManager>) {
+pub(crate) fn start_sync(manager: &Arc<LdapManager>) {
     let task = LdapSync {
         manager: Arc::clone(manager),
         settings: None,

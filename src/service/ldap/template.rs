@@ -16,7 +16,7 @@ use crate::properties::ldap;
 const PHOTO_BYTES_MAX: usize = 140_000;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Template {
+pub(crate) struct Template {
     parts: Vec<Part>,
     is_xml: bool,
 }
@@ -60,7 +60,7 @@ fn parse(mut text: &str) -> Vec<Part> {
 
 impl Template {
     /// Parses a single attribute name, or a template with placeholders.
-    pub fn from_field(text: &str) -> Self {
+    pub(crate) fn from_field(text: &str) -> Self {
         let parts = match text.contains('{') {
             true => parse(text),
             false => vec![Part::Attribute(text.to_owned())],
@@ -71,14 +71,14 @@ impl Template {
 
     /// # Errors
     /// The text is not a vCard. The error describes what was expected.
-    pub fn from_vcard(text: &str) -> Result<Self, &'static str> {
+    pub(crate) fn from_vcard(text: &str) -> Result<Self, &'static str> {
         ldap::vcard(text)?;
         let (parts, is_xml) = (parse(text), true);
         Ok(Self { parts, is_xml })
     }
 
     /// The attributes that the template refers to.
-    pub fn attributes(&self) -> Vec<String> {
+    pub(crate) fn attributes(&self) -> Vec<String> {
         fn collect(parts: &[Part], names: &mut Vec<String>) {
             for part in parts {
                 match part {
@@ -96,7 +96,7 @@ impl Template {
     }
 
     /// Renders the template for an entry.
-    pub fn render(&self, entry: &Entry) -> String {
+    pub(crate) fn render(&self, entry: &Entry) -> String {
         self.render_parts(&self.parts, entry)
     }
 

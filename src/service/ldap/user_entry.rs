@@ -20,7 +20,7 @@ const PASSWORD: &str = "userPassword";
 /// Prefixes of salted hash schemes. A fingerprint of any other value would help to guess the password.
 const SALTED_SCHEMES: [&str; 5] = ["{SSHA", "{SMD5}", "{CRYPT}$", "{PBKDF2", "{ARGON2}"];
 /// Active Directory's security identifier. Its last four bytes are the relative identifier (RID).
-pub const SID: &str = "objectSid";
+pub(crate) const SID: &str = "objectSid";
 /// The RID of the user's primary group, which does not list the user in `member`.
 const PRIMARY_GROUP: &str = "primaryGroupID";
 
@@ -36,7 +36,7 @@ const UNIX_EPOCH_WINDOWS_MS: i64 = 11_644_473_600_000;
 
 /// A user read from the directory, with their vCard.
 #[derive(Debug)]
-pub struct UserEntry {
+pub(crate) struct UserEntry {
     pub user: DirectoryUser,
     pub vcard: Option<String>,
     /// All values of the username attribute. LDAP gives them no order.
@@ -49,7 +49,7 @@ pub struct UserEntry {
 }
 
 /// The attributes to request. Operational attributes are returned only if requested by name.
-pub fn attributes(settings: &Settings) -> Vec<String> {
+pub(crate) fn attributes(settings: &Settings) -> Vec<String> {
     let fields = [&settings.username, &settings.email].map(Clone::clone);
     let mut names: Vec<String> = fields.into();
     names.extend(settings.name.attributes());
@@ -77,7 +77,7 @@ pub fn attributes(settings: &Settings) -> Vec<String> {
 ///
 /// # Errors
 /// The entry has no valid username. The message gives the reason.
-pub fn read(
+pub(crate) fn read(
     settings: &Settings,
     entry: &hearth_ldap::Entry,
     now: Timestamp,
@@ -123,7 +123,7 @@ pub fn read(
 }
 
 /// The id of an entry: a hash of the first id attribute that it has.
-pub fn id_of(settings: &Settings, entry: &hearth_ldap::Entry) -> Option<EntryId> {
+pub(crate) fn id_of(settings: &Settings, entry: &hearth_ldap::Entry) -> Option<EntryId> {
     let value = settings
         .id_attributes
         .iter()

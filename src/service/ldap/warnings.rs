@@ -14,7 +14,7 @@ const SYSTEM_PARTITIONS: [&str; 3] = [
 ];
 
 #[derive(Debug, Default)]
-pub struct Warnings {
+pub(crate) struct Warnings {
     without_id: usize,
     without_account_control: usize,
     computers: usize,
@@ -22,13 +22,13 @@ pub struct Warnings {
 }
 
 impl Warnings {
-    pub fn add_user(&mut self, found: &UserEntry) {
+    pub(crate) fn add_user(&mut self, found: &UserEntry) {
         self.without_id += usize::from(found.user.entry.id.is_none());
         self.without_account_control += usize::from(found.lacks_account_control);
         self.computers += usize::from(found.is_computer);
     }
 
-    pub fn add_referrals(&mut self, urls: Vec<String>) {
+    pub(crate) fn add_referrals(&mut self, urls: Vec<String>) {
         let may_have_users = |url: &String| {
             let url = url.to_ascii_lowercase();
             !SYSTEM_PARTITIONS.iter().any(|name| url.contains(name))
@@ -37,7 +37,7 @@ impl Warnings {
             .extend(urls.into_iter().filter(may_have_users));
     }
 
-    pub fn messages(&self, settings: &Settings) -> Vec<String> {
+    pub(crate) fn messages(&self, settings: &Settings) -> Vec<String> {
         let mut messages = Vec::new();
         if self.without_id > 0 && !settings.id_attributes.is_empty() {
             messages.push(format!(

@@ -29,7 +29,7 @@ const MINUTE: Duration = Duration::from_secs(60);
 
 /// The failed logins of this node.
 #[derive(Debug)]
-pub struct FailedLogins {
+pub(crate) struct FailedLogins {
     throttle: Throttle,
     audit_limiter: Mutex<AuditLimiter>,
 }
@@ -60,7 +60,7 @@ impl AuditLimiter {
 }
 
 impl FailedLogins {
-    pub fn new(config: &config::Throttle) -> Self {
+    pub(crate) fn new(config: &config::Throttle) -> Self {
         let audit_limiter = AuditLimiter {
             since: Instant::now(),
             count: 0,

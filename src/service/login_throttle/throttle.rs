@@ -13,7 +13,7 @@ use hearth_base::config;
 const NAME_MAX: usize = 256;
 
 #[derive(Debug)]
-pub struct Throttle {
+pub(crate) struct Throttle {
     window: Duration,
     per_address: u32,
     per_name: u32,
@@ -40,7 +40,7 @@ impl Key {
 
 impl Throttle {
     /// A limit of 0 in `config` means unlimited.
-    pub fn new(config: &config::Throttle) -> Self {
+    pub(crate) fn new(config: &config::Throttle) -> Self {
         let limit = |max: u32| if max == 0 { u32::MAX } else { max };
         Self {
             window: config.window(),
@@ -52,7 +52,7 @@ impl Throttle {
     }
 
     /// How many seconds a client must wait before its next attempt; `None` if it is not throttled.
-    pub fn retry_after(&self, address: IpAddr, name: Option<&str>) -> Option<u32> {
+    pub(crate) fn retry_after(&self, address: IpAddr, name: Option<&str>) -> Option<u32> {
         let failures = self.failures.lock().ok()?;
         let over = |key: &Key, max: u32| {
             let (since, count) = failures.get(key)?;
@@ -65,7 +65,7 @@ impl Throttle {
 
     /// Counts a failed login, and returns whether it is the first in this window for the address or
     /// the name. If the table is full, expired entries are evicted, or all if that is not enough.
-    pub fn record_failure(&self, address: IpAddr, name: Option<&str>) -> bool {
+    pub(crate) fn record_failure(&self, address: IpAddr, name: Option<&str>) -> bool {
         let Ok(mut failures) = self.failures.lock() else {
             return false;
         };

@@ -25,6 +25,6 @@ pub use cache::{SortCache, SortedListId};
 pub use cursor::Cursor;
 pub use field::{FieldError, FieldPath, FieldType, FieldValue};
 pub use filter::{Filter, Predicate};
-pub use paginator::Paginator;
+pub(crate) use paginator::Paginator;
 pub use sort::{CursorVersion, RowOrder, Sort, SortKey};
 pub use window::{SortedWindow, WindowBuilder};

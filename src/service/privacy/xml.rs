@@ -112,7 +112,7 @@ fn parse_peer(item: &Element) -> Result<Peer, ParseError> {
 ///
 /// # Errors
 /// A list is invalid.
-pub fn parse_all_lists(query: &Element) -> Result<Lists, ParseError> {
+pub(crate) fn parse_all_lists(query: &Element) -> Result<Lists, ParseError> {
     let mut lists = Lists::default();
     for list in query.children().filter(|child| child.name() == "list") {
         lists.put(parse_name(list.attr("name"))?, parse_list(list)?);

@@ -18,11 +18,11 @@ const BOOKMARKS_NS: &str = hearth_state::pubsub::config::BOOKMARKS;
 const EXTENSIONS: &str = "extensions";
 
 /// A room, and its bookmark as the payload of an item.
-pub type Bookmark = (BareJid, String);
+pub(crate) type Bookmark = (BareJid, String);
 
 /// A legacy list, split into room bookmarks and the rest.
 #[derive(Debug, Default, PartialEq, Eq)]
-pub struct SplitList {
+pub(crate) struct SplitList {
     pub rooms: Vec<Bookmark>,
     /// The list without the rooms, if anything is left: URL bookmarks and entries that cannot be
     /// parsed.
@@ -41,7 +41,7 @@ pub fn is_node(name: &str) -> bool {
 }
 
 /// Extracts the room bookmarks from a legacy list.
-pub fn split_list(list: &str) -> SplitList {
+pub(crate) fn split_list(list: &str) -> SplitList {
     let Some(root) = ElementSpan::parse(list).filter(|root| root.name == LIST_ELEMENT) else {
         let rest = Some(list.to_owned());
         return SplitList {

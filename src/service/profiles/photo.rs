@@ -50,12 +50,12 @@ fn bytes(data: &str) -> Option<Vec<u8>> {
 }
 
 /// The SHA-1 of an image, in lowercase hex.
-pub fn digest(picture: &[u8]) -> String {
+pub(crate) fn digest(picture: &[u8]) -> String {
     data_encoding::HEXLOWER.encode(&Sha1::digest(picture))
 }
 
 /// The SHA-1 of each picture in a vCard.
-pub fn digests(vcard: &str) -> Vec<String> {
+pub(crate) fn digests(vcard: &str) -> Vec<String> {
     let root = ElementSpan::parse(vcard);
     let photos = root.iter().flat_map(|root| &root.children);
     let photos = photos.filter(|child| child.name == "PHOTO");
@@ -66,7 +66,7 @@ pub fn digests(vcard: &str) -> Vec<String> {
 }
 
 /// Whether two vCards have the same fields, ignoring the photo.
-pub fn is_equal_except_photo(one: &str, other: &str) -> bool {
+pub(crate) fn is_equal_except_photo(one: &str, other: &str) -> bool {
     let fields = |vcard| {
         let mut fields = Vec::new();
         collect_fields(vcard, &ElementSpan::parse(vcard)?, "", &mut fields);
@@ -115,7 +115,7 @@ fn find(vcard: &ElementSpan) -> Option<PhotoRanges> {
 }
 
 /// Removes the photo data from a vCard and returns both. `None` if there is no valid photo.
-pub fn extract(vcard: &str) -> Option<(String, Photo)> {
+pub(crate) fn extract(vcard: &str) -> Option<(String, Photo)> {
     let found = find(&ElementSpan::parse(vcard)?)?;
     let data = vcard.get(found.data.clone())?;
     let named = found
@@ -139,7 +139,7 @@ pub fn extract(vcard: &str) -> Option<(String, Photo)> {
 
 /// Inserts the photo where [`extract`] removed one, or else at the end of the vCard. Without a photo,
 /// the empty `PHOTO` element is removed.
-pub fn insert(vcard: Option<&str>, photo: Option<&Photo>) -> Option<String> {
+pub(crate) fn insert(vcard: Option<&str>, photo: Option<&Photo>) -> Option<String> {
     let Some(vcard) = vcard else {
         let vcard = Element::new("vCard", ns::VCARD).with_serialized(write(photo?));
         return Some(vcard.to_string());
@@ -185,13 +185,13 @@ fn write(photo: &Photo) -> String {
 }
 
 /// The payload of the avatar data item (XEP-0084 §4.1).
-pub fn data_payload(photo: &Photo) -> String {
+pub(crate) fn data_payload(photo: &Photo) -> String {
     let data = Element::new("data", AVATAR_DATA).with_serialized(photo.data.clone());
     data.to_string()
 }
 
 /// The payload of the avatar metadata item (XEP-0084 §4.2), for an image of `size` bytes.
-pub fn metadata_payload(photo: &Photo, id: &str, size: usize) -> String {
+pub(crate) fn metadata_payload(photo: &Photo, id: &str, size: usize) -> String {
     let info = Element::new("info", AVATAR_METADATA)
         .with_attr("bytes", size.to_string())
         .with_attr("id", id)
@@ -201,7 +201,7 @@ pub fn metadata_payload(photo: &Photo, id: &str, size: usize) -> String {
 }
 
 /// The payload of the metadata item that announces that there is no avatar.
-pub fn empty_metadata_payload() -> String {
+pub(crate) fn empty_metadata_payload() -> String {
     Element::new("metadata", AVATAR_METADATA).to_string()
 }
 

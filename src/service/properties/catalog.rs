@@ -38,17 +38,17 @@ pub enum AuthKinds {
 }
 
 /// A limit on a number of items. Zero allows none.
-pub const fn max_count(default: u32) -> Integer<u32> {
+pub(crate) const fn max_count(default: u32) -> Integer<u32> {
     Integer::new(default, 0..=u32::MAX).clamped()
 }
 
 /// A limit in bytes. Zero allows none.
-pub const fn max_bytes(default: u64) -> Integer<u64> {
+pub(crate) const fn max_bytes(default: u64) -> Integer<u64> {
     Integer::new(default, 0..=i64::MAX.unsigned_abs()).clamped()
 }
 
 /// A number for which -1 means "no limit" or "never".
-pub const fn or_unlimited(default: i64) -> Integer<i64> {
+pub(crate) const fn or_unlimited(default: i64) -> Integer<i64> {
     Integer::new(default, -1..=i64::MAX).clamped()
 }
 

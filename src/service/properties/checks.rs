@@ -13,32 +13,32 @@ fn require(is_valid: bool, expected: &'static str) -> Checked {
     is_valid.then_some(()).ok_or(expected)
 }
 
-pub fn domain(text: &str) -> Checked {
+pub(crate) fn domain(text: &str) -> Checked {
     let is_valid = Domain::parse(text).is_ok();
     require(is_valid, "a domain name, such as example.org")
 }
 
-pub fn subdomain(text: &str) -> Checked {
+pub(crate) fn subdomain(text: &str) -> Checked {
     let is_valid = Domain::parse(&format!("{text}.example.org")).is_ok();
     require(is_valid, "a subdomain label, such as search")
 }
 
-pub fn user_jid(text: &str) -> Checked {
+pub(crate) fn user_jid(text: &str) -> Checked {
     let is_valid = BareJid::parse(text).is_ok_and(|jid| jid.node().is_some());
     require(is_valid, "the JID of a user, such as ann@example.org")
 }
 
-pub fn user_or_group_jid(text: &str) -> Checked {
+pub(crate) fn user_or_group_jid(text: &str) -> Checked {
     let is_valid = matches!(reference(text), Ok(Reference::Jid(_) | Reference::Group(_)));
     require(is_valid, "the JID of a user or a group")
 }
 
-pub fn ip_range(text: &str) -> Checked {
+pub(crate) fn ip_range(text: &str) -> Checked {
     let is_valid = AddressList::parse(text).invalid_entries().is_empty();
     require(is_valid, "an IP address or a range such as 10.0.0.0/8")
 }
 
-pub fn search_field(text: &str) -> Checked {
+pub(crate) fn search_field(text: &str) -> Checked {
     let mut fields = Field::ALL.into_iter();
     let is_valid = fields.any(|field| text.eq_ignore_ascii_case(field.as_str()));
     require(is_valid, "Username, Name or Email")
@@ -51,14 +51,14 @@ fn is_valid_base_url(text: &str) -> bool {
     rest.starts_with(|c: char| c.is_ascii_alphanumeric() || c == '[') && rest.chars().all(is_plain)
 }
 
-pub fn https_url(text: &str) -> Checked {
+pub(crate) fn https_url(text: &str) -> Checked {
     require(
         is_valid_base_url(text),
         "an address that begins with https://",
     )
 }
 
-pub fn uri(text: &str) -> Checked {
+pub(crate) fn uri(text: &str) -> Checked {
     let (scheme, rest) = text.split_once(':').unwrap_or_default();
     let is_scheme = scheme.starts_with(|c: char| c.is_ascii_alphabetic())
         && scheme
@@ -71,7 +71,7 @@ pub fn uri(text: &str) -> Checked {
     )
 }
 
-pub fn relay_uri(text: &str) -> Checked {
+pub(crate) fn relay_uri(text: &str) -> Checked {
     require(
         ice_server::first_invalid(text).is_none(),
         "the address of a STUN or TURN server, such as turn:relay.example.org:3478",

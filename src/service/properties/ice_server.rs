@@ -18,13 +18,13 @@ pub struct IceServer {
 }
 
 /// The first invalid URI in a comma-separated list.
-pub fn first_invalid(servers: &str) -> Option<&str> {
+pub(crate) fn first_invalid(servers: &str) -> Option<&str> {
     let mut servers = servers.split(',').map(str::trim);
     servers.find(|server| !server.is_empty() && parse(server).is_none())
 }
 
 /// Parses a URI such as `turn:relay.example.org:3478?transport=tcp`.
-pub fn parse(uri: &str) -> Option<IceServer> {
+pub(crate) fn parse(uri: &str) -> Option<IceServer> {
     let (kind, rest) = uri.trim().split_once(':')?;
     let (kind, port, transport, needs_credentials) =
         KINDS.into_iter().find(|(name, ..)| *name == kind)?;

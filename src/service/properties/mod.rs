@@ -16,10 +16,8 @@ use hearth_base::jid::Domain;
 use hearth_state::properties::CLUSTER_KEY;
 pub use property::Property;
 pub use validation::{invalid_values, warn_about_invalid_values};
-pub use values::{
-    MASK, awaiting_restart, displayed_stored_value, displayed_value, exists, is_listed, is_masked,
-    keys, list_contains_user,
-};
+pub(crate) use values::{MASK, awaiting_restart, list_contains_user};
+pub use values::{displayed_stored_value, displayed_value, exists, is_listed, is_masked, keys};
 
 /// The initial properties of a new cluster. The domain comes last, so its presence shows that all
 /// are stored.

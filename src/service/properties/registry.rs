@@ -100,7 +100,7 @@ fn kind(key: &str, default: Option<&str>) -> Kind {
 
 impl Registered {
     /// The value that is in effect: the stored one if it is valid, else the default.
-    pub fn effective(&self, stored: Option<&str>) -> Option<String> {
+    pub(crate) fn effective(&self, stored: Option<&str>) -> Option<String> {
         if let Some(property) = self.declared {
             return property.effective(stored);
         }

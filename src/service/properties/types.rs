@@ -105,7 +105,7 @@ impl<N: Copy> Integer<N> {
     }
 
     /// A stored integer outside the range means the nearest bound.
-    pub const fn clamped(mut self) -> Self {
+    pub(crate) const fn clamped(mut self) -> Self {
         self.is_clamped = true;
         self
     }
@@ -186,7 +186,7 @@ pub struct Text {
 }
 
 impl Text {
-    pub const OPTIONAL: Self = Self {
+    pub(crate) const OPTIONAL: Self = Self {
         default: None,
         check: None,
         keeps_invalid: false,
@@ -200,14 +200,14 @@ impl Text {
     }
 
     /// A text that is not blank must pass `check`. Invalid stored text means the default.
-    pub const fn checked(mut self, check: Check) -> Self {
+    pub(crate) const fn checked(mut self, check: Check) -> Self {
         self.check = Some(check);
         self
     }
 
     /// Invalid stored text reaches the reader, which reports an error. Use this where the default
     /// would grant more access.
-    pub const fn fail_closed(mut self) -> Self {
+    pub(crate) const fn fail_closed(mut self) -> Self {
         self.keeps_invalid = true;
         self
     }

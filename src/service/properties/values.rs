@@ -13,7 +13,7 @@ use super::registry::REGISTRY;
 use super::types::List;
 
 /// What is shown instead of a secret.
-pub const MASK: &str = "***";
+pub(crate) const MASK: &str = "***";
 
 /// The value that is in effect: the stored one if it is valid, else the default.
 fn effective_value(state: &State, key: &str) -> Option<String> {
@@ -25,7 +25,7 @@ fn effective_value(state: &State, key: &str) -> Option<String> {
 }
 
 /// Whether a list of JIDs contains a user, or a group of the user.
-pub fn list_contains_user(state: &State, list: &Property<List>, user: &BareJid) -> bool {
+pub(crate) fn list_contains_user(state: &State, list: &Property<List>, user: &BareJid) -> bool {
     let entries = list.get(state).iter();
     let mut references = entries.filter_map(|entry| reference(entry).ok());
     references.any(|entry| match entry {
@@ -104,7 +104,7 @@ fn masked(state: &State, key: &str, value: String, mask: bool) -> String {
 
 /// A changed property that takes effect only after a restart. `at_start` is the state at the node's
 /// start.
-pub fn awaiting_restart(at_start: &State, current: &State) -> Option<&'static str> {
+pub(crate) fn awaiting_restart(at_start: &State, current: &State) -> Option<&'static str> {
     let has_changed = |key: &str| effective_value(at_start, key) != effective_value(current, key);
     REGISTRY
         .iter()

@@ -15,9 +15,9 @@ use super::names::{AffiliateName, parse_listed};
 use crate::Invalid;
 
 /// The longest natural name and password, in characters.
-pub const NAME_MAX: usize = 1_000;
+pub(crate) const NAME_MAX: usize = 1_000;
 /// The longest description, subject and reason, in characters.
-pub const TEXT_MAX: usize = 4_000;
+pub(crate) const TEXT_MAX: usize = 4_000;
 
 /// Users and groups that get the same affiliation.
 #[derive(Clone, Debug, Default)]

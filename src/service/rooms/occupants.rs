@@ -220,7 +220,7 @@ impl RoomManager {
 
 /// Starts the worker that removes occupants of failed nodes, and destroys the rooms that were kept
 /// for them.
-pub fn start_expiry(manager: &Arc<RoomManager>) {
+pub(crate) fn start_expiry(manager: &Arc<RoomManager>) {
     let worker = Worker::leader_only("room-expiry").every(EXPIRY_INTERVAL);
     manager
         .backend

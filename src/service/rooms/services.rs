@@ -11,7 +11,7 @@ use crate::{AuditText, Caller, Invalid, ServiceError};
 /// The name of the service that every new cluster has.
 pub const DEFAULT: &str = "conference";
 /// The maximum length of a description, in characters.
-pub const DESCRIPTION_MAX: usize = 1_000;
+pub(crate) const DESCRIPTION_MAX: usize = 1_000;
 
 /// Creates the default service in a new cluster.
 pub fn seed(server: &Domain) -> Option<Command> {

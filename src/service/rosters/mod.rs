@@ -22,11 +22,11 @@ use super::{AuditText, Caller, Invalid, ServiceError};
 use crate::Backend;
 
 /// The maximum length of a contact's JID, in characters.
-pub const JID_MAX: usize = 1024;
+pub(crate) const JID_MAX: usize = 1024;
 /// The maximum length of a nickname or roster group name, in characters.
 pub const NICKNAME_MAX: usize = 255;
 /// How many roster groups a contact can be in.
-pub const GROUPS_MAX: usize = 100;
+pub(crate) const GROUPS_MAX: usize = 100;
 
 /// The subscription that means "remove this contact".
 pub const REMOVE: i64 = -1;

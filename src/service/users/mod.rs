@@ -29,7 +29,7 @@ use crate::archive::ArchiveManager;
 use crate::backend::passwords;
 
 /// The maximum length of a username, in characters.
-pub const USERNAME_MAX: usize = 64;
+pub(crate) const USERNAME_MAX: usize = 64;
 /// The maximum length of a display name or email address, in characters.
 pub const NAME_MAX: usize = 100;
 /// The maximum length of a property key, in characters.

@@ -63,7 +63,7 @@ impl Sender {
 }
 
 /// Starts the worker that delivers events while this node is the leader.
-pub fn start_delivery(manager: &Arc<WebhookManager>) {
+pub(crate) fn start_delivery(manager: &Arc<WebhookManager>) {
     let task = Dispatcher {
         manager: Arc::clone(manager),
         senders: BTreeMap::new(),

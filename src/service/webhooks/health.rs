@@ -10,7 +10,7 @@ use super::WebhookStatus;
 const MAX_DELAY: u64 = 600;
 
 /// Names the webhooks that are disabled or far behind. Their URLs may hold secrets, so it uses ids.
-pub fn problems(manager: &WebhookManager, state: &State) -> Option<String> {
+pub(crate) fn problems(manager: &WebhookManager, state: &State) -> Option<String> {
     let now = Timestamp::now();
     let problems = state.webhooks.iter().filter_map(|(id, webhook)| {
         let problem = match manager.webhook_status(webhook, state) {

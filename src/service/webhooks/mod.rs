@@ -12,8 +12,8 @@ use std::time::Duration;
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-pub use body::{WebhookDelivery, WebhookEvent};
-pub use delivery::start_delivery;
+pub use body::WebhookDelivery;
+pub(crate) use delivery::start_delivery;
 use hearth_base::clock::Timestamp;
 use hearth_base::position::{Epoch, Position};
 use hearth_base::secrets::Secret;

@@ -27,7 +27,7 @@ const DELIVERY_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// The receiver's response.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct ReceiverResponse {
+pub(crate) struct ReceiverResponse {
     pub status: u16,
     /// The value of `Retry-After`, in seconds.
     pub retry_after: Option<u64>,
@@ -71,7 +71,7 @@ impl Resolver for FilteringResolver {
 ///
 /// # Errors
 /// No trusted certificates can be loaded.
-pub fn agent(config: &Webhooks) -> Result<Agent, String> {
+pub(crate) fn agent(config: &Webhooks) -> Result<Agent, String> {
     let resolver = FilteringResolver {
         allowed: config.allowed(),
         resolver: DefaultResolver::default(),
@@ -95,7 +95,7 @@ pub fn agent(config: &Webhooks) -> Result<Agent, String> {
 ///
 /// # Errors
 /// The receiver is unreachable or times out.
-pub fn post(
+pub(crate) fn post(
     agent: &Agent,
     webhook: &Webhook,
     id: &str,

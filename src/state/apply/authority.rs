@@ -57,7 +57,7 @@ pub enum Authority {
 
 impl Authority {
     /// The lookups that [`Self::check`] needs.
-    pub fn lookups(&self, command: &Command, domain: &Domain) -> Vec<Lookup> {
+    pub(crate) fn lookups(&self, command: &Command, domain: &Domain) -> Vec<Lookup> {
         if *self == Self::Full {
             return Vec::new();
         }

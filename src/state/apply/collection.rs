@@ -160,7 +160,7 @@ pub enum Task<C> {
 }
 
 impl<C> Task<C> {
-    pub fn is_change(&self) -> bool {
+    pub(crate) fn is_change(&self) -> bool {
         matches!(self, Self::Execute(..) | Self::Follow(_))
     }
 }
@@ -194,14 +194,14 @@ pub struct Output {
 }
 
 impl Output {
-    pub fn with_effect(effect: Effect) -> Self {
+    pub(crate) fn with_effect(effect: Effect) -> Self {
         Self {
             effects: vec![effect],
             ..Self::default()
         }
     }
 
-    pub fn with_event(event: Event) -> Self {
+    pub(crate) fn with_event(event: Event) -> Self {
         Self {
             events: vec![event],
             ..Self::default()

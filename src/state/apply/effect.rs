@@ -267,7 +267,7 @@ pub enum Effect {
 
 impl Effect {
     /// The collections that react to this effect, in order. No other one may.
-    pub fn followers(&self) -> &'static [CollectionId] {
+    pub(crate) fn followers(&self) -> &'static [CollectionId] {
         match self {
             Self::UserDeleted(_) | Self::UserRenamed { .. } => &[
                 Lockouts, Groups, Rosters, Vcards, Private, Blocks, Rooms, Messages, Properties,
@@ -327,7 +327,7 @@ impl Effect {
 
     /// Whether this is pure message traffic. Such effects are too frequent to track changes for,
     /// and none touches an item of the change feed.
-    pub fn is_traffic(&self) -> bool {
+    pub(crate) fn is_traffic(&self) -> bool {
         match self {
             Self::RoomMessageSent { is_subject, .. } => !is_subject,
             Self::RoomMessagesRetracted { subjects, .. } => subjects.is_empty(),

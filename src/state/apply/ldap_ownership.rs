@@ -15,7 +15,7 @@ use crate::vcards::{Command as Vcards, SplitVcard};
 use crate::{Command, Lookup, ReadSet, Refusal};
 
 /// The lookups that [`check`] needs.
-pub fn lookups(command: &Command) -> Vec<Lookup> {
+pub(crate) fn lookups(command: &Command) -> Vec<Lookup> {
     let mut lookups = Vec::new();
     if let Some(name) = account(command) {
         lookups.push(Lookup::User(name.clone()));
@@ -36,7 +36,7 @@ pub fn lookups(command: &Command) -> Vec<Lookup> {
 ///
 /// # Errors
 /// [`Refusal::InDirectory`]
-pub fn check(command: &Command, reads: &ReadSet) -> Result<(), Refusal> {
+pub(crate) fn check(command: &Command, reads: &ReadSet) -> Result<(), Refusal> {
     let owner = match command {
         Command::Groups(command) => group_owner(command, reads),
         command => account(command).and_then(|name| {

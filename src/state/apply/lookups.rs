@@ -115,7 +115,7 @@ impl Lookup {
 }
 
 /// A group with its name.
-pub type NamedGroup = (Arc<str>, Arc<Group>);
+pub(crate) type NamedGroup = (Arc<str>, Arc<Group>);
 
 #[derive(Clone, Debug)]
 pub enum LookupResult {
@@ -190,7 +190,7 @@ impl ReadSet {
         }
     }
 
-    pub fn groups_of(&self, jid: &BareJid) -> &[NamedGroup] {
+    pub(crate) fn groups_of(&self, jid: &BareJid) -> &[NamedGroup] {
         match self.get(&Lookup::GroupsOf(jid.clone())) {
             LookupResult::Groups(groups) => groups,
             _ => &[],
@@ -198,7 +198,7 @@ impl ReadSet {
     }
 
     /// See [`Lookup::Shared`].
-    pub fn ties(&self, user: &BareJid, other: &BareJid) -> Option<&SharedGroupLinks> {
+    pub(crate) fn ties(&self, user: &BareJid, other: &BareJid) -> Option<&SharedGroupLinks> {
         let (user, other) = (user.clone(), other.clone());
         match self.get(&Lookup::Shared { user, other }) {
             LookupResult::Ties(ties) => Some(ties),
@@ -206,7 +206,7 @@ impl ReadSet {
         }
     }
 
-    pub fn has_title(&self, title: &str) -> bool {
+    pub(crate) fn has_title(&self, title: &str) -> bool {
         self.is(&Lookup::HasTitle(title.to_owned()))
     }
 
@@ -217,11 +217,11 @@ impl ReadSet {
         }
     }
 
-    pub fn has_service(&self, domain: &Domain) -> bool {
+    pub(crate) fn has_service(&self, domain: &Domain) -> bool {
         self.is(&Lookup::HasService(domain.clone()))
     }
 
-    pub fn services_full(&self) -> bool {
+    pub(crate) fn services_full(&self) -> bool {
         self.is(&Lookup::ServicesFull)
     }
 
@@ -232,7 +232,7 @@ impl ReadSet {
         }
     }
 
-    pub fn sessions_of(&self, user: &Localpart) -> &[Arc<Session>] {
+    pub(crate) fn sessions_of(&self, user: &Localpart) -> &[Arc<Session>] {
         match self.get(&Lookup::SessionsOf(user.clone())) {
             LookupResult::Sessions(sessions) => sessions,
             _ => &[],
@@ -254,18 +254,18 @@ impl ReadSet {
     }
 
     /// See [`Lookup::Welcome`].
-    pub fn welcome(&self) -> Option<&str> {
+    pub(crate) fn welcome(&self) -> Option<&str> {
         match self.get(&Lookup::Welcome) {
             LookupResult::Text(text) => text.as_deref(),
             _ => None,
         }
     }
 
-    pub fn is_cleanup_pending(&self, account: &Localpart) -> bool {
+    pub(crate) fn is_cleanup_pending(&self, account: &Localpart) -> bool {
         matches!(self.get(&Lookup::PendingCleanups), LookupResult::Names(all) if all.contains(account))
     }
 
-    pub fn daily_usage(&self, user: &Localpart) -> DailyUsage {
+    pub(crate) fn daily_usage(&self, user: &Localpart) -> DailyUsage {
         match self.get(&Lookup::DailyUsage(user.clone())) {
             LookupResult::DailyUsage(usage) => *usage,
             _ => DailyUsage::default(),

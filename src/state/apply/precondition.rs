@@ -96,7 +96,7 @@ impl Precondition {
     }
 
     /// Whether it holds, given the result of its lookup.
-    pub fn holds(&self, reads: &ReadSet) -> bool {
+    pub(crate) fn holds(&self, reads: &ReadSet) -> bool {
         let content = self.item.as_ref().and_then(|item| reads.content(item));
         self.allows(content.map(|content| self.key.tag(content)))
     }

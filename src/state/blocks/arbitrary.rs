@@ -45,7 +45,7 @@ fn list() -> impl Strategy<Value = List> {
 }
 
 /// Commands that every format has.
-pub fn blocking_command() -> BoxedStrategy<Command> {
+pub(crate) fn blocking_command() -> BoxedStrategy<Command> {
     let jids = || prop::collection::vec(jid(), 0..3);
     prop_oneof![
         3 => (name(), jids()).prop_map(|(username, jids)| Command::Block { username, jids }),

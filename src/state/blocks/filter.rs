@@ -73,7 +73,7 @@ impl Filter {
     }
 
     /// Whether any of the owner's sessions allows a stanza; without sessions, the default list.
-    pub fn any_allows(&self, sessions: &[Arc<Session>], kind: StanzaKind) -> bool {
+    pub(crate) fn any_allows(&self, sessions: &[Arc<Session>], kind: StanzaKind) -> bool {
         match sessions {
             [] => self.allows(None, kind),
             _ => sessions.iter().any(|one| self.allows(Some(one), kind)),
@@ -153,14 +153,14 @@ impl ReadSet {
     }
 
     /// Whether no session of `owner` accepts subscription requests from `peer`.
-    pub fn rejects_requests(&self, owner: &BareJid, peer: &Jid) -> bool {
+    pub(crate) fn rejects_requests(&self, owner: &BareJid, peer: &Jid) -> bool {
         let (filter, sessions) = self.filter_with_sessions(owner, peer);
         !filter.any_allows(sessions, StanzaKind::Other)
     }
 
     /// Whether any session of `owner` denies messages from `peer`. A room relays an invitation to all
     /// sessions under its own address, so one objection has to be enough.
-    pub fn rejects_invitations(&self, owner: &BareJid, peer: &Jid) -> bool {
+    pub(crate) fn rejects_invitations(&self, owner: &BareJid, peer: &Jid) -> bool {
         let (filter, sessions) = self.filter_with_sessions(owner, peer);
         let denies = |session: Option<&Session>| !filter.allows(session, StanzaKind::Message);
         sessions.iter().any(|one| denies(Some(one))) || sessions.is_empty() && denies(None)

@@ -78,11 +78,11 @@ impl Lists {
     }
 
     /// Whether any item matches by roster group or subscription.
-    pub fn uses_roster(&self) -> bool {
+    pub(crate) fn uses_roster(&self) -> bool {
         self.by_name.values().any(|list| list.uses_roster())
     }
 
-    pub fn item_count(&self) -> usize {
+    pub(crate) fn item_count(&self) -> usize {
         self.by_name.values().map(|list| list.items().len()).sum()
     }
 

@@ -15,8 +15,9 @@ mod tests;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+pub use filter::Filter;
+pub(crate) use filter::Filtering;
 pub(super) use filter::follow_up;
-pub use filter::{Filter, Filtering};
 use hearth_base::formats::Since;
 use hearth_base::jid::{BareJid, Jid, Localpart};
 use imbl::{OrdMap, OrdSet};

@@ -12,10 +12,12 @@ use std::ops::Range;
 
 use hearth_base::clock::Timestamp;
 use hearth_base::formats::Since;
-pub use rosters::{AffectedRosters, NAMED_ROSTERS_MAX};
+pub(crate) use rosters::AffectedRosters;
+pub use rosters::NAMED_ROSTERS_MAX;
 use serde::{Deserialize, Serialize};
-pub use touch::{ChangeKind, ItemChange, KeyDiff, Kind, diff_maps, item_changes, merge_changes};
-pub use tracked_map::{PreviousValues, TrackedMap};
+pub use touch::{ChangeKind, ItemChange, Kind};
+pub(crate) use touch::{KeyDiff, diff_maps, item_changes, merge_changes};
+pub(crate) use tracked_map::{PreviousValues, TrackedMap};
 
 use super::encoding::{self, DecodeError};
 use super::{Collection, Context, Effect, Output, ReadSet, Records, Refusal, Table, TablePut};

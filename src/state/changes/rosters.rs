@@ -36,13 +36,13 @@ impl AffectedRosters {
     }
 
     /// `None` if no roster is affected.
-    pub fn into_effect(self) -> Option<Effect> {
+    pub(crate) fn into_effect(self) -> Option<Effect> {
         let is_empty = matches!(&self, Self::Of(owners) if owners.is_empty());
         (!is_empty).then_some(Effect::RostersAffected(self))
     }
 
     /// The events for the feed.
-    pub fn into_output(self, has_account: impl Fn(&Localpart) -> bool) -> Output {
+    pub(crate) fn into_output(self, has_account: impl Fn(&Localpart) -> bool) -> Output {
         let touch = |name, change_kind| ItemChange {
             kind: Kind::Rosters,
             name,

@@ -96,10 +96,10 @@ pub struct ItemChange {
 }
 
 /// A key with its old and new value. A value is `None` if that map lacks the key.
-pub type KeyDiff<'m, K, V> = (&'m K, Option<&'m V>, Option<&'m V>);
+pub(crate) type KeyDiff<'m, K, V> = (&'m K, Option<&'m V>, Option<&'m V>);
 
 /// The keys whose values differ between the maps. Structurally shared subtrees are skipped.
-pub fn diff_maps<'m, K: Ord, V: PartialEq>(
+pub(crate) fn diff_maps<'m, K: Ord, V: PartialEq>(
     before: &'m OrdMap<K, V>,
     after: &'m OrdMap<K, V>,
 ) -> impl Iterator<Item = KeyDiff<'m, K, V>> {
@@ -112,7 +112,7 @@ pub fn diff_maps<'m, K: Ord, V: PartialEq>(
 
 /// Classifies the changes to items whose values may differ. `visible` returns the part of a value
 /// that readers see, or `None` if the item does not exist for them.
-pub fn item_changes<'m, K: 'm, V: 'm, S: PartialEq>(
+pub(crate) fn item_changes<'m, K: 'm, V: 'm, S: PartialEq>(
     kind: Kind,
     changed: impl Iterator<Item = KeyDiff<'m, K, V>>,
     name: impl Fn(&'m K, &'m V) -> String,
@@ -137,7 +137,7 @@ pub fn item_changes<'m, K: 'm, V: 'm, S: PartialEq>(
 
 /// Merges the changes into one per item, sorted. Several steps of a log entry may change the same
 /// item.
-pub fn merge_changes(item_changes: Vec<ItemChange>) -> Vec<ItemChange> {
+pub(crate) fn merge_changes(item_changes: Vec<ItemChange>) -> Vec<ItemChange> {
     let mut items = BTreeMap::new();
     for ItemChange {
         kind,

@@ -13,10 +13,10 @@ use super::KeyDiff;
 /// The values of the changed keys before a command, or `None` for keys that were absent.
 ///
 /// A persistent map, because a command may clone its collection for each key that it changes.
-pub type PreviousValues<K, V> = OrdMap<K, Option<V>>;
+pub(crate) type PreviousValues<K, V> = OrdMap<K, Option<V>>;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct TrackedMap<K: Ord, V> {
+pub(crate) struct TrackedMap<K: Ord, V> {
     map: OrdMap<K, V>,
     /// `None` while tracking is off.
     before: Option<PreviousValues<K, V>>,
@@ -33,17 +33,17 @@ impl<K: Ord, V> Default for TrackedMap<K, V> {
 
 impl<K: Ord + Clone, V: Clone> TrackedMap<K, V> {
     /// Starts tracking changes.
-    pub fn track(&mut self) {
+    pub(crate) fn track(&mut self) {
         self.before = Some(PreviousValues::new());
     }
 
     /// Stops tracking and returns the changes since [`TrackedMap::track`].
-    pub fn finish_tracking(&mut self) -> PreviousValues<K, V> {
+    pub(crate) fn finish_tracking(&mut self) -> PreviousValues<K, V> {
         self.before.take().unwrap_or_default()
     }
 
     /// The keys of `before` with their old and current values.
-    pub fn since<'m>(
+    pub(crate) fn since<'m>(
         &'m self,
         before: &'m PreviousValues<K, V>,
     ) -> impl Iterator<Item = KeyDiff<'m, K, V>> {
@@ -52,7 +52,7 @@ impl<K: Ord + Clone, V: Clone> TrackedMap<K, V> {
     }
 
     /// The changes since [`TrackedMap::track`], without stopping the tracking.
-    pub fn changes(&self) -> impl Iterator<Item = KeyDiff<'_, K, V>> {
+    pub(crate) fn changes(&self) -> impl Iterator<Item = KeyDiff<'_, K, V>> {
         self.before.iter().flat_map(|before| self.since(before))
     }
 
@@ -64,12 +64,12 @@ impl<K: Ord + Clone, V: Clone> TrackedMap<K, V> {
         }
     }
 
-    pub fn insert(&mut self, key: K, value: V) -> Option<V> {
+    pub(crate) fn insert(&mut self, key: K, value: V) -> Option<V> {
         self.record_previous(&key);
         self.map.insert(key, value)
     }
 
-    pub fn remove<Q: Ord + ?Sized>(&mut self, key: &Q) -> Option<V>
+    pub(crate) fn remove<Q: Ord + ?Sized>(&mut self, key: &Q) -> Option<V>
     where
         K: Borrow<Q>,
     {
@@ -80,13 +80,13 @@ impl<K: Ord + Clone, V: Clone> TrackedMap<K, V> {
         Some(value)
     }
 
-    pub fn get_mut(&mut self, key: &K) -> Option<&mut V> {
+    pub(crate) fn get_mut(&mut self, key: &K) -> Option<&mut V> {
         self.record_previous(key);
         self.map.get_mut(key)
     }
 
     /// The value of a key, inserted first if it is absent.
-    pub fn get_or_insert_with(&mut self, key: K, new: impl FnOnce() -> V) -> &mut V {
+    pub(crate) fn get_or_insert_with(&mut self, key: K, new: impl FnOnce() -> V) -> &mut V {
         self.record_previous(&key);
         self.map.entry(key).or_insert_with(new)
     }

@@ -36,7 +36,7 @@ pub struct PresentedToken {
 
 impl Token {
     /// Whether the client presented this token, and the login is not a replay.
-    pub fn is_fresh(&self, presented: &PresentedToken) -> bool {
+    pub(crate) fn is_fresh(&self, presented: &PresentedToken) -> bool {
         self.number == presented.number
             && (presented.count.is_none() || presented.count > self.count)
     }

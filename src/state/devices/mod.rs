@@ -26,7 +26,7 @@ use super::{
 };
 
 /// The maximum number of devices per account. A new one then evicts the least recently used.
-pub const MAX_DEVICES: usize = if cfg!(test) { 3 } else { 50 };
+pub(crate) const MAX_DEVICES: usize = if cfg!(test) { 3 } else { 50 };
 
 /// The channel binding of a token's mechanism.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]

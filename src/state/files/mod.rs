@@ -157,11 +157,6 @@ impl Files {
         self.bytes
     }
 
-    /// A cheap check that nothing has changed. It may return false for equal sets.
-    pub fn is_same(&self, other: &Self) -> bool {
-        self.by_number.ptr_eq(&other.by_number)
-    }
-
     /// Checks that a file of this size fits the quotas.
     ///
     /// # Errors

@@ -26,7 +26,8 @@ use index::Index;
 pub use member_union::MergedJids;
 pub use regrouping::{AffectedContacts, ContactDiff, SharedGroupChange};
 use serde::{Deserialize, Serialize};
-pub use sharing::{SharedGroupLinks, Sharing, Viewer};
+pub(crate) use sharing::SharedGroupLinks;
+pub use sharing::{Sharing, Viewer};
 
 use super::changes::{ItemChange, Kind, TrackedMap, item_changes};
 use super::diff::Values;

@@ -119,7 +119,7 @@ impl Groups {
     }
 
     /// Whether a shared group appears in rosters under this name.
-    pub fn has_display_name(&self, title: &str) -> bool {
+    pub(crate) fn has_display_name(&self, title: &str) -> bool {
         let is_named = |group: &Arc<Group>| group.shared && group.sharing.display_name.is_none();
         let title = Arc::<str>::from(title);
         let mut titled = self.shared(self.index.with_display_name(&title));
@@ -169,12 +169,12 @@ pub(super) mod tests {
         "ann@elsewhere.org",
     ];
 
-    pub fn jids() -> Vec<BareJid> {
+    pub(crate) fn jids() -> Vec<BareJid> {
         let jids = JIDS.iter().map(|jid| BareJid::parse(jid));
         jids.collect::<Result<_, _>>().unwrap()
     }
 
-    pub fn viewer(jid: &BareJid) -> Viewer<'_> {
+    pub(crate) fn viewer(jid: &BareJid) -> Viewer<'_> {
         let is_user = jid.domain() == "example.org";
         Viewer { jid, is_user }
     }

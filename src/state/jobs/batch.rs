@@ -82,7 +82,7 @@ impl Batch {
         self.requests.clear();
     }
 
-    pub fn into_progress(self, format: u8) -> Progress {
+    pub(crate) fn into_progress(self, format: u8) -> Progress {
         let has_rest = !self.progress.is_stopped && !self.lines.is_empty();
         // The lines were decoded from this format or an older one, so they can be encoded.
         let rest = has_rest.then(|| Chunk {

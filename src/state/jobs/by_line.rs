@@ -9,7 +9,7 @@ use serde::Serialize;
 use crate::encoding;
 
 #[derive(Clone, Debug)]
-pub struct ByLine<T> {
+pub(crate) struct ByLine<T> {
     values: OrdMap<(u64, u64), Arc<T>>,
     bytes: OrdMap<u64, usize>,
 }
@@ -28,29 +28,29 @@ fn size<T: Serialize>(value: &T) -> usize {
 }
 
 impl<T: Serialize> ByLine<T> {
-    pub fn get(&self, job: u64, line: u64) -> Option<&Arc<T>> {
+    pub(crate) fn get(&self, job: u64, line: u64) -> Option<&Arc<T>> {
         self.values.get(&(job, line))
     }
 
-    pub fn iter(&self) -> impl Iterator<Item = ((u64, u64), &Arc<T>)> {
+    pub(crate) fn iter(&self) -> impl Iterator<Item = ((u64, u64), &Arc<T>)> {
         self.values.iter().map(|(key, value)| (*key, value))
     }
 
     /// The values of one job, by line number.
-    pub fn of(&self, job: u64) -> impl Iterator<Item = (u64, &Arc<T>)> {
+    pub(crate) fn of(&self, job: u64) -> impl Iterator<Item = (u64, &Arc<T>)> {
         let all = self.values.range((job, 0)..=(job, u64::MAX));
         all.map(|((_, line), value)| (*line, value))
     }
 
-    pub fn bytes(&self, job: u64) -> usize {
+    pub(crate) fn bytes(&self, job: u64) -> usize {
         self.bytes.get(&job).copied().unwrap_or(0)
     }
 
-    pub fn total_bytes(&self) -> usize {
+    pub(crate) fn total_bytes(&self) -> usize {
         self.bytes.values().sum()
     }
 
-    pub fn insert(&mut self, (job, line): (u64, u64), value: Arc<T>) {
+    pub(crate) fn insert(&mut self, (job, line): (u64, u64), value: Arc<T>) {
         let bytes = self.bytes(job) + size(&*value);
         let replaced = self.values.insert((job, line), value);
         let freed = replaced.map_or(0, |old| size(&*old));
@@ -58,13 +58,13 @@ impl<T: Serialize> ByLine<T> {
     }
 
     /// Inserts a value unless the job would then have more than `max_bytes`.
-    pub fn insert_within(&mut self, key: (u64, u64), value: T, max_bytes: usize) {
+    pub(crate) fn insert_within(&mut self, key: (u64, u64), value: T, max_bytes: usize) {
         if self.bytes(key.0).saturating_add(size(&value)) <= max_bytes {
             self.insert(key, Arc::new(value));
         }
     }
 
-    pub fn remove_job(&mut self, job: u64) {
+    pub(crate) fn remove_job(&mut self, job: u64) {
         let lines: Vec<u64> = self.of(job).map(|(line, _)| line).collect();
         for line in lines {
             self.values.remove(&(job, line));

@@ -14,11 +14,11 @@ use super::encoding::{self, DecodeError};
 use super::{Collection, Context, Effect, Lookup, Output, ReadSet, Records, Refusal};
 
 /// The idle timeout of a login, in milliseconds.
-pub const IDLE_TIMEOUT_MS: i64 = 30 * 60 * 1000;
+pub(crate) const IDLE_TIMEOUT_MS: i64 = 30 * 60 * 1000;
 /// The maximum lifetime of a login, in milliseconds.
-pub const MAX_AGE_MS: i64 = 12 * 60 * 60 * 1000;
+pub(crate) const MAX_AGE_MS: i64 = 12 * 60 * 60 * 1000;
 /// The maximum number of logins. A new one then evicts the least recently used.
-pub const MAX_LOGINS: usize = if cfg!(test) { 3 } else { 1000 };
+pub(crate) const MAX_LOGINS: usize = if cfg!(test) { 3 } else { 1000 };
 
 /// SHA-256 of a random token.
 pub type TokenHash = [u8; 32];

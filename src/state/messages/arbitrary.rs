@@ -130,7 +130,7 @@ fn restored() -> impl Strategy<Value = ImportedMessage> {
     })
 }
 
-pub fn location() -> impl Strategy<Value = MessageLocation> {
+pub(crate) fn location() -> impl Strategy<Value = MessageLocation> {
     let user = jid().prop_filter_map("a user", |jid| jid.bare.localpart());
     prop_oneof![
         (user, any::<bool>())

@@ -20,7 +20,7 @@ pub struct Backfill {
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Summary {
+pub(crate) struct Summary {
     /// The archive starts with this many imported messages, in order.
     head: u64,
     /// Where each run starts. Times never go back within a run.

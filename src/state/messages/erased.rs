@@ -18,7 +18,7 @@ pub struct Erased {
 }
 
 /// The bits of a page. Only pages with erased messages exist.
-pub type Page = Arc<[u64]>;
+pub(crate) type Page = Arc<[u64]>;
 
 impl Erased {
     /// Whether both share the same storage, which is a cheap proof that they are equal.

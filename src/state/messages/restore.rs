@@ -42,7 +42,7 @@ pub struct ImportedMessage {
 }
 
 /// The import whose messages are in the archive, and how many of them have been processed.
-pub type Progress = (ImportId, u64);
+pub(crate) type Progress = (ImportId, u64);
 
 /// The snapshot records about an import, besides its [`Progress`].
 #[derive(Serialize, Deserialize)]

@@ -11,7 +11,7 @@ use sha2::{Digest, Sha256};
 use crate::rooms::Address;
 
 /// How many missing accounts and rooms one import can refer to.
-pub const GAPS_MAX: usize = 200_000;
+pub(crate) const GAPS_MAX: usize = 200_000;
 
 /// An account or room in whose archive an imported message belongs.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -21,11 +21,11 @@ pub enum ArchiveOwner {
 }
 
 /// A hash of the owner's name, so that the state holds no names of users without an account.
-pub type OwnerKey = [u8; 16];
+pub(crate) type OwnerKey = [u8; 16];
 
 /// The positions in the import between which all messages of one owner are missing.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Gap {
+pub(crate) struct Gap {
     start: u64,
     end: u64,
     /// Whether `start` is the position of a skipped message, which has to be stored first. An

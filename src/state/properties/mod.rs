@@ -59,7 +59,7 @@ pub const MAX_KEY_CHARS: usize = 255;
 /// The longest value, in characters.
 pub const MAX_VALUE_CHARS: usize = 16_384;
 /// How many properties can be stored.
-pub const MAX_PROPERTIES: usize = 10_000;
+pub(crate) const MAX_PROPERTIES: usize = 10_000;
 /// The longest value in the audit log, in characters. A longer one is truncated.
 const MAX_AUDITED_CHARS: usize = 1000;
 

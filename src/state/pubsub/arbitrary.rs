@@ -64,7 +64,7 @@ fn actor() -> impl Strategy<Value = Actor> {
 }
 
 /// Small enough to be reached.
-pub const LIMITS: Limits = Limits {
+pub(crate) const LIMITS: Limits = Limits {
     payload: 100,
     items: 3,
     nodes: 3,
@@ -114,7 +114,7 @@ fn affiliation() -> impl Strategy<Value = Option<Affiliation>> {
     ]))
 }
 
-pub fn revision() -> impl Strategy<Value = Revision> {
+pub(crate) fn revision() -> impl Strategy<Value = Revision> {
     let change = (node(), id(), option::of(0..5_u64), option::of(payload())).prop_map(
         |(node, id, expected, payload)| Change {
             node,

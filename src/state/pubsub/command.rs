@@ -171,7 +171,7 @@ impl Command {
     }
 
     /// The user whose avatar this command may change.
-    pub fn avatar_owner(&self) -> Option<&Localpart> {
+    pub(crate) fn avatar_owner(&self) -> Option<&Localpart> {
         let changes_access = matches!(
             self,
             Self::Subscribe(_)

@@ -45,7 +45,7 @@ use super::rooms;
 use super::util::multimap::MultiMap;
 
 /// The largest payload, in bytes, that is cached in memory while it is the newest of its node.
-pub const MAX_CACHED_PAYLOAD: usize = 1024;
+pub(crate) const MAX_CACHED_PAYLOAD: usize = 1024;
 
 /// The entity that hosts a node.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]

@@ -101,7 +101,7 @@ impl Node {
             .map(|(entity, what)| (entity, *what))
     }
 
-    pub fn affiliation_count(&self) -> usize {
+    pub(crate) fn affiliation_count(&self) -> usize {
         self.affiliations.len()
     }
 

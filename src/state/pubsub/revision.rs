@@ -46,7 +46,7 @@ pub struct Split {
 
 impl Split {
     /// Whether only items change and the remainder equals the stored value.
-    pub fn keeps_rest(&self) -> bool {
+    pub(crate) fn keeps_rest(&self) -> bool {
         let rest = self.rest.as_deref().map(digest);
         rest.is_some() && rest == self.expected
     }

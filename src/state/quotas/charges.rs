@@ -18,7 +18,7 @@ type PayerId = u64;
 const NOBODY: PayerId = 0;
 
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub enum Part {
+pub(crate) enum Part {
     /// The room or node itself.
     Object,
     Settings,
@@ -27,14 +27,14 @@ pub enum Part {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Charge {
+pub(crate) struct Charge {
     payer: PayerId,
     bytes: u64,
 }
 
 /// The sum of one account's charges.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Totals {
+pub(crate) struct Totals {
     pub objects: u64,
     /// Affiliations and subscriptions.
     pub affiliations: u64,
@@ -43,7 +43,7 @@ pub struct Totals {
 
 /// A snapshot record of [`Charges`].
 #[derive(Serialize, Deserialize)]
-pub enum Record<O> {
+pub(crate) enum Record<O> {
     LastPayer(PayerId),
     Payer(Localpart, PayerId),
     Charge(O, Part, Charge),
@@ -51,7 +51,7 @@ pub enum Record<O> {
 
 /// The charges for all objects of one kind. `O` is their address.
 #[derive(Clone, Debug)]
-pub struct Charges<O: Ord> {
+pub(crate) struct Charges<O: Ord> {
     last_payer: PayerId,
     payers: OrdMap<Localpart, PayerId>,
     charges: OrdMap<O, OrdMap<Part, Charge>>,
@@ -71,25 +71,31 @@ impl<O: Ord> Default for Charges<O> {
 }
 
 impl<O: Ord + Clone> Charges<O> {
-    pub fn totals(&self, account: &BareJid) -> Totals {
+    pub(crate) fn totals(&self, account: &BareJid) -> Totals {
         let payer = account.node().and_then(|name| self.payers.get(name));
         let totals = payer.and_then(|payer| self.totals.get(payer));
         totals.copied().unwrap_or_default()
     }
 
     /// Whether [`Part::Object`] has been charged.
-    pub fn has_payer(&self, object: &O) -> bool {
+    pub(crate) fn has_payer(&self, object: &O) -> bool {
         self.get(object, &Part::Object).is_some()
     }
 
     /// Charges a part to `account`, or to nobody, and refunds its previous payer.
-    pub fn charge(&mut self, account: Option<&Localpart>, object: &O, part: Part, bytes: u64) {
+    pub(crate) fn charge(
+        &mut self,
+        account: Option<&Localpart>,
+        object: &O,
+        part: Part,
+        bytes: u64,
+    ) {
         let payer = account.map_or(NOBODY, |name| self.payer(name));
         self.insert(object, part, Charge { payer, bytes });
     }
 
     /// Lowers the charge for a part that now costs `bytes`; 0 means that it is gone.
-    pub fn shrink(&mut self, object: &O, part: Part, bytes: u64) {
+    pub(crate) fn shrink(&mut self, object: &O, part: Part, bytes: u64) {
         match self.get(object, &part) {
             Some(_) if bytes == 0 => self.remove(object, &part),
             Some(old) if bytes < old.bytes => self.insert(object, part, Charge { bytes, ..old }),
@@ -98,7 +104,7 @@ impl<O: Ord + Clone> Charges<O> {
     }
 
     /// Refunds all parts of an object, or moves their charges to its new address.
-    pub fn move_object(&mut self, from: &O, to: Option<&O>) {
+    pub(crate) fn move_object(&mut self, from: &O, to: Option<&O>) {
         for (part, charge) in &self.charges.remove(from).unwrap_or_default() {
             self.count(part, *charge, u64::saturating_sub);
             if let Some(to) = to {
@@ -108,7 +114,7 @@ impl<O: Ord + Clone> Charges<O> {
     }
 
     /// Follows a renamed or deleted account. Nobody pays for what a deleted account leaves behind.
-    pub fn follow(&mut self, effect: &Effect) {
+    pub(crate) fn follow(&mut self, effect: &Effect) {
         match effect {
             Effect::UserDeleted(name) => drop(self.payers.remove(name)),
             Effect::UserRenamed { from, to } => {
@@ -120,7 +126,7 @@ impl<O: Ord + Clone> Charges<O> {
         }
     }
 
-    pub fn records(&self) -> impl Iterator<Item = Record<O>> {
+    pub(crate) fn records(&self) -> impl Iterator<Item = Record<O>> {
         // Older formats have no charges, and therefore no records.
         let last = (self.last_payer != NOBODY).then_some(Record::LastPayer(self.last_payer));
         let payers = self.payers.iter();
@@ -132,7 +138,7 @@ impl<O: Ord + Clone> Charges<O> {
         last.into_iter().chain(payers).chain(charges)
     }
 
-    pub fn restore(&mut self, record: Record<O>) {
+    pub(crate) fn restore(&mut self, record: Record<O>) {
         match record {
             Record::Payer(name, payer) => drop(self.payers.insert(name, payer)),
             Record::Charge(object, part, charge) => self.insert(&object, part, charge),

@@ -31,7 +31,7 @@ impl DailyUsage {
         }
     }
 
-    pub fn bytes_at(self, time: Timestamp) -> u64 {
+    pub(crate) fn bytes_at(self, time: Timestamp) -> u64 {
         self.at(time).bytes
     }
 
@@ -42,7 +42,7 @@ impl DailyUsage {
 }
 
 /// What a message counts towards [`Quota::MessageBytes`].
-pub fn message_cost(message: &Message) -> u64 {
+pub(crate) fn message_cost(message: &Message) -> u64 {
     let jid = |jid: &Jid| text_bytes([&*jid.bare, jid.resource.as_deref().unwrap_or_default()]);
     MESSAGE_OVERHEAD + jid(&message.from) + jid(&message.to) + message.stanza.len() as u64
 }
@@ -50,7 +50,7 @@ pub fn message_cost(message: &Message) -> u64 {
 /// Charges `user` for the messages that a room or node sends on their behalf: invitations and
 /// approval requests. The command must have declared the lookup
 /// [`Lookup::DailyUsage`](crate::Lookup::DailyUsage).
-pub fn charge_notifications(
+pub(crate) fn charge_notifications(
     cx: &Context,
     reads: &ReadSet,
     user: &Localpart,

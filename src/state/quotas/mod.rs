@@ -11,7 +11,7 @@ mod tally;
 mod tests;
 
 pub(super) use charges::{Charges, Part, Record};
-pub use daily::DailyUsage;
+pub(crate) use daily::DailyUsage;
 pub(super) use daily::{charge_notifications, message_cost};
 use hearth_base::clock::Timestamp;
 use hearth_base::jid::BareJid;

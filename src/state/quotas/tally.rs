@@ -6,15 +6,15 @@ use imbl::OrdMap;
 
 /// A counter for each account. Counters at zero take no memory.
 #[derive(Clone, Debug, Default)]
-pub struct Tally(OrdMap<Arc<str>, u64>);
+pub(crate) struct Tally(OrdMap<Arc<str>, u64>);
 
 impl Tally {
-    pub fn get(&self, account: &str) -> u64 {
+    pub(crate) fn get(&self, account: &str) -> u64 {
         self.0.get(account).copied().unwrap_or_default()
     }
 
     /// Replaces something that cost `old` with something that costs `new`.
-    pub fn update(&mut self, account: &str, old: u64, new: u64) {
+    pub(crate) fn update(&mut self, account: &str, old: u64, new: u64) {
         if old == new {
             return;
         }

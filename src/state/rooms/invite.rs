@@ -16,9 +16,9 @@ use crate::messages::{Handling, Message};
 use crate::{Context, Effect, Output, ReadSet, Refusal};
 
 /// The maximum number of users that can be invited at once.
-pub const INVITATIONS_MAX: usize = 10_000;
+pub(crate) const INVITATIONS_MAX: usize = 10_000;
 /// From format 3 on, the maximum number of invitations that the rooms of one bulk request can send.
-pub const BULK_INVITATIONS_MAX: usize = 250_000;
+pub(crate) const BULK_INVITATIONS_MAX: usize = 250_000;
 /// From format 3 on, the maximum total size of the invitations to one room. Both limits exceed the
 /// budget, and only matter if a group has grown since the budget was checked.
 const BYTES_MAX: usize = 128 << 20;

@@ -19,14 +19,14 @@ use crate::{Output, Refusal};
 const MAX_DEPARTURES_PER_ENTRY: usize = 1000;
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct LostOccupant {
+pub(crate) struct LostOccupant {
     pub address: Address,
     pub since: Timestamp,
     pub occupant: Arc<Occupant>,
 }
 
 /// By room and nickname.
-pub type LostOccupants = OrdMap<Address, OrdMap<Resource, Arc<LostOccupant>>>;
+pub(crate) type LostOccupants = OrdMap<Address, OrdMap<Resource, Arc<LostOccupant>>>;
 
 impl Rooms {
     /// Whether other occupants would notice that this one has left.

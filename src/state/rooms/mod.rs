@@ -39,7 +39,8 @@ use hearth_base::formats::Since;
 use hearth_base::jid::{BareJid, Domain, Jid, Localpart, Resource};
 use imbl::{OrdMap, OrdSet};
 pub use moderation::{Change, ModerationAction};
-pub use occupants::{BODY_MAX, JoinRequest, PRESENCE_MAX};
+pub use occupants::JoinRequest;
+pub(crate) use occupants::{BODY_MAX, PRESENCE_MAX};
 pub use registration::Registration;
 pub use room::{Address, GroupchatMessage, Occupant, Room};
 use serde::{Deserialize, Serialize};
@@ -54,12 +55,12 @@ use super::util::prefix_scan::prefix_scan;
 use super::{Context, Effect, Event, Output, ReadSet, Refusal, Reply};
 
 /// The maximum number of rooms.
-pub const ROOMS_MAX: usize = 1_000_000;
+pub(crate) const ROOMS_MAX: usize = 1_000_000;
 /// The maximum number of affiliation changes of non-occupants that one command announces to the
 /// occupants.
-pub const MAX_AFFILIATION_NOTICES: usize = 100;
+pub(crate) const MAX_AFFILIATION_NOTICES: usize = 100;
 /// The maximum number of retired room names.
-pub const RETIRED_MAX: usize = 100_000;
+pub(crate) const RETIRED_MAX: usize = 100_000;
 
 /// Room commands. If both the service and the room are missing, the refusal names the service.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -16,15 +16,15 @@ use crate::sessions::{EndReason, Session};
 use crate::{Context, Output, ReadSet, Refusal};
 
 /// The maximum number of sessions in a room, regardless of its settings.
-pub const OCCUPANTS_MAX: usize = 10_000;
+pub(crate) const OCCUPANTS_MAX: usize = 10_000;
 /// The maximum number of rooms that a session can be in.
-pub const ROOMS_PER_SESSION_MAX: usize = 1_000;
+pub(crate) const ROOMS_PER_SESSION_MAX: usize = 1_000;
 /// The maximum number of messages in a room's history.
-pub const HISTORY_MAX: usize = 100;
+pub(crate) const HISTORY_MAX: usize = 100;
 /// The maximum size of a message body, in bytes.
-pub const BODY_MAX: usize = 32 * 1024;
+pub(crate) const BODY_MAX: usize = 32 * 1024;
 /// The maximum size of an occupant's presence, in bytes.
-pub const PRESENCE_MAX: usize = 4096;
+pub(crate) const PRESENCE_MAX: usize = 4096;
 
 /// The default role for an affiliation, or `None` if the user may not be in the room.
 fn default_role(affiliation: Option<Affiliation>, room: &Room) -> Option<Role> {

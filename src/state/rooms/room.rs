@@ -145,7 +145,7 @@ impl Room {
         self.occupants.get(&serial)
     }
 
-    pub fn occupant_count(&self) -> usize {
+    pub(crate) fn occupant_count(&self) -> usize {
         self.occupants.len()
     }
 
@@ -160,7 +160,7 @@ impl Room {
     }
 
     /// Whether a nickname is reserved or in use by another user.
-    pub fn is_nick_taken(&self, nick: &str, user: &BareJid) -> bool {
+    pub(crate) fn is_nick_taken(&self, nick: &str, user: &BareJid) -> bool {
         let holder = self.affiliations.holder(nick);
         holder.is_some_and(|holder| holder != user)
             || self
@@ -184,7 +184,7 @@ impl Room {
     ///
     /// # Errors
     /// [`Refusal::NotAnOccupant`] or [`Refusal::NotPrivileged`].
-    pub fn subject_setter(&self, serial: u64) -> Result<&Arc<Occupant>, Refusal> {
+    pub(crate) fn subject_setter(&self, serial: u64) -> Result<&Arc<Occupant>, Refusal> {
         let occupant = self.occupant(serial).ok_or(Refusal::NotAnOccupant)?;
         let is_allowed = match occupant.role {
             Role::Moderator => true,

@@ -34,9 +34,9 @@ use super::{
 };
 
 /// The maximum number of contacts in a roster.
-pub const CONTACTS_MAX: usize = 10_000;
+pub(crate) const CONTACTS_MAX: usize = 10_000;
 /// The maximum number of pending inbound subscription requests per user.
-pub const REQUESTS_MAX: usize = 1000;
+pub(crate) const REQUESTS_MAX: usize = 1000;
 /// The maximum size of the content of a subscription request, in bytes.
 pub const REQUEST_SIZE_MAX: usize = 2048;
 

@@ -67,7 +67,7 @@ pub enum SubscriptionStanza {
 /// The subscription state between a roster's owner and a contact. Without `pre_approved`, these are
 /// the nine states of RFC 6121 §A.1.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct SubscriptionState {
+pub(crate) struct SubscriptionState {
     pub subscription: Subscription,
     /// The owner has requested a subscription to the contact.
     pub pending_out: bool,
@@ -80,7 +80,7 @@ pub struct SubscriptionState {
 impl SubscriptionState {
     /// The state after the owner has sent a stanza, and whether the stanza is routed to the contact
     /// (RFC 6121 §A.2).
-    pub fn after_sending(self, stanza: SubscriptionStanza) -> (Self, bool) {
+    pub(crate) fn after_sending(self, stanza: SubscriptionStanza) -> (Self, bool) {
         let (has_to, has_from) = (self.subscription.has_to(), self.subscription.has_from());
         match stanza {
             SubscriptionStanza::Subscribe => {
@@ -121,7 +121,7 @@ impl SubscriptionState {
 
     /// The state after a stanza from the contact, and whether the stanza is delivered to the
     /// owner's clients (RFC 6121 §A.3).
-    pub fn after_receiving(self, stanza: SubscriptionStanza) -> (Self, bool) {
+    pub(crate) fn after_receiving(self, stanza: SubscriptionStanza) -> (Self, bool) {
         let (has_to, has_from) = (self.subscription.has_to(), self.subscription.has_from());
         match stanza {
             SubscriptionStanza::Subscribe if has_from => (self, false),

@@ -12,7 +12,7 @@ use crate::{Context, Effect, Event, Output, Reply};
 
 /// The number of sessions of a dead node that one log entry removes. Small in tests, which have few
 /// sessions but must still exercise slicing.
-pub const SLICE: usize = if cfg!(test) { 2 } else { 256 };
+pub(crate) const SLICE: usize = if cfg!(test) { 2 } else { 256 };
 
 /// The number of ended sessions that are remembered, so that their clients can learn which of their
 /// messages were accepted.

@@ -47,7 +47,7 @@ impl Deliveries {
             .retain(|(_, message)| !messages.contains(message));
     }
 
-    pub fn unconfirmed(&self) -> impl Iterator<Item = u64> {
+    pub(crate) fn unconfirmed(&self) -> impl Iterator<Item = u64> {
         self.unconfirmed.iter().map(|(_, message)| *message)
     }
 }

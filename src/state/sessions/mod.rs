@@ -22,7 +22,7 @@ mod updates;
 
 use std::sync::Arc;
 
-pub use close::Departure;
+pub(crate) use close::Departure;
 pub use command::{Activity, Announcement, Command, Received};
 pub use deliveries::Deliveries;
 pub use handover::Move;

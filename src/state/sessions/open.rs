@@ -13,9 +13,9 @@ use crate::devices::DeviceLogin;
 use crate::{Context, Effect, Event, Lookup, Output, ReadSet, Refusal, Reply};
 
 /// The hard limit on sessions per user, regardless of the limit in the command.
-pub const PER_USER_MAX: usize = 100;
+pub(crate) const PER_USER_MAX: usize = 100;
 /// The maximum number of sessions in the cluster.
-pub const SESSIONS_MAX: usize = 1_000_000;
+pub(crate) const SESSIONS_MAX: usize = 1_000_000;
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct NewSession {

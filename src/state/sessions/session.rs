@@ -12,9 +12,9 @@ use uuid::Uuid;
 use super::Deliveries;
 
 /// Maximum length of a status text, in characters. Longer texts are truncated.
-pub const STATUS_MAX: usize = 1024;
+pub(crate) const STATUS_MAX: usize = 1024;
 /// Maximum size of a presence's other child elements, in bytes. A larger presence is refused.
-pub const CHILDREN_MAX: usize = 4096;
+pub(crate) const CHILDREN_MAX: usize = 4096;
 
 /// RFC 6121 §4.7.2.1.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

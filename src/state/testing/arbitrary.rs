@@ -49,7 +49,7 @@ fn with_id(command: Command, id: u128, audited: bool) -> Proposal {
     }
 }
 
-pub fn any_command() -> BoxedStrategy<Command> {
+pub(crate) fn any_command() -> BoxedStrategy<Command> {
     prop_oneof![
         4 => user().prop_map(Command::Users),
         1 => lockout().prop_map(Command::Lockouts),
@@ -252,7 +252,7 @@ pub fn config(cases: u32) -> ProptestConfig {
     }
 }
 
-pub fn proposal() -> impl Strategy<Value = Proposal> {
+pub(crate) fn proposal() -> impl Strategy<Value = Proposal> {
     let precondition = prop::option::weighted(0.2, Just(no_such_group()));
     (any_command(), any::<u128>(), any::<bool>(), precondition).prop_map(
         |(command, id, audited, precondition)| Proposal {

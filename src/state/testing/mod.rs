@@ -4,4 +4,6 @@
 pub mod arbitrary;
 pub(crate) mod world;
 
-pub use world::{World, empty, empty_with_format, name};
+#[cfg(test)]
+pub(crate) use world::empty_with_format;
+pub use world::{World, empty, name};

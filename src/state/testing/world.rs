@@ -30,7 +30,7 @@ impl Default for World {
 }
 
 /// The initial state of a cluster that writes `format`.
-pub fn empty_with_format(format: u8) -> State {
+pub(crate) fn empty_with_format(format: u8) -> State {
     State {
         nodes: nodes::Nodes::with_format(format),
         ..State::default()

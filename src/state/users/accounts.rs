@@ -10,7 +10,7 @@ use super::User;
 use crate::changes::{PreviousValues, TrackedMap};
 
 #[derive(Clone, Debug, Default)]
-pub struct Accounts {
+pub(crate) struct Accounts {
     by_name: TrackedMap<Localpart, Arc<User>>,
     without_sha256: usize,
     /// The accounts that have delegated permissions.
@@ -20,32 +20,32 @@ pub struct Accounts {
 
 impl Accounts {
     /// See [`TrackedMap::track`].
-    pub fn track(&mut self) {
+    pub(crate) fn track(&mut self) {
         self.by_name.track();
     }
 
     /// See [`TrackedMap::tracked`].
-    pub fn tracked(&mut self) -> PreviousValues<Localpart, Arc<User>> {
+    pub(crate) fn tracked(&mut self) -> PreviousValues<Localpart, Arc<User>> {
         self.by_name.finish_tracking()
     }
 
     /// How many accounts [lack](User::lacks_sha256) SCRAM-SHA-256 credentials.
-    pub fn without_sha256(&self) -> usize {
+    pub(crate) fn without_sha256(&self) -> usize {
         self.without_sha256
     }
 
     /// How many accounts come from the directory.
-    pub fn directory_count(&self) -> usize {
+    pub(crate) fn directory_count(&self) -> usize {
         self.directory_count
     }
 
     /// The usernames of all delegated administrators, in order.
-    pub fn delegated_admins(&self) -> impl Iterator<Item = &Localpart> {
+    pub(crate) fn delegated_admins(&self) -> impl Iterator<Item = &Localpart> {
         self.delegated_admins.iter()
     }
 
     /// Adds an account, or replaces it.
-    pub fn insert(&mut self, name: Localpart, user: Arc<User>) {
+    pub(crate) fn insert(&mut self, name: Localpart, user: Arc<User>) {
         self.without_sha256 += usize::from(user.lacks_sha256());
         self.directory_count += usize::from(user.entry.is_some());
         match user.permissions {
@@ -56,7 +56,7 @@ impl Accounts {
         self.decrement_counts(old.as_deref());
     }
 
-    pub fn remove(&mut self, name: &Localpart) -> Option<Arc<User>> {
+    pub(crate) fn remove(&mut self, name: &Localpart) -> Option<Arc<User>> {
         self.delegated_admins.remove(name);
         let old = self.by_name.remove(name);
         self.decrement_counts(old.as_deref());

@@ -8,7 +8,7 @@ use imbl::OrdSet;
 
 /// All pairs are in one set, so a key with a single value needs no set of its own.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct MultiMap<K: Ord, V: Ord>(
+pub(crate) struct MultiMap<K: Ord, V: Ord>(
     // `None` is never stored. It sorts before every value, and so marks where the values of a key
     // begin.
     OrdSet<(K, Option<V>)>,
@@ -21,16 +21,16 @@ impl<K: Ord, V: Ord> Default for MultiMap<K, V> {
 }
 
 impl<K: Ord + Clone + Debug, V: Ord + Clone + Debug> MultiMap<K, V> {
-    pub fn insert(&mut self, key: K, value: V) {
+    pub(crate) fn insert(&mut self, key: K, value: V) {
         self.0.insert((key, Some(value)));
     }
 
-    pub fn remove(&mut self, key: &K, value: &V) {
+    pub(crate) fn remove(&mut self, key: &K, value: &V) {
         self.0.remove(&(key.clone(), Some(value.clone())));
     }
 
     /// The values of a key, in order.
-    pub fn get<'a>(&'a self, key: &'a K) -> impl Iterator<Item = &'a V> + 'a {
+    pub(crate) fn get<'a>(&'a self, key: &'a K) -> impl Iterator<Item = &'a V> + 'a {
         self.0
             .range((key.clone(), None)..)
             .take_while(move |pair| pair.0 == *key)

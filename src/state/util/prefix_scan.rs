@@ -6,7 +6,7 @@ use std::ops::Bound;
 use imbl::OrdMap;
 
 /// The entries whose names begin with `prefix` and come after the name `after`, in order.
-pub fn prefix_scan<'m, K: Ord + Borrow<str>, V>(
+pub(crate) fn prefix_scan<'m, K: Ord + Borrow<str>, V>(
     map: &'m OrdMap<K, V>,
     prefix: &'m str,
     after: &str,

@@ -204,7 +204,7 @@ pub fn damaged(what: impl std::fmt::Display) -> io::Error {
 }
 
 /// The first `limit` items in the given order, from items in ascending order.
-pub fn first_in_order<T>(
+pub(crate) fn first_in_order<T>(
     items: impl DoubleEndedIterator<Item = T>,
     order: Order,
     limit: usize,

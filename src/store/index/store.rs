@@ -45,7 +45,7 @@ const INDEX_KEY_LEN: usize = size_of::<IndexKey>();
 
 /// How far the archive is indexed.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct IndexPosition {
+pub(crate) struct IndexPosition {
     /// The number of the first message that is not in the index.
     pub next: u64,
     /// The checksum of the message before it. It differs if the archive has a different history.
@@ -53,7 +53,7 @@ pub struct IndexPosition {
 }
 
 /// The fjall database that holds the index.
-pub struct IndexStore {
+pub(crate) struct IndexStore {
     db: Database,
     entries_by_key: Keyspace,
     first: Arc<AtomicU64>,
@@ -64,7 +64,7 @@ impl IndexStore {
     ///
     /// # Errors
     /// The disk failed or is full, too many files are open, or the index is open already.
-    pub fn open(dir: &Path) -> io::Result<Self> {
+    pub(crate) fn open(dir: &Path) -> io::Result<Self> {
         Self::open_with(dir, open_store)
     }
 
@@ -98,7 +98,7 @@ impl IndexStore {
     ///
     /// # Errors
     /// The disk failed.
-    pub fn delete(dir: &Path) -> io::Result<()> {
+    pub(crate) fn delete(dir: &Path) -> io::Result<()> {
         match fs::remove_dir_all(dir.join(STORE_DIR)) {
             Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error),
             _ => Ok(()),
@@ -109,7 +109,7 @@ impl IndexStore {
     ///
     /// # Errors
     /// The disk failed, or the index is corrupt.
-    pub fn position(&self) -> io::Result<IndexPosition> {
+    pub(crate) fn position(&self) -> io::Result<IndexPosition> {
         let Some(stored) = self.entries_by_key.get(POSITION_KEY).map_err(to_io_error)? else {
             return Ok(IndexPosition::default());
         };
@@ -125,7 +125,11 @@ impl IndexStore {
     ///
     /// # Errors
     /// The disk failed.
-    pub fn add(&self, entries: &[(IndexKey, u64)], position: IndexPosition) -> io::Result<()> {
+    pub(crate) fn add(
+        &self,
+        entries: &[(IndexKey, u64)],
+        position: IndexPosition,
+    ) -> io::Result<()> {
         let mut batch = self.db.batch();
         for (index_key, id) in entries {
             batch.insert(&self.entries_by_key, key(*index_key, *id), []);
@@ -140,7 +144,7 @@ impl IndexStore {
     ///
     /// # Errors
     /// The disk failed.
-    pub fn remove(&self, entries: &[(IndexKey, u64)]) -> io::Result<()> {
+    pub(crate) fn remove(&self, entries: &[(IndexKey, u64)]) -> io::Result<()> {
         let mut batch = self.db.batch();
         for (index_key, id) in entries {
             batch.remove(&self.entries_by_key, key(*index_key, *id));
@@ -152,7 +156,7 @@ impl IndexStore {
     ///
     /// # Errors
     /// The disk failed, or the index is corrupt.
-    pub fn find(
+    pub(crate) fn find(
         &self,
         index_key: IndexKey,
         ids: Range<u64>,
@@ -173,7 +177,7 @@ impl IndexStore {
     }
 
     /// Lets compaction drop the entries of all messages before `first`.
-    pub fn purge_before(&self, first: u64) {
+    pub(crate) fn purge_before(&self, first: u64) {
         self.first.store(first, Ordering::Relaxed);
     }
 }

@@ -145,7 +145,7 @@ impl Writer {
     ///
     /// # Errors
     /// The disk failed, now or before.
-    pub async fn write_lazily(&self, ops: Vec<Op>) -> io::Result<()> {
+    pub(crate) async fn write_lazily(&self, ops: Vec<Op>) -> io::Result<()> {
         self.wait(Job {
             ops,
             ..Job::default()

@@ -22,7 +22,7 @@ const LINGER: Duration = Duration::from_millis(10);
 const LINGER_BYTES: usize = 256 * 1024;
 
 /// A job with its share of the queue's capacity.
-pub struct QueuedJob {
+pub(crate) struct QueuedJob {
     pub job: Job,
     pub bytes: usize,
     pub _permits: OwnedSemaphorePermit,
@@ -73,7 +73,7 @@ impl State {
 
 /// The job queue. Its size is bounded by the permits that the jobs hold.
 #[derive(Default)]
-pub struct Queue {
+pub(crate) struct Queue {
     state: Mutex<State>,
     arrived: Condvar,
 }
@@ -84,7 +84,7 @@ impl Queue {
     }
 
     /// Adds a job; `false` if the queue is closed.
-    pub fn push(&self, queued: QueuedJob) -> bool {
+    pub(crate) fn push(&self, queued: QueuedJob) -> bool {
         let mut state = self.state();
         if state.closed {
             return false;
@@ -102,7 +102,7 @@ impl Queue {
     }
 
     /// Rejects further jobs. Those already queued can still be taken.
-    pub fn close(&self) {
+    pub(crate) fn close(&self) {
         let mut state = self.state();
         state.closed = true;
         self.release(state, true);
@@ -110,7 +110,7 @@ impl Queue {
 
     /// Waits for the next batch of up to `max_bytes`, or a single larger job. `None` once the queue
     /// is closed and empty.
-    pub fn take(&self, max_bytes: usize) -> Option<Vec<QueuedJob>> {
+    pub(crate) fn take(&self, max_bytes: usize) -> Option<Vec<QueuedJob>> {
         let mut state = self.state();
         let mut until = Instant::now() + LINGER;
         loop {
@@ -154,7 +154,7 @@ impl Queue {
 
 /// Closes the queue when the last handle to the writer is dropped.
 #[derive(Default)]
-pub struct ClosingQueue(pub std::sync::Arc<Queue>);
+pub(crate) struct ClosingQueue(pub std::sync::Arc<Queue>);
 
 impl Drop for ClosingQueue {
     fn drop(&mut self) {

@@ -4,7 +4,7 @@ use hearth_service::sessions::greetings::Greeting;
 use hearth_xml::forms::Field;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Action {
+pub(crate) enum Action {
     AddUser,
     DeleteUsers,
     DisableUsers,
@@ -27,7 +27,7 @@ pub enum Action {
 
 /// A category of users that can be listed and counted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum UserCategory {
+pub(crate) enum UserCategory {
     Registered,
     Disabled,
     /// Has a session.
@@ -39,7 +39,7 @@ pub enum UserCategory {
 }
 
 #[derive(Clone, Copy, Debug)]
-pub struct Command {
+pub(crate) struct Command {
     pub action: Action,
     pub node: &'static str,
     pub title: &'static str,
@@ -84,7 +84,7 @@ const LIST_FIELDS: &[Field] = &[optional(
     "Maximum number of users",
 )];
 
-pub const ALL: &[Command] = &[
+pub(crate) const ALL: &[Command] = &[
     command!(
         Action::AddUser,
         "add-user",

@@ -29,7 +29,7 @@ fn find_command(node: Option<&str>) -> Result<Command, StanzaError> {
 }
 
 /// The `disco#info` result for a command.
-pub fn info(node: &str) -> Result<Element, StanzaError> {
+pub(crate) fn info(node: &str) -> Result<Element, StanzaError> {
     let command = find_command(Some(node))?;
     let identity =
         disco_info::identity("automation", "command-node").with_attr("name", command.title);
@@ -37,7 +37,7 @@ pub fn info(node: &str) -> Result<Element, StanzaError> {
 }
 
 /// The `disco#items` of all commands at this JID.
-pub fn items(address: &BareJid) -> impl Iterator<Item = Element> {
+pub(crate) fn items(address: &BareJid) -> impl Iterator<Item = Element> {
     ALL.iter().map(move |command| {
         Element::new("item", ns::DISCO_ITEMS)
             .with_attr("jid", address.as_str())
@@ -47,7 +47,7 @@ pub fn items(address: &BareJid) -> impl Iterator<Item = Element> {
 }
 
 impl IqRequest<'_> {
-    pub async fn command(&self) -> IqResult {
+    pub(crate) async fn command(&self) -> IqResult {
         self.require_target(&[IqTarget::Server, IqTarget::Account])?;
         if !self.is_by_admin() {
             return Err(StanzaCondition::Forbidden.into());

@@ -16,7 +16,7 @@ use crate::stanza_error::{StanzaCondition, StanzaError, StanzaErrorType};
 impl Negotiation<'_> {
     /// Handles a bind request. A rejected request yields an error response, and the client can try
     /// again.
-    pub async fn bind_resource(
+    pub(crate) async fn bind_resource(
         &mut self,
         user: &Localpart,
         request: &Element,
@@ -67,14 +67,14 @@ fn resource(payload: &Element) -> Result<Resource, StanzaError> {
 }
 
 /// The properties of a new session that are replicated along with its JID.
-pub struct SessionOptions {
+pub(crate) struct SessionOptions {
     /// Whether the client has enabled message carbons.
     pub carbons: bool,
     /// The client's device, if it has identified one.
     pub device: Option<DeviceLogin>,
 }
 
-pub async fn open(
+pub(crate) async fn open(
     negotiation: &Negotiation<'_>,
     jid: Jid,
     options: SessionOptions,

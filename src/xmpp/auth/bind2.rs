@@ -23,7 +23,7 @@ use crate::session::progress::InFlight;
 use crate::sm::resumption::detach_timeout;
 
 /// Authentication can still fail while the inline requests are processed.
-pub type PostAuthResult = Result<PostAuth, SaslFailure>;
+pub(crate) type PostAuthResult = Result<PostAuth, SaslFailure>;
 
 impl Negotiation<'_> {
     /// Executes the inline requests and sends the SASL2 success. `success` contains the mechanism's

@@ -105,7 +105,7 @@ impl Login {
     }
 
     /// Supplies the device's tokens, with their secrets.
-    pub fn tokens(&mut self, tokens: &[(Token, Secret)], now: Timestamp) -> SaslAction {
+    pub(crate) fn tokens(&mut self, tokens: &[(Token, Secret)], now: Timestamp) -> SaslAction {
         let SaslState::Token(proof, account) = std::mem::take(&mut self.step) else {
             return self.unavailable();
         };

@@ -38,11 +38,11 @@ use hearth_base::jid::{BareJid, Domain, Jid, Localpart};
 use hearth_base::secrets::{Credential, ScramHash, Secret};
 use hearth_base::userref;
 use hearth_xml::{Element, StreamCondition, StreamError};
-pub use offer::SaslOffer;
-pub use request::{BindRequest, InlineRequest};
-pub use sasl::{Mechanism, Profile, SaslFailure};
+pub(crate) use offer::SaslOffer;
+pub(crate) use request::{BindRequest, InlineRequest};
+pub(crate) use sasl::{Mechanism, Profile, SaslFailure};
 use scram::{ClientFirst, ScramExchange};
-pub use scram_upgrade::HashUpgrade;
+pub(crate) use scram_upgrade::HashUpgrade;
 use uuid::Uuid;
 
 /// The maximum number of failed attempts on one stream (RFC 6120 §6.4.5 recommends 2 to 5).
@@ -50,7 +50,7 @@ const MAX_FAILURES: u8 = 3;
 
 /// What the caller must do next.
 #[derive(Debug)]
-pub enum SaslAction {
+pub(crate) enum SaslAction {
     /// Send the element, and wait for the client.
     Send(Element),
     /// Look up the credential of the account `name`, and call [`Login::credential`].
@@ -90,7 +90,7 @@ pub enum SaslAction {
 
 /// The SASL state machine of an unauthenticated client.
 #[derive(Debug)]
-pub struct Login {
+pub(crate) struct Login {
     domain: Domain,
     offer: SaslOffer,
     /// The `from` of the client's stream header.
@@ -127,7 +127,7 @@ type ClaimedAccount = Option<Localpart>;
 
 impl Login {
     /// Creates the state machine for a stream on which `offer` was advertised.
-    pub fn new(domain: Domain, offer: SaslOffer) -> Self {
+    pub(crate) fn new(domain: Domain, offer: SaslOffer) -> Self {
         Self {
             domain,
             offer,
@@ -141,12 +141,12 @@ impl Login {
 
     /// Sets the account that the client named in its stream header.
     #[must_use]
-    pub fn from(self, from: Option<BareJid>) -> Self {
+    pub(crate) fn from(self, from: Option<BareJid>) -> Self {
         Self { from, ..self }
     }
 
     /// Handles a SASL element from the client.
-    pub fn receive(&mut self, element: &Element) -> SaslAction {
+    pub(crate) fn receive(&mut self, element: &Element) -> SaslAction {
         let (step, profile) = (std::mem::take(&mut self.step), Profile::of(element));
         if matches!(step, SaslState::Auth) {
             (self.profile, self.request) = (profile, None);
@@ -174,7 +174,7 @@ impl Login {
 
     /// Supplies the requested credential, or [`Credential::decoy`] if there is none. `nonce`
     /// must be random.
-    pub fn credential(&mut self, credential: Credential, nonce: [u8; 18]) -> SaslAction {
+    pub(crate) fn credential(&mut self, credential: Credential, nonce: [u8; 18]) -> SaslAction {
         let SaslState::Credential(first, account) = std::mem::take(&mut self.step) else {
             return self.unavailable();
         };
@@ -185,7 +185,7 @@ impl Login {
     }
 
     /// Supplies the result of the password check.
-    pub fn password(&mut self, is_correct: bool) -> SaslAction {
+    pub(crate) fn password(&mut self, is_correct: bool) -> SaslAction {
         match std::mem::take(&mut self.step) {
             SaslState::Password(Some(user)) if is_correct => {
                 self.authenticated(user, Vec::new(), None)
@@ -196,7 +196,7 @@ impl Login {
     }
 
     /// Supplies the result of the lockout check. Only an authenticated user learns of a lockout.
-    pub fn locked(&mut self, is_locked: bool) -> SaslAction {
+    pub(crate) fn locked(&mut self, is_locked: bool) -> SaslAction {
         match std::mem::take(&mut self.step) {
             SaslState::Locked(..) if is_locked => self.fail(SaslFailure::AccountDisabled),
             SaslState::Locked(user, data, Some(weak)) => self.request_upgrade(user, &data, weak),
@@ -208,22 +208,22 @@ impl Login {
     }
 
     /// The password is correct, but the directory requires a new one.
-    pub fn password_expired(&mut self) -> SaslAction {
+    pub(crate) fn password_expired(&mut self) -> SaslAction {
         self.fail(SaslFailure::CredentialsExpired)
     }
 
     /// The password is correct, but the directory has disabled the account.
-    pub fn account_disabled(&mut self) -> SaslAction {
+    pub(crate) fn account_disabled(&mut self) -> SaslAction {
         self.fail(SaslFailure::AccountDisabled)
     }
 
     /// Rejects the attempt unchecked, because too many logins have failed.
-    pub fn throttled(&mut self) -> SaslAction {
+    pub(crate) fn throttled(&mut self) -> SaslAction {
         self.fail(SaslFailure::Throttled)
     }
 
     /// The requested lookup is temporarily unavailable.
-    pub fn unavailable(&mut self) -> SaslAction {
+    pub(crate) fn unavailable(&mut self) -> SaslAction {
         self.fail(SaslFailure::TemporaryAuthFailure)
     }
 
@@ -345,7 +345,7 @@ impl Login {
     }
 
     /// Fails the current attempt.
-    pub fn fail(&mut self, failure: SaslFailure) -> SaslAction {
+    pub(crate) fn fail(&mut self, failure: SaslFailure) -> SaslAction {
         self.failures += 1;
         let element = failure.to_element(self.profile);
         if self.failures < MAX_FAILURES {

@@ -34,14 +34,14 @@ pub(crate) const BIND_TIMEOUT: Duration = Duration::from_secs(60);
 const REGISTRATION_TIMEOUT: Duration = Duration::from_secs(300);
 
 /// The session that the negotiation has produced.
-pub enum SessionStart {
+pub(crate) enum SessionStart {
     New(Localpart, BoundClient, Box<InFlight>),
     /// A resumed session, and how many of its stanzas the client has received.
     Resumed(Arc<Client>, u32),
 }
 
 /// What follows a successful authentication.
-pub enum PostAuth {
+pub(crate) enum PostAuth {
     /// The client restarts the stream.
     Restart(Localpart),
     /// The client binds a resource on the same stream.
@@ -51,7 +51,7 @@ pub enum PostAuth {
 }
 
 /// A client that has no session yet.
-pub struct Negotiation<'c> {
+pub(crate) struct Negotiation<'c> {
     pub server: &'c Arc<Server>,
     pub channel: &'c mut Channel,
     pub address: IpAddr,
@@ -65,7 +65,7 @@ pub struct Negotiation<'c> {
 
 impl Negotiation<'_> {
     /// Upgrades a plaintext connection with STARTTLS.
-    pub async fn start_tls(&mut self) -> Result<(), StreamEnd> {
+    pub(crate) async fn start_tls(&mut self) -> Result<(), StreamEnd> {
         self.bindings = with_deadline(self.accepted_at + TLS_TIMEOUT, async {
             self.open_stream(&before_tls()).await?;
             self.expect_starttls().await?;
@@ -82,7 +82,7 @@ impl Negotiation<'_> {
     }
 
     /// Performs the handshake of a direct TLS connection.
-    pub async fn accept_tls(&mut self) -> Result<(), StreamEnd> {
+    pub(crate) async fn accept_tls(&mut self) -> Result<(), StreamEnd> {
         let tls = self.server.tls.for_direct();
         self.bindings =
             with_deadline(self.accepted_at + TLS_TIMEOUT, self.channel.start_tls(&tls)).await?;
@@ -91,7 +91,7 @@ impl Negotiation<'_> {
     }
 
     /// Authenticates the client, then binds a new session or resumes an existing one.
-    pub async fn log_in(&mut self) -> Result<SessionStart, StreamEnd> {
+    pub(crate) async fn log_in(&mut self) -> Result<SessionStart, StreamEnd> {
         match with_deadline(self.accepted_at + REGISTRATION_TIMEOUT, self.authenticate()).await? {
             PostAuth::Restart(user) => {
                 self.channel.restart(&Limits::AFTER_LOGIN);
@@ -127,7 +127,7 @@ impl Negotiation<'_> {
     }
 
     /// Sends our stream header if it is still missing, because a stream error cannot precede it.
-    pub fn prepare_end(&mut self, reason: &StreamEnd) {
+    pub(crate) fn prepare_end(&mut self, reason: &StreamEnd) {
         if matches!(reason, StreamEnd::Error(_)) && !self.channel.is_header_sent {
             self.put_header(None);
         }

@@ -8,7 +8,7 @@ use super::{Mechanism, scram_upgrade};
 use crate::connection::channel_binding::ChannelBinding;
 
 #[derive(Clone, Debug)]
-pub struct SaslOffer {
+pub(crate) struct SaslOffer {
     mechanisms: Vec<Mechanism>,
     pub(super) bindings: Vec<ChannelBinding>,
     /// Whether the connection is encrypted.
@@ -24,7 +24,11 @@ pub struct SaslOffer {
 impl SaslOffer {
     /// The offer for an account that has SCRAM credentials for these hashes. `bindings` are the
     /// connection's channel bindings. PLAIN is only offered on encrypted connections.
-    pub fn new(hashes: &[ScramHash], bindings: Vec<ChannelBinding>, is_secure: bool) -> Self {
+    pub(crate) fn new(
+        hashes: &[ScramHash],
+        bindings: Vec<ChannelBinding>,
+        is_secure: bool,
+    ) -> Self {
         let is_offered = |mechanism: &Mechanism| match mechanism.scram() {
             Some((hash, binds)) => hashes.contains(&hash) && !(binds && bindings.is_empty()),
             None => is_secure,
@@ -43,7 +47,7 @@ impl SaslOffer {
     /// Adds SASL2, if the connection is encrypted. `names_account` is whether the client has named
     /// its account, and `has_tokens` whether FAST tokens are enabled.
     #[must_use]
-    pub fn with_sasl2(self, names_account: bool, has_tokens: bool) -> Self {
+    pub(crate) fn with_sasl2(self, names_account: bool, has_tokens: bool) -> Self {
         let hashes = self.mechanisms.iter().filter_map(|one| one.scram());
         let strongest = hashes.map(|(hash, _)| hash).max();
         Self {
@@ -56,7 +60,7 @@ impl SaslOffer {
 
     /// The SASL2 stream feature: the same mechanisms, and the inline features. `bind_features` can
     /// be enabled inline with Bind 2.
-    pub fn feature(&self, bind_features: &[&'static str]) -> Option<Element> {
+    pub(crate) fn feature(&self, bind_features: &[&'static str]) -> Option<Element> {
         let mechanism =
             |namespace| move |name| Element::new("mechanism", namespace).with_text(name);
         let feature = |name: &&'static str| {
@@ -80,13 +84,13 @@ impl SaslOffer {
     }
 
     /// The names of the mechanisms, strongest first.
-    pub fn mechanisms(&self) -> impl Iterator<Item = &'static str> {
+    pub(crate) fn mechanisms(&self) -> impl Iterator<Item = &'static str> {
         self.mechanisms.iter().map(|one| one.name())
     }
 
     /// The channel binding types to announce. None without a `-PLUS` mechanism, since XEP-0440 has
     /// clients abort on that combination.
-    pub fn bindings(&self) -> impl Iterator<Item = &'static str> {
+    pub(crate) fn bindings(&self) -> impl Iterator<Item = &'static str> {
         let mut scram = self.mechanisms.iter().filter_map(|one| one.scram());
         let has_plus = scram.any(|(_, binds)| binds);
         let bindings = self.bindings.iter().filter(move |_| has_plus);

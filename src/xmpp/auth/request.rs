@@ -18,7 +18,7 @@ use super::scram_upgrade::TASK;
 const NAME_MAX: usize = 100;
 
 #[derive(Debug, Default)]
-pub struct InlineRequest {
+pub(crate) struct InlineRequest {
     /// The client's device, if it identifies one.
     pub device: Option<DeviceLogin>,
     /// The `<resume/>` of the session to resume (XEP-0198).
@@ -36,7 +36,7 @@ pub struct InlineRequest {
 
 /// A Bind 2 request for a new session (XEP-0386).
 #[derive(Debug, Default)]
-pub struct BindRequest {
+pub(crate) struct BindRequest {
     /// The client's software tag, which prefixes the resource.
     pub tag: Option<String>,
     /// Whether to enable message carbons (XEP-0280).

@@ -20,7 +20,7 @@ impl Negotiation<'_> {
     /// Finds the session that a client wants to resume, and takes it over if it is on another node.
     /// After a failure the client can bind a resource. A node without quorum closes the stream
     /// instead, so that the client tries another node.
-    pub async fn find_session(
+    pub(crate) async fn find_session(
         &self,
         user: &Localpart,
         request: &Element,

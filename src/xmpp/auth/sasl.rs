@@ -73,7 +73,7 @@ names! {
 
 impl SaslFailure {
     /// The `<failure/>` element for the client.
-    pub fn to_element(self, profile: Profile) -> Element {
+    pub(crate) fn to_element(self, profile: Profile) -> Element {
         let text = |text| {
             let element = Element::new("text", profile.namespace()).with_lang(LANGUAGE);
             element.with_text(text)
@@ -102,7 +102,7 @@ impl SaslFailure {
 
 /// The SASL profile that the client uses.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum Profile {
+pub(crate) enum Profile {
     /// SASL as in RFC 6120.
     #[default]
     Core,

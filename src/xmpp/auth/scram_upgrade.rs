@@ -24,7 +24,7 @@ pub(super) struct PendingUpgrade {
 
 /// A user's upgraded SCRAM credentials.
 #[derive(Debug)]
-pub struct HashUpgrade {
+pub(crate) struct HashUpgrade {
     pub user: Localpart,
     /// The credential that the user authenticated with.
     pub weak: Credential,
@@ -58,7 +58,7 @@ impl Login {
     }
 
     /// Supplies a random salt and the iteration count for the new credentials.
-    pub fn salt(&mut self, salt: [u8; 16], iterations: u32) -> SaslAction {
+    pub(crate) fn salt(&mut self, salt: [u8; 16], iterations: u32) -> SaslAction {
         let SaslState::Salt(weak) = std::mem::take(&mut self.step) else {
             return self.unavailable();
         };
@@ -96,7 +96,7 @@ impl Login {
     }
 
     /// Completes the login, whether or not the new credentials could be stored.
-    pub fn upgraded(&mut self) -> SaslAction {
+    pub(crate) fn upgraded(&mut self) -> SaslAction {
         match std::mem::take(&mut self.step) {
             SaslState::Upgraded(user) => SaslAction::Done(user, sasl::with_data("success", &[])),
             _ => self.unavailable(),

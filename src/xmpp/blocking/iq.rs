@@ -11,7 +11,7 @@ use crate::iq::{IqRequest, IqResult, IqTarget};
 use crate::stanza_error::{StanzaCondition, StanzaError};
 
 impl IqRequest<'_> {
-    pub fn blocklist(&self) -> IqResult {
+    pub(crate) fn blocklist(&self) -> IqResult {
         self.require_target(&[IqTarget::Account])?;
         self.require_get()?;
         let session = self.session;
@@ -21,7 +21,7 @@ impl IqRequest<'_> {
         Ok(Some(list("blocklist", state.blocks.of(&session.user))))
     }
 
-    pub async fn block(&self) -> IqResult {
+    pub(crate) async fn block(&self) -> IqResult {
         let jids = self.requested_jids()?;
         if jids.is_empty() {
             return Err(StanzaCondition::BadRequest.into());
@@ -32,7 +32,7 @@ impl IqRequest<'_> {
     }
 
     /// A request without items unblocks everyone.
-    pub async fn unblock(&self) -> IqResult {
+    pub(crate) async fn unblock(&self) -> IqResult {
         let jids = self.requested_jids()?;
         let (session, service) = (self.session, self.session.service());
         service.privacy.unblock(session.user.clone(), jids).await?;

@@ -25,13 +25,13 @@ use super::session::Session;
 use crate::stanza_error::{StanzaCondition, StanzaError, StanzaErrorType};
 
 /// An element that lists the JIDs added to or removed from a blocklist.
-pub fn list<'j>(name: &'static str, jids: impl IntoIterator<Item = &'j Jid>) -> Element {
+pub(crate) fn list<'j>(name: &'static str, jids: impl IntoIterator<Item = &'j Jid>) -> Element {
     let item = |jid: &Jid| Element::new("item", ns::BLOCKING).with_attr("jid", jid.to_string());
     Element::new(name, ns::BLOCKING).with_children(jids.into_iter().map(item))
 }
 
 /// Rejects a stanza to a recipient that the sender has blocked (XEP-0191 §3.5).
-pub fn check_recipient(session: &Session, to: &Jid) -> Result<(), StanzaError> {
+pub(crate) fn check_recipient(session: &Session, to: &Jid) -> Result<(), StanzaError> {
     let state = session.service().local();
     if state.privacy_allows(&session.jid, to, StanzaKind::Other) {
         return Ok(());
@@ -42,7 +42,7 @@ pub fn check_recipient(session: &Session, to: &Jid) -> Result<(), StanzaError> {
 
 impl Server {
     /// Pushes a change of the blocklist to the user's clients that have requested it.
-    pub fn push_blocklist_changes(
+    pub(crate) fn push_blocklist_changes(
         &self,
         state: &State,
         owner: &Localpart,
@@ -62,7 +62,7 @@ impl Server {
     }
 
     /// Pushes the names of edited privacy lists to all of the user's clients (XEP-0016 §2.6).
-    pub fn push_privacy_lists(
+    pub(crate) fn push_privacy_lists(
         &self,
         state: &State,
         owner: &Localpart,

@@ -17,7 +17,7 @@ use crate::session::Session;
 impl Session {
     /// Brings the local state up to date if the stanza requires it. Stanzas that arrived together
     /// share one round trip to the leader.
-    pub async fn read_barrier(
+    pub(crate) async fn read_barrier(
         &self,
         is_caught_up: &mut bool,
         stanza: &Element,

@@ -41,7 +41,11 @@ const SEARCH_REQUESTS: [(&str, &str); 4] = [
 
 /// Handles an IQ stanza, or forwards it to another client. Results and errors get no response. The
 /// only results that the server reads are those of its capability queries.
-pub async fn handle_iq(session: &Session, stanza: &Element, to: Option<Jid>) -> Option<Element> {
+pub(crate) async fn handle_iq(
+    session: &Session,
+    stanza: &Element,
+    to: Option<Jid>,
+) -> Option<Element> {
     if let Some(to) = to.as_ref().filter(|to| is_client(session, to)) {
         return forward(session, stanza, to);
     }

@@ -43,7 +43,7 @@ const FINAL_COMMIT_TIMEOUT: Duration = Duration::from_secs(30);
 impl Session {
     /// Serves the client, across resumed connections, until either side ends the session. A session
     /// that was taken over from another node starts without a connection.
-    pub async fn run(mut self, mut connection: Option<Connection>, mut progress: InFlight) {
+    pub(crate) async fn run(mut self, mut connection: Option<Connection>, mut progress: InFlight) {
         let stop = loop {
             let served = match &mut connection {
                 Some(connection) => self.serve(&mut connection.channel, &mut progress).await,

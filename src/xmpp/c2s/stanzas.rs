@@ -18,7 +18,7 @@ use crate::{muc, presence, pubsub};
 impl Session {
     /// Waits until the stanza cannot overtake the client's earlier messages, which are committed in
     /// batches (RFC 6120 §10.1).
-    pub async fn preserve_order(
+    pub(crate) async fn preserve_order(
         &self,
         channel: &mut Channel,
         progress: &mut InFlight,
@@ -61,7 +61,7 @@ impl Session {
     }
 
     /// Handles the `number`th stanza of the session. `to` is its recipient, if it has a valid one.
-    pub async fn handle_stanza(
+    pub(crate) async fn handle_stanza(
         &self,
         mut stanza: Element,
         to: Option<Jid>,

@@ -11,7 +11,7 @@ use hearth_base::config::Xmpp;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 #[derive(Debug)]
-pub struct Admission {
+pub(crate) struct Admission {
     connections: Arc<Semaphore>,
     /// Permits for connections that have no session yet.
     pre_auth: Arc<Semaphore>,
@@ -21,11 +21,11 @@ pub struct Admission {
 }
 
 /// A permit that counts towards the total connection limit.
-pub type ConnectionPermit = OwnedSemaphorePermit;
+pub(crate) type ConnectionPermit = OwnedSemaphorePermit;
 
 /// A permit for a connection that has no session yet. Dropping it releases it.
 #[derive(Debug)]
-pub struct PreAuthPermit {
+pub(crate) struct PreAuthPermit {
     /// `None` until the proxy has sent the client's address.
     address: Option<IpAddr>,
     per_address: usize,
@@ -34,7 +34,7 @@ pub struct PreAuthPermit {
 }
 
 impl Admission {
-    pub fn new(config: &Xmpp) -> Self {
+    pub(crate) fn new(config: &Xmpp) -> Self {
         let semaphore = |count: usize| Arc::new(Semaphore::new(count.min(Semaphore::MAX_PERMITS)));
         let pre_auth = semaphore(config.logins);
         Self {
@@ -48,7 +48,10 @@ impl Admission {
 
     /// Acquires the permits for a new connection, or returns `None` if a limit is reached. Without
     /// an address, the caller must call [`PreAuthPermit::set_address`] later.
-    pub fn admit(&self, address: Option<IpAddr>) -> Option<(ConnectionPermit, PreAuthPermit)> {
+    pub(crate) fn admit(
+        &self,
+        address: Option<IpAddr>,
+    ) -> Option<(ConnectionPermit, PreAuthPermit)> {
         let permit = Arc::clone(&self.connections).try_acquire_owned().ok()?;
         let mut pre_auth_permit = PreAuthPermit {
             _permit: Arc::clone(&self.pre_auth).try_acquire_owned().ok()?,
@@ -61,7 +64,7 @@ impl Admission {
     }
 
     /// Waits until no client is logging in. No new connection is admitted while it waits.
-    pub async fn wait_for_logins(&self) {
+    pub(crate) async fn wait_for_logins(&self) {
         let all = self.pre_auth.acquire_many(self.max_pre_auth);
         let _ = all.await; // the semaphore is never closed
     }
@@ -71,7 +74,7 @@ impl PreAuthPermit {
     /// Counts the connection against this address. Returns false if the address has reached its
     /// limit.
     #[must_use]
-    pub fn set_address(&mut self, address: IpAddr) -> bool {
+    pub(crate) fn set_address(&mut self, address: IpAddr) -> bool {
         let mut by_address = lock(&self.by_address);
         let count = by_address.entry(address).or_default();
         if *count >= self.per_address {

@@ -58,7 +58,7 @@ fn advice(error: &io::Error) -> String {
 
 /// A certificate chain and its private key, as loaded from disk.
 #[derive(Debug)]
-pub struct Certificate {
+pub(crate) struct Certificate {
     pub key: Arc<CertifiedKey>,
     file: PathBuf,
 }
@@ -77,7 +77,7 @@ pub enum CertificateProblem {
 }
 
 impl CertificateProblem {
-    pub fn severity(&self) -> Severity {
+    pub(crate) fn severity(&self) -> Severity {
         match self {
             Self::Expired(..) | Self::NotYetValid(_) => Severity::Critical,
             // Clients may have pinned the certificate, or reach the node through a TLS proxy.
@@ -95,7 +95,7 @@ impl Certificate {
     ///
     /// # Errors
     /// A file is unreadable or malformed, or the key does not match the certificate.
-    pub fn read(cert: &Path, key: &Path) -> Result<Self, CertificateError> {
+    pub(crate) fn read(cert: &Path, key: &Path) -> Result<Self, CertificateError> {
         let text = |what, file: &Path| {
             fs::read(file).map_err(|error| CertificateError::Unreadable {
                 what,
@@ -134,7 +134,7 @@ impl Certificate {
     }
 
     /// The end of the validity period.
-    pub fn not_after(&self) -> Option<Timestamp> {
+    pub(crate) fn not_after(&self) -> Option<Timestamp> {
         let never = Duration::from_secs(u32::MAX.into()) * 100;
         match self.verify_at(never)? {
             webpki::Error::CertExpired { not_after, .. } => {
@@ -146,7 +146,11 @@ impl Certificate {
     }
 
     /// The most severe problem to report to the operator, if any.
-    pub fn problem(&self, domain: Option<&Domain>, now: Timestamp) -> Option<CertificateProblem> {
+    pub(crate) fn problem(
+        &self,
+        domain: Option<&Domain>,
+        now: Timestamp,
+    ) -> Option<CertificateProblem> {
         let file = || self.file.clone();
         let not_after = self.not_after();
         let since_epoch = now.since_epoch();

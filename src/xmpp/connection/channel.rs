@@ -98,7 +98,7 @@ impl Channel {
     }
 
     /// Changes the limits without restarting the stream.
-    pub fn set_limits(&mut self, limits: &'static Limits) {
+    pub(crate) fn set_limits(&mut self, limits: &'static Limits) {
         if let Some(reader) = &mut self.reader {
             reader.relax(limits);
         }
@@ -106,7 +106,7 @@ impl Channel {
     }
 
     /// Applies the size limit and the byte rate to a stanza as it will be stored and sent.
-    pub fn check_size(&mut self, stanza: &Element) -> Result<(), StanzaError> {
+    pub(crate) fn check_size(&mut self, stanza: &Element) -> Result<(), StanzaError> {
         let max = self.limits.stanza_bytes;
         let len = stanza.written_len(max);
         self.pace.count_written(len.unwrap_or(max));
@@ -155,7 +155,7 @@ impl Channel {
     }
 
     /// Appends to the pending output.
-    pub fn put_with(&mut self, write: impl FnOnce(Transport, &mut String)) {
+    pub(crate) fn put_with(&mut self, write: impl FnOnce(Transport, &mut String)) {
         let transport = self.transport();
         match self.pending.back_mut() {
             Some(last) if transport == Transport::Tcp => write(transport, last),
@@ -167,7 +167,7 @@ impl Channel {
         }
     }
 
-    pub fn put(&mut self, element: &Element) {
+    pub(crate) fn put(&mut self, element: &Element) {
         let whole = self.wrapper.take();
         let whole = whole.map(|wrapper| wrapper.with_child(element.clone()));
         let element = whole.as_ref().unwrap_or(element);
@@ -176,11 +176,11 @@ impl Channel {
 
     /// Sends the next element as the last child of `wrapper`. Only the resumed session knows its
     /// stanza count, which goes inside the SASL2 success (XEP-0198 §10.2).
-    pub fn wrap_next_element(&mut self, wrapper: Element) {
+    pub(crate) fn wrap_next_element(&mut self, wrapper: Element) {
         self.wrapper = Some(Box::new(wrapper));
     }
 
-    pub fn put_stanza(&mut self, stanza: &StanzaText, to: Option<&str>) {
+    pub(crate) fn put_stanza(&mut self, stanza: &StanzaText, to: Option<&str>) {
         self.put_with(|transport, text| stanza.write(to, transport, text));
     }
 
@@ -211,14 +211,14 @@ impl Channel {
     }
 
     /// Discards buffered whitespace. Returns false if anything else is buffered.
-    pub fn discard_whitespace(&mut self) -> bool {
+    pub(crate) fn discard_whitespace(&mut self) -> bool {
         let unread = std::mem::take(&mut self.unread);
         unread.iter().all(u8::is_ascii_whitespace)
     }
 
     /// Skips whitespace that follows `<starttls/>` in a later TCP segment. A TLS record never starts
     /// with such a byte.
-    pub async fn skip_to_handshake(&mut self) -> Result<(), StreamEnd> {
+    pub(crate) async fn skip_to_handshake(&mut self) -> Result<(), StreamEnd> {
         let ClientSocket::Tcp(socket) = &mut self.wire else {
             return Ok(());
         };
@@ -241,7 +241,10 @@ impl Channel {
 
     /// Performs the TLS handshake on a plaintext connection and restarts the stream. Returns the
     /// connection's channel bindings.
-    pub async fn start_tls(&mut self, tls: &Acceptor) -> Result<Vec<ChannelBinding>, StreamEnd> {
+    pub(crate) async fn start_tls(
+        &mut self,
+        tls: &Acceptor,
+    ) -> Result<Vec<ChannelBinding>, StreamEnd> {
         let ClientSocket::Tcp(socket) = std::mem::replace(&mut self.wire, ClientSocket::Closed)
         else {
             return Err(StreamEnd::ConnectionLost);

@@ -20,7 +20,7 @@ names! {
 
 /// The channel binding data of a connection.
 #[derive(Clone, PartialEq, Eq)]
-pub struct ChannelBinding {
+pub(crate) struct ChannelBinding {
     pub kind: BindingType,
     pub data: Vec<u8>,
 }
@@ -33,7 +33,10 @@ impl std::fmt::Debug for ChannelBinding {
 
 /// The channel bindings available on this connection. `end_point` is the hash of the server's
 /// certificate.
-pub fn of_connection(tls: &ServerConnection, end_point: Option<&[u8]>) -> Vec<ChannelBinding> {
+pub(crate) fn of_connection(
+    tls: &ServerConnection,
+    end_point: Option<&[u8]>,
+) -> Vec<ChannelBinding> {
     let all = [
         (BindingType::Exporter, exporter(tls)),
         (BindingType::ServerEndPoint, end_point.map(<[u8]>::to_vec)),
@@ -54,7 +57,7 @@ fn exporter(tls: &ServerConnection) -> Option<Vec<u8>> {
 
 /// `tls-server-end-point` of a certificate (RFC 5929 §4.1): its hash under the hash function of its
 /// signature algorithm. `None` if clients disagree on the function for that algorithm.
-pub fn end_point(certificate: &[u8]) -> Option<Vec<u8>> {
+pub(crate) fn end_point(certificate: &[u8]) -> Option<Vec<u8>> {
     let (parts, _) = split_der_element(certificate)?;
     let (_, signature) = split_der_element(parts)?;
     let (algorithm, _) = split_der_element(signature)?;

@@ -32,7 +32,7 @@ pub struct Connection {
 }
 
 /// A connection on which a client resumes an earlier session (XEP-0198 §5).
-pub struct Resumption {
+pub(crate) struct Resumption {
     pub connection: Connection,
     /// How many stanzas the client has received in that session.
     pub received: u32,

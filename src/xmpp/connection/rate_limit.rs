@@ -40,17 +40,17 @@ impl ClientRateLimiter {
         }
     }
 
-    pub fn count_stanza(&mut self) {
+    pub(crate) fn count_stanza(&mut self) {
         self.pay(self.nanos_per_stanza.into());
     }
 
-    pub fn count_bytes(&mut self, bytes: usize) {
+    pub(crate) fn count_bytes(&mut self, bytes: usize) {
         self.credit = self.credit.saturating_add(bytes).min(CREDIT_MAX);
         self.pay_bytes(bytes);
     }
 
     /// Charges the amount by which a stanza's serialized size exceeds its size on arrival.
-    pub fn count_written(&mut self, bytes: usize) {
+    pub(crate) fn count_written(&mut self, bytes: usize) {
         let unpaid = bytes.saturating_sub(self.credit);
         self.credit = self.credit.saturating_sub(bytes);
         if unpaid > 0 {

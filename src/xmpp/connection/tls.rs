@@ -34,7 +34,7 @@ const KEY_FILE: &str = "xmpp-key.pem";
 /// How often a certificate problem is logged.
 const WARNING_INTERVAL: Duration = Duration::from_secs(24 * 3600);
 
-pub struct Tls {
+pub(crate) struct Tls {
     active: ArcSwap<ActiveCertificate>,
     domain: Domain,
     reload_state: Mutex<ReloadState>,
@@ -52,7 +52,7 @@ struct ActiveCertificate {
 
 /// Accepts TLS with one certificate.
 #[derive(Clone)]
-pub struct Acceptor {
+pub(crate) struct Acceptor {
     tls: TlsAcceptor,
     /// The `tls-server-end-point` channel binding of the certificate.
     end_point: Option<Arc<[u8]>>,
@@ -83,7 +83,7 @@ impl Acceptor {
     ///
     /// # Errors
     /// The handshake fails, or the client disconnects.
-    pub async fn accept(
+    pub(crate) async fn accept(
         &self,
         socket: TcpStream,
     ) -> io::Result<(TlsStream<TcpStream>, Vec<ChannelBinding>)> {
@@ -131,7 +131,7 @@ impl Tls {
     ///
     /// # Errors
     /// The files cannot be read or written, or do not contain a certificate with a matching key.
-    pub fn new(config: &Config, domain: &Domain) -> Result<Self, CertificateError> {
+    pub(crate) fn new(config: &Config, domain: &Domain) -> Result<Self, CertificateError> {
         let (cert, key) = match (&config.xmpp.cert, &config.xmpp.key) {
             (Some(cert), Some(key)) => (cert.clone(), key.clone()),
             _ => self_signed_files(&config.data_dir, domain)?,
@@ -151,16 +151,16 @@ impl Tls {
         Ok(tls)
     }
 
-    pub fn for_starttls(&self) -> Acceptor {
+    pub(crate) fn for_starttls(&self) -> Acceptor {
         self.active.load().starttls.clone()
     }
 
-    pub fn for_direct(&self) -> Acceptor {
+    pub(crate) fn for_direct(&self) -> Acceptor {
         self.active.load().direct.clone()
     }
 
     /// The acceptor for the file upload port.
-    pub fn for_https(&self) -> TlsAcceptor {
+    pub(crate) fn for_https(&self) -> TlsAcceptor {
         self.active.load().https.tls.clone()
     }
 
@@ -168,7 +168,7 @@ impl Tls {
     ///
     /// # Errors
     /// The files cannot be used. Clients keep getting the previous certificate.
-    pub fn reload(&self) -> Result<(), CertificateError> {
+    pub(crate) fn reload(&self) -> Result<(), CertificateError> {
         let now = file_versions(&self.cert, &self.key);
         let mut reload_state = self
             .reload_state
@@ -185,7 +185,7 @@ impl Tls {
     }
 
     /// Why clients reject the certificate in use, or soon will. Logs the problem once a day.
-    pub fn check_validity(&self) -> Option<CertificateProblem> {
+    pub(crate) fn check_validity(&self) -> Option<CertificateProblem> {
         let active = self.active.load();
         let certificate = &active.certificate;
         metrics::CERTIFICATE_EXPIRY.set(certificate.not_after());

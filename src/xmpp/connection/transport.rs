@@ -66,7 +66,7 @@ impl ClientSocket {
     }
 
     /// Shuts down the write side, ignoring errors.
-    pub async fn shutdown(&mut self) {
+    pub(crate) async fn shutdown(&mut self) {
         let _ = match self {
             Self::Tcp(socket) => socket.shutdown().await,
             Self::Tls(socket) => socket.shutdown().await,

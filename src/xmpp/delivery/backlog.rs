@@ -12,7 +12,7 @@ use crate::pubsub::Notification;
 const ARCHIVE_PAGE_SIZE: usize = 50;
 
 /// The next unit to write.
-pub enum BacklogPart {
+pub(crate) enum BacklogPart {
     Stanza(Outgoing),
     /// See [`Item::History`].
     History(Vec<u64>),
@@ -22,15 +22,15 @@ pub enum BacklogPart {
 }
 
 #[derive(Default)]
-pub struct Backlog(VecDeque<Item>);
+pub(crate) struct Backlog(VecDeque<Item>);
 
 impl Backlog {
-    pub fn is_empty(&self) -> bool {
+    pub(crate) fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
 
     /// Appends items to the queue.
-    pub fn push_back(&mut self, mut items: VecDeque<Item>) {
+    pub(crate) fn push_back(&mut self, mut items: VecDeque<Item>) {
         match self.0.is_empty() {
             true => self.0 = items,
             false => self.0.append(&mut items),
@@ -38,19 +38,19 @@ impl Backlog {
     }
 
     /// Prepends stanzas to the queue.
-    pub fn push_front(&mut self, stanzas: Vec<Outgoing>) {
+    pub(crate) fn push_front(&mut self, stanzas: Vec<Outgoing>) {
         if !stanzas.is_empty() {
             self.0.push_front(Item::List(Box::new(stanzas.into_iter())));
         }
     }
 
     /// Removes and returns all items.
-    pub fn take(&mut self) -> VecDeque<Item> {
+    pub(crate) fn take(&mut self) -> VecDeque<Item> {
         std::mem::take(&mut self.0)
     }
 
     /// The next part. Everything but single stanzas waits until the client has room for more.
-    pub fn next(&mut self, has_room: bool) -> Option<BacklogPart> {
+    pub(crate) fn next(&mut self, has_room: bool) -> Option<BacklogPart> {
         loop {
             let Some(first) = self.0.front_mut() else {
                 self.0 = VecDeque::new(); // frees the buffer of an idle client

@@ -15,11 +15,11 @@ const MAX_RECIPIENTS: usize = 1000;
 
 /// The local clients that have received directed presence: stream ids by the sender's full JID.
 #[derive(Debug, Default)]
-pub struct DirectedPresence(Mutex<HashMap<Jid, BTreeSet<u64>>>);
+pub(crate) struct DirectedPresence(Mutex<HashMap<Jid, BTreeSet<u64>>>);
 
 impl DirectedPresence {
     /// Records a recipient. Returns false if the sender has reached the limit.
-    pub fn add(&self, sender: &Jid, stream: u64, clients: &Clients) -> bool {
+    pub(crate) fn add(&self, sender: &Jid, stream: u64, clients: &Clients) -> bool {
         let mut all = self.lock();
         let recipients = all.entry(sender.clone()).or_default();
         if recipients.len() >= MAX_RECIPIENTS {
@@ -32,7 +32,7 @@ impl DirectedPresence {
         has_room
     }
 
-    pub fn remove(&self, sender: &Jid, stream: u64) {
+    pub(crate) fn remove(&self, sender: &Jid, stream: u64) {
         let mut all = self.lock();
         if let Some(recipients) = all.get_mut(sender) {
             recipients.remove(&stream);
@@ -44,7 +44,7 @@ impl DirectedPresence {
 
     /// Removes a recipient whose session moves to another node. Returns the senders of its directed
     /// presence.
-    pub fn remove_recipient(&self, stream: u64) -> Vec<Jid> {
+    pub(crate) fn remove_recipient(&self, stream: u64) -> Vec<Jid> {
         let mut senders = Vec::new();
         self.lock().retain(|sender, recipients| {
             if recipients.remove(&stream) {
@@ -56,7 +56,7 @@ impl DirectedPresence {
     }
 
     /// Forgets the selected pairs of sender and recipient, and returns them.
-    pub fn take_if(&self, is_selected: impl Fn(&Jid, u64) -> bool) -> Vec<(Jid, u64)> {
+    pub(crate) fn take_if(&self, is_selected: impl Fn(&Jid, u64) -> bool) -> Vec<(Jid, u64)> {
         let mut taken = Vec::new();
         self.lock().retain(|sender, recipients| {
             let selected = recipients
@@ -72,7 +72,7 @@ impl DirectedPresence {
     }
 
     /// Removes a sender that went offline. Returns the recipients to notify.
-    pub fn take(&self, sender: &Jid) -> BTreeSet<u64> {
+    pub(crate) fn take(&self, sender: &Jid) -> BTreeSet<u64> {
         self.lock().remove(sender).unwrap_or_default()
     }
 

@@ -4,12 +4,12 @@
 use hearth_state::messages::Handling;
 use hearth_xml::{Element, ns};
 
-pub fn has_hint(stanza: &Element, name: &str) -> bool {
+pub(crate) fn has_hint(stanza: &Element, name: &str) -> bool {
     stanza.child(name, ns::HINTS).is_some()
 }
 
 /// Whether the message goes through the log, to a user or to a room.
-pub fn is_logged(stanza: &Element) -> bool {
+pub(crate) fn is_logged(stanza: &Element) -> bool {
     if stanza.attr("type") != Some("groupchat") {
         return must_be_stored(stanza);
     }
@@ -17,7 +17,7 @@ pub fn is_logged(stanza: &Element) -> bool {
 }
 
 /// Whether a message to a user is stored, and queued while the user is offline.
-pub fn must_be_stored(stanza: &Element) -> bool {
+pub(crate) fn must_be_stored(stanza: &Element) -> bool {
     let kind = stanza.attr("type").unwrap_or("normal");
     let is_for_user = !matches!(kind, "groupchat" | "headline" | "error");
     is_for_user && is_worth_storing(stanza)
@@ -25,7 +25,7 @@ pub fn must_be_stored(stanza: &Element) -> bool {
 
 /// Everything but chat states is stored, between users and in rooms, unless a hint says otherwise
 /// (XEP-0160 §3, XEP-0334).
-pub fn is_worth_storing(stanza: &Element) -> bool {
+pub(crate) fn is_worth_storing(stanza: &Element) -> bool {
     !has_hint(stanza, "no-store")
         && (has_hint(stanza, "store") || !(is_chat_state(stanza) || is_message_event(stanza)))
 }
@@ -41,7 +41,7 @@ fn is_message_event(stanza: &Element) -> bool {
 }
 
 /// Whether the message contains only a chat state, such as "composing".
-pub fn is_chat_state(stanza: &Element) -> bool {
+pub(crate) fn is_chat_state(stanza: &Element) -> bool {
     stanza.children().all(accompanies_chat_state)
 }
 
@@ -56,7 +56,7 @@ fn accompanies_chat_state(child: &Element) -> bool {
 
 /// Whether the message is part of a conversation. Some clients send receipts, markers and the like
 /// without a type (XEP-0280 §6.1).
-pub fn is_conversational(stanza: &Element) -> bool {
+pub(crate) fn is_conversational(stanza: &Element) -> bool {
     let belongs = |child: &Element| {
         let namespace = child.namespace();
         [ns::CHAT_STATES, ns::RECEIPTS, ns::MARKERS, ns::REACTIONS].contains(&namespace)
@@ -72,11 +72,11 @@ fn has_body(stanza: &Element) -> bool {
     stanza.child("body", ns::CLIENT).is_some()
 }
 
-pub fn is_private(stanza: &Element) -> bool {
+pub(crate) fn is_private(stanza: &Element) -> bool {
     has_hint(stanza, "no-copy") || stanza.child("private", ns::CARBONS).is_some()
 }
 
-pub fn handling(stanza: &Element) -> Handling {
+pub(crate) fn handling(stanza: &Element) -> Handling {
     Handling {
         is_chat: is_conversational(stanza),
         has_body: has_body(stanza),

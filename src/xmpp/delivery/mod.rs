@@ -33,7 +33,7 @@ use crate::session::clients::Client;
 
 /// The unique id of an IQ push that notifies clients of an event.
 #[derive(Clone, Copy, Debug)]
-pub struct PushId {
+pub(crate) struct PushId {
     /// The log index of the event.
     pub index: u64,
     /// The event's position in its batch.
@@ -49,7 +49,7 @@ impl std::fmt::Display for PushId {
 impl Server {
     /// The client of a session, if this node delivers events to it. The state may be ahead of the
     /// dispatcher and already show the session on another node.
-    pub fn local_client(&self, session: &Session) -> Option<Arc<Client>> {
+    pub(crate) fn local_client(&self, session: &Session) -> Option<Arc<Client>> {
         let client = self.clients.get(session.stream)?;
         let is_match = match client.session.get() {
             Some((_, serial)) => *serial == session.serial,

@@ -32,7 +32,7 @@ const EVENT_COALESCE_BYTES: usize = 16 << 10;
 
 /// An outgoing stanza, serialized once and shared by all its recipients.
 #[derive(Clone, Debug)]
-pub struct Outgoing {
+pub(crate) struct Outgoing {
     pub stanza: Arc<StanzaText>,
     /// Whether the client's full JID is inserted as `to`.
     pub is_addressed: bool,
@@ -42,7 +42,7 @@ pub struct Outgoing {
 
 impl Outgoing {
     /// A stanza that is sent unchanged.
-    pub fn new(stanza: Arc<StanzaText>) -> Self {
+    pub(crate) fn new(stanza: Arc<StanzaText>) -> Self {
         Self {
             stanza,
             is_addressed: false,
@@ -51,7 +51,7 @@ impl Outgoing {
     }
 
     /// A stanza that is sent to the full JID of the client.
-    pub fn to_client(stanza: Arc<StanzaText>) -> Self {
+    pub(crate) fn to_client(stanza: Arc<StanzaText>) -> Self {
         Self {
             is_addressed: true,
             ..Self::new(stanza)
@@ -59,7 +59,7 @@ impl Outgoing {
     }
 
     /// An archived message.
-    pub fn archived(stanza: Arc<StanzaText>) -> Self {
+    pub(crate) fn archived(stanza: Arc<StanzaText>) -> Self {
         Self {
             is_archived: true,
             ..Self::new(stanza)
@@ -75,10 +75,10 @@ impl From<Element> for Outgoing {
 }
 
 /// Stanzas that are generated lazily as the client reads, so their number is unbounded.
-pub type List = Box<dyn Iterator<Item = Outgoing> + Send>;
+pub(crate) type List = Box<dyn Iterator<Item = Outgoing> + Send>;
 
 /// An entry of the queue, as the connection task receives it.
-pub enum Item {
+pub(crate) enum Item {
     Stanza(Outgoing),
     /// Stanzas that must not be interleaved with others.
     List(List),
@@ -93,7 +93,7 @@ pub enum Item {
 type Items = Box<dyn Iterator<Item = Item> + Send>;
 
 #[derive(Debug, Default)]
-pub struct Outbox {
+pub(crate) struct Outbox {
     queue: Mutex<OutboxQueue>,
     /// Wakes the connection task.
     waker: AtomicWaker,
@@ -129,13 +129,13 @@ enum End {
 
 impl Outbox {
     /// Queues a stanza. If the queue overflows, the session ends.
-    pub fn push(&self, outgoing: Outgoing) {
+    pub(crate) fn push(&self, outgoing: Outgoing) {
         self.try_push(outgoing);
     }
 
     /// Like [`Outbox::push`], but returns false if the session has been handed over to another
     /// node.
-    pub fn try_push(&self, outgoing: Outgoing) -> bool {
+    pub(crate) fn try_push(&self, outgoing: Outgoing) -> bool {
         let mut queue = self.lock();
         if queue.is_closed() {
             return !queue.is_handed_over;
@@ -148,7 +148,7 @@ impl Outbox {
 
     /// Queues a PubSub event. Events in quick succession are coalesced, because the socket write is
     /// most of their cost.
-    pub fn push_event(&self, outgoing: Outgoing) {
+    pub(crate) fn push_event(&self, outgoing: Outgoing) {
         let mut queue = self.lock();
         if queue.is_closed() {
             return;
@@ -164,12 +164,12 @@ impl Outbox {
     }
 
     /// Sends many stanzas, as fast as the client reads them. Other stanzas may be interleaved.
-    pub fn push_all(&self, list: List) {
+    pub(crate) fn push_all(&self, list: List) {
         self.push_items(Box::new(list.map(Item::Stanza)));
     }
 
     /// Like [`Outbox::push_all`], for notifications.
-    pub fn push_notifications(&self, list: Box<dyn Iterator<Item = Notification> + Send>) {
+    pub(crate) fn push_notifications(&self, list: Box<dyn Iterator<Item = Notification> + Send>) {
         self.push_items(Box::new(list.map(Item::Notification)));
     }
 
@@ -187,22 +187,22 @@ impl Outbox {
     }
 
     /// Queues offline messages. They are read from the archive when they reach the front.
-    pub fn push_offline(&self, messages: Vec<u64>) {
+    pub(crate) fn push_offline(&self, messages: Vec<u64>) {
         self.push_item(Item::Offline(messages));
     }
 
     /// Queues room history.
-    pub fn push_history(&self, messages: Vec<u64>) {
+    pub(crate) fn push_history(&self, messages: Vec<u64>) {
         self.push_item(Item::History(messages));
     }
 
     /// Queues many stanzas, to be sent without interleaving.
-    pub fn push_list(&self, list: List) {
+    pub(crate) fn push_list(&self, list: List) {
         self.push_item(Item::List(list));
     }
 
     /// Queues a notification. It is serialized when it reaches the front.
-    pub fn push_notification(&self, notification: Notification) {
+    pub(crate) fn push_notification(&self, notification: Notification) {
         self.push_item(Item::Notification(notification));
     }
 
@@ -220,7 +220,7 @@ impl Outbox {
 
     /// Hands a new connection to a session that is being resumed. Returns it if the session has
     /// ended or another resumption is pending.
-    pub fn resume(&self, resumption: Box<Resumption>) -> Result<(), Box<Resumption>> {
+    pub(crate) fn resume(&self, resumption: Box<Resumption>) -> Result<(), Box<Resumption>> {
         let mut queue = self.lock();
         if queue.end.is_some() || queue.resumption.is_some() {
             return Err(resumption);
@@ -232,30 +232,30 @@ impl Outbox {
     }
 
     /// Waits until the client resumes the session on a new connection.
-    pub async fn resumed(&self) -> Box<Resumption> {
+    pub(crate) async fn resumed(&self) -> Box<Resumption> {
         std::future::poll_fn(|cx| self.poll(cx, || self.lock().resumption.take())).await
     }
 
     /// Ends the session and discards the queue. The first reason wins.
-    pub fn end(&self, error: impl Into<StreamError>) {
+    pub(crate) fn end(&self, error: impl Into<StreamError>) {
         self.lock().end_with(error.into());
         self.waker.wake();
     }
 
     /// Notifies the session that the node is shutting down.
-    pub fn stop(&self) {
+    pub(crate) fn stop(&self) {
         self.lock().is_stopping = true;
         self.waker.wake();
     }
 
     /// Marks the session as moved to another node. The queue must still be handed over.
-    pub fn move_away(&self) {
+    pub(crate) fn move_away(&self) {
         self.lock().end.get_or_insert(End::Moved);
         self.waker.wake();
     }
 
     /// Drains the queue for a handover to another node, and closes it.
-    pub fn drain_for_handover(&self) -> impl Iterator<Item = Item> + Send + use<> {
+    pub(crate) fn drain_for_handover(&self) -> impl Iterator<Item = Item> + Send + use<> {
         let mut queue = self.lock();
         queue.is_handed_over = true;
         let (items, lists) = queue.take_all();
@@ -263,14 +263,14 @@ impl Outbox {
     }
 
     /// Waits for something to send.
-    pub async fn items(&self) -> VecDeque<Item> {
+    pub(crate) async fn items(&self) -> VecDeque<Item> {
         let take = || Some(self.lock().take_items()).filter(|items| !items.is_empty());
         std::future::poll_fn(|cx| self.poll(cx, take)).await
     }
 
     /// Like [`Outbox::items`], but if only events are queued, waits for the coalescing window to
     /// end.
-    pub async fn due_items(&self) -> VecDeque<Item> {
+    pub(crate) async fn due_items(&self) -> VecDeque<Item> {
         self.until(|queue| !queue.items.is_empty()).await;
         let pause = self.lock().coalesce_until();
         if let Some(end) = pause {
@@ -285,7 +285,7 @@ impl Outbox {
     }
 
     /// Waits for the next chunk of a list, and for the client's time slot.
-    pub async fn next_chunk(&self, turns: &ListScheduler) -> VecDeque<Item> {
+    pub(crate) async fn next_chunk(&self, turns: &ListScheduler) -> VecDeque<Item> {
         let turn = || self.lock().take_turn(turns);
         let turn = std::future::poll_fn(|cx| self.poll(cx, turn)).await;
         if turn > Instant::now() {
@@ -304,7 +304,7 @@ impl Outbox {
     }
 
     /// Waits until the session ends on this node, and returns the reason.
-    pub async fn ended(&self) -> StreamEnd {
+    pub(crate) async fn ended(&self) -> StreamEnd {
         std::future::poll_fn(|cx| self.poll(cx, || self.lock().stop())).await
     }
 

@@ -32,13 +32,13 @@ struct RoutedStanza {
 
 /// The sender of directed presence, and whether it is available or unavailable presence.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct DirectedSender {
+pub(crate) struct DirectedSender {
     pub sender: Jid,
     pub is_available: bool,
 }
 
 /// Receives stanzas from other nodes until this node stops.
-pub async fn receive(server: Arc<Server>) {
+pub(crate) async fn receive(server: Arc<Server>) {
     while let Some(delivery) = server.service.messages.receive_from_nodes().await {
         // This node has applied what the sender had applied. Those events must reach its clients
         // first.
@@ -60,12 +60,12 @@ pub async fn receive(server: Arc<Server>) {
 
 impl Server {
     /// Sends a stanza to sessions on any node.
-    pub fn deliver(&self, sessions: &[Arc<Session>], outgoing: &Outgoing) {
+    pub(crate) fn deliver(&self, sessions: &[Arc<Session>], outgoing: &Outgoing) {
         self.deliver_directed(sessions, outgoing, None);
     }
 
     /// Like [`Server::deliver`], but also tracks the stanza if it is directed presence.
-    pub fn deliver_directed(
+    pub(crate) fn deliver_directed(
         &self,
         sessions: &[Arc<Session>],
         outgoing: &Outgoing,
@@ -163,7 +163,7 @@ impl Server {
     }
 
     /// Returns `service-unavailable` to the sender of an undeliverable IQ request.
-    pub fn bounce(&self, stanza: &StanzaText) {
+    pub(crate) fn bounce(&self, stanza: &StanzaText) {
         if !stanza.as_str().starts_with("<iq") {
             return;
         }
@@ -180,7 +180,7 @@ impl Server {
 
     /// Sends a fully addressed stanza to the session of a full JID. Returns whether that session
     /// exists.
-    pub fn deliver_to(&self, state: &State, to: &Jid, stanza: &Element) -> bool {
+    pub(crate) fn deliver_to(&self, state: &State, to: &Jid, stanza: &Element) -> bool {
         let session = state.sessions.get(to);
         if let Some(session) = session {
             let outgoing = Outgoing::new(StanzaText::addressed(stanza).into());

@@ -18,19 +18,19 @@ fn own_id(ids: &ArchiveIds, id: u64, message: &Message, by: &BareJid) -> Option<
 }
 
 /// A stored message with its addresses, and with `more` children.
-pub fn message_text(message: &Message, more: &[Element]) -> StanzaText {
+pub(crate) fn message_text(message: &Message, more: &[Element]) -> StanzaText {
     let (from, to) = (message.from.to_string(), message.to.to_string());
     StanzaText::archived(&message.stanza, &from, Some(&to), more)
 }
 
 /// A message as it is delivered live to this user's clients.
-pub fn live(sent: &Sent, ids: &ArchiveIds, user: &BareJid) -> StanzaText {
+pub(crate) fn live(sent: &Sent, ids: &ArchiveIds, user: &BareJid) -> StanzaText {
     let id = own_id(ids, sent.id, &sent.message, user);
     message_text(&sent.message, id.as_slice())
 }
 
 /// An offline message, with its `<delay/>` (XEP-0160).
-pub fn delayed(id: u64, archived: &Archived, ids: &ArchiveIds) -> StanzaText {
+pub(crate) fn delayed(id: u64, archived: &Archived, ids: &ArchiveIds) -> StanzaText {
     let message = &archived.message;
     let delay = Element::new("delay", ns::DELAY)
         .with_attr("from", message.to.domain())
@@ -41,14 +41,23 @@ pub fn delayed(id: u64, archived: &Archived, ids: &ArchiveIds) -> StanzaText {
 }
 
 /// A room message, without the `to` of the receiving occupant.
-pub fn room_message(from: &Jid, stanza: &str, id: Option<String>, more: &[Element]) -> StanzaText {
+pub(crate) fn room_message(
+    from: &Jid,
+    stanza: &str,
+    id: Option<String>,
+    more: &[Element],
+) -> StanzaText {
     let id = id.map(|id| stanza_id(id, &from.bare));
     let all: Vec<Element> = id.into_iter().chain(more.iter().cloned()).collect();
     StanzaText::archived(stanza, &from.to_string(), None, &all)
 }
 
 /// A message from a room's history. `by` is the sender's occupant id.
-pub fn room_history_message(id: String, archived: &Archived, by: Option<Element>) -> StanzaText {
+pub(crate) fn room_history_message(
+    id: String,
+    archived: &Archived,
+    by: Option<Element>,
+) -> StanzaText {
     let message = &archived.message;
     let delay = Element::new("delay", ns::DELAY)
         .with_attr("from", message.to.to_string())
@@ -59,7 +68,7 @@ pub fn room_history_message(id: String, archived: &Archived, by: Option<Element>
 }
 
 /// Unavailable presence on behalf of `jid`.
-pub fn unavailable(jid: &Jid) -> Element {
+pub(crate) fn unavailable(jid: &Jid) -> Element {
     Element::new("presence", ns::CLIENT)
         .with_attr("from", jid.to_string())
         .with_attr("type", "unavailable")

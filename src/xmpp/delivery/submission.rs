@@ -19,7 +19,7 @@ const BYTES_MAX: usize = 512 << 10;
 type PendingProposal = Pin<Box<dyn Future<Output = Result<(), ServiceError>> + Send>>;
 
 /// How a message is handled.
-pub enum MessageOutcome {
+pub(crate) enum MessageOutcome {
     /// It must be proposed to the log.
     Logged(NewMessage),
     /// It has been handled. Holds the response to the client, if any.
@@ -27,7 +27,7 @@ pub enum MessageOutcome {
 }
 
 #[derive(Default)]
-pub struct Submission {
+pub(crate) struct Submission {
     queued: Vec<NewMessage>,
     bytes: usize,
     /// The sequence number of the first in-flight message, and the pending proposal.
@@ -38,21 +38,21 @@ pub struct Submission {
 
 impl Submission {
     /// Whether another message can be queued. Otherwise the client must wait.
-    pub fn has_room(&self) -> bool {
+    pub(crate) fn has_room(&self) -> bool {
         self.queued.len() < MAX_MESSAGES_PER_COMMAND && self.bytes < BYTES_MAX
     }
 
-    pub fn is_empty(&self) -> bool {
+    pub(crate) fn is_empty(&self) -> bool {
         self.queued.is_empty() && self.in_flight.is_none()
     }
 
     /// The sequence number of the first uncommitted message.
-    pub fn first(&self) -> Option<u64> {
+    pub(crate) fn first(&self) -> Option<u64> {
         let first = self.in_flight.as_ref().map(|(first, _)| *first);
         first.or_else(|| self.queued.first().map(|message| message.number))
     }
 
-    pub fn push(&mut self, message: NewMessage) {
+    pub(crate) fn push(&mut self, message: NewMessage) {
         self.has_undispatched = true;
         self.bytes += message.stanza.len();
         self.queued.push(message);
@@ -60,7 +60,7 @@ impl Submission {
 
     /// Proposes the queued messages and returns when a batch is committed. Never returns if there
     /// are none. Cancel safe.
-    pub async fn advance(
+    pub(crate) async fn advance(
         &mut self,
         service: &Arc<Service>,
         jid: &Jid,

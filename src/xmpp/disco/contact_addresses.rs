@@ -7,7 +7,7 @@ use hearth_xml::forms::result_form;
 use hearth_xml::ns;
 
 /// The form with the configured addresses, or `None` if there are none.
-pub fn form(state: &State) -> Option<Element> {
+pub(crate) fn form(state: &State) -> Option<Element> {
     let properties = [
         ("abuse-addresses", &catalog::CONTACT_ABUSE),
         ("admin-addresses", &catalog::CONTACT_ADMIN),

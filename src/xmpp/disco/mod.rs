@@ -21,7 +21,7 @@ use hearth_state::pubsub::Address;
 use hearth_state::services::MucService;
 use hearth_xml::Element;
 use hearth_xml::ns;
-pub use server::server_caps;
+pub(crate) use server::server_caps;
 use server::{CAPS_NODE, server_info};
 
 use super::iq::{IqRequest, IqResult, IqTarget};
@@ -76,7 +76,7 @@ fn item(jid: &BareJid, name: &'static str) -> Element {
 }
 
 impl IqRequest<'_> {
-    pub fn disco_info(&self) -> IqResult {
+    pub(crate) fn disco_info(&self) -> IqResult {
         self.require_get()?;
         let state = self.session.service().local();
         let Some(node) = self.payload.attr("node") else {
@@ -130,7 +130,7 @@ impl IqRequest<'_> {
         !is_pep_enabled(state) || !is_granted(state, own, other) || is_blocked(state, own, other)
     }
 
-    pub fn disco_items(&self) -> IqResult {
+    pub(crate) fn disco_items(&self) -> IqResult {
         self.require_get()?;
         let state = self.session.service().local();
         let query = Element::new("query", ns::DISCO_ITEMS);
@@ -194,7 +194,7 @@ impl IqRequest<'_> {
         Some(item(&jid, search::NAME))
     }
 
-    pub fn is_by_admin(&self) -> bool {
+    pub(crate) fn is_by_admin(&self) -> bool {
         self.session
             .service()
             .local()

@@ -35,7 +35,7 @@ const SERVER_FEATURES: &[&str] = &[
 ];
 
 /// The caps `node`, which identifies the software.
-pub const CAPS_NODE: &str = "urn:hearth:server";
+pub(crate) const CAPS_NODE: &str = "urn:hearth:server";
 
 /// Which optional features are enabled. They depend on properties or on the store format.
 fn options(state: &State) -> [bool; 4] {
@@ -48,7 +48,7 @@ fn options(state: &State) -> [bool; 4] {
 }
 
 /// The server's current `disco#info` result.
-pub fn server_info(state: &State) -> Element {
+pub(crate) fn server_info(state: &State) -> Element {
     info_with(options(state)).with_children(contact_addresses::form(state))
 }
 
@@ -74,7 +74,7 @@ fn info_with([has_registration, has_relays, has_pep, has_privacy]: [bool; 4]) ->
 }
 
 /// The `<c/>` element of the stream features.
-pub fn server_caps(service: &Service) -> Element {
+pub(crate) fn server_caps(service: &Service) -> Element {
     // Cached per combination of options, because every login needs one.
     static VERSIONS: [OnceLock<String>; 16] = [const { OnceLock::new() }; 16];
     let state = service.local();

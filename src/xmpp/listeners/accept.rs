@@ -29,7 +29,11 @@ const FIRST_BYTE_TIMEOUT: Duration = Duration::from_secs(10);
 
 impl Server {
     /// Runs the accept loop. Never returns.
-    pub async fn accept(self: Arc<Self>, listener: TcpListener, transport_kind: ClientTransport) {
+    pub(crate) async fn accept(
+        self: Arc<Self>,
+        listener: TcpListener,
+        transport_kind: ClientTransport,
+    ) {
         static LIMIT: LogRateLimit = LogRateLimit::new();
         loop {
             match listener.accept().await {
@@ -64,7 +68,7 @@ impl Server {
     }
 
     /// Serves a client, unless a connection limit is reached.
-    pub fn serve(self: &Arc<Self>, client: IncomingConnection) {
+    pub(crate) fn serve(self: &Arc<Self>, client: IncomingConnection) {
         let address = (!client.is_proxy).then_some(client.address);
         let Some((permit, pre_auth)) = self.admission.admit(address) else {
             return record_rejection(client.address);
@@ -198,7 +202,7 @@ fn record_rejection(address: IpAddr) {
 }
 
 /// A client that has just connected.
-pub struct IncomingConnection {
+pub(crate) struct IncomingConnection {
     pub wire: ClientSocket,
     pub address: IpAddr,
     /// Whether the address is that of a trusted proxy.

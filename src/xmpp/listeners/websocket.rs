@@ -35,7 +35,7 @@ const HOST_META_JSON: &str = "/.well-known/host-meta.json";
 const CHANNEL_CAPACITY: usize = 4;
 
 /// Serves the WebSocket endpoint and host-meta.
-pub struct WebSocketService(pub Arc<Server>);
+pub(crate) struct WebSocketService(pub Arc<Server>);
 
 impl HttpService for WebSocketService {
     fn serves(&self, path: &str) -> bool {

@@ -26,7 +26,7 @@ impl Server {
 
     /// Delivers a message to its recipients on this node, and carbons to the other clients of both
     /// users.
-    pub fn deliver_message(&self, state: &State, sent: &Sent) {
+    pub(crate) fn deliver_message(&self, state: &State, sent: &Sent) {
         let message = &sent.message;
         let ids = self.service.archive.archive_ids(state);
         let stanza = Arc::new(live(sent, &ids, &message.to.bare));
@@ -57,14 +57,14 @@ impl Server {
     }
 
     /// Delivers offline messages to a client.
-    pub fn deliver_offline_messages(&self, session: &Session, messages: &[u64]) {
+    pub(crate) fn deliver_offline_messages(&self, session: &Session, messages: &[u64]) {
         if let Some(client) = self.local_client(session) {
             client.outbox.push_offline(messages.to_vec());
         }
     }
 
     /// Bounces an undeliverable message to its sender (RFC 6121 §8.5).
-    pub fn bounce_message(&self, session: &Session, message: &Message, refusal: &Refusal) {
+    pub(crate) fn bounce_message(&self, session: &Session, message: &Message, refusal: &Refusal) {
         let Some(client) = self.local_client(session) else {
             return;
         };

@@ -25,7 +25,12 @@ use crate::stanza_error::{StanzaCondition, StanzaError};
 
 impl Session {
     /// Handles a message, which is the `number`th stanza of the session.
-    pub fn message(&self, mut stanza: Element, to: Option<Jid>, number: u64) -> MessageOutcome {
+    pub(crate) fn message(
+        &self,
+        mut stanza: Element,
+        to: Option<Jid>,
+        number: u64,
+    ) -> MessageOutcome {
         let to = match to {
             Some(to) => to,
             None if stanza.attr("to").is_none() => Jid::from(self.jid.bare.clone()),
@@ -56,7 +61,7 @@ impl Session {
     }
 
     /// Turns a message that exceeds the budget of a log entry into an error for its sender.
-    pub fn within_budget(&self, outcome: MessageOutcome) -> MessageOutcome {
+    pub(crate) fn within_budget(&self, outcome: MessageOutcome) -> MessageOutcome {
         let MessageOutcome::Logged(message) = &outcome else {
             return outcome;
         };
@@ -118,7 +123,7 @@ fn refuse(stanza: &Element, condition: StanzaCondition) -> MessageOutcome {
 }
 
 /// Removes elements that only the server may add. A client may add a `<delay/>` in its own name.
-pub fn remove_forged(stanza: &mut Element, sender: &Jid) {
+pub(crate) fn remove_forged(stanza: &mut Element, sender: &Jid) {
     let domain = sender.domain();
     let is_of_server = |by: Option<&str>| {
         let by = by.and_then(|by| Jid::parse(by).ok());

@@ -25,7 +25,7 @@ const FIELDS: [(&str, &str, Affiliation); 2] = [
 ];
 
 /// The fields, with the current admins and owners. Groups are not listed.
-pub fn fields(room: &Room) -> impl Iterator<Item = Element> {
+pub(crate) fn fields(room: &Room) -> impl Iterator<Item = Element> {
     FIELDS.iter().map(|(name, label, rank)| {
         let users: Vec<&str> = users(room, *rank).map(BareJid::as_str).collect();
         field_with_options(name, "jid-multi", label, &users, &[])
@@ -42,7 +42,7 @@ fn users(room: &Room, rank: Affiliation) -> impl Iterator<Item = &BareJid> {
 
 /// The affiliation changes in a submitted form. An admin or owner who is no longer listed becomes a
 /// member.
-pub fn changes(room: &Room, form: Submitted) -> Result<Vec<Change>, StanzaError> {
+pub(crate) fn changes(room: &Room, form: Submitted) -> Result<Vec<Change>, StanzaError> {
     let is_present = |name: &str| form.names().any(|one| one == name);
     let present = FIELDS.iter().filter(|(name, ..)| is_present(name));
     let mut ranks = BTreeMap::new();

@@ -23,14 +23,18 @@ const OCCUPANT: &str = "muc#jid";
 const ROOM_NICK: &str = "muc#roomnick";
 const GRANT: &str = "muc#request_allow";
 /// The nickname that a user wants to reserve.
-pub const NICK: &str = "muc#register_roomnick";
+pub(crate) const NICK: &str = "muc#register_roomnick";
 const ADMIT: &str = "muc#register_allow";
 /// The user who requests membership. The XEP defines no field for this.
 const USER: &str = "x-muc#register_jid";
 
 /// Handles a voice or membership form in a message to a room. Returns false if the message has
 /// neither.
-pub async fn send(session: &Session, to: &Jid, stanza: &Element) -> Result<bool, StanzaError> {
+pub(crate) async fn send(
+    session: &Session,
+    to: &Jid,
+    stanza: &Element,
+) -> Result<bool, StanzaError> {
     let Some(form) = Submitted::within(stanza) else {
         return Ok(false);
     };
@@ -100,7 +104,7 @@ fn voice_approval_form(own: &Occupant) -> Element {
 }
 
 /// The approval form that a room's admins receive when a user requests membership.
-pub fn membership_approval_form(user: &BareJid, nick: &Resource) -> Element {
+pub(crate) fn membership_approval_form(user: &BareJid, nick: &Resource) -> Element {
     let fields = [
         field_with_options(USER, "jid-single", "User", &[user.as_str()], &[]),
         field_with_options(NICK, "text-single", "Nickname", &[nick.as_str()], &[]),

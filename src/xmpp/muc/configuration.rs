@@ -84,7 +84,7 @@ const ALLOW_PM: &str = "muc#roomconfig_allowpm";
 const MAX_USERS_OFFERED: [&str; 6] = ["10", "20", "30", "50", "100", "none"];
 
 /// The configuration form with the current settings.
-pub fn form(room: &Room) -> Element {
+pub(crate) fn form(room: &Room) -> Element {
     let settings = &room.settings;
     let password = settings.password.as_ref().map_or("", Password::expose);
     let mut current = Settings::clone(settings);
@@ -232,7 +232,7 @@ fn apply_form(old: &Settings, form: Submitted) -> Result<Settings, StanzaError> 
 }
 
 /// Handles a request for the configuration form.
-pub fn get(session: &Session, to: &Jid) -> Result<Element, StanzaError> {
+pub(crate) fn get(session: &Session, to: &Jid) -> Result<Element, StanzaError> {
     let (state, address) = (session.service().local(), address(to)?);
     let room = state.rooms.get(&address.service, &address.room);
     let room = room.ok_or(StanzaCondition::ItemNotFound)?;
@@ -243,7 +243,7 @@ pub fn get(session: &Session, to: &Jid) -> Result<Element, StanzaError> {
 }
 
 /// Handles an owner's request to configure the room, destroy it, or cancel configuration.
-pub async fn set(session: &Session, to: &Jid, query: &Element) -> Result<(), StanzaError> {
+pub(crate) async fn set(session: &Session, to: &Jid, query: &Element) -> Result<(), StanzaError> {
     let (service, address, by) = (session.service(), address(to)?, session.jid.bare.clone());
     if let Some(destroy) = query.child("destroy", ns::MUC_OWNER) {
         let reason = destroy.child("reason", ns::MUC_OWNER);

@@ -19,7 +19,7 @@ const MAX_ITEMS: usize = 1_000;
 
 /// Lists the public rooms of a service, or the occupants of a room. Only a public, open room lists
 /// its occupants to outsiders.
-pub fn items(
+pub(crate) fn items(
     session: &Session,
     state: &State,
     to: &Jid,

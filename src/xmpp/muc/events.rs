@@ -21,7 +21,7 @@ use crate::delivery::stanzas::room_message;
 use crate::server::Server;
 
 /// The context of a room event.
-pub struct RoomEventContext<'e> {
+pub(crate) struct RoomEventContext<'e> {
     pub state: &'e State,
     pub address: &'e Address,
     /// The room after the event.
@@ -67,7 +67,7 @@ fn is_broadcast(room: &Room, occupant: &Occupant) -> bool {
 }
 
 impl Server {
-    pub fn deliver_room_event(&self, at: &RoomEventContext, event: &RoomEvent) {
+    pub(crate) fn deliver_room_event(&self, at: &RoomEventContext, event: &RoomEvent) {
         match event {
             RoomEvent::Entered {
                 occupant,

@@ -12,7 +12,7 @@ use crate::session::Session;
 use crate::stanza_error::{StanzaCondition, StanzaError};
 
 /// Handles a message to a room that carries invitations or a decline.
-pub async fn send(session: &Session, to: &Jid, stanza: &Element) -> Result<(), StanzaError> {
+pub(crate) async fn send(session: &Session, to: &Jid, stanza: &Element) -> Result<(), StanzaError> {
     let address = address(to)?;
     let x = stanza.child("x", ns::MUC_USER);
     let x = x.ok_or(StanzaCondition::BadRequest)?;

@@ -21,7 +21,12 @@ use crate::stanza_error::{StanzaCondition, StanzaError};
 
 /// Handles a message whose spoofed elements have been stripped. It is the `number`th stanza of the
 /// session.
-pub async fn send(session: &Session, to: Jid, mut stanza: Element, number: u64) -> MessageOutcome {
+pub(crate) async fn send(
+    session: &Session,
+    to: Jid,
+    mut stanza: Element,
+    number: u64,
+) -> MessageOutcome {
     let is_groupchat = stanza.attr("type") == Some("groupchat");
     let refuse = |condition: StanzaCondition| {
         MessageOutcome::Done(StanzaError::new(condition).reply_to(&stanza))

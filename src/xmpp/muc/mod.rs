@@ -21,30 +21,35 @@ mod vcard;
 
 use std::sync::Arc;
 
-pub use events::RoomEventContext;
+pub(crate) use events::RoomEventContext;
 use hearth_base::jid::{BareJid, Jid, Resource};
 use hearth_service::rooms::occupant_id_secret;
 use hearth_state::blocks::StanzaKind;
 use hearth_state::rooms::{Address, Occupant, Room};
 use hearth_state::{State, sessions};
 use hearth_xml::Element;
-pub use messages::send;
+pub(crate) use messages::send;
 use occupant::{id_element, occupant_id};
-pub use presence::{leave_all, set};
-pub use requests::handle_iq;
+pub(crate) use presence::{leave_all, set};
+pub(crate) use requests::handle_iq;
 
 use super::blocking::check_recipient;
 use super::session::Session;
 use crate::stanza_error::{StanzaCondition, StanzaError};
 
 /// Whether a JID belongs to a MUC service.
-pub fn is_room(state: &State, to: &Jid) -> bool {
+pub(crate) fn is_room(state: &State, to: &Jid) -> bool {
     state.services.get(to.domain()).is_some()
 }
 
 /// Whether another of the sender's sessions receives a carbon of a message. For a MUC private
 /// message, only sessions that are in the room under the same nickname do (XEP-0280 §6.1).
-pub fn receives_carbon(state: &State, to: &Jid, from: &Jid, other: &sessions::Session) -> bool {
+pub(crate) fn receives_carbon(
+    state: &State,
+    to: &Jid,
+    from: &Jid,
+    other: &sessions::Session,
+) -> bool {
     let name = to.node().unwrap_or_default();
     let Some(room) = state.rooms.get(to.domain(), name) else {
         return true;
@@ -76,7 +81,7 @@ fn nickname(text: &str) -> Option<Resource> {
 
 impl Session {
     /// A user's `<occupant-id/>` in a room (XEP-0421).
-    pub fn occupant_id(&self, room: &BareJid, user: &BareJid) -> Element {
+    pub(crate) fn occupant_id(&self, room: &BareJid, user: &BareJid) -> Element {
         let service = self.service();
         let secret = occupant_id_secret(&service.local());
         id_element(&occupant_id(&secret, room, user))

@@ -32,7 +32,7 @@ fn role(name: &str) -> Result<Option<Role>, StanzaError> {
 }
 
 /// Lists the users with the requested affiliation or role.
-pub fn list(session: &Session, to: &Jid, query: &Element) -> Result<Element, StanzaError> {
+pub(crate) fn list(session: &Session, to: &Jid, query: &Element) -> Result<Element, StanzaError> {
     let (state, address) = (session.service().local(), address(to)?);
     let room = state.rooms.get(&address.service, &address.room);
     let room = room.ok_or(StanzaCondition::ItemNotFound)?;
@@ -106,7 +106,11 @@ fn inside(occupant: &Occupant) -> Element {
 }
 
 /// Changes roles and affiliations.
-pub async fn change(session: &Session, to: &Jid, query: &Element) -> Result<(), StanzaError> {
+pub(crate) async fn change(
+    session: &Session,
+    to: &Jid,
+    query: &Element,
+) -> Result<(), StanzaError> {
     let address = address(to)?;
     let items = query.children().filter(|one| one.is("item", ns::MUC_ADMIN));
     let mut changes = Vec::new();

@@ -9,7 +9,7 @@ use hmac::{Hmac, Mac};
 use sha2::Sha256;
 
 /// An occupant's presence, ready to be serialized.
-pub struct Presence<'p> {
+pub(crate) struct Presence<'p> {
     pub address: &'p Address,
     pub occupant: &'p Occupant,
     /// See [`occupant_id`].
@@ -27,7 +27,7 @@ pub struct Presence<'p> {
 impl Presence<'_> {
     /// Builds the stanza, with or without the real JID. Self-presence always has it, and status
     /// 110.
-    pub fn write(&self, with_jid: bool, is_own: bool) -> Element {
+    pub(crate) fn write(&self, with_jid: bool, is_own: bool) -> Element {
         let occupant = self.occupant;
         let affiliation = occupant.affiliation.map_or("none", Affiliation::as_str);
         let role = match self.is_available || self.new_nick.is_some() {
@@ -59,26 +59,26 @@ impl Presence<'_> {
 }
 
 /// Whether the room is non-anonymous (status 100).
-pub fn shows_jids(room: &Room) -> bool {
+pub(crate) fn shows_jids(room: &Room) -> bool {
     room.settings.can_anyone_discover_jid
 }
 
 /// Whether this occupant may see real JIDs.
-pub fn sees_jids(room: &Room, occupant: &Occupant) -> bool {
+pub(crate) fn sees_jids(room: &Room, occupant: &Occupant) -> bool {
     shows_jids(room) || occupant.role == Role::Moderator
 }
 
 /// The `<occupant-id/>` element.
-pub fn id_element(id: &str) -> Element {
+pub(crate) fn id_element(id: &str) -> Element {
     Element::new("occupant-id", ns::OCCUPANT_ID).with_attr("id", id)
 }
 
-pub fn status(code: u16) -> Element {
+pub(crate) fn status(code: u16) -> Element {
     Element::new("status", ns::MUC_USER).with_attr("code", code.to_string())
 }
 
 /// The `<actor/>` and `<reason/>` elements.
-pub fn actor_and_reason(cause: &Cause) -> impl Iterator<Item = Element> {
+pub(crate) fn actor_and_reason(cause: &Cause) -> impl Iterator<Item = Element> {
     let actor = cause.actor.as_ref().map(|nick| {
         let actor = Element::new("actor", ns::MUC_USER);
         actor.with_attr("nick", nick.to_string())
@@ -90,7 +90,7 @@ pub fn actor_and_reason(cause: &Cause) -> impl Iterator<Item = Element> {
 
 /// A pseudonymous id for a user that is stable across nickname changes (XEP-0421). Given a full
 /// JID, it identifies a single client.
-pub fn occupant_id(secret: &str, room: &BareJid, user: &str) -> String {
+pub(crate) fn occupant_id(secret: &str, room: &BareJid, user: &str) -> String {
     let Ok(mut mac) = Hmac::<Sha256>::new_from_slice(secret.as_bytes()) else {
         return String::new(); // unreachable: HMAC accepts any key length
     };

@@ -17,7 +17,7 @@ use crate::session::Session;
 use crate::stanza_error::{StanzaCondition, StanzaError};
 
 /// Handles presence that a client sends to a room.
-pub async fn set(session: &Session, to: &Jid, stanza: &Element) -> Result<(), StanzaError> {
+pub(crate) async fn set(session: &Session, to: &Jid, stanza: &Element) -> Result<(), StanzaError> {
     let (service, serial) = (session.service(), session.serial);
     match stanza.attr("type") {
         None => {
@@ -63,7 +63,7 @@ pub async fn set(session: &Session, to: &Jid, stanza: &Element) -> Result<(), St
 }
 
 /// Leaves all rooms when the client broadcasts unavailable presence (RFC 6121 §4.5.2).
-pub async fn leave_all(session: &Session, stanza: &Element) -> Result<(), StanzaError> {
+pub(crate) async fn leave_all(session: &Session, stanza: &Element) -> Result<(), StanzaError> {
     let (service, serial) = (session.service(), session.serial);
     let rooms: Vec<_> = service.local().rooms.entered_by(&serial).cloned().collect();
     for room in rooms {

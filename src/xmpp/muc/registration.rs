@@ -17,10 +17,10 @@ use crate::session::Session;
 use crate::stanza_error::{StanzaCondition, StanzaError};
 
 /// The disco node at which a client queries its reserved nickname.
-pub const RESERVED_NICK: &str = "x-roomuser-item";
+pub(crate) const RESERVED_NICK: &str = "x-roomuser-item";
 
 /// Returns the registration form and the user's current registration, if any.
-pub fn get(session: &Session, state: &State, to: &Jid) -> Result<Element, StanzaError> {
+pub(crate) fn get(session: &Session, state: &State, to: &Jid) -> Result<Element, StanzaError> {
     let address = address(to)?;
     let room = state.rooms.get(&address.service, &address.room);
     let room = room.ok_or(StanzaCondition::ItemNotFound)?;
@@ -55,7 +55,7 @@ pub fn get(session: &Session, state: &State, to: &Jid) -> Result<Element, Stanza
 }
 
 /// Registers or unregisters the user.
-pub async fn set(session: &Session, to: &Jid, query: &Element) -> Result<(), StanzaError> {
+pub(crate) async fn set(session: &Session, to: &Jid, query: &Element) -> Result<(), StanzaError> {
     let address = address(to)?;
     let nick = match query.child("remove", ns::REGISTER) {
         Some(_) => None,
@@ -90,7 +90,11 @@ fn requested_nick(query: &Element) -> Result<Resource, StanzaError> {
 }
 
 /// The nickname that is reserved for the client.
-pub fn reserved_nick(session: &Session, state: &State, to: &Jid) -> Result<Element, StanzaError> {
+pub(crate) fn reserved_nick(
+    session: &Session,
+    state: &State,
+    to: &Jid,
+) -> Result<Element, StanzaError> {
     let address = address(to)?;
     let room = state.rooms.get(&address.service, &address.room);
     let room = room.ok_or(StanzaCondition::ItemNotFound)?;

@@ -36,7 +36,7 @@ const SERVICE_FEATURES: &[&str] = &[
 ];
 
 /// Handles or forwards an IQ. Results and errors are routed to the occupant they are addressed to.
-pub async fn handle_iq(session: &Session, to: &Jid, stanza: &Element) -> Option<Element> {
+pub(crate) async fn handle_iq(session: &Session, to: &Jid, stanza: &Element) -> Option<Element> {
     let is_request = matches!(stanza.attr("type"), Some("get" | "set"));
     let answered = match (&to.resource, is_request) {
         (Some(_), _) => to_occupant(session, to, stanza, is_request).await,

@@ -18,7 +18,7 @@ use crate::stanza_error::{StanzaCondition, StanzaError};
 /// The longest reason for a moderation, in bytes.
 const REASON_MAX: usize = 1024;
 
-pub fn features(state: &State) -> impl Iterator<Item = &'static str> + use<> {
+pub(crate) fn features(state: &State) -> impl Iterator<Item = &'static str> + use<> {
     let moderation = has_tombstones(state).then_some([ns::MODERATE, ns::MODERATE_0]);
     let retraction = retraction::features(state).iter().copied();
     retraction.chain(moderation.into_iter().flatten())
@@ -26,7 +26,7 @@ pub fn features(state: &State) -> impl Iterator<Item = &'static str> + use<> {
 
 /// Rejects an occupant's message that imitates a moderation notice or a tombstone, and executes a
 /// retraction.
-pub async fn on_message(
+pub(crate) async fn on_message(
     session: &Session,
     to: &Jid,
     stanza: &mut Element,
@@ -64,7 +64,11 @@ fn is_reserved(element: &Element) -> bool {
 }
 
 /// Executes a moderator's request, whose payload is `<moderate/>` or `<apply-to/>`.
-pub async fn moderate(session: &Session, to: &Jid, payload: &Element) -> Result<(), StanzaError> {
+pub(crate) async fn moderate(
+    session: &Session,
+    to: &Jid,
+    payload: &Element,
+) -> Result<(), StanzaError> {
     let (stanza_id, reason) = parse(payload)?;
     let (service, address) = (session.service(), address(to)?);
     let state = service.local();

@@ -49,7 +49,7 @@ struct SearchQuery {
 }
 
 /// Returns the search form, or the results for a submitted form.
-pub async fn handle_iq(session: &Session, to: &Jid, request: &Element) -> IqResult {
+pub(crate) async fn handle_iq(session: &Session, to: &Jid, request: &Element) -> IqResult {
     if to.node().is_some() {
         return Err(StanzaCondition::ServiceUnavailable.into());
     }

@@ -13,7 +13,7 @@ use crate::session::Session;
 use crate::stanza_error::{StanzaCondition, StanzaError};
 
 /// Returns the vCard to anyone who knows the room's JID, or an empty vCard if there is none.
-pub async fn get(session: &Session, state: &State, to: &Jid) -> IqResult {
+pub(crate) async fn get(session: &Session, state: &State, to: &Jid) -> IqResult {
     let address = address(to)?;
     let room = state.rooms.get(&address.service, &address.room);
     room.ok_or(StanzaCondition::ItemNotFound)?;
@@ -30,7 +30,7 @@ pub async fn get(session: &Session, state: &State, to: &Jid) -> IqResult {
 }
 
 /// Replaces the vCard for an owner. An empty one removes it.
-pub async fn set(session: &Session, to: &Jid, vcard: &Element) -> Result<(), StanzaError> {
+pub(crate) async fn set(session: &Session, to: &Jid, vcard: &Element) -> Result<(), StanzaError> {
     let is_empty = vcard.children().next().is_none();
     let text = (!is_empty).then(|| vcard.to_string());
     let (service, by) = (session.service(), session.jid.bare.clone());
@@ -41,7 +41,7 @@ pub async fn set(session: &Session, to: &Jid, vcard: &Element) -> Result<(), Sta
 }
 
 /// The avatar hash (SHA-1) field of the room's disco#info form.
-pub fn avatar_hash_field(state: &State, address: &Address) -> Option<Element> {
+pub(crate) fn avatar_hash_field(state: &State, address: &Address) -> Option<Element> {
     let value = |digest: &str| Element::new("value", ns::DATA).with_text(digest);
     let mut values = room_avatar_hashes(state, address).map(value).peekable();
     values.peek()?;

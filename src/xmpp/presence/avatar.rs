@@ -12,7 +12,7 @@ use crate::session::Session;
 
 impl Session {
     /// Directed or MUC presence, with the avatar hash if the recipient may see the avatar.
-    pub fn with_avatar(&self, presence: &Element, to: &BareJid) -> Element {
+    pub(crate) fn with_avatar(&self, presence: &Element, to: &BareJid) -> Element {
         let (state, domain) = (self.service().local(), self.service().domain());
         let mut presence = presence.clone();
         let is_available = presence.attr("type").is_none();
@@ -27,7 +27,7 @@ impl Session {
 
 impl Server {
     /// Rebroadcasts the presence of a user's sessions with the new avatar hash.
-    pub fn broadcast_avatar_change(&self, state: &State, user: &Localpart) {
+    pub(crate) fn broadcast_avatar_change(&self, state: &State, user: &Localpart) {
         let sessions = state.sessions.of(user);
         for session in sessions.filter(|session| session.presence.available) {
             let mut presence = write(state, session);

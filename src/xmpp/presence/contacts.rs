@@ -27,7 +27,7 @@ use crate::session::clients::Client;
 
 impl Server {
     /// A user's clients on this node.
-    pub fn clients_of<'s>(
+    pub(crate) fn clients_of<'s>(
         &'s self,
         state: &'s State,
         user: &'s BareJid,
@@ -38,7 +38,7 @@ impl Server {
 
     /// Broadcasts a session's presence to the local clients that may see it, including itself and
     /// its user's other sessions (§4.4.2, §4.5.2).
-    pub fn broadcast_presence(&self, state: &State, about: &Session, presence: Element) {
+    pub(crate) fn broadcast_presence(&self, state: &State, about: &Session, presence: Element) {
         let outgoing = Outgoing::from(presence);
         for (session, client) in self.audience(state, &about.jid.bare) {
             let is_same = session.serial == about.serial;
@@ -49,7 +49,7 @@ impl Server {
     }
 
     /// Sends unavailable presence to the recipients of a session's directed presence (§4.6.3).
-    pub fn end_directed_presence(&self, sender: &Jid, unavailable: &Element) {
+    pub(crate) fn end_directed_presence(&self, sender: &Jid, unavailable: &Element) {
         let recipients = self.directed.take(sender).into_iter();
         for client in recipients.filter_map(|stream| self.clients.get(stream)) {
             client.outbox.push(unavailable.clone().into());
@@ -73,7 +73,7 @@ impl Server {
         clients.flatten().collect()
     }
 
-    pub fn all_clients<'s>(
+    pub(crate) fn all_clients<'s>(
         &'s self,
         state: &'s State,
     ) -> impl Iterator<Item = (&'s Arc<Session>, Arc<Client>)> {
@@ -87,7 +87,7 @@ impl Server {
 
     /// Updates the presence that a contact sees of the roster's owner, if the subscription has
     /// changed (§3.1.5, §3.2.3).
-    pub fn notify_subscription_change(
+    pub(crate) fn notify_subscription_change(
         &self,
         state: &State,
         owner: &Localpart,
@@ -105,7 +105,7 @@ impl Server {
 
     /// Sends a user's presence to the watcher's local clients, after the watcher's permission to
     /// see it has changed.
-    pub fn resend_presence(&self, state: &State, watcher: &BareJid, user: &BareJid) {
+    pub(crate) fn resend_presence(&self, state: &State, watcher: &BareJid, user: &BareJid) {
         let clients = self.clients_of(state, watcher);
         for (session, client) in clients.filter(|(session, _)| session.presence.available) {
             let mut seen = visible_presence(state, &self.service, &session.jid, user);
@@ -123,7 +123,7 @@ impl Server {
     }
 
     /// Delivers a subscription stanza to its recipient (§3.1.3, §3.1.6).
-    pub fn deliver_subscription(
+    pub(crate) fn deliver_subscription(
         &self,
         state: &State,
         (from, to): (&BareJid, &Localpart),
@@ -147,7 +147,7 @@ impl Server {
 
 /// The presence of a user's sessions as a client should see it. Sessions that it is not subscribed
 /// to are unavailable, and those that a privacy list hides are omitted.
-pub fn visible_presence(
+pub(crate) fn visible_presence(
     state: &State,
     service: &Service,
     watcher: &Jid,
@@ -167,7 +167,7 @@ pub fn visible_presence(
 
 /// What a client receives after its initial presence: pending subscription requests, and the
 /// presence of its contacts (§3.1.3, §4.2.2).
-pub fn initial_presence_stanzas(
+pub(crate) fn initial_presence_stanzas(
     service: &Arc<Service>,
     client: &Jid,
 ) -> impl Iterator<Item = Outgoing> + use<> {

@@ -22,7 +22,7 @@ use crate::session::clients::Client;
 
 impl Server {
     /// Notifies the local clients whose rosters or presence subscriptions a group change affects.
-    pub fn notify_group_change(
+    pub(crate) fn notify_group_change(
         &self,
         state: &State,
         regrouping: &Arc<SharedGroupChange>,

@@ -19,8 +19,8 @@ use hearth_state::blocks::StanzaKind;
 use hearth_state::rosters::SubscriptionStanza;
 use hearth_state::sessions;
 use hearth_xml::{Element, StanzaText};
-pub use privacy::Transition;
-pub use stanza::write;
+pub(crate) use privacy::Transition;
+pub(crate) use stanza::write;
 
 use crate::delivery::outbox::Outgoing;
 use crate::delivery::routing::DirectedSender;
@@ -30,7 +30,7 @@ use crate::stanza_error::{StanzaCondition, StanzaError};
 use crate::{blocking, muc, pubsub};
 
 /// Handles a presence stanza. Returns the response to the client, if any.
-pub async fn handle_presence(session: &Session, stanza: &Element) -> Option<Element> {
+pub(crate) async fn handle_presence(session: &Session, stanza: &Element) -> Option<Element> {
     let result = match stanza.attr("to").map(Jid::parse) {
         None => set(session, stanza).await,
         Some(Ok(to)) => send(session, to, stanza).await,

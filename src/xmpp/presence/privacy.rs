@@ -21,7 +21,7 @@ use crate::session::clients::Client;
 
 /// The states before and after the batch of events that is being dispatched.
 #[derive(Clone, Copy)]
-pub struct Transition<'s> {
+pub(crate) struct Transition<'s> {
     pub before: &'s State,
     pub after: &'s State,
 }
@@ -58,7 +58,7 @@ fn lists_in_use<'s>(state: &'s State, owner: &Localpart) -> Vec<&'s Arc<List>> {
 
 impl Server {
     /// Sends the presence updates that privacy lists require after an event.
-    pub fn apply_privacy_lists(&self, states: Transition<'_>, event: &Event) {
+    pub(crate) fn apply_privacy_lists(&self, states: Transition<'_>, event: &Event) {
         let roster_users = states.after.blocks.roster_users();
         match event {
             Event::PrivacyChanged { owner, .. } => self.refresh_user(states, owner),

@@ -10,7 +10,7 @@ use hearth_xml::{Element, Limits};
 use crate::stanza_error::StanzaCondition;
 
 /// Parses the client's own presence. `None` for an error stanza.
-pub fn read(stanza: &Element) -> Result<Option<Presence>, StanzaCondition> {
+pub(crate) fn read(stanza: &Element) -> Result<Option<Presence>, StanzaCondition> {
     let text = |name| stanza.child(name, ns::CLIENT).map(Element::text);
     let is_available = match stanza.attr("type") {
         None => true,
@@ -44,7 +44,7 @@ pub fn read(stanza: &Element) -> Result<Option<Presence>, StanzaCondition> {
 
 /// A session's presence as others see it: everything that the client sent, and the user's avatar
 /// hash.
-pub fn write(state: &State, session: &Session) -> Element {
+pub(crate) fn write(state: &State, session: &Session) -> Element {
     let mut presence = as_sent(session);
     let avatar = state.vcards.photo(session.jid.node().unwrap_or_default());
     if let Some(avatar) = avatar.filter(|_| session.presence.available) {
@@ -54,7 +54,7 @@ pub fn write(state: &State, session: &Session) -> Element {
 }
 
 /// Adds the avatar hash, unless the client opts out with an empty `<photo/>`.
-pub fn add_avatar(presence: &mut Element, hash: &str) {
+pub(crate) fn add_avatar(presence: &mut Element, hash: &str) {
     let x = presence.child("x", ns::VCARD_UPDATE);
     let photo = x.and_then(|x| x.child("photo", ns::VCARD_UPDATE));
     if photo.is_some_and(|photo| photo.text().trim().is_empty()) {
@@ -104,13 +104,15 @@ fn is_known(child: &Element) -> bool {
 }
 
 /// Serializes child elements for storage, such as entity capabilities.
-pub fn serialize_children<'e>(elements: impl Iterator<Item = &'e Element>) -> Option<Arc<str>> {
+pub(crate) fn serialize_children<'e>(
+    elements: impl Iterator<Item = &'e Element>,
+) -> Option<Arc<str>> {
     let text: String = elements.map(ToString::to_string).collect();
     (!text.is_empty()).then(|| text.into())
 }
 
 /// Parses the elements that [`serialize_children`] serialized.
-pub fn parse_children(text: &str) -> Vec<Element> {
+pub(crate) fn parse_children(text: &str) -> Vec<Element> {
     let whole = format!("<presence xmlns='jabber:client'>{text}</presence>");
     let parsed = Element::parse(whole.as_bytes(), &Limits::AFTER_LOGIN);
     parsed.map_or_else(|_| Vec::new(), |whole| whole.children().cloned().collect())

@@ -14,7 +14,7 @@ use crate::session::Session;
 use crate::stanza_error::{StanzaCondition, StanzaError};
 
 /// The subscription stanza for a presence `type`, if it is one.
-pub fn stanza(kind: &str) -> Option<SubscriptionStanza> {
+pub(crate) fn stanza(kind: &str) -> Option<SubscriptionStanza> {
     Some(match kind {
         "subscribe" => SubscriptionStanza::Subscribe,
         "subscribed" => SubscriptionStanza::Subscribed,
@@ -34,7 +34,7 @@ fn name(stanza: SubscriptionStanza) -> &'static str {
 }
 
 /// The stanza as the recipient's clients receive it. Subscriptions are between bare JIDs.
-pub fn write(
+pub(crate) fn write(
     from: &BareJid,
     to: &BareJid,
     stanza: SubscriptionStanza,
@@ -49,7 +49,7 @@ pub fn write(
 }
 
 /// Handles a subscription stanza from a client.
-pub async fn send(
+pub(crate) async fn send(
     session: &Session,
     to: Jid,
     kind: SubscriptionStanza,

@@ -17,7 +17,7 @@ use crate::stanza_error::{StanzaCondition, StanzaError};
 const CURRENT: &str = "current";
 
 /// The `<items/>` with the only item, for a result or a notification.
-pub fn items(namespace: &'static str, list: Element) -> Element {
+pub(crate) fn items(namespace: &'static str, list: Element) -> Element {
     let item = Element::new("item", namespace).with_attr("id", CURRENT);
     Element::new("items", namespace)
         .with_attr("node", ns::BOOKMARK_LIST)
@@ -27,7 +27,7 @@ pub fn items(namespace: &'static str, list: Element) -> Element {
 impl Session {
     /// The current list. Records that the client has seen it, which allows the client to remove its
     /// entries.
-    pub async fn bookmark_list(&self, state: &State) -> Result<Element, StanzaError> {
+    pub(crate) async fn bookmark_list(&self, state: &State) -> Result<Element, StanzaError> {
         let list = self
             .service()
             .profiles
@@ -39,7 +39,7 @@ impl Session {
         list.map_err(|_| StanzaCondition::InternalServerError.into())
     }
 
-    pub async fn set_bookmark_list(&self, list: &str) -> Result<(), StanzaError> {
+    pub(crate) async fn set_bookmark_list(&self, list: &str) -> Result<(), StanzaError> {
         let seen = self.client.seen_bookmarks.load(Ordering::Relaxed);
         let reader = BookmarkReader {
             session: self.serial,
@@ -55,11 +55,11 @@ impl Session {
 
 /// Presents the list as an ordinary PEP node.
 impl NodeRequest<'_> {
-    pub fn is_bookmark_list_request(&self) -> bool {
+    pub(crate) fn is_bookmark_list_request(&self) -> bool {
         self.host != Host::Service && self.operation.attr("node") == Some(ns::BOOKMARK_LIST)
     }
 
-    pub async fn bookmark_list(&self, is_set: bool) -> IqResult {
+    pub(crate) async fn bookmark_list(&self, is_set: bool) -> IqResult {
         if self.host != Host::Account(self.session.user.clone()) {
             return Err(Fault::NoNode.into());
         }

@@ -29,7 +29,7 @@ const NAME_MAX: usize = 255;
 impl Session {
     /// Handles the capabilities in the client's presence, and queries the client if they are
     /// unknown.
-    pub fn handle_caps(&self, presence: &Element) {
+    pub(crate) fn handle_caps(&self, presence: &Element) {
         let Some(caps) = presence.child("c", ns::CAPS) else {
             return;
         };
@@ -60,7 +60,7 @@ impl Session {
     }
 
     /// Handles the result of a capabilities query.
-    pub fn handle_caps_result(&self, iq: &Element) {
+    pub(crate) fn handle_caps_result(&self, iq: &Element) {
         let id = iq
             .attr("id")
             .and_then(|id| id.strip_prefix(CAPS_QUERY_PREFIX));

@@ -13,7 +13,7 @@ use crate::iq::IqResult;
 use crate::stanza_error::StanzaCondition;
 
 impl NodeRequest<'_> {
-    pub async fn create(&self) -> IqResult {
+    pub(crate) async fn create(&self) -> IqResult {
         let requested = self.operation.attr("node").filter(|name| !name.is_empty());
         let name = match requested {
             Some(name) if name.len() > NAME_MAX => {
@@ -43,19 +43,19 @@ impl NodeRequest<'_> {
         self.result(Element::new("create", ns::PUBSUB).with_attr("node", name))
     }
 
-    pub fn configuration(&self) -> IqResult {
+    pub(crate) fn configuration(&self) -> IqResult {
         let node = self.owned(&self.address()?)?;
         let configure = Element::new("configure", ns::PUBSUB_OWNER).with_attr("node", self.name()?);
         self.result(configure.with_child(form(&node.config, "form")))
     }
 
-    pub fn default_configuration(&self) -> IqResult {
+    pub(crate) fn default_configuration(&self) -> IqResult {
         let config = Config::default_for(&Address::new(self.host.clone(), ""));
         let default = Element::new("default", ns::PUBSUB_OWNER);
         self.result(default.with_child(form(&config, "form")))
     }
 
-    pub async fn configure(&self) -> IqResult {
+    pub(crate) async fn configure(&self) -> IqResult {
         let address = self.address()?;
         self.check_visible(&address)?;
         let form = self.operation.child("x", ns::DATA);
@@ -79,7 +79,7 @@ impl NodeRequest<'_> {
     }
 
     /// Deletes a node, or purges its items.
-    pub async fn delete_or_purge(&self) -> IqResult {
+    pub(crate) async fn delete_or_purge(&self) -> IqResult {
         let address = self.address()?;
         self.check_visible(&address)?;
         let order = OwnerRequest {

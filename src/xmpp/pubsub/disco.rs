@@ -20,7 +20,7 @@ macro_rules! features {
 }
 
 /// The features of all PubSub hosts.
-pub const FEATURES: &[&str] = features![
+pub(crate) const FEATURES: &[&str] = features![
     "access-authorize" "access-open" "access-presence" "access-roster" "access-whitelist"
     "config-node" "config-node-max" "create-and-configure" "create-nodes" "delete-items"
     "delete-nodes" "instant-nodes" "item-ids" "last-published" "manage-subscriptions"
@@ -31,7 +31,7 @@ pub const FEATURES: &[&str] = features![
     "subscribe" "subscription-notifications"
 ];
 /// The additional features of PEP.
-pub const PEP_FEATURES: &[&str] = features![
+pub(crate) const PEP_FEATURES: &[&str] = features![
     "auto-create" "auto-subscribe" "filtered-notifications" "presence-subscribe" "pubsub-on-a-jid"
 ];
 
@@ -50,7 +50,7 @@ fn known<'s>(
     }
 }
 
-pub fn node_info(
+pub(crate) fn node_info(
     session: &Session,
     state: &State,
     address: &Address,
@@ -63,7 +63,7 @@ pub fn node_info(
 }
 
 /// The nodes of a host, paginated on request (XEP-0059), or the items of one node.
-pub fn items(
+pub(crate) fn items(
     session: &Session,
     state: &State,
     host: &Host,

@@ -37,7 +37,7 @@ type Audience = BTreeMap<u64, (Arc<Client>, bool)>;
 
 impl Server {
     /// Notifies clients of a change to a node. `later` holds the subsequent events of the batch.
-    pub fn dispatch_pubsub_event(
+    pub(crate) fn dispatch_pubsub_event(
         &self,
         state: &State,
         notice: &NodeEvent,
@@ -265,7 +265,7 @@ impl Server {
     }
 
     /// Unregisters a client that has become unavailable.
-    pub fn unregister_interest(&self, session: &Session) {
+    pub(crate) fn unregister_interest(&self, session: &Session) {
         if session.node == self.service.own_node() {
             let mut table = self.interests.lock();
             table.remove(&session.jid.bare, session.stream);
@@ -274,7 +274,7 @@ impl Server {
 
     /// Registers a client that has become available, and sends it the last items of its
     /// subscriptions.
-    pub fn register_interest(&self, state: &State, session: &Session) {
+    pub(crate) fn register_interest(&self, state: &State, session: &Session) {
         let Some(client) = self.local_client(session) else {
             return;
         };
@@ -313,7 +313,7 @@ impl Server {
     }
 
     /// Sends a client the last items of contacts that have become visible to it.
-    pub fn send_last_items(&self, client: &Client, own: &BareJid, contacts: ContactIter) {
+    pub(crate) fn send_last_items(&self, client: &Client, own: &BareJid, contacts: ContactIter) {
         let gained = self.interests.lock().full_interest(own, client.stream);
         if let Some(gained) = gained {
             let all = due(&self.service, own, gained, contacts);

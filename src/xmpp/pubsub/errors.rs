@@ -8,12 +8,12 @@ use hearth_xml::ns;
 use crate::stanza_error::{StanzaCondition, StanzaError, StanzaErrorType};
 
 /// An error with a PubSub-specific condition.
-pub fn error(condition: StanzaCondition, detail: &'static str) -> StanzaError {
+pub(crate) fn error(condition: StanzaCondition, detail: &'static str) -> StanzaError {
     StanzaError::new(condition).with_detail(Element::new(detail, ns::PUBSUB_ERRORS))
 }
 
 /// The error for an unsupported PubSub feature.
-pub fn unsupported(feature: &'static str) -> StanzaError {
+pub(crate) fn unsupported(feature: &'static str) -> StanzaError {
     let detail = Element::new("unsupported", ns::PUBSUB_ERRORS).with_attr("feature", feature);
     StanzaError::new(StanzaCondition::FeatureNotImplemented).with_detail(detail)
 }

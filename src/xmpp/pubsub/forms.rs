@@ -41,7 +41,7 @@ fn label(field: &str) -> &'static str {
 }
 
 /// The configuration form. `kind` is `form` for one to fill in, or `result`.
-pub fn form(config: &Config, kind: &'static str) -> Element {
+pub(crate) fn form(config: &Config, kind: &'static str) -> Element {
     let form_type = field_with_options(FORM_TYPE, "hidden", "", &[ns::PUBSUB_CONFIG], &[]);
     let labelled = fields(config).into_iter().map(|field| {
         let values: Vec<&str> = field.values.iter().map(String::as_str).collect();
@@ -60,12 +60,15 @@ pub fn form(config: &Config, kind: &'static str) -> Element {
 }
 
 /// The settings in a submitted form. With `is_strict` they are preconditions (§7.1.5).
-pub fn parse_settings(form: Submitted, is_strict: bool) -> Result<Vec<Setting>, SettingError> {
+pub(crate) fn parse_settings(
+    form: Submitted,
+    is_strict: bool,
+) -> Result<Vec<Setting>, SettingError> {
     settings::parse(form.fields(), is_strict)
 }
 
 /// The node metadata, visible to everyone who can discover the node (§5.4).
-pub fn metadata(node: &Node) -> Element {
+pub(crate) fn metadata(node: &Node) -> Element {
     let all = fields(&node.config);
     let settings = METADATA_FIELDS.into_iter().filter_map(|name| {
         let field = all.iter().find(|field| field.name == name)?;

@@ -17,17 +17,17 @@ use crate::session::clients::Client;
 const CAPS_CACHE_MAX: usize = 1000;
 
 /// Node names, sorted.
-pub type NodeNames = Arc<[Arc<str>]>;
+pub(crate) type NodeNames = Arc<[Arc<str>]>;
 
 /// A client's announced interest, as it is handed over to another cluster node.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Interest {
+pub(crate) struct Interest {
     caps_key: Option<Arc<str>>,
     wants: Option<NodeNames>,
 }
 
 #[derive(Debug)]
-pub struct InterestedClient {
+pub(crate) struct InterestedClient {
     pub client: Arc<Client>,
     /// The capabilities that the client advertised last.
     caps_key: Option<Arc<str>>,
@@ -39,12 +39,12 @@ pub struct InterestedClient {
 
 impl InterestedClient {
     /// Whether the client wants notifications from this node of a contact.
-    pub fn wants(&self, node: &str) -> bool {
+    pub(crate) fn wants(&self, node: &str) -> bool {
         self.wants.as_ref().is_some_and(|names| has(names, node))
     }
 
     /// The same for a node of its own user. A client whose interest is unknown gets all of those.
-    pub fn wants_own(&self, node: &str) -> bool {
+    pub(crate) fn wants_own(&self, node: &str) -> bool {
         self.wants.is_none() || self.wants(node)
     }
 
@@ -67,7 +67,7 @@ fn has(names: &NodeNames, node: &str) -> bool {
 
 /// Nodes in which a client has become interested, and which earlier items it is due.
 #[derive(Debug, PartialEq, Eq)]
-pub struct GainedInterest {
+pub(crate) struct GainedInterest {
     pub names: NodeNames,
     /// The first payload number that the client may have missed.
     since: u64,
@@ -83,7 +83,7 @@ pub struct GainedInterest {
 impl GainedInterest {
     /// The items of a node to send now: those that the client has missed, or else the last
     /// published item if the node is configured to send it.
-    pub fn items<'i>(
+    pub(crate) fn items<'i>(
         &self,
         all: &'i [Arc<Item>],
         sends_last: bool,
@@ -102,7 +102,7 @@ impl GainedInterest {
 
 /// The result of looking up a client's advertised capabilities.
 #[derive(Debug, PartialEq, Eq)]
-pub enum CapsLookup {
+pub(crate) enum CapsLookup {
     /// They have not changed.
     Unchanged,
     New(GainedInterest),
@@ -111,7 +111,7 @@ pub enum CapsLookup {
 }
 
 #[derive(Debug, Default)]
-pub struct InterestTable {
+pub(crate) struct InterestTable {
     by_user: HashMap<BareJid, Vec<InterestedClient>>,
     /// The first payload number that has not been dispatched.
     next: u64,
@@ -120,16 +120,16 @@ pub struct InterestTable {
 }
 
 impl InterestTable {
-    pub fn next(&self) -> u64 {
+    pub(crate) fn next(&self) -> u64 {
         self.next
     }
 
     /// Records that all payloads before this one have been dispatched.
-    pub fn set_next(&mut self, next: u64) {
+    pub(crate) fn set_next(&mut self, next: u64) {
         self.next = self.next.max(next);
     }
 
-    pub fn add(&mut self, user: &BareJid, client: Arc<Client>) {
+    pub(crate) fn add(&mut self, user: &BareJid, client: Arc<Client>) {
         self.remove(user, client.stream);
         let listener = InterestedClient {
             client,
@@ -141,7 +141,7 @@ impl InterestTable {
         own.push(listener);
     }
 
-    pub fn remove(&mut self, user: &BareJid, stream: u64) {
+    pub(crate) fn remove(&mut self, user: &BareJid, stream: u64) {
         if let Some(own) = self.by_user.get_mut(user) {
             own.retain(|one| one.client.stream != stream);
             if own.is_empty() {
@@ -151,7 +151,7 @@ impl InterestTable {
     }
 
     /// Removes a client whose session moves to another cluster node, and returns its interest.
-    pub fn take(&mut self, user: &BareJid, stream: u64) -> Option<Interest> {
+    pub(crate) fn take(&mut self, user: &BareJid, stream: u64) -> Option<Interest> {
         let interest = self.find(user, stream).map(|one| Interest {
             caps_key: one.caps_key.take(),
             wants: one.wants.take(),
@@ -165,7 +165,7 @@ impl InterestTable {
     ///
     /// # Errors
     /// The client is not registered.
-    pub fn restore(
+    pub(crate) fn restore(
         &mut self,
         user: &BareJid,
         stream: u64,
@@ -184,16 +184,16 @@ impl InterestTable {
         }))
     }
 
-    pub fn clear(&mut self) {
+    pub(crate) fn clear(&mut self) {
         self.by_user.clear();
     }
 
     /// The clients of a user.
-    pub fn of(&self, user: &BareJid) -> &[InterestedClient] {
+    pub(crate) fn of(&self, user: &BareJid) -> &[InterestedClient] {
         self.by_user.get(user).map_or(&[], Vec::as_slice)
     }
 
-    pub fn users(&self) -> impl ExactSizeIterator<Item = &BareJid> {
+    pub(crate) fn users(&self) -> impl ExactSizeIterator<Item = &BareJid> {
         self.by_user.keys()
     }
 
@@ -203,7 +203,7 @@ impl InterestTable {
     }
 
     /// Handles the capabilities that a client advertises.
-    pub fn advertise_caps(
+    pub(crate) fn advertise_caps(
         &mut self,
         user: &BareJid,
         stream: u64,
@@ -227,7 +227,7 @@ impl InterestTable {
 
     /// Handles a client's capabilities result. If its hash is verified, it is cached for other
     /// clients.
-    pub fn resolve_caps(
+    pub(crate) fn resolve_caps(
         &mut self,
         user: &BareJid,
         stream: u64,
@@ -250,7 +250,7 @@ impl InterestTable {
     }
 
     /// A client's whole interest, for catching up on a contact that has just become visible.
-    pub fn full_interest(&self, user: &BareJid, stream: u64) -> Option<GainedInterest> {
+    pub(crate) fn full_interest(&self, user: &BareJid, stream: u64) -> Option<GainedInterest> {
         let own = self.of(user).iter();
         let names = own.filter(|one| one.client.stream == stream);
         let names = names.filter_map(|one| one.wants.clone()).next()?;
@@ -265,11 +265,11 @@ impl InterestTable {
 }
 
 #[derive(Debug, Default)]
-pub struct Interests(Mutex<InterestTable>);
+pub(crate) struct Interests(Mutex<InterestTable>);
 
 impl Interests {
     /// Ignores poisoning, because the table is consistent after every step.
-    pub fn lock(&self) -> MutexGuard<'_, InterestTable> {
+    pub(crate) fn lock(&self) -> MutexGuard<'_, InterestTable> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

@@ -21,7 +21,7 @@ const BYTES_MAX: u32 = 1 << 20;
 const RETRACTED_MAX: usize = 100;
 
 impl NodeRequest<'_> {
-    pub async fn publish(&self) -> IqResult {
+    pub(crate) async fn publish(&self) -> IqResult {
         let address = self.address()?;
         let (item, options) = (self.new_item()?, self.publish_options()?);
         let id = item.as_ref().map(|item| item.id.to_string());
@@ -44,7 +44,7 @@ impl NodeRequest<'_> {
     }
 
     /// The item to publish, if there is one.
-    pub fn new_item(&self) -> Result<Option<NewItem>, StanzaError> {
+    pub(crate) fn new_item(&self) -> Result<Option<NewItem>, StanzaError> {
         let mut items = self.operation.children();
         match (items.next(), items.next()) {
             (Some(item), None) if item.is("item", ns::PUBSUB) => read(item).map(Some),
@@ -54,19 +54,19 @@ impl NodeRequest<'_> {
     }
 
     /// The publish options, which are preconditions on the node's configuration (§7.1.5).
-    pub fn publish_options(&self) -> Result<Vec<Setting>, StanzaError> {
+    pub(crate) fn publish_options(&self) -> Result<Vec<Setting>, StanzaError> {
         let options = self.payload.child("publish-options", ns::PUBSUB);
         let form = options.and_then(Submitted::within);
         form.map_or_else(|| Ok(Vec::new()), |form| Ok(parse_settings(form, true)?))
     }
 
-    pub fn published(&self, id: Option<String>) -> IqResult {
+    pub(crate) fn published(&self, id: Option<String>) -> IqResult {
         let item = id.map(|id| Element::new("item", ns::PUBSUB).with_attr("id", id));
         let published = Element::new("publish", ns::PUBSUB).with_attr("node", self.name()?);
         self.result(published.with_children(item))
     }
 
-    pub async fn retract(&self) -> IqResult {
+    pub(crate) async fn retract(&self) -> IqResult {
         let address = self.address()?;
         self.check_visible(&address)?;
         let items = self
@@ -91,7 +91,7 @@ impl NodeRequest<'_> {
         Ok(None)
     }
 
-    pub async fn items(&self) -> IqResult {
+    pub(crate) async fn items(&self) -> IqResult {
         let (service, address) = (self.session.service(), self.address()?);
         let node = &readable_node(self.session, &self.state, &address)?;
         let (items, set) = self.page(node)?;
@@ -190,7 +190,7 @@ fn read(item: &Element) -> Result<NewItem, StanzaError> {
 }
 
 /// An `<item/>` for a result or a notification.
-pub fn write(namespace: &'static str, node: &Node, item: &Item, payload: &str) -> Element {
+pub(crate) fn write(namespace: &'static str, node: &Node, item: &Item, payload: &str) -> Element {
     let publisher = item
         .publisher
         .as_ref()

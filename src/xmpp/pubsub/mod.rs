@@ -19,7 +19,7 @@ mod vcard4;
 
 use std::sync::Arc;
 
-pub use disco::{FEATURES, PEP_FEATURES, items, node_info};
+pub(crate) use disco::{FEATURES, PEP_FEATURES, items, node_info};
 use hearth_base::ids;
 use hearth_base::jid::Jid;
 use hearth_service::profiles::vcard4::shown_node;
@@ -29,9 +29,9 @@ use hearth_state::pubsub::config::{AVATAR_DATA, AVATAR_METADATA, BOOKMARKS};
 use hearth_state::pubsub::{Actor, Address, Affiliation, Fault, Host, Node};
 use hearth_xml::Element;
 use hearth_xml::ns;
-pub use interests::{Interest, Interests};
-pub use notifications::{Notification, due};
-pub use vcard4::handle_iq as handle_vcard4_iq;
+pub(crate) use interests::{Interest, Interests};
+pub(crate) use notifications::{Notification, due};
+pub(crate) use vcard4::handle_iq as handle_vcard4_iq;
 
 use super::delivery::submission::MessageOutcome;
 use super::iq::IqResult;
@@ -42,7 +42,7 @@ use crate::stanza_error::{StanzaCondition, StanzaError};
 const NAME_MAX: usize = 1023;
 
 /// Whether a JID is that of the PubSub service.
-pub fn is_service(session: &Session, to: &Jid) -> bool {
+pub(crate) fn is_service(session: &Session, to: &Jid) -> bool {
     let own = session.service();
     let service = service(&own.local(), own.domain());
     service.is_some_and(|service| Jid::from(service) == *to)
@@ -50,7 +50,7 @@ pub fn is_service(session: &Session, to: &Jid) -> bool {
 
 /// Handles a message in which an owner approves or denies a subscription. `None` for any other
 /// message.
-pub async fn handle_authorization_message(
+pub(crate) async fn handle_authorization_message(
     session: &Session,
     message: &Element,
 ) -> Option<MessageOutcome> {
@@ -114,7 +114,7 @@ fn check_readable(
 }
 
 /// A PubSub request to one host.
-pub struct NodeRequest<'r> {
+pub(crate) struct NodeRequest<'r> {
     session: &'r Session,
     host: Host,
     state: Arc<State>,
@@ -124,7 +124,12 @@ pub struct NodeRequest<'r> {
 }
 
 /// Handles an IQ with a `<pubsub/>` payload.
-pub async fn handle_iq(session: &Session, host: Host, payload: &Element, is_set: bool) -> IqResult {
+pub(crate) async fn handle_iq(
+    session: &Session,
+    host: Host,
+    payload: &Element,
+    is_set: bool,
+) -> IqResult {
     let operation = payload.children().next();
     let operation = operation.ok_or(StanzaCondition::BadRequest)?;
     if let (Host::Account(name), Some(BOOKMARKS | AVATAR_DATA | AVATAR_METADATA)) =

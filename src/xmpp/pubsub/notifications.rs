@@ -24,7 +24,7 @@ use crate::session::Session;
 /// A notification that is serialized when it reaches the front of the queue. Its payload is not
 /// loaded until then.
 #[derive(Clone, Debug)]
-pub enum Notification {
+pub(crate) enum Notification {
     Item(Arc<ItemNotification>),
     /// The user's bookmarks, as the legacy list.
     BookmarkList,
@@ -32,7 +32,7 @@ pub enum Notification {
 
 /// The notification for one item.
 #[derive(Debug)]
-pub struct ItemNotification {
+pub(crate) struct ItemNotification {
     pub address: Address,
     pub node: Arc<Node>,
     pub item: Arc<Item>,
@@ -46,7 +46,7 @@ pub struct ItemNotification {
 
 impl ItemNotification {
     /// A notification for the last item of a node, or another earlier one.
-    pub fn delayed(address: &Address, node: &Arc<Node>, item: &Arc<Item>) -> Arc<Self> {
+    pub(crate) fn delayed(address: &Address, node: &Arc<Node>, item: &Arc<Item>) -> Arc<Self> {
         Arc::new(Self {
             address: address.clone(),
             node: Arc::clone(node),
@@ -58,7 +58,7 @@ impl ItemNotification {
         })
     }
 
-    pub fn write(&self, from: &BareJid, payload: &str) -> StanzaText {
+    pub(crate) fn write(&self, from: &BareJid, payload: &str) -> StanzaText {
         let payload = match self.node.config.includes_payloads {
             true => payload,
             false => "",
@@ -84,7 +84,7 @@ impl ItemNotification {
 }
 
 /// An event message from a PubSub host.
-pub fn message(from: &BareJid, is_headline: bool, payload: Element) -> Element {
+pub(crate) fn message(from: &BareJid, is_headline: bool, payload: Element) -> Element {
     Element::new("message", ns::CLIENT)
         .with_attr("from", from.as_str())
         .with_optional_attr("type", is_headline.then_some("headline"))
@@ -93,7 +93,10 @@ pub fn message(from: &BareJid, is_headline: bool, payload: Element) -> Element {
 
 impl Session {
     /// Serializes a notification. `None` if the item is gone, which has its own notification.
-    pub async fn notification(&self, of: Notification) -> Result<Option<Outgoing>, StreamError> {
+    pub(crate) async fn notification(
+        &self,
+        of: Notification,
+    ) -> Result<Option<Outgoing>, StreamError> {
         let service = self.service();
         let Notification::Item(notification) = of else {
             let list = self.bookmark_list(&service.local()).await;
@@ -128,7 +131,7 @@ fn read_failed(error: impl std::fmt::Debug) -> StreamError {
 }
 
 /// The notifications that a client is due from its own user's nodes.
-pub fn own_catch_up_notifications(
+pub(crate) fn own_catch_up_notifications(
     state: &State,
     domain: &Domain,
     user: &Localpart,
@@ -144,10 +147,10 @@ pub fn own_catch_up_notifications(
 }
 
 /// Other users, enumerated lazily while their items are written.
-pub type ContactIter = Box<dyn Iterator<Item = BareJid> + Send>;
+pub(crate) type ContactIter = Box<dyn Iterator<Item = BareJid> + Send>;
 
 /// The notifications that a client is due from other users' nodes, generated as it reads.
-pub fn due(
+pub(crate) fn due(
     service: &Arc<Service>,
     client: &BareJid,
     gained: GainedInterest,

@@ -31,7 +31,7 @@ fn value<T: Copy>(all: &[(&str, T)], name: Option<&str>) -> Result<T, StanzaErro
 }
 
 /// A `<subscription/>` element with a JID's subscription state.
-pub fn subscription(
+pub(crate) fn subscription(
     namespace: &'static str,
     node: &str,
     jid: &Jid,
@@ -65,7 +65,7 @@ fn authorization_request(node: &str, jid: &Jid) -> Element {
 
 /// Executes an owner's decision on a pending subscription. Returns false if the message is not an
 /// authorization form.
-pub async fn handle_authorization(
+pub(crate) async fn handle_authorization(
     session: &Session,
     host: Host,
     message: &Element,
@@ -107,7 +107,7 @@ impl NodeRequest<'_> {
         Jid::parse(jid).ok().ok_or_else(bad("invalid-jid"))
     }
 
-    pub async fn subscribe(&self) -> IqResult {
+    pub(crate) async fn subscribe(&self) -> IqResult {
         let (address, jid) = (self.address()?, self.subscriber()?);
         if jid.bare != self.session.jid.bare {
             return Err(errors::error(StanzaCondition::BadRequest, "invalid-jid"));
@@ -140,7 +140,7 @@ impl NodeRequest<'_> {
         self.result(subscription(ns::PUBSUB, &address.node, &jid, how))
     }
 
-    pub async fn unsubscribe(&self) -> IqResult {
+    pub(crate) async fn unsubscribe(&self) -> IqResult {
         let request = Unsubscription {
             address: self.address()?,
             by: self.session.actor(),
@@ -175,7 +175,7 @@ impl NodeRequest<'_> {
     }
 
     /// The client's subscriptions.
-    pub fn own_subscriptions(&self) -> IqResult {
+    pub(crate) fn own_subscriptions(&self) -> IqResult {
         let own = &self.session.jid.bare;
         let nodes = self.own_nodes().into_iter();
         let all = nodes.flat_map(|(name, node)| {
@@ -186,7 +186,7 @@ impl NodeRequest<'_> {
     }
 
     /// The client's affiliations.
-    pub fn own_affiliations(&self) -> IqResult {
+    pub(crate) fn own_affiliations(&self) -> IqResult {
         let own = &self.session.jid.bare;
         let domain = self.session.service().domain();
         let nodes = self.own_nodes().into_iter();
@@ -200,7 +200,7 @@ impl NodeRequest<'_> {
 
 /// Requests by node owners.
 impl NodeRequest<'_> {
-    pub fn subscriptions(&self) -> IqResult {
+    pub(crate) fn subscriptions(&self) -> IqResult {
         let address = self.address()?;
         let node = self.owned(&address)?;
         let all = node.subscriptions();
@@ -210,7 +210,7 @@ impl NodeRequest<'_> {
         self.result(list.with_attr("node", self.name()?).with_children(all))
     }
 
-    pub async fn set_subscriptions(&self) -> IqResult {
+    pub(crate) async fn set_subscriptions(&self) -> IqResult {
         let address = self.address()?;
         self.check_visible(&address)?;
         let domain = self.session.service().domain();
@@ -236,7 +236,7 @@ impl NodeRequest<'_> {
         Ok(None)
     }
 
-    pub fn affiliations(&self) -> IqResult {
+    pub(crate) fn affiliations(&self) -> IqResult {
         let address = self.address()?;
         let node = self.owned(&address)?;
         let account = match &self.host {
@@ -251,7 +251,7 @@ impl NodeRequest<'_> {
         self.result(list.with_attr("node", self.name()?).with_children(all))
     }
 
-    pub async fn set_affiliations(&self) -> IqResult {
+    pub(crate) async fn set_affiliations(&self) -> IqResult {
         let address = self.address()?;
         self.check_visible(&address)?;
         let change = |one: &Element| {

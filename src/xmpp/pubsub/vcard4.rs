@@ -22,7 +22,12 @@ use crate::session::Session;
 use crate::stanza_error::{StanzaCondition, StanzaError};
 
 /// Handles the IQ protocol, which XEP-0292 had before version 0.12.
-pub async fn handle_iq(session: &Session, host: Host, vcard: &Element, is_set: bool) -> IqResult {
+pub(crate) async fn handle_iq(
+    session: &Session,
+    host: Host,
+    vcard: &Element,
+    is_set: bool,
+) -> IqResult {
     let (state, address) = (session.service().local(), Address::new(host, NODE));
     let user = vcard4::owner(&state, &address).ok_or(StanzaCondition::ServiceUnavailable)?;
     if !is_set {
@@ -123,7 +128,7 @@ impl NodeRequest<'_> {
 impl Server {
     /// Notifies the subscribers of a vCard4 node that its owner's vcard-temp document has changed.
     /// `later` holds the subsequent events of the batch.
-    pub fn notify_vcard_change(
+    pub(crate) fn notify_vcard_change(
         &self,
         state: &State,
         user: &Localpart,

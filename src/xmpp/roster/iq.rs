@@ -13,7 +13,7 @@ use crate::roster;
 use crate::stanza_error::{StanzaCondition, StanzaError};
 
 impl IqRequest<'_> {
-    pub async fn roster(&self) -> IqResult {
+    pub(crate) async fn roster(&self) -> IqResult {
         if self.to != IqTarget::Account {
             return Err(StanzaCondition::Forbidden.into());
         }

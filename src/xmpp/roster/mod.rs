@@ -25,7 +25,7 @@ use super::server::Server;
 const VERSIONED_MAX: usize = 1000;
 
 /// The user's whole roster.
-pub fn list(state: &State, owner: &BareJid) -> Element {
+pub(crate) fn list(state: &State, owner: &BareJid) -> Element {
     let contacts = rosters::contacts(state, owner);
     let items = contacts.map(|(jid, seen)| item(&jid, &seen));
     Element::new("query", ns::ROSTER).with_children(items)
@@ -34,7 +34,7 @@ pub fn list(state: &State, owner: &BareJid) -> Element {
 /// A roster push with the item's current state. The id must be unique. It also serves as the
 /// version if none is given, so a client that stores it receives the whole roster at its next
 /// login.
-pub fn push(
+pub(crate) fn push(
     state: &State,
     owner: &BareJid,
     contact: &BareJid,
@@ -83,7 +83,7 @@ fn changed_contact<'e>(event: &'e Event, of: &Localpart) -> Option<&'e BareJid> 
 impl Server {
     /// Pushes the current state of a roster item to the user's clients that have requested the
     /// roster. `later` holds the events between this one and `state`.
-    pub fn push_roster_item(
+    pub(crate) fn push_roster_item(
         &self,
         state: &State,
         name: &Localpart,

@@ -12,7 +12,7 @@ use hearth_xml::ns;
 use crate::iq::{IqRequest, IqResult, IqTarget};
 
 impl IqRequest<'_> {
-    pub fn shared_groups(&self) -> IqResult {
+    pub(crate) fn shared_groups(&self) -> IqResult {
         self.require_get()?;
         self.require_target(&[IqTarget::Server, IqTarget::Account])?;
         let state = self.session.service().local();

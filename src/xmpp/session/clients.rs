@@ -17,7 +17,7 @@ use crate::delivery::outbox::Outbox;
 use crate::sm::handover::{Departure, ForwardingTable};
 
 #[derive(Debug)]
-pub struct Client {
+pub(crate) struct Client {
     /// The stream id, which this node never reuses.
     pub stream: u64,
     pub outbox: Outbox,
@@ -71,32 +71,32 @@ impl Client {
     }
 
     /// Whether the client has this session, or is about to take it over from another node.
-    pub fn has(&self, session: &Session) -> bool {
+    pub(crate) fn has(&self, session: &Session) -> bool {
         let own = self.session.get();
         own.is_some_and(|(_, serial)| *serial == session.serial)
     }
 
-    pub fn touch(&self) {
+    pub(crate) fn touch(&self) {
         self.last_active
             .store(clock::monotonic(), Ordering::Relaxed);
     }
 
     /// Milliseconds since the client last sent something.
-    pub fn idle_millis(&self) -> i64 {
+    pub(crate) fn idle_millis(&self) -> i64 {
         clock::monotonic() - self.last_active.load(Ordering::Relaxed)
     }
 
     /// Records that the client has acknowledged this many more archived messages.
-    pub fn confirm(&self, messages: u64) {
+    pub(crate) fn confirm(&self, messages: u64) {
         self.confirmed.fetch_add(messages, Ordering::Relaxed);
     }
 
-    pub fn confirmed(&self) -> u64 {
+    pub(crate) fn confirmed(&self) -> u64 {
         self.confirmed.load(Ordering::Relaxed)
     }
 
     /// The client's activity, if it has changed since the last report.
-    pub fn take_activity(&self) -> Option<Activity> {
+    pub(crate) fn take_activity(&self) -> Option<Activity> {
         let (last_active, confirmed) = (self.last_active.load(Ordering::Relaxed), self.confirmed());
         let is_active = self.reported_active.swap(last_active, Ordering::Relaxed) < last_active;
         let has_confirmed = self.reported_confirmed.swap(confirmed, Ordering::Relaxed) < confirmed;
@@ -111,7 +111,7 @@ impl Client {
 }
 
 #[derive(Debug)]
-pub struct Clients {
+pub(crate) struct Clients {
     next: AtomicU64,
     /// Notified when the last client is removed.
     emptied: Notify,
@@ -128,14 +128,14 @@ struct Registry {
 
 /// A client that stays registered until this guard is dropped.
 #[derive(Debug)]
-pub struct RegisteredClient {
+pub(crate) struct RegisteredClient {
     client: Arc<Client>,
     clients: Arc<Clients>,
 }
 
 /// A client with a bound session. The response to its bind request is queued in the channel.
 #[derive(Debug)]
-pub struct BoundClient {
+pub(crate) struct BoundClient {
     pub client: RegisteredClient,
     pub jid: Jid,
     pub serial: u64,
@@ -156,14 +156,14 @@ impl Default for Clients {
 impl Clients {
     /// Registers a new client. This precedes opening its session, so that every event about the
     /// session finds the client.
-    pub fn add(self: &Arc<Self>) -> RegisteredClient {
+    pub(crate) fn add(self: &Arc<Self>) -> RegisteredClient {
         let stream = self.next.fetch_add(1, Ordering::Relaxed) + 1;
         self.register(&mut self.lock(), Client::new(stream))
     }
 
     /// Registers the client of a session that is moving here from another node. `None` if it is
     /// already registered.
-    pub fn add_moving(self: &Arc<Self>, session: &Session) -> Option<RegisteredClient> {
+    pub(crate) fn add_moving(self: &Arc<Self>, session: &Session) -> Option<RegisteredClient> {
         let mut registry = self.lock();
         if registry.by_stream.contains_key(&session.stream) {
             return None;
@@ -190,31 +190,31 @@ impl Clients {
     }
 
     /// Records that this client's session has moved to another node.
-    pub fn move_away(&self, stream: u64, node: Uuid) {
+    pub(crate) fn move_away(&self, stream: u64, node: Uuid) {
         let mut registry = self.lock();
         registry.by_stream.remove(&stream);
         registry.moved.insert(stream, node);
     }
 
     /// The node to which the session with this stream id has moved.
-    pub fn moved_to(&self, stream: u64) -> Option<Uuid> {
+    pub(crate) fn moved_to(&self, stream: u64) -> Option<Uuid> {
         self.lock().moved.get(stream)
     }
 
-    pub fn get(&self, stream: u64) -> Option<Arc<Client>> {
+    pub(crate) fn get(&self, stream: u64) -> Option<Arc<Client>> {
         self.lock().by_stream.get(&stream).cloned()
     }
 
-    pub fn len(&self) -> usize {
+    pub(crate) fn len(&self) -> usize {
         self.lock().by_stream.len()
     }
 
-    pub fn all(&self) -> Vec<Arc<Client>> {
+    pub(crate) fn all(&self) -> Vec<Arc<Client>> {
         self.lock().by_stream.values().cloned().collect()
     }
 
     /// Waits until no clients remain.
-    pub async fn wait_until_empty(&self) {
+    pub(crate) async fn wait_until_empty(&self) {
         loop {
             let emptied = self.emptied.notified();
             if self.lock().count == 0 {
@@ -224,7 +224,7 @@ impl Clients {
         }
     }
 
-    pub fn end_all(&self, error: &StreamError) {
+    pub(crate) fn end_all(&self, error: &StreamError) {
         for client in self.all() {
             client.outbox.end(error.clone());
         }

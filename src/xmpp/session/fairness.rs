@@ -13,7 +13,7 @@ use tokio::time::Instant;
 const BURST: Duration = Duration::from_millis(5);
 
 #[derive(Debug)]
-pub struct ListScheduler {
+pub(crate) struct ListScheduler {
     threads: u32,
     schedule: Mutex<Schedule>,
 }
@@ -27,7 +27,7 @@ struct Schedule {
 }
 
 impl ListScheduler {
-    pub fn new(threads: usize) -> Self {
+    pub(crate) fn new(threads: usize) -> Self {
         Self {
             threads: u32::try_from(threads).unwrap_or(u32::MAX).max(1),
             schedule: Mutex::new(Schedule {
@@ -38,7 +38,7 @@ impl ListScheduler {
     }
 
     /// Reserves a slot, and returns when the client may write a chunk of its list.
-    pub fn reserve_slot(&self) -> Instant {
+    pub(crate) fn reserve_slot(&self) -> Instant {
         let mut schedule = self.lock();
         let turn = schedule.next.max(Instant::now());
         schedule.next = turn + schedule.length * 2 / self.threads;
@@ -46,7 +46,7 @@ impl ListScheduler {
     }
 
     /// Records how long a chunk took.
-    pub fn record(&self, took: Duration) {
+    pub(crate) fn record(&self, took: Duration) {
         let mut schedule = self.lock();
         schedule.length = (schedule.length * 7 + took) / 8;
     }

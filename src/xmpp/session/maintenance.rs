@@ -26,7 +26,7 @@ const RELOAD_INTERVAL: Duration = Duration::from_secs(10);
 const ACTIVITY_BATCH_SIZE: usize = 1000;
 
 /// Starts the workers of the XMPP server on its runtime.
-pub fn start(server: &Arc<Server>, runtime: &Handle) {
+pub(crate) fn start(server: &Arc<Server>, runtime: &Handle) {
     let _inside = runtime.enter();
     let workers = server.service.workers();
     let (sessions, tls) = (Arc::clone(server), Arc::clone(server));
@@ -64,7 +64,10 @@ fn reload_certificate(server: &Server) -> RunResult {
 ///
 /// # Errors
 /// The cluster is unavailable.
-pub async fn report_activity(server: &Server, activity: Vec<Activity>) -> Result<(), ServiceError> {
+pub(crate) async fn report_activity(
+    server: &Server,
+    activity: Vec<Activity>,
+) -> Result<(), ServiceError> {
     for batch in activity.chunks(ACTIVITY_BATCH_SIZE) {
         server
             .service
@@ -106,7 +109,7 @@ fn ping(service: &Service) -> StanzaText {
 
 /// Ends all sessions when this node has been without quorum for too long. That happens before the
 /// other nodes declare it down, so that no session appears to exist twice.
-pub async fn end_sessions_on_quorum_loss(server: Arc<Server>) {
+pub(crate) async fn end_sessions_on_quorum_loss(server: Arc<Server>) {
     let lease = server.service.lease();
     let cluster = &server.service.config().cluster;
     let grace_ms = cluster.down_after_ms.saturating_sub(cluster.fence_after_ms) / 2;

@@ -24,9 +24,9 @@ use progress::InFlight;
 use crate::server::Server;
 
 /// The name of this interface in the audit log.
-pub const VIA: &str = "XMPP";
+pub(crate) const VIA: &str = "XMPP";
 
-pub struct Session {
+pub(crate) struct Session {
     pub server: Arc<Server>,
     pub jid: Jid,
     pub user: Localpart,
@@ -36,7 +36,12 @@ pub struct Session {
 }
 
 impl Session {
-    pub fn new(server: Arc<Server>, user: Localpart, address: IpAddr, bound: BoundClient) -> Self {
+    pub(crate) fn new(
+        server: Arc<Server>,
+        user: Localpart,
+        address: IpAddr,
+        bound: BoundClient,
+    ) -> Self {
         let BoundClient {
             client,
             jid,
@@ -52,21 +57,21 @@ impl Session {
         }
     }
 
-    pub fn service(&self) -> &Arc<Service> {
+    pub(crate) fn service(&self) -> &Arc<Service> {
         &self.server.service
     }
 
-    pub fn caller(&self) -> Caller {
+    pub(crate) fn caller(&self) -> Caller {
         Caller::new(&self.user, self.address, VIA)
     }
 
     /// The bare JID of a local account.
-    pub fn account(&self, name: &Localpart) -> BareJid {
+    pub(crate) fn account(&self, name: &Localpart) -> BareJid {
         BareJid::new(Some(name), self.service().domain())
     }
 
     /// Waits until all in-flight messages are committed.
-    pub async fn commit_pending_messages(
+    pub(crate) async fn commit_pending_messages(
         &self,
         progress: &mut InFlight,
     ) -> Result<(), ServiceError> {
@@ -80,7 +85,7 @@ impl Session {
     }
 
     /// Bounces the IQ requests that the client has not acknowledged.
-    pub fn bounce_unacked(&self, progress: &mut InFlight) {
+    pub(crate) fn bounce_unacked(&self, progress: &mut InFlight) {
         let missed = progress.management.iter_mut().flat_map(|one| one.unacked());
         missed.for_each(|one| self.server.bounce(&one.stanza));
     }

@@ -14,7 +14,7 @@ use crate::pubsub::Interest;
 use crate::sm::StreamManagement;
 
 #[derive(Default)]
-pub struct InFlight {
+pub(crate) struct InFlight {
     /// How many stanzas the client has sent.
     pub received: u64,
     /// Messages that have not been committed yet.
@@ -34,7 +34,12 @@ pub struct InFlight {
 impl InFlight {
     /// Handles `<enable/>` and returns the response. `detach_timeout` is how long the session stays
     /// resumable.
-    pub fn enable(&mut self, request: &Element, serial: u64, detach_timeout: Duration) -> Element {
+    pub(crate) fn enable(
+        &mut self,
+        request: &Element,
+        serial: u64,
+        detach_timeout: Duration,
+    ) -> Element {
         let mut management = StreamManagement::enable(request, self.received);
         management.is_resumable &= !detach_timeout.is_zero();
         let enabled = management.enabled(serial, detach_timeout);
@@ -43,32 +48,36 @@ impl InFlight {
     }
 
     /// Whether the client can resume the session on another connection.
-    pub fn is_resumable(&self) -> bool {
+    pub(crate) fn is_resumable(&self) -> bool {
         let management = self.management.as_ref();
         management.is_some_and(|management| management.is_resumable)
     }
 
     /// The length of the prefix of the client's stanzas that has been fully handled.
-    pub fn handled(&self) -> u64 {
+    pub(crate) fn handled(&self) -> u64 {
         let first = self.messages.first();
         first.map_or(self.received, |first| first - 1)
     }
 
     /// Whether the client keeps up with what it is sent.
-    pub fn has_room(&self) -> bool {
+    pub(crate) fn has_room(&self) -> bool {
         let management = self.management.as_ref();
         management.is_none_or(|management| management.has_room())
     }
 
     /// The next unit to write.
-    pub fn next(&mut self) -> Option<BacklogPart> {
+    pub(crate) fn next(&mut self) -> Option<BacklogPart> {
         let has_room = self.has_room();
         self.backlog.next(has_room)
     }
 
     /// The stanzas to send when this one arrives: none if it can be deferred, otherwise all
     /// deferred stanzas followed by this one.
-    pub fn due_with(&mut self, own: &Jid, one: Outgoing) -> impl Iterator<Item = Outgoing> + use<> {
+    pub(crate) fn due_with(
+        &mut self,
+        own: &Jid,
+        one: Outgoing,
+    ) -> impl Iterator<Item = Outgoing> + use<> {
         let (before, one) = match &mut self.deferred {
             None => (Vec::new(), Some(one)),
             Some(deferred) => match deferred.hold(own, one) {
@@ -80,14 +89,14 @@ impl InFlight {
     }
 
     /// Marks the client as active. The deferred stanzas are sent first.
-    pub fn set_active(&mut self) {
+    pub(crate) fn set_active(&mut self) {
         if let Some(mut deferred) = self.deferred.take() {
             self.backlog.push_front(deferred.take());
         }
     }
 
     /// Records a sent stanza.
-    pub fn sent(&mut self, outgoing: Outgoing) -> Result<(), StreamError> {
+    pub(crate) fn sent(&mut self, outgoing: Outgoing) -> Result<(), StreamError> {
         metrics::STANZAS_OUT.add(1);
         match &mut self.management {
             Some(management) => management.sent(outgoing),

@@ -16,7 +16,7 @@ const STANZAS_PER_FLUSH: usize = 100;
 impl Session {
     /// Writes the backlog, as far as the client keeps up. Without a connection, the stanzas are
     /// retained for resumption.
-    pub async fn write_backlog(
+    pub(crate) async fn write_backlog(
         &self,
         mut channel: Option<&mut Channel>,
         progress: &mut InFlight,
@@ -90,7 +90,7 @@ impl Session {
     }
 
     /// Flushes the deferred stanzas. The client stays inactive.
-    pub fn flush_deferred(
+    pub(crate) fn flush_deferred(
         &self,
         channel: &mut Channel,
         progress: &mut InFlight,

@@ -25,7 +25,7 @@ const UNACKED_BYTES_MAX: usize = 2 << 20;
 
 /// The counters of a stream, as they are handed over to another node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct StreamCounters {
+pub(crate) struct StreamCounters {
     /// See [`StreamManagement::base`].
     pub base: u64,
     /// See [`StreamManagement::acked`].
@@ -34,7 +34,7 @@ pub struct StreamCounters {
 
 /// The state of a stream on which the client has enabled acknowledgements.
 #[derive(Debug)]
-pub struct StreamManagement {
+pub(crate) struct StreamManagement {
     /// How many stanzas the client had sent before it enabled stream management.
     base: u64,
     pub is_resumable: bool,
@@ -49,7 +49,7 @@ pub struct StreamManagement {
 
 impl StreamManagement {
     /// Handles `<enable/>`. `base` is how many stanzas the client has sent so far.
-    pub fn enable(request: &Element, base: u64) -> Self {
+    pub(crate) fn enable(request: &Element, base: u64) -> Self {
         let resume = request.attr("resume");
         Self {
             base,
@@ -63,7 +63,7 @@ impl StreamManagement {
 
     /// The `<enabled/>` response for the session with this serial, which stays resumable for
     /// `detach_timeout`.
-    pub fn enabled(&self, serial: u64, detach_timeout: Duration) -> Element {
+    pub(crate) fn enabled(&self, serial: u64, detach_timeout: Duration) -> Element {
         let enabled = Element::new("enabled", ns::SM);
         if !self.is_resumable {
             return enabled;
@@ -74,7 +74,7 @@ impl StreamManagement {
             .with_attr("max", detach_timeout.as_secs().to_string())
     }
 
-    pub fn counts(&self) -> StreamCounters {
+    pub(crate) fn counts(&self) -> StreamCounters {
         StreamCounters {
             base: self.base,
             acked: self.acked,
@@ -82,7 +82,7 @@ impl StreamManagement {
     }
 
     /// Restores a stream that was handed over from another node, with its unacknowledged stanzas.
-    pub fn resumed(counts: StreamCounters, unacked: VecDeque<Outgoing>) -> Self {
+    pub(crate) fn resumed(counts: StreamCounters, unacked: VecDeque<Outgoing>) -> Self {
         Self {
             base: counts.base,
             is_resumable: true,
@@ -94,13 +94,13 @@ impl StreamManagement {
     }
 
     /// The id by which the client can resume the session with this serial.
-    pub fn id(&self, serial: u64) -> ResumptionId {
+    pub(crate) fn id(&self, serial: u64) -> ResumptionId {
         let base = self.base;
         ResumptionId { serial, base }
     }
 
     /// The `h` value for the client once its first `handled` stanzas have been handled.
-    pub fn count(&self, handled: u64) -> String {
+    pub(crate) fn count(&self, handled: u64) -> String {
         count(handled, self.base).to_string()
     }
 
@@ -109,7 +109,7 @@ impl StreamManagement {
     ///
     /// # Errors
     /// Too many stanzas or bytes are unacknowledged.
-    pub fn sent(&mut self, outgoing: Outgoing) -> Result<(), StreamError> {
+    pub(crate) fn sent(&mut self, outgoing: Outgoing) -> Result<(), StreamError> {
         self.bytes += outgoing.stanza.size();
         self.unacked.push_back(outgoing);
         let largest = || self.unacked.iter().map(|one| one.stanza.size()).max();
@@ -123,12 +123,12 @@ impl StreamManagement {
     }
 
     /// Whether the unacknowledged queue is less than half full.
-    pub fn has_room(&self) -> bool {
+    pub(crate) fn has_room(&self) -> bool {
         self.unacked.len() < UNACKED_MAX / 2 && self.bytes < UNACKED_BYTES_MAX / 2
     }
 
     /// Whether to send an `<r/>` now. If so, marks it as outstanding.
-    pub fn should_request_ack(&mut self) -> bool {
+    pub(crate) fn should_request_ack(&mut self) -> bool {
         let should_request_ack = !self.is_ack_requested && !self.unacked.is_empty();
         self.is_ack_requested |= should_request_ack;
         should_request_ack
@@ -139,7 +139,7 @@ impl StreamManagement {
     ///
     /// # Errors
     /// The client acknowledges more stanzas than were sent.
-    pub fn acknowledge(&mut self, received: u32) -> Result<u64, StreamError> {
+    pub(crate) fn acknowledge(&mut self, received: u32) -> Result<u64, StreamError> {
         let newly_acked = received.wrapping_sub(self.acked) as usize;
         if newly_acked > self.unacked.len() {
             let unacked = u32::try_from(self.unacked.len()).unwrap_or(u32::MAX);
@@ -162,7 +162,7 @@ impl StreamManagement {
     }
 
     /// The stanzas to resend on a new connection.
-    pub fn unacked(&mut self) -> impl Iterator<Item = &Outgoing> {
+    pub(crate) fn unacked(&mut self) -> impl Iterator<Item = &Outgoing> {
         self.is_ack_requested = false;
         self.unacked.iter()
     }
@@ -178,7 +178,7 @@ fn count(handled: u64, base: u64) -> u32 {
 /// Identifies a resumable session. It is not a secret, because the client must authenticate as the
 /// same user.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct ResumptionId {
+pub(crate) struct ResumptionId {
     pub serial: u64,
     /// See [`StreamManagement::base`].
     base: u64,
@@ -191,7 +191,7 @@ impl std::fmt::Display for ResumptionId {
 }
 
 impl ResumptionId {
-    pub fn parse(text: &str) -> Option<Self> {
+    pub(crate) fn parse(text: &str) -> Option<Self> {
         let (serial, base) = text.split_once('-')?;
         Some(Self {
             serial: serial.parse().ok()?,
@@ -201,14 +201,14 @@ impl ResumptionId {
 
     /// The `<failed/>` for a session that has ended, with the count of its handled stanzas if that
     /// is known.
-    pub fn failed(self, handled: Option<u64>) -> Element {
+    pub(crate) fn failed(self, handled: Option<u64>) -> Element {
         let count = handled.map(|handled| count(handled, self.base).to_string());
         failed("item-not-found").with_optional_attr("h", count)
     }
 }
 
 /// A `<failed/>` element with this condition.
-pub fn failed(condition: &'static str) -> Element {
+pub(crate) fn failed(condition: &'static str) -> Element {
     Element::new("failed", ns::SM).with_child(Element::new(condition, ns::STANZA_ERRORS))
 }
 

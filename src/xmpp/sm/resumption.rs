@@ -23,7 +23,7 @@ const MIN_DETACH_TIME: Duration = Duration::from_secs(5);
 
 impl Session {
     /// Handles a stream management element.
-    pub fn handle_stream_management(
+    pub(crate) fn handle_stream_management(
         &self,
         channel: &mut Channel,
         progress: &mut InFlight,
@@ -47,7 +47,7 @@ impl Session {
     }
 
     /// Acknowledges the client's handled stanzas.
-    pub fn acknowledge(&self, channel: &mut Channel, progress: &InFlight) {
+    pub(crate) fn acknowledge(&self, channel: &mut Channel, progress: &InFlight) {
         if let Some(management) = &progress.management {
             let count = management.count(progress.handled());
             channel.put(&Element::new("a", ns::SM).with_attr("h", count));
@@ -56,7 +56,7 @@ impl Session {
 
     /// Waits for a disconnected client to resume. The error is the reason why the wait ended
     /// without that.
-    pub async fn wait_for_client(
+    pub(crate) async fn wait_for_client(
         &self,
         progress: &mut InFlight,
     ) -> Result<Box<Resumption>, StreamEnd> {
@@ -125,7 +125,7 @@ impl Session {
     }
 
     /// Resumes the session on a new connection, and resends the unacknowledged stanzas.
-    pub async fn resume(
+    pub(crate) async fn resume(
         &self,
         connection: &mut Connection,
         progress: &mut InFlight,
@@ -163,12 +163,12 @@ impl Session {
 }
 
 /// How long a detached session stays resumable.
-pub fn detach_timeout(state: &State) -> Duration {
+pub(crate) fn detach_timeout(state: &State) -> Duration {
     Duration::from_millis(properties::DETACH_TIMEOUT.get(state))
 }
 
 /// Passes the connection to the session, or closes it if the session has ended in the meantime.
-pub async fn attach_connection(client: &Client, resumption: Box<Resumption>) {
+pub(crate) async fn attach_connection(client: &Client, resumption: Box<Resumption>) {
     if let Err(mut refused) = client.outbox.resume(resumption) {
         let error = StreamError::new(StreamCondition::Reset);
         let stop =

@@ -76,7 +76,7 @@ names! {
 
 impl StanzaCondition {
     /// The type that RFC 6120 recommends for the condition.
-    pub fn default_type(self) -> StanzaErrorType {
+    pub(crate) fn default_type(self) -> StanzaErrorType {
         match self {
             Self::Forbidden
             | Self::NotAuthorized
@@ -106,7 +106,7 @@ impl StanzaCondition {
 
 /// An error reply to a stanza.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct StanzaError {
+pub(crate) struct StanzaError {
     /// What the sender can do about it.
     pub kind: StanzaErrorType,
     /// What is wrong.
@@ -121,7 +121,7 @@ pub struct StanzaError {
 
 impl StanzaError {
     /// An error with the condition's default type and no further information.
-    pub fn new(condition: StanzaCondition) -> Self {
+    pub(crate) fn new(condition: StanzaCondition) -> Self {
         Self {
             kind: condition.default_type(),
             condition,
@@ -133,13 +133,13 @@ impl StanzaError {
 
     /// Overrides the error type.
     #[must_use]
-    pub fn with_type(self, kind: StanzaErrorType) -> Self {
+    pub(crate) fn with_type(self, kind: StanzaErrorType) -> Self {
         Self { kind, ..self }
     }
 
     /// Adds a human-readable description.
     #[must_use]
-    pub fn with_text(self, text: impl Into<Cow<'static, str>>) -> Self {
+    pub(crate) fn with_text(self, text: impl Into<Cow<'static, str>>) -> Self {
         Self {
             text: Some(text.into()),
             ..self
@@ -148,7 +148,7 @@ impl StanzaError {
 
     /// Adds an application-specific condition.
     #[must_use]
-    pub fn with_detail(self, detail: Element) -> Self {
+    pub(crate) fn with_detail(self, detail: Element) -> Self {
         Self {
             detail: Some(detail.into()),
             ..self
@@ -157,7 +157,7 @@ impl StanzaError {
 
     /// Adds the parts of the request to echo.
     #[must_use]
-    pub fn with_request(self, request: Element) -> Self {
+    pub(crate) fn with_request(self, request: Element) -> Self {
         Self {
             request: Some(request.into()),
             ..self
@@ -165,7 +165,7 @@ impl StanzaError {
     }
 
     /// The error reply to `stanza`. Errors and results get none, because that could loop for ever.
-    pub fn reply_to(&self, stanza: &Element) -> Option<Element> {
+    pub(crate) fn reply_to(&self, stanza: &Element) -> Option<Element> {
         let is_response = matches!(stanza.attr("type"), Some("error" | "result"));
         let request = self.request.as_deref().cloned();
         (!is_response).then(|| {

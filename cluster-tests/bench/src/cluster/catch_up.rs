@@ -15,7 +15,7 @@ use crate::support::scratch_dir;
 const KEYS: usize = 256;
 
 /// Creates the properties that are written to.
-pub fn prepare(three: &BenchCluster) {
+pub(crate) fn prepare(three: &BenchCluster) {
     for n in 0..KEYS {
         three.client(0).body(
             "POST",
@@ -30,7 +30,7 @@ pub fn prepare(three: &BenchCluster) {
 const OWN_CORE: &str = "1";
 
 /// A node that was down catches up while the others are under load.
-pub fn measure(plan: &Plan, table: &mut Table) {
+pub(crate) fn measure(plan: &Plan, table: &mut Table) {
     let scratch = scratch_dir();
     let mut three = BenchCluster::start(scratch.path());
     prepare(&three);

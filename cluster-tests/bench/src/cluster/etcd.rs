@@ -25,7 +25,7 @@ use crate::support::scratch_dir;
 const WORKLOADS: [(&str, usize); 4] = [("write", 1), ("write", 64), ("write", 256), ("read", 64)];
 
 /// Compares durable writes and linearizable reads.
-pub fn measure(plan: &Plan, table: &mut Table) {
+pub(crate) fn measure(plan: &Plan, table: &mut Table) {
     let Some(tools) = std::env::var_os("ETCD_BENCH_DIR").map(PathBuf::from) else {
         return table.note("Comparison with etcd", "skipped: run `make bench-cluster`");
     };

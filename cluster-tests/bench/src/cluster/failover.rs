@@ -24,11 +24,11 @@ const OBSERVATION_TIME: Duration = Duration::from_secs(7);
 const LOAD_DURATION: Duration = Duration::from_secs(60);
 
 /// Sessions per user on a node with many sessions.
-pub const SESSIONS_PER_USER: usize = 10;
+pub(crate) const SESSIONS_PER_USER: usize = 10;
 
 /// What happens to the leader.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Failure {
+pub(crate) enum Failure {
     /// SIGKILL: its connections close.
     Killed,
     /// SIGSTOP: its connections stay open, and nothing answers.
@@ -45,7 +45,7 @@ struct Observation {
 }
 
 /// Makes the leader fail repeatedly while a client writes through another node.
-pub fn measure(failure: Failure, table: &mut Table) {
+pub(crate) fn measure(failure: Failure, table: &mut Table) {
     let scratch = scratch_dir();
     let mut three = BenchCluster::start(scratch.path());
     prepare(&three);
@@ -179,7 +179,7 @@ fn write(address: &str, stop: &AtomicBool) -> (Duration, usize) {
 }
 
 /// Kills a node with `count` sessions, each of which is closed through the Raft log.
-pub fn measure_many_sessions(count: usize, table: &mut Table) {
+pub(crate) fn measure_many_sessions(count: usize, table: &mut Table) {
     let scratch = scratch_dir();
     let mut three = BenchCluster::start(scratch.path());
     prepare(&three);
@@ -216,13 +216,13 @@ pub fn measure_many_sessions(count: usize, table: &mut Table) {
 }
 
 /// How many sessions the cluster has.
-pub fn sessions(node: &Node) -> Option<u64> {
+pub(crate) fn sessions(node: &Node) -> Option<u64> {
     let counts = node.client().json().get("/system/statistics/sessions");
     counts.value()["clusterSessions"].as_u64()
 }
 
 /// Checks that a cluster with overloaded CPUs keeps its leader.
-pub fn measure_leader_stability(table: &mut Table) {
+pub(crate) fn measure_leader_stability(table: &mut Table) {
     let scratch = scratch_dir();
     let three = BenchCluster::start(scratch.path());
     prepare(&three);

@@ -1,6 +1,6 @@
 //! Benchmarks of a three-node cluster: throughput, failover and recovery.
 
-pub mod catch_up;
-pub mod etcd;
-pub mod failover;
-pub mod shutdown;
+pub(crate) mod catch_up;
+pub(crate) mod etcd;
+pub(crate) mod failover;
+pub(crate) mod shutdown;

@@ -11,7 +11,7 @@ use crate::support::scratch_dir;
 use crate::support::xmpp::{MeasuredServer, create_users, log_in, runtime};
 
 /// None of the clients reconnects on its own.
-pub fn measure(count: usize, table: &mut Table) {
+pub(crate) fn measure(count: usize, table: &mut Table) {
     let scratch = scratch_dir();
     let mut three = BenchCluster::start(scratch.path());
     let (leader, leaving) = three.leader_and_follower();

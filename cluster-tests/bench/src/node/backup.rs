@@ -27,7 +27,7 @@ use crate::support::scratch_dir;
 const BATCH_SIZE: usize = 256;
 const CONNECTIONS: usize = 64;
 
-pub fn measure(plan: &Plan, table: &mut Table) {
+pub(crate) fn measure(plan: &Plan, table: &mut Table) {
     let scratch = scratch_dir();
     let (data, file) = (scratch.path().join("data"), scratch.path().join("backup"));
     fill(&data, plan.users);
@@ -95,7 +95,7 @@ fn measure_concurrent_writes(plan: &Plan, node: &Node, table: &mut Table) {
     );
 }
 
-pub fn hearth(words: &[&str], data: &Path, file: &Path) -> Child {
+pub(crate) fn hearth(words: &[&str], data: &Path, file: &Path) -> Child {
     let mut command = Process::new(binary());
     command.args(words).arg(data).arg(file);
     let process = command.stdout(Stdio::null()).spawn();
@@ -107,7 +107,7 @@ fn back_up(data: &Path, file: &Path) -> Child {
 }
 
 /// Waits for a process. Returns its run time in seconds and its peak memory in MiB.
-pub fn measure_process(mut process: Child) -> (f64, f64) {
+pub(crate) fn measure_process(mut process: Child) -> (f64, f64) {
     let (since, mut memory) = (Instant::now(), 0_f64);
     loop {
         let status = process.try_wait().expect("a status");

@@ -16,7 +16,7 @@ const EVENTS: usize = 20;
 /// Each reader has a thread, which only waits.
 const STACK: usize = 128 * 1024;
 
-pub fn measure(table: &mut Table) {
+pub(crate) fn measure(table: &mut Table) {
     let folder = scratch_dir();
     let node = unlimited(&folder.path().join("data"));
     let rest = node.client().json();

@@ -22,7 +22,7 @@ const AVATAR_BYTES: usize = 4_096;
 /// 2026-01-01 in milliseconds.
 const TIME: u64 = 1_767_225_600_000;
 
-pub fn measure(plan: &Plan, table: &mut Table) {
+pub(crate) fn measure(plan: &Plan, table: &mut Table) {
     let accounts = plan.users.min(ACCOUNTS);
     let scratch = scratch_dir();
     let (data, dump) = (scratch.path().join("data"), scratch.path().join("dump.sql"));

@@ -19,7 +19,7 @@ const USERS: usize = 100_000;
 /// The pause between two reads.
 const PAUSE: Duration = Duration::from_millis(20);
 
-pub fn measure(plan: &Plan, table: &mut Table) {
+pub(crate) fn measure(plan: &Plan, table: &mut Table) {
     let users = plan.users.min(USERS);
     let scratch = scratch_dir();
     let (data, lines) = (

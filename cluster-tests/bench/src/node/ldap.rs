@@ -27,7 +27,7 @@ const SCHEMES: [&str; 2] = ["SSHA", "ARGON2"];
 const LOADS: [(usize, usize); 2] = [(1, 32), (64, 384)];
 const TIMEOUT: Duration = Duration::from_secs(600);
 
-pub fn measure(plan: &Plan, table: &mut Table) {
+pub(crate) fn measure(plan: &Plan, table: &mut Table) {
     if !Path::new(slapd::PROGRAM).exists() {
         return table.note("directory", "skipped: slapd is not installed");
     }

@@ -31,7 +31,7 @@ const TARGET_RATIO: f64 = 5.0;
 /// Time for the JVM to JIT-compile the code for a list, and for Openfire to fill its caches.
 const WARM_UP: Duration = Duration::from_secs(15);
 
-pub fn measure(plan: &Plan, table: &mut Table) {
+pub(crate) fn measure(plan: &Plan, table: &mut Table) {
     let scratch = scratch_dir();
     let node = Node::start_on(scratch.path());
     fill(node.server().0, SECRET);

@@ -33,7 +33,7 @@ const LISTED: usize = 100_000;
 /// Users per log entry while filling.
 const BATCH: usize = 1000;
 
-pub fn measure(plan: &Plan, table: &mut Table) {
+pub(crate) fn measure(plan: &Plan, table: &mut Table) {
     let scratch = scratch_dir();
     let (few, many) = (scratch.path().join("few"), scratch.path().join("many"));
     fill(&few, FEW);
@@ -152,7 +152,7 @@ fn ms(span: Duration) -> f64 {
 }
 
 /// A line of `/proc/PID/status`.
-pub fn mebibytes(pid: u32, what: &str) -> f64 {
+pub(crate) fn mebibytes(pid: u32, what: &str) -> f64 {
     let status = fs::read_to_string(format!("/proc/{pid}/status")).expect("a status");
     let line = status
         .lines()
@@ -164,7 +164,7 @@ pub fn mebibytes(pid: u32, what: &str) -> f64 {
 
 /// Creates a data directory with this many users. They are written through the Raft log, but with
 /// fake verifiers to avoid hashing.
-pub fn fill(dir: &Path, users: usize) {
+pub(crate) fn fill(dir: &Path, users: usize) {
     with_log(dir, async |log| {
         for first in (0..users).step_by(BATCH) {
             let batch = (first..users.min(first + BATCH)).map(user).collect();
@@ -174,14 +174,14 @@ pub fn fill(dir: &Path, users: usize) {
 }
 
 /// The log of a node that does not serve.
-pub struct Log {
+pub(crate) struct Log {
     proposer: Proposer,
     domain: Domain,
 }
 
 impl Log {
     /// Writes a command that must be accepted, and waits until it is applied.
-    pub async fn write(&self, command: Command) -> Reply {
+    pub(crate) async fn write(&self, command: Command) -> Reply {
         let proposal = Proposal {
             id: Some(RequestId(Uuid::new_v4())),
             fingerprint: None,
@@ -202,7 +202,7 @@ impl Log {
 }
 
 /// Writes to the log of a data directory, creating the directory if necessary.
-pub fn with_log(dir: &Path, write: impl AsyncFnOnce(&Log)) {
+pub(crate) fn with_log(dir: &Path, write: impl AsyncFnOnce(&Log)) {
     if !dir.exists() {
         // A real first start sets up the administrator, the secret and the domain.
         assert!(Node::start_on(dir).stop().success());

@@ -1,13 +1,13 @@
 //! Benchmarks of a standalone node: the REST API, bulk operations and LDAP.
 
-pub mod backup;
-pub mod change_feed;
-pub mod import;
-pub mod jobs;
-pub mod ldap;
-pub mod lists;
-pub mod million_users;
-pub mod pagination;
-pub mod reads;
-pub mod user_creation;
-pub mod writes;
+pub(crate) mod backup;
+pub(crate) mod change_feed;
+pub(crate) mod import;
+pub(crate) mod jobs;
+pub(crate) mod ldap;
+pub(crate) mod lists;
+pub(crate) mod million_users;
+pub(crate) mod pagination;
+pub(crate) mod reads;
+pub(crate) mod user_creation;
+pub(crate) mod writes;

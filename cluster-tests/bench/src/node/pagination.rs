@@ -21,7 +21,7 @@ const RATIO_MAX: f64 = 3.0;
 /// CPU time has a resolution of 10 ms, so each sample reads the list several times.
 const READS_PER_SAMPLE: usize = 10;
 
-pub fn measure(plan: &Plan, table: &mut Table) {
+pub(crate) fn measure(plan: &Plan, table: &mut Table) {
     let groups = plan.users.min(GROUPS);
     let scratch = scratch_dir();
     let (data, lines) = (

@@ -17,7 +17,7 @@ use crate::support::scratch_dir;
 const CONNECTIONS: usize = 64;
 
 /// The `Authorization` of the administrator.
-pub fn basic() -> String {
+pub(crate) fn basic() -> String {
     format!("Basic {}", STANDARD.encode(format!("admin:{PASSWORD}")))
 }
 
@@ -31,7 +31,7 @@ fn get() -> Vec<u8> {
     )
 }
 
-pub fn measure(plan: &Plan, table: &mut Table) {
+pub(crate) fn measure(plan: &Plan, table: &mut Table) {
     let scratch = scratch_dir();
     let node = Node::start_on(scratch.path());
     create(
@@ -57,7 +57,7 @@ pub fn measure(plan: &Plan, table: &mut Table) {
 }
 
 /// Creates a user from JSON.
-pub fn create(node: &Node, user: &str) {
+pub(crate) fn create(node: &Node, user: &str) {
     let response = node.client().body("POST", "/users", user);
     assert_eq!(response.status, 201, "{}", response.text());
 }

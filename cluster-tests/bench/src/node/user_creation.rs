@@ -18,7 +18,7 @@ use crate::support::scratch_dir;
 
 const CONNECTIONS: usize = 16;
 
-pub fn measure(plan: &Plan, table: &mut Table) {
+pub(crate) fn measure(plan: &Plan, table: &mut Table) {
     let scratch = scratch_dir();
     let node = Node::start_on(&scratch.path().join("data"));
     let authorization = basic();

@@ -17,7 +17,7 @@ const CONNECTIONS: [usize; 3] = [1, 64, 256];
 /// Accounts that are written to.
 const USERS: usize = 256;
 
-pub fn measure(plan: &Plan, table: &mut Table) {
+pub(crate) fn measure(plan: &Plan, table: &mut Table) {
     let scratch = scratch_dir();
     let node = Node::start_on(&scratch.path().join("data"));
     prepare(&node);
@@ -34,10 +34,10 @@ pub fn measure(plan: &Plan, table: &mut Table) {
 }
 
 /// Builds the requests for one kind of write. Different waves add different roster items.
-pub type Kind = fn(u64) -> RequestFactory;
+pub(crate) type Kind = fn(u64) -> RequestFactory;
 
 /// Creates the accounts, and the properties that are overwritten.
-pub fn prepare(node: &Node) {
+pub(crate) fn prepare(node: &Node) {
     let one = |n| format!(r#"{{"username":"w{n}","password":"x"}}"#);
     let all: Vec<String> = (0..USERS).map(one).collect();
     create(node, &format!(r#"{{"users":[{}]}}"#, all.join(",")));
@@ -51,7 +51,7 @@ pub fn prepare(node: &Node) {
 }
 
 /// A request to the API, as administrator, in JSON.
-pub fn json(method: &str, target: &str, body: &str) -> Vec<u8> {
+pub(crate) fn json(method: &str, target: &str, body: &str) -> Vec<u8> {
     let headers = [
         ("Authorization", basic()),
         ("Accept", "application/json".into()),
@@ -64,7 +64,7 @@ pub fn json(method: &str, target: &str, body: &str) -> Vec<u8> {
 }
 
 /// Overwrites one property per connection.
-pub fn property(_: u64) -> RequestFactory {
+pub(crate) fn property(_: u64) -> RequestFactory {
     Arc::new(|connection, n| {
         let (key, value) = (format!("bench.p{connection}"), format!("value {n}"));
         json(
@@ -76,7 +76,7 @@ pub fn property(_: u64) -> RequestFactory {
 }
 
 /// Adds a contact to a roster. No contact is added twice in a run.
-pub fn roster(wave: u64) -> RequestFactory {
+pub(crate) fn roster(wave: u64) -> RequestFactory {
     Arc::new(move |connection, n| {
         let (owner, body) = contact(wave, connection, n);
         json("POST", &format!("/users/{owner}/roster"), &body)

@@ -15,7 +15,7 @@ const WAIT_TIMEOUT: Duration = Duration::from_secs(120);
 const CLUSTER_SECRET: &str = "the secret of a benchmark";
 
 /// Three nodes of Hearth.
-pub struct BenchCluster {
+pub(crate) struct BenchCluster {
     addresses: Vec<String>,
     config: PathBuf,
     data: Vec<PathBuf>,
@@ -24,13 +24,13 @@ pub struct BenchCluster {
 }
 
 /// An address that is free for now.
-pub fn free_address() -> String {
+pub(crate) fn free_address() -> String {
     let listener = TcpListener::bind("127.0.0.1:0").expect("a free port");
     listener.local_addr().expect("its address").to_string()
 }
 
 /// Polls until `poll` returns a value.
-pub fn wait_for<T>(what: &str, mut poll: impl FnMut() -> Option<T>) -> T {
+pub(crate) fn wait_for<T>(what: &str, mut poll: impl FnMut() -> Option<T>) -> T {
     let since = Instant::now();
     loop {
         if let Some(answer) = poll() {
@@ -46,7 +46,7 @@ pub fn wait_for<T>(what: &str, mut poll: impl FnMut() -> Option<T>) -> T {
 
 impl BenchCluster {
     /// Starts the nodes with their data in `dir`. Leadership moves to the senior member quickly.
-    pub fn start(dir: &Path) -> Self {
+    pub(crate) fn start(dir: &Path) -> Self {
         let addresses: Vec<String> = (0..3).map(|_| free_address()).collect();
         let config = dir.join("three.toml");
         std::fs::write(
@@ -105,21 +105,21 @@ impl BenchCluster {
     }
 
     /// The cluster status from the first running node.
-    pub fn overview(&self) -> Option<Value> {
+    pub(crate) fn overview(&self) -> Option<Value> {
         let node = self.running().next()?;
         let answer = node.client().absolute("GET", "/hearth/v1/cluster", None);
         (answer.status == 200).then(|| answer.value())
     }
 
     /// The numbers of the leader and of a follower.
-    pub fn leader_and_follower(&self) -> (usize, usize) {
+    pub(crate) fn leader_and_follower(&self) -> (usize, usize) {
         let leader = wait_for("a leader", || self.index_of("leader"));
         let follower = (0..3).find(|index| *index != leader && self.nodes[*index].is_some());
         (leader, follower.expect("a node that follows"))
     }
 
     /// The number of the node for which this field of the status is true.
-    pub fn index_of(&self, what: &str) -> Option<usize> {
+    pub(crate) fn index_of(&self, what: &str) -> Option<usize> {
         let all = self.overview()?;
         let node = all["nodes"]
             .as_array()?
@@ -129,23 +129,23 @@ impl BenchCluster {
         (0..3).find(|index| self.nodes[*index].as_ref().and_then(own_id) == Some(id))
     }
 
-    pub fn client(&self, index: usize) -> Client {
+    pub(crate) fn client(&self, index: usize) -> Client {
         self.node(index).client()
     }
 
-    pub fn node(&self, index: usize) -> &Node {
+    pub(crate) fn node(&self, index: usize) -> &Node {
         self.nodes[index].as_ref().expect("a node that runs")
     }
 
     /// Kills a node.
-    pub fn kill(&mut self, index: usize) {
+    pub(crate) fn kill(&mut self, index: usize) {
         if let Some(node) = self.nodes[index].take() {
             node.kill();
         }
     }
 
     /// Starts a node again on these cores, and waits until it has caught up.
-    pub fn restart(&mut self, index: usize, cores: &str) {
+    pub(crate) fn restart(&mut self, index: usize, cores: &str) {
         self.nodes[index] = Some(Node::spawn(
             pinned_command(cores, &self.command(index)),
             &self.data[index],
@@ -154,7 +154,7 @@ impl BenchCluster {
     }
 
     /// Waits until all three are up and have caught up.
-    pub fn await_all(&self) {
+    pub(crate) fn await_all(&self) {
         wait_for("three nodes that are up", || {
             let all = self.overview()?;
             let up = all["nodes"]
@@ -170,7 +170,7 @@ impl BenchCluster {
 }
 
 /// All cores of this machine, as taskset(1) names them.
-pub fn all_cores() -> String {
+pub(crate) fn all_cores() -> String {
     format!(
         "0-{}",
         std::thread::available_parallelism().map_or(1, usize::from) - 1
@@ -178,7 +178,7 @@ pub fn all_cores() -> String {
 }
 
 /// Pins this process and all running nodes to these cores.
-pub fn pin_to_cores(cores: &str, three: &BenchCluster) {
+pub(crate) fn pin_to_cores(cores: &str, three: &BenchCluster) {
     for pid in three.running().map(Node::pid).chain([std::process::id()]) {
         let kept = Command::new("taskset")
             .args(["-a", "-c", "-p", cores, &pid.to_string()])

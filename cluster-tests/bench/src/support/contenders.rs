@@ -16,7 +16,7 @@ use cluster_tests::xmpp::{PASSWORD, user};
 const START_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// A process that is killed when dropped.
-pub struct Contender {
+pub(crate) struct Contender {
     process: Child,
     /// `host:port`.
     pub address: String,
@@ -24,12 +24,12 @@ pub struct Contender {
 
 impl Contender {
     /// Wraps a process that serves at `address`.
-    pub fn of(process: Child, address: String) -> Self {
+    pub(crate) fn of(process: Child, address: String) -> Self {
         Self { process, address }
     }
 
     /// Its address and process id.
-    pub fn server(&self) -> (&str, u32) {
+    pub(crate) fn server(&self) -> (&str, u32) {
         (&self.address, self.process.id())
     }
 }
@@ -48,7 +48,11 @@ fn free_address() -> String {
 
 /// Starts Prosody with the benchmark accounts and returns its TLS address; `None` if it is not
 /// installed. It uses the certificate in `node`, a Hearth data directory.
-pub fn prosody(room: &Path, node: &Path, accounts: usize) -> Option<(Contender, SocketAddr)> {
+pub(crate) fn prosody(
+    room: &Path,
+    node: &Path,
+    accounts: usize,
+) -> Option<(Contender, SocketAddr)> {
     let data = room.join("example%2eorg/accounts");
     fs::create_dir_all(&data).expect("a directory");
     for number in 0..accounts {
@@ -94,10 +98,10 @@ modules_enabled = {{ "muc_mam" }}
 }
 
 /// The flag that makes this program the bare server.
-pub const BARE: &str = "--bare";
+pub(crate) const BARE: &str = "--bare";
 
 /// A process that answers every request with `body` as JSON, and does nothing else.
-pub fn bare(body: &str) -> Contender {
+pub(crate) fn bare(body: &str) -> Contender {
     let me = std::env::current_exe().expect("a program has a path");
     let mut process = Command::new(me)
         .args([BARE, body])
@@ -117,7 +121,7 @@ pub fn bare(body: &str) -> Contender {
 
 /// Runs the baseline server: actix-web with one worker per core and a handler that returns a fixed
 /// body with the same headers as Hearth.
-pub fn serve_bare(body: &str) {
+pub(crate) fn serve_bare(body: &str) {
     let body = Bytes::copy_from_slice(body.as_bytes());
     let workers = std::thread::available_parallelism().map_or(1, std::num::NonZero::get);
     let listener = TcpListener::bind("127.0.0.1:0").expect("a free port");

@@ -13,28 +13,28 @@ use cluster_tests::xmpp::{PASSWORD, user};
 
 use super::contenders::Contender;
 
-pub const PROGRAM: &str = "/usr/sbin/slapd";
-pub const BASE: &str = "dc=example,dc=org";
-pub const READER: &str = "cn=reader,dc=example,dc=org";
-pub const HOST: &str = "127.0.0.1";
+pub(crate) const PROGRAM: &str = "/usr/sbin/slapd";
+pub(crate) const BASE: &str = "dc=example,dc=org";
+pub(crate) const READER: &str = "cn=reader,dc=example,dc=org";
+pub(crate) const HOST: &str = "127.0.0.1";
 const MODULES: &str = "/usr/lib/ldap";
 const START_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// A server that speaks StartTLS.
-pub struct Slapd {
+pub(crate) struct Slapd {
     pub process: Contender,
     pub port: u16,
     pub certificate: PathBuf,
 }
 
 /// The DN of the user with this number.
-pub fn dn(number: usize) -> String {
+pub(crate) fn dn(number: usize) -> String {
     format!("uid={},{BASE}", user(number))
 }
 
 impl Slapd {
     /// Starts it with users whose passwords are hashed with this scheme.
-    pub fn start(dir: &Path, users: usize, scheme: &str) -> io::Result<Self> {
+    pub(crate) fn start(dir: &Path, users: usize, scheme: &str) -> io::Result<Self> {
         let run = |command: &str| {
             let mut words = command.split(' ');
             let mut program = Command::new(words.next().unwrap_or_default());

@@ -17,14 +17,14 @@ use tokio::task::JoinSet;
 const CONCURRENT_LOGINS: usize = 16;
 
 /// A server that can be measured.
-pub struct MeasuredServer {
+pub(crate) struct MeasuredServer {
     pub pid: u32,
     pub server: Server,
 }
 
 impl MeasuredServer {
     /// This node of Hearth.
-    pub fn node(node: &Node) -> Self {
+    pub(crate) fn node(node: &Node) -> Self {
         let address = node.log();
         let address = address.lines().find_map(|line| {
             let (_, rest) = line.split_once("serving XMPP clients on ")?;
@@ -39,12 +39,12 @@ impl MeasuredServer {
 }
 
 /// Starts a node without client rate limits.
-pub fn unlimited(data: &Path) -> Node {
+pub(crate) fn unlimited(data: &Path) -> Node {
     unlimited_with_binary(&binary(), data)
 }
 
 /// Like [`unlimited`], with this binary.
-pub fn unlimited_with_binary(program: &Path, data: &Path) -> Node {
+pub(crate) fn unlimited_with_binary(program: &Path, data: &Path) -> Node {
     let config = data.with_extension("toml");
     let limits = "[xmpp]\nstanzas_per_s = 0\nbytes_per_s = 0\n";
     std::fs::write(&config, limits).expect("a configuration file");
@@ -53,7 +53,7 @@ pub fn unlimited_with_binary(program: &Path, data: &Path) -> Node {
     Node::spawn(command, data)
 }
 
-pub fn runtime() -> Runtime {
+pub(crate) fn runtime() -> Runtime {
     let mut builder = Builder::new_multi_thread();
     builder
         .worker_threads(1)
@@ -62,7 +62,7 @@ pub fn runtime() -> Runtime {
         .expect("a runtime")
 }
 
-pub fn create_users(rest: &Rest, count: usize) {
+pub(crate) fn create_users(rest: &Rest, count: usize) {
     let one = |number| {
         format!(
             r#"{{"username":"{}","password":"{PASSWORD}"}}"#,
@@ -75,7 +75,7 @@ pub fn create_users(rest: &Rest, count: usize) {
 }
 
 /// Logs in users, with limited concurrency.
-pub async fn log_in(server: &Server, users: std::ops::Range<usize>) -> Vec<Client> {
+pub(crate) async fn log_in(server: &Server, users: std::ops::Range<usize>) -> Vec<Client> {
     let (permits, mut tasks) = (Arc::new(Semaphore::new(CONCURRENT_LOGINS)), JoinSet::new());
     for number in users {
         let (permits, server) = (Arc::clone(&permits), server.clone());
@@ -93,7 +93,7 @@ pub async fn log_in(server: &Server, users: std::ops::Range<usize>) -> Vec<Clien
 }
 
 /// Waits for messages and returns the latency of each, in microseconds.
-pub async fn receive_latencies(incoming: &mut Incoming, since: Instant) -> Vec<u32> {
+pub(crate) async fn receive_latencies(incoming: &mut Incoming, since: Instant) -> Vec<u32> {
     incoming.read_more().await.expect("the stream is open");
     let now = since.elapsed().as_micros();
     let mut latencies = Vec::new();

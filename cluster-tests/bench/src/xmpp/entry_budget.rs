@@ -26,7 +26,7 @@ const ITEMS_MAX: usize = 2700;
 const MUC: &str = "http://jabber.org/protocol/muc";
 const PUBSUB: &str = "http://jabber.org/protocol/pubsub";
 
-pub fn measure(table: &mut Table) {
+pub(crate) fn measure(table: &mut Table) {
     let directory = scratch_dir();
     let node = unlimited(&directory.path().join("data"));
     create_users(&node.client().json(), 1 + INVITEES);

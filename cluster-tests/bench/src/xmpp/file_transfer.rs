@@ -45,7 +45,7 @@ impl Server<'_> {
     }
 }
 
-pub fn measure(plan: &Plan, table: &mut Table) {
+pub(crate) fn measure(plan: &Plan, table: &mut Table) {
     let scratch = scratch_dir();
     let (node, file) = (Node::configured(LISTENER), scratch.path().join("file"));
     let certificate = node.data().join("xmpp-cert.pem");

@@ -15,7 +15,7 @@ use crate::support::xmpp::{MeasuredServer, create_users, runtime, unlimited};
 /// The number of sequential logins.
 const DEVICES: usize = 500;
 
-pub fn measure(table: &mut Table) {
+pub(crate) fn measure(table: &mut Table) {
     let scratch = scratch_dir();
     let node = unlimited(&scratch.path().join("hearth"));
     create_users(&node.client().json(), DEVICES);

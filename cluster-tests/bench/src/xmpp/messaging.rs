@@ -31,7 +31,7 @@ const ROOMS: [(usize, usize); 3] = [(30, 2000), (100, 1000), (SESSIONS - 1, 200)
 
 /// A message with and without text. Only the first kind is archived.
 #[derive(Clone, Copy, Debug)]
-pub enum Kind {
+pub(crate) enum Kind {
     Text,
     ChatState,
 }
@@ -64,7 +64,7 @@ struct Costs {
 }
 
 /// Measures one node, and Prosody where it is installed.
-pub fn measure(table: &mut Table) {
+pub(crate) fn measure(table: &mut Table) {
     let scratch = scratch_dir();
     let node = unlimited(&scratch.path().join("hearth"));
     create_users(&node.client().json(), SESSIONS);
@@ -159,7 +159,7 @@ fn costs(measured: &MeasuredServer) -> Costs {
 }
 
 /// Returns CPU microseconds per message, and messages per second.
-pub async fn measure_messages(
+pub(crate) async fn measure_messages(
     measured: &MeasuredServer,
     kind: Kind,
     messages: usize,
@@ -210,7 +210,7 @@ async fn exchange(clients: Vec<Client>, kind: Kind, messages: usize) {
 }
 
 /// Measures message latency across three nodes, at several rates.
-pub fn measure_latency(table: &mut Table) {
+pub(crate) fn measure_latency(table: &mut Table) {
     let scratch = scratch_dir();
     let three = BenchCluster::start(scratch.path());
     create_users(&three.client(0).json(), 2 * PAIRS);

@@ -24,7 +24,7 @@ const EVENTS: usize = 300;
 /// After this much silence, an event is considered fully delivered.
 const QUIET_PERIOD: Duration = Duration::from_millis(10);
 
-pub fn measure(table: &mut Table) {
+pub(crate) fn measure(table: &mut Table) {
     let folder = scratch_dir();
     let three = BenchCluster::start(folder.path());
     let rest = three.client(0).json();

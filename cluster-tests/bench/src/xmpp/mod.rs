@@ -1,9 +1,9 @@
 //! Benchmarks with XMPP clients.
 
-pub mod entry_budget;
-pub mod file_transfer;
-pub mod logins;
-pub mod messaging;
-pub mod mobile;
-pub mod muc;
-pub mod pubsub;
+pub(crate) mod entry_budget;
+pub(crate) mod file_transfer;
+pub(crate) mod logins;
+pub(crate) mod messaging;
+pub(crate) mod mobile;
+pub(crate) mod muc;
+pub(crate) mod pubsub;

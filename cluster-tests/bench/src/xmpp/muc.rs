@@ -34,7 +34,7 @@ const P99_TARGET_MS: f64 = 25.0;
 
 /// What a room costs.
 #[derive(Clone, Copy, Debug)]
-pub struct RoomCosts {
+pub(crate) struct RoomCosts {
     /// CPU microseconds per delivery.
     pub delivery: f64,
     /// Deliveries per second.
@@ -53,7 +53,7 @@ struct OccupiedRoom {
     _listening: JoinSet<()>,
 }
 
-pub async fn enter(client: &mut Client, room: &str, nick: usize) {
+pub(crate) async fn enter(client: &mut Client, room: &str, nick: usize) {
     let enter = format!("<presence to='{room}/n{nick}'><x xmlns='{MUC}'/></presence>");
     client.send(&enter).await.expect("it is sent");
     client.incoming.until("<subject").await.expect("it enters");
@@ -123,7 +123,7 @@ impl OccupiedRoom {
 
 /// KiB per client when all are in one room. The server must be freshly started, or it would reuse
 /// memory that it has already allocated.
-pub async fn occupants(measured: &MeasuredServer, clients: Vec<Client>) -> f64 {
+pub(crate) async fn occupants(measured: &MeasuredServer, clients: Vec<Client>) -> f64 {
     let (occupant_count, held) = (clients.len() as f64, memory(measured.pid));
     let _meeting = OccupiedRoom::begin("crowd@conference.example.org", clients).await;
     sleep(Duration::from_secs(2)).await;
@@ -132,7 +132,7 @@ pub async fn occupants(measured: &MeasuredServer, clients: Vec<Client>) -> f64 {
 
 /// Measures a room with this many occupants, one of whom sends `messages` messages. They are
 /// archived.
-pub async fn measure_room(
+pub(crate) async fn measure_room(
     measured: &MeasuredServer,
     occupant_count: usize,
     messages: usize,
@@ -171,7 +171,7 @@ pub async fn measure_room(
 }
 
 /// Measures message latency in a room whose occupants are on three nodes, at several rates.
-pub fn measure_latency(table: &mut Table) {
+pub(crate) fn measure_latency(table: &mut Table) {
     let folder = scratch_dir();
     let three = BenchCluster::start(folder.path());
     create_users(&three.client(0).json(), OCCUPANTS);

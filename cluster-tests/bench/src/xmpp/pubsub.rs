@@ -47,7 +47,7 @@ const LOGINS: usize = 20;
 /// How long everything may take to arrive.
 const DELIVERY_TIMEOUT: Duration = Duration::from_secs(120);
 
-pub fn measure(table: &mut Table) {
+pub(crate) fn measure(table: &mut Table) {
     let folder = scratch_dir();
     let three = BenchCluster::start(folder.path());
     create_users(&three.client(0).json(), PUBLISHERS);

@@ -64,7 +64,7 @@ impl Histogram {
     }
 
     /// For counts from 1 to 32,768.
-    pub const fn for_counts() -> Self {
+    pub(crate) const fn for_counts() -> Self {
         Self::new(COUNT_BOUNDS)
     }
 
@@ -106,7 +106,7 @@ impl Histogram {
 
 /// Exact up to 2⁵³, as in Prometheus.
 #[allow(clippy::cast_precision_loss)]
-pub fn to_f64(number: u64) -> f64 {
+pub(crate) fn to_f64(number: u64) -> f64 {
     number as f64
 }
 

@@ -94,7 +94,7 @@ impl Bound {
         BOUND_HITS[self as usize].add(1);
     }
 
-    pub fn hits(self) -> u64 {
+    pub(crate) fn hits(self) -> u64 {
         BOUND_HITS[self as usize].get()
     }
 

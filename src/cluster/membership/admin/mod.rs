@@ -47,7 +47,7 @@ fn refused(reason: impl Into<String>) -> AdminError {
 
 /// A node that asks to join.
 #[derive(Clone, Debug)]
-pub struct Applicant {
+pub(crate) struct Applicant {
     pub address: MemberAddress,
     /// The cluster id and node id in its data directory, if it has data.
     pub existing_identity: Option<(Uuid, NodeId)>,
@@ -56,7 +56,7 @@ pub struct Applicant {
 }
 
 impl Applicant {
-    pub fn from_request(request: JoinRequest) -> Result<Self, uuid::Error> {
+    pub(crate) fn from_request(request: JoinRequest) -> Result<Self, uuid::Error> {
         let existing_identity = request
             .cluster
             .as_deref()
@@ -79,7 +79,7 @@ impl Applicant {
 
 /// Applies membership changes. Clones share the lock that serializes them.
 #[derive(Clone)]
-pub struct MembershipAdmin<G = OpenraftGroup> {
+pub(crate) struct MembershipAdmin<G = OpenraftGroup> {
     group: G,
     views: Views,
     heartbeats: HeartbeatTable,
@@ -89,7 +89,7 @@ pub struct MembershipAdmin<G = OpenraftGroup> {
 }
 
 impl<G: RaftMember> MembershipAdmin<G> {
-    pub fn new(group: G, views: Views, heartbeats: HeartbeatTable) -> Self {
+    pub(crate) fn new(group: G, views: Views, heartbeats: HeartbeatTable) -> Self {
         Self {
             group,
             views,
@@ -100,7 +100,7 @@ impl<G: RaftMember> MembershipAdmin<G> {
     }
 
     /// See [`Cluster::await_members`](crate::Cluster::await_members).
-    pub fn await_members(&self, members: usize) {
+    pub(crate) fn await_members(&self, members: usize) {
         self.awaited_members.store(members, Ordering::Relaxed);
     }
 
@@ -108,7 +108,10 @@ impl<G: RaftMember> MembershipAdmin<G> {
     ///
     /// # Errors
     /// A temporary failure that should be retried.
-    pub async fn handle_join(&self, request: JoinRequest) -> Result<JoinResponse, AdminError> {
+    pub(crate) async fn handle_join(
+        &self,
+        request: JoinRequest,
+    ) -> Result<JoinResponse, AdminError> {
         let applicant = Applicant::from_request(request).map_err(temporary)?;
         let result = match self.add_node(&applicant).await {
             Ok(node) => join_response::Result::Joined(Joined {
@@ -125,7 +128,7 @@ impl<G: RaftMember> MembershipAdmin<G> {
 
     /// Adds a node as a learner, or records its new address. The same node always gets the same id.
     /// An id is the index of a log entry written for that purpose, so ids are never reused.
-    pub async fn add_node(&self, applicant: &Applicant) -> Result<NodeId, AdminError> {
+    pub(crate) async fn add_node(&self, applicant: &Applicant) -> Result<NodeId, AdminError> {
         let _guard = self.change_lock.lock().await;
         self.check_settled().await?;
         self.check(applicant)?;
@@ -266,7 +269,7 @@ impl<G: RaftMember> MembershipAdmin<G> {
     }
 
     /// Raises the store format, unless a new member might not support it.
-    pub async fn raise_format(&self, format: u8) -> Result<(), AdminError> {
+    pub(crate) async fn raise_format(&self, format: u8) -> Result<(), AdminError> {
         let _guard = self.change_lock.lock().await;
         let reads = |member: &GroupMember| {
             self.heartbeats
@@ -301,7 +304,7 @@ impl<G: RaftMember> MembershipAdmin<G> {
 
     /// Completes a membership change that is in its joint configuration, unless the task that began
     /// it is still running.
-    pub async fn finish_joint_change(&self) -> Result<(), AdminError> {
+    pub(crate) async fn finish_joint_change(&self) -> Result<(), AdminError> {
         let Ok(_guard) = self.change_lock.try_lock() else {
             return Ok(());
         };
@@ -314,7 +317,7 @@ impl<G: RaftMember> MembershipAdmin<G> {
         Ok(())
     }
 
-    pub async fn promote(&self, id: NodeId) -> Result<(), AdminError> {
+    pub(crate) async fn promote(&self, id: NodeId) -> Result<(), AdminError> {
         let _guard = self.change_lock.lock().await;
         self.change(ChangeMembers::AddVoterIds(BTreeSet::from([id])))
             .await?;
@@ -323,7 +326,7 @@ impl<G: RaftMember> MembershipAdmin<G> {
     }
 
     /// Promotes a learner and removes the voter that it replaces, in a single change.
-    pub async fn replace(&self, old: NodeId, new: NodeId) -> Result<(), AdminError> {
+    pub(crate) async fn replace(&self, old: NodeId, new: NodeId) -> Result<(), AdminError> {
         let _guard = self.change_lock.lock().await;
         let voters = self
             .group
@@ -349,7 +352,7 @@ impl<G: RaftMember> MembershipAdmin<G> {
     /// # Errors
     /// There is no such node, or it is the leader. Or too few of the other voters respond: the
     /// change itself needs a quorum of them.
-    pub async fn remove_node(&self, id: NodeId) -> Result<(), AdminError> {
+    pub(crate) async fn remove_node(&self, id: NodeId) -> Result<(), AdminError> {
         let _guard = self.change_lock.lock().await;
         self.check_settled().await?;
         let listed = self.group.members();
@@ -491,7 +494,10 @@ impl<G: RaftMember> MembershipAdmin<G> {
     ///
     /// # Errors
     /// There is no such voter, it is not responding, or the transfer failed.
-    pub async fn transfer_leadership(&self, to: Option<NodeId>) -> Result<NodeId, AdminError> {
+    pub(crate) async fn transfer_leadership(
+        &self,
+        to: Option<NodeId>,
+    ) -> Result<NodeId, AdminError> {
         let Some(to) = to else {
             return self.transfer_to(self.successor()?).await;
         };
@@ -511,7 +517,7 @@ impl<G: RaftMember> MembershipAdmin<G> {
     ///
     /// # Errors
     /// The transfer failed.
-    pub async fn transfer_to(&self, to: NodeId) -> Result<NodeId, AdminError> {
+    pub(crate) async fn transfer_to(&self, to: NodeId) -> Result<NodeId, AdminError> {
         self.group.transfer(to).await.map_err(temporary)?;
         let leader = self
             .group

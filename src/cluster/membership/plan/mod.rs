@@ -12,18 +12,18 @@ use super::heartbeats::Heartbeat;
 use crate::raft_group::MembershipChange;
 
 /// The maximum number of voters. More would slow down writes.
-pub const MAX_VOTERS: usize = 5;
+pub(crate) const MAX_VOTERS: usize = 5;
 /// A voter is removed automatically only if at least this many remain.
-pub const MIN_VOTERS: usize = 3;
+pub(crate) const MIN_VOTERS: usize = 3;
 /// The maximum lag, in log entries, at which a learner is promoted.
 const MAX_PROMOTION_LAG: u64 = 250;
 /// The maximum lag at which the senior member is given leadership.
 const MAX_TRANSFER_LAG: u64 = 100;
 /// A node is responsive if its last heartbeat is no older than this.
-pub const RESPONSIVE_WINDOW: Duration = Duration::from_secs(2);
+pub(crate) const RESPONSIVE_WINDOW: Duration = Duration::from_secs(2);
 /// A node that has been silent for this long has missed a heartbeat; see
 /// [`crate::liveness::heartbeat`].
-pub const MISSED_HEARTBEAT_AFTER: Duration = Duration::from_millis(600);
+pub(crate) const MISSED_HEARTBEAT_AFTER: Duration = Duration::from_millis(600);
 /// The backoff after a leadership transfer. It doubles with each failed transfer.
 const TRANSFER_BACKOFF: Duration = Duration::from_secs(30);
 /// How many times that backoff doubles at most.
@@ -42,7 +42,7 @@ pub struct MemberView {
 }
 
 #[derive(Clone, Debug)]
-pub struct ClusterView {
+pub(crate) struct ClusterView {
     /// The leader's monotonic time.
     pub now: Duration,
     /// When this node became the leader.
@@ -111,7 +111,7 @@ impl Timeouts {
 /// Chooses actions. Remembers how long the senior member has been healthy and when a transfer was
 /// last tried.
 #[derive(Debug)]
-pub struct Planner {
+pub(crate) struct Planner {
     timeouts: Timeouts,
     healthy_since: Option<(Uuid, Duration)>,
     last_transfer: Option<(Duration, u32)>,
@@ -122,7 +122,7 @@ pub struct Planner {
 impl ClusterView {
     /// The time since the member's last heartbeat, or since the election. Zero for the leader
     /// itself.
-    pub fn silence(&self, member: &MemberView) -> Duration {
+    pub(crate) fn silence(&self, member: &MemberView) -> Duration {
         let heard = member
             .heartbeat
             .as_ref()
@@ -153,7 +153,7 @@ impl ClusterView {
             })
     }
 
-    pub fn is_up(&self, member: &MemberView) -> bool {
+    pub(crate) fn is_up(&self, member: &MemberView) -> bool {
         self.up.iter().any(|(node, _)| *node == member.uuid)
     }
 
@@ -188,7 +188,7 @@ impl ClusterView {
 }
 
 impl Planner {
-    pub fn new(timeouts: Timeouts) -> Self {
+    pub(crate) fn new(timeouts: Timeouts) -> Self {
         Self {
             timeouts,
             healthy_since: None,
@@ -199,7 +199,7 @@ impl Planner {
 
     /// Skips a membership change until the given time, so that it does not starve other actions while
     /// it waits for uploaded files.
-    pub fn postpone(&mut self, action: Action, until: Duration) {
+    pub(crate) fn postpone(&mut self, action: Action, until: Duration) {
         self.postponed.push((action, until));
     }
 
@@ -208,7 +208,7 @@ impl Planner {
     }
 
     /// The next action, or `None` if there is nothing to do.
-    pub fn next_action(&mut self, view: &ClusterView) -> Option<Action> {
+    pub(crate) fn next_action(&mut self, view: &ClusterView) -> Option<Action> {
         self.postponed.retain(|(_, until)| *until > view.now);
         self.down(view)
             .or_else(|| end_sessions(view))

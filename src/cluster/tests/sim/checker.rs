@@ -58,10 +58,10 @@ struct History {
 
 /// The invariant checker. Clones share the same history.
 #[derive(Clone)]
-pub struct Checker(Arc<Mutex<History>>);
+pub(crate) struct Checker(Arc<Mutex<History>>);
 
 impl Checker {
-    pub fn new(traced: bool) -> Self {
+    pub(crate) fn new(traced: bool) -> Self {
         Self(Arc::new(Mutex::new(History {
             trace: traced.then(Vec::new),
             ..History::default()
@@ -72,12 +72,12 @@ impl Checker {
         self.0.lock().unwrap()
     }
 
-    pub fn applied(&self, host: usize, entry: &Entry, outcome: &Outcome, state: &State) {
+    pub(crate) fn applied(&self, host: usize, entry: &Entry, outcome: &Outcome, state: &State) {
         self.history().applied(host, entry, outcome, state);
     }
 
     /// A node has installed a snapshot.
-    pub fn installed(&self, host: usize, state: &State) {
+    pub(crate) fn installed(&self, host: usize, state: &State) {
         let mut history = self.history();
         history.count("snapshots installed");
         history.trace(|| format!("{host} has the snapshot of {}", state.index));
@@ -97,7 +97,7 @@ impl Checker {
 
     /// A node is about to write to the log. If it declares a node down, that node must have stopped
     /// serving when the entry takes effect.
-    pub fn proposed(&self, net: &Net, payload: &Bytes) {
+    pub(crate) fn proposed(&self, net: &Net, payload: &Bytes) {
         let proposal = LogEntry::decode(payload).unwrap().proposal;
         let Command::Nodes(Nodes::Down { node, incarnation }) = proposal.command else {
             return;
@@ -119,7 +119,7 @@ impl Checker {
     }
 
     /// A node has acquired its majority lease, or lost it.
-    pub fn lease_changed(&self, host: usize, acquired: bool) {
+    pub(crate) fn lease_changed(&self, host: usize, acquired: bool) {
         let mut history = self.history();
         history.count(if acquired {
             "leases acquired"
@@ -135,21 +135,21 @@ impl Checker {
     }
 
     /// A node campaigns because the leader does not respond.
-    pub fn campaigned(&self, host: usize) {
+    pub(crate) fn campaigned(&self, host: usize) {
         let mut history = self.history();
         history.count("campaigns");
         history.trace(|| format!("{host} campaigns"));
     }
 
     /// A leadership transfer begins.
-    pub fn transfer(&self, to: u64) {
+    pub(crate) fn transfer(&self, to: u64) {
         let mut history = self.history();
         history.count("transfers");
         history.trace(|| format!("leadership is handed to {to}"));
     }
 
     /// A node was given its Raft id.
-    pub fn id_assigned(&self, number: u64, node: Uuid) {
+    pub(crate) fn id_assigned(&self, number: u64, node: Uuid) {
         let mut history = self.history();
         history.trace(|| format!("node {number} is {node}"));
         if history
@@ -162,7 +162,7 @@ impl Checker {
     }
 
     /// Records whether the release on this host reads only format 1.
-    pub fn reads_only_1(&self, host: usize, only: bool) {
+    pub(crate) fn reads_only_1(&self, host: usize, only: bool) {
         let mut history = self.history();
         history.trace(|| format!("{host} reads only format 1: {only}"));
         if only {
@@ -173,17 +173,17 @@ impl Checker {
     }
 
     /// The node of a host is about to be removed.
-    pub fn removal_started(&self, host: usize, node: Uuid) {
+    pub(crate) fn removal_started(&self, host: usize, node: Uuid) {
         self.history().leaving.insert(node, host);
     }
 
     /// The removal has finished: the node has stayed, or its host was wiped.
-    pub fn removal_finished(&self, node: Uuid) {
+    pub(crate) fn removal_finished(&self, node: Uuid) {
         self.history().leaving.remove(&node);
     }
 
     /// A node has written to the log that its process is stopping.
-    pub fn announced_stop(&self, host: usize, incarnation: (Uuid, u64)) {
+    pub(crate) fn announced_stop(&self, host: usize, incarnation: (Uuid, u64)) {
         let mut history = self.history();
         history.count("announced stops");
         if history
@@ -196,7 +196,7 @@ impl Checker {
     }
 
     /// The newest incarnation that has ended.
-    pub fn ended(&self) -> Option<(Uuid, u64)> {
+    pub(crate) fn ended(&self) -> Option<(Uuid, u64)> {
         let history = self.history();
         let up = &history.entries.last_key_value()?.1.up;
         history
@@ -208,12 +208,12 @@ impl Checker {
     }
 
     /// The index that a request starting now must observe.
-    pub fn min_index(&self) -> u64 {
+    pub(crate) fn min_index(&self) -> u64 {
         self.history().min_index
     }
 
     /// A write has completed. `min_index` is the value of [`Checker::min_index`] when it started.
-    pub fn write_completed(&self, id: RequestId, min_index: u64, outcome: &Outcome) {
+    pub(crate) fn write_completed(&self, id: RequestId, min_index: u64, outcome: &Outcome) {
         let mut history = self.history();
         history.count("writes answered");
         let Some(executed) = history.executed.get(&id) else {
@@ -234,7 +234,7 @@ impl Checker {
 
     /// A read has returned this state. `min_index` is the value of [`Checker::min_index`] when it
     /// started.
-    pub fn read(&self, min_index: u64, state: &State) {
+    pub(crate) fn read(&self, min_index: u64, state: &State) {
         let mut history = self.history();
         history.count("reads answered");
         history.trace(|| format!("read: {}", state.index));
@@ -262,26 +262,26 @@ impl Checker {
     }
 
     /// Counts an event.
-    pub fn count(&self, what: &'static str) {
+    pub(crate) fn count(&self, what: &'static str) {
         self.history().count(what);
     }
 
     /// Adds a line to the trace.
-    pub fn trace(&self, what: impl Display) {
+    pub(crate) fn trace(&self, what: impl Display) {
         self.history().trace(|| what.to_string());
     }
 
     /// Reports a broken invariant.
-    pub fn report(&self, what: impl Display) {
+    pub(crate) fn report(&self, what: impl Display) {
         self.history().report(what.to_string());
     }
 
-    pub fn has_violations(&self) -> bool {
+    pub(crate) fn has_violations(&self) -> bool {
         !self.history().violations.is_empty()
     }
 
     /// The violations, the trace, and how often each event happened.
-    pub fn verdict(&self) -> (Vec<String>, Vec<String>, BTreeMap<&'static str, u64>) {
+    pub(crate) fn verdict(&self) -> (Vec<String>, Vec<String>, BTreeMap<&'static str, u64>) {
         let history = self.history();
         (
             history.violations.clone(),

@@ -32,7 +32,7 @@ const KEYS: u64 = 3;
 
 /// A client. The users and sessions that it creates have unique names.
 #[derive(Clone)]
-pub struct Client {
+pub(crate) struct Client {
     pub net: Net,
     pub checker: Checker,
     pub rng: Rng,
@@ -42,7 +42,7 @@ pub struct Client {
 
 impl Client {
     /// Sends random requests.
-    pub async fn run(self, pause: std::ops::Range<u64>) {
+    pub(crate) async fn run(self, pause: std::ops::Range<u64>) {
         while now() < self.stop && !self.checker.has_violations() {
             SimRuntime::sleep(self.rng.time(pause.clone())).await;
             let Some(server) = self.random_server() else {
@@ -122,7 +122,7 @@ impl Client {
     }
 
     /// Writes at random nodes until one responds. `None` if none does in time.
-    pub async fn write(&self, command: Command) -> Option<Outcome> {
+    pub(crate) async fn write(&self, command: Command) -> Option<Outcome> {
         let (min_index, until, id) = (
             self.checker.min_index(),
             now() + RETRY_TIMEOUT,
@@ -176,7 +176,7 @@ impl Client {
     }
 
     /// Reads at this node. Returns whether the read succeeded.
-    pub async fn read(&self, server: &Arc<Server>) -> bool {
+    pub(crate) async fn read(&self, server: &Arc<Server>) -> bool {
         let min_index = self.checker.min_index();
         match linearizable(Arc::clone(server)).await {
             Some(Ok(state)) => {

@@ -58,7 +58,7 @@ struct DiskState {
 
 /// A simulated disk. Clones share the same contents.
 #[derive(Clone)]
-pub struct Disk {
+pub(crate) struct Disk {
     state: Arc<Mutex<DiskState>>,
     changed: Arc<Notify>,
     rng: Rng,
@@ -66,7 +66,7 @@ pub struct Disk {
 
 /// The disk for one process. After a crash its operations fail.
 #[derive(Clone)]
-pub struct LogStore {
+pub(crate) struct LogStore {
     disk: Disk,
     boot: u64,
 }
@@ -88,7 +88,7 @@ impl Files {
 }
 
 impl Disk {
-    pub fn new(rng: Rng) -> Self {
+    pub(crate) fn new(rng: Rng) -> Self {
         let state = DiskState {
             synced: Files::default(),
             written: Files::default(),
@@ -107,12 +107,12 @@ impl Disk {
         self.state.lock().unwrap()
     }
 
-    pub fn set_slow(&self, slow: bool) {
+    pub(crate) fn set_slow(&self, slow: bool) {
         self.state().slow = slow;
     }
 
     /// Opens the disk for a new process. Nothing is synced while `running` is false.
-    pub fn open(&self, running: Flag) -> LogStore {
+    pub(crate) fn open(&self, running: Flag) -> LogStore {
         let boot = self.state().boot;
         let store = LogStore {
             disk: self.clone(),
@@ -124,7 +124,7 @@ impl Disk {
 
     /// Ends the access of the current process. Some of the writes that were not synced may survive,
     /// in their order.
-    pub fn crash(&self) {
+    pub(crate) fn crash(&self) {
         let mut state = self.state();
         let DiskState {
             synced,
@@ -187,11 +187,11 @@ impl LogStore {
     }
 
     /// Writes a snapshot. It is durable when this returns.
-    pub async fn save_snapshot(&self, load_snapshot: StoredSnapshot) -> io::Result<()> {
+    pub(crate) async fn save_snapshot(&self, load_snapshot: StoredSnapshot) -> io::Result<()> {
         self.write_through(Op::Snapshot(load_snapshot)).await
     }
 
-    pub fn load_snapshot(&self) -> io::Result<Option<StoredSnapshot>> {
+    pub(crate) fn load_snapshot(&self) -> io::Result<Option<StoredSnapshot>> {
         Ok(self.state()?.written.snapshot.clone())
     }
 

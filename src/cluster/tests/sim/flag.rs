@@ -7,25 +7,25 @@ use tokio::sync::Notify;
 
 /// An awaitable boolean. Clones share the same value.
 #[derive(Clone)]
-pub struct Flag {
+pub(crate) struct Flag {
     on: Arc<AtomicBool>,
     changed: Arc<Notify>,
 }
 
 impl Flag {
-    pub fn new(on: bool) -> Self {
+    pub(crate) fn new(on: bool) -> Self {
         Self {
             on: Arc::new(AtomicBool::new(on)),
             changed: Arc::default(),
         }
     }
 
-    pub fn is_on(&self) -> bool {
+    pub(crate) fn is_on(&self) -> bool {
         self.on.load(Ordering::SeqCst)
     }
 
     /// Sets the value. Returns whether it has changed.
-    pub fn set(&self, on: bool) -> bool {
+    pub(crate) fn set(&self, on: bool) -> bool {
         let new = self.on.swap(on, Ordering::SeqCst) != on;
         if new {
             self.changed.notify_waiters();
@@ -34,7 +34,7 @@ impl Flag {
     }
 
     /// Waits for this value.
-    pub async fn until(&self, on: bool) {
+    pub(crate) async fn until(&self, on: bool) {
         loop {
             let mut changed = std::pin::pin!(self.changed.notified());
             changed.as_mut().enable();

@@ -26,14 +26,14 @@ const SNAPSHOT_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Creates a link to each node.
 #[derive(Clone)]
-pub struct Links {
+pub(crate) struct Links {
     pub net: Net,
     pub from: usize,
     pub peer_addresses: PeerAddresses,
 }
 
 /// The link to one node.
-pub struct Link {
+pub(crate) struct Link {
     links: Links,
     target: NodeId,
     /// The address that openraft was given.

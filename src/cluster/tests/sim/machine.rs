@@ -17,17 +17,17 @@ use super::flag::Flag;
 use super::types::{Entry, LogId, SnapshotMeta, StoredMembership, Types};
 
 /// All records of a state.
-pub type Records = Arc<Vec<(u8, Vec<u8>)>>;
+pub(crate) type Records = Arc<Vec<(u8, Vec<u8>)>>;
 
 /// A snapshot on disk.
 #[derive(Clone)]
-pub struct StoredSnapshot {
+pub(crate) struct StoredSnapshot {
     meta: SnapshotMeta,
     records: Records,
 }
 
 #[derive(Clone)]
-pub struct MachineDeps {
+pub(crate) struct MachineDeps {
     pub host: usize,
     pub store: LogStore,
     pub views: Views,
@@ -38,7 +38,7 @@ pub struct MachineDeps {
 }
 
 /// The Raft state machine of a simulated node.
-pub struct Machine {
+pub(crate) struct Machine {
     deps: MachineDeps,
     state: State,
     meta: SnapshotMeta,
@@ -48,7 +48,7 @@ type Snapshotted = openraft::alias::SnapshotOf<Types, Records>;
 
 impl Machine {
     /// An empty state. openraft restores it from the last snapshot and the log.
-    pub fn new(deps: MachineDeps) -> Self {
+    pub(crate) fn new(deps: MachineDeps) -> Self {
         Self {
             deps,
             state: State::default(),
@@ -157,7 +157,7 @@ impl RaftStateMachine<Types> for Machine {
 }
 
 /// Writes a snapshot to disk.
-pub struct Builder {
+pub(crate) struct Builder {
     stored: StoredSnapshot,
     store: LogStore,
 }

@@ -20,7 +20,7 @@ const DOWNTIME_MS: std::ops::Range<u64> = 0..5_000;
 const LONG_QUIET_MS: std::ops::Range<u64> = 12_000..25_000;
 
 /// Injects faults until this time, then heals all of them.
-pub async fn run(world: World, until: Duration) {
+pub(crate) async fn run(world: World, until: Duration) {
     while now() < until && !world.checker.has_violations() {
         inject_fault(&world).await;
         SimRuntime::sleep(world.rng.time(FAULT_MS)).await;

@@ -24,7 +24,7 @@ const SLOW_LATENCY_MS: std::ops::Range<u64> = 5..400;
 /// The faults of one direction of a link. A number n affects one in n messages; 0 disables the
 /// fault.
 #[derive(Clone, Copy, Debug, Default)]
-pub struct Faults {
+pub(crate) struct Faults {
     /// Drops every message silently.
     pub cut: bool,
     pub lost: u64,
@@ -43,13 +43,13 @@ struct LinkTable {
 
 /// The simulated network. Clones share the same state.
 #[derive(Clone)]
-pub struct Net {
+pub(crate) struct Net {
     links: Arc<Mutex<LinkTable>>,
     rng: Rng,
 }
 
 impl Net {
-    pub fn new(rng: Rng) -> Self {
+    pub(crate) fn new(rng: Rng) -> Self {
         Self {
             links: Arc::default(),
             rng,
@@ -61,7 +61,7 @@ impl Net {
     }
 
     /// Routes calls for the server's host to this server.
-    pub fn register(&self, server: &Arc<Server>) {
+    pub(crate) fn register(&self, server: &Arc<Server>) {
         let mut links = self.links();
         links
             .servers
@@ -72,13 +72,13 @@ impl Net {
     }
 
     /// Removes the server of a host. Calls to it fail.
-    pub fn disconnect(&self, host: usize) -> Option<Arc<Server>> {
+    pub(crate) fn disconnect(&self, host: usize) -> Option<Arc<Server>> {
         self.links().servers.remove(&host)
     }
 
     /// Whether the last host of this node refuses connections. It may never return, so apply a
     /// timeout.
-    pub async fn refuses_connections(&self, from: usize, node: NodeId) -> bool {
+    pub(crate) async fn refuses_connections(&self, from: usize, node: NodeId) -> bool {
         let Some(home) = self.links().last_hosts.get(&node).copied() else {
             return false;
         };
@@ -88,19 +88,19 @@ impl Net {
         refused
     }
 
-    pub fn at(&self, host: usize) -> Option<Arc<Server>> {
+    pub(crate) fn at(&self, host: usize) -> Option<Arc<Server>> {
         self.links().servers.get(&host).cloned()
     }
 
     /// All servers, by host.
-    pub fn all(&self) -> Vec<Arc<Server>> {
+    pub(crate) fn all(&self) -> Vec<Arc<Server>> {
         let mut all: Vec<_> = self.links().servers.values().cloned().collect();
         all.sort_by_key(|server| server.process.host);
         all
     }
 
     /// The host of this node, if the address is the current one.
-    pub fn host_at(&self, node: NodeId, at: &str) -> Option<usize> {
+    pub(crate) fn host_at(&self, node: NodeId, at: &str) -> Option<usize> {
         self.all()
             .iter()
             .find(|server| server.process.id == node && server.advertise == at)
@@ -108,26 +108,26 @@ impl Net {
     }
 
     /// The host with this name, whatever its port.
-    pub fn host_named(&self, name: &str) -> Option<usize> {
+    pub(crate) fn host_named(&self, name: &str) -> Option<usize> {
         self.all()
             .iter()
             .find(|server| server.advertise.split(':').next() == Some(name))
             .map(|server| server.process.host)
     }
 
-    pub fn of(&self, uuid: Uuid) -> Option<Arc<Server>> {
+    pub(crate) fn of(&self, uuid: Uuid) -> Option<Arc<Server>> {
         self.all()
             .into_iter()
             .find(|server| server.process.own.uuid == uuid)
     }
 
     /// Sets the faults of one direction of a link.
-    pub fn set(&self, from: usize, to: usize, faults: Faults) {
+    pub(crate) fn set(&self, from: usize, to: usize, faults: Faults) {
         self.links().faults.insert((from, to), faults);
     }
 
     /// Removes all faults.
-    pub fn heal(&self) {
+    pub(crate) fn heal(&self) {
         self.links().faults.clear();
     }
 
@@ -167,7 +167,7 @@ impl Net {
 
     /// Calls a function on another host. `None` if no server runs there, or if it dies meanwhile.
     /// It may never return, so apply a timeout.
-    pub async fn call<T, W, F>(&self, from: usize, to: usize, work: W) -> Option<T>
+    pub(crate) async fn call<T, W, F>(&self, from: usize, to: usize, work: W) -> Option<T>
     where
         T: Send + 'static,
         W: Fn(Arc<Server>) -> F + Send + 'static,
@@ -193,7 +193,7 @@ impl Net {
     }
 
     /// Like [`Net::call`], with a timeout.
-    pub async fn call_within<T, W, F>(
+    pub(crate) async fn call_within<T, W, F>(
         &self,
         limit: Duration,
         from: usize,

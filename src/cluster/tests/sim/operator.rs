@@ -18,7 +18,7 @@ const RETRY_DELAY_MS: std::ops::Range<u64> = 100..1500;
 const WIPE_DELAY_MS: std::ops::Range<u64> = 0..9_000;
 
 /// Removes nodes one after another.
-pub async fn run(world: World, times: u64) {
+pub(crate) async fn run(world: World, times: u64) {
     for _ in 0..times {
         SimRuntime::sleep(world.rng.time(3_000..20_000)).await;
         let hosts: Vec<_> = world

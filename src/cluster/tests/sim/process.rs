@@ -44,15 +44,15 @@ const ADMIN_RPC_TIMEOUT: Duration = Duration::from_secs(15);
 /// How long it takes to notice a dead connection.
 const KEEP_ALIVE: Duration = Duration::from_secs(4);
 /// The cluster id of every simulation.
-pub const CLUSTER: Uuid = Uuid::from_u128(0xC105);
+pub(crate) const CLUSTER: Uuid = Uuid::from_u128(0xC105);
 
 /// A simulated process. Clones share the same state.
 #[derive(Clone)]
-pub struct Process {
+pub(crate) struct Process {
     inner: Arc<Inner>,
 }
 
-pub struct Inner {
+pub(crate) struct Inner {
     pub host: usize,
     /// Its Raft id.
     pub id: NodeId,
@@ -95,7 +95,7 @@ impl std::ops::Deref for Process {
 
 impl Process {
     /// Creates a process that runs nothing yet.
-    pub fn new(host: usize, id: NodeId, own: LocalNode, net: Net, checker: Checker) -> Self {
+    pub(crate) fn new(host: usize, id: NodeId, own: LocalNode, net: Net, checker: Checker) -> Self {
         let on = || Flag::new(true);
         let inner = Inner {
             host,
@@ -124,16 +124,16 @@ impl Process {
         }
     }
 
-    pub fn set_raft(&self, raft: Raft) {
+    pub(crate) fn set_raft(&self, raft: Raft) {
         assert!(self.raft.set(raft).is_ok());
     }
 
-    pub fn raft(&self) -> &Raft {
+    pub(crate) fn raft(&self) -> &Raft {
         self.raft.get().unwrap()
     }
 
     /// Runs a task until the process dies. It starts when the process is not paused.
-    pub fn spawn(&self, work: impl Future<Output = ()> + Send + 'static) {
+    pub(crate) fn spawn(&self, work: impl Future<Output = ()> + Send + 'static) {
         let (alive, running) = (self.alive.clone(), self.running.clone());
         drop(SimRuntime::spawn(async move {
             let work = async {
@@ -149,7 +149,7 @@ impl Process {
     }
 
     /// Like `spawn`, but the task also ends when the process stops gracefully.
-    pub fn spawn_while_staying(&self, work: impl Future<Output = ()> + Send + 'static) {
+    pub(crate) fn spawn_while_staying(&self, work: impl Future<Output = ()> + Send + 'static) {
         let staying = self.staying.clone();
         self.spawn(async move {
             tokio::select! {
@@ -161,12 +161,12 @@ impl Process {
     }
 
     /// Whether its majority lease is valid.
-    pub fn serves(&self) -> bool {
+    pub(crate) fn serves(&self) -> bool {
         now() < *self.lease_end.lock().unwrap()
     }
 
     /// Keeps the peer addresses in sync with the Raft membership.
-    pub async fn track_addresses(self) {
+    pub(crate) async fn track_addresses(self) {
         let mut metrics = self.raft().server_metrics();
         loop {
             let members = member_addresses(metrics.borrow_watched().membership_config.nodes());
@@ -178,7 +178,7 @@ impl Process {
     }
 
     /// The host of a node, as far as this process knows its address.
-    pub fn host_of(&self, node: NodeId) -> Option<usize> {
+    pub(crate) fn host_of(&self, node: NodeId) -> Option<usize> {
         self.net.host_at(node, &self.address_of(node)?.host_port)
     }
 

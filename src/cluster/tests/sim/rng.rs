@@ -8,14 +8,14 @@ use uuid::Uuid;
 
 /// SplitMix64. Clones share the state.
 #[derive(Clone)]
-pub struct Rng(Arc<Mutex<u64>>);
+pub(crate) struct Rng(Arc<Mutex<u64>>);
 
 impl Rng {
-    pub fn new(seed: u64) -> Self {
+    pub(crate) fn new(seed: u64) -> Self {
         Self(Arc::new(Mutex::new(seed)))
     }
 
-    pub fn draw(&self) -> u64 {
+    pub(crate) fn draw(&self) -> u64 {
         let mut state = self.0.lock().unwrap();
         *state = state.wrapping_add(0x9e37_79b9_7f4a_7c15);
         let mixed = (*state ^ (*state >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
@@ -23,30 +23,30 @@ impl Rng {
         mixed ^ (mixed >> 31)
     }
 
-    pub fn within(&self, range: Range<u64>) -> u64 {
+    pub(crate) fn within(&self, range: Range<u64>) -> u64 {
         range.start + self.draw() % (range.end - range.start)
     }
 
     /// True once in `times` calls on average; never for 0.
-    pub fn one_in(&self, times: u64) -> bool {
+    pub(crate) fn one_in(&self, times: u64) -> bool {
         times > 0 && self.draw().is_multiple_of(times)
     }
 
     /// A random duration, from a range in milliseconds.
-    pub fn time(&self, milliseconds: Range<u64>) -> Duration {
+    pub(crate) fn time(&self, milliseconds: Range<u64>) -> Duration {
         Duration::from_micros(self.within(milliseconds.start * 1000..milliseconds.end * 1000))
     }
 
-    pub fn pick<'a, T>(&self, of: &'a [T]) -> &'a T {
+    pub(crate) fn pick<'a, T>(&self, of: &'a [T]) -> &'a T {
         &of[usize::try_from(self.within(0..of.len() as u64)).unwrap()]
     }
 
-    pub fn uuid(&self) -> Uuid {
+    pub(crate) fn uuid(&self) -> Uuid {
         Uuid::from_u64_pair(self.draw(), self.draw())
     }
 
     /// A generator with a state of its own.
-    pub fn fork(&self) -> Self {
+    pub(crate) fn fork(&self) -> Self {
         Self::new(self.draw())
     }
 }

@@ -27,7 +27,7 @@ const SENIOR_LEADER_TIMEOUT: Duration = Duration::from_secs(1200);
 
 /// Which nodes read only format 1, as an older release does.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Formats {
+pub(crate) enum Formats {
     New,
     /// One of the first three, until it is upgraded.
     OneOld,
@@ -39,7 +39,7 @@ pub enum Formats {
 
 /// Everything that a seed decides.
 #[derive(Clone, Debug)]
-pub struct Plan {
+pub(crate) struct Plan {
     setup: Setup,
     late_joiners: u64,
     formats: Formats,
@@ -96,7 +96,7 @@ impl Plan {
 }
 
 /// The result of a simulation.
-pub struct SimulationResult {
+pub(crate) struct SimulationResult {
     /// Invariants that were broken.
     pub violations: Vec<String>,
     /// The events, if they were traced.
@@ -106,7 +106,7 @@ pub struct SimulationResult {
 }
 
 /// Runs the simulation of this seed.
-pub fn simulate(seed: u64, traced: bool) -> SimulationResult {
+pub(crate) fn simulate(seed: u64, traced: bool) -> SimulationResult {
     let rng = Rng::new(seed);
     let checker = Checker::new(traced);
     let mut runtime = SimRuntime::with_seed(rng.draw());

@@ -28,7 +28,7 @@ const SEEDS: [&str; 3] = ["h0", "h1", "h2"];
 /// How long a membership change may take.
 const ADMIN_RPC_TIMEOUT: Duration = Duration::from_secs(15);
 
-pub struct Server {
+pub(crate) struct Server {
     pub process: Process,
     pub proposer: Proposer<Process>,
     pub reads: Reads<Process>,
@@ -39,7 +39,7 @@ pub struct Server {
 
 /// The settings that all nodes share.
 #[derive(Clone, Debug)]
-pub struct Setup {
+pub(crate) struct Setup {
     /// How long a majority lease is valid.
     pub fence_after: Duration,
     pub timeouts: Timeouts,
@@ -64,7 +64,7 @@ impl Setup {
 
 impl Server {
     /// Starts a process on this disk. Others reach it at `advertise`.
-    pub async fn start(
+    pub(crate) async fn start(
         process: Process,
         disk: &Disk,
         setup: &Setup,
@@ -144,13 +144,13 @@ impl Server {
     }
 
     /// Creates the cluster, unless it exists.
-    pub async fn bootstrap(&self, address: hearth_raft::MemberAddress) {
+    pub(crate) async fn bootstrap(&self, address: hearth_raft::MemberAddress) {
         let first = std::collections::BTreeMap::from([(BOOTSTRAP_NODE_ID, address.node())]);
         let _ = self.process.raft().initialize(first).await; // fails if already initialized
     }
 
     /// Stops the process gracefully, as SIGTERM does. It may die meanwhile.
-    pub async fn stop_gracefully(&self) {
+    pub(crate) async fn stop_gracefully(&self) {
         let process = &self.process;
         let (group, views, admin, own) = (
             process.clone(),
@@ -185,7 +185,7 @@ impl Server {
     }
 
     /// Kills the process. Writes that were not synced are lost.
-    pub fn kill(&self, disk: &Disk) {
+    pub(crate) fn kill(&self, disk: &Disk) {
         self.process.alive.set(false);
         disk.crash();
         let raft = self.process.raft().clone();
@@ -195,7 +195,10 @@ impl Server {
     }
 
     /// Handles a join request, as [`crate::ClusterService`] does.
-    pub async fn join_here(self: Arc<Self>, request: JoinRequest) -> Result<JoinResponse, String> {
+    pub(crate) async fn join_here(
+        self: Arc<Self>,
+        request: JoinRequest,
+    ) -> Result<JoinResponse, String> {
         let process = &self.process;
         process
             .peer_addresses()
@@ -226,7 +229,7 @@ impl Server {
 
     /// `join_here` as a boxed future. It calls itself on another host, so its size would otherwise
     /// be infinite.
-    pub fn join(
+    pub(crate) fn join(
         self: Arc<Self>,
         request: JoinRequest,
     ) -> futures_util::future::BoxFuture<'static, Result<JoinResponse, String>> {
@@ -234,7 +237,7 @@ impl Server {
     }
 
     /// Removes a node, as the leader does. `None` if this process dies meanwhile.
-    pub async fn remove_node(&self, node: NodeId) -> Option<Result<(), AdminError>> {
+    pub(crate) async fn remove_node(&self, node: NodeId) -> Option<Result<(), AdminError>> {
         let done = async {
             self.process.running.until(true).await;
             self.admin.remove_node(node).await

@@ -16,14 +16,14 @@ openraft::declare_raft_types!(
         AsyncRuntime = SimRuntime,
 );
 
-pub type Raft = openraft::Raft<Types, Machine>;
-pub type LogId = openraft::alias::LogIdOf<Types>;
-pub type Vote = openraft::alias::VoteOf<Types>;
-pub type Entry = openraft::alias::EntryOf<Types>;
-pub type SnapshotMeta = openraft::alias::SnapshotMetaOf<Types>;
-pub type StoredMembership = openraft::alias::StoredMembershipOf<Types>;
+pub(crate) type Raft = openraft::Raft<Types, Machine>;
+pub(crate) type LogId = openraft::alias::LogIdOf<Types>;
+pub(crate) type Vote = openraft::alias::VoteOf<Types>;
+pub(crate) type Entry = openraft::alias::EntryOf<Types>;
+pub(crate) type SnapshotMeta = openraft::alias::SnapshotMetaOf<Types>;
+pub(crate) type StoredMembership = openraft::alias::StoredMembershipOf<Types>;
 
 /// The time since the simulation began.
-pub fn now() -> Duration {
+pub(crate) fn now() -> Duration {
     SimInstant::now().elapsed_since_start()
 }

@@ -24,7 +24,7 @@ const JOIN_RETRY_INTERVAL: Duration = Duration::from_millis(250);
 const JOIN_TIMEOUT: Duration = Duration::from_secs(20);
 
 #[derive(Clone)]
-pub struct Host {
+pub(crate) struct Host {
     pub number: usize,
     pub disk: Disk,
     pub uuid: Uuid,
@@ -40,7 +40,7 @@ pub struct Host {
 
 /// All hosts of a simulation and their network. Clones share the same state.
 #[derive(Clone)]
-pub struct World {
+pub(crate) struct World {
     pub net: Net,
     pub checker: Checker,
     pub rng: Rng,
@@ -51,7 +51,7 @@ pub struct World {
 }
 
 impl World {
-    pub fn new(rng: Rng, checker: Checker, setup: Setup) -> Self {
+    pub(crate) fn new(rng: Rng, checker: Checker, setup: Setup) -> Self {
         Self {
             net: Net::new(rng.fork()),
             checker,
@@ -62,7 +62,7 @@ impl World {
         }
     }
 
-    pub fn hosts(&self) -> Vec<Host> {
+    pub(crate) fn hosts(&self) -> Vec<Host> {
         self.hosts.lock().unwrap().clone()
     }
 
@@ -71,7 +71,7 @@ impl World {
     }
 
     /// Adds a host whose release reads formats up to `newest`. It has not joined yet.
-    pub fn add(&self, newest: u8) -> usize {
+    pub(crate) fn add(&self, newest: u8) -> usize {
         let mut hosts = self.hosts.lock().unwrap();
         let number = hosts.len();
         let (disk, uuid) = (Disk::new(self.rng.fork()), self.rng.uuid());
@@ -88,7 +88,7 @@ impl World {
     }
 
     /// Creates the cluster on this host.
-    pub async fn bootstrap(&self, host: usize) {
+    pub(crate) async fn bootstrap(&self, host: usize) {
         self.assign_id(host, BOOTSTRAP_NODE_ID);
         self.start(host).await;
         let address = self.address(&self.hosts()[host]);
@@ -114,7 +114,7 @@ impl World {
 
     /// Sends join requests until the host has joined, and starts it. Returns false if the cluster
     /// refuses it.
-    pub async fn join(&self, host: usize) -> bool {
+    pub(crate) async fn join(&self, host: usize) -> bool {
         loop {
             let all = self.net.all();
             if !all.is_empty() {
@@ -159,7 +159,7 @@ impl World {
     }
 
     /// Starts the process of a host that has joined, unless it is already running.
-    pub async fn start(&self, host: usize) {
+    pub(crate) async fn start(&self, host: usize) {
         let _guard = self.starting.lock().await;
         let me = self.hosts()[host].clone();
         let Some(id) = me.node.filter(|_| self.net.at(host).is_none()) else {
@@ -179,14 +179,14 @@ impl World {
         self.with(host, |host| host.starts += 1);
     }
 
-    pub async fn start_all(&self) {
+    pub(crate) async fn start_all(&self) {
         for host in self.hosts() {
             self.start(host.number).await;
         }
     }
 
     /// Kills the process of a host. Writes that were not synced are lost.
-    pub fn crash(&self, host: usize) {
+    pub(crate) fn crash(&self, host: usize) {
         if let Some(server) = self.net.disconnect(host) {
             self.checker.count("crashes");
             server.kill(&self.hosts()[host].disk);
@@ -194,7 +194,7 @@ impl World {
     }
 
     /// Stops the process of a host gracefully.
-    pub async fn stop_gracefully(&self, host: usize) {
+    pub(crate) async fn stop_gracefully(&self, host: usize) {
         let Some(server) = self.net.at(host) else {
             return;
         };
@@ -212,7 +212,7 @@ impl World {
     }
 
     /// Empties the disk of a host. It comes back as a new node that has to join.
-    pub async fn wipe(&self, host: usize) {
+    pub(crate) async fn wipe(&self, host: usize) {
         let _guard = self.starting.lock().await;
         self.crash(host);
         self.checker.trace(format!("{host} is wiped"));
@@ -230,7 +230,7 @@ impl World {
     }
 
     /// Restarts a host with a release that reads formats up to `newest`.
-    pub async fn upgrade(&self, host: usize, newest: u8) {
+    pub(crate) async fn upgrade(&self, host: usize, newest: u8) {
         self.stop_gracefully(host).await;
         self.with(host, |host| host.newest = newest);
         self.checker.reads_only_1(host, newest == 1);

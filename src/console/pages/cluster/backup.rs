@@ -14,7 +14,7 @@ use crate::ui::format::time;
 use crate::ui::layout::error_page;
 
 /// The backup section of the cluster page.
-pub fn section(call: &Call) -> Markup {
+pub(crate) fn section(call: &Call) -> Markup {
     let last = html! {
         @match call.state.nodes.backed_up() {
             Some(at) => p { "The last backup with " code { "hearth backup" } " was made at " (time(at)) " UTC." },
@@ -34,7 +34,7 @@ pub fn section(call: &Call) -> Markup {
 }
 
 /// Streams the backup or export that the form requests.
-pub async fn download(call: &Call) -> HttpResponse {
+pub(crate) async fn download(call: &Call) -> HttpResponse {
     if let Err(fault) = call.check_form("backup", "backup") {
         return error_page(fault.status, &fault.text);
     }
@@ -45,7 +45,7 @@ pub async fn download(call: &Call) -> HttpResponse {
 }
 
 /// Streams all stored data of the user that the form names.
-pub async fn export_user(call: &Call) -> HttpResponse {
+pub(crate) async fn export_user(call: &Call) -> HttpResponse {
     if let Err(fault) = call.check_form("export", "export") {
         return error_page(fault.status, &fault.text);
     }

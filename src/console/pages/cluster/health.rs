@@ -11,7 +11,7 @@ use crate::state::overview::display_name;
 use crate::ui::format::number;
 
 /// The headline, and below it every finding with a link to the page that helps with it.
-pub fn health(call: &Call, overview: &Overview) -> Markup {
+pub(crate) fn health(call: &Call, overview: &Overview) -> Markup {
     let verdict = call.service().cluster.verdict(overview);
     html! {
         (call.block("verdict", html! {
@@ -61,7 +61,7 @@ fn details(problem: &Problem) -> String {
 }
 
 /// The node that can be restarted next, or why none can.
-pub fn next_to_restart(overview: &Overview) -> Result<&MemberStatus, String> {
+pub(crate) fn next_to_restart(overview: &Overview) -> Result<&MemberStatus, String> {
     let members = &overview.members;
     if members.len() <= 1 {
         return Err(

@@ -28,7 +28,7 @@ const OUTCOME_GRACE: Duration = Duration::from_secs(600);
 
 /// The import page for a login that has ended, if that login started the import. An import ends
 /// it by replacing the administrator's password. The page has only the progress or the outcome.
-pub fn status_page(
+pub(crate) fn status_page(
     import: &ImportState,
     request: &HttpRequest,
     client: &Client,
@@ -62,14 +62,14 @@ pub fn status_page(
 }
 
 /// The migration section of the cluster page.
-pub fn section() -> Markup {
+pub(crate) fn section() -> Markup {
     html! {
         h2 { "Import" }
         p { "Accounts with their passwords, rosters, groups, rooms and messages can be " a href="import" { "imported from Openfire" } "." }
     }
 }
 
-pub async fn show(call: &Call) -> Result<PageContent> {
+pub(crate) async fn show(call: &Call) -> Result<PageContent> {
     let main = match call.console.import.step() {
         Step::Idle => upload_form(call),
         Step::Finished(..) if call.query.has("again") => upload_form(call),
@@ -153,7 +153,7 @@ fn status(step: &Step) -> Markup {
     }
 }
 
-pub async fn act(call: &Call) -> Result<FormOutcome> {
+pub(crate) async fn act(call: &Call) -> Result<FormOutcome> {
     let import = &call.console.import;
     match (call.form.get("do"), import.step()) {
         (_, Step::Running(..)) => Err(PageError::invalid("An import is already running.")),
@@ -198,7 +198,7 @@ fn start_import(call: &Call, upload: Arc<Upload>) -> Result<()> {
 }
 
 /// Handles the dump upload form.
-pub async fn handle_upload(
+pub(crate) async fn handle_upload(
     call: &mut Call,
     request: &HttpRequest,
     payload: Payload,

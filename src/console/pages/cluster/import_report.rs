@@ -7,7 +7,7 @@ use maud::{Markup, html};
 use crate::ui::format::{count, number};
 
 /// The preview of a dump. Items that need a decision come first.
-pub fn report(report: &Report) -> Markup {
+pub(crate) fn report(report: &Report) -> Markup {
     html! {
         @if let Some(section) = report.to_decide() { (table(&section)) }
         p { (report.server) ", " (report.domain) }
@@ -35,7 +35,7 @@ fn table(section: &Section) -> Markup {
 }
 
 /// What was imported.
-pub fn outcome(done: &ImportResult) -> Markup {
+pub(crate) fn outcome(done: &ImportResult) -> Markup {
     let kinds = &done.kinds;
     let differing = kinds.iter().flat_map(|(kind, tally)| {
         let names = tally.differing.iter();

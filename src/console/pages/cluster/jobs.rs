@@ -29,14 +29,14 @@ impl Row for (u64, &Arc<Failure>) {
 }
 
 /// The jobs section of the cluster page.
-pub fn section() -> Markup {
+pub(crate) fn section() -> Markup {
     html! {
         h2 { "Jobs" }
         p { "API clients can submit many requests as one job. " a href="jobs" { "View jobs" } "." }
     }
 }
 
-pub async fn show(call: &Call) -> Result<PageContent> {
+pub(crate) async fn show(call: &Call) -> Result<PageContent> {
     let name = call.query.get("name");
     if !name.is_empty() {
         return failures(call, visible_job(call, name)?).await;
@@ -137,7 +137,7 @@ fn visible_job(call: &Call, name: &str) -> Result<u64> {
     found.ok_or_else(|| PageError::not_found("job", name))
 }
 
-pub async fn act(call: &Call) -> Result<FormOutcome> {
+pub(crate) async fn act(call: &Call) -> Result<FormOutcome> {
     let name = call.form.get("name");
     let job = visible_job(call, name)?;
     let is_over = call

@@ -10,7 +10,7 @@ use crate::state::overview::display_name;
 use crate::ui::content::{FormOutcome, PageContent};
 use crate::ui::format::{day, number, size, time};
 
-pub async fn show(call: &Call) -> Result<PageContent> {
+pub(crate) async fn show(call: &Call) -> Result<PageContent> {
     let overview = call.console.overview().await;
     let id = call.query.find("node").unwrap_or(call.query.get("id"));
     let found = overview
@@ -144,7 +144,7 @@ fn confirm_removal(call: &Call, member: &MemberStatus) -> PageContent {
     PageContent::new(format!("Remove {name}"), main)
 }
 
-pub async fn act(call: &Call) -> Result<FormOutcome> {
+pub(crate) async fn act(call: &Call) -> Result<FormOutcome> {
     let node = selected_node(call)?;
     let id = node.ok_or_else(|| PageError::not_found("node", ""))?;
     let (page, service, caller) = (format!("node?id={id}"), call.service(), call.caller());

@@ -15,7 +15,7 @@ use crate::state::overview::display_name;
 use crate::ui::content::{FormOutcome, PageContent};
 use crate::ui::format::{count, number, size, time};
 
-pub async fn show(call: &Call) -> Result<PageContent> {
+pub(crate) async fn show(call: &Call) -> Result<PageContent> {
     let overview = call.console.overview().await;
     let main = html! {
         (health(call, &overview))
@@ -73,7 +73,7 @@ fn restart_advice(overview: &Overview) -> Markup {
 }
 
 /// All nodes, in order of seniority.
-pub fn table(call: &Call, overview: &Overview) -> Markup {
+pub(crate) fn table(call: &Call, overview: &Overview) -> Markup {
     html! {
         div.scroll { table {
             thead { tr {
@@ -116,7 +116,7 @@ fn row(call: &Call, overview: &Overview, member: &MemberStatus) -> Markup {
 }
 
 /// A node's current state, such as leader, learner or down.
-pub fn state(overview: &Overview, member: &MemberStatus) -> Markup {
+pub(crate) fn state(overview: &Overview, member: &MemberStatus) -> Markup {
     let is_leader = overview.leader == Some(member.id);
     let (class, sign, text) = match &member.report {
         None if member.seniority.is_none() => ("bad", "■", "down"),
@@ -129,7 +129,7 @@ pub fn state(overview: &Overview, member: &MemberStatus) -> Markup {
     html! { span class=(class) aria-hidden="true" { (sign) } " " (text) }
 }
 
-pub async fn act(call: &Call) -> Result<FormOutcome> {
+pub(crate) async fn act(call: &Call) -> Result<FormOutcome> {
     match call.form.get("do") {
         "compare" => compare_all(call).await,
         "lead" => {
@@ -150,7 +150,7 @@ pub async fn act(call: &Call) -> Result<FormOutcome> {
 }
 
 /// The node that the form names.
-pub fn selected_node(call: &Call) -> Result<Option<NodeId>> {
+pub(crate) fn selected_node(call: &Call) -> Result<Option<NodeId>> {
     match call.form.get("node") {
         "" => Ok(None),
         id => id

@@ -54,7 +54,7 @@ fn requested_group(call: &Call) -> Result<(&str, &Arc<Group>)> {
     ))
 }
 
-pub async fn show(call: &Call) -> Result<PageContent> {
+pub(crate) async fn show(call: &Call) -> Result<PageContent> {
     let (name, group) = requested_group(call)?;
     let entry = ldap_managed::group(call, name);
     let may_delete =
@@ -158,7 +158,7 @@ fn confirm_deletion(call: &Call, name: &str, group: &Group) -> PageContent {
     PageContent::new(format!("Delete {name}"), main)
 }
 
-pub async fn act(call: &Call) -> Result<FormOutcome> {
+pub(crate) async fn act(call: &Call) -> Result<FormOutcome> {
     let (name, user) = (call.form.get("name"), call.form.get("user"));
     let (page, caller) = (link("group", &[("name", name)]), call.caller());
     let about = [("name", name), ("user", user)];

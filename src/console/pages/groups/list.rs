@@ -41,7 +41,7 @@ impl Row for (&Arc<str>, &Arc<Group>) {
     }
 }
 
-pub async fn show(call: &Call) -> Result<PageContent> {
+pub(crate) async fn show(call: &Call) -> Result<PageContent> {
     let (groups, find) = (&call.state.groups, call.query.get("find"));
     let rows = |after: &str, words| {
         let words = SearchTerms::new(words);
@@ -82,7 +82,7 @@ pub async fn show(call: &Call) -> Result<PageContent> {
     Ok(PageContent::new("Groups", main))
 }
 
-pub async fn new(call: &Call) -> Result<PageContent> {
+pub(crate) async fn new(call: &Call) -> Result<PageContent> {
     let main = html! {
         h1 { "New group" }
         form.form method="post" action="new-group" {
@@ -98,7 +98,7 @@ pub async fn new(call: &Call) -> Result<PageContent> {
     Ok(PageContent::new("New group", main))
 }
 
-pub async fn create(call: &Call) -> Result<FormOutcome> {
+pub(crate) async fn create(call: &Call) -> Result<FormOutcome> {
     let name = call.form.get("name").to_owned();
     let group = GroupInput {
         description: Some(call.form.get("about").to_owned()),

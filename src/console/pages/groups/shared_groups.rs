@@ -5,7 +5,7 @@ use maud::{Markup, html};
 
 use crate::context::call::Call;
 
-pub fn fields(call: &Call, name: &str, group: &Group) -> Markup {
+pub(crate) fn fields(call: &Call, name: &str, group: &Group) -> Markup {
     let sharing = &group.sharing;
     let title = sharing.display_name.as_deref().unwrap_or_default();
     // Browsers do not submit unchecked checkboxes.
@@ -24,7 +24,7 @@ pub fn fields(call: &Call, name: &str, group: &Group) -> Markup {
 }
 
 /// Parses the submitted sharing fields.
-pub fn read(call: &Call) -> Sharing {
+pub(crate) fn read(call: &Call) -> Sharing {
     let groups = call.form.get("seen-by").lines().map(str::trim);
     let groups = groups.filter(|name| !name.is_empty());
     Sharing {
@@ -35,7 +35,7 @@ pub fn read(call: &Call) -> Sharing {
 }
 
 /// A short summary of whose rosters contain the group.
-pub fn brief(group: &Group) -> &'static str {
+pub(crate) fn brief(group: &Group) -> &'static str {
     match (group.shared, &group.sharing) {
         (false, _) => "",
         (true, sharing) if sharing.with_everybody => "all users",
@@ -45,7 +45,7 @@ pub fn brief(group: &Group) -> &'static str {
 }
 
 /// All sharing settings in readable form.
-pub fn describe(group: &Group) -> String {
+pub(crate) fn describe(group: &Group) -> String {
     let yes = |is_set| if is_set { "yes" } else { "no" };
     let sharing = &group.sharing;
     format!(

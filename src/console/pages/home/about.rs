@@ -9,7 +9,7 @@ use crate::context::errors::Result;
 use crate::ui::content::PageContent;
 use crate::ui::format::count;
 
-pub async fn show(call: &Call) -> Result<PageContent> {
+pub(crate) async fn show(call: &Call) -> Result<PageContent> {
     let overview = call.console.overview().await;
     let (config, state) = (call.service().config(), &call.state);
     let setup = toml::to_string(config).unwrap_or_default();

@@ -18,7 +18,7 @@ use crate::ui::permission_form::describe;
 /// The number of audit entries shown.
 const RECENT_ENTRIES: usize = 5;
 
-pub async fn show(call: &Call) -> Result<PageContent> {
+pub(crate) async fn show(call: &Call) -> Result<PageContent> {
     let overview = match call.may_read(Area::Cluster) {
         true => Some(call.console.overview().await),
         false => None,

@@ -17,7 +17,7 @@ use crate::ui::listing::scan;
 /// The maximum number of results of each kind.
 const MAX_RESULTS: usize = 10;
 
-pub async fn show(call: &Call) -> Result<PageContent> {
+pub(crate) async fn show(call: &Call) -> Result<PageContent> {
     let text = call.query.get("q").trim();
     let lower = text.to_lowercase();
     // For a JID, search by its localpart.

@@ -16,7 +16,7 @@ use crate::ui::permission_form::{describe, fields, last_day, parse_form};
 /// The default lifetime of a new key, in milliseconds.
 const DEFAULT_KEY_LIFETIME_MS: i64 = 365 * DAY_MS;
 
-pub async fn show(call: &Call) -> Result<PageContent> {
+pub(crate) async fn show(call: &Call) -> Result<PageContent> {
     let keys: Vec<_> = call.state.keys.iter().collect();
     let main = html! {
         h1 { (count(keys.len(), "API key", "API keys")) }
@@ -86,7 +86,7 @@ fn administrators(call: &Call) -> Markup {
     }
 }
 
-pub async fn new(call: &Call) -> Result<PageContent> {
+pub(crate) async fn new(call: &Call) -> Result<PageContent> {
     let in_a_year = Permissions {
         expires: Some(Timestamp(Timestamp::now().0 + DEFAULT_KEY_LIFETIME_MS)),
         ..Permissions::default()
@@ -106,7 +106,7 @@ pub async fn new(call: &Call) -> Result<PageContent> {
 }
 
 /// Creates a key and shows its secret, which is never shown again.
-pub async fn create(call: &Call) -> Result<FormOutcome> {
+pub(crate) async fn create(call: &Call) -> Result<FormOutcome> {
     let (name, permissions, caller) = (
         call.form.get("name").trim(),
         parse_form(call)?,
@@ -128,7 +128,7 @@ pub async fn create(call: &Call) -> Result<FormOutcome> {
     Ok(FormOutcome::Render(PageContent::new("New API key", main)))
 }
 
-pub async fn act(call: &Call) -> Result<FormOutcome> {
+pub(crate) async fn act(call: &Call) -> Result<FormOutcome> {
     let name = call.form.get("name");
     if call.state.keys.get(name).is_none() && !call.was_applied() {
         return Err(PageError::not_found("API key", name));

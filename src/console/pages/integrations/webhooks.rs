@@ -12,7 +12,7 @@ use crate::ui::confirm::Confirmation;
 use crate::ui::content::{FormOutcome, PageContent};
 use crate::ui::format::{count, id, time};
 
-pub async fn show(call: &Call) -> Result<PageContent> {
+pub(crate) async fn show(call: &Call) -> Result<PageContent> {
     let all: Vec<_> = call.state.webhooks.iter().collect();
     let main = html! {
         h1 { (count(all.len(), "webhook", "webhooks")) }
@@ -74,7 +74,7 @@ fn row(call: &Call, number: u64, webhook: &Webhook) -> Markup {
     }
 }
 
-pub async fn new(call: &Call) -> Result<PageContent> {
+pub(crate) async fn new(call: &Call) -> Result<PageContent> {
     let main = html! {
         h1 { "New webhook" }
         form.form method="post" action="new-webhook" {
@@ -99,7 +99,7 @@ pub async fn new(call: &Call) -> Result<PageContent> {
 }
 
 /// Creates a webhook and shows its secret, which is never shown again.
-pub async fn create(call: &Call) -> Result<FormOutcome> {
+pub(crate) async fn create(call: &Call) -> Result<FormOutcome> {
     let kind = |name: &str| {
         let unknown = || PageError::invalid(format!("{name} is not an event type."));
         Kind::from_name(name).ok_or_else(unknown)
@@ -127,7 +127,7 @@ pub async fn create(call: &Call) -> Result<FormOutcome> {
     Ok(FormOutcome::Render(PageContent::new("New webhook", main)))
 }
 
-pub async fn act(call: &Call) -> Result<FormOutcome> {
+pub(crate) async fn act(call: &Call) -> Result<FormOutcome> {
     let name = call.form.get("name");
     let number: u64 = name.parse().unwrap_or(0);
     let Some(webhook) = call.state.webhooks.get(number) else {

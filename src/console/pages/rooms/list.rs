@@ -51,7 +51,7 @@ impl Row for (&Localpart, &Arc<Room>) {
     }
 }
 
-pub async fn show(call: &Call) -> Result<PageContent> {
+pub(crate) async fn show(call: &Call) -> Result<PageContent> {
     let services: Vec<&Domain> = call
         .state
         .services
@@ -131,7 +131,7 @@ fn row(call: &Call, service: &Domain, name: &Localpart, room: &Room) -> Markup {
 }
 
 /// Tags for the room's notable settings, such as members-only or moderated.
-pub fn setting_tags(room: &Room) -> Markup {
+pub(crate) fn setting_tags(room: &Room) -> Markup {
     let settings = &room.settings;
     let tags = [
         (room.is_locked, "locked until configured"),
@@ -144,7 +144,7 @@ pub fn setting_tags(room: &Room) -> Markup {
     html! { @for (_, tag) in tags.iter().filter(|(is_set, _)| *is_set) { span.tag { (tag) } " " } }
 }
 
-pub async fn new(call: &Call) -> Result<PageContent> {
+pub(crate) async fn new(call: &Call) -> Result<PageContent> {
     // A URL that was typed in directly may name no service.
     let first = call.state.services.iter().next();
     let first = first.map_or("", |(domain, _)| domain.as_str());
@@ -173,7 +173,7 @@ pub async fn new(call: &Call) -> Result<PageContent> {
     Ok(PageContent::new("New room", main))
 }
 
-pub async fn create(call: &Call) -> Result<FormOutcome> {
+pub(crate) async fn create(call: &Call) -> Result<FormOutcome> {
     let (name, service) = (call.form.get("name"), call.form.get("service"));
     let room = Localpart::parse(name)
         .map_err(|_| PageError::invalid(format!("“{name}” is not a valid room name.")))?;

@@ -19,7 +19,7 @@ use crate::ui::ldap_managed;
 use crate::ui::listing::{Fields, Listing, Row};
 
 /// The tab on the page of a user.
-pub const TAB: &str = "published";
+pub(crate) const TAB: &str = "published";
 /// The maximum number of owners listed for a node.
 const MAX_OWNERS_SHOWN: usize = 3;
 
@@ -116,7 +116,7 @@ impl<'p> HostView<'p> {
 }
 
 /// The page of the PubSub service.
-pub async fn show(call: &Call) -> Result<PageContent> {
+pub(crate) async fn show(call: &Call) -> Result<PageContent> {
     let jid = service(call.service().domain());
     let title = jid.map_or_else(|| "PubSub service".to_owned(), |jid| jid.to_string());
     let content = content(call, &HostView::of_service()).await?;
@@ -124,7 +124,7 @@ pub async fn show(call: &Call) -> Result<PageContent> {
     Ok(PageContent::new(title, main))
 }
 
-pub async fn act(call: &Call) -> Result<FormOutcome> {
+pub(crate) async fn act(call: &Call) -> Result<FormOutcome> {
     match call.form.get("do") {
         "unpublish" => remove(call, &HostView::of_service()).await,
         _ => Err(PageError::unknown_form()),
@@ -132,11 +132,11 @@ pub async fn act(call: &Call) -> Result<FormOutcome> {
 }
 
 /// The PEP tab of a user's page.
-pub async fn of_user(call: &Call, name: &Localpart) -> Result<Markup> {
+pub(crate) async fn of_user(call: &Call, name: &Localpart) -> Result<Markup> {
     content(call, &HostView::of_user(name)).await
 }
 
-pub async fn remove_of_user(call: &Call, name: &Localpart) -> Result<FormOutcome> {
+pub(crate) async fn remove_of_user(call: &Call, name: &Localpart) -> Result<FormOutcome> {
     remove(call, &HostView::of_user(name)).await
 }
 

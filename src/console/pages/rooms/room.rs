@@ -78,7 +78,7 @@ fn requested_room(call: &Call) -> Result<(Address, &Arc<Room>)> {
         .map_err(|_| PageError::not_found("room", text))
 }
 
-pub async fn show(call: &Call) -> Result<PageContent> {
+pub(crate) async fn show(call: &Call) -> Result<PageContent> {
     let (address, room) = requested_room(call)?;
     let jid = address.jid();
     let tabs = call.tabs("room", &jid, TABS)?;
@@ -273,7 +273,7 @@ fn confirm_destruction(call: &Call, jid: &BareJid, room: &Room) -> PageContent {
     PageContent::new(format!("Destroy {name}"), main)
 }
 
-pub async fn act(call: &Call) -> Result<FormOutcome> {
+pub(crate) async fn act(call: &Call) -> Result<FormOutcome> {
     let text = call.form.get("name");
     let jid = BareJid::parse(text).map_err(|_| PageError::not_found("room", text))?;
     let name = jid.node().unwrap_or_default();

@@ -7,7 +7,7 @@ use crate::context::errors::{PageError, Result};
 use crate::ui::content::{FormOutcome, PageContent};
 use crate::ui::format::count;
 
-pub async fn show(call: &Call) -> Result<PageContent> {
+pub(crate) async fn show(call: &Call) -> Result<PageContent> {
     let clients = count(call.state.sessions.len(), "client", "clients");
     let main = html! {
         h1 { "Send an announcement" }
@@ -22,7 +22,7 @@ pub async fn show(call: &Call) -> Result<PageContent> {
     Ok(PageContent::new("Announcement", main))
 }
 
-pub async fn act(call: &Call) -> Result<FormOutcome> {
+pub(crate) async fn act(call: &Call) -> Result<FormOutcome> {
     let text = call.form.get("text").trim();
     if text.is_empty() {
         return Err(PageError::invalid("The message is empty."));

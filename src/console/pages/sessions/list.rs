@@ -44,7 +44,7 @@ impl Row for &Arc<Session> {
     }
 }
 
-pub async fn show(call: &Call) -> Result<PageContent> {
+pub(crate) async fn show(call: &Call) -> Result<PageContent> {
     let sessions = &call.state.sessions;
     let rows = |after: &str, words| {
         let (filter, after) = (SessionFilter::parse(call, words), Jid::parse(after).ok());
@@ -70,7 +70,7 @@ pub async fn show(call: &Call) -> Result<PageContent> {
 }
 
 /// The sessions tab of a user's page.
-pub async fn of_user(call: &Call, name: &Localpart) -> Markup {
+pub(crate) async fn of_user(call: &Call, name: &Localpart) -> Markup {
     let rows = |after: &str, _| {
         let after = Jid::parse(after).ok();
         let is_after_cursor = move |session: &&Arc<Session>| Some(&session.jid) > after.as_ref();
@@ -227,7 +227,7 @@ fn millis(text: &str) -> Option<i64> {
     digits.parse::<i64>().ok()?.checked_mul(seconds * 1000)
 }
 
-pub async fn act(call: &Call) -> Result<FormOutcome> {
+pub(crate) async fn act(call: &Call) -> Result<FormOutcome> {
     let selected: Vec<&str> = call.form.all("session").collect();
     match call.form.get("do") {
         "end" if selected.is_empty() => Err(PageError::invalid("No sessions are selected.")),

@@ -11,7 +11,7 @@ use crate::http::fields::link;
 use crate::ui::content::{FormOutcome, PageContent};
 use crate::ui::format::count;
 
-pub async fn show(call: &Call) -> Result<PageContent> {
+pub(crate) async fn show(call: &Call) -> Result<PageContent> {
     Ok(page(call, &call.state, Markup::default()))
 }
 
@@ -47,7 +47,7 @@ fn page(call: &Call, state: &State, outcome: Markup) -> PageContent {
     PageContent::new("Directory", main)
 }
 
-pub async fn act(call: &Call) -> Result<FormOutcome> {
+pub(crate) async fn act(call: &Call) -> Result<FormOutcome> {
     let (service, caller) = (call.service(), call.caller());
     let outcome = match call.form.get("do") {
         "check" => {

@@ -24,7 +24,7 @@ use crate::ui::format::{count, id};
 /// The maximum number of settings listed.
 const MAX_ROWS: usize = 400;
 
-pub async fn show(call: &Call) -> Result<PageContent> {
+pub(crate) async fn show(call: &Call) -> Result<PageContent> {
     let find = call.query.get("find").trim().to_lowercase();
     let state = &call.state;
     let is_set = |key: &str| state.properties.get(key).is_some();
@@ -98,7 +98,7 @@ fn invalid_notice(call: &Call, key: &str) -> Markup {
 }
 
 /// The page of one setting, or the form for a new one.
-pub async fn show_one(call: &Call) -> Result<PageContent> {
+pub(crate) async fn show_one(call: &Call) -> Result<PageContent> {
     let key = call.query.get("key");
     let (known, stored) = (REGISTRY.get(key), call.state.properties.get(key));
     let is_new = known.is_none() && stored.is_none();
@@ -155,7 +155,7 @@ fn meaning(known: &Registered) -> Markup {
     }
 }
 
-pub async fn act(call: &Call) -> Result<FormOutcome> {
+pub(crate) async fn act(call: &Call) -> Result<FormOutcome> {
     let (key, value) = (call.form.get("key").trim(), call.form.get("value"));
     let page = link("setting", &[("key", key)]);
     let old = call.state.properties.value(key).map(str::to_owned);

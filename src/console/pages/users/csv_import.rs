@@ -51,7 +51,7 @@ const ENCODINGS: &[(&str, &str)] = &[
     ("macintosh", "Mac Roman"),
 ];
 
-pub async fn show(call: &Call) -> Result<PageContent> {
+pub(crate) async fn show(call: &Call) -> Result<PageContent> {
     let step = call.console.csv_imports.step(&call.viewer.operator.name);
     let is_missing = |id| !matches!(&step, Step::Previewed(list) if list.id == id);
     let main = match step.clone() {
@@ -140,7 +140,7 @@ fn running(step: &Step) -> Markup {
     }
 }
 
-pub async fn act(call: &Call) -> Result<FormOutcome> {
+pub(crate) async fn act(call: &Call) -> Result<FormOutcome> {
     let (lists, uploader) = (&call.console.csv_imports, &call.viewer.operator.name);
     match (call.form.get("do"), lists.step(uploader)) {
         (_, Step::Running(_)) => Err(PageError::invalid("An import is already running.")),
@@ -181,7 +181,7 @@ pub async fn act(call: &Call) -> Result<FormOutcome> {
 }
 
 /// Handles the CSV upload form.
-pub async fn handle_upload(
+pub(crate) async fn handle_upload(
     call: &mut Call,
     request: &HttpRequest,
     payload: Payload,

@@ -12,7 +12,7 @@ const MAX_ROWS: usize = 100;
 type Line<'t> = (&'static str, &'static str, &'t str, String);
 
 /// Renders the result or the preview of an import. Rejections and removals come first.
-pub fn outcome(report: &CsvImportSummary) -> Markup {
+pub(crate) fn outcome(report: &CsvImportSummary) -> Markup {
     let refused = report.refused.iter().map(|one| {
         let reason = match one.line {
             0 => one.why.clone(),

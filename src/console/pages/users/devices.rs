@@ -13,9 +13,9 @@ use crate::ui::content::FormOutcome;
 use crate::ui::format::{day, time};
 
 /// The name of the tab.
-pub const TAB: &str = "devices";
+pub(crate) const TAB: &str = "devices";
 
-pub fn of_user(call: &Call, name: &Localpart) -> Markup {
+pub(crate) fn of_user(call: &Call, name: &Localpart) -> Markup {
     let devices = call.state.devices.of(name);
     html! {
         @if devices.is_empty() {
@@ -50,7 +50,7 @@ fn row(call: &Call, name: &Localpart, device: &Device) -> Markup {
 }
 
 /// Revokes the device that the form names, or all of the user's devices.
-pub async fn revoke(call: &Call, name: &Localpart, all: bool) -> Result<FormOutcome> {
+pub(crate) async fn revoke(call: &Call, name: &Localpart, all: bool) -> Result<FormOutcome> {
     let raw_id = call.form.get("device");
     let device = match all {
         true => None,

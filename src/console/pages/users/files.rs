@@ -18,7 +18,7 @@ use crate::ui::format::{count, size, time};
 use crate::ui::listing::{Fields, Listing, Row, search};
 
 /// The tab on the page of a user.
-pub const TAB: &str = "files";
+pub(crate) const TAB: &str = "files";
 const PAGE: &str = "files";
 
 impl Row for (u64, &Arc<File>) {
@@ -47,7 +47,7 @@ impl Row for (u64, &Arc<File>) {
 }
 
 /// The page of all files.
-pub async fn show(call: &Call) -> Result<PageContent> {
+pub(crate) async fn show(call: &Call) -> Result<PageContent> {
     let files = &call.state.files;
     let usage = format!(
         "{}, {}",
@@ -66,7 +66,7 @@ pub async fn show(call: &Call) -> Result<PageContent> {
 }
 
 /// The files tab of a user's page.
-pub async fn of_user(call: &Call, name: &Localpart) -> Markup {
+pub(crate) async fn of_user(call: &Call, name: &Localpart) -> Markup {
     list(call, Some(name)).await
 }
 
@@ -118,14 +118,14 @@ fn page_and_fields(owner: Option<&Localpart>) -> (&'static str, Vec<(&str, &str)
     }
 }
 
-pub async fn act(call: &Call) -> Result<FormOutcome> {
+pub(crate) async fn act(call: &Call) -> Result<FormOutcome> {
     match call.form.get("do") {
         "remove-file" => remove(call, None).await,
         _ => Err(PageError::unknown_form()),
     }
 }
 
-pub async fn remove(call: &Call, owner: Option<&Localpart>) -> Result<FormOutcome> {
+pub(crate) async fn remove(call: &Call, owner: Option<&Localpart>) -> Result<FormOutcome> {
     let text = call.form.get("file");
     let missing = || PageError::not_found("file", text);
     let number = text.parse().map_err(|_| missing())?;

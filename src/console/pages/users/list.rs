@@ -51,7 +51,7 @@ impl Row for (&Localpart, &Arc<User>) {
     }
 }
 
-pub async fn show(call: &Call) -> Result<PageContent> {
+pub(crate) async fn show(call: &Call) -> Result<PageContent> {
     let (users, find) = (&call.state.users, call.query.get("find"));
     let rows = |after: &str, words| {
         let words = SearchTerms::new(words);
@@ -103,7 +103,7 @@ fn table(call: &Call, users: &Listing<(&Localpart, &Arc<User>)>) -> Markup {
 
 /// A user's status labels: online, locked, from the directory, administrator or delegated
 /// administrator.
-pub fn state(call: &Call, name: &Localpart) -> Markup {
+pub(crate) fn state(call: &Call, name: &Localpart) -> Markup {
     let sessions = call.state.sessions.of(name).count();
     let is_admin = call.state.properties.is_admin(&call.service().jid(name));
     let user = call.state.users.get(name);
@@ -125,11 +125,11 @@ pub fn state(call: &Call, name: &Localpart) -> Markup {
 }
 
 /// The minimum length of a new password, if one is configured.
-pub fn min_password_length(call: &Call) -> Option<usize> {
+pub(crate) fn min_password_length(call: &Call) -> Option<usize> {
     Some(call.service().auth.min_password_length()).filter(|min_length| *min_length > 1)
 }
 
-pub async fn new(call: &Call) -> Result<PageContent> {
+pub(crate) async fn new(call: &Call) -> Result<PageContent> {
     let min_length = min_password_length(call);
     let main = html! {
         h1 { "New user" }
@@ -151,7 +151,7 @@ pub async fn new(call: &Call) -> Result<PageContent> {
     Ok(PageContent::new("New user", main))
 }
 
-pub async fn create(call: &Call) -> Result<FormOutcome> {
+pub(crate) async fn create(call: &Call) -> Result<FormOutcome> {
     let name = call.form.get("username");
     let text = |name: &str| Some(call.form.get(name).to_owned());
     let account = Account {

@@ -15,7 +15,7 @@ use crate::ui::permission_form::{describe, fields, parse_form};
 
 /// Whether the viewer can change this account. Nobody can change an account that has permissions
 /// they lack.
-pub fn may_change(call: &Call, name: &Localpart, user: &User) -> bool {
+pub(crate) fn may_change(call: &Call, name: &Localpart, user: &User) -> bool {
     let covers = |own: &Arc<Permissions>| {
         let theirs = user.permissions.as_deref();
         !call.state.properties.is_admin(&call.service().jid(name))
@@ -26,7 +26,7 @@ pub fn may_change(call: &Call, name: &Localpart, user: &User) -> bool {
 
 /// Rejects an action on the viewer's own account, so that at least one administrator always
 /// remains.
-pub fn reject_own_account(call: &Call, name: &Localpart, verb: &str) -> Result<()> {
+pub(crate) fn reject_own_account(call: &Call, name: &Localpart, verb: &str) -> Result<()> {
     match *name == call.viewer.operator.name {
         true => Err(PageError::invalid(format!(
             "You cannot {verb} your own account. Ask another administrator."
@@ -36,7 +36,7 @@ pub fn reject_own_account(call: &Call, name: &Localpart, verb: &str) -> Result<(
 }
 
 /// The permissions tab of a user's page.
-pub fn of_user(call: &Call, name: &Localpart, user: &User) -> Markup {
+pub(crate) fn of_user(call: &Call, name: &Localpart, user: &User) -> Markup {
     let about = [("name", name.as_str()), ("tab", "rights")];
     let entrust = html! {
         input type="hidden" name="name" value=(name);
@@ -71,7 +71,7 @@ pub fn of_user(call: &Call, name: &Localpart, user: &User) -> Markup {
 }
 
 /// Grants or revokes a user's permissions.
-pub async fn act(call: &Call, name: &Localpart) -> Result<FormOutcome> {
+pub(crate) async fn act(call: &Call, name: &Localpart) -> Result<FormOutcome> {
     let about = [("name", name.as_str()), ("tab", "rights")];
     let (page, service, caller) = (link("user", &about), call.service(), call.caller());
     match call.form.get("do") {

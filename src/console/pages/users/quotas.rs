@@ -12,12 +12,12 @@ use crate::ui::content::PageContent;
 use crate::ui::format::{number, size};
 
 /// The tab on the page of a user.
-pub const TAB: &str = "quotas";
+pub(crate) const TAB: &str = "quotas";
 /// How many accounts are listed for each quota.
 const TOP: usize = 10;
 
 /// The largest consumers. Ranking visits every account, so the page has no live updates.
-pub async fn show(call: &Call) -> Result<PageContent> {
+pub(crate) async fn show(call: &Call) -> Result<PageContent> {
     let mut rankings = Vec::new();
     if !call.is_update {
         for quota in Quota::ALL {
@@ -47,7 +47,7 @@ pub async fn show(call: &Call) -> Result<PageContent> {
     Ok(PageContent::new("Quotas", main))
 }
 
-pub fn of_user(call: &Call, name: &Localpart) -> Markup {
+pub(crate) fn of_user(call: &Call, name: &Localpart) -> Markup {
     html! {
         div.scroll { table {
             thead { tr { th { "Quota" } th.n { "Used" } th.n { "Limit" } th.n { "% of limit" } } }

@@ -42,7 +42,7 @@ impl Row for (BareJid, EffectiveContact) {
     }
 }
 
-pub async fn list(call: &Call, name: &Localpart) -> Markup {
+pub(crate) async fn list(call: &Call, name: &Localpart) -> Markup {
     let owner = call.service().jid(name);
     let rows = |after: &str, _| {
         let after = BareJid::parse(after).ok();
@@ -96,7 +96,7 @@ pub async fn list(call: &Call, name: &Localpart) -> Markup {
     }
 }
 
-pub async fn add(call: &Call, name: &Localpart) -> Result<FormOutcome> {
+pub(crate) async fn add(call: &Call, name: &Localpart) -> Result<FormOutcome> {
     let jid = call.form.get("jid").trim();
     let nickname = call.form.get("nickname").trim();
     let item = Item {
@@ -114,7 +114,7 @@ pub async fn add(call: &Call, name: &Localpart) -> Result<FormOutcome> {
     ))
 }
 
-pub async fn remove(call: &Call, name: &Localpart) -> Result<FormOutcome> {
+pub(crate) async fn remove(call: &Call, name: &Localpart) -> Result<FormOutcome> {
     let text = call.form.get("jid");
     let jid = BareJid::parse(text).map_err(|_| PageError::not_found("contact", text))?;
     call.service()

@@ -53,7 +53,7 @@ fn requested_user(call: &Call) -> Result<(Localpart, &Arc<User>)> {
     ))
 }
 
-pub async fn show(call: &Call) -> Result<PageContent> {
+pub(crate) async fn show(call: &Call) -> Result<PageContent> {
     let (name, user) = requested_user(call)?;
     let tabs = call.tabs("user", &name, TABS)?;
     if call.query.get("do") == "delete" && may_delete(call, &name) {
@@ -272,7 +272,7 @@ fn confirm_deletion(call: &Call, name: &Localpart) -> PageContent {
     PageContent::new(format!("Delete {name}"), main)
 }
 
-pub async fn act(call: &Call) -> Result<FormOutcome> {
+pub(crate) async fn act(call: &Call) -> Result<FormOutcome> {
     let text = call.form.get("name");
     let name = Localpart::parse(text).map_err(|_| PageError::not_found("user", text))?;
     let about = [("name", name.as_str())];

@@ -18,7 +18,7 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Where a node listens.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Address {
+pub(crate) enum Address {
     /// A base URL such as `http://127.0.0.1:9090`, without a trailing slash.
     Url(String),
     /// The socket in the data directory of a node on this machine.
@@ -28,7 +28,7 @@ pub enum Address {
 impl Address {
     /// # Errors
     /// The text is not an HTTP or HTTPS URL.
-    pub fn parse(text: &str) -> Result<Self, Failure> {
+    pub(crate) fn parse(text: &str) -> Result<Self, Failure> {
         let url = text.trim_end_matches('/');
         let uri: Option<Uri> = url.parse().ok();
         let is_valid = uri.is_some_and(|uri| {
@@ -43,7 +43,7 @@ impl Address {
     }
 
     /// The URL of a path, for the HTTP library.
-    pub fn url(&self, path: &str) -> String {
+    pub(crate) fn url(&self, path: &str) -> String {
         match self {
             Self::Url(url) => format!("{url}{path}"),
             Self::Socket(_) => format!("http://127.0.0.1{path}"),
@@ -51,7 +51,7 @@ impl Address {
     }
 
     /// The location of a path, for error messages.
-    pub fn display_url(&self, path: &str) -> String {
+    pub(crate) fn display_url(&self, path: &str) -> String {
         match self {
             Self::Url(url) => format!("{url}{path}"),
             Self::Socket(socket) => format!("{}", socket.display()),
@@ -63,7 +63,7 @@ impl Address {
     ///
     /// # Errors
     /// The certificates cannot be read.
-    pub fn agent(&self, timeout: Duration, ca: Option<&Path>) -> Result<Agent, Failure> {
+    pub(crate) fn agent(&self, timeout: Duration, ca: Option<&Path>) -> Result<Agent, Failure> {
         let (socket, is_tls) = match self {
             Self::Url(url) => (None, url.starts_with("https://")),
             Self::Socket(path) => (Some(path.clone()), false),

@@ -11,11 +11,11 @@ mod unix;
 use std::path::Path;
 use std::time::Duration;
 
-pub use address::Address;
+pub(crate) use address::Address;
 use hearth_base::ids;
 use hearth_base::secrets::Secret;
 use hearth_rest::entities::format_of;
-pub use response::ApiResponse;
+pub(crate) use response::ApiResponse;
 use ureq::http::{HeaderName, Method, Request, Response, header};
 use ureq::{Agent, AsSendBody};
 
@@ -30,7 +30,7 @@ const APPLIED: HeaderName = HeaderName::from_static("x-hearth-applied");
 const DRY_RUN: &str = "dryRun=true";
 
 /// A client for a list of nodes, which are tried in order.
-pub struct Client {
+pub(crate) struct Client {
     nodes: Vec<(Address, Agent)>,
     /// The value of the `Authorization` header.
     authorization: Option<Secret>,
@@ -40,7 +40,7 @@ pub struct Client {
 
 /// A request to the API.
 #[derive(Clone, Debug)]
-pub struct ApiRequest {
+pub(crate) struct ApiRequest {
     pub method: Method,
     /// The path, including the query string.
     pub path: String,
@@ -52,14 +52,14 @@ pub struct ApiRequest {
 }
 
 #[derive(Clone, Debug)]
-pub struct Body {
+pub(crate) struct Body {
     pub content_type: &'static str,
     pub bytes: Vec<u8>,
 }
 
 impl Body {
     /// Detects the content type: XML if the body starts like XML, otherwise JSON.
-    pub fn of(bytes: Vec<u8>) -> Self {
+    pub(crate) fn of(bytes: Vec<u8>) -> Self {
         Self {
             content_type: format_of(&bytes).content_type(),
             bytes,
@@ -74,7 +74,7 @@ impl Body {
 }
 
 impl ApiRequest {
-    pub fn new(method: Method, path: impl Into<String>) -> Self {
+    pub(crate) fn new(method: Method, path: impl Into<String>) -> Self {
         Self {
             method,
             path: path.into(),
@@ -85,11 +85,11 @@ impl ApiRequest {
     }
 
     /// Allows extra time for the response.
-    pub fn with_extra_time(self, extra_time: Duration) -> Self {
+    pub(crate) fn with_extra_time(self, extra_time: Duration) -> Self {
         Self { extra_time, ..self }
     }
 
-    pub fn json(self, value: &serde_json::Value) -> Self {
+    pub(crate) fn json(self, value: &serde_json::Value) -> Self {
         let body = Body::of(value.to_string().into_bytes());
         Self {
             body: Some(body),
@@ -98,7 +98,7 @@ impl ApiRequest {
     }
 
     /// A copy with one more query parameter.
-    pub fn with(&self, parameter: &str) -> Self {
+    pub(crate) fn with(&self, parameter: &str) -> Self {
         let separator = if self.path.contains('?') { '&' } else { '?' };
         let path = format!("{}{separator}{parameter}", self.path);
         Self {
@@ -115,7 +115,7 @@ impl ApiRequest {
 impl Client {
     /// # Errors
     /// The CA certificates cannot be read.
-    pub fn new(
+    pub(crate) fn new(
         addresses: Vec<Address>,
         timeout: Duration,
         ca: Option<&Path>,
@@ -132,17 +132,17 @@ impl Client {
 
     /// Sends writes as dry runs if `dry_run` is set.
     #[must_use]
-    pub fn with_dry_run(self, dry_run: bool) -> Self {
+    pub(crate) fn with_dry_run(self, dry_run: bool) -> Self {
         Self { dry_run, ..self }
     }
 
-    pub fn is_dry_run(&self) -> bool {
+    pub(crate) fn is_dry_run(&self) -> bool {
         self.dry_run
     }
 
     /// # Errors
     /// As [`Client::execute`].
-    pub fn get(&self, path: &str) -> Result<ApiResponse, Failure> {
+    pub(crate) fn get(&self, path: &str) -> Result<ApiResponse, Failure> {
         self.execute(&ApiRequest::new(Method::GET, path))
     }
 
@@ -151,7 +151,7 @@ impl Client {
     ///
     /// # Errors
     /// No node can be reached, or the response is an error.
-    pub fn execute(&self, api_request: &ApiRequest) -> Result<ApiResponse, Failure> {
+    pub(crate) fn execute(&self, api_request: &ApiRequest) -> Result<ApiResponse, Failure> {
         let response = self.send(api_request)?;
         let is_local = matches!(self.nodes.first(), Some((Address::Socket(_), _)));
         if response.status() != 503 || !is_local || !api_request.is_read() {
@@ -172,7 +172,7 @@ impl Client {
     ///
     /// # Errors
     /// No node can be reached.
-    pub fn send(&self, api_request: &ApiRequest) -> Result<ApiResponse, Failure> {
+    pub(crate) fn send(&self, api_request: &ApiRequest) -> Result<ApiResponse, Failure> {
         let dry_run_request =
             (self.dry_run && !api_request.is_read()).then(|| api_request.with(DRY_RUN));
         let api_request = dry_run_request.as_ref().unwrap_or(api_request);

@@ -14,14 +14,14 @@ use crate::cli::failure::{Status, refusal};
 const MAX_BUFFERED_BODY: u64 = 64 << 20;
 
 #[derive(Debug)]
-pub struct ApiResponse(pub(super) Response<Body>);
+pub(crate) struct ApiResponse(pub(super) Response<Body>);
 
 impl ApiResponse {
-    pub fn status(&self) -> u16 {
+    pub(crate) fn status(&self) -> u16 {
         self.0.status().as_u16()
     }
 
-    pub fn header(&self, name: impl Into<HeaderName>) -> Option<String> {
+    pub(crate) fn header(&self, name: impl Into<HeaderName>) -> Option<String> {
         let value = self.0.headers().get(name.into())?;
         value.to_str().ok().map(str::to_owned)
     }
@@ -30,7 +30,7 @@ impl ApiResponse {
     ///
     /// # Errors
     /// A one-line error with the status and the node's message.
-    pub fn success(self) -> Result<Self, Failure> {
+    pub(crate) fn success(self) -> Result<Self, Failure> {
         let status = self.status();
         if (200..=299).contains(&status) {
             return Ok(self);
@@ -50,7 +50,7 @@ impl ApiResponse {
     ///
     /// # Errors
     /// The connection broke, or the body is too large or not UTF-8.
-    pub fn text(mut self) -> Result<String, Failure> {
+    pub(crate) fn text(mut self) -> Result<String, Failure> {
         let body = self.0.body_mut().with_config().limit(MAX_BUFFERED_BODY);
         Ok(body.read_to_string()?)
     }
@@ -59,12 +59,12 @@ impl ApiResponse {
     ///
     /// # Errors
     /// As [`ApiResponse::text`], or the body is not the expected JSON.
-    pub fn json<T: DeserializeOwned>(self) -> Result<T, Failure> {
+    pub(crate) fn json<T: DeserializeOwned>(self) -> Result<T, Failure> {
         Ok(serde_json::from_str(&self.text()?)?)
     }
 
     /// The body as a stream.
-    pub fn reader(self) -> impl Read {
+    pub(crate) fn reader(self) -> impl Read {
         self.0.into_body().into_reader()
     }
 }

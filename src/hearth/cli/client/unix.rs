@@ -11,7 +11,7 @@ use ureq::unversioned::transport::{
 
 /// Connects to the socket, if one is set, regardless of the URL.
 #[derive(Debug)]
-pub struct UnixConnector(pub Option<PathBuf>);
+pub(crate) struct UnixConnector(pub Option<PathBuf>);
 
 impl<In: Transport> Connector<In> for UnixConnector {
     type Out = Either<In, UnixTransport>;
@@ -42,7 +42,7 @@ fn explained(error: io::Error) -> io::Error {
 }
 
 #[derive(Debug)]
-pub struct UnixTransport {
+pub(crate) struct UnixTransport {
     stream: UnixStream,
     buffers: LazyBuffers,
 }

@@ -16,7 +16,7 @@ use crate::cli::{Failure, prompt};
 /// `hearth api GET /openapi.json` describes the Openfire API, and /hearth/v1/openapi.json describes
 /// Hearth's own.
 #[derive(Args, Debug)]
-pub struct Api {
+pub(crate) struct Api {
     /// GET, POST, PUT or DELETE.
     method: String,
     /// Request path, such as /users/mira. Paths that start with /hearth/ or /plugins/ are absolute.
@@ -32,7 +32,7 @@ pub struct Api {
 }
 
 impl Api {
-    pub fn run(self) -> Result<(), Failure> {
+    pub(crate) fn run(self) -> Result<(), Failure> {
         let method = Method::from_bytes(self.method.to_uppercase().as_bytes())
             .map_err(|_| format!("{:?} is not an HTTP method", self.method))?;
         let path = match &self.path {

@@ -11,7 +11,7 @@ use hearth_xmpp::CertificateProblem;
 use crate::cli::{Failure, print_stdout};
 
 #[derive(Debug, Subcommand)]
-pub enum Command {
+pub(crate) enum Command {
     /// Validate a configuration file and its certificates. Errors name the line and the key.
     ///
     /// Run it as the service user, so that it detects files which that user cannot read.
@@ -25,7 +25,7 @@ pub enum Command {
 }
 
 impl Command {
-    pub fn run(self) -> Result<(), Failure> {
+    pub(crate) fn run(self) -> Result<(), Failure> {
         match self {
             Self::Check { config } => {
                 let checked = Config::load(&config)?;

@@ -11,7 +11,7 @@ use crate::cli::output::Output;
 use crate::cli::{Failure, connect_options, prompt};
 
 #[derive(Debug, Args)]
-pub struct Command {
+pub(crate) struct Command {
     #[command(subcommand)]
     verb: Verb,
     #[command(flatten)]
@@ -52,7 +52,7 @@ struct Add {
 }
 
 impl Command {
-    pub fn run(self) -> Result<(), Failure> {
+    pub(crate) fn run(self) -> Result<(), Failure> {
         let contexts = Contexts::of_user()?;
         match self.verb {
             Verb::List => list(&contexts, &self.output),

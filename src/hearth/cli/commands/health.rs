@@ -12,7 +12,7 @@ use crate::cli::{Failure, connect_options};
 const PROBE_TIMEOUT: Duration = Duration::from_secs(5);
 
 #[derive(Args, Debug)]
-pub struct Health {
+pub(crate) struct Health {
     /// URL of the node [default: the node on this machine].
     #[arg(long, value_name = "URL")]
     url: Option<String>,
@@ -26,7 +26,7 @@ pub struct Health {
 
 /// An individual liveness or readiness check.
 #[derive(Clone, Copy, Debug, ValueEnum)]
-pub enum Part {
+pub(crate) enum Part {
     /// Liveness: no part of the node is stalled.
     Deadlock,
     /// Liveness: no changed property is waiting for a restart.
@@ -42,7 +42,7 @@ pub enum Part {
 }
 
 impl Part {
-    pub const fn path(self) -> &'static str {
+    pub(crate) const fn path(self) -> &'static str {
         match self {
             Self::Deadlock => "/system/liveness/deadlock",
             Self::Properties => "/system/liveness/properties",
@@ -54,11 +54,11 @@ impl Part {
     }
 }
 
-pub const LIVE: &str = "/system/liveness";
-pub const READY: &str = "/system/readiness";
+pub(crate) const LIVE: &str = "/system/liveness";
+pub(crate) const READY: &str = "/system/readiness";
 
 impl Health {
-    pub fn run(self) -> Result<(), Failure> {
+    pub(crate) fn run(self) -> Result<(), Failure> {
         let whole = if self.ready { READY } else { LIVE };
         let path = self.part.map_or(whole, Part::path);
         let path = format!("{}{path}", Base::Openfire.path());

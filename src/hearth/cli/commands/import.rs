@@ -18,7 +18,7 @@ use crate::cli::request::{build_request, path};
 use crate::cli::verb::{Target, get, post};
 use crate::cli::{Failure, print_stdout, prompt};
 
-pub const IMPORT_TARGET: Target = post("/import").own();
+pub(crate) const IMPORT_TARGET: Target = post("/import").own();
 const PROPERTY: Target = get("/system/properties/{propertyKey}");
 /// The media type of newline-delimited JSON.
 const NDJSON: &str = "application/x-ndjson";
@@ -29,7 +29,7 @@ const NDJSON: &str = "application/x-ndjson";
 /// XEP-0227 export from Prosody or ejabberd. It may be compressed with gzip. Existing data in the
 /// cluster is left unchanged, so you can repeat an import, and an interrupted one resumes.
 #[derive(Args, Debug)]
-pub struct Import {
+pub(crate) struct Import {
     /// A pg_dump or mysqldump file, an embedded-db directory, or an XEP-0227 file or directory.
     #[arg(value_name = "DUMP")]
     dump: PathBuf,
@@ -67,7 +67,7 @@ pub struct Import {
 }
 
 impl Import {
-    pub fn run(self) -> Result<(), Failure> {
+    pub(crate) fn run(self) -> Result<(), Failure> {
         let mut dump = Dump::read(&self.dump, self.options()?, &self.with_progress("reading"))?;
         if !self.check {
             let client = self.connection.client()?;

@@ -23,7 +23,7 @@ const COLUMNS: &[Column] = &[
 ];
 
 #[derive(Args, Debug)]
-pub struct Log {
+pub(crate) struct Log {
     /// Data directory of the stopped node.
     #[arg(long, value_name = "DIR", default_value = "./data")]
     data_dir: PathBuf,
@@ -39,7 +39,7 @@ pub struct Log {
 }
 
 impl Log {
-    pub fn run(self) -> Result<(), Failure> {
+    pub(crate) fn run(self) -> Result<(), Failure> {
         let node = open(&self.data_dir)?;
         let entries = self.entries(&node);
         close(node)?;

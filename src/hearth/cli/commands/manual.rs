@@ -18,13 +18,13 @@ enum Script {
 }
 
 #[derive(Args, Debug)]
-pub struct Completion {
+pub(crate) struct Completion {
     #[arg(value_enum)]
     shell: Script,
 }
 
 impl Completion {
-    pub fn run(&self, mut command: Command) -> Result<(), Failure> {
+    pub(crate) fn run(&self, mut command: Command) -> Result<(), Failure> {
         let shell = match self.shell {
             Script::Bash => Shell::Bash,
             Script::Zsh => Shell::Zsh,
@@ -37,7 +37,7 @@ impl Completion {
 }
 
 #[derive(Args, Debug)]
-pub struct Manual {
+pub(crate) struct Manual {
     /// An existing directory, such as /usr/share/man/man1.
     #[arg(value_name = "DIR")]
     dir: PathBuf,
@@ -45,7 +45,7 @@ pub struct Manual {
 
 impl Manual {
     /// Writes a page for each command, such as `hearth-user-list.1`.
-    pub fn run(&self, mut command: Command) -> Result<(), Failure> {
+    pub(crate) fn run(&self, mut command: Command) -> Result<(), Failure> {
         command.build();
         self.write(&command, "hearth")
     }

@@ -9,7 +9,7 @@ use hearth_raft::{LogId, NodeId, OpenError, StoppedNode};
 use crate::cli::{Failure, print_stdout};
 
 #[derive(Args, Debug)]
-pub struct Recover {
+pub(crate) struct Recover {
     /// Data directory of the stopped node.
     #[arg(long, value_name = "DIR", default_value = "./data")]
     data_dir: PathBuf,
@@ -23,7 +23,7 @@ pub struct Recover {
 }
 
 impl Recover {
-    pub fn run(self) -> Result<(), Failure> {
+    pub(crate) fn run(self) -> Result<(), Failure> {
         let node = open(&self.data_dir)?;
         describe(&node)?;
         match self.skip_entry {

@@ -14,7 +14,7 @@ use crate::cli::{Failure, print_stdout};
 /// new id, so nodes of the old one are rejected. A backup does not contain hearth.toml,
 /// certificates or the cluster secret.
 #[derive(Args, Debug)]
-pub struct Restore {
+pub(crate) struct Restore {
     #[command(flatten)]
     source: Source,
     /// An empty directory. The restored files get the same owner.
@@ -23,7 +23,7 @@ pub struct Restore {
 }
 
 impl Restore {
-    pub fn run(self) -> Result<(), Failure> {
+    pub(crate) fn run(self) -> Result<(), Failure> {
         let mut records = self.source.open("restoring")?;
         let (index, time) = (records.head().index, records.head().time.to_stamp());
         let cluster = restore(&self.data_dir, index, &mut records);

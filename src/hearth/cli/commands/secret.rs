@@ -11,7 +11,7 @@ use hearth_base::ids;
 use crate::cli::Failure;
 
 #[derive(Args, Debug)]
-pub struct Secret {
+pub(crate) struct Secret {
     /// The file to create, readable only by its owner.
     #[arg(value_name = "FILE")]
     file: PathBuf,
@@ -19,7 +19,7 @@ pub struct Secret {
 
 impl Secret {
     /// Leaves an existing file unchanged.
-    pub fn run(self) -> Result<(), Failure> {
+    pub(crate) fn run(self) -> Result<(), Failure> {
         let failed = |error: io::Error| format!("{}: {error}", self.file.display());
         if self.file.try_exists().map_err(failed)? {
             return Ok(());

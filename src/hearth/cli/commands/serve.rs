@@ -16,7 +16,7 @@ use crate::cli::{Failure, Settings};
 use crate::node::{Node, StartOptions};
 
 #[derive(Args, Debug)]
-pub struct Serve {
+pub(crate) struct Serve {
     #[command(flatten)]
     settings: Settings,
     #[command(flatten)]
@@ -68,7 +68,7 @@ impl ClusterSettings {
 }
 
 impl Serve {
-    pub fn run(self) -> Result<(), Failure> {
+    pub(crate) fn run(self) -> Result<(), Failure> {
         let Self {
             settings,
             cluster,

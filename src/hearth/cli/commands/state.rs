@@ -11,14 +11,14 @@ use hearth_service::audit;
 use crate::cli::{Failure, print_stdout};
 
 #[derive(Args, Debug)]
-pub struct State {
+pub(crate) struct State {
     /// Data directory of the stopped node.
     #[arg(long, value_name = "DIR", default_value = "./data")]
     data_dir: PathBuf,
 }
 
 impl State {
-    pub fn run(self) -> Result<(), Failure> {
+    pub(crate) fn run(self) -> Result<(), Failure> {
         if !self.data_dir.join("node.json").exists() {
             return Err(format!("{} is not a data directory", self.data_dir.display()).into());
         }

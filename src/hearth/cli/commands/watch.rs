@@ -13,7 +13,7 @@ use crate::cli::connect_options::ConnectOptions;
 use crate::cli::output::{Column, Output};
 use crate::cli::verb::{Target, get};
 
-pub const CHANGES_TARGET: Target = get("/changes").own();
+pub(crate) const CHANGES_TARGET: Target = get("/changes").own();
 
 /// The long-poll timeout, in seconds.
 const LONG_POLL_SECONDS: u64 = 20;
@@ -32,7 +32,7 @@ const COLUMNS: &[Column] = &[
 /// It resumes without missing events when a node or a connection is lost. With --json each line is
 /// an event, and --after resumes after an event's `id`.
 #[derive(Args, Debug)]
-pub struct Watch {
+pub(crate) struct Watch {
     /// Print only these event types, such as users,groups.
     #[arg(long, value_name = "TYPE,…")]
     types: Option<String>,
@@ -46,7 +46,7 @@ pub struct Watch {
 }
 
 impl Watch {
-    pub fn run(self) -> Result<(), Failure> {
+    pub(crate) fn run(self) -> Result<(), Failure> {
         let client = self.connection.client()?;
         let mut after = self.after.clone().unwrap_or_default();
         let (mut has_begun, mut is_waiting) = (false, false);

@@ -5,10 +5,10 @@ use hearth_base::single_line::escaped;
 use serde_json::Value;
 
 /// The names of the `subscriptionType` values, indexed by number.
-pub const SUBSCRIPTIONS: [&str; 4] = ["none", "to", "from", "both"];
+pub(crate) const SUBSCRIPTIONS: [&str; 4] = ["none", "to", "from", "both"];
 
 /// Formats a value. Its field name, `key`, distinguishes timestamps from other numbers.
-pub fn text(key: &str, value: &Value) -> String {
+pub(crate) fn text(key: &str, value: &Value) -> String {
     if let Some(symbolic) = value.as_i64().and_then(|number| symbolic(key, number)) {
         return symbolic;
     }

@@ -14,7 +14,7 @@ type Each<'e> = &'e mut dyn FnMut(&Value) -> Result<(), Failure>;
 ///
 /// # Errors
 /// `each` fails, or the document is truncated or not JSON.
-pub fn each_item(document: impl Read, each: Each<'_>) -> Result<(), Failure> {
+pub(crate) fn each_item(document: impl Read, each: Each<'_>) -> Result<(), Failure> {
     let failed = RefCell::new(None);
     let mut json = serde_json::Deserializer::from_reader(document);
     let read = Items {
@@ -32,7 +32,7 @@ pub fn each_item(document: impl Read, each: Each<'_>) -> Result<(), Failure> {
 ///
 /// # Errors
 /// The document is not an object.
-pub fn fields_of(document: impl Read) -> Result<Vec<(String, Value)>, Failure> {
+pub(crate) fn fields_of(document: impl Read) -> Result<Vec<(String, Value)>, Failure> {
     let mut json = serde_json::Deserializer::from_reader(document);
     Ok(json.deserialize_map(Fields)?)
 }

@@ -9,7 +9,7 @@ mod table;
 
 use std::io::{self, BufWriter, IsTerminal, Read, Write};
 
-pub use cell::{SUBSCRIPTIONS, text};
+pub(crate) use cell::{SUBSCRIPTIONS, text};
 use clap::Args;
 use items::{each_item, fields_of};
 use pretty::Pretty;
@@ -19,10 +19,10 @@ use table::{Destination, Table};
 use super::Failure;
 
 /// A table column: its header, and the field it shows.
-pub type Column = (&'static str, &'static str);
+pub(crate) type Column = (&'static str, &'static str);
 
 #[derive(Args, Clone, Debug, Default)]
-pub struct Output {
+pub(crate) struct Output {
     /// Print the API's JSON, optionally only some fields: --json=name,email.
     #[arg(long, global = true, value_name = "FIELD,…", num_args = 0..=1, require_equals = true)]
     #[arg(
@@ -44,12 +44,12 @@ pub struct Output {
 
 impl Output {
     /// Whether `--quiet` is set.
-    pub const fn is_quiet(&self) -> bool {
+    pub(crate) const fn is_quiet(&self) -> bool {
         self.quiet
     }
 
     /// Whether the output is human-readable, that is, neither `--json` nor `--quiet` is set.
-    pub const fn is_human_readable(&self) -> bool {
+    pub(crate) const fn is_human_readable(&self) -> bool {
         self.json.is_none() && !self.quiet
     }
 
@@ -57,7 +57,7 @@ impl Output {
     ///
     /// # Errors
     /// The list is truncated, or standard output is closed.
-    pub fn list(&self, document: impl Read, columns: &[Column]) -> Result<(), Failure> {
+    pub(crate) fn list(&self, document: impl Read, columns: &[Column]) -> Result<(), Failure> {
         let mut out = stdout();
         match &self.json {
             Some(fields) if is_all(fields) => return self.copy_json(document),
@@ -87,7 +87,7 @@ impl Output {
     ///
     /// # Errors
     /// Standard output is closed.
-    pub fn line(&self, item: &Value, columns: &[Column]) -> Result<(), Failure> {
+    pub(crate) fn line(&self, item: &Value, columns: &[Column]) -> Result<(), Failure> {
         let mut out = io::stdout().lock();
         let mut cells = columns.iter().map(|(_, key)| text(key, &item[*key]));
         let line = match (&self.json, self.quiet) {
@@ -104,7 +104,7 @@ impl Output {
     ///
     /// # Errors
     /// The response is not JSON, or standard output is closed.
-    pub fn record(&self, document: impl Read) -> Result<(), Failure> {
+    pub(crate) fn record(&self, document: impl Read) -> Result<(), Failure> {
         let mut out = stdout();
         let fields = match &self.json {
             Some(fields) if is_all(fields) => return self.copy_json(document),
@@ -140,7 +140,7 @@ impl Output {
     ///
     /// # Errors
     /// The response is truncated, or standard output is closed.
-    pub fn copy(&self, mut document: impl Read) -> Result<(), Failure> {
+    pub(crate) fn copy(&self, mut document: impl Read) -> Result<(), Failure> {
         let mut out = stdout();
         io::copy(&mut document, &mut out)?;
         writeln!(out)?;

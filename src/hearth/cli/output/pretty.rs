@@ -3,7 +3,7 @@
 use std::io::{self, Write};
 
 /// A writer that indents compact JSON and preserves the order of keys.
-pub struct Pretty<W> {
+pub(crate) struct Pretty<W> {
     out: W,
     depth: usize,
     /// `Some` inside a string, with whether the next character is escaped.
@@ -13,7 +13,7 @@ pub struct Pretty<W> {
 }
 
 impl<W: Write> Pretty<W> {
-    pub const fn new(out: W) -> Self {
+    pub(crate) const fn new(out: W) -> Self {
         Self {
             out,
             depth: 0,

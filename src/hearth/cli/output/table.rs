@@ -9,14 +9,14 @@ const MAX_CELL_WIDTH: usize = 60;
 
 /// Where the output goes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Destination {
+pub(crate) enum Destination {
     /// A terminal, with or without colours.
     Terminal { colour: bool },
     /// A file or a pipe: cells are never truncated.
     Pipe,
 }
 
-pub struct Table<W> {
+pub(crate) struct Table<W> {
     out: W,
     destination: Destination,
     /// Rows buffered until the widths are known. The first is the header.
@@ -25,7 +25,7 @@ pub struct Table<W> {
 }
 
 impl<W: Write> Table<W> {
-    pub fn new(
+    pub(crate) fn new(
         out: W,
         destination: Destination,
         head: impl IntoIterator<Item = &'static str>,
@@ -39,7 +39,7 @@ impl<W: Write> Table<W> {
         }
     }
 
-    pub fn row(&mut self, cells: Vec<String>) -> io::Result<()> {
+    pub(crate) fn row(&mut self, cells: Vec<String>) -> io::Result<()> {
         self.buffered.push(cells);
         match self.destination {
             Destination::Terminal { .. }
@@ -52,7 +52,7 @@ impl<W: Write> Table<W> {
     }
 
     /// Prints the buffered rows.
-    pub fn finish(mut self) -> io::Result<()> {
+    pub(crate) fn finish(mut self) -> io::Result<()> {
         self.print()?;
         self.out.flush()
     }

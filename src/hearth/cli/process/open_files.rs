@@ -13,7 +13,7 @@ const FDS_PER_HTTP_CONNECTION: usize = 2;
 
 /// Raises the soft limit to the hard limit, and lowers the connection limits if that is not enough.
 /// A node without free descriptors cannot answer probes or write its log.
-pub fn raise_limit(config: &mut Config) {
+pub(crate) fn raise_limit(config: &mut Config) {
     let hard = getrlimit(Resource::Nofile).maximum;
     let all = Rlimit {
         current: hard,

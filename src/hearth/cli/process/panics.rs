@@ -11,7 +11,7 @@ const SLED_PATH: &str = "sled-0.34";
 
 /// A panic in sled exits like any other failure. Every other panic aborts the process, whatever the
 /// build's panic strategy, so that nothing runs after a broken invariant.
-pub fn install_hook() {
+pub(crate) fn install_hook() {
     std::panic::set_hook(Box::new(|info| {
         journal::print_failure(&line(info));
         if is_from_sled(info) {

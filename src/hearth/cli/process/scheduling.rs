@@ -15,7 +15,7 @@ use thread_priority::{set_thread_priority_and_policy, thread_native_id, thread_s
 ///
 /// A policy other than the default is the operator's choice and is kept. If the kernel refuses,
 /// everything still works, only slower under load.
-pub fn use_batch_policy() {
+pub(crate) fn use_batch_policy() {
     let policy = Policy::Normal(Normal::Batch);
     if thread_schedule_policy() != Ok(Policy::Normal(Normal::Other)) {
         return;

@@ -19,14 +19,14 @@ use crate::node::Node;
 const READY_POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 /// The service manager that started this process, if there is one.
-pub struct ServiceManager {
+pub(crate) struct ServiceManager {
     socket: Option<UnixDatagram>,
     /// The watchdog timeout, after which systemd kills a silent process.
     watchdog: Option<Duration>,
 }
 
 impl ServiceManager {
-    pub fn from_environment() -> Self {
+    pub(crate) fn from_environment() -> Self {
         let socket = std::env::var_os("NOTIFY_SOCKET").and_then(|path| {
             connect(path.as_ref())
                 .inspect_err(|error| tracing::warn!(%error, "cannot reach systemd"))
@@ -44,7 +44,7 @@ impl ServiceManager {
     }
 
     /// Reports readiness once, then pings the watchdog as long as no part of the node is stuck.
-    pub async fn report_status(&self, node: &Node) -> Infallible {
+    pub(crate) async fn report_status(&self, node: &Node) -> Infallible {
         if self.socket.is_none() {
             return pending().await;
         }
@@ -64,7 +64,7 @@ impl ServiceManager {
         }
     }
 
-    pub fn stopping(&self) {
+    pub(crate) fn stopping(&self) {
         self.notify("STOPPING=1");
     }
 
@@ -91,7 +91,7 @@ fn connect(path: &Path) -> std::io::Result<UnixDatagram> {
 
 /// The file of a credential that the unit passes to this process (`LoadCredential=`), unless it is
 /// blank.
-pub fn credential(name: &str) -> Option<PathBuf> {
+pub(crate) fn credential(name: &str) -> Option<PathBuf> {
     let file = PathBuf::from(std::env::var_os("CREDENTIALS_DIRECTORY")?).join(name);
     let text = std::fs::read_to_string(&file).ok()?;
     (!text.trim().is_empty()).then_some(file)

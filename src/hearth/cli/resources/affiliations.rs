@@ -12,14 +12,14 @@ const ALL: &str = "/chatrooms/{roomName}/{affiliation}";
 const ONE: &str = "/chatrooms/{roomName}/{affiliation}/{jid}";
 const GROUP: &str = "/chatrooms/{roomName}/{affiliation}/group/{groupname}";
 
-pub const LIST: Verb = verb(
+pub(crate) const LIST: Verb = verb(
     "affiliation list",
     "List the JIDs with an affiliation",
     get(ALL),
 )
 .columns(&[("JID", "")]);
 
-pub const SET: Verb = verb(
+pub(crate) const SET: Verb = verb(
     "affiliation set",
     "Replace the list of JIDs with an affiliation",
     put(ALL),
@@ -28,7 +28,7 @@ pub const SET: Verb = verb(
 .only(&["members"])
 .run(set);
 
-pub const ADD: Verb = verb(
+pub(crate) const ADD: Verb = verb(
     "affiliation add",
     "Grant an affiliation to users or groups",
     post(ONE),
@@ -36,7 +36,7 @@ pub const ADD: Verb = verb(
 .also(&[post(ALL), post(GROUP)])
 .for_each();
 
-pub const REMOVE: Verb = verb(
+pub(crate) const REMOVE: Verb = verb(
     "affiliation remove",
     "Revoke an affiliation from users or groups",
     delete(ONE),

@@ -17,7 +17,7 @@ const POLL_INTERVAL: Duration = Duration::from_secs(2);
 /// The number of entries fetched per request.
 const PAGE_SIZE: usize = 1000;
 
-pub static AUDIT: Resource = Resource {
+pub(crate) static AUDIT: Resource = Resource {
     name: "audit",
     aliases: &[],
     about: "Read the security audit log",

@@ -10,14 +10,14 @@ use crate::cli::request;
 use crate::cli::shell::CommandContext;
 use crate::cli::verb::{ConfirmPolicy, Target, Verb, delete, get, post, verb};
 
-pub static CLUSTER: Resource = Resource {
+pub(crate) static CLUSTER: Resource = Resource {
     name: "cluster",
     aliases: &[],
     about: "Inspect and manage a running cluster",
     verbs: VERBS,
 };
 
-pub const OVERVIEW: Target = get("/cluster").own();
+pub(crate) const OVERVIEW: Target = get("/cluster").own();
 
 static VERBS: &[Verb] = &[
     verb(

@@ -23,7 +23,7 @@ use crate::cli::verb::{ConfirmPolicy, Verb, post, verb};
 const FILE: &str = "list";
 const PASSWORDS: &str = "passwords";
 
-pub const IMPORT: Verb = verb(
+pub(crate) const IMPORT: Verb = verb(
     "import",
     "Create and update users from a CSV file, after a preview",
     post("/users").own(),
@@ -97,13 +97,13 @@ fn show(shell: &CommandContext, report: &CsvImportSummary) -> Result<(), Failure
 }
 
 /// The value of `--encoding`.
-pub fn encoding(matches: &ArgMatches) -> Result<Option<&'static Encoding>, Failure> {
+pub(crate) fn encoding(matches: &ArgMatches) -> Result<Option<&'static Encoding>, Failure> {
     let label = text(matches, &query_id("encoding"));
     Ok(label.as_deref().map(encoding_for_label).transpose()?)
 }
 
 /// Parses a CSV list, and reports on standard error how it was read.
-pub fn read(
+pub(crate) fn read(
     shell: &CommandContext,
     matches: &ArgMatches,
     file: &Path,

@@ -12,7 +12,7 @@ use crate::cli::shell::CommandContext;
 use crate::cli::verb::{Verb, post, verb};
 use crate::cli::{Failure, Status, prompt, refusal};
 
-pub static DIRECTORY: Resource = Resource {
+pub(crate) static DIRECTORY: Resource = Resource {
     name: "directory",
     aliases: &[],
     about: "Check and sync the LDAP directory",

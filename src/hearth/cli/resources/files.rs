@@ -3,7 +3,7 @@
 use super::Resource;
 use crate::cli::verb::{ConfirmPolicy, Verb, delete, get, verb};
 
-pub static FILES: Resource = Resource {
+pub(crate) static FILES: Resource = Resource {
     name: "file",
     aliases: &[],
     about: "List and delete uploaded files",

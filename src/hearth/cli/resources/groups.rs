@@ -7,7 +7,7 @@ use crate::cli::verb::{BodySource, ConfirmPolicy, Verb, delete, get, post, put, 
 const GROUP: &str = "/groups/{groupName}";
 const MEMBER: &str = "/users/{username}/groups/{groupName}";
 
-pub static GROUPS: Resource = Resource {
+pub(crate) static GROUPS: Resource = Resource {
     name: "group",
     aliases: &[],
     about: "Manage groups of users",

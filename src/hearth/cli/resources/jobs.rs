@@ -41,7 +41,7 @@ const CSV_FIELDS: [&str; 9] = [
 /// How often a job's progress is polled.
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 
-pub static JOBS: Resource = Resource {
+pub(crate) static JOBS: Resource = Resource {
     name: "job",
     aliases: &[],
     about: "Submit and monitor bulk jobs",

@@ -14,7 +14,7 @@ use crate::cli::verb::{ConfirmPolicy, Target, Verb, delete, get, post, put, verb
 const KEYS: &str = "/keys";
 const KEY: &str = "/keys/{name}";
 
-pub static API_KEYS: Resource = Resource {
+pub(crate) static API_KEYS: Resource = Resource {
     name: "key",
     aliases: &[],
     about: "Manage scoped, expiring API keys",

@@ -3,7 +3,7 @@
 use super::Resource;
 use crate::cli::verb::{ConfirmPolicy, Verb, get, post, verb};
 
-pub static MESSAGES: Resource = Resource {
+pub(crate) static MESSAGES: Resource = Resource {
     name: "message",
     aliases: &[],
     about: "Send announcements, and count offline messages",

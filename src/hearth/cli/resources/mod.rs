@@ -28,10 +28,10 @@ mod users;
 mod vcards;
 mod webhooks;
 
-pub use resource::Resource;
+pub(crate) use resource::Resource;
 
 /// All resources, in the order of the help.
-pub static RESOURCES: &[&Resource] = &[
+pub(crate) static RESOURCES: &[&Resource] = &[
     &users::USERS,
     &groups::GROUPS,
     &rosters::ROSTERS,

@@ -19,9 +19,9 @@ const POLL_INTERVAL: Duration = Duration::from_millis(500);
 const WAIT: &str = "wait";
 const BEFORE: &str = "before";
 
-pub const COLUMNS: &[Column] = &[("ID", "id"), ("HOST", "host"), ("ADDRESS", "address")];
+pub(crate) const COLUMNS: &[Column] = &[("ID", "id"), ("HOST", "host"), ("ADDRESS", "address")];
 
-pub fn arguments() -> Vec<Arg> {
+pub(crate) fn arguments() -> Vec<Arg> {
     let wait = Arg::new(WAIT)
         .long("wait")
         .value_name("SECONDS")
@@ -39,7 +39,11 @@ pub fn arguments() -> Vec<Arg> {
     vec![wait, before]
 }
 
-pub fn run(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
+pub(crate) fn run(
+    shell: &CommandContext,
+    verb: &Verb,
+    matches: &ArgMatches,
+) -> Result<(), Failure> {
     let wait = matches.get_one::<u64>(WAIT).copied().unwrap_or(0);
     let before = matches
         .get_one::<i64>(BEFORE)

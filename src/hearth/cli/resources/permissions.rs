@@ -11,13 +11,13 @@ use crate::cli::verb::{Verb, delete, get, put, verb};
 
 const PERMISSIONS_PATH: &str = "/users/{username}/rights";
 
-pub const SCOPES: &str = "scopes";
-pub const EXPIRES: &str = "expires";
-pub const ADDRESSES: &str = "addresses";
+pub(crate) const SCOPES: &str = "scopes";
+pub(crate) const EXPIRES: &str = "expires";
+pub(crate) const ADDRESSES: &str = "addresses";
 const ADMINISTRATOR: &str = "administrator";
 const NEVER: &str = "never";
 
-pub const LIST: Verb = verb(
+pub(crate) const LIST: Verb = verb(
     "permissions",
     "List administrators and delegated administrators with their permissions",
     get("/rights").own(),
@@ -31,7 +31,7 @@ pub const LIST: Verb = verb(
     ("ADDRESSES", ADDRESSES),
 ]);
 
-pub const GRANT: Verb = verb(
+pub(crate) const GRANT: Verb = verb(
     "grant",
     "Make a user an administrator, or a delegated administrator limited to --scope",
     put(PERMISSIONS_PATH).own(),
@@ -40,7 +40,7 @@ pub const GRANT: Verb = verb(
 .more(arguments)
 .run(grant);
 
-pub const REVOKE: Verb = verb(
+pub(crate) const REVOKE: Verb = verb(
     "revoke",
     "Revoke the administrative permissions of users",
     delete(PERMISSIONS_PATH).own(),
@@ -49,7 +49,7 @@ pub const REVOKE: Verb = verb(
 .for_each();
 
 /// The options for scopes, expiry and allowed addresses.
-pub fn options() -> [Arg; 3] {
+pub(crate) fn options() -> [Arg; 3] {
     let list = |id, long, value| {
         Arg::new(id)
             .long(long)
@@ -79,7 +79,7 @@ fn arguments() -> Vec<Arg> {
 }
 
 /// Applies the permission options to a request body.
-pub fn apply_options(body: &mut Map<String, Value>, matches: &ArgMatches) {
+pub(crate) fn apply_options(body: &mut Map<String, Value>, matches: &ArgMatches) {
     for list in [SCOPES, ADDRESSES] {
         let values = texts(matches, list);
         if !values.is_empty() {

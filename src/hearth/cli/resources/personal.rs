@@ -18,18 +18,22 @@ use crate::cli::verb::{Target, Verb, get};
 
 const FILE: &str = "file";
 /// The endpoint that previews an erasure.
-pub const ERASURE_PREVIEW: Target = get("/users/{username}/erasure").own();
+pub(crate) const ERASURE_PREVIEW: Target = get("/users/{username}/erasure").own();
 /// Extra time for an erasure, which reads all of the user's messages.
 const ERASURE_TIMEOUT: Duration = Duration::from_secs(3600);
 
-pub fn file() -> Vec<Arg> {
+pub(crate) fn file() -> Vec<Arg> {
     let file = Arg::new(FILE).value_name("FILE");
     let about =
         "The file to write; in a directory it is named after the user [default: standard output]";
     vec![file.value_parser(value_parser!(PathBuf)).help(about)]
 }
 
-pub fn export(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
+pub(crate) fn export(
+    shell: &CommandContext,
+    verb: &Verb,
+    matches: &ArgMatches,
+) -> Result<(), Failure> {
     let file = matches.get_one::<PathBuf>(FILE);
     let Some(file) = file.filter(|file| *file != Path::new("-")) else {
         let response = request::fetch(shell, verb, matches)?;
@@ -51,7 +55,11 @@ pub fn export(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Resu
 }
 
 /// Shows what will be erased, asks for confirmation, and erases it.
-pub fn erase(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
+pub(crate) fn erase(
+    shell: &CommandContext,
+    verb: &Verb,
+    matches: &ArgMatches,
+) -> Result<(), Failure> {
     let slow_request = |target: Target| -> Result<_, Failure> {
         let path = path(target, |id| text(matches, id))?;
         Ok(build_request(target, &path)?.with_extra_time(ERASURE_TIMEOUT))

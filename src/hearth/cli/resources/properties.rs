@@ -15,7 +15,7 @@ use crate::cli::verb::{ConfirmPolicy, Verb, delete, get, post, put, verb};
 const PROPERTIES: &str = "/system/properties";
 const PROPERTY: &str = "/system/properties/{propertyKey}";
 
-pub static SYSTEM_PROPERTIES: Resource = Resource {
+pub(crate) static SYSTEM_PROPERTIES: Resource = Resource {
     name: "property",
     aliases: &[],
     about: "Manage system properties: settings that all nodes share",

@@ -6,7 +6,7 @@ use crate::cli::verb::{ConfirmPolicy, Verb, delete, get, verb};
 const NODE: &str = "/pubsub/{owner}/{node}";
 const ITEM: &str = "/pubsub/{owner}/{node}/{item}";
 
-pub static PUBSUB: Resource = Resource {
+pub(crate) static PUBSUB: Resource = Resource {
     name: "pubsub",
     aliases: &[],
     about: "Inspect and remove PubSub and PEP data: bookmarks, avatars, keys and more",

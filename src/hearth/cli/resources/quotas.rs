@@ -3,7 +3,7 @@
 use super::Resource;
 use crate::cli::verb::{Verb, get, verb};
 
-pub static QUOTAS: Resource = Resource {
+pub(crate) static QUOTAS: Resource = Resource {
     name: "quota",
     aliases: &[],
     about: "Show per-account quotas and their largest consumers",

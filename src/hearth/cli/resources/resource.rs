@@ -11,7 +11,7 @@ use crate::cli::{Failure, request};
 
 /// The commands for one kind of resource.
 #[derive(Debug)]
-pub struct Resource {
+pub(crate) struct Resource {
     /// In the singular.
     pub name: &'static str,
     /// Former names, which still work but are not in the help.
@@ -23,7 +23,7 @@ pub struct Resource {
 impl Resource {
     /// The clap command, with one subcommand per verb. A two-word verb is nested under its first
     /// word.
-    pub fn command(&self) -> Command {
+    pub(crate) fn command(&self) -> Command {
         let mut command = Command::new(self.name)
             .aliases(self.aliases.iter().copied())
             .about(self.about)
@@ -44,7 +44,7 @@ impl Resource {
         Output::augment_args(ConnectOptions::augment_args(command))
     }
 
-    pub fn run(&self, matches: &ArgMatches) -> Result<(), Failure> {
+    pub(crate) fn run(&self, matches: &ArgMatches) -> Result<(), Failure> {
         let (mut name, mut sub_matches) = (String::new(), matches);
         while let Some((word, more)) = sub_matches.subcommand() {
             name = format!("{name} {word}");

@@ -12,7 +12,7 @@ const ROOMS: &str = "/chatrooms";
 const ROOM: &str = "/chatrooms/{roomName}";
 const BULK: &str = "/chatrooms/bulk";
 
-pub static CHAT_ROOMS: Resource = Resource {
+pub(crate) static CHAT_ROOMS: Resource = Resource {
     name: "room",
     aliases: &[],
     about: "Manage chat rooms",

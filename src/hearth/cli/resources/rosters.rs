@@ -14,7 +14,7 @@ use crate::cli::{Failure, Status, refusal};
 const ROSTER: &str = "/users/{username}/roster";
 const CONTACT: &str = "/users/{username}/roster/{rosterJid}";
 
-pub static ROSTERS: Resource = Resource {
+pub(crate) static ROSTERS: Resource = Resource {
     name: "roster",
     aliases: &["contact"],
     about: "Manage a user's roster (contact list)",

@@ -5,7 +5,7 @@ use crate::cli::verb::{Verb, get, post, verb};
 
 const SERVICES: &str = "/chatservices";
 
-pub static CHAT_SERVICES: Resource = Resource {
+pub(crate) static CHAT_SERVICES: Resource = Resource {
     name: "service",
     aliases: &[],
     about: "Manage chat services, which hold rooms",

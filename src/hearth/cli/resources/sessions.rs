@@ -10,7 +10,7 @@ use crate::cli::verb::{Target, Verb, delete, get, verb};
 
 const OF_USER: &str = "/sessions/{username}";
 
-pub static SESSIONS: Resource = Resource {
+pub(crate) static SESSIONS: Resource = Resource {
     name: "session",
     aliases: &[],
     about: "List and close the sessions of XMPP clients",

@@ -11,7 +11,7 @@ use crate::cli::shell::CommandContext;
 use crate::cli::verb::Verb;
 use crate::cli::{Failure, Status, refusal};
 
-pub fn run(shell: &CommandContext, verb: &Verb, _: &ArgMatches) -> Result<(), Failure> {
+pub(crate) fn run(shell: &CommandContext, verb: &Verb, _: &ArgMatches) -> Result<(), Failure> {
     let path = path(verb.target, |_| None)? + "?checksum=true";
     let response = shell.client.execute(&build_request(verb.target, &path)?)?;
     let response = response.text()?;
@@ -29,7 +29,7 @@ pub fn run(shell: &CommandContext, verb: &Verb, _: &ArgMatches) -> Result<(), Fa
     }
 }
 
-pub const WORKER_COLUMNS: &[Column] = &[
+pub(crate) const WORKER_COLUMNS: &[Column] = &[
     ("NAME", "name"),
     ("NODE", "node"),
     ("LEADER ONLY", "leaderOnly"),
@@ -40,7 +40,7 @@ pub const WORKER_COLUMNS: &[Column] = &[
 ];
 
 /// `hearth cluster workers`
-pub fn workers(shell: &CommandContext, verb: &Verb, _: &ArgMatches) -> Result<(), Failure> {
+pub(crate) fn workers(shell: &CommandContext, verb: &Verb, _: &ArgMatches) -> Result<(), Failure> {
     let path = path(verb.target, |_| None)?;
     let response = shell.client.execute(&build_request(verb.target, &path)?)?;
     let overview: Value = serde_json::from_str(&response.text()?)?;

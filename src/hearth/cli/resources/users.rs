@@ -10,7 +10,7 @@ const GROUPS: &str = "/users/{username}/groups";
 const DEVICES: &str = "/users/{username}/devices";
 const ONE_GROUP: &str = "/users/{username}/groups/{groupName}";
 
-pub static USERS: Resource = Resource {
+pub(crate) static USERS: Resource = Resource {
     name: "user",
     aliases: &[],
     about: "Manage accounts",

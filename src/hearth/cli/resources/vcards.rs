@@ -5,7 +5,7 @@ use crate::cli::verb::{ConfirmPolicy, Verb, delete, get, put, verb};
 
 const VCARD: &str = "/users/{username}/vcard";
 
-pub static VCARDS: Resource = Resource {
+pub(crate) static VCARDS: Resource = Resource {
     name: "vcard",
     aliases: &[],
     about: "Manage vCards",

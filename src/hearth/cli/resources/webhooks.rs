@@ -17,7 +17,7 @@ use crate::cli::{Failure, Status, refusal};
 const ALL: &str = "/webhooks";
 const ONE: &str = "/webhooks/{webhook}";
 
-pub static WEBHOOKS: Resource = Resource {
+pub(crate) static WEBHOOKS: Resource = Resource {
     name: "webhook",
     aliases: &[],
     about: "Manage webhooks, which push change events to a URL",

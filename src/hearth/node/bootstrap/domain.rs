@@ -18,7 +18,7 @@ use crate::node::StartError;
 
 /// Whether the first start of the cluster has completed. Its last log entry stores both properties,
 /// and the secret cannot be deleted.
-pub fn is_initialized(state: &State) -> bool {
+pub(crate) fn is_initialized(state: &State) -> bool {
     let is_stored = |key| state.properties.value(key).is_some();
     is_stored(DOMAIN.key) || is_stored(API_SECRET.key)
 }
@@ -28,7 +28,7 @@ pub fn is_initialized(state: &State) -> bool {
 ///
 /// # Errors
 /// The store belongs to another domain than the configured one.
-pub fn resolve(configured: Option<&Domain>, state: &State) -> Result<Domain, StartError> {
+pub(crate) fn resolve(configured: Option<&Domain>, state: &State) -> Result<Domain, StartError> {
     let is_in_use = |domain: &Domain| {
         let mut services = state.services.iter();
         services
@@ -60,7 +60,7 @@ fn original(state: &State) -> Option<Domain> {
 }
 
 /// Restores `xmpp.domain` if [`resolve`] had to overrule it. Waits for a quorum.
-pub fn start_repair(service: &Arc<Service>) {
+pub(crate) fn start_repair(service: &Arc<Service>) {
     if stored(service.cluster.startup_state()).as_ref() == Some(service.domain()) {
         return;
     }

@@ -3,7 +3,7 @@
 //! Secrets that were not provided are generated, printed once, and stored in a file that only the
 //! process owner can read. That file is written first, so a crash cannot lose them.
 
-pub mod domain;
+pub(crate) mod domain;
 
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, Write};
@@ -30,7 +30,7 @@ const ADMIN: &str = "admin";
 
 /// Start-up inputs that are not part of the configuration.
 #[derive(Debug, Default)]
-pub struct StartOptions {
+pub(crate) struct StartOptions {
     pub admin_password: Option<Secret>,
     pub api_secret: Option<Secret>,
     /// Required on every start of a clustered node.
@@ -53,7 +53,7 @@ struct GeneratedSecrets {
 ///
 /// # Errors
 /// The secrets cannot be generated or stored, or the log cannot be written.
-pub async fn initialize(backend: &Backend, options: StartOptions) -> Result<(), StartError> {
+pub(crate) async fn initialize(backend: &Backend, options: StartOptions) -> Result<(), StartError> {
     if domain::is_initialized(&backend.reads.local()) {
         return ensure_cluster_key(backend).await;
     }

@@ -50,7 +50,7 @@ impl RpcServer {
 
 /// Opens a clustered node. A node with data keeps its identity; one without joins the cluster of
 /// its seeds, or creates it.
-pub async fn open(
+pub(crate) async fn open(
     config: &Config,
     options: &StartOptions,
     listen: SocketAddr,

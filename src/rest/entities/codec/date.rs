@@ -15,7 +15,7 @@ const DATE: Expected = Expected("a date");
 impl Date {
     /// As `xs:dateTime` in UTC, such as `2023-11-14T22:13:20.123Z`. Whole seconds have no fraction.
     /// `None` outside the years 0 to 9999.
-    pub fn to_xml(self) -> Option<String> {
+    pub(crate) fn to_xml(self) -> Option<String> {
         let date = DateTime::from_timestamp_millis(self.0)?;
         // Other years would need a sign or more digits than readers expect.
         let year = u32::try_from(date.year())

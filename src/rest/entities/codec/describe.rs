@@ -91,7 +91,7 @@ macro_rules! entity {
             mod field_specs {
                 #[allow(unused_imports)]
                 use $crate::entities::codec::field_spec::{FieldSpec, attribute, bare, element, wrapped};
-                $(pub const $field: FieldSpec = $spec;)*
+                $(pub(crate) const $field: FieldSpec = $spec;)*
             }
 
             impl $(<$lifetime>)? Entity for $name $(<$lifetime>)? {

@@ -12,13 +12,13 @@ use super::format::Format;
 use super::read::{BadBody, FieldError};
 
 /// The text of a JSON body.
-pub fn json(bytes: &[u8]) -> Result<Cow<'_, str>, BadBody> {
+pub(crate) fn json(bytes: &[u8]) -> Result<Cow<'_, str>, BadBody> {
     let (encoding, bytes) = detect_unicode(bytes);
     decode(bytes, encoding.unwrap_or(UTF_8))
 }
 
 /// Decodes an XML document. Its declaration applies unless the first bytes show the encoding.
-pub fn xml(bytes: &[u8]) -> Result<Cow<'_, str>, BadBody> {
+pub(crate) fn xml(bytes: &[u8]) -> Result<Cow<'_, str>, BadBody> {
     let (encoding, bytes) = detect_unicode(bytes);
     let declared = declared(bytes).filter(|_| encoding.is_none());
     match declared.as_deref() {

@@ -87,7 +87,7 @@ pub trait Readable: Sized {
 }
 
 /// Parses an XML body and reads its root element with `read`.
-pub fn read_document<T>(
+pub(crate) fn read_document<T>(
     bytes: &[u8],
     limits: &Limits,
     read: impl FnOnce(&Element) -> Result<T, FieldError>,
@@ -104,7 +104,7 @@ pub fn read_document<T>(
 }
 
 /// Parses a JSON body and reads its value with `read`, unless it is null.
-pub fn read_value<T>(
+pub(crate) fn read_value<T>(
     bytes: &[u8],
     limits: &Limits,
     read: impl FnOnce(&Node) -> Result<T, FieldError>,
@@ -121,7 +121,7 @@ pub fn read_value<T>(
 }
 
 /// Reads an entity from the root element of a document.
-pub fn read_root<E: Entity>(root: &Element) -> Result<E, FieldError> {
+pub(crate) fn read_root<E: Entity>(root: &Element) -> Result<E, FieldError> {
     if root.name == E::XML_ROOT || E::OTHER_ROOTS.contains(&root.name.as_str()) {
         return E::read_xml(root);
     }
@@ -132,7 +132,7 @@ pub fn read_root<E: Entity>(root: &Element) -> Result<E, FieldError> {
 }
 
 /// Reads an entity from a whole JSON text: an object; for a list resource also the list alone.
-pub fn read_top<E: Entity>(node: &Node) -> Result<E, FieldError> {
+pub(crate) fn read_top<E: Entity>(node: &Node) -> Result<E, FieldError> {
     let node = without_root::<E>(node);
     match node.value {
         Json::Object(_) => E::read_json(node),

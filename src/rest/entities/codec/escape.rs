@@ -4,7 +4,7 @@
 
 /// For each byte, whether a character that begins with it may need escaping. Most strings are
 /// short, and for those a lookup table is faster than comparisons.
-pub type Special = [bool; 256];
+pub(crate) type Special = [bool; 256];
 
 /// The table of the bytes that match a pattern.
 macro_rules! special {
@@ -22,7 +22,12 @@ macro_rules! special {
 pub(crate) use special;
 
 /// Appends `text` to `out`. Each character whose first byte is `special` is left to `escape`.
-pub fn append(out: &mut String, text: &str, special: &Special, escape: impl Fn(&mut String, char)) {
+pub(crate) fn append(
+    out: &mut String,
+    text: &str,
+    special: &Special,
+    escape: impl Fn(&mut String, char),
+) {
     let special = |byte| special[usize::from(byte)];
     // Scanning all bytes without an early exit is faster.
     if !text.bytes().fold(false, |any, byte| any | special(byte)) {

@@ -9,7 +9,7 @@ use super::list::Item;
 use super::secret::Secret;
 
 /// The Rust type of a field.
-pub trait Field {
+pub(crate) trait Field {
     const TYPE: FieldType;
 
     /// With `key`, the value of that property.

@@ -34,7 +34,7 @@ pub struct FieldSpec {
 }
 
 /// A field that is an attribute in XML.
-pub const fn attribute(name: &'static str) -> FieldSpec {
+pub(crate) const fn attribute(name: &'static str) -> FieldSpec {
     FieldSpec {
         name,
         form: Form::Attribute,
@@ -45,7 +45,7 @@ pub const fn attribute(name: &'static str) -> FieldSpec {
 }
 
 /// A field that is a child element in XML.
-pub const fn element(name: &'static str) -> FieldSpec {
+pub(crate) const fn element(name: &'static str) -> FieldSpec {
     FieldSpec {
         name,
         form: Form::Element,
@@ -56,7 +56,7 @@ pub const fn element(name: &'static str) -> FieldSpec {
 }
 
 /// A list with a wrapper element `name` around elements `item`.
-pub const fn wrapped(name: &'static str, item: &'static str) -> FieldSpec {
+pub(crate) const fn wrapped(name: &'static str, item: &'static str) -> FieldSpec {
     FieldSpec {
         name,
         form: Form::Wrapped(item),
@@ -67,7 +67,7 @@ pub const fn wrapped(name: &'static str, item: &'static str) -> FieldSpec {
 }
 
 /// A list without wrapper: elements `item` in XML, the key `name` in JSON.
-pub const fn bare(name: &'static str, item: &'static str) -> FieldSpec {
+pub(crate) const fn bare(name: &'static str, item: &'static str) -> FieldSpec {
     FieldSpec {
         name,
         form: Form::Bare(item),
@@ -87,7 +87,7 @@ impl FieldSpec {
     }
 
     /// Accepts any JSON scalar, and keeps it as spelled.
-    pub const fn of_any_type(self) -> Self {
+    pub(crate) const fn of_any_type(self) -> Self {
         Self {
             booleans: true,
             ..self
@@ -95,17 +95,17 @@ impl FieldSpec {
     }
 
     /// Marks a number as a date in Unix seconds.
-    pub const fn unix_seconds(self) -> Self {
+    pub(crate) const fn unix_seconds(self) -> Self {
         self.typed(FieldType::UnixSeconds)
     }
 
     /// Marks a string as an ISO 8601 date.
-    pub const fn iso_date(self) -> Self {
+    pub(crate) const fn iso_date(self) -> Self {
         self.typed(FieldType::IsoDate)
     }
 
     /// Marks a field that listings omit.
-    pub const fn unlisted(self) -> Self {
+    pub(crate) const fn unlisted(self) -> Self {
         self.typed(FieldType::Unlisted)
     }
 
@@ -117,7 +117,7 @@ impl FieldSpec {
     }
 
     /// The element name of a list's items, or a scalar's own name.
-    pub const fn item(&self) -> &'static str {
+    pub(crate) const fn item(&self) -> &'static str {
         match self.form {
             Form::Wrapped(item) | Form::Bare(item) => item,
             Form::Attribute | Form::Element => self.name,
@@ -125,14 +125,14 @@ impl FieldSpec {
     }
 
     /// The last child element for this field: a repeated element replaces the one before.
-    pub fn in_xml<'e>(&self, parent: &'e Element) -> Option<&'e Element> {
+    pub(crate) fn in_xml<'e>(&self, parent: &'e Element) -> Option<&'e Element> {
         let last = |name: &str| parent.children_named(name).last();
         last(self.name).or_else(|| last(self.alias?))
     }
 
     /// The value of this field in an object. A bare array stands for an entity that consists only
     /// of this list. The last of repeated keys wins.
-    pub fn in_json<'j>(&self, parent: &'j Node) -> Option<&'j Node> {
+    pub(crate) fn in_json<'j>(&self, parent: &'j Node) -> Option<&'j Node> {
         match &parent.value {
             Json::Object(members) => {
                 let last = |name: &str| members.iter().rfind(|(key, _)| key == name);
@@ -154,7 +154,7 @@ impl FieldSpec {
     }
 
     /// Whether this is the one list that a list resource consists of.
-    pub const fn is_bare(&self) -> bool {
+    pub(crate) const fn is_bare(&self) -> bool {
         matches!(self.form, Form::Bare(_))
     }
 }

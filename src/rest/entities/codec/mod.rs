@@ -12,22 +12,22 @@
 //! read, encoding, escape  their limits and errors, character encodings and escaping
 //! ```
 
-pub mod date;
-pub mod describe;
-pub mod encoding;
-pub mod entity;
+pub(crate) mod date;
+pub(crate) mod describe;
+pub(crate) mod encoding;
+pub(crate) mod entity;
 mod escape;
-pub mod field;
-pub mod field_spec;
-pub mod format;
-pub mod json;
-pub mod list;
-pub mod read;
-pub mod row;
+pub(crate) mod field;
+pub(crate) mod field_spec;
+pub(crate) mod format;
+pub(crate) mod json;
+pub(crate) mod list;
+pub(crate) mod read;
+pub(crate) mod row;
 mod scalars;
-pub mod schema;
-pub mod secret;
-pub mod selection;
-pub mod shape;
-pub mod streaming;
-pub mod xml;
+pub(crate) mod schema;
+pub(crate) mod secret;
+pub(crate) mod selection;
+pub(crate) mod shape;
+pub(crate) mod streaming;
+pub(crate) mod xml;

@@ -49,7 +49,7 @@ impl FieldError {
     }
 
     /// Converts the offset into a line and column of `text`.
-    pub fn within(self, text: &str) -> BadBody {
+    pub(crate) fn within(self, text: &str) -> BadBody {
         let before = text.as_bytes().get(..self.at).unwrap_or(text.as_bytes());
         let line_start = before
             .iter()

@@ -41,7 +41,7 @@ impl Layout {
         }
     }
 
-    pub fn envelope(self) -> Envelope {
+    pub(crate) fn envelope(self) -> Envelope {
         match self {
             Self::Xml { root, .. } => {
                 let document = XmlWriter::document();

@@ -19,14 +19,14 @@ impl fmt::Display for Expected {
 }
 
 /// A boolean, which may also be written as an integer.
-pub const BOOLEAN: Expected = Expected("true or false");
+pub(crate) const BOOLEAN: Expected = Expected("true or false");
 /// A 32-bit or 64-bit integer, by field.
-pub const INTEGER: Expected = Expected("an integer in range");
+pub(crate) const INTEGER: Expected = Expected("an integer in range");
 /// A string.
-pub const TEXT: Expected = Expected("a string");
+pub(crate) const TEXT: Expected = Expected("a string");
 
 /// A boolean written as text: `true`, `false` in any case, `1`, `0`; empty is absent.
-pub fn boolean_text(text: &str) -> Result<Option<bool>, Expected> {
+pub(crate) fn boolean_text(text: &str) -> Result<Option<bool>, Expected> {
     match text.trim() {
         "" => Ok(None),
         "1" => Ok(Some(true)),
@@ -38,7 +38,7 @@ pub fn boolean_text(text: &str) -> Result<Option<bool>, Expected> {
 }
 
 /// A boolean in JSON: itself, its text, or an integer (zero is false).
-pub fn boolean_json(value: &Json) -> Result<Option<bool>, Expected> {
+pub(crate) fn boolean_json(value: &Json) -> Result<Option<bool>, Expected> {
     match value {
         Json::Null => Ok(None),
         Json::Bool(value) => Ok(Some(*value)),
@@ -50,7 +50,7 @@ pub fn boolean_json(value: &Json) -> Result<Option<bool>, Expected> {
 }
 
 /// An integer written as text: optional sign, white space around it; empty is absent.
-pub fn integer_text(text: &str) -> Result<Option<i64>, Expected> {
+pub(crate) fn integer_text(text: &str) -> Result<Option<i64>, Expected> {
     match text.trim() {
         "" => Ok(None),
         text => text.parse().map(Some).map_err(|_| INTEGER),
@@ -58,7 +58,7 @@ pub fn integer_text(text: &str) -> Result<Option<i64>, Expected> {
 }
 
 /// An integer in JSON: a number, its fraction dropped, or the text of an integer.
-pub fn integer_json(value: &Json) -> Result<Option<i64>, Expected> {
+pub(crate) fn integer_json(value: &Json) -> Result<Option<i64>, Expected> {
     match value {
         Json::Null | Json::Bool(false) => Ok(None),
         Json::String(text) => integer_text(text),
@@ -85,7 +85,7 @@ fn integer_number(text: &str) -> Result<i64, Expected> {
 
 /// A string in JSON, or a number as spelled. A boolean is never converted to a string: it would
 /// become a password or a name that nobody chose.
-pub fn text_json(value: &Json) -> Result<Option<String>, Expected> {
+pub(crate) fn text_json(value: &Json) -> Result<Option<String>, Expected> {
     match value {
         Json::Null | Json::Bool(false) => Ok(None),
         Json::String(text) | Json::Number(text) => Ok(Some(text.clone())),

@@ -12,7 +12,7 @@ pub fn reference(name: &str) -> Value {
 
 /// An object schema with no properties yet, named `root` in XML. No property is `required`, because
 /// requests may omit any of them.
-pub fn object(root: &str, description: &str) -> Value {
+pub(crate) fn object(root: &str, description: &str) -> Value {
     json!({
         "type": "object",
         "description": sentence(description),
@@ -22,7 +22,7 @@ pub fn object(root: &str, description: &str) -> Value {
 }
 
 /// A single value.
-pub fn scalar(mut kind: Value, spec: &FieldSpec, description: &str) -> Value {
+pub(crate) fn scalar(mut kind: Value, spec: &FieldSpec, description: &str) -> Value {
     kind["description"] = sentence(description).into();
     if spec.form == Form::Attribute {
         kind["xml"] = json!({ "attribute": true });
@@ -31,7 +31,7 @@ pub fn scalar(mut kind: Value, spec: &FieldSpec, description: &str) -> Value {
 }
 
 /// A list. In XML, scalar items take their element name from the list, and entities keep their own.
-pub fn list(mut item: Value, spec: &FieldSpec, description: &str) -> Value {
+pub(crate) fn list(mut item: Value, spec: &FieldSpec, description: &str) -> Value {
     if item.get("$ref").is_none() {
         item["xml"] = json!({ "name": spec.item() });
     }

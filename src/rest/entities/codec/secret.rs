@@ -15,7 +15,7 @@ impl Secret {
     }
 
     /// Consumes the wrapper and returns the password.
-    pub fn into_exposed(self) -> String {
+    pub(crate) fn into_exposed(self) -> String {
         self.0
     }
 }

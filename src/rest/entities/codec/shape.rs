@@ -14,7 +14,7 @@ use super::secret::Secret;
 use super::xml::{Element, XmlWriter};
 
 /// A field's value: absent or present, single or a list.
-pub trait Shape: Sized {
+pub(crate) trait Shape: Sized {
     /// Writes the field into the open element, if it is present.
     fn write_xml(&self, spec: &FieldSpec, out: &mut XmlWriter);
     /// Writes key and value into the open object, if the field is present.
@@ -28,7 +28,7 @@ pub trait Shape: Sized {
 }
 
 /// A value that is one text in XML and one scalar in JSON.
-pub trait Scalar: Sized {
+pub(crate) trait Scalar: Sized {
     /// The text in XML; `None` leaves the field out.
     fn to_text(&self) -> Option<Cow<'_, str>>;
     /// Appends the JSON value.
@@ -98,7 +98,7 @@ impl<T: Scalar> Shape for Option<T> {
 }
 
 /// The message names the field and what it must be, never what was sent.
-pub fn unexpected(spec: &FieldSpec, expected: Expected, at: usize) -> FieldError {
+pub(crate) fn unexpected(spec: &FieldSpec, expected: Expected, at: usize) -> FieldError {
     FieldError::new(format!("\"{}\" must be {expected}", spec.name), at)
 }
 

@@ -19,7 +19,7 @@ pub trait List: Entity {
 
 /// Produces the same bytes as serializing the whole list at once.
 #[derive(Debug)]
-pub struct ListWriter<L> {
+pub(crate) struct ListWriter<L> {
     out: Writer,
     list: PhantomData<fn() -> L>,
 }
@@ -31,7 +31,7 @@ enum Writer {
 }
 
 impl<L: List> ListWriter<L> {
-    pub fn new(format: Format) -> Self {
+    pub(crate) fn new(format: Format) -> Self {
         let out = match format {
             Format::Xml => {
                 let mut out = XmlWriter::document();
@@ -52,7 +52,7 @@ impl<L: List> ListWriter<L> {
         }
     }
 
-    pub fn item(&mut self, item: &L::Item<'_>) {
+    pub(crate) fn item(&mut self, item: &L::Item<'_>) {
         match &mut self.out {
             Writer::Xml(out) => item.write_xml_item(L::ITEMS.item(), Selection::ALL, out),
             Writer::Json(out) => item.write_json_item(Selection::ALL, out),
@@ -60,7 +60,7 @@ impl<L: List> ListWriter<L> {
     }
 
     /// How many bytes [`Self::take`] would return.
-    pub fn buffered(&self) -> usize {
+    pub(crate) fn buffered(&self) -> usize {
         match &self.out {
             Writer::Xml(out) => out.len(),
             Writer::Json(out) => out.len(),
@@ -68,7 +68,7 @@ impl<L: List> ListWriter<L> {
     }
 
     /// Takes the bytes written since the last call.
-    pub fn take(&mut self) -> Vec<u8> {
+    pub(crate) fn take(&mut self) -> Vec<u8> {
         match &mut self.out {
             Writer::Xml(out) => out.take(),
             Writer::Json(out) => out.take(),
@@ -76,7 +76,7 @@ impl<L: List> ListWriter<L> {
     }
 
     /// Closes the list and returns the remaining bytes.
-    pub fn finish(self) -> Vec<u8> {
+    pub(crate) fn finish(self) -> Vec<u8> {
         match self.out {
             Writer::Xml(mut out) => {
                 out.close(L::XML_ROOT);

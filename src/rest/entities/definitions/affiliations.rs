@@ -55,7 +55,7 @@ pub enum AffiliationList {
 impl AffiliationList {
     /// The list that a path segment names; COMPAT(openfire): the documentation also shows the
     /// singular.
-    pub fn from_segment(segment: &str) -> Option<Self> {
+    pub(crate) fn from_segment(segment: &str) -> Option<Self> {
         match segment {
             "owners" | "owner" => Some(Self::Owners),
             "admins" | "admin" => Some(Self::Admins),
@@ -66,7 +66,7 @@ impl AffiliationList {
     }
 
     /// The affiliation in the singular, as in error messages.
-    pub const fn singular(self) -> &'static str {
+    pub(crate) const fn singular(self) -> &'static str {
         match self {
             Self::Owners => "owner",
             Self::Admins => "admin",

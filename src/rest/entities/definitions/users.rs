@@ -95,7 +95,7 @@ impl Readable for NewUsers {
 impl NewUsers {
     /// The user, if there is exactly one. COMPAT(openfire): clients also send the documented list
     /// form where a single user is expected.
-    pub fn single(self) -> Option<User<'static>> {
+    pub(crate) fn single(self) -> Option<User<'static>> {
         match self {
             Self::One(user) => Some(user),
             Self::Many(mut users) if users.len() == 1 => users.pop(),

@@ -13,11 +13,11 @@ use std::path::PathBuf;
 use super::{golden_rooms, text, texts};
 use crate::entities::*;
 
-pub const SPECIAL: &str = "q\" a' <b> & é中 \u{1F600} tab\tnl\ncr\r end";
+pub(crate) const SPECIAL: &str = "q\" a' <b> & é中 \u{1F600} tab\tnl\ncr\r end";
 
 /// Checks values against files and remembers which files were used.
 #[derive(Default)]
-pub struct Goldens {
+pub(crate) struct Goldens {
     seen: BTreeSet<String>,
 }
 
@@ -29,25 +29,25 @@ impl Goldens {
         bytes
     }
 
-    pub fn written<E: Entity>(&mut self, stem: &str, value: &E) {
+    pub(crate) fn written<E: Entity>(&mut self, stem: &str, value: &E) {
         self.written_xml(stem, value);
         let json = self.bytes(stem, "json");
         assert_eq!(show(encode(value, Format::Json)), show(json), "{stem}.json");
     }
 
-    pub fn written_xml<E: Entity>(&mut self, stem: &str, value: &E) {
+    pub(crate) fn written_xml<E: Entity>(&mut self, stem: &str, value: &E) {
         let xml = self.bytes(stem, "xml");
         assert_eq!(show(encode(value, Format::Xml)), show(xml), "{stem}.xml");
     }
 
     /// For lists that Hearth always writes: an unset one is written as empty in JSON too.
-    pub fn never_null<E: Entity>(&mut self, stem: &str, value: &E) {
+    pub(crate) fn never_null<E: Entity>(&mut self, stem: &str, value: &E) {
         self.written_xml(&format!("{stem}-null"), value);
         assert_eq!(self.bytes(&format!("{stem}-null"), "json"), b"{}");
         self.written(&format!("{stem}-empty"), value);
     }
 
-    pub fn read<E: Entity + Readable + PartialEq + Debug>(&mut self, stem: &str, value: &E) {
+    pub(crate) fn read<E: Entity + Readable + PartialEq + Debug>(&mut self, stem: &str, value: &E) {
         self.read_json(stem, value);
         let xml = self.bytes(stem, "xml");
         assert_eq!(
@@ -57,7 +57,11 @@ impl Goldens {
         );
     }
 
-    pub fn read_json<E: Entity + Readable + PartialEq + Debug>(&mut self, stem: &str, value: &E) {
+    pub(crate) fn read_json<E: Entity + Readable + PartialEq + Debug>(
+        &mut self,
+        stem: &str,
+        value: &E,
+    ) {
         self.written(stem, value);
         let json = self.bytes(stem, "json");
         let found = E::from_json(&json, &Limits::default()).expect(stem);
@@ -65,7 +69,11 @@ impl Goldens {
     }
 
     /// A list without wrapper: in XML an empty one reads as absent.
-    pub fn read_list<E: Entity + Readable + PartialEq + Debug>(&mut self, stem: &str, empty: &E) {
+    pub(crate) fn read_list<E: Entity + Readable + PartialEq + Debug>(
+        &mut self,
+        stem: &str,
+        empty: &E,
+    ) {
         self.read(&format!("{stem}-null"), &E::default());
         let stem = format!("{stem}-empty");
         self.read_json(&stem, empty);

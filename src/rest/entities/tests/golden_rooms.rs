@@ -4,7 +4,7 @@ use super::golden::{Goldens, SPECIAL};
 use super::{text, texts};
 use crate::entities::*;
 
-pub fn all(goldens: &mut Goldens) {
+pub(crate) fn all(goldens: &mut Goldens) {
     services(goldens);
     rooms(goldens);
     results(goldens);

@@ -9,7 +9,7 @@ use actix_web::http::StatusCode;
 use hearth_base::position::Position;
 use hearth_service::feed::{Batch, ChangeEvent, Filter, FollowError, Reader};
 use tokio::time::{Instant, sleep_until};
-pub use types::kinds;
+pub(crate) use types::kinds;
 use types::requested_filter;
 
 use crate::bodies::changes::{ChangeBatch, ChangesLostError};
@@ -27,7 +27,7 @@ const DEADLINE_EXTENSION_INTERVAL: Duration = Duration::from_secs(1);
 const EXAMINED_MAX: usize = 10_000;
 
 /// `GET /hearth/v1/changes`
-pub async fn read(call: Call) -> Result<Response> {
+pub(crate) async fn read(call: Call) -> Result<Response> {
     match &call.live {
         Some(_) => stream::open(call).await,
         None => poll(call).await,
@@ -96,7 +96,7 @@ async fn collect(
 }
 
 /// Parses a feed position from a client. An empty string means none.
-pub fn position(text: &str) -> Result<Option<Position>> {
+pub(crate) fn position(text: &str) -> Result<Option<Position>> {
     if text.is_empty() {
         return Ok(None);
     }

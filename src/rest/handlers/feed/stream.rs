@@ -41,7 +41,7 @@ struct EventStream {
 
 /// Streams the changes after `Last-Event-ID`, or else after `after`: a reconnecting browser sends
 /// both, and `after` is stale.
-pub async fn open(call: Call) -> Result<Response> {
+pub(crate) async fn open(call: Call) -> Result<Response> {
     let filter = requested_filter(&call)?;
     let live = call.live.as_ref();
     let last = live.and_then(|live| live.last_event.as_deref());

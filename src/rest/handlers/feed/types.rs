@@ -14,7 +14,7 @@ use crate::request::error::{ApiError, Result};
 /// # Errors
 /// 400 for an unknown type, 403 if the caller may not read it, 503 if the cluster's storage
 /// format does not support it yet.
-pub fn requested_filter(call: &Call) -> Result<Filter> {
+pub(crate) fn requested_filter(call: &Call) -> Result<Filter> {
     let (query, caller) = (&call.query, &call.caller);
     let types = query.get("types").filter(|types| !types.is_empty());
     let kinds = types.map_or_else(|| Ok(Vec::new()), kinds)?;
@@ -43,7 +43,7 @@ pub fn requested_filter(call: &Call) -> Result<Filter> {
 ///
 /// # Errors
 /// 400 if there is no such kind.
-pub fn kinds(types: &str) -> Result<Vec<Kind>> {
+pub(crate) fn kinds(types: &str) -> Result<Vec<Kind>> {
     let kind = |name: &str| {
         Kind::from_name(name).ok_or_else(|| {
             let known = Kind::ALL.map(|(_, name, _)| name).join(", ");

@@ -15,7 +15,7 @@ const TEXT_MAX: usize = 1000;
 ///
 /// # Errors
 /// A server error, which fails the whole upload.
-pub fn of_line(error: ApiError) -> Result<LineError> {
+pub(crate) fn of_line(error: ApiError) -> Result<LineError> {
     match error.status.is_server_error() {
         true => Err(error),
         false => Ok(stored(&error)),
@@ -40,7 +40,7 @@ fn abbreviated(text: &str) -> String {
 
 /// The error for a refusal that no handler has mapped: another client changed the state between the
 /// upload and the execution of the line, or the line comes from a CSV file.
-pub fn of_refusal(refusal: &Refusal) -> LineError {
+pub(crate) fn of_refusal(refusal: &Refusal) -> LineError {
     let (missing, exists) = (StatusCode::NOT_FOUND, StatusCode::CONFLICT);
     let (status, exception, resource): (_, _, &str) = match refusal {
         Refusal::UserNotFound(name) => (missing, "UserNotFoundException", name),

@@ -29,7 +29,7 @@ enum Prepared {
 }
 
 /// Adds all lines of the upload to the job. Blank lines are skipped but keep their numbers.
-pub async fn read(call: &Call, upload: Upload, intake: &mut JobUpload<'_>) -> Result<()> {
+pub(crate) async fn read(call: &Call, upload: Upload, intake: &mut JobUpload<'_>) -> Result<()> {
     let lines = stream::unfold(upload, async |mut upload| {
         let line = upload.line().await.transpose()?;
         Some((line, upload))

@@ -27,7 +27,7 @@ use crate::request::{Call, DONE, Response};
 use crate::server::permission::{check_scope, rate_limit_error};
 
 /// `POST /hearth/v1/jobs`
-pub async fn create(mut call: Call) -> Result<Response> {
+pub(crate) async fn create(mut call: Call) -> Result<Response> {
     let stop_on_error = match call.query.get("onError") {
         None | Some("stop") => true,
         Some("continue") => false,
@@ -159,7 +159,7 @@ fn upload_error(error: UploadError, call: &Call) -> ApiError {
 }
 
 /// `GET /hearth/v1/jobs`
-pub async fn list(call: Call) -> Result<Response> {
+pub(crate) async fn list(call: Call) -> Result<Response> {
     let state = call.state().await?;
     let seen = state
         .jobs
@@ -170,14 +170,14 @@ pub async fn list(call: Call) -> Result<Response> {
 }
 
 /// `GET /hearth/v1/jobs/{job}`
-pub async fn get(call: Call) -> Result<Response> {
+pub(crate) async fn get(call: Call) -> Result<Response> {
     let state = call.state().await?;
     let (number, job) = find(&call, &state)?;
     Ok(Response::json(StatusCode::OK, &entity(number, job)))
 }
 
 /// `GET /hearth/v1/jobs/{job}/failures`
-pub async fn failures(call: Call) -> Result<Response> {
+pub(crate) async fn failures(call: Call) -> Result<Response> {
     let state = call.state().await?;
     let (number, _) = find(&call, &state)?;
     let failures = failed(&state, number);
@@ -185,7 +185,7 @@ pub async fn failures(call: Call) -> Result<Response> {
 }
 
 /// `DELETE /hearth/v1/jobs/{job}`
-pub async fn stop(call: Call) -> Result<Response> {
+pub(crate) async fn stop(call: Call) -> Result<Response> {
     let state = call.service.read_for(&call.caller).await?;
     let (number, _) = find(&call, &state)?;
     let stopped = call.service.jobs.stop_job(&call.caller, number).await;

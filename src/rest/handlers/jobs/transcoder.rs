@@ -6,9 +6,9 @@ use hearth_migrate::csv_users::{SNIFF_BYTES, detect_utf16};
 
 /// An unpaired surrogate, or an odd number of bytes.
 #[derive(Debug, PartialEq, Eq)]
-pub struct InvalidUtf16;
+pub(crate) struct InvalidUtf16;
 
-pub enum Transcoder {
+pub(crate) enum Transcoder {
     /// Holds the first bytes until there are enough to detect the encoding.
     Detecting(Vec<u8>),
     Utf16(Decoder),
@@ -17,7 +17,7 @@ pub enum Transcoder {
 
 impl Transcoder {
     /// Appends the next chunk of the upload to `out`.
-    pub fn push(
+    pub(crate) fn push(
         &mut self,
         chunk: &[u8],
         is_last: bool,

@@ -15,7 +15,7 @@ use crate::request::Deadline;
 const UPLOAD_MAX: usize = 256 << 20;
 
 #[derive(Debug)]
-pub enum UploadError {
+pub(crate) enum UploadError {
     Body(BodyError),
     InvalidUtf16,
 }
@@ -32,7 +32,7 @@ impl From<InvalidUtf16> for UploadError {
     }
 }
 
-pub struct Upload {
+pub(crate) struct Upload {
     payload: Payload,
     transcoder: Transcoder,
     buffer: BytesMut,
@@ -49,7 +49,7 @@ pub struct Upload {
 
 impl Upload {
     /// No line may be longer than `max_line_bytes`.
-    pub fn new(
+    pub(crate) fn new(
         payload: Payload,
         idle_timeout: Duration,
         deadline: Deadline,
@@ -72,7 +72,7 @@ impl Upload {
     ///
     /// # Errors
     /// The upload is too large, stalls, breaks off, or is invalid UTF-16.
-    pub async fn line(&mut self) -> Result<Option<Bytes>, UploadError> {
+    pub(crate) async fn line(&mut self) -> Result<Option<Bytes>, UploadError> {
         loop {
             let unscanned = self.buffer.get(self.scanned..).unwrap_or_default();
             if let Some(end) = unscanned.iter().position(|byte| *byte == b'\n') {
@@ -115,7 +115,7 @@ impl Upload {
     ///
     /// # Errors
     /// The upload exceeds `max_bytes`, stalls or breaks off.
-    pub async fn read_to_end(mut self, max_bytes: usize) -> Result<Bytes, BodyError> {
+    pub(crate) async fn read_to_end(mut self, max_bytes: usize) -> Result<Bytes, BodyError> {
         while !self.at_eof {
             let chunk = self.chunk().await?;
             self.buffer.extend_from_slice(&chunk);

@@ -10,7 +10,7 @@ use crate::request::error::{ApiError, Result};
 use crate::request::{Call, Response};
 
 /// `POST /chatrooms/bulk`
-pub async fn create(call: Call) -> Result<Response> {
+pub(crate) async fn create(call: Call) -> Result<Response> {
     let rooms = call
         .read::<ChatRooms>()?
         .ok_or_else(|| ApiError::illegal(CREATE, ""))?;
@@ -77,16 +77,16 @@ fn bulk(call: Call) -> Call {
 }
 
 /// `GET /chatrooms/bulk`
-pub async fn get(call: Call) -> Result<Response> {
+pub(crate) async fn get(call: Call) -> Result<Response> {
     super::get(bulk(call)).await
 }
 
 /// `PUT /chatrooms/bulk`
-pub async fn update(call: Call) -> Result<Response> {
+pub(crate) async fn update(call: Call) -> Result<Response> {
     super::update(bulk(call)).await
 }
 
 /// `DELETE /chatrooms/bulk`
-pub async fn delete(call: Call) -> Result<Response> {
+pub(crate) async fn delete(call: Call) -> Result<Response> {
     super::delete(bulk(call)).await
 }

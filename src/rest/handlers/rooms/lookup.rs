@@ -12,23 +12,23 @@ use crate::request::Call;
 use crate::request::error::{ApiError, Result};
 
 /// The name of the service that the query names.
-pub fn service(call: &Call) -> &str {
+pub(crate) fn service(call: &Call) -> &str {
     call.query.get("servicename").unwrap_or(services::DEFAULT)
 }
 
 /// The room that the path names.
-pub fn named_room(call: &Call) -> NamedRoom<'_> {
+pub(crate) fn named_room(call: &Call) -> NamedRoom<'_> {
     NamedRoom::new(service(call), call.param(0), call.service.domain())
 }
 
 /// The room that the path names, with its address.
-pub fn room<'s>(call: &Call, state: &'s State) -> Result<(Address, &'s Arc<Room>)> {
+pub(crate) fn room<'s>(call: &Call, state: &'s State) -> Result<(Address, &'s Arc<Room>)> {
     let found = named_room(call).find(state);
     found.map_err(|refusal| not_found(service(call), &refusal))
 }
 
 /// The 404 for an unknown chat service.
-pub fn no_service(raw_name: &str) -> ApiError {
+pub(crate) fn no_service(raw_name: &str) -> ApiError {
     ApiError::not_found(
         "MUCServiceNotFoundException",
         "Chat service does not exist or is not accessible.",
@@ -48,7 +48,7 @@ fn not_found(service: &str, refusal: &Refusal) -> ApiError {
 }
 
 /// Maps the errors that all room endpoints share.
-pub fn common_error(call: &Call, error: &ServiceError, room_name: &str) -> Option<ApiError> {
+pub(crate) fn common_error(call: &Call, error: &ServiceError, room_name: &str) -> Option<ApiError> {
     Some(match error {
         ServiceError::Refused(
             refusal @ (Refusal::ServiceNotFound(_) | Refusal::RoomNotFound(_)),

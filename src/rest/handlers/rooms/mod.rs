@@ -5,7 +5,7 @@ mod lookup;
 mod wire;
 
 use actix_web::http::StatusCode;
-pub use bulk::{
+pub(crate) use bulk::{
     create as create_many, delete as delete_bulk, get as get_bulk, update as update_bulk,
 };
 use hearth_base::jid::Localpart;
@@ -15,9 +15,9 @@ use hearth_service::{Invalid, ServiceError};
 use hearth_state::Refusal;
 use hearth_state::rooms::Room;
 use hearth_state::services::domain_of;
-pub use lookup::{common_error, named_room, room};
+pub(crate) use lookup::{common_error, named_room, room};
 
-pub use crate::entities::ChatRoom as Entity;
+pub(crate) use crate::entities::ChatRoom as Entity;
 use crate::entities::ChatRooms;
 use crate::request::error::{ApiError, Result, map};
 use crate::request::{CREATED, Call, DONE, Response, listing};
@@ -87,7 +87,7 @@ impl Search {
 }
 
 /// `GET /chatrooms`
-pub async fn list(call: Call) -> Result<Response> {
+pub(crate) async fn list(call: Call) -> Result<Response> {
     let state = call.state().await?;
     let service_name = lookup::service(&call);
     let service = domain_of(service_name, call.service.domain())
@@ -107,7 +107,7 @@ pub async fn list(call: Call) -> Result<Response> {
 }
 
 /// `POST /chatrooms`
-pub async fn create(call: Call) -> Result<Response> {
+pub(crate) async fn create(call: Call) -> Result<Response> {
     let room = call
         .read::<Entity>()?
         .ok_or_else(|| ApiError::illegal(CREATE, ""))?;
@@ -118,7 +118,7 @@ pub async fn create(call: Call) -> Result<Response> {
 }
 
 /// `GET /chatrooms/{roomName}`
-pub async fn get(call: Call) -> Result<Response> {
+pub(crate) async fn get(call: Call) -> Result<Response> {
     let state = call.state().await?;
     let (address, room) = room(&call, &state)?;
     let expand = call.query.flag("expandGroups");
@@ -139,7 +139,7 @@ fn redactor(call: &Call) -> impl Fn(Entity<'_>) -> Entity<'_> + use<> {
 }
 
 /// `PUT /chatrooms/{roomName}`
-pub async fn update(call: Call) -> Result<Response> {
+pub(crate) async fn update(call: Call) -> Result<Response> {
     let room = named_room(&call);
     let body = call.read::<Entity>()?;
     let form = wire::form(body.ok_or_else(|| ApiError::illegal(UPDATE, room.display_name()))?);
@@ -151,7 +151,7 @@ pub async fn update(call: Call) -> Result<Response> {
 }
 
 /// `DELETE /chatrooms/{roomName}`
-pub async fn delete(call: Call) -> Result<Response> {
+pub(crate) async fn delete(call: Call) -> Result<Response> {
     let room = named_room(&call);
     let destroyed = call.service.rooms.destroy_room(&call.caller, &room).await;
     destroyed.map_err(|error| map(error, |error| common_error(&call, error, call.param(0))))?;

@@ -11,7 +11,7 @@ use hearth_state::rooms::{Password, Room, Settings};
 
 use crate::entities::{ChatRoom, Date};
 
-pub fn form(room: ChatRoom) -> RoomForm {
+pub(crate) fn form(room: ChatRoom) -> RoomForm {
     let text = |text: Option<Cow<str>>| text.map(Cow::into_owned);
     let texts = |texts: Option<Vec<Cow<str>>>| {
         let texts = texts.unwrap_or_default().into_iter();
@@ -86,7 +86,12 @@ fn expand_groups<'r>(state: &'r State, (users, groups): &mut Listed<'r>) {
 }
 
 /// A room as the API shows it.
-pub fn entity<'r>(state: &'r State, name: &'r str, room: &'r Room, expand: bool) -> ChatRoom<'r> {
+pub(crate) fn entity<'r>(
+    state: &'r State,
+    name: &'r str,
+    room: &'r Room,
+    expand: bool,
+) -> ChatRoom<'r> {
     let settings = &room.settings;
     let mut lists = listed(room);
     if expand {

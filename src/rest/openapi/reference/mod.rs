@@ -12,7 +12,7 @@ use crate::routes::Base;
 
 /// The content under one heading.
 #[derive(Debug, Default)]
-pub struct Text {
+pub(crate) struct Text {
     /// In Markdown.
     pub about: String,
     /// In Markdown: a list of the errors with this status.
@@ -21,12 +21,12 @@ pub struct Text {
 }
 
 /// All texts about the API at `base`, by their literal headings.
-pub fn texts(base: Base) -> HashMap<&'static str, Text> {
+pub(crate) fn texts(base: Base) -> HashMap<&'static str, Text> {
     blocks(base).collect()
 }
 
 /// The texts with their headings, in file order.
-pub fn blocks(base: Base) -> impl Iterator<Item = (&'static str, Text)> {
+pub(crate) fn blocks(base: Base) -> impl Iterator<Item = (&'static str, Text)> {
     let files = match base {
         Base::Openfire => &[
             include_str!("users.md"),

@@ -14,7 +14,7 @@ use actix_web::http::StatusCode;
 use hearth_service::pagination::Cursor;
 use hearth_state::State;
 use request::PageRequest;
-pub use request::is_paginated;
+pub(crate) use request::is_paginated;
 
 use crate::request::error::Result;
 use crate::request::{Call, Response};
@@ -39,7 +39,7 @@ struct Page {
 ///
 /// # Errors
 /// 400 if the pagination parameters are invalid, and the errors of the handler.
-pub async fn read(endpoint: &Endpoint, call: Call) -> Result<Response> {
+pub(crate) async fn read(endpoint: &Endpoint, call: Call) -> Result<Response> {
     let Some(request) = PageRequest::of(endpoint, &call)? else {
         return Ok(match (endpoint.handler)(call).await? {
             Response::List(rows) => rows.into_response(),

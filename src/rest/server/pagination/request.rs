@@ -11,7 +11,7 @@ use crate::request::path::Query;
 use crate::routes::{Endpoint, PAGE_LIMIT_MAX};
 
 #[derive(Clone, Debug)]
-pub struct PageRequest {
+pub(crate) struct PageRequest {
     pub limit: usize,
     pub cursor: Option<Cursor>,
     /// `None` for the default order of the list.
@@ -24,7 +24,7 @@ pub struct PageRequest {
 
 /// Whether the client requests pagination. `limit` alone does not count on endpoints where Openfire
 /// also has it.
-pub fn is_paginated(endpoint: &Endpoint, query: &Query) -> bool {
+pub(crate) fn is_paginated(endpoint: &Endpoint, query: &Query) -> bool {
     endpoint
         .page_parameters()
         .any(|page| query.get(page.name).is_some())
@@ -35,7 +35,7 @@ impl PageRequest {
     ///
     /// # Errors
     /// 400 if a pagination parameter is invalid.
-    pub fn of(endpoint: &Endpoint, call: &Call) -> Result<Option<Self>> {
+    pub(crate) fn of(endpoint: &Endpoint, call: &Call) -> Result<Option<Self>> {
         let query = &call.query;
         if !is_paginated(endpoint, query) {
             return Ok(None);

@@ -14,7 +14,7 @@ use crate::request::error::{ApiError, Result};
 use crate::request::rows::{PageRange, Rows};
 use crate::request::{Call, Headers, Response};
 
-pub struct Scanner {
+pub(crate) struct Scanner {
     pub rows: Box<dyn Rows>,
     filter: Predicate,
     key: FieldPath,
@@ -22,7 +22,7 @@ pub struct Scanner {
     occurrences: Option<HashMap<String, usize>>,
 }
 
-pub struct ScannedRow<'r> {
+pub(crate) struct ScannedRow<'r> {
     /// Unique within the list.
     pub key: &'r str,
     pub row: &'r dyn Row,
@@ -32,7 +32,7 @@ pub struct ScannedRow<'r> {
 impl Scanner {
     /// # Errors
     /// 400 if the request does not suit the fields of the list, and the errors of the handler.
-    pub async fn open(list: &ListView<'_>) -> Result<Self> {
+    pub(crate) async fn open(list: &ListView<'_>) -> Result<Self> {
         let endpoint = list.endpoint;
         let Response::List(rows) = (endpoint.handler)(handler_call(list)).await? else {
             let status = StatusCode::INTERNAL_SERVER_ERROR;
@@ -47,18 +47,18 @@ impl Scanner {
         })
     }
 
-    pub fn has_numeric_keys(&self) -> bool {
+    pub(crate) fn has_numeric_keys(&self) -> bool {
         self.rows.field_type(&self.key.name) == Some(FieldType::Integer)
     }
 
-    pub fn encoder(&self, request: &PageRequest) -> RowEncoder {
+    pub(crate) fn encoder(&self, request: &PageRequest) -> RowEncoder {
         let fields = request.fields.iter().map(|field| field.name.clone());
         RowEncoder::new(self.rows.layout(), fields.collect())
     }
 
     /// Visits rows until `visit` returns false, and returns whether it did. The next call continues
     /// after that row. Other requests get their turn between two batches.
-    pub async fn scan(&mut self, mut visit: impl FnMut(ScannedRow<'_>) -> bool) -> bool {
+    pub(crate) async fn scan(&mut self, mut visit: impl FnMut(ScannedRow<'_>) -> bool) -> bool {
         let mut is_stopped = false;
         loop {
             let has_more = self.rows.scan(&mut |row: &dyn Row| {

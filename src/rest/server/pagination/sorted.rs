@@ -13,7 +13,7 @@ use crate::request::error::{ApiError, Result};
 /// The size of a window that serves only one page, because its state is not pinned.
 const UNCACHED_WINDOW_BYTES: usize = 1 << 20;
 
-pub async fn page(list: &ListView<'_>, sort: &Sort) -> Result<Page> {
+pub(crate) async fn page(list: &ListView<'_>, sort: &Sort) -> Result<Page> {
     let (cursor, limit) = (list.request.cursor.as_ref(), list.request.limit);
     let order = RowOrder::new(sort, CursorVersion::of(&list.state, cursor, true));
     let mut after = cursor

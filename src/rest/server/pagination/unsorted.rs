@@ -8,7 +8,7 @@ use super::scanner::Scanner;
 use super::{ListView, Page};
 use crate::request::error::Result;
 
-pub async fn page(list: &ListView<'_>, cursor: Option<&Cursor>) -> Result<Page> {
+pub(crate) async fn page(list: &ListView<'_>, cursor: Option<&Cursor>) -> Result<Page> {
     let mut scanner = Scanner::open(list).await?;
     let mut keys = KeyOrder::new(scanner.has_numeric_keys());
     let mut deleted_key = None;

@@ -11,13 +11,13 @@ use hearth_store::Order;
 use crate::archive::{Archive, IndexedMessage};
 
 /// The maximum number of messages that one scan reads.
-pub const MESSAGES_MAX: usize = 20_000;
+pub(crate) const MESSAGES_MAX: usize = 20_000;
 /// The maximum number of stanza bytes that one scan reads.
 const BYTES_MAX: usize = 64 << 20;
 /// The number of message numbers fetched from the index at a time.
 const FETCH_BATCH_SIZE: usize = 256;
 
-pub struct Scan<'a> {
+pub(crate) struct Scan<'a> {
     archive: &'a Archive,
     index_keys: &'a [IndexKey],
     /// The numbers that have not been fetched from the index yet.
@@ -29,7 +29,7 @@ pub struct Scan<'a> {
 }
 
 impl<'a> Scan<'a> {
-    pub fn new(
+    pub(crate) fn new(
         archive: &'a Archive,
         index_keys: &'a [IndexKey],
         range: Range<u64>,
@@ -47,16 +47,16 @@ impl<'a> Scan<'a> {
     }
 
     /// Limits the number of further messages to read.
-    pub fn limit(&mut self, messages: usize) {
+    pub(crate) fn limit(&mut self, messages: usize) {
         self.messages_left = messages;
     }
 
     /// Whether the scan has stopped at a limit and not at the end of its range.
-    pub fn is_exhausted(&self) -> bool {
+    pub(crate) fn is_exhausted(&self) -> bool {
         self.messages_left == 0 || self.bytes_left == 0
     }
 
-    pub fn read(&mut self) -> io::Result<Option<IndexedMessage>> {
+    pub(crate) fn read(&mut self) -> io::Result<Option<IndexedMessage>> {
         while !self.is_exhausted() {
             if self.fetched.is_empty() {
                 self.fetch()?;

@@ -23,7 +23,7 @@ use crate::archive::{Archive, ArchiveIds, IndexedMessage};
 /// How many messages apart the copies of one message can be.
 const COPY_DISTANCE: usize = 2 * MAX_MESSAGES_PER_COMMAND;
 
-pub struct RetractionSearch {
+pub(crate) struct RetractionSearch {
     pub archive: Archive,
     /// The secret from which stanza ids are derived.
     pub secret: String,
@@ -35,7 +35,7 @@ pub struct RetractionSearch {
 
 impl RetractionSearch {
     /// The versions of the user's own message with this stanza id or client id.
-    pub fn own_message(&self, id: &str) -> Result<Vec<Version>, RetractionError> {
+    pub(crate) fn own_message(&self, id: &str) -> Result<Vec<Version>, RetractionError> {
         let index_keys = self.own_index_keys();
         let mut versions = match self.room_message(id)? {
             Some(found) => self.versions_of(found, &index_keys)?,
@@ -53,7 +53,7 @@ impl RetractionSearch {
     }
 
     /// The versions of any occupant's message with this stanza id.
-    pub fn any_message(&self, stanza_id: &str) -> Result<Vec<Version>, RetractionError> {
+    pub(crate) fn any_message(&self, stanza_id: &str) -> Result<Vec<Version>, RetractionError> {
         let found = self.room_message(stanza_id)?;
         let found = found.ok_or(RetractionError::NotFound)?;
         // Format 1 recorded the author by address only.

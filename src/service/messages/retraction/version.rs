@@ -15,38 +15,38 @@ pub fn repeatable(id: Option<&str>) -> Option<&str> {
 }
 
 /// An archived message with its parsed stanza.
-pub struct Version {
+pub(crate) struct Version {
     pub found: IndexedMessage,
     stanza: Element,
 }
 
 impl Version {
     /// A stanza that cannot be parsed has no ids, but can still be removed by its stanza id.
-    pub fn new(found: IndexedMessage) -> Self {
+    pub(crate) fn new(found: IndexedMessage) -> Self {
         let text =
             StanzaText::from_serialized(found.archived.message.stanza.to_string()).to_document();
         let stanza = Element::stored(&text).unwrap_or_else(|_| Element::new("message", ns::CLIENT));
         Self { found, stanza }
     }
 
-    pub fn number(&self) -> u64 {
+    pub(crate) fn number(&self) -> u64 {
         self.found.id
     }
 
     /// The ids that the sending client gave it: the `id` attribute and the origin id (XEP-0359).
-    pub fn client_ids(&self) -> impl Iterator<Item = &str> {
+    pub(crate) fn client_ids(&self) -> impl Iterator<Item = &str> {
         let origin_id = self.child_id("origin-id", ns::STANZA_ID);
         self.stanza.attr("id").into_iter().chain(origin_id)
     }
 
     /// The client id of the message that this one corrects.
-    pub fn corrects(&self) -> Option<&str> {
+    pub(crate) fn corrects(&self) -> Option<&str> {
         self.child_id("replace", ns::CORRECT)
     }
 
     /// Whether both have the same id and body: a client sent the message twice, or they are the
     /// sender's and the recipient's copy of a private message in a room.
-    pub fn is_copy_of(&self, other: &Self) -> bool {
+    pub(crate) fn is_copy_of(&self, other: &Self) -> bool {
         self.client_ids().eq(other.client_ids())
             && self.stanza.child("body", ns::CLIENT) == other.stanza.child("body", ns::CLIENT)
     }
@@ -56,7 +56,7 @@ impl Version {
     }
 
     /// Keeps only what clients need to recognize the message, and adds `markers`.
-    pub fn into_tombstone(self, markers: &[Element]) -> Tombstone {
+    pub(crate) fn into_tombstone(self, markers: &[Element]) -> Tombstone {
         let has = |name, namespace| self.stanza.child(name, namespace).is_some();
         let references = [
             ("origin-id", ns::STANZA_ID),

@@ -99,7 +99,7 @@ const fn mapping(name: &'static str, legacy: &'static str, shape: Shape, types: 
 
 /// One field, independent of its format. Equal fields can differ in what only one format expresses.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Field {
+pub(crate) struct Field {
     mapping: &'static Mapping,
     values: Vec<String>,
     types: Vec<(&'static str, &'static str)>,
@@ -107,7 +107,7 @@ pub struct Field {
 }
 
 /// The vCard4 property that a child of a vcard-temp document maps to, even if it is empty.
-pub fn property_name(legacy: &Element) -> Option<&'static str> {
+pub(crate) fn property_name(legacy: &Element) -> Option<&'static str> {
     legacy_mapping(legacy).map(|mapping| mapping.name)
 }
 
@@ -126,7 +126,7 @@ fn legacy_mapping(element: &Element) -> Option<&'static Mapping> {
 
 impl Field {
     /// Reads a child of a vcard-temp document. `None` if it is empty or has no mapping.
-    pub fn from_legacy(element: &Element) -> Option<Self> {
+    pub(crate) fn from_legacy(element: &Element) -> Option<Self> {
         let mapping = legacy_mapping(element)?;
         let values = match mapping.shape {
             Shape::Single(_, child) => {
@@ -143,7 +143,7 @@ impl Field {
     }
 
     /// Reads a vCard4 property. `None` if it is empty or has no mapping.
-    pub fn from_vcard4(property: &Element) -> Option<Self> {
+    pub(crate) fn from_vcard4(property: &Element) -> Option<Self> {
         let mut mappings = MAPPINGS.iter();
         let mapping = mappings.find(|mapping| property.is(mapping.name, ns::VCARD4))?;
         let value = || property.children().find(|one| one.name() != "parameters");
@@ -190,16 +190,16 @@ impl Field {
     }
 
     /// The name of the vCard4 property.
-    pub fn name(&self) -> &'static str {
+    pub(crate) fn name(&self) -> &'static str {
         self.mapping.name
     }
 
     /// Whether vcard-temp clients expect at most one such field.
-    pub fn is_singular(&self) -> bool {
+    pub(crate) fn is_singular(&self) -> bool {
         matches!(self.name(), "fn" | "n" | "bday")
     }
 
-    pub fn to_legacy(&self) -> Element {
+    pub(crate) fn to_legacy(&self) -> Element {
         let empty = |name| Element::new(name, ns::VCARD);
         let leaf = |(name, value): (&'static str, &String)| empty(name).with_text(value);
         let flags = self.types.iter().map(|(_, flag)| *flag);
@@ -218,7 +218,7 @@ impl Field {
         element.with_children(parts.filter(|(_, value)| !value.is_empty()).map(leaf))
     }
 
-    pub fn to_vcard4(&self) -> Element {
+    pub(crate) fn to_vcard4(&self) -> Element {
         let values: Vec<Element> = match self.mapping.shape {
             Shape::Single(kind, _) => vec![kind.write(&self.values.concat())],
             Shape::Structured(parts) => {

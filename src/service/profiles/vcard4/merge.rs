@@ -16,17 +16,17 @@ fn vcard4_fields(vcard4: &Element) -> impl Iterator<Item = Field> {
     vcard4.children().filter_map(Field::from_vcard4)
 }
 
-pub fn empty_legacy() -> Element {
+pub(crate) fn empty_legacy() -> Element {
     Element::new("vCard", ns::VCARD)
 }
 
-pub fn empty_vcard4() -> Element {
+pub(crate) fn empty_vcard4() -> Element {
     Element::new("vcard", ns::VCARD4)
 }
 
 /// The profile as vCard4: the published document, and the fields of `legacy` that it lacks. With
 /// `is_read_only`, published fields that `legacy` does not confirm are left out.
-pub fn view(legacy: &Element, mut published: Element, is_read_only: bool) -> Element {
+pub(crate) fn view(legacy: &Element, mut published: Element, is_read_only: bool) -> Element {
     if is_read_only {
         let confirmed: BTreeSet<Field> = legacy_fields(legacy).collect();
         let is_confirmed = |field: Field| confirmed.contains(&field);
@@ -49,12 +49,12 @@ pub fn to_legacy(vcard4: &Element) -> Option<Element> {
 }
 
 /// `legacy` with the fields of `published` in place of its own. `None` if nothing changes.
-pub fn update_legacy(legacy: &Element, published: &Element) -> Option<Element> {
+pub(crate) fn update_legacy(legacy: &Element, published: &Element) -> Option<Element> {
     with_fields(legacy, vcard4_fields(published))
 }
 
 /// `legacy` with the fields of `published` in addition to its own. `None` if nothing changes.
-pub fn extend_legacy(legacy: &Element, published: &Element) -> Option<Element> {
+pub(crate) fn extend_legacy(legacy: &Element, published: &Element) -> Option<Element> {
     with_fields(
         legacy,
         legacy_fields(legacy).chain(vcard4_fields(published)),
@@ -107,7 +107,7 @@ fn with_fields(legacy: &Element, fields: impl Iterator<Item = Field>) -> Option<
 
 /// `published` without the fields that a change from `old` to `new` has removed or replaced. `None` if
 /// there are none.
-pub fn prune(published: &Element, old: &Element, new: &Element) -> Option<Element> {
+pub(crate) fn prune(published: &Element, old: &Element, new: &Element) -> Option<Element> {
     let old: BTreeSet<Field> = legacy_fields(old).collect();
     let new: BTreeSet<Field> = legacy_fields(new).collect();
     let changed: BTreeSet<&str> = old.symmetric_difference(&new).map(Field::name).collect();

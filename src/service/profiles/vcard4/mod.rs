@@ -18,7 +18,7 @@ use hearth_state::pubsub::{AccessModel, Address, Config, Host, Item, Node, Setti
 use hearth_xml::{Element, ns};
 pub use merge::to_legacy;
 pub(crate) use migration::start_migration;
-pub use write::prune_item;
+pub(crate) use write::prune_item;
 
 use super::ProfileManager;
 use crate::ServiceError;
@@ -85,7 +85,12 @@ pub fn shown_node(state: &State, address: &Address) -> Option<Arc<Node>> {
 }
 
 /// Whether `requester` may read the vcard-temp fields of a user. Those from LDAP are not the user's to hide.
-pub fn shows_legacy(state: &State, domain: &Domain, user: &Localpart, requester: &BareJid) -> bool {
+pub(crate) fn shows_legacy(
+    state: &State,
+    domain: &Domain,
+    user: &Localpart,
+    requester: &BareJid,
+) -> bool {
     let address = address(user);
     let node = state.pubsub.get(&address);
     let node = node.filter(|_| is_enabled(state) && !is_read_only(state, user));

@@ -25,7 +25,7 @@ const ATTEMPTS: usize = 5;
 
 /// Extends a vcard-temp write to the stored vCard4 item: fields that it removes or replaces are
 /// removed from the item too, and a deletion empties the node.
-pub fn prune_item(state: &State, stored: Option<&Published>, write: &mut SplitVcard) {
+pub(crate) fn prune_item(state: &State, stored: Option<&Published>, write: &mut SplitVcard) {
     let (Some(stored), true) = (stored, is_enabled(state)) else {
         return;
     };

@@ -12,7 +12,7 @@ use tokio::sync::mpsc::Sender;
 use super::MessageCounts;
 use crate::archive::{Archive, IndexedMessage};
 
-pub struct ErasureSearch {
+pub(crate) struct ErasureSearch {
     pub archive: Archive,
     pub username: Localpart,
     pub jid: BareJid,
@@ -38,7 +38,7 @@ impl ErasureSearch {
     ///
     /// # Errors
     /// Reading from disk failed, or the receiver of the batches was dropped.
-    pub fn run(&self) -> io::Result<MessageCounts> {
+    pub(crate) fn run(&self) -> io::Result<MessageCounts> {
         let archives = &self.archive.state.messages.archives;
         let mut course = SearchRun {
             search: self,

@@ -34,7 +34,7 @@ pub(super) struct CommitRecord {
 
 impl CommitRecord {
     /// The commit record of the newest batch, or an empty one in a new store.
-    pub fn read(db: &::sled::Db) -> io::Result<Self> {
+    pub(crate) fn read(db: &::sled::Db) -> io::Result<Self> {
         let Some(stored) = db.get(KEY).map_err(to_io_error)? else {
             return Ok(Self::default());
         };
@@ -54,7 +54,7 @@ impl CommitRecord {
     ///
     /// # Errors
     /// [`Keyspace::Meta`] holds more than fits into a record.
-    pub fn encode(&self) -> io::Result<(&'static [u8], Vec<u8>)> {
+    pub(crate) fn encode(&self) -> io::Result<(&'static [u8], Vec<u8>)> {
         let body = postcard::to_extend(self, vec![FORMAT]).map_err(io::Error::other)?;
         if body.len() > MAX_RECORD {
             return Err(io::Error::new(
@@ -67,7 +67,7 @@ impl CommitRecord {
 
     /// The exclusive upper bound of the keyspace's committed keys. It is 0 for a keyspace that no
     /// batch has written to, such as one that is new in this release.
-    pub fn end_of(&self, space: Keyspace) -> u64 {
+    pub(crate) fn end_of(&self, space: Keyspace) -> u64 {
         self.ends.get(&(space as u8)).copied().unwrap_or(0)
     }
 }

@@ -60,7 +60,7 @@ struct Running {
 }
 
 impl Defragmenter {
-    pub fn new(dir: &Path, cache_bytes: u64) -> Self {
+    pub(crate) fn new(dir: &Path, cache_bytes: u64) -> Self {
         Self {
             dir: dir.to_owned(),
             cache_bytes,
@@ -70,12 +70,12 @@ impl Defragmenter {
     }
 
     /// Whether a copy is running, which must be notified of [changed](Self::changed) keys.
-    pub fn is_running(&self) -> bool {
+    pub(crate) fn is_running(&self) -> bool {
         self.running.is_some()
     }
 
     /// Records the keys of records that were just written or deleted.
-    pub fn changed(&self, keys: Vec<Vec<u8>>) {
+    pub(crate) fn changed(&self, keys: Vec<Vec<u8>>) {
         if let Some(running) = &self.running {
             let mut changed = running.task.changed();
             changed.take_if(|changed| changed.len() > MAX_CHANGED);
@@ -89,7 +89,7 @@ impl Defragmenter {
     /// all records of `db`. It must be installed before the next batch.
     ///
     /// A failure does not affect `db`, so it is only logged.
-    pub fn poll(&mut self, db: &Arc<Db>, length: u64) -> Option<Replacement> {
+    pub(crate) fn poll(&mut self, db: &Arc<Db>, length: u64) -> Option<Replacement> {
         self.advance(db, length).unwrap_or_else(|error| {
             tracing::warn!(%error, "cannot defragment the store; its file keeps growing");
             self.due_at = length + length / 8;
@@ -132,7 +132,7 @@ impl Defragmenter {
     }
 
     /// Stops the thread after its current step, and deletes its copy.
-    pub fn stop(&mut self) {
+    pub(crate) fn stop(&mut self) {
         if let Some(running) = self.running.take() {
             *running.task.changed() = None;
             drop(running.thread.join());

@@ -36,7 +36,7 @@ pub(super) struct Replacement {
 
 impl Replacement {
     /// Creates an empty replacement for the store in `dir`.
-    pub fn create(dir: &Path, cache_bytes: u64) -> io::Result<Self> {
+    pub(crate) fn create(dir: &Path, cache_bytes: u64) -> io::Result<Self> {
         delete_unfinished(dir)?;
         let copy = dir.join(COPY_DIR);
         Ok(Self {
@@ -50,7 +50,7 @@ impl Replacement {
     ///
     /// The keys are first inserted with empty values, so that sled splits its pages while they are
     /// small. Otherwise it would write each record three times.
-    pub fn append(&self, records: &[(IVec, IVec)]) -> io::Result<()> {
+    pub(crate) fn append(&self, records: &[(IVec, IVec)]) -> io::Result<()> {
         for (key, _) in records {
             self.set(key, Some(IVec::default()))?;
         }
@@ -61,7 +61,7 @@ impl Replacement {
     }
 
     /// Stores or deletes (`None`) a record.
-    pub fn set(&self, key: &[u8], record: Option<IVec>) -> io::Result<()> {
+    pub(crate) fn set(&self, key: &[u8], record: Option<IVec>) -> io::Result<()> {
         let before = match record {
             Some(record) => self.db.insert(key, record),
             None => self.db.remove(key),
@@ -69,18 +69,18 @@ impl Replacement {
         before.map(drop).map_err(to_io_error)
     }
 
-    pub fn sync(&self) -> io::Result<()> {
+    pub(crate) fn sync(&self) -> io::Result<()> {
         self.db.flush().map_err(to_io_error)?;
         self.file.sync_data()
     }
 
-    pub fn length(&self) -> io::Result<u64> {
+    pub(crate) fn length(&self) -> io::Result<u64> {
         Ok(self.file.metadata()?.len())
     }
 
     /// Moves the file, which must be synced, over the old one. It stays open: sled would need its
     /// path only for a blob, and [records are too small](super::record::MAX_RECORD) for one.
-    pub fn install(self) -> io::Result<(Db, File)> {
+    pub(crate) fn install(self) -> io::Result<(Db, File)> {
         let dir = &self.dir;
         fs::rename(dir.join(COPY_DIR).join("db"), dir.join(NEW_FILE))?;
         File::open(dir)?.sync_all()?;

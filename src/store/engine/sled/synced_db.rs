@@ -41,7 +41,7 @@ pub(super) struct SyncedDb {
 
 impl SyncedDb {
     /// Everything in `file` must be durable.
-    pub fn new(db: SharedDb, file: File) -> Self {
+    pub(crate) fn new(db: SharedDb, file: File) -> Self {
         Self {
             db,
             file,
@@ -51,27 +51,27 @@ impl SyncedDb {
         }
     }
 
-    pub fn db(&self) -> io::Result<Arc<::sled::Db>> {
+    pub(crate) fn db(&self) -> io::Result<Arc<::sled::Db>> {
         self.db.load_full().ok_or_else(closed)
     }
 
     /// The handle for readers.
-    pub fn shared(&self) -> SharedDb {
+    pub(crate) fn shared(&self) -> SharedDb {
         Arc::clone(&self.db)
     }
 
     /// How many bytes of records can be inserted before the next sync.
-    pub fn bytes_until_sync(&self) -> usize {
+    pub(crate) fn bytes_until_sync(&self) -> usize {
         MAX_UNSYNCED.saturating_sub(self.unsynced) / WRITE_AMPLIFICATION
     }
 
     /// The length of the file.
-    pub fn length(&mut self) -> io::Result<u64> {
+    pub(crate) fn length(&mut self) -> io::Result<u64> {
         self.file.seek(SeekFrom::End(0))
     }
 
     /// Switches to another file, which must be fully synced.
-    pub fn replace(&mut self, db: ::sled::Db, file: File) {
+    pub(crate) fn replace(&mut self, db: ::sled::Db, file: File) {
         let db = self.db.swap(Some(Arc::new(db)));
         let file = std::mem::replace(&mut self.file, file);
         self.unsynced = 0;
@@ -81,7 +81,7 @@ impl SyncedDb {
     }
 
     /// Inserts a record. A power failure may keep it and lose the next one.
-    pub fn insert(&mut self, key: &[u8], record: Vec<u8>) -> io::Result<()> {
+    pub(crate) fn insert(&mut self, key: &[u8], record: Vec<u8>) -> io::Result<()> {
         self.sync_before(insert_cost(&record))?;
         self.db()?
             .insert(key, record)
@@ -90,7 +90,7 @@ impl SyncedDb {
     }
 
     /// Deletes a record. After a power failure, later deletions may be lost.
-    pub fn remove(&mut self, key: &[u8]) -> io::Result<()> {
+    pub(crate) fn remove(&mut self, key: &[u8]) -> io::Result<()> {
         self.sync_before(DELETE_COST)?;
         self.db()?.remove(key).map(drop).map_err(to_io_error)
     }
@@ -99,7 +99,7 @@ impl SyncedDb {
     ///
     /// sled treats no part of a batch as durable until it has handed all of it to the kernel. So a
     /// large batch needs a sync before and after, but none in between.
-    pub fn apply(
+    pub(crate) fn apply(
         &mut self,
         changes: impl IntoIterator<Item = (Vec<u8>, Option<Vec<u8>>)>,
     ) -> io::Result<()> {
@@ -121,7 +121,7 @@ impl SyncedDb {
     }
 
     /// Makes everything durable.
-    pub fn sync(&mut self) -> io::Result<()> {
+    pub(crate) fn sync(&mut self) -> io::Result<()> {
         let db = self.db()?;
         db.flush().map_err(to_io_error)?;
         self.file.sync_data()?;
@@ -143,7 +143,7 @@ impl SyncedDb {
     }
 
     /// Closes sled and waits until its files are released.
-    pub fn close(&self) -> io::Result<()> {
+    pub(crate) fn close(&self) -> io::Result<()> {
         release(self.db.swap(None), &self.file)
     }
 }

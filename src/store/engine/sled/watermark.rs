@@ -33,7 +33,7 @@ pub(super) struct DurableWatermark {
 
 impl DurableWatermark {
     /// Opens the file in `dir`, if there is one.
-    pub fn open(dir: &Path) -> io::Result<Option<Self>> {
+    pub(crate) fn open(dir: &Path) -> io::Result<Option<Self>> {
         let file = match OpenOptions::new()
             .read(true)
             .write(true)
@@ -57,7 +57,7 @@ impl DurableWatermark {
     }
 
     /// Creates the file durably, for a store without batches.
-    pub fn create(dir: &Path) -> io::Result<Self> {
+    pub(crate) fn create(dir: &Path) -> io::Result<Self> {
         let unfinished = dir.join(TEMP_FILE);
         let file = OpenOptions::new()
             .read(true)
@@ -79,12 +79,12 @@ impl DurableWatermark {
     }
 
     /// The number of the newest batch that is known to be durable; 0 before the first.
-    pub fn batches(&self) -> u64 {
+    pub(crate) fn batches(&self) -> u64 {
         self.batches
     }
 
     /// Records that all batches up to this one are durable.
-    pub fn set(&mut self, batches: u64) -> io::Result<()> {
+    pub(crate) fn set(&mut self, batches: u64) -> io::Result<()> {
         let mut bytes = [0; SLOT_LEN];
         bytes[..8].copy_from_slice(&MAGIC);
         bytes[8..16].copy_from_slice(&batches.to_be_bytes());
@@ -98,7 +98,7 @@ impl DurableWatermark {
     }
 
     /// Makes the file itself durable.
-    pub fn sync(&self) -> io::Result<()> {
+    pub(crate) fn sync(&self) -> io::Result<()> {
         self.file.sync_all()
     }
 }

@@ -7,7 +7,7 @@ fn login() -> Login {
     of(SaslOffer::new(&BOTH, Vec::new(), true).with_sasl2(false, false))
 }
 
-pub fn authenticate(mechanism: &str, message: impl AsRef<[u8]>) -> Element {
+pub(crate) fn authenticate(mechanism: &str, message: impl AsRef<[u8]>) -> Element {
     let text = STANDARD.encode(message);
     let first = Element::new("initial-response", ns::SASL2).with_text(text);
     let agent = Element::new("user-agent", ns::SASL2).with_attr("id", super::token::DEVICE);
@@ -16,7 +16,7 @@ pub fn authenticate(mechanism: &str, message: impl AsRef<[u8]>) -> Element {
 }
 
 /// The condition of a failure.
-pub fn failure(next: &SaslAction) -> &str {
+pub(crate) fn failure(next: &SaslAction) -> &str {
     let SaslAction::Send(failure) = next else {
         panic!("{next:?}")
     };

@@ -6,7 +6,7 @@ use hearth_state::devices::{Token, TokenBinding};
 use super::extensible::{authenticate, failure};
 use super::*;
 
-pub const DEVICE: &str = "d4565fa7-4d72-4749-b3d3-740edbf87770";
+pub(crate) const DEVICE: &str = "d4565fa7-4d72-4749-b3d3-740edbf87770";
 const NOW: Timestamp = Timestamp(1000);
 
 fn known(number: u64, text: &str, signed: TokenBinding) -> (Token, Secret) {

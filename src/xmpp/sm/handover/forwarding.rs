@@ -9,7 +9,7 @@ use uuid::Uuid;
 const MOVED_MAX: usize = 10_000;
 
 #[derive(Debug, Default)]
-pub struct ForwardingTable {
+pub(crate) struct ForwardingTable {
     /// The new node, by stream id.
     nodes: HashMap<u64, Uuid>,
     /// Stream ids in the order in which they moved, oldest first.
@@ -17,7 +17,7 @@ pub struct ForwardingTable {
 }
 
 impl ForwardingTable {
-    pub fn insert(&mut self, stream: u64, node: Uuid) {
+    pub(crate) fn insert(&mut self, stream: u64, node: Uuid) {
         if self.nodes.insert(stream, node).is_none() {
             self.order.push_back(stream);
         }
@@ -28,12 +28,12 @@ impl ForwardingTable {
         }
     }
 
-    pub fn get(&self, stream: u64) -> Option<Uuid> {
+    pub(crate) fn get(&self, stream: u64) -> Option<Uuid> {
         self.nodes.get(&stream).copied()
     }
 
     /// Removes the entry of a session that moves back to this node.
-    pub fn remove(&mut self, stream: u64) {
+    pub(crate) fn remove(&mut self, stream: u64) {
         if self.nodes.remove(&stream).is_some() {
             self.order.retain(|other| *other != stream);
         }

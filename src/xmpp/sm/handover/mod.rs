@@ -18,11 +18,11 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use bytes::Bytes;
-pub use forwarding::ForwardingTable;
+pub(crate) use forwarding::ForwardingTable;
 use hearth_base::jid::Jid;
 use hearth_service::cluster::RelayError;
 use hearth_state::sessions::{Session, SessionRef};
-pub use parts::Handovers;
+pub(crate) use parts::Handovers;
 use serde::{Deserialize, Serialize};
 use tokio::time::sleep;
 use uuid::Uuid;
@@ -31,7 +31,7 @@ use crate::pubsub::Interest;
 use crate::server::Server;
 
 /// The first byte of every handover message, which distinguishes it from a routed stanza.
-pub const HANDOVER_PREFIX: u8 = 0;
+pub(crate) const HANDOVER_PREFIX: u8 = 0;
 /// The retry delay when the send queue to a node is full.
 const QUEUE_FULL_RETRY_DELAY: Duration = Duration::from_millis(10);
 
@@ -47,7 +47,7 @@ enum HandoverMessage {
 
 /// The additional state of a client that the old node captures when the session moves.
 #[derive(Debug)]
-pub struct Departure {
+pub(crate) struct Departure {
     /// The session's new node.
     to: Uuid,
     interest: Option<Interest>,
@@ -57,7 +57,7 @@ pub struct Departure {
 
 impl Server {
     /// Handles a handover message from another node.
-    pub fn handle_handover_message(self: &Arc<Self>, from: Uuid, message: &[u8]) {
+    pub(crate) fn handle_handover_message(self: &Arc<Self>, from: Uuid, message: &[u8]) {
         match postcard::from_bytes(message) {
             Ok(HandoverMessage::Take(named)) => self.accept_offer(from, named),
             Ok(HandoverMessage::Part(part)) => self.handovers.add(part),
@@ -86,7 +86,7 @@ impl Server {
 
     /// Applies a session move: releases the client on the old node, or starts dispatching to it on
     /// the new one.
-    pub fn relocate(&self, before: &Session, session: &Session) {
+    pub(crate) fn relocate(&self, before: &Session, session: &Session) {
         let here = self.service.own_node();
         let (stream, user) = (session.stream, &session.jid.bare);
         if before.node == here

@@ -9,12 +9,12 @@ use tokio::sync::{Semaphore, oneshot};
 /// The size of a chunk, in bytes.
 const CHUNK_BYTES: usize = 256 << 10;
 /// The maximum size of a session's encoded state.
-pub const BYTES_MAX: usize = 16 << 20;
+pub(crate) const BYTES_MAX: usize = 16 << 20;
 /// How many sessions are taken over concurrently from nodes that are shutting down.
 const MAX_CONCURRENT_TAKEOVERS: usize = 256;
 
 #[derive(Debug, Serialize, Deserialize)]
-pub struct HandoverChunk {
+pub(crate) struct HandoverChunk {
     stream: u64,
     /// The byte offset of this chunk.
     offset: usize,
@@ -24,7 +24,7 @@ pub struct HandoverChunk {
 
 impl HandoverChunk {
     /// Splits a session's encoded state into chunks.
-    pub fn all(stream: u64, whole: &[u8]) -> impl Iterator<Item = Self> {
+    pub(crate) fn all(stream: u64, whole: &[u8]) -> impl Iterator<Item = Self> {
         let count = whole.chunks(CHUNK_BYTES).count();
         let parts = whole.chunks(CHUNK_BYTES).enumerate();
         parts.map(move |(nth, content)| Self {
@@ -37,7 +37,7 @@ impl HandoverChunk {
 }
 
 #[derive(Debug)]
-pub struct Handovers {
+pub(crate) struct Handovers {
     transfers: Mutex<Transfers>,
     /// Limits concurrent takeovers from nodes that are shutting down.
     pub takeover_permits: Semaphore,
@@ -62,20 +62,20 @@ impl Default for Handovers {
 
 impl Handovers {
     /// Starts reassembling a session. The receiver yields its state once all chunks have arrived.
-    pub fn expect_session(&self, stream: u64) -> oneshot::Receiver<Vec<u8>> {
+    pub(crate) fn expect_session(&self, stream: u64) -> oneshot::Receiver<Vec<u8>> {
         let (done, expect_session) = oneshot::channel();
         self.lock().incoming.insert(stream, (Vec::new(), done));
         expect_session
     }
 
     /// Stops tracking a session, after it has arrived or the wait was abandoned.
-    pub fn forget(&self, stream: u64) {
+    pub(crate) fn forget(&self, stream: u64) {
         let mut transfers = self.lock();
         transfers.incoming.remove(&stream);
         transfers.outgoing.remove(&stream);
     }
 
-    pub fn add(&self, part: HandoverChunk) {
+    pub(crate) fn add(&self, part: HandoverChunk) {
         let mut transfers = self.lock();
         let Some((mut expect_session, done)) = transfers.incoming.remove(&part.stream) else {
             return;
@@ -97,13 +97,13 @@ impl Handovers {
     }
 
     /// A receiver that resolves when the new node confirms the session's arrival.
-    pub fn arrival(&self, stream: u64) -> oneshot::Receiver<()> {
+    pub(crate) fn arrival(&self, stream: u64) -> oneshot::Receiver<()> {
         let (arrived, arrival) = oneshot::channel();
         self.lock().outgoing.insert(stream, arrived);
         arrival
     }
 
-    pub fn confirm(&self, stream: u64) {
+    pub(crate) fn confirm(&self, stream: u64) {
         if let Some(arrived) = self.lock().outgoing.remove(&stream) {
             let _ = arrived.send(());
         }

@@ -20,7 +20,7 @@ use crate::sm::{StreamCounters, StreamManagement};
 const MAX_QUEUED_ITEMS: usize = 20_000;
 
 #[derive(Debug, Serialize, Deserialize)]
-pub struct HandoverRecord {
+pub(crate) struct HandoverRecord {
     /// How many of the client's stanzas have been handled.
     handled: u64,
     counts: StreamCounters,
@@ -84,7 +84,10 @@ impl From<QueuedItem> for Item {
 
 impl HandoverRecord {
     /// Captures a session's state. Its client receives nothing more from this node.
-    pub async fn pack(session: &Session, progress: &mut InFlight) -> Result<Self, StreamError> {
+    pub(crate) async fn pack(
+        session: &Session,
+        progress: &mut InFlight,
+    ) -> Result<Self, StreamError> {
         progress.set_active();
         let client = &session.client;
         let mut queued = Vec::new();
@@ -126,18 +129,18 @@ impl HandoverRecord {
 
     /// Encodes the record: a format byte, then the content in that format. `None` if it is too
     /// large.
-    pub fn encode(&self, format: u8) -> Option<Vec<u8>> {
+    pub(crate) fn encode(&self, format: u8) -> Option<Vec<u8>> {
         let bytes = formats::with_format(format, || postcard::to_extend(self, vec![format]));
         bytes.ok().filter(|bytes| bytes.len() <= BYTES_MAX)
     }
 
-    pub fn decode(bytes: &[u8]) -> Option<Self> {
+    pub(crate) fn decode(bytes: &[u8]) -> Option<Self> {
         let (format, content) = bytes.split_first()?;
         formats::with_format(*format, || postcard::from_bytes(content)).ok()
     }
 
     /// Restores the session's state on the new node.
-    pub fn unpack(self, client: &Client) -> InFlight {
+    pub(crate) fn unpack(self, client: &Client) -> InFlight {
         client.confirm(self.confirmed);
         client.has_roster.store(self.has_roster, Ordering::SeqCst);
         client

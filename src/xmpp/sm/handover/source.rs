@@ -28,7 +28,7 @@ const MAX_OFFERS: usize = 3;
 
 impl Server {
     /// The nodes that can take over sessions from this one.
-    pub fn handover_candidates(&self) -> Vec<Uuid> {
+    pub(crate) fn handover_candidates(&self) -> Vec<Uuid> {
         let state = self.service.local();
         if state.nodes.format() < 2 {
             return Vec::new();
@@ -44,7 +44,7 @@ impl Session {
     /// Asks another node to take over the session, because this one is shutting down.
     /// `may_reconnect` is true if the client has just lost its connection. Returns how the session
     /// ends here.
-    pub async fn find_successor(&self, may_reconnect: bool) -> StreamEnd {
+    pub(crate) async fn find_successor(&self, may_reconnect: bool) -> StreamEnd {
         if may_reconnect && let Ok(stop) = timeout(CLIENT_RESUME_TIMEOUT, self.ended()).await {
             return stop;
         }
@@ -79,7 +79,7 @@ impl Session {
     }
 
     /// Sends the session state to the session's new node.
-    pub async fn hand_over(self, mut progress: InFlight) {
+    pub(crate) async fn hand_over(self, mut progress: InFlight) {
         // Messages that are not committed in time stay unacknowledged, so the client resends them.
         let _ = timeout(
             FINAL_COMMIT_TIMEOUT,

@@ -36,7 +36,7 @@ async fn session_ended(client: &Client) {
 impl Server {
     /// Takes over a session from another node, so that its client can resume it here. `None` if
     /// that fails, in which case the session may have ended.
-    pub async fn take_over(
+    pub(crate) async fn take_over(
         self: &Arc<Self>,
         session: &Arc<sessions::Session>,
     ) -> Option<Arc<Client>> {

@@ -23,7 +23,7 @@ const PQ_RECIPIENT: &str = "age1pq1";
 const PQ_IDENTITY: &str = "AGE-SECRET-KEY-PQ-1";
 
 /// A writer that encrypts if there are recipients.
-pub enum Output<W: Write> {
+pub(crate) enum Output<W: Write> {
     Plain(W),
     Encrypted(StreamWriter<W>),
 }
@@ -32,7 +32,7 @@ pub enum Output<W: Write> {
 ///
 /// # Errors
 /// A key is not a supported age recipient.
-pub fn recipients(keys: &[String]) -> Result<Vec<Recipient>, Failure> {
+pub(crate) fn recipients(keys: &[String]) -> Result<Vec<Recipient>, Failure> {
     let read = |key: &String| {
         key.parse()
             .map_err(|_| refusal(Status::Usage, unusable(key)))
@@ -68,7 +68,7 @@ fn unusable(key: &str) -> String {
 impl<W: Write> Output<W> {
     /// # Errors
     /// The output failed.
-    pub fn new(out: W, recipients: &[Recipient]) -> Result<Self, Failure> {
+    pub(crate) fn new(out: W, recipients: &[Recipient]) -> Result<Self, Failure> {
         if recipients.is_empty() {
             return Ok(Self::Plain(out));
         }
@@ -81,7 +81,7 @@ impl<W: Write> Output<W> {
     ///
     /// # Errors
     /// The output failed.
-    pub fn finish(self) -> io::Result<W> {
+    pub(crate) fn finish(self) -> io::Result<W> {
         match self {
             Self::Plain(out) => Ok(out),
             Self::Encrypted(out) => out.finish(),
@@ -109,7 +109,7 @@ impl<W: Write> Write for Output<W> {
 ///
 /// # Errors
 /// No key matches, or the input cannot be read.
-pub fn decrypt_if_needed(
+pub(crate) fn decrypt_if_needed(
     mut input: impl Read + 'static,
     identity: Option<&Path>,
 ) -> Result<Box<dyn Read>, Failure> {

@@ -1,7 +1,7 @@
 //! `hearth backup`: writes a backup of a running cluster to a file, and verifies backups.
 
 mod encryption;
-pub mod target;
+pub(crate) mod target;
 
 use std::cell::RefCell;
 use std::fs::File;
@@ -25,8 +25,8 @@ use crate::cli::{Failure, Status, refusal};
 /// The nice value of the command (nice(2)).
 const NICENESS: i32 = 19;
 
-pub const DOWNLOAD_TARGET: Endpoint = get("/backup").own();
-pub const RECORD_TARGET: Endpoint = post("/backup").own();
+pub(crate) const DOWNLOAD_TARGET: Endpoint = get("/backup").own();
+pub(crate) const RECORD_TARGET: Endpoint = post("/backup").own();
 
 /// Back up a running cluster.
 ///
@@ -39,7 +39,7 @@ pub const RECORD_TARGET: Endpoint = post("/backup").own();
 /// deletes nothing.
 #[derive(Args, Debug)]
 #[command(args_conflicts_with_subcommands = true, subcommand_negates_reqs = true)]
-pub struct Backup {
+pub(crate) struct Backup {
     #[command(subcommand)]
     other: Option<Command>,
     /// The file to write, a directory for a file with a timestamped name, or - for standard output.
@@ -73,7 +73,7 @@ struct Verify {
 
 /// A backup file to read.
 #[derive(Args, Debug)]
-pub struct Source {
+pub(crate) struct Source {
     /// The backup; - is standard input.
     #[arg(value_name = "FILE")]
     file: PathBuf,
@@ -87,7 +87,10 @@ impl Source {
     ///
     /// # Errors
     /// The file is not a backup, or this release cannot read it.
-    pub fn open(&self, label: &'static str) -> Result<Inspection<impl Read + use<>>, Failure> {
+    pub(crate) fn open(
+        &self,
+        label: &'static str,
+    ) -> Result<Inspection<impl Read + use<>>, Failure> {
         let named = |error: &dyn std::fmt::Display| self.named(error);
         let (file, size): (Box<dyn Read>, _) = match self.file == Path::new("-") {
             true => (Box::new(io::stdin()), None),
@@ -104,13 +107,13 @@ impl Source {
     }
 
     /// Prefixes an error with the file name.
-    pub fn named(&self, error: &dyn std::fmt::Display) -> Failure {
+    pub(crate) fn named(&self, error: &dyn std::fmt::Display) -> Failure {
         format!("{}: {error}", self.file.display()).into()
     }
 }
 
 impl Backup {
-    pub fn run(self) -> Result<(), Failure> {
+    pub(crate) fn run(self) -> Result<(), Failure> {
         match &self.other {
             Some(Command::Verify(verify)) => verify.run(),
             None => self.make(),
@@ -183,7 +186,7 @@ impl Verify {
 }
 
 /// The failure of a backup that can be restored but lacks uploaded files.
-pub fn incomplete(missing: usize) -> Failure {
+pub(crate) fn incomplete(missing: usize) -> Failure {
     let text = format!(
         "the backup is incomplete: it lacks {missing} of the uploaded files, because the node had no intact copy. Everything else can be restored. `hearth file list --unavailable` lists the files that no node has"
     );

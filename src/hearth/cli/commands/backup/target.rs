@@ -19,7 +19,7 @@ use crate::cli::{Failure, Status, refusal};
 const TEMP_NAME: &str = ".hearth.unfinished";
 
 /// An output file that is deleted on drop unless it was finished.
-pub struct OutputFile {
+pub(crate) struct OutputFile {
     file: File,
     /// The temporary and the final path. `None` if the output is not a regular file, such as a
     /// pipe.
@@ -31,7 +31,7 @@ impl OutputFile {
     ///
     /// # Errors
     /// The file cannot be created.
-    pub fn open(path: &Path) -> Result<Self, Failure> {
+    pub(crate) fn open(path: &Path) -> Result<Self, Failure> {
         if path == Path::new("-") {
             if io::stdout().is_terminal() {
                 let text =
@@ -93,7 +93,7 @@ impl OutputFile {
     ///
     /// # Errors
     /// An I/O error occurred.
-    pub fn finish(mut self) -> io::Result<Option<PathBuf>> {
+    pub(crate) fn finish(mut self) -> io::Result<Option<PathBuf>> {
         let Some((unfinished, path)) = &self.names else {
             return Ok(None);
         };
@@ -136,7 +136,7 @@ fn folder(path: &Path) -> &Path {
 ///
 /// # Errors
 /// An I/O error occurred.
-pub fn keep_newest(backup: &Path, count: usize) -> io::Result<()> {
+pub(crate) fn keep_newest(backup: &Path, count: usize) -> io::Result<()> {
     let mut all = Vec::new();
     for entry in fs::read_dir(folder(backup))? {
         let entry = entry?;

@@ -24,7 +24,7 @@ const FOOTER: &str = "</host></server-data>\n";
 const EMPTY_ARCHIVE: &str = "<archive xmlns='urn:xmpp:pie:0#mam'/>";
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
-pub enum Server {
+pub(crate) enum Server {
     /// One file for `ejabberdctl import_piefxis`.
     Ejabberd,
     /// A directory with one file per account for `prosody-migrator`.
@@ -33,14 +33,14 @@ pub enum Server {
 
 /// Accounts that cannot log in on the other server.
 #[derive(Debug, Default)]
-pub struct Omitted {
+pub(crate) struct Omitted {
     /// Neither server imports a lockout, so their credentials are withheld.
     pub locked: Vec<String>,
     /// Such as accounts from LDAP.
     pub without_password: Vec<String>,
 }
 
-pub struct Converter<R> {
+pub(crate) struct Converter<R> {
     reader: Reader<R>,
     buffer: Vec<u8>,
     domain: String,
@@ -49,7 +49,7 @@ pub struct Converter<R> {
 
 impl<R: BufRead> Converter<R> {
     /// Reads the export up to its first account.
-    pub fn new(export: R) -> io::Result<Self> {
+    pub(crate) fn new(export: R) -> io::Result<Self> {
         let mut converter = Self {
             reader: Reader::from_reader(export),
             buffer: Vec::new(),
@@ -64,7 +64,7 @@ impl<R: BufRead> Converter<R> {
         Ok(converter)
     }
 
-    pub fn write_ejabberd(&mut self, out: &mut impl Write) -> io::Result<()> {
+    pub(crate) fn write_ejabberd(&mut self, out: &mut impl Write) -> io::Result<()> {
         self.header(out)?;
         while let Some(name) = self.next_user()? {
             self.user(name, Server::Ejabberd, out)?;
@@ -74,7 +74,7 @@ impl<R: BufRead> Converter<R> {
     }
 
     /// `create` opens the file with the given name.
-    pub fn write_prosody<W: Write>(
+    pub(crate) fn write_prosody<W: Write>(
         &mut self,
         mut create: impl FnMut(&str) -> io::Result<W>,
     ) -> io::Result<()> {

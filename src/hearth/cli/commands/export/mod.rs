@@ -19,7 +19,7 @@ use crate::cli::request::{build_request, path};
 use crate::cli::verb::{Target, get};
 use crate::cli::{Failure, Status, refusal};
 
-pub const EXPORT_TARGET: Target = get("/export").own();
+pub(crate) const EXPORT_TARGET: Target = get("/export").own();
 /// The file name used when the target is a directory.
 const DEFAULT_FILE_NAME: &str = "hearth.xml";
 
@@ -30,7 +30,7 @@ const DEFAULT_FILE_NAME: &str = "hearth.xml";
 /// ejabberd or Prosody. An export contains password hashes and all messages, and without --for also
 /// the API secret and the LDAP bind password, so keep it safe.
 #[derive(Args, Debug)]
-pub struct Export {
+pub(crate) struct Export {
     /// The file to write; in a directory it is called hearth.xml [default: standard output].
     #[arg(value_name = "FILE")]
     file: Option<PathBuf>,
@@ -44,7 +44,7 @@ pub struct Export {
 }
 
 impl Export {
-    pub fn run(self) -> Result<(), Failure> {
+    pub(crate) fn run(self) -> Result<(), Failure> {
         let file = self.file.filter(|file| *file != Path::new("-"));
         if self.server == Some(Server::Prosody) && file.is_none() {
             let text = "Prosody reads one file per account; specify a directory";

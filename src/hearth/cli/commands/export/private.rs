@@ -8,7 +8,7 @@ use std::io::{self, Write};
 use hearth_service::profiles::bookmark_list;
 
 #[derive(Default)]
-pub struct PrivateStorage {
+pub(crate) struct PrivateStorage {
     /// All elements but the bookmark list.
     elements: String,
     list: Option<String>,
@@ -16,7 +16,7 @@ pub struct PrivateStorage {
 }
 
 impl PrivateStorage {
-    pub fn add_element(&mut self, element: String) {
+    pub(crate) fn add_element(&mut self, element: String) {
         if bookmark_list::is_list(&element) {
             self.list = Some(element);
         } else {
@@ -25,11 +25,11 @@ impl PrivateStorage {
     }
 
     /// Adds an item of the bookmarks node.
-    pub fn add_bookmark(&mut self, room: &str, payload: &str) {
+    pub(crate) fn add_bookmark(&mut self, room: &str, payload: &str) {
         self.rooms.extend(bookmark_list::to_legacy(room, payload));
     }
 
-    pub fn write(self, out: &mut impl Write) -> io::Result<()> {
+    pub(crate) fn write(self, out: &mut impl Write) -> io::Result<()> {
         let list = if self.rooms.is_empty() {
             self.list.unwrap_or_default()
         } else {

@@ -3,5 +3,5 @@
 mod read;
 mod write;
 
-pub use read::{Json, Node, parse};
-pub use write::JsonWriter;
+pub(crate) use read::{Json, Node, parse};
+pub(crate) use write::JsonWriter;

@@ -31,7 +31,7 @@ pub enum Json {
 
 /// Parses one JSON value; `None` when `text` is blank. Rejects trailing content, and input that
 /// exceeds `limits`.
-pub fn parse(text: &str, limits: &Limits) -> Result<Option<Node>, FieldError> {
+pub(crate) fn parse(text: &str, limits: &Limits) -> Result<Option<Node>, FieldError> {
     JsonParser {
         text,
         at: 0,

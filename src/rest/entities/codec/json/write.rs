@@ -13,19 +13,19 @@ pub struct JsonWriter {
 }
 
 impl JsonWriter {
-    pub fn begin_object(&mut self) {
+    pub(crate) fn begin_object(&mut self) {
         self.begin('{');
     }
 
-    pub fn end_object(&mut self) {
+    pub(crate) fn end_object(&mut self) {
         self.end('}');
     }
 
-    pub fn begin_list(&mut self) {
+    pub(crate) fn begin_list(&mut self) {
         self.begin('[');
     }
 
-    pub fn end_list(&mut self) {
+    pub(crate) fn end_list(&mut self) {
         self.end(']');
     }
 
@@ -38,12 +38,12 @@ impl JsonWriter {
         self.comma = false;
     }
 
-    pub fn boolean(&mut self, value: bool) {
+    pub(crate) fn boolean(&mut self, value: bool) {
         self.separate();
         self.out.push_str(if value { "true" } else { "false" });
     }
 
-    pub fn number(&mut self, value: impl Display) {
+    pub(crate) fn number(&mut self, value: impl Display) {
         self.separate();
         let _ = write!(self.out, "{value}"); // writing to a string cannot fail
     }
@@ -56,7 +56,7 @@ impl JsonWriter {
     }
 
     /// Writes a value that is encoded already.
-    pub fn raw(&mut self, json: &str) {
+    pub(crate) fn raw(&mut self, json: &str) {
         self.separate();
         self.out.push_str(json);
     }

@@ -3,5 +3,5 @@
 mod read;
 mod write;
 
-pub use read::{Element, parse};
-pub use write::XmlWriter;
+pub(crate) use read::{Element, parse};
+pub(crate) use write::XmlWriter;

@@ -32,7 +32,7 @@ pub struct Element {
 
 impl Element {
     /// The plain children called `name`, in order.
-    pub fn children_named(&self, name: &str) -> impl Iterator<Item = &Element> {
+    pub(crate) fn children_named(&self, name: &str) -> impl Iterator<Item = &Element> {
         self.children
             .iter()
             .filter(move |child| child.plain && child.name == name)
@@ -41,7 +41,7 @@ impl Element {
 
 /// A whole document.
 #[derive(Debug)]
-pub struct Document<'a> {
+pub(crate) struct Document<'a> {
     /// The decoded text.
     pub text: Cow<'a, str>,
     /// Where the root element lies in it.
@@ -54,7 +54,7 @@ pub struct Document<'a> {
 
 /// Parses a document. Rejects document type declarations, unknown entities, characters that XML
 /// forbids, and input that exceeds `limits`.
-pub fn parse<'a>(bytes: &'a [u8], limits: &Limits) -> Result<Document<'a>, BadBody> {
+pub(crate) fn parse<'a>(bytes: &'a [u8], limits: &Limits) -> Result<Document<'a>, BadBody> {
     let text = encoding::xml(bytes)?;
     if let Some((at, _)) = text.char_indices().find(|&(_, c)| !is_allowed(c)) {
         return Err(

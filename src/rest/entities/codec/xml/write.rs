@@ -22,7 +22,7 @@ pub struct XmlWriter {
 
 impl XmlWriter {
     /// A document with its declaration.
-    pub fn document() -> Self {
+    pub(crate) fn document() -> Self {
         Self {
             out: PROLOG.to_owned(),
             tag_open: false,
@@ -40,7 +40,7 @@ impl XmlWriter {
 
     /// Adds an attribute to the element just started.
     #[inline(always)]
-    pub fn attribute(&mut self, name: &str, value: &str) {
+    pub(crate) fn attribute(&mut self, name: &str, value: &str) {
         self.out.push(' ');
         self.out.push_str(name);
         self.out.push_str("=\"");
@@ -70,7 +70,7 @@ impl XmlWriter {
 
     /// An element holding nothing but text.
     #[inline(always)]
-    pub fn element(&mut self, name: &str, text: &str) {
+    pub(crate) fn element(&mut self, name: &str, text: &str) {
         self.open(name);
         self.text(text);
         self.close(name);
