@@ -26,13 +26,17 @@ PACKAGES := --workspace --exclude generate-proto --locked
 help: ## List the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "make %-13s %s\n", $$1, $$2 }' $(firstword $(MAKEFILE_LIST))
 
+# Without debug information and incremental compilation, the first build is faster.
+run cluster: export CARGO_PROFILE_DEV_DEBUG := false
+run cluster: export CARGO_INCREMENTAL := 0
+
 run: ## Start a node on ./data, with the API at http://127.0.0.1:9090 and XMPP at port 5222
 	@echo 'XMPP clients: log in as admin@localhost at 127.0.0.1, port 5222, and accept the certificate ./data/xmpp-cert.pem.'
-	$(CARGO) run --profile quick --locked --bin hearth -- serve --data-dir ./data
+	$(CARGO) run --locked --bin hearth -- serve --data-dir ./data
 
 cluster: ## Start a three-node cluster on ./data/cluster, with the API on ports 9091 to 9093
-	$(CARGO) build --profile quick --locked --bin hearth
-	deploy/cluster.sh $(TARGET)/quick/hearth
+	$(CARGO) build --locked --bin hearth
+	deploy/cluster.sh $(TARGET)/debug/hearth
 
 image: ## Build the container image hearth from a static binary; pulls nothing if cargo is installed
 	CARGO=$(CARGO) deploy/image.sh hearth
@@ -72,13 +76,13 @@ proto: ## Generate the Rust code for the protobuf messages in proto/
 	$(CARGO) run --package generate-proto
 
 # Clippy compiles our own code for the tests, so that nothing is compiled a second time for the lints.
-TESTS := build test unit simulation clients pictures fuzz-api upgrade-test soak sim power-cut damage
+TESTS := build test unit crate-tests black-box simulation clients pictures fuzz-api upgrade-test soak sim power-cut damage
 $(TESTS): export RUSTC_WORKSPACE_WRAPPER := clippy-driver
 $(TESTS): export CLIPPY_ARGS := -Dwarnings__CLIPPY_HACKERY__
 
 # Includes the tests, because dev dependencies enable extra features and some crates would otherwise be built twice.
 build: ## Build the binaries and the tests
-	$(CARGO) build $(PACKAGES) --bins --tests
+	$(CARGO) build --profile test $(PACKAGES) --bins --tests
 
 # Tests that cannot run on this machine record the reason in this file.
 export SKIPPED := $(TARGET)/skipped.txt
@@ -105,14 +109,21 @@ deny: ## Check the licences and sources of all dependencies with cargo-deny (den
 	    mkdir -p $(TARGET) && echo 'make deny: cargo-deny is not installed' | tee -a $(SKIPPED); \
 	fi
 
-unit: build ## Run only the Rust tests: unit, property and integration tests
-	$(RUN_TESTS) $(PACKAGES) $(if $(WITHOUT_SIMULATION),$(if $(NEXTEST),-E 'not test($(SIMULATION))',-- --skip $(SIMULATION)))
+unit: build ## Run only the Rust tests: crate-tests, black-box and simulation
+	$(RUN_TESTS) $(PACKAGES)
+
+crate-tests: build ## Run the unit and property tests of each crate
+	$(RUN_TESTS) $(PACKAGES) --lib --bins $(if $(NEXTEST),-E 'not test($(SIMULATION))',-- --skip $(SIMULATION))
+
+black-box: build ## Run the Rust tests that start real servers, and the architecture tests
+	$(RUN_TESTS) $(PACKAGES) --test '*'
 
 simulation: ## Run the cluster simulation with a few hundred seeds
 	$(CARGO) test $(PACKAGES) --lib -- $(SIMULATION)
 
+# These tests often wait, so four processes are worthwhile on two cores.
 clients: build $(CLIENTS)/.installed ## Test a real server with third-party clients
-	HEARTH_BIN=$(TARGET)/debug/hearth $(PYTEST) -q -n auto --maxprocesses 4 --dist loadfile cluster-tests/clients
+	HEARTH_BIN=$(TARGET)/debug/hearth $(PYTEST) -q -n 4 --dist loadfile cluster-tests/clients
 
 pictures: build $(CLIENTS)/.installed ## Take the console screenshots for the documentation (Chromium)
 	HEARTH_BIN=$(TARGET)/debug/hearth $(CLIENTS)/bin/python -B cluster-tests/clients/pictures.py docs/console
@@ -171,7 +182,7 @@ fuzz: ## Fuzz every parser of untrusted input (SECONDS_EACH, TARGETS)
 	cluster-tests/fuzz/run
 
 conformance: ## Run the published XMPP conformance suite (Java, Maven, port 5222; ONLY=Class.method)
-	$(CARGO) build --locked --bin hearth
+	$(CARGO) build --profile test --locked --bin hearth
 	cluster-tests/conformance/run $(TARGET)/debug/hearth
 
 clean: ## Remove the build output

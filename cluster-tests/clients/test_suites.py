@@ -7,7 +7,7 @@ import subprocess
 import pytest
 
 SCRIPT = pathlib.Path(__file__).parents[2] / ".ci/suites"
-STEPS = {"format", "lint", "deny", "build", "simulation", "clients", "unit"}
+STEPS = {"format", "lint", "deny", "build", "simulation", "clients", "crate-tests", "black-box"}
 # A stand-in for make that records its target, and fails for those in FAILING.
 MAKE = """#!/usr/bin/env bash
 echo "$2" >>"$(dirname "$0")/ran"
@@ -29,7 +29,7 @@ def test_without_a_failure_it_succeeds(tmp_path):
     assert run_suites(tmp_path, []) == (0, ["All steps passed."], STEPS)
 
 
-@pytest.mark.parametrize("failing", [["format"], ["simulation"], ["lint", "clients", "unit"]], ids="+".join)
+@pytest.mark.parametrize("failing", [["format"], ["simulation"], ["lint", "clients", "crate-tests", "black-box"]], ids="+".join)
 def test_a_failure_stops_no_other_suite_and_is_named_at_the_end(tmp_path, failing):
     status, lines, ran = run_suites(tmp_path, failing)
     summary = [line for step in failing for line in (f"FAILED: make {step} (output in {tmp_path}/{step}.txt)", f"    FAILED a_test_of_{step}")]
