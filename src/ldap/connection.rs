@@ -312,23 +312,18 @@ mod tests {
     async fn only_a_valid_certificate_is_accepted() {
         for (name, year, is_trusted, expected) in [
             ("localhost", 2999, true, "good"),
-            (
-                "localhost",
-                2021,
-                true,
-                "the server certificate has expired",
-            ),
+            ("localhost", 2021, true, "its certificate has expired"),
             (
                 "ldap.example.org",
                 2999,
                 true,
-                "the server certificate does not match the host name",
+                "its certificate is for another name",
             ),
             (
                 "localhost",
                 2999,
                 false,
-                "the server certificate was not issued by a trusted CA",
+                "its certificate was issued by nobody whom this node trusts",
             ),
         ] {
             assert_eq!(connect_result(name, year, is_trusted).await, expected);

@@ -8,22 +8,24 @@ use super::Outcome;
 use super::ber::Malformed;
 use super::filter::BadFilter;
 
+///
+/// The REST API returns these texts in `message`, so they must not change.
 #[derive(Debug, thiserror::Error)]
 pub enum LdapError {
-    #[error("connection failed: {0}")]
+    #[error("no connection: {0}")]
     Connection(io::Error),
-    #[error("the operation timed out")]
+    #[error("no answer in time")]
     Timeout,
     /// The server's certificate failed verification.
-    #[error("the server certificate {0}")]
+    #[error("its certificate {0}")]
     Certificate(CertificateProblem),
-    #[error("TLS handshake failed: {0}")]
+    #[error("no TLS: {0}")]
     Tls(String),
-    #[error("the response is not a valid LDAP message")]
+    #[error("what it answers is no LDAP")]
     Malformed,
-    #[error("a response is too large")]
+    #[error("an answer is too large")]
     TooLarge,
-    #[error("invalid search filter: {0}")]
+    #[error("not a search filter: {0}")]
     Filter(String),
     /// The server responded with an error result.
     #[error("{0}")]
@@ -63,16 +65,16 @@ impl LdapError {
     }
 }
 
-/// Why a certificate failed verification. The message completes "the server certificate ...".
+/// Why a certificate failed verification. The message completes "its certificate ...".
 #[derive(Debug, thiserror::Error)]
 pub enum CertificateProblem {
     #[error("has expired")]
     Expired,
     #[error("is not valid yet")]
     NotYetValid,
-    #[error("does not match the host name")]
+    #[error("is for another name")]
     NameMismatch,
-    #[error("was not issued by a trusted CA")]
+    #[error("was issued by nobody whom this node trusts")]
     UnknownIssuer,
     #[error("is a CA certificate (basicConstraints CA:TRUE), not a server certificate")]
     CaCertificate,

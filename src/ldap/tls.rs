@@ -18,7 +18,7 @@ pub fn tls_config(file: Option<&Path>) -> io::Result<Arc<ClientConfig>> {
     let mut system = CA_BUNDLE_PATHS.iter().map(Path::new);
     let file = file.or_else(|| system.find(|file| file.exists()));
     let file = file.ok_or_else(|| {
-        let reason = "the system trust store is empty; set directory.ca in the configuration to a file with CA certificates";
+        let reason = "this system has no certificates to trust; name a file with directory.ca in the configuration";
         io::Error::other(reason)
     })?;
     let with_path = |reason: String| io::Error::other(format!("{}: {reason}", file.display()));
@@ -28,7 +28,7 @@ pub fn tls_config(file: Option<&Path>) -> io::Result<Arc<ClientConfig>> {
     // System bundles contain some certificates that rustls cannot parse; those are skipped.
     let (added, _) = roots.add_parsable_certificates(certificates.filter_map(Result::ok));
     if added == 0 {
-        return Err(with_path("no PEM certificate found".into()));
+        return Err(with_path("no certificate in PEM".into()));
     }
     let provider = Arc::new(provider::default_provider());
     let builder = ClientConfig::builder_with_provider(provider)

@@ -106,7 +106,7 @@ impl LdapManager {
         let permit = self.directory.permits.acquire().await;
         let _permit = permit.map_err(ServiceError::internal)?;
         if self.directory.backing_off() {
-            let reason = "not contacted, because a recent request to it failed";
+            let reason = "the directory has not answered a moment ago";
             return Ok(Err(DirectoryError::Setting(reason.into())));
         }
         let settings = match Settings::read(state) {

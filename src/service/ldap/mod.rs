@@ -125,7 +125,7 @@ pub enum DirectoryError {
     /// A property is missing or invalid. The string names it.
     #[error("{0}")]
     Setting(String),
-    #[error("cannot load the trusted CA certificates: {0}")]
+    #[error("no certificates to trust: {0}")]
     Trust(io::Error),
     #[error("{server}: {error}")]
     Server { server: String, error: LdapError },
@@ -144,7 +144,7 @@ impl DirectoryError {
 }
 
 fn no_servers() -> DirectoryError {
-    DirectoryError::Setting("ldap.host does not list a server".into())
+    DirectoryError::Setting("ldap.host names no server".into())
 }
 
 impl From<DirectoryError> for ServiceError {
@@ -155,7 +155,7 @@ impl From<DirectoryError> for ServiceError {
 
 /// The error for a directory that is not configured.
 fn not_configured() -> DirectoryError {
-    let reason = "no directory is configured: set ldap.host to its servers";
+    let reason = "no directory is set: ldap.host has to name its servers";
     DirectoryError::Setting(reason.into())
 }
 
