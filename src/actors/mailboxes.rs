@@ -20,12 +20,12 @@ macro_rules! mailboxes {
 
         impl Mailboxes {
             /// Starts all actors on the calling thread, with empty collections.
-            pub fn start() -> Self {
+            pub(crate) fn start() -> Self {
                 Self { $($module: CollectionActor(hearth_state::$module::$Collection::default()).start(),)* }
             }
 
             /// Executes a step on the actor that owns its collection.
-            pub async fn perform(&self, cx: Context, step: Step) -> Result<Report, FatalError> {
+            pub(crate) async fn perform(&self, cx: Context, step: Step) -> Result<Report, FatalError> {
                 match step {
                     $(Step::$Collection(task) => self.$module.send(Perform(cx, task)).await,)*
                 }
@@ -33,7 +33,7 @@ macro_rules! mailboxes {
             }
 
             /// Copies some of the collections to `state`.
-            pub async fn copy(&self, which: &BTreeSet<CollectionId>, state: &mut State) -> Result<(), FatalError> {
+            pub(crate) async fn copy(&self, which: &BTreeSet<CollectionId>, state: &mut State) -> Result<(), FatalError> {
                 $(if which.contains(&CollectionId::$Collection) {
                     state.$module = self.$module.send(Copy(PhantomData)).await.map_err(actor_stopped)?;
                 })*
@@ -41,7 +41,7 @@ macro_rules! mailboxes {
             }
 
             /// Replaces all collections with those of `state`.
-            pub async fn replace(&self, state: &State) -> Result<(), FatalError> {
+            pub(crate) async fn replace(&self, state: &State) -> Result<(), FatalError> {
                 $(self.$module.send(Replace(state.$module.clone())).await.map_err(actor_stopped)?;)*
                 Ok(())
             }

@@ -8,6 +8,7 @@ use super::Outcome;
 use super::ber::Malformed;
 use super::filter::BadFilter;
 
+/// Why an LDAP operation failed.
 ///
 /// The REST API returns these texts in `message`, so they must not change.
 #[derive(Debug, thiserror::Error)]

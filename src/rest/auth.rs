@@ -158,7 +158,7 @@ pub(crate) async fn authenticate(
     }
     let throttled = service
         .login_throttle
-        .login_retry_after(address, credentials.name())
+        .retry_after(address, credentials.name())
         .is_some();
     if let Some(found) = verify(service, state, &credentials, address, throttled).await? {
         return Ok(found);
@@ -178,7 +178,7 @@ pub(crate) async fn authenticate(
     Err(
         match service
             .login_throttle
-            .login_failed(address, name, VIA)
+            .record_failure(address, name, VIA)
             .await
         {
             Some(seconds) => {

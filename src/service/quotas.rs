@@ -61,7 +61,7 @@ impl QuotaManager {
         })
     }
 
-    pub fn quota_usage(&self, state: &State, account: &Localpart, quota: Quota) -> Usage {
+    pub fn usage(&self, state: &State, account: &Localpart, quota: Quota) -> Usage {
         let jid = self.backend.jid(account);
         Usage {
             account: account.clone(),

@@ -171,7 +171,7 @@ impl Service {
             backend,
             "archive-retention",
             &self.archive,
-            |archive, now| async move { archive.purge_archive(now).await },
+            |archive, now| async move { archive.purge(now).await },
         );
         retention::schedule(
             backend,
@@ -183,7 +183,7 @@ impl Service {
             backend,
             "audit-retention",
             &self.audit,
-            |audit, now| async move { audit.expire_audit(now).await },
+            |audit, now| async move { audit.expire(now).await },
         );
         retention::schedule(
             backend,

@@ -101,20 +101,17 @@ impl ArchiveRequest<'_> {
         }
         let service = self.session.service();
         let state = service.local();
-        let ids = service.archive.archive_ids(&state);
+        let ids = service.archive.ids(&state);
         let query = query(self.payload, &ids)?;
         let is_hidden = |with: &Jid| with.bare != *self.address && !self.shows_senders;
         if query.with.as_ref().is_some_and(is_hidden) {
             return Err(StanzaCondition::Forbidden.into());
         }
-        let mut page = service
-            .archive
-            .archive_page(self.owner.clone(), query)
-            .await??;
+        let mut page = service.archive.page(self.owner.clone(), query).await??;
         // Read the state again: a message may have arrived since, and switched the archive to
         // opaque ids.
         let state = service.local();
-        let ids = service.archive.archive_ids(&state);
+        let ids = service.archive.ids(&state);
         let fin = fin(&page, &ids);
         if self.payload.child("flip-page", ns::MAM).is_some() {
             page.messages.reverse();
@@ -173,9 +170,9 @@ impl From<ArchiveError> for StanzaError {
 
 /// The oldest and the newest message of an archive.
 pub(crate) async fn metadata(service: &Service, owner: Owner) -> Result<Element, StanzaError> {
-    let ends = service.archive.archive_bounds(owner).await??;
+    let ends = service.archive.bounds(owner).await??;
     let state = service.local();
-    let ids = service.archive.archive_ids(&state);
+    let ids = service.archive.ids(&state);
     let end = |name, (id, at): (u64, Timestamp)| {
         Element::new(name, ns::MAM)
             .with_attr("id", ids.of(id))

@@ -79,7 +79,7 @@ impl IqRequest<'_> {
         };
         let found = service
             .search
-            .run_search(move |state| request.execute(state))
+            .run(move |state| request.execute(state))
             .await;
         found?.map(Some)
     }

@@ -28,7 +28,7 @@ pub(crate) async fn show(call: &Call) -> Result<PageContent> {
     let (entries, end) = call
         .service()
         .audit
-        .search_audit(&call.state, wanted, PAGE_SIZE)
+        .search(&call.state, wanted, PAGE_SIZE)
         .await?;
     let next = end.to_string();
     let filters = [
@@ -92,7 +92,7 @@ pub(crate) async fn history_of(call: &Call, name: &str) -> Result<Markup> {
     let (entries, _) = call
         .service()
         .audit
-        .search_audit(&call.state, wanted, HISTORY_SIZE)
+        .search(&call.state, wanted, HISTORY_SIZE)
         .await?;
     Ok(html! {
         @if entries.is_empty() {
@@ -118,7 +118,7 @@ pub(crate) async fn act(call: &Call) -> Result<FormOutcome> {
     if call.form.get("do") != "verify" {
         return Err(PageError::unknown_form());
     }
-    let checked = call.service().audit.verify_audit().await?;
+    let checked = call.service().audit.verify().await?;
     let count =
         checked.map_err(|error| PageError::new(StatusCode::CONFLICT, format!("{error}.")))?;
     let text = format!(

@@ -148,10 +148,7 @@ impl Console {
     async fn log_in(&self, form: &Fields, client: &Client) -> Result<String, PageError> {
         let (name, password) = (form.get("name").trim(), form.get("password"));
         let (service, address) = (&self.service, client.address);
-        let operator = match service
-            .login_throttle
-            .login_retry_after(address, Some(name))
-        {
+        let operator = match service.login_throttle.retry_after(address, Some(name)) {
             Some(_) => None,
             None => self.operator(name, password, client).await?,
         };
@@ -159,7 +156,7 @@ impl Console {
             return Err(
                 match service
                     .login_throttle
-                    .login_failed(address, Some(name), VIA)
+                    .record_failure(address, Some(name), VIA)
                     .await
                 {
                     Some(seconds) => {

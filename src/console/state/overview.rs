@@ -38,7 +38,7 @@ impl Console {
     }
 
     async fn fetch_overview(&self) -> Arc<Overview> {
-        let mut overview = self.service.cluster.cluster_overview(false).await;
+        let mut overview = self.service.cluster.overview(false).await;
         disambiguate_names(&mut overview);
         let overview = Arc::new(overview);
         *self.cached_overview() = Some((Instant::now(), Arc::clone(&overview)));

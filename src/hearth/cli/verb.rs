@@ -164,7 +164,7 @@ macro_rules! methods {
     ($($name:ident $method:literal),+) => {
         $(
             /// An endpoint of Openfire's API.
-            pub const fn $name(path: &'static str) -> Target {
+            pub(crate) const fn $name(path: &'static str) -> Target {
                 Target { base: Base::Openfire, method: $method, path }
             }
         )+

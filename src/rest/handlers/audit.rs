@@ -28,11 +28,7 @@ pub(crate) async fn list(call: Call) -> Result<Response> {
         query.offset = 0; // the first page has skipped these entries
     }
     let (state, limit) = (call.state().await?, query.limit);
-    let read = call
-        .service
-        .audit
-        .audit_entries(&state, query, before)
-        .await?;
+    let read = call.service.audit.entries(&state, query, before).await?;
     let entries = read.map_err(|error| api_error(&error, &call.path))?;
     let has_more = entries.len() == limit;
     let entries = entries.into_iter().map(entity);
@@ -42,7 +38,7 @@ pub(crate) async fn list(call: Call) -> Result<Response> {
 /// `GET /hearth/v1/audit/verification`
 pub(crate) async fn verification(call: Call) -> Result<Response> {
     call.state().await?; // read barrier: this node has applied all entries
-    let verified = call.service.audit.verify_audit().await?;
+    let verified = call.service.audit.verify().await?;
     let checked = AuditVerification {
         intact: verified.is_ok(),
         error: verified.as_ref().err().map(ToString::to_string),

@@ -9,7 +9,7 @@ pub(crate) async fn read(call: Call) -> Result<Response> {
     let backup = call
         .service
         .backup
-        .backup(&call.caller, call.local_reads)
+        .start(&call.caller, call.local_reads)
         .await?;
     Ok(Response::Download(backup))
 }

@@ -77,7 +77,7 @@ pub(crate) async fn remove(call: Call) -> Result<Response> {
 async fn load_overview(call: &Call) -> Overview {
     call.service
         .cluster
-        .cluster_overview(call.query.flag("checksum"))
+        .overview(call.query.flag("checksum"))
         .await
 }
 

@@ -14,10 +14,10 @@ pub(crate) async fn import(call: Call) -> Result<Response> {
     let (list, rules) = (read_csv(&call)?, rules(&call.query)?);
     let parsing = CsvParsing::from(&list);
     let on_progress = || call.deadline.extend();
-    let taken =
-        call.service
-            .csv_import
-            .import_csv_users(&call.caller, list.users, rules, on_progress);
+    let taken = call
+        .service
+        .csv_import
+        .run(&call.caller, list.users, rules, on_progress);
     let taken = taken.await?;
     Ok(Response::json(
         StatusCode::OK,

@@ -20,11 +20,7 @@ pub(crate) async fn check(call: Call) -> Result<Response> {
         false => call.read_json()?,
     };
     let login = login.map(|login| (login.username, login.password));
-    let check = call
-        .service
-        .ldap
-        .check_directory(&call.caller, login)
-        .await?;
+    let check = call.service.ldap.check(&call.caller, login).await?;
     let response = DirectoryCheck {
         good: check.passed(),
         check,
@@ -35,10 +31,7 @@ pub(crate) async fn check(call: Call) -> Result<Response> {
 /// `POST /hearth/v1/directory/renewal`
 pub(crate) async fn sync(call: Call) -> Result<Response> {
     let is_confirmed = call.query.flag("confirm");
-    let running = call
-        .service
-        .ldap
-        .sync_directory(Some(&call.caller), is_confirmed);
+    let running = call.service.ldap.sync(Some(&call.caller), is_confirmed);
     let mut running = pin!(running);
     loop {
         match timeout(DEADLINE_EXTENSION_INTERVAL, &mut running).await {

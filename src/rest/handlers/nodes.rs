@@ -10,7 +10,7 @@ use crate::request::{Call, Response, listing};
 /// `GET /clustering/status`
 pub(crate) async fn status(call: Call) -> Result<Response> {
     let state = call.state().await?;
-    let status = match call.service.cluster.cluster_role(&state) {
+    let status = match call.service.cluster.role(&state) {
         ClusterRole::Disabled => "Disabled",
         ClusterRole::StartingUp => "Starting up",
         ClusterRole::SeniorAndOnly => "SENIOR AND ONLY MEMBER",

@@ -75,11 +75,7 @@ pub(crate) async fn item(call: Call) -> Result<Response> {
 /// `DELETE /hearth/v1/pubsub/{owner}/{node}`
 pub(crate) async fn remove_node(call: Call) -> Result<Response> {
     let address = address(&call)?;
-    let removed = call
-        .service
-        .pubsub
-        .remove_pubsub_node(&call.caller, address)
-        .await;
+    let removed = call.service.pubsub.remove_node(&call.caller, address).await;
     removed.map_err(|error| api_error(error, &call))?;
     Ok(DONE)
 }
@@ -90,7 +86,7 @@ pub(crate) async fn remove_item(call: Call) -> Result<Response> {
     let removed = call
         .service
         .pubsub
-        .remove_pubsub_items(&call.caller, address, ids)
+        .remove_items(&call.caller, address, ids)
         .await;
     removed.map_err(|error| api_error(error, &call))?;
     Ok(DONE)

@@ -51,7 +51,7 @@ pub(crate) async fn of_user(call: Call) -> Result<Response> {
         return Err(unknown_user(call.param(0)));
     }
     let entities = Quota::ALL.map(|quota| {
-        let usage = call.service.quotas.quota_usage(&state, &name, quota);
+        let usage = call.service.quotas.usage(&state, &name, quota);
         entity(&state, quota, Some(&usage))
     });
     Ok(list_response(&call, entities.into()))

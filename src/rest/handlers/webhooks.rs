@@ -114,7 +114,7 @@ fn id(call: &Call) -> Result<u64> {
 fn entity(service: &Service, state: &State, id: u64, webhook: &Webhook) -> body::Webhook {
     let (settings, status) = (&webhook.settings, &webhook.status);
     let types = settings.kinds.iter().map(|kind| kind.name());
-    let activity = match service.webhooks.webhook_status(webhook, state) {
+    let activity = match service.webhooks.status(webhook, state) {
         WebhookStatus::Active => WebhookState::Active,
         WebhookStatus::Disabled => WebhookState::Off,
         WebhookStatus::StaleEpoch => WebhookState::Restored,

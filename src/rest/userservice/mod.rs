@@ -129,7 +129,7 @@ impl UserService {
                 match self
                     .service
                     .login_throttle
-                    .login_failed(address, None, VIA)
+                    .record_failure(address, None, VIA)
                     .await
                 {
                     Some(seconds) => Reply::throttled(seconds),

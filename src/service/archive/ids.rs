@@ -22,13 +22,13 @@ pub struct ArchiveIds<'s> {
 }
 
 impl ArchiveManager {
-    pub fn archive_ids<'s>(&self, state: &'s State) -> ArchiveIds<'s> {
+    pub fn ids<'s>(&self, state: &'s State) -> ArchiveIds<'s> {
         ArchiveIds::new(&occupant_id_secret(state), &state.messages)
     }
 }
 
 impl<'s> ArchiveIds<'s> {
-    /// See [`Self::archive_ids`].
+    /// See [`Self::ids`].
     pub fn new(secret: &str, messages: &'s Messages) -> Self {
         let key = Hmac::new_from_slice(secret.as_bytes()).ok(); // HMAC accepts keys of any length
         Self { key, messages }

@@ -106,7 +106,7 @@ impl ArchiveManager {
     ///
     /// # Errors
     /// The inner error means that the query failed, the outer one that it could not be run.
-    pub async fn archive_page(
+    pub async fn page(
         &self,
         owner: Owner,
         query: Query,
@@ -118,8 +118,8 @@ impl ArchiveManager {
     /// The oldest and the newest message in an archive.
     ///
     /// # Errors
-    /// As [`Self::archive_page`].
-    pub async fn archive_bounds(
+    /// As [`Self::page`].
+    pub async fn bounds(
         &self,
         owner: Owner,
     ) -> Result<Result<Option<(ArchiveBound, ArchiveBound)>, ArchiveError>, ServiceError> {
@@ -131,7 +131,7 @@ impl ArchiveManager {
     ///
     /// # Errors
     /// The archive index is not ready.
-    pub async fn archive(&self, state: Arc<State>) -> Result<Archive, ServiceError> {
+    pub async fn open(&self, state: Arc<State>) -> Result<Archive, ServiceError> {
         let index = &self.backend.archive_index;
         if !index.is_ready().await {
             let reason = "the index of the archive is being made";
@@ -146,7 +146,7 @@ impl ArchiveManager {
         owner: Owner,
         read: impl FnOnce(Reader) -> Result<T, ArchiveError> + Send + 'static,
     ) -> Result<Result<T, ArchiveError>, ServiceError> {
-        let Archive { index, state } = self.archive(self.backend.read().await?).await?;
+        let Archive { index, state } = self.open(self.backend.read().await?).await?;
         let _permit = QUERIES.acquire().await.map_err(ServiceError::internal)?;
         let reader = Reader {
             table: Arc::clone(&self.backend.tables),

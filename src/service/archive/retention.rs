@@ -14,7 +14,7 @@ use crate::ServiceError;
 
 impl ArchiveManager {
     /// Messages from before the returned time have expired at `now`.
-    pub(crate) fn archive_cutoff(&self, now: Timestamp) -> Timestamp {
+    pub(crate) fn cutoff(&self, now: Timestamp) -> Timestamp {
         match self.backend.config().xmpp.archive_days {
             0 => Timestamp(i64::MIN),
             days => now.earlier(DAY * days),
@@ -25,8 +25,8 @@ impl ArchiveManager {
     ///
     /// # Errors
     /// The disk failed, or the cluster is unavailable.
-    pub(crate) async fn purge_archive(&self, time: Timestamp) -> Result<(), ServiceError> {
-        let cutoff = self.archive_cutoff(time);
+    pub(crate) async fn purge(&self, time: Timestamp) -> Result<(), ServiceError> {
+        let cutoff = self.cutoff(time);
         let state = self.backend.local();
         let archived = state.messages.archived();
         let over_limit_end = match self.backend.config().xmpp.archive_messages {

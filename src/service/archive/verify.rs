@@ -36,7 +36,7 @@ impl ArchiveManager {
         if expected.is_empty() {
             return Ok(Vec::new());
         }
-        let archive = self.archive(state).await?;
+        let archive = self.open(state).await?;
         let table = Arc::clone(&self.backend.tables);
         let _permit = QUERIES.acquire().await.map_err(ServiceError::internal)?;
         let verify = move || -> io::Result<Vec<bool>> {

@@ -15,7 +15,7 @@ impl AuditManager {
     ///
     /// # Errors
     /// The log cannot be read, or the cluster is unavailable.
-    pub(crate) async fn expire_audit(&self, at: Timestamp) -> Result<(), ServiceError> {
+    pub(crate) async fn expire(&self, at: Timestamp) -> Result<(), ServiceError> {
         let _pin = self.backend.backups.pause_deletions();
         let state = self.backend.local();
         let days = Some(i64::from(AUDIT_DAYS.get(&state))).filter(|days| *days > 0);

@@ -69,7 +69,7 @@ impl AuditManager {
     /// # Errors
     /// The inner error means that the log cannot be read, the outer one that the query could not be
     /// run.
-    pub async fn audit_entries(
+    pub async fn entries(
         &self,
         state: &State,
         query: Query,
@@ -87,7 +87,7 @@ impl AuditManager {
     ///
     /// # Errors
     /// The log cannot be read.
-    pub async fn search_audit(
+    pub async fn search(
         &self,
         state: &State,
         wanted: Search,
@@ -108,7 +108,7 @@ impl AuditManager {
     /// # Errors
     /// The inner error names the first entry that is missing, damaged or modified. The outer one
     /// means that the check could not be run.
-    pub async fn verify_audit(&self) -> Result<Result<u64, AuditError>, ServiceError> {
+    pub async fn verify(&self) -> Result<Result<u64, AuditError>, ServiceError> {
         let _permit = QUERIES.acquire().await.map_err(ServiceError::internal)?;
         let _pin = self.backend.backups.pause_deletions();
         let (table, state) = (Arc::clone(&self.backend.tables), self.backend.local());
@@ -118,7 +118,7 @@ impl AuditManager {
     }
 
     /// Folds the entries from id `from` onwards into a value, oldest first.
-    pub(super) async fn fold_audit<T: Send + 'static>(
+    pub(super) async fn fold<T: Send + 'static>(
         &self,
         state: &State,
         from: u64,

@@ -63,7 +63,7 @@ impl BackupManager {
     ///
     /// # Errors
     /// The cluster is unavailable, or this node is at its limit of concurrent backups.
-    pub async fn backup(&self, caller: &Caller, is_local: bool) -> Result<Download, ServiceError> {
+    pub async fn start(&self, caller: &Caller, is_local: bool) -> Result<Download, ServiceError> {
         // A backup exposes all data, so the audit log must record who took it.
         let text = AuditText::new("read a backup of everything");
         let audited =

@@ -30,7 +30,7 @@ impl ClusterManager {
             worker.initial_delay(STARTUP_DELAY),
             self,
             |manager| async move {
-                let verdict = manager.verdict(&manager.cluster_overview(false).await);
+                let verdict = manager.verdict(&manager.overview(false).await);
                 let last = &manager.health.last_verdict;
                 *last.lock().unwrap_or_else(PoisonError::into_inner) = verdict;
                 Ok(Next::Idle)

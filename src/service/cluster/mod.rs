@@ -59,7 +59,7 @@ impl ClusterManager {
 
     /// The status of all members. With `checksums`, each node hashes its whole state at the same
     /// log index.
-    pub async fn cluster_overview(&self, checksums: bool) -> Overview {
+    pub async fn overview(&self, checksums: bool) -> Overview {
         self.check_pending_restart();
         self.backend.cluster.overview(checksums).await
     }

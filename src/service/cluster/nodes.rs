@@ -21,7 +21,7 @@ pub enum ClusterRole {
 }
 
 impl ClusterManager {
-    pub fn cluster_role(&self, state: &State) -> ClusterRole {
+    pub fn role(&self, state: &State) -> ClusterRole {
         if !self.clustered() {
             return ClusterRole::Disabled;
         }

@@ -173,7 +173,7 @@ impl CsvImporter {
     /// # Errors
     /// The removal limit would be exceeded, or the cluster is unavailable. The same list can be
     /// sent again.
-    pub async fn import_csv_users(
+    pub async fn run(
         &self,
         caller: &Caller,
         rows: Vec<CsvUser>,
@@ -225,8 +225,8 @@ impl CsvImporter {
     /// Converts the list to job lines and passes them to `on_line` in order, without executing them.
     ///
     /// # Errors
-    /// As [`Self::import_csv_users`], or an error from `on_line`.
-    pub async fn csv_import_job_lines(
+    /// As [`Self::run`], or an error from `on_line`.
+    pub async fn job_lines(
         &self,
         caller: &Caller,
         rows: Vec<CsvUser>,
@@ -286,7 +286,7 @@ impl CsvImporter {
     ///
     /// # Errors
     /// The caller lacks a scope, or the cluster is unavailable.
-    pub async fn csv_import_notices(
+    pub async fn notices(
         &self,
         caller: &Caller,
         rows: Vec<CsvUser>,

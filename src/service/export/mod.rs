@@ -170,7 +170,7 @@ impl Exporter {
         let source = ExportSource {
             secret: occupant_id_secret(&state),
             files_url: files::url(&state, self.backend.domain(), Some(port)).unwrap_or_default(),
-            archive: self.archive.archive(state).await?,
+            archive: self.archive.open(state).await?,
             tables: Arc::clone(&self.backend.tables),
             domain: self.backend.domain().clone(),
         };

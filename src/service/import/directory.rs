@@ -58,12 +58,7 @@ impl ImportRun<'_> {
         if self.caller.is_dry_run() {
             return Ok(outcomes);
         }
-        match self
-            .importer
-            .ldap
-            .sync_directory(Some(self.caller), false)
-            .await
-        {
+        match self.importer.ldap.sync(Some(self.caller), false).await {
             Ok(summary) if summary.people == 0 => Err(stopped("the directory returned no users")),
             Ok(summary) if !summary.held.is_empty() => Err(stopped(&summary.held.join("; "))),
             Ok(_) => Ok(outcomes),

@@ -137,7 +137,7 @@ impl Importer {
             let history = ImportHistory::clone(&cached);
             let read = self
                 .audit
-                .fold_audit(state, history.next, history, ImportHistory::record);
+                .fold(state, history.next, history, ImportHistory::record);
             *cached = Arc::new(read.await?);
         }
         Ok(Arc::clone(&cached))

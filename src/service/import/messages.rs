@@ -132,7 +132,7 @@ impl ImportRun<'_> {
     ) -> Result<Outcomes, ServiceError> {
         let format = self.state.nodes.format();
         let known = self.state.messages.resume_position(&self.import.id, format);
-        let cutoff = self.importer.archive.archive_cutoff(Timestamp::now());
+        let cutoff = self.importer.archive.cutoff(Timestamp::now());
         let (mut outcomes, mut expected, mut unverified) = (Vec::new(), Vec::new(), Vec::new());
         let positions = restoration.offset..self.import.message_offset;
         for (position, restored) in positions.zip(restoration.messages) {

@@ -119,7 +119,7 @@ impl Importer {
     /// # Errors
     /// The import has not started or cannot start on this cluster, or the cluster is unavailable.
     /// The same lines can be sent again.
-    pub async fn import(
+    pub async fn run(
         &self,
         caller: &Caller,
         import: &mut Import,

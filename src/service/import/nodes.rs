@@ -33,7 +33,7 @@ impl ImportRun<'_> {
             let user = node.username.as_deref();
             let user = user.and_then(|name| Localpart::parse(name).ok());
             let host = user.map_or(Host::Service, Host::Account);
-            let limits = self.importer.pubsub.pubsub_limits(&host);
+            let limits = self.importer.pubsub.limits(&host);
             plans.push(match check::node(*node, limits, now) {
                 Ok(mut new) => {
                     done.add("node affiliations", self.skip_node_users(&label, &mut new));

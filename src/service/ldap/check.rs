@@ -62,7 +62,7 @@ impl LdapManager {
     ///
     /// # Errors
     /// The cluster is unavailable.
-    pub async fn check_directory(
+    pub async fn check(
         &self,
         caller: &Caller,
         login: Option<(String, Secret)>,
@@ -167,10 +167,7 @@ impl LdapManager {
         check: &mut Check,
     ) {
         const STEP: &str = "login";
-        if let Some(seconds) = self
-            .login_throttle
-            .login_retry_after(caller.address, Some(name))
-        {
+        if let Some(seconds) = self.login_throttle.retry_after(caller.address, Some(name)) {
             return check.bad(
                 STEP,
                 format!("too many failed logins; retry in {seconds} seconds"),
@@ -213,7 +210,7 @@ impl LdapManager {
             Ok(Some(denial)) => {
                 if denial.verdict == Verdict::Rejected {
                     self.login_throttle
-                        .login_failed(caller.address, Some(name), VIA)
+                        .record_failure(caller.address, Some(name), VIA)
                         .await;
                 }
                 check.bad(

@@ -57,7 +57,7 @@ impl LdapManager {
     ///
     /// # Errors
     /// The directory or the cluster is unavailable.
-    pub async fn sync_directory(
+    pub async fn sync(
         &self,
         caller: Option<&Caller>,
         is_confirmed: bool,

@@ -55,7 +55,7 @@ impl Task for LdapSync {
         if Instant::now() < self.due {
             return Ok(Next::Skipped);
         }
-        let result = self.manager.sync_directory(None, false).await;
+        let result = self.manager.sync(None, false).await;
         self.due = Instant::now() + RETRY_INTERVAL;
         let findings = self.manager.backend.findings();
         match result {

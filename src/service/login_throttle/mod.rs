@@ -99,20 +99,20 @@ impl LoginThrottle {
 
     /// How many seconds a client must wait because too many logins from its address or for this
     /// name have failed.
-    pub fn login_retry_after(&self, address: IpAddr, name: Option<&str>) -> Option<u32> {
+    pub fn retry_after(&self, address: IpAddr, name: Option<&str>) -> Option<u32> {
         self.failed_logins.throttle.retry_after(address, name)
     }
 
     /// Counts a failed login and writes it to the audit log. If the client is already throttled, it
     /// does neither and returns the seconds to wait. `name` is `None` for a wrong shared secret.
     /// `via` is the protocol.
-    pub async fn login_failed(
+    pub async fn record_failure(
         &self,
         address: IpAddr,
         name: Option<&str>,
         via: &'static str,
     ) -> Option<u32> {
-        if let Some(seconds) = self.login_retry_after(address, name) {
+        if let Some(seconds) = self.retry_after(address, name) {
             Bound::Logins.hit();
             return Some(seconds);
         }

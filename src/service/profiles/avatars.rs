@@ -179,7 +179,7 @@ impl ProfileManager {
         username: Localpart,
         vcard: Option<String>,
     ) -> SplitVcard {
-        let limits = self.pubsub.pubsub_limits(&Host::Account(username.clone()));
+        let limits = self.pubsub.limits(&Host::Account(username.clone()));
         let vcard = split(state, &username, vcard, limits);
         SplitVcard { username, vcard }
     }
@@ -199,7 +199,7 @@ impl ProfileManager {
             payload: u32::MAX,
             items: u32::MAX,
             bytes: u64::MAX,
-            ..self.pubsub.pubsub_limits(&Host::Account(user.clone()))
+            ..self.pubsub.limits(&Host::Account(user.clone()))
         };
         let mut split = split(state, user, Some(vcard), limits);
         let entry = state.users.get(user).and_then(|user| user.entry.as_ref());

@@ -77,7 +77,7 @@ impl ProfileManager {
         let node = state.pubsub.get(&address);
         let stored = self.items_of(&state, user, BOOKMARKS).await?;
         let new = list::split_list(text);
-        let limits = self.pubsub.pubsub_limits(&address.host);
+        let limits = self.pubsub.limits(&address.host);
         if new.rooms.len() > usize::try_from(limits.items).unwrap_or(usize::MAX) {
             return Err(Refusal::TooMany("bookmarks".into()).into());
         }
@@ -136,7 +136,7 @@ impl ProfileManager {
             changes: changes.collect(),
             session: 0,
             settings: Vec::new(),
-            limits: self.pubsub.pubsub_limits(&address.host),
+            limits: self.pubsub.limits(&address.host),
         };
         split(user, old.rest, revision)
     }

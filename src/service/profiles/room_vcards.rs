@@ -67,7 +67,7 @@ impl ProfileManager {
         vcard: Option<String>,
     ) -> Result<(), ServiceError> {
         let host = Host::Room(room.clone());
-        let limits = self.pubsub.pubsub_limits(&host);
+        let limits = self.pubsub.limits(&host);
         let max_bytes = usize::try_from(limits.payload).unwrap_or(usize::MAX);
         if vcard.as_ref().is_some_and(|vcard| vcard.len() > max_bytes) {
             return Err(ServiceError::TooLarge);
@@ -118,7 +118,7 @@ impl ProfileManager {
         room: rooms::Address,
     ) -> Result<(), ServiceError> {
         let address = Address::new(Host::Room(room), ROOM_VCARD);
-        self.pubsub.remove_pubsub_node(caller, address).await
+        self.pubsub.remove_node(caller, address).await
     }
 
     /// The command that imports a room's vCard from another server, replacing any existing one.
@@ -126,7 +126,7 @@ impl ProfileManager {
         let (host, now) = (Host::Room(room), Timestamp::now());
         let limits = Limits {
             payload: u32::try_from(VCARD_MAX).unwrap_or(u32::MAX),
-            ..self.pubsub.pubsub_limits(&host)
+            ..self.pubsub.limits(&host)
         };
         Command::PubSub(PubSub::Restore(NodeImport {
             address: Address::new(host, ROOM_VCARD),

@@ -8,7 +8,7 @@ use crate::properties::catalog;
 
 impl PubSubManager {
     /// The current limits for the nodes of a host.
-    pub fn pubsub_limits(&self, host: &Host) -> Limits {
+    pub fn limits(&self, host: &Host) -> Limits {
         limits(&self.backend.local(), host)
     }
 }

@@ -44,7 +44,7 @@ impl PubSubManager {
     ///
     /// # Errors
     /// A [`Fault`](hearth_state::pubsub::Fault) or another refusal, or the cluster is unavailable.
-    pub async fn change_pubsub(&self, command: PubSub) -> Result<Reply, ServiceError> {
+    pub async fn execute(&self, command: PubSub) -> Result<Reply, ServiceError> {
         self.backend.execute_as_node(Command::PubSub(command)).await
     }
 
@@ -73,11 +73,7 @@ impl PubSubManager {
     ///
     /// # Errors
     /// [`Fault::NoNode`](hearth_state::pubsub::Fault::NoNode), or the cluster is unavailable.
-    pub async fn remove_pubsub_node(
-        &self,
-        caller: &Caller,
-        address: Address,
-    ) -> Result<(), ServiceError> {
+    pub async fn remove_node(&self, caller: &Caller, address: Address) -> Result<(), ServiceError> {
         let text = AuditText::new(format!("removed {}", self.describe(&address)));
         let command = PubSub::Delete(OwnerRequest { address, by: None });
         self.backend
@@ -90,7 +86,7 @@ impl PubSubManager {
     /// # Errors
     /// [`Fault::NoNode`](hearth_state::pubsub::Fault::NoNode) or
     /// [`Fault::NoItem`](hearth_state::pubsub::Fault::NoItem), or the cluster is unavailable.
-    pub async fn remove_pubsub_items(
+    pub async fn remove_items(
         &self,
         caller: &Caller,
         address: Address,

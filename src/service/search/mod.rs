@@ -40,7 +40,7 @@ impl SearchRunner {
     /// # Errors
     /// [`ServiceError::Overloaded`] if too many searches are running, or the cluster is
     /// unavailable.
-    pub async fn run_search<T: Send + 'static>(
+    pub async fn run<T: Send + 'static>(
         &self,
         search: impl FnOnce(&State) -> T + Send + 'static,
     ) -> Result<T, ServiceError> {

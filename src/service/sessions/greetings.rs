@@ -47,7 +47,7 @@ impl SessionManager {
     /// Sets the text of a greeting and enables it.
     ///
     /// # Errors
-    /// As [`crate::property_manager::PropertyManager::set_property`].
+    /// As [`PropertyManager::set_property`](crate::property_manager::PropertyManager::set_property).
     pub async fn set_greeting(
         &self,
         caller: &Caller,
@@ -64,7 +64,7 @@ impl SessionManager {
     /// Deletes a greeting, if there is one.
     ///
     /// # Errors
-    /// As [`crate::property_manager::PropertyManager::delete_property`].
+    /// As [`PropertyManager::delete_property`](crate::property_manager::PropertyManager::delete_property).
     pub async fn delete_greeting(
         &self,
         caller: &Caller,

@@ -81,8 +81,7 @@ struct Dispatcher {
 impl Dispatcher {
     fn reconcile(&mut self, state: &State) {
         let manager = &self.manager;
-        let is_active =
-            |webhook: &Webhook| manager.webhook_status(webhook, state) == WebhookStatus::Active;
+        let is_active = |webhook: &Webhook| manager.status(webhook, state) == WebhookStatus::Active;
         self.senders.retain(|id, sender| {
             let current = state.webhooks.get(*id).filter(|current| is_active(current));
             current.is_some_and(|current| sender.is_for(current))

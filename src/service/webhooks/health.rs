@@ -13,7 +13,7 @@ const MAX_DELAY: u64 = 600;
 pub(crate) fn problems(manager: &WebhookManager, state: &State) -> Option<String> {
     let now = Timestamp::now();
     let problems = state.webhooks.iter().filter_map(|(id, webhook)| {
-        let problem = match manager.webhook_status(webhook, state) {
+        let problem = match manager.status(webhook, state) {
             WebhookStatus::Disabled => "is disabled because its receiver answered 410 Gone",
             WebhookStatus::StaleEpoch => "is disabled since the cluster was restored or recovered",
             WebhookStatus::Suspended => "is suspended because its owner has lost access",

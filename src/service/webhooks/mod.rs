@@ -203,7 +203,7 @@ impl WebhookManager {
         (!is_locked && self.feed.has_unexpired_permissions(&caller)).then_some(caller)
     }
 
-    pub fn webhook_status(&self, webhook: &Webhook, state: &State) -> WebhookStatus {
+    pub fn status(&self, webhook: &Webhook, state: &State) -> WebhookStatus {
         if webhook.status.is_disabled {
             return WebhookStatus::Disabled;
         }

@@ -215,7 +215,7 @@ impl Negotiation<'_> {
             .server
             .service
             .login_throttle
-            .login_retry_after(self.address, Some(name));
+            .retry_after(self.address, Some(name));
         let is_throttled = wait.is_some();
         if is_throttled {
             Bound::Logins.hit();
@@ -249,7 +249,7 @@ impl Negotiation<'_> {
             let service = &self.server.service;
             service
                 .login_throttle
-                .login_failed(self.address, Some(name), VIA)
+                .record_failure(self.address, Some(name), VIA)
                 .await;
         }
     }

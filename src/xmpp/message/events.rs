@@ -28,7 +28,7 @@ impl Server {
     /// users.
     pub(crate) fn deliver_message(&self, state: &State, sent: &Sent) {
         let message = &sent.message;
-        let ids = self.service.archive.archive_ids(state);
+        let ids = self.service.archive.ids(state);
         let stanza = Arc::new(live(sent, &ids, &message.to.bare));
         for client in sent
             .recipients

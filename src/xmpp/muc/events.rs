@@ -217,7 +217,7 @@ impl Server {
         let from = Jid::new(at.address.jid(), Some(message.nick.clone()));
         let secret = occupant_id_secret(at.state);
         let id = occupant_id(&secret, &from.bare, &message.from.bare);
-        let in_archive = self.service.archive.archive_ids(at.state).of(message.id);
+        let in_archive = self.service.archive.ids(at.state).of(message.id);
         // Moderators need a stanza id for every message with a body, even one that is not archived.
         let in_archive = (!is_transient || !message.body.is_empty()).then_some(in_archive);
         let text = room_message(&from, stanza, in_archive, &[id_element(&id)]);
@@ -228,7 +228,7 @@ impl Server {
     }
 
     fn broadcast_moderation(&self, at: &RoomEventContext, notice: u64, stanza: &str) {
-        let id = self.service.archive.archive_ids(at.state).of(notice);
+        let id = self.service.archive.ids(at.state).of(notice);
         let text = room_message(&at.address.jid().into(), stanza, Some(id), &[]);
         let outgoing = Outgoing::to_client(Arc::new(text));
         for one in at.room.iter().filter(|one| self.is_local_occupant(one)) {

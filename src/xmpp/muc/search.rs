@@ -60,7 +60,7 @@ pub(crate) async fn handle_iq(session: &Session, to: &Jid, request: &Element) ->
     let (query, wanted) = (parse_form(form)?, RsmRequest::of(request)?);
     let service = to.domain().to_owned();
     let search = move |state: &State| query.page(state, &service, &wanted);
-    let found = session.service().search.run_search(search).await;
+    let found = session.service().search.run(search).await;
     found
         .map_err(|error| with_retry_after(error.into()))?
         .map(Some)

@@ -34,12 +34,9 @@ impl NodeRequest<'_> {
             address: Address::new(self.host.clone(), &name),
             by: self.session.actor(),
             settings: defaults.chain(settings.unwrap_or_default()).collect(),
-            limits: service.pubsub.pubsub_limits(&self.host),
+            limits: service.pubsub.limits(&self.host),
         };
-        service
-            .pubsub
-            .change_pubsub(Command::Create(creation))
-            .await?;
+        service.pubsub.execute(Command::Create(creation)).await?;
         self.result(Element::new("create", ns::PUBSUB).with_attr("node", name))
     }
 
@@ -74,7 +71,7 @@ impl NodeRequest<'_> {
             settings,
         };
         let command = Command::Configure(configuration);
-        self.session.service().pubsub.change_pubsub(command).await?;
+        self.session.service().pubsub.execute(command).await?;
         Ok(None)
     }
 
@@ -90,7 +87,7 @@ impl NodeRequest<'_> {
             "purge" => Command::Purge(order),
             _ => Command::Delete(order),
         };
-        self.session.service().pubsub.change_pubsub(command).await?;
+        self.session.service().pubsub.execute(command).await?;
         Ok(None)
     }
 }

@@ -33,12 +33,12 @@ impl NodeRequest<'_> {
             by: self.session.actor(),
             item,
             options,
-            limits: service.pubsub.pubsub_limits(&self.host),
+            limits: service.pubsub.limits(&self.host),
             address,
         };
         service
             .pubsub
-            .change_pubsub(Command::Publish(publication))
+            .execute(Command::Publish(publication))
             .await?;
         self.published(id)
     }
@@ -84,10 +84,7 @@ impl NodeRequest<'_> {
             address,
         };
         let service = self.session.service();
-        service
-            .pubsub
-            .change_pubsub(Command::Retract(retraction))
-            .await?;
+        service.pubsub.execute(Command::Retract(retraction)).await?;
         Ok(None)
     }
 

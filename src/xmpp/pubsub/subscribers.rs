@@ -58,7 +58,13 @@ fn authorization_request(node: &str, jid: &Jid) -> Element {
             field_with_options("FORM_TYPE", "hidden", "", &[ns::PUBSUB_APPROVAL], &[]),
             field_with_options(NODE, "text-single", "Node", &[node], &[]),
             field_with_options(SUBSCRIBER, "jid-single", "User", &[&jid], &[]),
-            field_with_options(ALLOW, "boolean", "Let this person subscribe?", &["0"], &[]),
+            field_with_options(
+                ALLOW,
+                "boolean",
+                "Allow this JID to subscribe?",
+                &["0"],
+                &[],
+            ),
         ]);
     Element::new("message", ns::CLIENT).with_child(form)
 }
@@ -90,11 +96,11 @@ pub(crate) async fn handle_authorization(
     let changes = SubscriptionChanges {
         by: Some(session.actor()),
         changes: vec![(jid, subscription)],
-        limits: service.pubsub.pubsub_limits(&address.host),
+        limits: service.pubsub.limits(&address.host),
         address,
     };
     let command = Command::SetSubscriptions(changes);
-    service.pubsub.change_pubsub(command).await?;
+    service.pubsub.execute(command).await?;
     Ok(true)
 }
 
@@ -127,13 +133,10 @@ impl NodeRequest<'_> {
                 requester,
             ),
             approval_request: authorization_request.as_str().into(),
-            limits: service.pubsub.pubsub_limits(&address.host),
+            limits: service.pubsub.limits(&address.host),
             address: address.clone(),
         };
-        service
-            .pubsub
-            .change_pubsub(Command::Subscribe(request))
-            .await?;
+        service.pubsub.execute(Command::Subscribe(request)).await?;
         let state = service.local();
         let node = state.pubsub.get(&address).ok_or(Fault::NoNode)?;
         let how = node.subscription(&jid);
@@ -148,7 +151,7 @@ impl NodeRequest<'_> {
         };
         self.check_visible(&request.address)?;
         let command = Command::Unsubscribe(request);
-        self.session.service().pubsub.change_pubsub(command).await?;
+        self.session.service().pubsub.execute(command).await?;
         Ok(None)
     }
 
@@ -228,11 +231,11 @@ impl NodeRequest<'_> {
         let changes = SubscriptionChanges {
             by: self.owner(),
             changes: changes?,
-            limits: service.pubsub.pubsub_limits(&address.host),
+            limits: service.pubsub.limits(&address.host),
             address,
         };
         let command = Command::SetSubscriptions(changes);
-        service.pubsub.change_pubsub(command).await?;
+        service.pubsub.execute(command).await?;
         Ok(None)
     }
 
@@ -271,7 +274,7 @@ impl NodeRequest<'_> {
             by: self.owner(),
             changes,
         });
-        let reply = self.session.service().pubsub.change_pubsub(command).await?;
+        let reply = self.session.service().pubsub.execute(command).await?;
         let Reply::Each(refusals) = reply else {
             return Ok(None);
         };

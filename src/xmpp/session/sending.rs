@@ -60,7 +60,7 @@ impl Session {
     async fn load_offline_messages(&self, messages: &[u64]) -> Result<Vec<Outgoing>, StreamError> {
         let read_archived = self.read_archived(messages).await?;
         let state = self.service().local();
-        let ids = self.service().archive.archive_ids(&state);
+        let ids = self.service().archive.ids(&state);
         let outgoing = |(id, archived)| {
             let message = delayed(id, &archived, &ids);
             Outgoing::archived(message.into())
@@ -72,7 +72,7 @@ impl Session {
     async fn load_room_history(&self, messages: &[u64]) -> Result<Vec<Outgoing>, StreamError> {
         let read_archived = self.read_archived(messages).await?;
         let state = self.service().local();
-        let ids = self.service().archive.archive_ids(&state);
+        let ids = self.service().archive.ids(&state);
         let outgoing = |(id, archived): (u64, Archived)| {
             let (room, by) = (&archived.message.to.bare, archived.publisher.as_ref());
             let by = by.map(|by| self.occupant_id(room, &by.bare));

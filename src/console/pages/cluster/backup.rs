@@ -40,7 +40,7 @@ pub(crate) async fn download(call: &Call) -> HttpResponse {
     }
     download_response(match call.form.get("what") {
         "export" => call.service().export.export_all(&call.caller()).await,
-        _ => call.service().backup.backup(&call.caller(), false).await,
+        _ => call.service().backup.start(&call.caller(), false).await,
     })
 }
 

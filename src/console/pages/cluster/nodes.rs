@@ -161,7 +161,7 @@ pub(crate) fn selected_node(call: &Call) -> Result<Option<NodeId>> {
 }
 
 async fn compare_all(call: &Call) -> Result<FormOutcome> {
-    let overview = call.service().cluster.cluster_overview(true).await;
+    let overview = call.service().cluster.overview(true).await;
     let sum = |member: &MemberStatus| member.report.as_ref()?.checksum.clone();
     let sums: Vec<_> = overview.members.iter().map(sum).collect();
     let at = sums.iter().flatten().next();

@@ -121,7 +121,7 @@ async fn last(call: &Call) -> Result<Markup> {
     let (entries, _) = call
         .service()
         .audit
-        .search_audit(&call.state, newest, RECENT_ENTRIES)
+        .search(&call.state, newest, RECENT_ENTRIES)
         .await?;
     Ok(call.block(
         "done",

@@ -50,7 +50,7 @@ fn row(call: &Call, number: u64, webhook: &Webhook) -> Markup {
             "minutes",
         ),
     };
-    let activity = call.service().webhooks.webhook_status(webhook, &call.state);
+    let activity = call.service().webhooks.status(webhook, &call.state);
     let state = html! {
         @match (activity, &status.failure) {
             (WebhookStatus::Active, None) => { span.good aria-hidden="true" { "●" } " active" },

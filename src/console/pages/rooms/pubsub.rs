@@ -266,10 +266,7 @@ async fn remove(call: &Call, view: &HostView<'_>) -> Result<FormOutcome> {
     }
     let (address, caller) = (Address::new(view.host.clone(), name), call.caller());
     let Some(item) = item else {
-        call.service()
-            .pubsub
-            .remove_pubsub_node(&caller, address)
-            .await?;
+        call.service().pubsub.remove_node(&caller, address).await?;
         return Ok(FormOutcome::flash(
             view.link(&[]),
             format!("The node {name} was removed."),
@@ -277,7 +274,7 @@ async fn remove(call: &Call, view: &HostView<'_>) -> Result<FormOutcome> {
     };
     call.service()
         .pubsub
-        .remove_pubsub_items(&caller, address, vec![item.into()])
+        .remove_items(&caller, address, vec![item.into()])
         .await?;
     Ok(FormOutcome::flash(
         view.link(&[("node", name)]),

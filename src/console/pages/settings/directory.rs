@@ -54,14 +54,11 @@ pub(crate) async fn act(call: &Call) -> Result<FormOutcome> {
             let username = call.form.get("username").trim().to_owned();
             let password = Secret::new(call.form.get("password"));
             let login = (!username.is_empty()).then_some((username, password));
-            check_report(&service.ldap.check_directory(&caller, login).await?)
+            check_report(&service.ldap.check(&caller, login).await?)
         }
         "renew" => {
             let is_confirmed = call.form.has("confirmed");
-            let summary = service
-                .ldap
-                .sync_directory(Some(&caller), is_confirmed)
-                .await?;
+            let summary = service.ldap.sync(Some(&caller), is_confirmed).await?;
             sync_report(call, &summary)
         }
         _ => return Err(PageError::unknown_form()),

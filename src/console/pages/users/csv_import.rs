@@ -158,12 +158,11 @@ pub(crate) async fn act(call: &Call) -> Result<FormOutcome> {
                     done.fetch_add(1, Ordering::Relaxed);
                 };
                 let users = list.users.clone();
-                let report = console.service.csv_import.import_csv_users(
-                    &caller,
-                    users,
-                    list.rules,
-                    on_progress,
-                );
+                let report =
+                    console
+                        .service
+                        .csv_import
+                        .run(&caller, users, list.rules, on_progress);
                 let report = console.csv_imports.runtime.block_on(report);
                 console
                     .csv_imports
@@ -239,7 +238,7 @@ async fn read(call: &mut Call, request: &HttpRequest, payload: Payload) -> Resul
     let preview = call
         .service()
         .csv_import
-        .import_csv_users(&dry_run, users.clone(), rules, || ());
+        .run(&dry_run, users.clone(), rules, || ());
     let preview = preview.await?;
     let passwords = generated.to_csv(&preview.created);
     let id = random_uuid().map_err(|error| PageError::invalid(error.to_string()))?;

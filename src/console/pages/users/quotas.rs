@@ -52,7 +52,7 @@ pub(crate) fn of_user(call: &Call, name: &Localpart) -> Markup {
         div.scroll { table {
             thead { tr { th { "Quota" } th.n { "Used" } th.n { "Limit" } th.n { "% of limit" } } }
             tbody { @for quota in Quota::ALL {
-                @let usage = call.service().quotas.quota_usage(&call.state, name, quota);
+                @let usage = call.service().quotas.usage(&call.state, name, quota);
                 @let id = quota as u8;
                 tr {
                     td { (call.anchor(&setting(quota), title(quota))) }

@@ -120,27 +120,22 @@ async fn add_csv_rows(
     let (table, rules) = (csv_import::read_csv(call)?, csv_import::rules(&call.query)?);
     let parsing = CsvParsing::from(&table);
     if intake.is_started() {
-        let notices = call
-            .service
-            .csv_import
-            .csv_import_notices(&call.caller, table.users);
+        let notices = call.service.csv_import.notices(&call.caller, table.users);
         let notices = notices.await?;
         return Ok(CsvJobReport { parsing, notices });
     }
     let mut to_skip = intake.known();
-    let kept = call.service.csv_import.csv_import_job_lines(
-        &call.caller,
-        table.users,
-        rules,
-        async |line: Line| {
-            call.deadline.extend();
-            if to_skip > 0 {
-                to_skip -= 1;
-                return Ok(());
-            }
-            intake.add(line, 0).await
-        },
-    );
+    let kept =
+        call.service
+            .csv_import
+            .job_lines(&call.caller, table.users, rules, async |line: Line| {
+                call.deadline.extend();
+                if to_skip > 0 {
+                    to_skip -= 1;
+                    return Ok(());
+                }
+                intake.add(line, 0).await
+            });
     let notices = kept.await?;
     Ok(CsvJobReport { parsing, notices })
 }

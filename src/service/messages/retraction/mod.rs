@@ -138,7 +138,7 @@ impl MessageManager {
         find: impl FnOnce(&RetractionSearch) -> Result<Vec<Version>, RetractionError> + Send + 'static,
     ) -> Result<Vec<Tombstone>, RetractionError> {
         let _permit = SEARCHES.acquire().await.map_err(ServiceError::internal)?;
-        let archive = self.archive.archive(self.backend.read().await?).await?;
+        let archive = self.archive.open(self.backend.read().await?).await?;
         let jid = request.by.bare.clone();
         let search = RetractionSearch {
             secret: occupant_id_secret(&archive.state),

@@ -71,13 +71,10 @@ impl ProfileManager {
                 by: by.clone(),
                 item: Some(item.clone()),
                 options: defaults.into_iter().chain(options.clone()).collect(),
-                limits: self.pubsub.pubsub_limits(&address.host),
+                limits: self.pubsub.limits(&address.host),
             };
             let Some(legacy) = merge::update_legacy(&editable_legacy(&state, user), vcard) else {
-                let published = self
-                    .pubsub
-                    .change_pubsub(PubSub::Publish(publication))
-                    .await;
+                let published = self.pubsub.execute(PubSub::Publish(publication)).await;
                 return published.map(drop);
             };
             let change = item_change(node, NODE, &item.id, Some(item.payload.to_string()));
@@ -145,10 +142,10 @@ impl ProfileManager {
                 session: 0,
             },
             settings: vec![DEFAULT_ACCESS],
-            limits: self.pubsub.pubsub_limits(&address.host),
+            limits: self.pubsub.limits(&address.host),
             address,
         };
-        match self.pubsub.change_pubsub(PubSub::Create(creation)).await {
+        match self.pubsub.execute(PubSub::Create(creation)).await {
             Ok(_) | Err(ServiceError::Refused(Refusal::PubSub(Fault::NodeExists))) => Ok(()),
             Err(error) => Err(error),
         }
@@ -159,7 +156,7 @@ impl ProfileManager {
             changes: Vec::new(),
             session: 0,
             settings: Vec::new(),
-            limits: self.pubsub.pubsub_limits(&address(user).host),
+            limits: self.pubsub.limits(&address(user).host),
         }
     }
 

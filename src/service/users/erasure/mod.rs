@@ -152,7 +152,7 @@ impl UserManager {
     ) -> Result<MessageCounts, ServiceError> {
         let (batches, mut found) = mpsc::channel(1);
         let find_user_messages = ErasureSearch {
-            archive: self.archive.archive(state).await?,
+            archive: self.archive.open(state).await?,
             username: username.clone(),
             jid: self.backend.jid(username),
             include_sent,
