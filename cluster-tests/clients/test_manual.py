@@ -46,7 +46,7 @@ NOT_RUN = {
     r"HEARTH_API_SECRET=\S+ hearth serve .*--restore-access": ("listens on the default ports", "tests/rest/requests.rs"),
     "hearth directory check": ("needs an LDAP server", "clients/test_directory_identity.py"),
     "hearth cluster next": ("needs several nodes", "tests/storage/commands.rs"),
-    "hearth cluster (drain|remove)": ("needs several nodes", "tests/cluster/operating.rs"),
+    "hearth cluster (drain|remove)": ("needs several nodes", "tests/cluster/operations.rs"),
     "hearth (log|recover)": ("needs a node that a log entry crashes", "clients/test_crash_loop.py"),
 }
 # The programs that an example may start. `pass` and `ssh` are the stand-ins below.

@@ -251,7 +251,7 @@ def test_commands_do_what_the_api_does(node):
             assert kim in await command("get-disabled-users-list")
             assert "<value>1</value>" in await command("get-disabled-users-num")
             assert "<note" not in await command("reenable-user", accountjids=[kim])
-            assert "password are missing" in await command("change-user-password", accountjid=kim, password="  ")
+            assert "missing required input: user JID and password" in await command("change-user-password", accountjid=kim, password="  ")
             assert "<note" not in await command("change-user-password", accountjid=kim, password="new")
             async with logged_in(node, "kim", password="new"):
                 assert kim in await command("get-online-users-list")
