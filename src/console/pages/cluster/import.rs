@@ -103,7 +103,7 @@ fn upload_form(call: &Call) -> Markup {
             label.tick { input type="checkbox" name="access" checked[call.form.has("access")]; "Keep Openfire’s API secret for existing API clients" }
             label.tick { input type="checkbox" name="now" checked[call.form.has("now")]; "Import immediately, unless a decision is needed first" }
             @if call.state.nodes.len() > 1 {
-                p.hint { "Only this node, " (own_name(call)) ", receives the file. Behind a load balancer the next request may reach another node, so open the console at one node's address, or import immediately. " a href="audit" { "The audit log" } " records what was imported." }
+                p.hint { "Only this node, " (own_name(call)) ", receives the file. Behind a load balancer without sticky sessions, open the console at one node's address, or import immediately. " a href="audit" { "The audit log" } " records what was imported." }
             }
             label for="dump" { "Database dump" }
             input id="dump" name="dump" type="file" required;

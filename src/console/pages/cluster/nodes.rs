@@ -43,7 +43,7 @@ fn raft_summary(overview: &Overview) -> Markup {
             div { dt { "Leader" } dd { (leader.map_or_else(|| "unknown".into(), display_name)) } }
             div { dt { "Term" } dd { (number(overview.term)) } }
             div { dt { "Committed" } dd { "entry " (number(overview.committed)) } }
-            div { dt { "Storage format" } dd { (overview.format) (next_format(overview)) } }
+            div { dt { "Store format" } dd { (overview.format) (next_format(overview)) } }
             div { dt { "Cluster ID" } dd.mono { (overview.cluster) } }
         }
     }

@@ -38,7 +38,7 @@ static VERBS: &[Verb] = &[
         post(ALL).own(),
     )
     .named(&[RECEIVER])
-    .more(types)
+    .more(create_arguments)
     .run(create),
     verb("edit", "Change a webhook, and re-enable it", put(ONE).own())
         .more(edit_arguments)
@@ -73,16 +73,25 @@ const AUTHORIZATION_FILE: &str = "authorization-file";
 const NO_AUTHORIZATION: &str = "no-authorization";
 const OVERLAP: &str = "overlap";
 
-fn types() -> Vec<Arg> {
+fn create_arguments() -> Vec<Arg> {
+    delivery_arguments("everything you can read", "now")
+}
+
+/// The options of both `create` and `edit`, with the defaults that their help names.
+fn delivery_arguments(default_types: &str, default_position: &str) -> Vec<Arg> {
     let types = Arg::new(TYPES)
         .long(TYPES)
         .value_name("TYPE,…")
         .value_delimiter(',')
-        .help("Event types to deliver, such as users,groups [default: everything you can read]");
+        .help(format!(
+            "Event types to deliver, such as users,groups [default: {default_types}]"
+        ));
     let after = Arg::new(AFTER)
         .long(AFTER)
         .value_name("POSITION")
-        .help("Deliver events after this feed position [default: now]");
+        .help(format!(
+            "Deliver events after this feed position [default: {default_position}]"
+        ));
     let authorization = Arg::new(AUTHORIZATION_FILE)
         .long(AUTHORIZATION_FILE)
         .value_name("FILE")
@@ -102,7 +111,7 @@ fn edit_arguments() -> Vec<Arg> {
         .conflicts_with(AUTHORIZATION_FILE)
         .help("Stop sending an Authorization header");
     std::iter::once(url)
-        .chain(types())
+        .chain(delivery_arguments("unchanged", "unchanged"))
         .chain([remove])
         .collect()
 }
