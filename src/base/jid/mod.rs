@@ -27,7 +27,7 @@ pub enum BadJid {
     /// A character that Nodeprep prohibits, or a mixture of writing directions.
     #[error("the name holds a character that is not allowed in a JID")]
     ForbiddenInLocalpart,
-    /// More than [`MAX_PART_BYTES`] after preparation.
+    /// More than [`prep::MAX_PART_BYTES`] after preparation.
     #[error("the name is longer than 1023 bytes")]
     LocalpartTooLong,
     /// Nothing after the `@`, or nothing before the `/`.
@@ -42,7 +42,7 @@ pub enum BadJid {
     /// A character that Resourceprep prohibits.
     #[error("the resource holds a character that is not allowed in a JID")]
     ForbiddenInResource,
-    /// More than [`MAX_PART_BYTES`] after preparation.
+    /// More than [`prep::MAX_PART_BYTES`] after preparation.
     #[error("the resource is longer than 1023 bytes")]
     ResourceTooLong,
 }

@@ -28,7 +28,7 @@ impl ArchiveManager {
 }
 
 impl<'s> ArchiveIds<'s> {
-    /// See [`Self::ids`].
+    /// See [`ArchiveManager::ids`].
     pub fn new(secret: &str, messages: &'s Messages) -> Self {
         let key = Hmac::new_from_slice(secret.as_bytes()).ok(); // HMAC accepts keys of any length
         Self { key, messages }

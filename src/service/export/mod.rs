@@ -41,7 +41,7 @@ pub struct ExportSource {
     pub archive: Archive,
     pub tables: Arc<dyn TableReader>,
     pub domain: Domain,
-    /// See [`Self::room_secret`].
+    /// See [`occupant_id_secret`].
     pub secret: String,
     /// The URL prefix of uploaded files.
     pub files_url: String,

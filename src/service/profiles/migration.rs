@@ -1,7 +1,8 @@
 //! Migrates bookmarks and vCard photos from format 1 to PEP, account by account, once the cluster
 //! writes format 2.
 //!
-//! An account that needs them earlier is migrated on demand: see [`Self::migrate_to_pep`].
+//! An account that needs them earlier is migrated on demand: see
+//! [`ProfileManager::migrate_to_pep`].
 
 use std::sync::Arc;
 use std::time::Duration;

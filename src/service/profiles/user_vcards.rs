@@ -39,7 +39,7 @@ impl ProfileManager {
     /// Checks that the photo in a vCard fits the quota of the account that sets it over XMPP.
     ///
     /// # Errors
-    /// [`Refusal::QuotaExceeded`]
+    /// [`QuotaExceeded`](hearth_state::Refusal::QuotaExceeded)
     pub fn check_vcard_quota(&self, account: &Localpart, vcard: &str) -> Result<(), ServiceError> {
         let state = self.backend.local();
         let split = self.split_vcard(&state, account.clone(), Some(vcard.to_owned()));

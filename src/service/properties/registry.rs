@@ -1,4 +1,4 @@
-//! All known properties by key: those of the [catalog](super::catalog), and those that only Openfire
+//! All known properties by key: those of the [`catalog`], and those that only Openfire
 //! acts on.
 //!
 //! The latter are in `registry.tsv`: key, default, `dynamic` or `restart`, meaning. A default in

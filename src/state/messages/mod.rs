@@ -165,7 +165,7 @@ impl Messages {
             .is_none_or(|newest| message <= newest)
     }
 
-    /// From this message on, [`Archives::written`] finds the messages that are not in their
+    /// From this message on, [`Archives::author_key`] finds the messages that are not in their
     /// author's archive.
     pub fn first_indexed_by_author(&self) -> u64 {
         self.last_exposed_number

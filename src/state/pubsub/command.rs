@@ -123,7 +123,7 @@ pub struct SubscriptionRequest {
     pub by: Actor,
     /// The user's bare JID or one of their full JIDs.
     pub jid: Jid,
-    /// See [`Node::admit`](super::Node::admit).
+    /// See [`Node::check_access`](super::Node::check_access).
     pub has_roster_access: bool,
     /// The approval request that is sent to the owners if the subscription needs approval.
     pub approval_request: Arc<str>,

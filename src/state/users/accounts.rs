@@ -24,7 +24,7 @@ impl Accounts {
         self.by_name.track();
     }
 
-    /// See [`TrackedMap::tracked`].
+    /// See [`TrackedMap::finish_tracking`].
     pub(crate) fn tracked(&mut self) -> PreviousValues<Localpart, Arc<User>> {
         self.by_name.finish_tracking()
     }

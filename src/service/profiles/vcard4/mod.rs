@@ -63,7 +63,7 @@ pub fn node_or_default(state: &State, address: &Address) -> Node {
 }
 
 /// Any node as clients see it. A profile that exists only as vcard-temp gets a vCard4 node with a
-/// placeholder item, whose number is 0. [`Self::shown_items`] provides the payload.
+/// placeholder item, whose number is 0. [`ProfileManager::shown_items`] provides the payload.
 pub fn shown_node(state: &State, address: &Address) -> Option<Arc<Node>> {
     let stored = state.pubsub.get(address);
     let has_legacy = owner(state, address).is_some_and(|user| state.vcards.get(user).is_some());
