@@ -6,10 +6,19 @@ from xml.etree import ElementTree
 PING = "<ping xmlns='urn:xmpp:ping'/>"
 
 
+def barrier(id: str) -> str:
+    """A request that is answered only after the client's earlier messages have been delivered.
+
+    A plain ping overtakes messages that await their commit. An IQ `set` does not, and this one needs no quorum of its own,
+    because the answer is an error.
+    """
+    return f"<iq type='set' id='{id}'>{PING}</iq>"
+
+
 def exchange(client, payload=PING, to="", kind="get"):
-    """Sends a request and a ping, and returns all stanzas that arrive until both are answered, except the answer to the ping."""
+    """Sends a request and a barrier, and returns all stanzas that arrive until both are answered, except the barrier's answer."""
     address = f" to='{to}'" if to else ""
-    client.send(f"<iq type='{kind}' id='ask'{address}>{payload}</iq><iq type='get' id='end'>{PING}</iq>")
+    client.send(f"<iq type='{kind}' id='ask'{address}>{payload}</iq>{barrier('end')}")
     *came, _ = client.collect("iq", id="end")
     if not any(map(is_reply, came)):
         came += client.collect("iq", id="ask")

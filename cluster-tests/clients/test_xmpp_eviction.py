@@ -40,7 +40,7 @@ class Tab:
     def send(self, text=""):
         """Returns the bodies of all messages that arrive until the server has handled `text`."""
         came = exchange(self.client.send(text)) + exchange(self.client)
-        # Each exchange leaves out the answer to its last ping.
+        # Each exchange leaves out the answer to its barrier.
         self.count += 2 + sum(stanza.name in ("iq", "message", "presence") for stanza in came)
         return [stanza.body for stanza in came if stanza.body]
 

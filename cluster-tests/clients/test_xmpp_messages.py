@@ -6,6 +6,7 @@ import re
 import pytest
 
 from conftest import DOMAIN, create_user, eventually
+from stanzas import barrier
 from xmpp_client import HEADER, Client, Raw, logged_in
 
 ANN, BOB, DEE = (f"{name}@{DOMAIN}" for name in ("ann", "bob", "dee"))
@@ -228,7 +229,7 @@ def nothing_comes(client):
 
 
 def say(client, to, text):
-    client.send(f"<message to='{to}' type='chat'><body>{text}</body></message><iq type='get' id='{text}' to='{DOMAIN}'><ping xmlns='urn:xmpp:ping'/></iq>")
+    client.send(f"<message to='{to}' type='chat'><body>{text}</body></message>{barrier(text)}")
     client.until(f"id='{text}'")
 
 

@@ -10,6 +10,7 @@ import pytest
 from balancer import TRUSTING, balanced, needs_haproxy
 from conftest import DOMAIN, PATIENCE, create_user, eventually, start_cluster
 from conversation import CLIENT, SM, Stream
+from stanzas import barrier
 from xmpp_client import Client, Raw
 
 ROOM = f"lab@conference.{DOMAIN}"
@@ -72,7 +73,7 @@ class Phone:
     async def done(self):
         """Waits until all that was sent is in the log."""
         self.stream.send("<r xmlns='urn:xmpp:sm:3'/>")
-        self.stream.send(f"<iq type='get' id='done' to='{DOMAIN}'><ping xmlns='urn:xmpp:ping'/></iq>")
+        self.stream.send(barrier("done"))
         await self.until(lambda one: one.get("id") == "done")
 
 
