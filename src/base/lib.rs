@@ -15,6 +15,7 @@
 //! position                log positions as API clients see them
 //! xml, stanza             XML as text: escaping, and the stanzas that the state machine writes
 //! single_line             escapes untrusted text that must stay on one line
+//! shared                  a shared pointer that keeps builds fast
 //! ```
 
 pub mod addresses;
@@ -29,6 +30,7 @@ pub mod jid;
 pub mod position;
 pub mod scopes;
 pub mod secrets;
+pub mod shared;
 pub mod single_line;
 pub mod stanza;
 pub mod system;

@@ -4,6 +4,7 @@ use std::io;
 use std::sync::Arc;
 
 use hearth_actors::Replica;
+use hearth_base::shared::Shared;
 use hearth_base::telemetry::health::Findings;
 use hearth_base::worker::Workers;
 use hearth_state::Table;
@@ -32,13 +33,13 @@ pub(crate) type Raft<R> = openraft::Raft<TypeConfig, StateMachine<R>>;
 
 /// A running Raft node. Clones are handles to the same node.
 pub struct RaftNode<R: Replica> {
-    pub(super) inner: Arc<Inner<R>>,
+    pub(super) inner: Shared<Inner<R>>,
 }
 
 impl<R: Replica> Clone for RaftNode<R> {
     fn clone(&self) -> Self {
         Self {
-            inner: Arc::clone(&self.inner),
+            inner: self.inner.clone(),
         }
     }
 }

@@ -8,6 +8,7 @@ use std::time::Instant;
 
 use hearth_actors::Replica;
 use hearth_base::config::Store;
+use hearth_base::shared::Shared;
 use hearth_base::telemetry::health::Findings;
 use hearth_base::worker::{Worker, Workers};
 use hearth_state::Table;
@@ -253,7 +254,7 @@ async fn start<R: Replica>(
         running: Mutex::new(Some(running)),
     };
     let node = RaftNode {
-        inner: Arc::new(inner),
+        inner: Shared::new(inner),
     };
     if let Err(error) = initialize_and_wait(&node, &mode).await {
         let _ = node.close().await;
