@@ -18,7 +18,7 @@ pub(crate) fn health(call: &Call, overview: &Overview) -> Markup {
             h1.state {
                 span class={ "dot " (class(verdict.severity())) } aria-hidden="true" {}
                 span { (verdict.headline()) }
-                small { "entry " (number(call.state.index)) }
+                small { "log index " (number(call.state.index)) }
             }
         }))
         (call.block("warnings", html! {

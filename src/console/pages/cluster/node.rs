@@ -51,7 +51,7 @@ fn details(call: &Call, member: &MemberStatus) -> Markup {
             div { dt { "Seniority" } dd { (member.seniority.map_or_else(|| "–".into(), |seniority| seniority.to_string())) } }
             div { dt { "Sessions" } dd { (number(call.state.sessions.len_on(member.uuid) as u64)) } }
             @if let Some(own) = report {
-                div { dt { "Applied" } dd { "entry " (number(own.applied)) } }
+                div { dt { "Applied index" } dd { (number(own.applied)) } }
                 div { dt { "Replication lag" } dd { (number(own.lag)) " entries" } }
                 div { dt { "Memory" } dd { (size(own.memory)) } }
                 div { dt { "Disk free" } dd { (size(own.disk[0])) " of " (size(own.disk[1])) } }

@@ -42,7 +42,7 @@ fn raft_summary(overview: &Overview) -> Markup {
         dl.facts {
             div { dt { "Leader" } dd { (leader.map_or_else(|| "unknown".into(), display_name)) } }
             div { dt { "Term" } dd { (number(overview.term)) } }
-            div { dt { "Committed" } dd { "entry " (number(overview.committed)) } }
+            div { dt { "Commit index" } dd { (number(overview.committed)) } }
             div { dt { "Store format" } dd { (overview.format) (next_format(overview)) } }
             div { dt { "Cluster ID" } dd.mono { (overview.cluster) } }
         }
@@ -175,12 +175,14 @@ async fn compare_all(call: &Call) -> Result<FormOutcome> {
             ));
         }
         Comparison::Different(_) => format!(
-            "Inconsistent: the nodes do not have the same data at entry {at}. See the documentation on damaged data."
+            "Inconsistent: the nodes do not have the same data at log index {at}. See the documentation on damaged data."
         ),
         Comparison::Equal(responded) if responded < sums.len() => format!(
-            "{responded} of {all} have the same data at entry {at}. The others did not respond in time."
+            "{responded} of {all} have the same data at log index {at}. The others did not respond in time."
         ),
-        Comparison::Equal(_) => format!("Consistent: all {all} have the same data at entry {at}."),
+        Comparison::Equal(_) => {
+            format!("Consistent: all {all} have the same data at log index {at}.")
+        }
     };
     Ok(FormOutcome::flash("cluster", text))
 }

@@ -119,8 +119,7 @@ fn choose(overview: &Value, before: Option<i64>) -> Choice {
             nodes[at]["id"]
         )),
         Err(RestartBlocker::TooFewVoters(voters)) => Choice::NotNow(format!(
-            "any restart causes downtime, because only {voters} of {} nodes are voters",
-            nodes.len()
+            "any restart causes downtime: a rolling restart needs 3 voters, and the cluster has {voters}"
         )),
     }
 }
