@@ -10,6 +10,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures_util::Stream;
 use hearth_actors::{PinnedSnapshots, Views};
+use hearth_base::clock::Timestamp;
 use hearth_base::config;
 use hearth_base::formats;
 use hearth_raft::{Node, NodeId};
@@ -27,6 +28,7 @@ use super::PeerClient;
 use super::files::{
     ChunkStream, FetchError, FileGauges, FileReplicator, Inventory, StoreFileError,
 };
+use super::history::History;
 use super::liveness::announcement::Announcer;
 use super::liveness::failover::{FastFailover, Suspicion};
 use super::liveness::heartbeat::HeartbeatSender;
@@ -58,6 +60,7 @@ pub struct Cluster {
     pub(super) heartbeats: HeartbeatTable,
     pub(super) admin: MembershipAdmin,
     pub(super) own: LocalNode,
+    pub(super) history: Arc<History>,
     pub(super) relay: Relay,
     pub(super) replicator: FileReplicator,
     file_guard: FileGuard,
@@ -100,6 +103,7 @@ impl Cluster {
         let admin = MembershipAdmin::new(group.clone(), views.clone(), heartbeats.clone());
         let (incarnation, stopped) = (watch::channel(None).0, watch::channel(None).0);
         Self {
+            history: Arc::new(History::open(&own.data_dir, Timestamp::now())),
             file_guard: FileGuard::new(group.clone(), views.clone()),
             replicator: FileReplicator::new(group.clone()),
             relay: Relay::new(group.clone(), views.clone()),
@@ -372,7 +376,7 @@ impl Cluster {
         self.own.is_draining()
     }
 
-    /// Stops the background tasks and records this process's shutdown in the log.
+    /// Stops the background tasks and records this process's shutdown in the log and the history.
     pub async fn leave(&self) {
         for task in self.tasks.lock().await.drain(..) {
             task.abort();
@@ -381,6 +385,7 @@ impl Cluster {
         if let Some(incarnation) = incarnation {
             self.graceful_shutdown().announce_stop(incarnation).await;
         }
+        self.history.stop().await;
     }
 }
 

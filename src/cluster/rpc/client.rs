@@ -9,10 +9,10 @@ use hearth_base::clock::{self, Timestamp};
 use hearth_raft::{MemberAddress, NodeId};
 use hearth_transport::cluster::cluster_client::ClusterClient;
 use hearth_transport::cluster::{
-    DrainRequest, DrainResponse, HeartbeatRequest, JoinRequest, JoinResponse, PingRequest,
-    ProbeRequest, ProbeResponse, ReadIndexRequest, RemoveRequest, RemoveResponse, ShareRequest,
-    ShareResponse, StatusRequest, StatusResponse, SuspectsRequest, TransferRequest,
-    TransferResponse,
+    DrainRequest, DrainResponse, HeartbeatRequest, HistoryRequest, HistoryResponse, JoinRequest,
+    JoinResponse, PingRequest, ProbeRequest, ProbeResponse, ReadIndexRequest, RemoveRequest,
+    RemoveResponse, ShareRequest, ShareResponse, StatusRequest, StatusResponse, SuspectsRequest,
+    TransferRequest, TransferResponse,
 };
 use hearth_transport::{Dialer, NodeName, PeerName};
 use tokio::runtime::Handle;
@@ -216,6 +216,17 @@ impl PeerClient {
     ) -> Result<StatusResponse, Status> {
         let mut client = self.connection(node, address).client;
         within(limit, client.status(request)).await
+    }
+
+    pub(crate) async fn history(
+        &self,
+        node: NodeId,
+        address: &MemberAddress,
+        request: HistoryRequest,
+        limit: Duration,
+    ) -> Result<HistoryResponse, Status> {
+        let mut client = self.connection(node, address).client;
+        within(limit, client.history(request)).await
     }
 
     /// Asks the leader to add a node, or to record its new address.

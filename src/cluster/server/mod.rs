@@ -14,11 +14,11 @@ use hearth_base::telemetry::recent;
 use hearth_raft::{Identity, NodeId, Payload};
 use hearth_transport::cluster::cluster_server::{Cluster as Calls, ClusterServer};
 use hearth_transport::cluster::{
-    Answer, Answers, DrainRequest, DrainResponse, HeartbeatRequest, HeartbeatResponse, JoinRequest,
-    JoinResponse, PingRequest, PingResponse, ProbeRequest, ProbeResponse, Proposals,
-    ReadIndexRequest, ReadIndexResponse, RemoveRequest, RemoveResponse, ShareRequest,
-    ShareResponse, StatusRequest, StatusResponse, SuspectsRequest, SuspectsResponse,
-    TransferRequest, TransferResponse, join_response,
+    Answer, Answers, DrainRequest, DrainResponse, HeartbeatRequest, HeartbeatResponse,
+    HistoryRequest, HistoryResponse, JoinRequest, JoinResponse, PingRequest, PingResponse,
+    ProbeRequest, ProbeResponse, Proposals, ReadIndexRequest, ReadIndexResponse, RemoveRequest,
+    RemoveResponse, ShareRequest, ShareResponse, StatusRequest, StatusResponse, SuspectsRequest,
+    SuspectsResponse, TransferRequest, TransferResponse, join_response,
 };
 use hearth_transport::{NodeName, Peer};
 pub use relay::RelayService;
@@ -254,6 +254,14 @@ impl Calls for ClusterService {
             status.warnings = recent::warnings();
         }
         Ok(Response::new(status))
+    }
+
+    async fn history(&self, request: Request<HistoryRequest>) -> RpcResult<HistoryResponse> {
+        let (cluster, _) = self.for_member(&request)?;
+        cluster
+            .serve_history(request.get_ref())
+            .map(Response::new)
+            .map_err(|error| Status::invalid_argument(error.to_string()))
     }
 
     async fn transfer(&self, request: Request<TransferRequest>) -> RpcResult<TransferResponse> {

@@ -19,13 +19,15 @@ use hearth_cluster::AdminError;
 use hearth_state::State;
 // Protocol crates do not depend on the crates below the service layer.
 pub use hearth_cluster::{
-    MemberStatus, Overview, RelayError, Unavailable, Upgrade, checksums, health_report, restart,
+    MemberStatus, Overview, RelayError, Unavailable, Upgrade, checksums, health_report, history,
+    restart,
 };
 pub use hearth_raft::NodeId;
 use hearth_state::Command;
 use hearth_state::audit::Command as Audit;
 
 use self::health::Health;
+use self::history::{NodeHistory, Recording, Window};
 use super::{AuditText, Caller, Invalid, ServiceError};
 use crate::Backend;
 use crate::feed::Feed;
@@ -67,6 +69,16 @@ impl ClusterManager {
     /// A node's recent warnings, oldest first; `None` if it does not respond.
     pub async fn node_warnings(&self, node: NodeId) -> Option<Vec<String>> {
         self.backend.cluster.warnings(node).await
+    }
+
+    /// The metrics history of one member or of all. Empty if there is no such member.
+    pub async fn history(&self, window: Window, node: Option<NodeId>) -> Vec<NodeHistory> {
+        self.backend.cluster.history(window, node).await
+    }
+
+    /// The metrics history of this node. It contacts no other node and does not read the disk.
+    pub fn own_history(&self, window: Window) -> Recording {
+        self.backend.cluster.own_history(window)
     }
 
     /// Transfers leadership to a voter, or to the most up-to-date one. Returns the new leader.

@@ -1,0 +1,170 @@
+//! Collects the history of all members, and answers their `History` RPCs.
+
+use std::time::Duration;
+
+use futures_util::future::join_all;
+use hearth_base::clock::Timestamp;
+use hearth_raft::NodeId;
+use hearth_transport::cluster::{HistoryEvent, HistoryRequest, HistoryResponse, HistorySeries};
+use tonic::{Code, Status};
+
+use crate::Cluster;
+use crate::history::{Event, NodeHistory, Points, Recording, Series, Window, WindowError};
+use crate::raft_group::{GroupMember, RaftClient, RaftMember};
+
+/// How long a node may take to respond.
+const HISTORY_TIMEOUT: Duration = Duration::from_secs(3);
+
+impl Cluster {
+    /// The history of this node, from memory.
+    pub fn own_history(&self, window: Window) -> Recording {
+        self.history.store().read(window)
+    }
+
+    /// The history of one member or of all, ordered by id. Empty if there is no such member.
+    pub async fn history(&self, window: Window, node: Option<NodeId>) -> Vec<NodeHistory> {
+        let mut members = self.group.members();
+        members.retain(|member| node.is_none_or(|node| node == member.id));
+        let requests = members
+            .into_iter()
+            .map(|member| self.member_history(member, window));
+        join_all(requests.collect::<Vec<_>>()).await
+    }
+
+    pub(crate) fn serve_history(
+        &self,
+        request: &HistoryRequest,
+    ) -> Result<HistoryResponse, WindowError> {
+        let window = Window::requested(request.start, request.end, request.step_seconds)?;
+        Ok(encode(window, self.own_history(window)))
+    }
+
+    async fn member_history(&self, member: GroupMember, window: Window) -> NodeHistory {
+        let recording = if member.id == self.group.me() {
+            Ok(self.own_history(window))
+        } else {
+            self.request_history(member.id, window).await
+        };
+        let uuid = member.address.map_or(self.own.uuid, |address| address.uuid);
+        let state = self.views.load_full();
+        NodeHistory {
+            id: member.id,
+            host: state.nodes.get(uuid).map(|node| node.host.clone()),
+            recording,
+        }
+    }
+
+    async fn request_history(&self, node: NodeId, window: Window) -> Result<Recording, String> {
+        let (Ok(client), Some(address)) = (self.group.peer_client(), self.group.address_of(node))
+        else {
+            return Err("has no known address".to_owned());
+        };
+        let request = HistoryRequest {
+            start: window.start().0,
+            end: window.end().0,
+            step_seconds: window.step_seconds(),
+        };
+        match client
+            .history(node, &address, request, HISTORY_TIMEOUT)
+            .await
+        {
+            Ok(response) => decode(window, response),
+            Err(status) => Err(failure_reason(&status)),
+        }
+    }
+}
+
+fn failure_reason(status: &Status) -> String {
+    match status.code() {
+        Code::Unimplemented => "runs an older release that keeps no history".to_owned(),
+        _ => format!("is unreachable: {}", status.message()),
+    }
+}
+
+fn encode(window: Window, recording: Recording) -> HistoryResponse {
+    let values = |values: Vec<Option<f32>>| -> Vec<f32> {
+        let values = values.into_iter();
+        values.map(|value| value.unwrap_or(f32::NAN)).collect()
+    };
+    let series = |points: Points| HistorySeries {
+        name: points.series.name().to_owned(),
+        mean: values(points.mean),
+        max: values(points.max),
+    };
+    let event = |event: Event| HistoryEvent {
+        time: event.time.0,
+        kind: event.kind,
+        text: event.text,
+    };
+    HistoryResponse {
+        start: window.start().0,
+        step_seconds: window.step_seconds(),
+        series: recording.series.into_iter().map(series).collect(),
+        events: recording.events.into_iter().map(event).collect(),
+    }
+}
+
+/// Leaves out the series that only a newer release knows, because their unit is unknown.
+fn decode(window: Window, response: HistoryResponse) -> Result<Recording, String> {
+    let is_complete = |series: &HistorySeries| {
+        series.mean.len() == window.points() && series.max.len() == window.points()
+    };
+    if (response.start, response.step_seconds) != (window.start().0, window.step_seconds())
+        || !response.series.iter().all(is_complete)
+    {
+        return Err("sent the history of another period".to_owned());
+    }
+    let values = |values: Vec<f32>| -> Vec<Option<f32>> {
+        let values = values.into_iter();
+        values
+            .map(|value| value.is_finite().then_some(value))
+            .collect()
+    };
+    let points = |series: HistorySeries| {
+        Some(Points {
+            series: Series::named(&series.name)?,
+            mean: values(series.mean),
+            max: values(series.max),
+        })
+    };
+    let event = |event: HistoryEvent| Event {
+        time: Timestamp(event.time),
+        kind: event.kind,
+        text: event.text,
+    };
+    Ok(Recording {
+        series: response.series.into_iter().filter_map(points).collect(),
+        events: response.events.into_iter().map(event).collect(),
+    })
+}
+
+#[cfg(test)]
+#[allow(clippy::unwrap_used)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_recording_crosses_the_network_unchanged() {
+        let recording = Recording {
+            series: vec![Points {
+                series: Series::Memory,
+                mean: vec![None, Some(7.0)],
+                max: vec![None, Some(9.0)],
+            }],
+            events: vec![Event {
+                time: Timestamp(1),
+                kind: "from a later release".to_owned(),
+                text: "Something happened".to_owned(),
+            }],
+        };
+        let [asked, longer] = [10_000, 15_000].map(|end| Window::requested(0, end, 5).unwrap());
+        let response = encode(asked, recording.clone());
+        assert!(decode(longer, response.clone()).is_err());
+        assert_eq!(decode(asked, response), Ok(recording));
+    }
+
+    #[test]
+    fn a_node_without_the_rpc_is_reported_as_too_old() {
+        assert!(failure_reason(&Status::unimplemented("")).contains("older release"));
+    }
+}

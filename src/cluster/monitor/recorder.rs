@@ -1,0 +1,183 @@
+//! The worker that samples this node's metrics and watches for elections.
+
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use hearth_base::clock::Timestamp;
+use hearth_base::telemetry::metrics::{FLUSH_TIME, process, requests, xmpp};
+use hearth_base::version;
+use hearth_base::worker::{Next, RunResult, Task, Worker};
+use tokio::task::spawn_blocking;
+
+use crate::history::{Series, Summary, TIERS};
+use crate::raft_group::{RaftCandidate, RaftClient};
+use crate::{Cluster, Gauges};
+
+const SAMPLE_INTERVAL_MS: i64 = TIERS[0].step;
+/// A sample is taken this long after its step begins, so that timer jitter skips no step.
+const SAMPLE_OFFSET_MS: i64 = 50;
+/// A rate over a shorter time is mostly noise.
+const MIN_RATE_INTERVAL: Duration = Duration::from_secs(1);
+
+/// The current value of the metric behind a series.
+#[derive(Clone, Copy, Debug)]
+enum Reading {
+    Unknown,
+    Gauge(f64),
+    /// A total since the process started. The series is its rate.
+    Counter(f64),
+    /// The total seconds and the number of some operations. The series is their mean duration.
+    Timer(f64, u64),
+}
+
+impl Reading {
+    /// The sample for the time since an earlier reading, which was taken so many seconds ago.
+    fn since(self, earlier: Self, seconds: f64) -> Summary {
+        match (self, earlier) {
+            (Self::Gauge(value), _) => Summary::of(value, 1.0),
+            (Self::Counter(total), Self::Counter(before)) => {
+                Summary::of((total - before).max(0.0) / seconds, seconds)
+            }
+            (Self::Timer(total, count), Self::Timer(before, count_before)) => {
+                let count = count.saturating_sub(count_before) as f64;
+                Summary::of((total - before).max(0.0) / count, count)
+            }
+            _ => Summary::default(),
+        }
+    }
+}
+
+struct Recorder {
+    cluster: Cluster,
+    gauges: Gauges,
+    /// The readings that rates are relative to.
+    baseline: Option<(Instant, Vec<Reading>)>,
+    /// The number of the last step that has a sample.
+    sampled_step: Option<i64>,
+}
+
+impl Cluster {
+    /// Starts to record this node's history. That needs neither the log nor a quorum.
+    pub fn start_history(&self, gauges: Gauges) {
+        self.history
+            .start(Timestamp::now(), &version::with_commit());
+        let recorder = Recorder {
+            cluster: self.clone(),
+            gauges,
+            baseline: None,
+            sampled_step: None,
+        };
+        let interval = Duration::from_millis(SAMPLE_INTERVAL_MS.unsigned_abs());
+        let worker = Worker::per_node("metrics-history").every(interval);
+        self.workers().spawn(worker, recorder);
+    }
+
+    /// A reading for each of [`Series::ALL`]. Blocks, because it reads from the file system.
+    fn readings(&self, gauges: &Gauges) -> Vec<Reading> {
+        let (state, raft) = (self.views.load_full(), gauges.read());
+        let gauge = |value: u64| Reading::Gauge(value as f64);
+        let counter = |total: u64| Reading::Counter(total as f64);
+        let timer = |(seconds, count): (f64, u64)| Reading::Timer(seconds, count);
+        let read = |series: &Series| match series {
+            Series::Sessions => gauge(state.sessions.len_on(self.own.uuid) as u64),
+            Series::OnlineUsers => gauge(state.sessions.users() as u64),
+            Series::OccupiedRooms => gauge(state.rooms.occupied() as u64),
+            Series::Messages => counter(state.messages.archived().end),
+            Series::Stanzas => counter(xmpp::STANZAS_IN.get()),
+            Series::Writes => counter(state.index),
+            Series::Requests => counter(requests::COMPLETED.get()),
+            Series::Errors => counter(requests::SERVER_ERRORS.get()),
+            Series::RequestLatency => timer(requests::LATENCY.totals()),
+            Series::FsyncTime => timer(FLUSH_TIME.totals()),
+            // Without a leader, nobody knows how far behind this node is.
+            Series::ReplicationLag if raft.leader.is_none() => Reading::Unknown,
+            Series::ReplicationLag => {
+                let own = raft.committed.saturating_sub(raft.applied);
+                gauge(raft.lags.iter().map(|(_, lag)| *lag).fold(own, u64::max))
+            }
+            Series::Cpu => process::cpu_time().map_or(Reading::Unknown, Reading::Counter),
+            Series::Memory => process::memory().map_or(Reading::Unknown, gauge),
+            Series::DiskFree => {
+                process::disk(&self.own.data_dir).map_or(Reading::Unknown, |[free, _]| gauge(free))
+            }
+        };
+        Series::ALL.iter().map(read).collect()
+    }
+}
+
+impl Recorder {
+    fn is_standalone(&self) -> bool {
+        self.cluster.group.peer_client().is_err()
+    }
+
+    fn observe_leader(&self, now: Timestamp) {
+        let group = &self.cluster.group;
+        let term = group.term();
+        // The term is read twice, so that the leader of another term is not recorded for this one.
+        if let Some(leader) = group.leader()
+            && group.term() == term
+            && !self.is_standalone()
+        {
+            let mut store = self.cluster.history.store();
+            store.observe_leader(now, leader, term);
+        }
+    }
+
+    fn add_sample(&mut self, now: Timestamp, readings: Vec<Reading>) {
+        let baseline = self.baseline.as_ref();
+        let usable = baseline.filter(|(taken, _)| taken.elapsed() >= MIN_RATE_INTERVAL);
+        let summarize = |(index, reading): (usize, &Reading)| match usable {
+            Some((taken, earlier)) => reading.since(earlier[index], taken.elapsed().as_secs_f64()),
+            None => reading.since(Reading::Unknown, 0.0),
+        };
+        let sample: Vec<_> = readings.iter().enumerate().map(summarize).collect();
+        self.cluster.history.store().add_sample(now, &sample);
+        if baseline.is_none() || usable.is_some() {
+            self.baseline = Some((Instant::now(), readings));
+        }
+    }
+}
+
+impl Task for Recorder {
+    async fn run(&mut self) -> RunResult {
+        let now = Timestamp::now();
+        self.observe_leader(now);
+        let step = now.0.div_euclid(SAMPLE_INTERVAL_MS);
+        if self.sampled_step.replace(step) != Some(step) {
+            let (cluster, gauges) = (self.cluster.clone(), self.gauges.clone());
+            let readings = spawn_blocking(move || cluster.readings(&gauges)).await?;
+            self.add_sample(now, readings);
+        }
+        let history = Arc::clone(&self.cluster.history);
+        spawn_blocking(move || history.save()).await??;
+        let due = (step + 1) * SAMPLE_INTERVAL_MS + SAMPLE_OFFSET_MS;
+        let delay = (due - Timestamp::now().0).clamp(0, SAMPLE_INTERVAL_MS + SAMPLE_OFFSET_MS);
+        Ok(Next::After(Duration::from_millis(delay.unsigned_abs())))
+    }
+
+    async fn woken(&mut self) {
+        if self.is_standalone() {
+            std::future::pending::<()>().await;
+        }
+        let known = self.cluster.history.store().term();
+        let is_new = move |leader: Option<u64>, term: u64| leader.is_some() && known != Some(term);
+        self.cluster.group.wait_for_leader(is_new).await;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn rates_and_latencies_are_weighted() {
+        let rate = Reading::Counter(30.0).since(Reading::Counter(10.0), 5.0);
+        assert_eq!(rate.mean(), Some(4.0));
+        let first = Reading::Counter(30.0).since(Reading::Unknown, 0.0);
+        let idle = Reading::Timer(1.0, 3).since(Reading::Timer(1.0, 3), 5.0);
+        assert_eq!((first.mean(), idle.mean()), (None, None));
+        let mut latency = Reading::Timer(3.0, 3).since(Reading::Timer(0.0, 0), 5.0);
+        latency.merge(Reading::Timer(8.0, 4).since(Reading::Timer(3.0, 3), 5.0));
+        assert_eq!((latency.mean(), latency.max()), (Some(2.0), Some(5.0)));
+    }
+}
