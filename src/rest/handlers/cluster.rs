@@ -82,7 +82,7 @@ async fn load_overview(call: &Call) -> Overview {
 }
 
 /// The node ID in a query parameter.
-fn node_parameter(call: &Call, parameter: &str) -> Result<Option<u64>> {
+pub(super) fn node_parameter(call: &Call, parameter: &str) -> Result<Option<u64>> {
     let text = call.query.get(parameter);
     text.map(|text| parse_node_id(call, text)).transpose()
 }

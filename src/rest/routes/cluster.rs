@@ -2,9 +2,9 @@
 
 use hearth_base::scopes::Area;
 
-use super::endpoint::{Parameter, boolean, delete, get, handler, integer, post, section};
+use super::endpoint::{Parameter, boolean, delete, get, handler, integer, post, section, string};
 use super::{Route, Section};
-use crate::handlers::{cluster, nodes};
+use crate::handlers::{cluster, history, nodes};
 use crate::{bodies, entities};
 
 const CLUSTERING: Section = section("Clustering", Area::Cluster);
@@ -71,6 +71,36 @@ pub(crate) static OWN_ROUTES: &[Route] = &[
         .gives_json::<bodies::cluster::ClusterMembers>()
         .query(&[CHECKSUM])
         .keyed_by("id")],
+    },
+    Route {
+        path: "/cluster/history",
+        endpoints: &[get(
+            CLUSTERING,
+            "Read the metrics history of the nodes",
+            handler!(history::get),
+        )
+        .gives_json::<bodies::history::ClusterHistory>()
+        .query(&[
+            string(
+                "range",
+                "The length of the period, such as `90m`, `24h` or `30d`; the default is one hour",
+            ),
+            integer(
+                "startTime",
+                "The start of the period in Unix seconds, instead of `range`",
+            ),
+            integer(
+                "endTime",
+                "The end of the period in Unix seconds; the default is now",
+            ),
+            string(
+                "step",
+                "The length of one point, such as `5m`; the default is the finest that is kept",
+            ),
+            integer("node", "Only the node with this id"),
+            string("series", "Only these series, separated by commas"),
+        ])
+        .refusals(&[404])],
     },
     Route {
         path: "/cluster/transfer",

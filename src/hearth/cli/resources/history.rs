@@ -1,0 +1,143 @@
+//! `hearth cluster history`: summarises the metrics history of the nodes, or lists their events.
+
+use clap::{Arg, ArgAction, ArgMatches};
+use serde_json::{Value, json};
+
+use crate::cli::Failure;
+use crate::cli::output::{Column, text};
+use crate::cli::request;
+use crate::cli::shell::CommandContext;
+use crate::cli::verb::{Verb, get, verb};
+
+pub(super) const VERB: Verb = verb(
+    "history",
+    "Summarise the metrics that each node has recorded in the last 30 days; --json prints every point",
+    get("/cluster/history").own(),
+)
+.more(arguments)
+.run(run);
+
+const SERIES_COLUMNS: &[Column] = &[
+    ("SERIES", "series"),
+    ("NODE", "node"),
+    ("LAST", "last"),
+    ("MEAN", "mean"),
+    ("MAX", "max"),
+    ("MAX AT", "maxDate"),
+];
+
+const EVENT_COLUMNS: &[Column] = &[
+    ("TIME", "eventDate"),
+    ("NODE", "node"),
+    ("KIND", "kind"),
+    ("EVENT", "text"),
+];
+
+fn arguments() -> Vec<Arg> {
+    let events = Arg::new("events").long("events").action(ArgAction::SetTrue);
+    vec![events.help("List the elections, restarts and upgrades instead")]
+}
+
+fn run(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
+    let history: Value = request::fetch(shell, verb, matches)?.json()?;
+    for node in items(&history["nodes"]) {
+        if !node["error"].is_null() {
+            eprintln!("hearth: {}", text("", &node["error"]));
+        }
+    }
+    let (rows, columns) = if matches.get_flag("events") {
+        (events(&history), EVENT_COLUMNS)
+    } else if shell.output.is_human_readable() {
+        (summaries(&history), SERIES_COLUMNS)
+    } else {
+        return shell.output.record(history.to_string().as_bytes());
+    };
+    let rows = Value::Array(rows).to_string();
+    shell.output.list(rows.as_bytes(), columns)
+}
+
+fn items(list: &Value) -> &[Value] {
+    list.as_array().map(Vec::as_slice).unwrap_or_default()
+}
+
+/// The events of all nodes, oldest first.
+fn events(history: &Value) -> Vec<Value> {
+    let mut rows: Vec<Value> = Vec::new();
+    for node in items(&history["nodes"]) {
+        rows.extend(items(&node["events"]).iter().map(|event| {
+            json!({
+                "eventDate": event["eventDate"],
+                "node": node["id"],
+                "kind": event["kind"],
+                "text": event["text"],
+            })
+        }));
+    }
+    rows.sort_by_key(|row| row["eventDate"].as_i64());
+    rows
+}
+
+/// One row for each series of each node.
+fn summaries(history: &Value) -> Vec<Value> {
+    let start = history["startDate"].as_i64().unwrap_or(0);
+    let step = history["stepSeconds"].as_i64().unwrap_or(0) * 1000;
+    let mut rows: Vec<Value> = Vec::new();
+    for node in items(&history["nodes"]) {
+        for series in items(&node["series"]) {
+            let unit = series["unit"].as_str().unwrap_or_default();
+            let means = items(&series["mean"]).iter();
+            let means: Vec<f64> = means.filter_map(Value::as_f64).collect();
+            let mean = (!means.is_empty()).then(|| means.iter().sum::<f64>() / means.len() as f64);
+            let peak = (0_i64..)
+                .zip(items(&series["max"]))
+                .filter_map(|(index, max)| Some((start + index * step, max.as_f64()?)))
+                .max_by(|a, b| a.1.total_cmp(&b.1));
+            rows.push(json!({
+                "series": series["name"],
+                "node": node["id"],
+                "last": means.last().map(|last| quantity(*last, unit)),
+                "mean": mean.map(|mean| quantity(mean, unit)),
+                "max": peak.map(|(_, max)| quantity(max, unit)),
+                "maxDate": peak.map(|(time, _)| time),
+            }));
+        }
+    }
+    rows.sort_by_cached_key(|row| row["series"].to_string());
+    rows
+}
+
+fn quantity(value: f64, unit: &str) -> String {
+    match unit {
+        "bytes" => format!("{:.0} MiB", value / 1_048_576.0),
+        "seconds" => format!("{:.2} ms", value * 1000.0),
+        "per_second" => format!("{value:.1}/s"),
+        "count" => format!("{value:.0}"),
+        other => format!("{value:.2} {other}"),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_summary_skips_gaps_and_says_when_the_peak_was() {
+        let series = json!({
+            "name": "fsync_time",
+            "unit": "seconds",
+            "mean": [0.001, 0.003, null],
+            "max": [0.002, 0.5, null],
+        });
+        let nodes = json!([{ "id": 2, "series": [series] }]);
+        let history = json!({ "startDate": 60_000, "stepSeconds": 5, "nodes": nodes });
+        let row = json!({
+            "series": "fsync_time",
+            "node": 2,
+            "last": "3.00 ms",
+            "mean": "2.00 ms",
+            "max": "500.00 ms",
+            "maxDate": 65_000,
+        });
+        assert_eq!(summaries(&history), [row]);
+    }
+}
