@@ -1,8 +1,10 @@
-//! The page of one node: status, background tasks, recent warnings and operator actions.
+//! The page of one node: status, charts, background tasks, recent warnings and operator actions.
 
+use futures_util::future::join;
 use hearth_service::cluster::{MemberStatus, Overview};
 use maud::{Markup, html};
 
+use super::history;
 use super::nodes::{selected_node, state};
 use crate::context::call::Call;
 use crate::context::errors::{PageError, Result};
@@ -21,11 +23,15 @@ pub(crate) async fn show(call: &Call) -> Result<PageContent> {
     if call.query.get("do") == "remove" && call.may_send("node", "remove") {
         return Ok(confirm_removal(call, member));
     }
-    let warnings = call.service().cluster.node_warnings(member.id).await;
+    let warnings = call.service().cluster.node_warnings(member.id);
+    let (warnings, charts) = join(warnings, history::of_node(call, &overview, member.id)).await;
+    let charts = charts?;
     let main = html! {
         h1 { (display_name(member)) " " small { (call.value("state", state(&overview, member))) } }
         (call.block("figures", details(call, member)))
         (actions(call, &overview, member))
+        h2 { "Last hour" a href={ "history?node=" (member.id) } { "Full history" } }
+        (charts)
         h2 { "Background tasks" }
         (call.block("workers", workers(member)))
         h2 { "Recent warnings" }

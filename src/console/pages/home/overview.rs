@@ -1,7 +1,9 @@
 //! The home page: cluster health, current activity, and the latest changes.
 
+use hearth_base::clock::Timestamp;
 use hearth_base::scopes::Area;
 use hearth_service::audit::Search;
+use hearth_service::cluster::history::{Period, Series, Window};
 use maud::{Markup, html};
 
 use crate::context::call::Call;
@@ -9,14 +11,15 @@ use crate::context::errors::Result;
 use crate::pages::audit;
 use crate::pages::cluster::health::health;
 use crate::pages::cluster::nodes;
-use crate::state::history::Sample;
-use crate::ui::chart::chart;
+use crate::ui::chart::sparkline;
 use crate::ui::content::PageContent;
 use crate::ui::format::{number, time};
 use crate::ui::permission_form::describe;
 
 /// The number of audit entries shown.
 const RECENT_ENTRIES: usize = 5;
+/// The current rate is the mean of this many samples.
+const RATE_SAMPLES: usize = 3;
 
 pub(crate) async fn show(call: &Call) -> Result<PageContent> {
     let overview = match call.may_read(Area::Cluster) {
@@ -30,6 +33,7 @@ pub(crate) async fn show(call: &Call) -> Result<PageContent> {
         }
         @if let Some(permissions) = &call.viewer.operator.permissions { p { "You are a delegated administrator: " (describe(permissions)) "." } }
         (figures(call))
+        @if overview.is_some() { p { a href="history" { "History of the last 30 days" } } }
         @if let Some(overview) = &overview {
             h2 { "Nodes" a href="cluster#next" { "Next node to restart" } }
             (nodes::table(call, overview))
@@ -43,46 +47,52 @@ pub(crate) async fn show(call: &Call) -> Result<PageContent> {
 }
 
 fn figures(call: &Call) -> Markup {
-    let samples = call.console.history.samples();
-    let now = call.console.current_sample();
-    let of = |metric: fn(&Sample) -> u64| {
-        let values = samples.iter().chain([&now]).map(metric).collect::<Vec<_>>();
-        let last = number(values.last().copied().unwrap_or(0));
-        (last, values)
+    let period = Period {
+        range: Some("15m"),
+        ..Period::default()
     };
-    let per_second = |metric: fn(&Sample) -> u64| {
-        let values = rates(&samples, &now, metric);
-        let last = values.last().copied().unwrap_or(0);
-        let text = match last {
-            0 | 100.. => number(last / 10),
-            few => format!("{}.{}", few / 10, few % 10),
-        };
-        (format!("{text} /s"), values)
+    let window = Window::of(period, Timestamp::now()).ok();
+    let recording = window.map(|window| call.service().cluster.own_history(window));
+    let recent = |series: Series| {
+        let points = recording.as_ref().and_then(|all| all.points(series));
+        points.map(|points| points.mean.clone()).unwrap_or_default()
+    };
+    let gauge = |series: Series, now: usize| {
+        let mut values = recent(series);
+        // The state is more recent than the last sample.
+        if let Some(last) = values.last_mut() {
+            *last = Some(now as f32);
+        }
+        (number(now as u64), values)
+    };
+    let per_second = |series: Series| {
+        let values = recent(series);
+        (current_rate(&values), values)
     };
     let figures = [
         (
             Area::Sessions,
             "people",
             "users online",
-            of(|sample| sample.online_users),
+            gauge(Series::OnlineUsers, call.state.sessions.users()),
         ),
         (
             Area::Rooms,
             "rooms",
             "occupied rooms",
-            of(|sample| sample.rooms),
+            gauge(Series::OccupiedRooms, call.state.rooms.occupied()),
         ),
         (
             Area::Messages,
             "messages",
             "messages",
-            per_second(|sample| sample.messages),
+            per_second(Series::Messages),
         ),
         (
             Area::Cluster,
             "writes",
             "writes",
-            per_second(|sample| sample.index),
+            per_second(Series::Writes),
         ),
     ];
     let shown = figures
@@ -95,22 +105,23 @@ fn figures(call: &Call) -> Markup {
                 div.figure {
                     (call.value(&format!("now-{id}"), html! { b { (last) } }))
                     span.label { (label) }
-                    (call.block(&format!("chart-{id}"), chart(values)))
+                    (call.block(&format!("chart-{id}"), sparkline(values)))
                 }
             }
         } }
     }
 }
 
-/// A counter's rates, in tenths per second. The last value covers the last 15 to 30 seconds.
-fn rates(samples: &[Sample], now: &Sample, metric: fn(&Sample) -> u64) -> Vec<u64> {
-    let rate = |from: &Sample, to: &Sample| {
-        let millis = (to.at.0 - from.at.0).max(1000).unsigned_abs();
-        metric(to).saturating_sub(metric(from)) * 10_000 / millis
-    };
-    let past = samples.windows(2).map(|pair| rate(&pair[0], &pair[1]));
-    let before = samples.iter().rev().nth(1).or(samples.last());
-    past.chain(before.map(|before| rate(before, now))).collect()
+/// The mean of the most recent samples of a rate.
+fn current_rate(values: &[Option<f32>]) -> String {
+    let recent = values.iter().rev().flatten().take(RATE_SAMPLES);
+    let (sum, count) = recent.fold((0.0_f32, 0.0_f32), |(sum, count), rate| {
+        (sum + rate, count + 1.0)
+    });
+    match (sum * 10.0 / count.max(1.0)).round() as u64 {
+        tenths @ (0 | 100..) => format!("{} /s", number(tenths / 10)),
+        tenths => format!("{}.{} /s", tenths / 10, tenths % 10),
+    }
 }
 
 async fn last(call: &Call) -> Result<Markup> {
@@ -146,19 +157,13 @@ async fn last(call: &Call) -> Result<Markup> {
 
 #[cfg(test)]
 mod tests {
-    use hearth_base::clock::Timestamp;
-
     use super::*;
 
     #[test]
     fn the_last_rate_covers_the_most_recent_seconds() {
-        let sample = |seconds: i64, index| Sample {
-            at: Timestamp(seconds * 1000),
-            index,
-            ..Sample::default()
-        };
-        let samples = [sample(0, 0), sample(15, 30), sample(30, 30)];
-        let rates = rates(&samples, &sample(35, 50), |sample| sample.index);
-        assert_eq!(rates, [20, 0, 10]);
+        let values = [Some(900.0), Some(2.0), Some(0.0), Some(1.0), None];
+        assert_eq!(current_rate(&values), "1.0 /s");
+        assert_eq!(current_rate(&values[..1]), "900 /s");
+        assert_eq!(current_rate(&[None]), "0 /s");
     }
 }
