@@ -1,6 +1,7 @@
 //! Keeps the last warnings and errors of this process in memory.
 //!
-//! The console shows them, so that operators can see problems without opening log files.
+//! The console and `hearth cluster report` show them, so that operators can see problems without
+//! opening log files.
 
 use std::collections::VecDeque;
 use std::io::{self, Write};
@@ -37,12 +38,24 @@ impl Write for Recent {
 
 impl Drop for Recent {
     fn drop(&mut self) {
-        let line = without_colours(&String::from_utf8_lossy(&self.0));
+        let mut line = without_colours(&String::from_utf8_lossy(&self.0));
+        if self.0.len() == MAX_LINE_BYTES {
+            drop_last_word(&mut line);
+        }
         let mut lines = LINES.lock().unwrap_or_else(PoisonError::into_inner);
         if lines.len() >= MAX_LINES {
             lines.pop_front();
         }
         lines.push_back(line);
+    }
+}
+
+/// Replaces the last word of a truncated line by an ellipsis. Half of a URL or a secret would not be
+/// recognized when a report is masked.
+fn drop_last_word(line: &mut String) {
+    if let Some(separator) = line.rfind([' ', '"']) {
+        line.truncate(separator + 1);
+        line.push('…');
     }
 }
 
@@ -58,6 +71,13 @@ fn without_colours(text: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_truncated_line_does_not_end_in_half_a_word() {
+        let mut line = "cannot reach https://tok".to_owned();
+        drop_last_word(&mut line);
+        assert_eq!(line, "cannot reach …");
+    }
 
     #[test]
     fn lines_are_stripped_of_colours_and_bounded() {
