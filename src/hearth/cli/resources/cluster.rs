@@ -3,7 +3,7 @@
 use clap::ArgMatches;
 use serde_json::Value;
 
-use super::{Resource, next, status};
+use super::{Resource, next, report, status};
 use crate::cli::Failure;
 use crate::cli::output::{Column, text};
 use crate::cli::request;
@@ -50,6 +50,13 @@ static VERBS: &[Verb] = &[
     .columns(next::COLUMNS)
     .more(next::arguments)
     .run(next::run),
+    verb(
+        "report",
+        "Collect status, configuration, metrics and warnings from all nodes into an archive for a bug report; secrets are masked",
+        report::DIAGNOSTICS,
+    )
+    .more(report::arguments)
+    .run(report::run),
     verb(
         "transfer",
         "Transfer leadership to another voter",

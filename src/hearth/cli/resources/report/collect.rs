@@ -1,0 +1,193 @@
+//! Collects the parts of a report from the API, with fallbacks for older releases.
+
+use std::collections::BTreeMap;
+
+use hearth_base::secrets::redaction::MASK;
+use hearth_service::cluster::diagnostics::reported_value;
+use hearth_service::properties::API_SECRET;
+use hearth_state::properties::is_secret;
+use serde::Deserialize;
+use serde_json::Value;
+
+use super::archive::Report;
+use crate::cli::client::{ApiResponse, Client};
+use crate::cli::output::text;
+use crate::cli::request::{build_request, path};
+use crate::cli::verb::{Target, get};
+use crate::cli::{Failure, Status, refusal};
+
+pub(crate) const DIAGNOSTICS: Target = get("/cluster/diagnostics").own();
+const STATUS: Target = get("/cluster").own();
+const HISTORY: Target = get("/cluster/history").own();
+const PROPERTIES: Target = get("/system/properties");
+
+const HISTORY_RANGES: [&str; 2] = ["24h", "30d"];
+const NODE_PARTS: &str = "configuration, metrics, warnings and system facts";
+
+#[derive(Deserialize)]
+struct Diagnostics {
+    nodes: Vec<Node>,
+    properties: BTreeMap<String, String>,
+}
+
+#[derive(Deserialize)]
+struct Node {
+    id: u64,
+    error: Option<String>,
+    configuration: Option<String>,
+    metrics: Option<String>,
+    warnings: Option<Vec<String>>,
+    system: Option<BTreeMap<String, String>>,
+}
+
+/// The response of `GET /system/properties`.
+#[derive(Deserialize)]
+struct PropertyList {
+    property: Vec<Property>,
+}
+
+#[derive(Deserialize)]
+struct Property {
+    key: String,
+    value: Option<String>,
+}
+
+/// # Errors
+/// No node can be reached, the credentials are wrong, or no part could be collected.
+pub(super) fn collect(client: &Client) -> Result<Report, Failure> {
+    let mut report = Report::default();
+    let status = send(client, STATUS, "")?;
+    // More requests with wrong credentials would only get the caller throttled.
+    let status = match status.status() {
+        401 => status.success()?,
+        _ => status,
+    };
+    if let Err(error) = add_status(&mut report, status) {
+        report.add_missing("the cluster status", &error.to_string());
+    }
+    if let Err(error) = add_diagnostics(&mut report, client) {
+        let part = format!("each node's {NODE_PARTS}");
+        report.add_missing(&part, &error.to_string());
+        if let Err(error) = add_listed_properties(&mut report, client) {
+            report.add_missing("the system properties", &error.to_string());
+        }
+        if let Err(error) = add_scraped_metrics(&mut report, client) {
+            report.add_missing("the metrics of the responding node", &error.to_string());
+        }
+    }
+    for range in HISTORY_RANGES {
+        if let Err(error) = add_history(&mut report, client, range) {
+            report.add_missing(&format!("the history of {range}"), &error.to_string());
+        }
+    }
+    if report.is_empty() {
+        let text = format!("nothing was collected: {}", report.missing().join("; "));
+        return Err(refusal(Status::Failed, text));
+    }
+    Ok(report)
+}
+
+fn send(client: &Client, target: Target, query: &str) -> Result<ApiResponse, Failure> {
+    let path = path(target, |_| None)? + query;
+    client.send(&build_request(target, &path)?)
+}
+
+/// The body of a successful response.
+fn body(response: ApiResponse) -> Result<String, Failure> {
+    match response.status() {
+        404 => Err("the responding node runs an older release that does not provide this".into()),
+        _ => response.success()?.text(),
+    }
+}
+
+fn add_status(report: &mut Report, response: ApiResponse) -> Result<(), Failure> {
+    let status: Value = serde_json::from_str(&body(response)?)?;
+    report.summary = summary(&status);
+    let about = "Leader, nodes, versions, health findings and workers";
+    report.add("status.json", about, format!("{status:#}\n"));
+    Ok(())
+}
+
+fn summary(status: &Value) -> Vec<String> {
+    let (cluster, node) = (text("", &status["clusterId"]), &status["nodeId"]);
+    let mut lines = vec![format!("Cluster {cluster}, as seen by node {node}")];
+    lines.extend(status["health"]["summary"].as_str().map(str::to_owned));
+    for node in status["nodes"].as_array().into_iter().flatten() {
+        let version = node["version"].as_str().unwrap_or("no response");
+        lines.push(format!("  node {}: {version}", node["id"]));
+    }
+    lines
+}
+
+fn add_diagnostics(report: &mut Report, client: &Client) -> Result<(), Failure> {
+    let response = body(send(client, DIAGNOSTICS, "")?)?;
+    let Diagnostics { nodes, properties } = serde_json::from_str(&response)?;
+    add_properties(report, &properties)?;
+    for node in nodes {
+        add_node(report, node);
+    }
+    Ok(())
+}
+
+fn add_node(report: &mut Report, node: Node) {
+    let id = node.id;
+    if let Some(error) = &node.error {
+        report.add_missing(&format!("the {NODE_PARTS} of node {id}"), error);
+    }
+    let warnings: Option<String> = node
+        .warnings
+        .map(|lines| lines.into_iter().map(|line| line + "\n").collect());
+    let fact = |(name, value): (String, String)| format!("{name}: {value}\n");
+    let system: Option<String> = node
+        .system
+        .map(|facts| facts.into_iter().map(fact).collect());
+    for (name, about, content) in [
+        ("hearth.toml", "Effective configuration", node.configuration),
+        ("metrics.txt", "Prometheus metrics", node.metrics),
+        ("warnings.log", "Recent warnings and errors", warnings),
+        ("system.txt", "Machine and process", system),
+    ] {
+        if let Some(content) = content {
+            report.add(&format!("nodes/{id}/{name}"), about, content);
+        }
+    }
+}
+
+fn add_properties(report: &mut Report, values: &BTreeMap<String, String>) -> Result<(), Failure> {
+    let content = serde_json::to_string_pretty(values)? + "\n";
+    report.add("properties.json", "System properties", content);
+    Ok(())
+}
+
+/// Takes the properties from Openfire's API, which may have been configured not to mask them.
+fn add_listed_properties(report: &mut Report, client: &Client) -> Result<(), Failure> {
+    let response = body(send(client, PROPERTIES, "?consistency=local")?)?;
+    // The parser's error could quote a value.
+    let list: PropertyList =
+        serde_json::from_str(&response).map_err(|_| "the response is not a list of properties")?;
+    let listed = list.property.into_iter();
+    let mut values: BTreeMap<String, String> = listed
+        .filter_map(|Property { key, value }| Some((key, value?)))
+        .collect();
+    let is_premasked = values.get(API_SECRET.key).map(String::as_str) == Some(MASK);
+    for (key, value) in &mut values {
+        if is_secret(key) {
+            report.redactor.add_secret(value);
+        }
+        *value = reported_value(key, value, is_premasked).to_owned();
+    }
+    add_properties(report, &values)
+}
+
+fn add_scraped_metrics(report: &mut Report, client: &Client) -> Result<(), Failure> {
+    let metrics = client.get("/metrics")?.text()?;
+    report.add("metrics.txt", "Metrics of the responding node", metrics);
+    Ok(())
+}
+
+fn add_history(report: &mut Report, client: &Client, range: &str) -> Result<(), Failure> {
+    let history = body(send(client, HISTORY, &format!("?range={range}"))?)?;
+    let about = format!("Each node's metrics history of the last {range}");
+    report.add(&format!("history-{range}.json"), &about, history);
+    Ok(())
+}
