@@ -8,10 +8,13 @@ mod legacy_targets;
 pub mod metrics;
 mod rate_limit;
 pub mod recent;
+mod request_ids;
+pub mod trace;
 
 use std::io::IsTerminal;
 
 pub use rate_limit::LogRateLimit;
+use request_ids::WithRequestIds;
 use tracing::{Level, Subscriber};
 use tracing_subscriber::filter::Targets;
 use tracing_subscriber::fmt::MakeWriter;
@@ -45,6 +48,7 @@ pub enum TelemetryError {
 pub fn start(log: &Log) -> Result<(), TelemetryError> {
     let from_environment = std::env::var(FILTER_VARIABLE).ok();
     let filter = filter(from_environment.as_deref(), log)?;
+    trace::set_slow_threshold(log.slow_request_ms);
     let terminal = std::io::stderr().is_terminal();
     let recent = recent::Recent::default.with_max_level(Level::WARN);
     subscriber(
@@ -102,9 +106,16 @@ where
     let filtered = tracing_subscriber::registry().with(filter);
     let lines = tracing_subscriber::fmt::layer().with_writer(writer);
     match style {
-        OutputStyle::Json => Box::new(filtered.with(lines.json().flatten_event(true))),
-        OutputStyle::Colored => Box::new(filtered.with(lines.with_ansi(true))),
-        OutputStyle::Plain => Box::new(filtered.with(lines.with_ansi(false))),
+        OutputStyle::Json => {
+            let lines = lines.json().flatten_event(true);
+            Box::new(filtered.with(lines.map_event_format(WithRequestIds::Json)))
+        }
+        OutputStyle::Colored | OutputStyle::Plain => {
+            let has_colours = style == OutputStyle::Colored;
+            let format = tracing_subscriber::fmt::format().with_ansi(has_colours);
+            let lines = lines.with_ansi(has_colours);
+            Box::new(filtered.with(lines.event_format(WithRequestIds::Human(format))))
+        }
     }
 }
 
@@ -149,6 +160,23 @@ mod tests {
             (&"listening".into(), &9090.into(), &"INFO".into())
         );
         assert!(!lines.contains("hunter2"));
+    }
+
+    #[tokio::test]
+    async fn the_lines_of_a_request_have_its_ids_whatever_the_filter() {
+        let trace_id = "4bf92f3577b34da6a3ce929d0e0e4736";
+        let from = trace::Propagated {
+            traceparent: format!("00-{trace_id}-00f067aa0ba902b7-00"),
+            request_id: "order-7".to_owned(),
+        };
+        let span = trace::RequestSpan::of_rpc("Test", &from).unwrap();
+        let log = |style| logged(style, "off,hearth_base::telemetry::tests=info");
+        let lines = span.scope(async { [OutputStyle::Json, OutputStyle::Plain].map(log) });
+        let [json, plain] = lines.await;
+        let line: serde_json::Value = serde_json::from_str(&json).unwrap();
+        assert_eq!(line["request_id"], "order-7");
+        assert_eq!(line["trace_id"], trace_id);
+        assert!(plain.ends_with(&format!(" request_id=order-7 trace_id={trace_id}\n")));
     }
 
     #[test]

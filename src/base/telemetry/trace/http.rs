@@ -1,0 +1,103 @@
+//! Traces an HTTP request: reads the caller's ids, and returns the request id to a caller who sent one.
+
+use std::pin::Pin;
+
+use actix_web::http::Method;
+use actix_web::http::header::{self, HeaderMap, HeaderName, HeaderValue};
+use actix_web::{HttpRequest, HttpResponse};
+
+use super::export::should_sample;
+use super::{Context, Operation, Outcome, REQUEST_ID, RequestSpan, Route, TRACEPARENT, now};
+
+const METHODS: [&str; 9] = [
+    "GET", "POST", "PUT", "DELETE", "HEAD", "OPTIONS", "PATCH", "CONNECT", "TRACE",
+];
+
+/// An HTTP request in progress.
+pub struct HttpSpan {
+    span: RequestSpan,
+    has_sent_id: bool,
+    /// It is a CORS preflight request that asks for the tracing headers.
+    is_preflight: bool,
+}
+
+impl HttpSpan {
+    pub fn start(request: &HttpRequest, route: Option<Route>) -> Self {
+        let (mut traceparent, mut request_id) = (None, None);
+        // One pass over a few headers is cheaper than hashing two names. A repeated header is invalid.
+        for (name, value) in request.headers() {
+            let found: &mut Option<&[u8]> = match name.as_str() {
+                TRACEPARENT => &mut traceparent,
+                REQUEST_ID => &mut request_id,
+                _ => continue,
+            };
+            let is_repeated = found.is_some();
+            *found = Some(if is_repeated {
+                b"".as_slice()
+            } else {
+                value.as_bytes()
+            });
+        }
+        let context = Context::of_client(
+            traceparent.unwrap_or_default(),
+            request_id.unwrap_or_default(),
+            should_sample(),
+        );
+        let method = request.method().as_str();
+        let operation = Operation::Http {
+            method: METHODS.into_iter().find(|known| *known == method),
+            route,
+        };
+        Self {
+            span: RequestSpan::new(context, operation, now()),
+            has_sent_id: traceparent.is_some() || request_id.is_some(),
+            is_preflight: *request.method() == Method::OPTIONS && asks_for_ids(request.headers()),
+        }
+    }
+
+    /// Exempts a long poll, an upload or a download from the slow request log.
+    pub fn long_running(mut self, is_long_running: bool) -> Self {
+        self.span.is_long_running = is_long_running;
+        self
+    }
+
+    /// Runs the handler. The span ends with the head of the response, before a streamed body.
+    /// The handler is pinned by the caller, because moving a large future is expensive.
+    pub async fn run<F>(mut self, handler: Pin<&mut F>) -> HttpResponse
+    where
+        F: Future<Output = HttpResponse>,
+    {
+        let mut response = self.span.scope(handler).await;
+        self.span.outcome = Outcome::Status(response.status().as_u16());
+        if self.has_sent_id || self.is_preflight {
+            self.add_headers(response.headers_mut());
+        }
+        response
+    }
+
+    fn add_headers(&self, headers: &mut HeaderMap) {
+        let is_cors = headers.contains_key(header::ACCESS_CONTROL_ALLOW_ORIGIN);
+        if self.is_preflight && is_cors {
+            let allowed = HeaderValue::from_static("traceparent, tracestate, x-request-id");
+            headers.append(header::ACCESS_CONTROL_ALLOW_HEADERS, allowed);
+        }
+        if self.has_sent_id
+            && let Ok(id) = HeaderValue::from_str(&self.span.context().request_id())
+        {
+            headers.insert(HeaderName::from_static(REQUEST_ID), id);
+            if is_cors {
+                let exposed = HeaderValue::from_static(REQUEST_ID);
+                headers.append(header::ACCESS_CONTROL_EXPOSE_HEADERS, exposed);
+            }
+        }
+    }
+}
+
+fn asks_for_ids(headers: &HeaderMap) -> bool {
+    headers
+        .get_all(header::ACCESS_CONTROL_REQUEST_HEADERS)
+        .filter_map(|value| value.to_str().ok())
+        .flat_map(|names| names.split(','))
+        .map(str::trim)
+        .any(|name| name.eq_ignore_ascii_case(TRACEPARENT) || name.eq_ignore_ascii_case(REQUEST_ID))
+}

@@ -1,0 +1,135 @@
+#![allow(clippy::unwrap_used)]
+
+use std::pin::pin;
+
+use actix_web::HttpResponse;
+use actix_web::test::TestRequest;
+
+use super::http::HttpSpan;
+use super::*;
+
+const TRACE_ID: &str = "4bf92f3577b34da6a3ce929d0e0e4736";
+const PARENT: &str = "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01";
+
+fn of_client(traceparent: &str, request_id: &str) -> Context {
+    Context::of_client(traceparent.as_bytes(), request_id.as_bytes(), false)
+}
+
+fn sampled() -> Trace {
+    Trace {
+        context: Context::of_client(b"", b"", true),
+        timings: Mutex::default(),
+    }
+}
+
+#[test]
+fn a_client_continues_its_trace_but_does_not_decide_the_sampling() {
+    let later_version = format!("cc{}-more", &PARENT[2..]);
+    for header in [PARENT, later_version.as_str()] {
+        let context = of_client(header, "");
+        assert_eq!(context.request_id(), TRACE_ID);
+        assert_eq!(
+            context.parent_id.map(u64::from_be_bytes),
+            Some(0x00f0_67aa_0ba9_02b7)
+        );
+        assert!(!context.is_sampled);
+    }
+}
+
+#[test]
+fn a_malformed_traceparent_starts_a_new_trace() {
+    for header in [
+        String::new(),
+        "-".repeat(55),
+        "é".repeat(40),
+        PARENT[..54].to_owned(),
+        PARENT.to_uppercase(),
+        format!("{PARENT}-more"),
+        format!("cc{}more", &PARENT[2..]),
+        format!("ff{}", &PARENT[2..]),
+        PARENT.replace(TRACE_ID, &"0".repeat(32)),
+        PARENT.replace("00f067aa0ba902b7", &"0".repeat(16)),
+    ] {
+        let context = of_client(&header, "");
+        assert_eq!(context.parent_id, None, "{header}");
+        assert_ne!(context.trace_id_hex(), TRACE_ID, "{header}");
+    }
+}
+
+#[test]
+fn an_invalid_request_id_is_replaced_by_the_trace_id() {
+    let (longest, too_long) = ("x".repeat(128), "x".repeat(129));
+    assert_eq!(of_client(PARENT, &longest).request_id(), longest);
+    for id in ["", "a b", "a\"b", "a\\b", "a\nb", "é", too_long.as_str()] {
+        assert_eq!(of_client(PARENT, id).request_id(), TRACE_ID);
+    }
+}
+
+#[test]
+fn a_peer_continues_the_trace_with_its_id_and_sampling() {
+    for is_sampled in [false, true] {
+        let own = Context::of_client(b"", b"order-7", is_sampled);
+        let sent = own.propagate([7; 8]);
+        assert_eq!(sent.is_sampled(), is_sampled);
+        let peer = Context::of_peer(&sent).unwrap();
+        assert_eq!(
+            (peer.trace_id, peer.parent_id, peer.is_sampled),
+            (own.trace_id, Some([7; 8]), is_sampled)
+        );
+        assert_eq!(peer.request_id(), "order-7");
+    }
+    assert_eq!(phase(Phase::Forward).propagate(), Propagated::default());
+    assert_eq!(Context::of_peer(&Propagated::default()), None);
+}
+
+#[test]
+fn overlapping_phases_count_once_and_spans_are_bounded() {
+    let trace = sampled();
+    for time in [10..20, 15..30, 100..105] {
+        trace.record(Phase::Hashing, [1; 8], time);
+    }
+    assert_eq!(trace.timings().total(Phase::Hashing), Some(25));
+    assert_eq!(trace.timings().total(Phase::Commit), None);
+    (0..97).for_each(|_| trace.record(Phase::Commit, [1; 8], 1..2));
+    let timings = trace.timings();
+    assert_eq!((timings.spans.len(), timings.omitted), (64, 36));
+}
+
+#[test]
+fn a_write_is_split_into_commit_and_apply() {
+    let (trace, start) = (sampled(), now());
+    note_apply_start(5, 9);
+    let end = now() + 1;
+    trace.record_write(start..end, Some(7));
+    let spans = trace.timings().spans.clone();
+    assert_eq!(
+        (spans[0].phase, spans[1].phase),
+        (Phase::Commit, Phase::Apply)
+    );
+    assert_eq!(spans[0].time.end, spans[1].time.start);
+    assert_eq!(spans[0].time.start..spans[1].time.end, start..end);
+}
+
+#[tokio::test]
+async fn a_blocking_task_belongs_to_its_request() {
+    let span = RequestSpan::new(of_client(PARENT, "order-7"), Operation::Rpc("Test"), now());
+    let ids = span.scope(async { spawn_blocking(current_ids).await });
+    let expected = ("order-7".to_owned(), TRACE_ID.to_owned());
+    assert_eq!(ids.await.unwrap(), Some(expected));
+    assert_eq!(current_ids(), None);
+}
+
+#[tokio::test]
+async fn only_a_caller_who_sent_an_id_gets_one_back() {
+    for (header, expected) in [
+        (("accept", "*/*"), None),
+        ((REQUEST_ID, "order-7"), Some("order-7")),
+        ((TRACEPARENT, PARENT), Some(TRACE_ID)),
+    ] {
+        let request = TestRequest::get().insert_header(header).to_http_request();
+        let handler = pin!(async { HttpResponse::NotFound().finish() });
+        let response = HttpSpan::start(&request, None).run(handler).await;
+        let id = response.headers().get(REQUEST_ID);
+        assert_eq!(id.map(|id| id.to_str().unwrap()), expected);
+    }
+}
