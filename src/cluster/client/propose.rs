@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use hearth_actors::Views;
+use hearth_base::telemetry::trace::{self, Phase};
 use hearth_state::budget::{Budget, Cost};
 use hearth_state::encoding::DecodeError;
 use hearth_state::{LogEntry, Outcome, Proposal, Reply};
@@ -96,11 +97,17 @@ impl<G: RaftClient> Proposer<G> {
         loop {
             match self.group.write_via_leader(payload.clone()).await {
                 Ok(index) => {
+                    // The leader has applied the entry by the time its write returns.
+                    let is_behind = self.group.applied() < index;
+                    let _apply = is_behind.then(|| trace::phase(Phase::Apply));
                     self.group.wait_applied(index).await;
                     return Ok(());
                 }
                 Err(RaftCallError::Stopped(reason)) => return Err(Unavailable::Stopped(reason)),
-                Err(RaftCallError::Retry) => self.group.backoff().await,
+                Err(RaftCallError::Retry) => {
+                    let _waiting = trace::phase(Phase::LeaderWait);
+                    self.group.backoff().await;
+                }
             }
         }
     }

@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use hearth_actors::Views;
+use hearth_base::telemetry::trace::{self, Phase};
 use hearth_state::State;
 
 use crate::raft_group::{RaftCallError, RaftClient};
@@ -40,6 +41,7 @@ impl<G: RaftClient> Reads<G> {
     /// # Errors
     /// There is no leader with a quorum.
     pub async fn linearizable(&self) -> Result<Arc<State>, Unavailable> {
+        let _barrier = trace::phase(Phase::ReadBarrier);
         let caught_up = self.group.within(READ_TIMEOUT, self.caught_up());
         tokio::select! {
             biased;

@@ -4,6 +4,7 @@ use std::collections::HashMap;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use bytes::Bytes;
+use hearth_base::telemetry::trace::{self, Phase, Propagated};
 use hearth_transport::cluster::cluster_client::ClusterClient;
 use hearth_transport::cluster::{Answer, Answers, Proposal, Proposals};
 use tokio::runtime::Handle;
@@ -27,6 +28,7 @@ type Waiter = oneshot::Sender<Option<u64>>;
 
 struct PendingProposal {
     payload: Bytes,
+    context: Propagated,
     waiter: Waiter,
 }
 
@@ -54,9 +56,15 @@ impl ProposalStream {
     /// # Errors
     /// [`RaftCallError::Retry`]: the proposal may or may not be in the log.
     pub(crate) async fn propose(&self, payload: Bytes) -> Result<u64, RaftCallError> {
+        let forward = trace::phase(Phase::Forward);
+        let context = forward.propagate();
         let (waiter, response) = oneshot::channel();
         self.queue()
-            .send(PendingProposal { payload, waiter })
+            .send(PendingProposal {
+                payload,
+                context,
+                waiter,
+            })
             .await
             .map_err(|_| RaftCallError::Retry)?;
         response.await.ok().flatten().ok_or(RaftCallError::Retry)
@@ -120,7 +128,12 @@ fn messages(
     waiting: &mut HashMap<u64, Waiter>,
 ) -> Vec<Proposals> {
     let (mut messages, mut size) = (vec![Proposals::default()], 0);
-    for PendingProposal { payload, waiter } in queue {
+    for PendingProposal {
+        payload,
+        context,
+        waiter,
+    } in queue
+    {
         *tickets += 1;
         waiting.insert(*tickets, waiter);
         if size > 0 && size + payload.len() > MAX_BATCH_BYTES {
@@ -132,6 +145,8 @@ fn messages(
             message.proposals.push(Proposal {
                 ticket: *tickets,
                 payload,
+                traceparent: context.traceparent,
+                request_id: context.request_id,
             });
         }
     }
