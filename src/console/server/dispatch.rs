@@ -6,6 +6,7 @@ use actix_web::http::{StatusCode, header};
 use actix_web::web::Payload;
 use actix_web::{HttpRequest, HttpResponse};
 use data_encoding::BASE64URL_NOPAD;
+use hearth_base::telemetry::trace::{self, Phase};
 use hearth_service::pagination::Cursor;
 use hearth_state::State;
 
@@ -36,6 +37,7 @@ impl Call {
         let token = Cookie::Login.of(request, client.is_secure)?;
         let theme = Cookie::Theme.of(request, client.is_secure);
         let state = latest_state(console).await;
+        let _authentication = trace::phase(Phase::Authentication);
         let viewer = console.viewer(&state, token, client.address)?;
         if viewer.needs_touch && viewer.read_only_reason.is_none() {
             let _ = console.service.auth.touch_login(&viewer.token).await; // the next request tries again

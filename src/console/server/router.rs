@@ -1,6 +1,7 @@
 //! The console's router: applies the same checks to every request, then dispatches it to its page.
 
 use std::io;
+use std::pin::pin;
 use std::sync::Arc;
 
 use actix_web::http::{Method, StatusCode, header};
@@ -8,6 +9,8 @@ use actix_web::web::Payload;
 use actix_web::{HttpRequest, HttpResponse};
 use futures_util::future::LocalBoxFuture;
 use hearth_base::system;
+use hearth_base::telemetry::trace::http::HttpSpan;
+use hearth_base::telemetry::trace::{self, Phase};
 use hearth_http::{Connections, HttpService, Settings};
 
 use super::page_table::{self, Page};
@@ -63,6 +66,23 @@ impl Route {
             },
         }
     }
+
+    /// The route as it appears in traces and in the slow request log.
+    fn template(&self) -> Option<trace::Route> {
+        let name = match self {
+            Self::Root | Self::NotFound => return None,
+            Self::Asset(_) => "{asset}",
+            Self::Login => "login",
+            Self::Logout => "logout",
+            Self::Theme => "theme",
+            Self::Live => "live",
+            Self::Avatar => "avatar",
+            Self::Backup => "backup",
+            Self::UserExport => "export",
+            Self::Page(page) => page.name,
+        };
+        Some(trace::Route(BASE, name))
+    }
 }
 
 pub struct ConsoleRouter(pub Arc<Console>);
@@ -73,7 +93,14 @@ impl HttpService for ConsoleRouter {
     }
 
     fn handle(&self, request: HttpRequest, payload: Payload) -> LocalBoxFuture<'_, HttpResponse> {
-        Box::pin(self.0.handle_request(request, payload))
+        Box::pin(async move {
+            let route = Route::of(request.path());
+            let is_transfer =
+                matches!(route, Route::Backup | Route::UserExport) || multipart::has_file(&request);
+            let span = HttpSpan::start(&request, route.template()).long_running(is_transfer);
+            let handler = pin!(self.0.handle_request(route, request, payload));
+            span.run(handler).await
+        })
     }
 }
 
@@ -103,6 +130,7 @@ impl Console {
 
     async fn handle_request(
         self: &Arc<Self>,
+        route: Route,
         request: HttpRequest,
         payload: Payload,
     ) -> HttpResponse {
@@ -129,10 +157,13 @@ impl Console {
                 .insert_header((header::ALLOW, "GET, HEAD, POST"))
                 .finish();
         }
-        match Route::of(request.path()) {
+        match route {
             Route::Root => redirect("console/").finish(),
             Route::Asset(asset) => asset.response(),
-            Route::Login if is_form => login::submit(self, &request, payload, &client).await,
+            Route::Login if is_form => {
+                let _authentication = trace::phase(Phase::Authentication);
+                login::submit(self, &request, payload, &client).await
+            }
             Route::Login => login::show(&request, &client),
             Route::NotFound => error_page(StatusCode::NOT_FOUND, "There is no such page."),
             target => {

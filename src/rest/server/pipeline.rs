@@ -1,6 +1,7 @@
 //! The HTTP side of the API: authenticates a request, passes it to [`dispatch`], and writes the
 //! response.
 
+use std::pin::pin;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -10,6 +11,8 @@ use actix_web::web::Payload;
 use actix_web::{HttpRequest, HttpResponse};
 use bytes::Bytes;
 use futures_util::future::LocalBoxFuture;
+use hearth_base::telemetry::trace::http::HttpSpan;
+use hearth_base::telemetry::trace::{self, Phase};
 use hearth_http::HttpService;
 use hearth_http::reading::{self, BodyError};
 use hearth_service::{Caller, IdempotencyKey, Service};
@@ -51,11 +54,18 @@ impl HttpService for Api {
                 }
                 _ => &request_metrics::UNMATCHED,
             };
-            let response = match target {
-                Some(target) => self.handle(&request, &heads, payload, target).await,
-                None => Err(ApiError::plain(StatusCode::NOT_FOUND, &heads.path)),
-            };
-            let response = response.unwrap_or_else(|error| error_response(&error, &heads));
+            let span = start_span(
+                &request,
+                target.as_ref().and_then(|found| found.as_ref().ok()),
+            );
+            let handler = pin!(async {
+                let response = match target {
+                    Some(target) => self.handle(&request, &heads, payload, target).await,
+                    None => Err(ApiError::plain(StatusCode::NOT_FOUND, &heads.path)),
+                };
+                response.unwrap_or_else(|error| error_response(&error, &heads))
+            });
+            let response = span.run(handler).await;
             meter.record(started, &response);
             response
         })
@@ -133,12 +143,31 @@ impl Api {
         if !allows_address(&self.service, &state, address) {
             return Err(ApiError::plain(StatusCode::UNAUTHORIZED, path));
         }
+        let _authentication = trace::phase(Phase::Authentication);
         let identity = authenticate(&self.service, &state, request, address).await?;
         if let Identity::Key(key) = &identity {
             self.service.api_keys.record_key_use(key);
         }
         Ok(identity.caller(address))
     }
+}
+
+fn start_span(request: &HttpRequest, target: Option<&Target>) -> HttpSpan {
+    let found = target.and_then(|target| Some((target.base, target.route.as_ref()?.0)));
+    let template = found.map(|(base, route)| trace::Route(base.path(), route.path));
+    let endpoint = found.and_then(|(_, route)| route.endpoint(request.method()));
+    HttpSpan::start(request, template).long_running(endpoint.is_some_and(is_long_running))
+}
+
+/// Whether the endpoint is a long poll, or transfers an unlimited amount of data.
+fn is_long_running(endpoint: &Endpoint) -> bool {
+    matches!(
+        endpoint.takes,
+        RequestKind::Upload | RequestKind::Lines | RequestKind::Table
+    ) || matches!(
+        endpoint.gives,
+        ResponseKind::Changes | ResponseKind::Download
+    )
 }
 
 /// An HTTP request whose body has not been read yet.

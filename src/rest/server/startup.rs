@@ -5,6 +5,7 @@
 
 use std::io;
 use std::net::TcpListener;
+use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -12,6 +13,7 @@ use actix_web::http::StatusCode;
 use actix_web::web::Payload;
 use actix_web::{HttpRequest, HttpResponse};
 use futures_util::future::{LocalBoxFuture, ready};
+use hearth_base::telemetry::trace::http::HttpSpan;
 use hearth_http::{Connections, HttpService, Server, Settings};
 
 use super::respond::{RequestInfo, error_response, with_headers};
@@ -53,7 +55,10 @@ impl HttpService for Starting {
     }
 
     fn handle(&self, request: HttpRequest, _: Payload) -> LocalBoxFuture<'_, HttpResponse> {
-        Box::pin(ready(starting_response(&RequestInfo::of(&request))))
+        Box::pin(async move {
+            let handler = pin!(ready(starting_response(&RequestInfo::of(&request))));
+            HttpSpan::start(&request, None).run(handler).await
+        })
     }
 }
 

@@ -7,6 +7,7 @@ use hearth_base::config::Hashing;
 use hearth_base::ids;
 use hearth_base::secrets::{Secret, Verifier};
 use hearth_base::telemetry::metrics::Bound;
+use hearth_base::telemetry::trace::{self, Phase};
 use tokio::runtime::Handle;
 use tokio::sync::{Semaphore, oneshot};
 
@@ -102,6 +103,7 @@ impl Hasher {
         &self,
         work: impl FnOnce() -> T + Send + 'static,
     ) -> Result<T, ServiceError> {
+        let _hashing = trace::phase(Phase::Hashing);
         let queue = Arc::clone(&self.queue);
         let permit = queue.try_acquire_owned().map_err(|_| overloaded())?;
         let (sender, receiver) = oneshot::channel();

@@ -1,6 +1,7 @@
 //! Pages of a list in the order of `sort`, cut from a cached window where there is one.
 
 use actix_web::http::StatusCode;
+use hearth_base::telemetry::trace;
 use hearth_service::pagination::{
     Cursor, CursorVersion, RowOrder, Sort, SortCache, SortKey, SortedListId, SortedWindow,
     WindowBuilder,
@@ -106,10 +107,10 @@ async fn build_window(
             !builder.is_full()
         });
         if !scan.await {
-            let sorted = tokio::task::spawn_blocking(move || builder.finish()).await;
+            let sorted = trace::spawn_blocking(move || builder.finish()).await;
             return sorted.map_err(|_| internal_error(list));
         }
-        let shrunk = tokio::task::spawn_blocking(move || builder.shrink()).await;
+        let shrunk = trace::spawn_blocking(move || builder.shrink()).await;
         builder = shrunk.map_err(|_| internal_error(list))?;
     }
 }
