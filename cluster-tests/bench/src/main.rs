@@ -14,6 +14,7 @@
 //! - Cluster: `cluster`, `kills`, `freezes`, `steady`, `catch-up`.
 //! - XMPP clients of a cluster: `talk`, `talk-rooms`, `phones`, `leaving`, `crowd`.
 //! - Comparison with the release in `HEARTH_BEFORE`: `releases`.
+//! - The cost of request tracing, against `HEARTH_BEFORE` if it is set: `tracing`.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic)]
 
 mod cluster;
@@ -21,6 +22,7 @@ mod node;
 mod plan;
 mod releases;
 mod support;
+mod tracing;
 mod xmpp;
 
 use std::process::Command;
@@ -96,6 +98,9 @@ fn run(plan: &Plan) {
     }
     if plan.selects_explicitly("releases") {
         releases::measure(plan, &mut table);
+    }
+    if plan.selects_explicitly("tracing") {
+        tracing::measure(plan, &mut table);
     }
     if plan.selects_explicitly("entries") {
         xmpp::entry_budget::measure(&mut table);
