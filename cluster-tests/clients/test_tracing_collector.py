@@ -1,0 +1,45 @@
+"""The OpenTelemetry Collector accepts Hearth's traces."""
+
+import contextlib
+import shutil
+import socket
+import subprocess
+
+import pytest
+
+from conftest import PATIENCE, Node, eventually, free_ports
+
+COLLECTOR = shutil.which("otelcol") or shutil.which("otelcol-contrib")
+TRACE, PARENT = "4bf92f3577b34da6a3ce929d0e0e4736", "00f067aa0ba902b7"
+CONFIG = """
+receivers: {otlp: {protocols: {http: {endpoint: "127.0.0.1:%d"}}}}
+exporters: {debug: {verbosity: detailed}}
+service:
+  telemetry: {metrics: {level: none}}
+  pipelines: {traces: {receivers: [otlp], exporters: [debug]}}
+"""
+
+
+def listens(port: int) -> bool:
+    with contextlib.suppress(OSError), socket.create_connection(("127.0.0.1", port)):
+        return True
+    return False
+
+
+@pytest.mark.skipif(not COLLECTOR, reason="needs the OpenTelemetry Collector (otelcol)")
+def test_the_collector_prints_a_write_with_its_phases(tmp_path):
+    [port], config, output = free_ports(1), tmp_path / "collector.yaml", tmp_path / "collector.log"
+    config.write_text(CONFIG % port)
+    with contextlib.ExitStack() as stack:
+        collector = subprocess.Popen([COLLECTOR, "--config", config], stdout=stack.enter_context(output.open("w")), stderr=subprocess.STDOUT)
+        stack.callback(collector.wait, PATIENCE)
+        stack.callback(collector.kill)
+        eventually(lambda: listens(port), "the collector")
+        node = Node(f'[telemetry]\notlp_endpoint = "http://127.0.0.1:{port}"\nsample_ratio = 1\n').serving()
+        stack.callback(node.stop)
+        account = {"username": "private-name", "password": "private-password"}
+        assert node.api("POST", "/users", json=account, headers={"traceparent": f"00-{TRACE}-{PARENT}-01"}).status_code == 201
+        expected = [TRACE, PARENT, "service.name: Str(hearth)", "http.response.status_code: Int(201)", "POST /plugins/restapi/v1/users"]
+        expected += [f": {phase}\n" for phase in ("authentication", "hashing", "commit", "apply")]
+        eventually(lambda: all(text in output.read_text() for text in expected), "the spans in the collector's output")
+    assert "private-" not in output.read_text()
