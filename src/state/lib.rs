@@ -28,7 +28,8 @@
 //!                  accounts)
 //! contacts         groups, rosters, blocks (privacy lists and blocklists)
 //! messaging        sessions, messages, services (MUC), rooms, pubsub, files
-//! administration   properties, keys (API keys), logins (console), audit, nodes (of the cluster)
+//! administration   properties, keys (API keys), logins (console), audit, nodes (of the cluster),
+//!                  certificates (TLS)
 //! automation       changes (the change feed), webhooks, jobs
 //! ```
 
@@ -64,6 +65,7 @@ macro_rules! collections {
             jobs: Jobs = 21,
             files: Files = 22,
             cleanups: Cleanups = 23,
+            certificates: Certificates = 24,
         }
     };
 }
@@ -71,6 +73,7 @@ macro_rules! collections {
 mod apply;
 pub mod audit;
 pub mod blocks;
+pub mod certificates;
 pub mod changes;
 pub mod cleanups;
 pub mod devices;

@@ -171,7 +171,7 @@ fn scopes(command: &Command) -> Vec<Scope> {
         Command::Sessions(Broadcast(_) | Announce(_)) | Command::Messages(_) => Area::Messages,
         Command::Sessions(_) | Command::Devices(_) => Area::Sessions,
         Command::Properties(_) => Area::Properties,
-        Command::Nodes(_) | Command::Changes(_) => Area::Cluster,
+        Command::Nodes(_) | Command::Changes(_) | Command::Certificates(_) => Area::Cluster,
         Command::PubSub(_) => Area::PubSub,
         // An audit note records something done outside the Raft log. A login or a webhook belongs
         // to the caller. The lines of a job are checked one by one.
@@ -223,6 +223,7 @@ fn is_guarded(command: &Command, format: u8) -> bool {
     use properties::Command::{Appoint, Delete, Seed, Set, Update};
     let command = match command {
         Command::Properties(command) => command,
+        Command::Certificates(_) => return true,
         // `Put` can set any account's password.
         command => return matches!(command, Command::Users(users::Command::Put(_))),
     };

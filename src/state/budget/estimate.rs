@@ -57,6 +57,7 @@ fn amplification(command: &Command, size: usize, state: &State) -> Cost {
         | Command::Audit(_)
         | Command::Logins(_)
         | Command::Keys(_)
+        | Command::Certificates(_)
         | Command::Changes(_)
         | Command::Webhooks(_)
         | Command::Devices(_)

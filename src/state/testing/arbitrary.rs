@@ -14,9 +14,9 @@ use crate::permissions::arbitrary::permissions;
 use crate::quotas::{Quota, QuotaLimits};
 use crate::{
     Authority, Command, Effect, Item, Precondition, Proposal, RequestId, TagKey, Tags, audit,
-    blocks, changes, cleanups, devices, encoding, files, groups, jobs, keys, lockouts, logins,
-    messages, nodes, private, properties, pubsub, rooms, rosters, services, sessions, users,
-    vcards, webhooks,
+    blocks, certificates, changes, cleanups, devices, encoding, files, groups, jobs, keys,
+    lockouts, logins, messages, nodes, private, properties, pubsub, rooms, rosters, services,
+    sessions, users, vcards, webhooks,
 };
 
 fn names() -> impl Strategy<Value = Localpart> {
@@ -76,6 +76,7 @@ pub(crate) fn any_command() -> BoxedStrategy<Command> {
         2 => job().prop_map(Command::Jobs),
         1 => names().prop_map(|name| Command::Cleanups(cleanups::Command::Continue(name))),
         1 => files::arbitrary::command().prop_map(Command::Files),
+        1 => certificate().prop_map(Command::Certificates),
     ]
     .boxed()
 }
@@ -471,6 +472,17 @@ fn account() -> impl Strategy<Value = (Localpart, users::User)> {
         };
         (username, user)
     })
+}
+
+fn certificate() -> impl Strategy<Value = certificates::Command> {
+    let set = |chain: String| {
+        let key = format!("key of {chain}");
+        certificates::Command::Set(certificates::Pem { chain, key })
+    };
+    prop_oneof![
+        3 => "[ab]".prop_map(set),
+        1 => Just(certificates::Command::Delete),
+    ]
 }
 
 fn lockout() -> impl Strategy<Value = lockouts::Command> {

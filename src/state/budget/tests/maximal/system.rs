@@ -1,10 +1,11 @@
-//! Sized commands for properties, chat services, API keys, webhooks, jobs, devices and files.
+//! Sized commands for properties, chat services, API keys, certificates, webhooks, jobs, devices
+//! and files.
 
 use hearth_base::clock::Timestamp;
 use hearth_base::position::{Epoch, Position};
 
 use super::*;
-use crate::{Authority, devices, files, keys, properties, services, webhooks};
+use crate::{Authority, certificates, devices, files, keys, properties, services, webhooks};
 
 /// The ID of a job or webhook is the index of the log entry that creates it.
 const JOB: u64 = CROWD_ENTRIES + 1;
@@ -166,6 +167,10 @@ pub(super) fn builders() -> Vec<Builder> {
                 permissions: accounts::permissions(input),
                 by: None,
             })
+        },
+        |input| {
+            let (chain, key) = (input.text(), input.text());
+            certificates::Command::Set(certificates::Pem { chain, key }).into()
         },
         create_webhook,
         |input| {
