@@ -11,7 +11,8 @@ use actix_web::{HttpRequest, HttpResponse};
 use futures_util::future::LocalBoxFuture;
 use hearth_base::config::{self, Config};
 use hearth_base::system;
-use hearth_http::{Connections, HttpService, Listener, Settings, TlsAcceptorFactory};
+use hearth_http::tls::Purpose;
+use hearth_http::{Connections, HttpService, Listener, Settings};
 use hearth_service::Service;
 
 use super::{get, headers, put};
@@ -67,15 +68,11 @@ impl FileListener {
 pub struct FileServer(hearth_http::Server);
 
 impl FileServer {
-    /// Serves files on this port. `tls` provides the current certificate for each connection.
+    /// Serves files on this port, with the certificate that XMPP clients get.
     ///
     /// # Errors
     /// No thread can be started.
-    pub fn start(
-        service: &Arc<Service>,
-        listener: FileListener,
-        tls: TlsAcceptorFactory,
-    ) -> Result<Self, FileServerError> {
+    pub fn start(service: &Arc<Service>, listener: FileListener) -> Result<Self, FileServerError> {
         let config = service.config();
         let settings = Settings {
             workers: config.xmpp.worker_threads(),
@@ -86,7 +83,7 @@ impl FileServer {
             request_timeout: SHUTDOWN_TIMEOUT,
         };
         let FileListener { socket, address } = listener;
-        let listener = Listener::Encrypted(socket, tls);
+        let listener = Listener::Encrypted(socket, service.certificates.source(Purpose::Xmpp));
         let service = Arc::new(FileHttpService(Arc::clone(service)));
         let server = hearth_http::Server::start("files", listener, vec![service], settings);
         let server = server.map_err(FileServerError::Start)?;

@@ -5,6 +5,8 @@
 //!
 //! ```text
 //! server          listens, enforces limits, and routes each request to its service
+//! encryption      TLS handshakes; whether a request has come over HTTPS
+//! tls             the node's certificates: loading, reloading, precedence and expiry
 //! local           the Unix socket, authenticated by peer credentials
 //! connections     closes idle connections
 //! body, reading   request and response bodies; reading one within size and time limits
@@ -16,6 +18,7 @@
 
 mod body;
 mod connections;
+mod encryption;
 pub mod local;
 pub mod reading;
 mod refusal;
@@ -24,14 +27,16 @@ mod stream;
 mod target;
 #[cfg(test)]
 mod tests;
+pub mod tls;
 pub mod trust;
 
 use actix_web::web::Payload;
 use actix_web::{HttpRequest, HttpResponse};
 pub use connections::Connections;
+pub use encryption::{CertificateSource, is_encrypted, is_secure};
 use futures_util::future::LocalBoxFuture;
 pub use local::LocalUser;
-pub use server::{Listener, Server, Settings, TlsAcceptorFactory};
+pub use server::{Listener, Server, Settings};
 
 /// A service that handles some paths of a [`Server`].
 ///

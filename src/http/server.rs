@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use actix_http::error::DispatchError;
 use actix_http::{KeepAlive, Protocol};
-use actix_server::GracefulShutdownSignal;
+use actix_server::{GracefulShutdownSignal, ServerBuilder};
 use actix_service::{IntoServiceFactory, ServiceFactoryExt, map_config};
 use actix_web::body::{BodySize, MessageBody};
 use actix_web::dev::{self, AppConfig, Extensions, ServerHandle, ServiceFactory, fn_service};
@@ -19,13 +19,12 @@ use actix_web::web::{self, Data, Payload};
 use actix_web::{App, HttpRequest, HttpResponse};
 use hearth_base::system;
 use tokio::io::{AsyncRead, AsyncWrite};
-use tokio::time::timeout;
-use tokio_rustls::TlsAcceptor;
 use tokio_rustls::server::TlsStream;
 
 use super::HttpService;
 use super::body::{GuardedBody, share};
 use super::connections::{Connection, Connections};
+use super::encryption::{self, CertificateSource, Handshakes};
 use super::local::LocalUser;
 use super::stream::Stream;
 
@@ -36,8 +35,6 @@ const HEADER_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long a connection may take to close.
 const DISCONNECT_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// How long a client may take for the TLS handshake.
-const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(10);
 /// A response of at least this many bytes keeps its connection active as long as the client makes
 /// progress.
 const LARGE_RESPONSE_BYTES: u64 = 64 * 1024;
@@ -57,16 +54,30 @@ pub struct Settings {
     pub request_timeout: Duration,
 }
 
-/// Returns the TLS acceptor for the next connection, since the certificate may be reloaded.
-pub type TlsAcceptorFactory = Arc<dyn Fn() -> TlsAcceptor + Send + Sync>;
-
 /// Where a server accepts connections.
 pub enum Listener {
     Port(TcpListener),
     /// A TCP port with TLS.
-    Encrypted(TcpListener, TlsAcceptorFactory),
+    Encrypted(TcpListener, CertificateSource),
     /// Requests find a [`LocalUser`] in the data of their connection.
     Socket(UnixListener),
+    /// Listeners that share the server's threads and limits.
+    Several(Vec<Listener>),
+}
+
+impl Listener {
+    /// The address of the first TCP port.
+    ///
+    /// # Errors
+    /// The listener has no TCP port.
+    pub fn local_addr(&self) -> io::Result<SocketAddr> {
+        let no_port = || Err(io::Error::other("the listener has no TCP port"));
+        match self {
+            Self::Port(port) | Self::Encrypted(port, _) => port.local_addr(),
+            Self::Socket(_) => no_port(),
+            Self::Several(all) => all.first().map_or_else(no_port, Self::local_addr),
+        }
+    }
 }
 
 impl From<TcpListener> for Listener {
@@ -141,7 +152,15 @@ fn listen(listener: Listener, services: Services, settings: Settings) -> io::Res
         connections: settings.connections,
         stopping: server.graceful_shutdown_signal(),
     };
-    let server = match listener {
+    Ok(add_listener(server, listener, protocol)?.run())
+}
+
+fn add_listener(
+    server: ServerBuilder,
+    listener: Listener,
+    protocol: Http,
+) -> io::Result<ServerBuilder> {
+    match listener {
         Listener::Port(listener) => server.listen(NAME, listener, move || {
             let accept = async |io: TcpStream| {
                 // Without `TCP_NODELAY`, the last segment of a response waits for the client to
@@ -151,28 +170,32 @@ fn listen(listener: Listener, services: Services, settings: Settings) -> io::Res
                 Ok::<_, DispatchError>((Stream::new(io, peer), Protocol::Http1, peer))
             };
             fn_service(accept).and_then(protocol.clone().service())
-        })?,
-        Listener::Encrypted(listener, encryption) => server.listen(NAME, listener, move || {
-            let encryption = Arc::clone(&encryption);
-            let accept = move |io: TcpStream| accept_tls(io, encryption());
-            fn_service(accept).and_then(protocol.clone().service())
-        })?,
+        }),
+        Listener::Encrypted(listener, certificate) => {
+            let handshakes = Arc::new(Handshakes::new(certificate));
+            server.listen(NAME, listener, move || {
+                let handshakes = Arc::clone(&handshakes);
+                let accept = move |io: TcpStream| accept_tls(io, Arc::clone(&handshakes));
+                fn_service(accept).and_then(protocol.clone().service())
+            })
+        }
         Listener::Socket(listener) => server.listen_uds(NAME, listener, move || {
             let accept = async |io: UnixStream| Ok((Stream::new(io, None), Protocol::Http1, None));
             fn_service(accept).and_then(protocol.clone().service())
-        })?,
-    };
-    Ok(server.run())
+        }),
+        Listener::Several(all) => all.into_iter().try_fold(server, |server, one| {
+            add_listener(server, one, protocol.clone())
+        }),
+    }
 }
 
 async fn accept_tls(
     io: TcpStream,
-    tls: TlsAcceptor,
+    handshakes: Arc<Handshakes>,
 ) -> Result<Accepted<TlsStream<TcpStream>>, DispatchError> {
     let _ = io.set_nodelay(true); // fails only if already closed
     let peer = io.peer_addr().ok();
-    let io = timeout(HANDSHAKE_TIMEOUT, tls.accept(io)).await;
-    let io = io.map_err(|_| DispatchError::SlowRequestTimeout)??;
+    let io = handshakes.accept(io).await?;
     Ok((Stream::new(io, peer), Protocol::Http1, peer))
 }
 
@@ -213,6 +236,7 @@ impl Http {
             .on_connect_ext(move |stream: &Stream<T>, data: &mut Extensions| {
                 connections.accept(&stream.io, data);
                 LocalUser::attach(&stream.io, data);
+                encryption::mark(&stream.io, data);
             })
             .graceful_shutdown_signal(move || {
                 let stopping = stopping.clone();

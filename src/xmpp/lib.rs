@@ -93,6 +93,4 @@ mod sm;
 mod stanza_error;
 mod vcard;
 
-pub use connection::certificate::{CertificateError, CertificateProblem};
-pub use connection::tls::check as check_certificate;
 pub use listeners::{ListenError, Listeners, Xmpp, XmppError};

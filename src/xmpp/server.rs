@@ -8,7 +8,6 @@ use tokio::runtime::Handle;
 use tokio::sync::watch;
 
 use super::connection::admission::Admission;
-use super::connection::tls::Tls;
 use super::delivery::directed::DirectedPresence;
 use super::pubsub::Interests;
 use super::session::clients::Clients;
@@ -21,7 +20,6 @@ pub(crate) struct Server {
     pub directed: DirectedPresence,
     pub interests: Interests,
     pub handovers: Handovers,
-    pub tls: Tls,
     /// The port for HTTP file upload, if this node has one.
     pub files_port: Option<u16>,
     pub admission: Admission,
@@ -36,12 +34,7 @@ pub(crate) struct Server {
 }
 
 impl Server {
-    pub(crate) fn new(
-        service: Arc<Service>,
-        tls: Tls,
-        files_port: Option<u16>,
-        runtime: Handle,
-    ) -> Self {
+    pub(crate) fn new(service: Arc<Service>, files_port: Option<u16>, runtime: Handle) -> Self {
         Self {
             admission: Admission::new(&service.config().xmpp),
             turns: ListScheduler::new(service.config().xmpp.worker_threads()),
@@ -50,7 +43,6 @@ impl Server {
             directed: DirectedPresence::default(),
             interests: Interests::default(),
             handovers: Handovers::default(),
-            tls,
             files_port,
             runtime,
             is_stopping: watch::Sender::new(false),

@@ -1,6 +1,7 @@
 //! The REST API.
 
 use std::net::{Ipv4Addr, SocketAddr};
+use std::path::PathBuf;
 
 use serde::{Deserialize, Serialize};
 
@@ -10,6 +11,16 @@ use serde::{Deserialize, Serialize};
 pub struct Rest {
     /// Address and port of the listener. Port 0 picks a free port.
     pub listen: SocketAddr,
+    /// Address and port that serve the same over HTTPS. Absent: no HTTPS.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub tls_listen: Option<SocketAddr>,
+    /// The certificate for HTTPS with its chain, in PEM. It is read again when the file changes.
+    /// Absent: the certificate that XMPP clients get.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub cert: Option<PathBuf>,
+    /// The file with the key of that certificate.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub key: Option<PathBuf>,
     /// Threads that serve requests. 0: one for each CPU.
     pub workers: usize,
     /// Serve `openapi.yaml` without authentication, as Openfire does.
@@ -27,6 +38,9 @@ impl Default for Rest {
     fn default() -> Self {
         Self {
             listen: SocketAddr::from((Ipv4Addr::LOCALHOST, 9090)),
+            tls_listen: None,
+            cert: None,
+            key: None,
             workers: 0,
             openapi_public: true,
             docs: true,
@@ -37,6 +51,16 @@ impl Default for Rest {
 }
 
 impl Rest {
+    /// Returns the key that is wrong, and why.
+    pub(super) fn check(&self) -> Result<(), (&'static str, String)> {
+        let reason = match (&self.cert, &self.key, self.tls_listen) {
+            (Some(_), Some(_), None) => "has no effect without rest.tls_listen",
+            (Some(_), None, _) | (None, Some(_), _) => "must be set together with rest.key",
+            _ => return Ok(()),
+        };
+        Err(("rest.cert", reason.to_owned()))
+    }
+
     /// The number of threads, with 0 resolved to the CPU count.
     pub fn worker_threads(&self) -> usize {
         if self.workers == 0 {

@@ -18,8 +18,8 @@ pub struct Xmpp {
     /// Address and port for direct TLS. Absent: 127.0.0.1:5223, unless another program uses it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub tls_listen: Option<SocketAddr>,
-    /// The certificate with its chain, in PEM. It is read again when the file changes. Absent: a
-    /// certificate is created at the first start.
+    /// The certificate with its chain, in PEM. It is read again when the file changes. Absent: the
+    /// cluster certificate, or else one that is created at the first start.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub cert: Option<PathBuf>,
     /// The file with the key of that certificate.

@@ -11,7 +11,7 @@ const FETCH_SITE: HeaderName = HeaderName::from_static("sec-fetch-site");
 /// The client of a request.
 pub(crate) struct Client {
     pub address: IpAddr,
-    /// Whether the client uses TLS, as reported by a trusted proxy.
+    /// Whether the client uses TLS, to this node or to a trusted proxy.
     pub is_secure: bool,
 }
 
@@ -25,10 +25,9 @@ pub(crate) fn client(service: &Service, request: &HttpRequest) -> Client {
         values.collect::<Vec<_>>()
     };
     let forwarded = values(header::X_FORWARDED_FOR);
-    let scheme = values(header::X_FORWARDED_PROTO);
     Client {
         address: service.forwarding.client(peer, forwarded.into_iter()),
-        is_secure: service.forwarding.trusts(peer) && scheme.last() == Some(&"https"),
+        is_secure: hearth_http::is_secure(&service.forwarding, request),
     }
 }
 
@@ -69,10 +68,13 @@ pub(crate) fn is_same_origin(service: &Service, request: &HttpRequest) -> bool {
         return site == "same-origin";
     }
     let origin = text(request, &header::ORIGIN);
-    let Some((_, origin)) = origin.and_then(|origin| origin.split_once("://")) else {
+    let Some((scheme, origin)) = origin.and_then(|origin| origin.split_once("://")) else {
         return false;
     };
-    is_own_host(service, request, origin)
+    // A page that was loaded over plain HTTP may have been altered on its way.
+    let needs_https =
+        hearth_http::is_encrypted(request) && hearth_http::is_secure(&service.forwarding, request);
+    (scheme == "https" || !needs_https) && is_own_host(service, request, origin)
 }
 
 fn is_own_host(service: &Service, request: &HttpRequest, host: &str) -> bool {

@@ -1,32 +1,33 @@
 //! Node lifecycle: starts the components in order, and stops them in reverse.
 
+mod api_ports;
 mod bootstrap;
 mod join;
 mod restore_access;
 
-use std::net::TcpListener;
 use std::os::unix::net::UnixListener;
 use std::path::Path;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
+use api_ports::ApiPorts;
 pub(crate) use bootstrap::StartOptions;
 use bootstrap::domain;
 use hearth_actors::{Actors, FatalError, Views};
 use hearth_base::config::Config;
 use hearth_base::secrets::Secret;
-use hearth_base::system;
 use hearth_cluster::{Cluster, Gauges, LocalNode, OpenraftGroup, Proposer, Reads};
 use hearth_console::{Console, ConsoleRouter};
 use hearth_files::{FileListener, FileServer, FileServerError};
 use hearth_http::HttpService;
+use hearth_http::tls::{self, CertificateError, NodeCertificates, Purpose};
 use hearth_raft::OpenError;
 use hearth_rest::routes::Base;
 use hearth_rest::server::Server;
 use hearth_rest::server::startup::StartupServer;
 use hearth_service::cluster::health::Readiness;
 use hearth_service::{Backend, Hasher, Service, ServiceError};
-use hearth_xmpp::{CertificateError, ListenError, Listeners, Xmpp, XmppError};
+use hearth_xmpp::{ListenError, Listeners, Xmpp, XmppError};
 use tokio::task::JoinHandle;
 use tokio::time::sleep;
 
@@ -107,7 +108,7 @@ struct OpenedNode {
 
 /// The ports for clients, bound before anything else starts.
 struct Ports {
-    rest: TcpListener,
+    rest: ApiPorts,
     startup_server: StartupServer,
     xmpp: Listeners,
     files: Option<FileListener>,
@@ -117,11 +118,11 @@ impl Node {
     /// `options` holds the secrets for the first start. Must be called on a multi-threaded Tokio
     /// runtime.
     pub(crate) async fn start(config: Config, options: StartOptions) -> Result<Self, StartError> {
-        // Check now rather than when XMPP starts: before that, a new node may wait long for others.
-        hearth_xmpp::check_certificate(&config)?;
-        let rest = system::listen(config.rest.listen).map_err(StartError::Port)?;
+        // Check now rather than when the listeners start: before that, a new node may wait long for others.
+        tls::check(&config)?;
+        let rest = ApiPorts::bind(&config).map_err(StartError::Port)?;
         let ports = Ports {
-            startup_server: StartupServer::start(rest.try_clone()?)?,
+            startup_server: rest.serve_startup(&config)?,
             rest,
             xmpp: Listeners::bind(&config)?,
             files: FileListener::bind(&config)?,
@@ -191,7 +192,8 @@ impl Node {
                 .await
                 .map_err(|error| StartError::Bootstrap(format!("{error:?}")))?;
         }
-        let service = Arc::new(Service::new(backend)?);
+        let certificates = NodeCertificates::load(&backend.config, &backend.domain)?;
+        let service = Arc::new(Service::new(backend, certificates)?);
         hearth_service::properties::warn_about_invalid_values(&service.local());
         domain::start_repair(&service);
         if let Some(secret) = access {
@@ -206,7 +208,7 @@ impl Node {
         let (xmpp, files) = if service.config().xmpp.enabled {
             let files_port = ports.files.as_ref().map(FileListener::port);
             let xmpp = Xmpp::start(&service, ports.xmpp, files_port, updates)?;
-            let start = |listener| FileServer::start(&service, listener, xmpp.https_acceptor());
+            let start = |listener| FileServer::start(&service, listener);
             let files = ports.files.map(start).transpose()?;
             (Some(xmpp), files)
         } else {
@@ -222,9 +224,13 @@ impl Node {
         let over_http = xmpp.as_ref().map(Xmpp::websocket_service);
         let others = over_http.into_iter().chain(console_router).collect();
         let socket = socket(&service.config().data_dir);
-        let server = Server::start(&service, ports.rest, socket, others)?;
+        let certificate = service.certificates.source(Purpose::Https);
+        let server = Server::start(&service, ports.rest.listener(certificate)?, socket, others)?;
         service.cluster.mark_started();
         let (rest, base) = (server.address(), Base::Openfire.path());
+        if let Some(address) = ports.rest.tls_address()? {
+            tracing::info!("serving https://{address}{base}");
+        }
         tracing::info!(domain = %service.domain(), "serving http://{rest}{base}");
         Ok(Self {
             raft,
@@ -325,7 +331,10 @@ async fn open_standalone(config: &Config, actors: Arc<Actors>) -> Result<OpenedN
                 .to_owned(),
         ));
     }
-    let own = LocalNode::new(&raft, host_name(), None, &config.cluster, &config.data_dir);
+    let own = LocalNode {
+        certificate_overrides: NodeCertificates::overrides(config),
+        ..LocalNode::new(&raft, host_name(), None, &config.cluster, &config.data_dir)
+    };
     let cluster = Cluster::new(
         OpenraftGroup::standalone(raft.clone()),
         views.clone(),

@@ -20,6 +20,7 @@ use tokio::time::{Instant, timeout_at};
 
 use crate::connection::channel::{Channel, StreamEnd};
 use crate::connection::channel_binding::ChannelBinding;
+use crate::connection::tls::Acceptor;
 use crate::server::Server;
 use crate::session::clients::{BoundClient, Client};
 use crate::session::progress::InFlight;
@@ -73,7 +74,7 @@ impl Negotiation<'_> {
             self.channel.send(&proceed).await?;
             self.channel.skip_to_handshake().await?;
             self.channel
-                .start_tls(&self.server.tls.for_starttls())
+                .start_tls(&Acceptor::for_starttls(&self.server.service))
                 .await
         })
         .await?;
@@ -83,7 +84,7 @@ impl Negotiation<'_> {
 
     /// Performs the handshake of a direct TLS connection.
     pub(crate) async fn accept_tls(&mut self) -> Result<(), StreamEnd> {
-        let tls = self.server.tls.for_direct();
+        let tls = Acceptor::for_direct(&self.server.service);
         self.bindings =
             with_deadline(self.accepted_at + TLS_TIMEOUT, self.channel.start_tls(&tls)).await?;
         self.is_secure = true;

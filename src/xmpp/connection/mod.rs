@@ -3,13 +3,12 @@
 //! ```text
 //! admission, rate_limit   connection limits; per-client limits on stanzas and bytes
 //! proxy_protocol          the PROXY protocol, versions 1 and 2
-//! tls, certificate        TLS for clients, and loading its certificate
+//! tls                     the TLS handshake
 //! channel_binding         TLS channel binding data for SASL
 //! transport, channel      TCP, TLS or WebSocket, and the XML stream on top of it
 //! ```
 
 pub(crate) mod admission;
-pub(crate) mod certificate;
 pub(crate) mod channel;
 pub(crate) mod channel_binding;
 pub mod proxy_protocol;

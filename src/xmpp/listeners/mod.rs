@@ -16,14 +16,12 @@ use std::time::Duration;
 use hearth_base::config::{self, Config};
 use hearth_base::system;
 use hearth_base::telemetry::metrics::xmpp::ClientTransport;
-use hearth_http::{HttpService, TlsAcceptorFactory};
+use hearth_http::HttpService;
 use hearth_service::{Service, Updates};
 use tokio::runtime::{Builder, Handle, Runtime};
 use tokio::time::timeout;
 use websocket::WebSocketService;
 
-use crate::connection::certificate::CertificateError;
-use crate::connection::tls::Tls;
 use crate::delivery::routing;
 use crate::dispatcher;
 use crate::server::Server;
@@ -42,8 +40,6 @@ pub struct ListenError(io::Error);
 /// Why the XMPP server cannot start.
 #[derive(Debug, thiserror::Error)]
 pub enum XmppError {
-    #[error(transparent)]
-    Certificate(#[from] CertificateError),
     #[error("cannot serve XMPP clients: {0}")]
     System(#[from] io::Error),
 }
@@ -126,18 +122,17 @@ impl Xmpp {
     /// `files_port` is the port of this node's file server, for the URLs of upload slots.
     ///
     /// # Errors
-    /// The certificate cannot be used, or no thread can be started.
+    /// No thread can be started.
     pub fn start(
         service: &Arc<Service>,
         listeners: Listeners,
         files_port: Option<u16>,
         updates: Updates,
     ) -> Result<Self, XmppError> {
-        let tls = Tls::new(service.config(), service.domain())?;
         let threads = ClientRuntime::start(service.config().xmpp.worker_threads())?;
         let runtime = threads.handle.clone();
         let service = Arc::clone(service);
-        let server = Arc::new(Server::new(service, tls, files_port, runtime.clone()));
+        let server = Arc::new(Server::new(service, files_port, runtime.clone()));
         runtime.spawn(dispatcher::run(Arc::clone(&server), updates));
         runtime.spawn(routing::receive(Arc::clone(&server)));
         maintenance::start(&server, &runtime);
@@ -164,12 +159,6 @@ impl Xmpp {
     /// The HTTP service for XMPP over WebSocket, on the API port.
     pub fn websocket_service(&self) -> Arc<dyn HttpService> {
         Arc::new(WebSocketService(Arc::clone(&self.server)))
-    }
-
-    /// Accepts HTTPS connections with the certificate that XMPP clients get, also after a reload.
-    pub fn https_acceptor(&self) -> TlsAcceptorFactory {
-        let server = Arc::clone(&self.server);
-        Arc::new(move || server.tls.for_https())
     }
 
     /// Closes all client streams and stops. Resumable sessions are handed over to other nodes.

@@ -146,10 +146,7 @@ fn requested_origin(forwarding: &Forwarding, request: &HttpRequest) -> (bool, St
     let uri = request.uri().host();
     let host = forwarded("x-forwarded-host").or(values(request, header::HOST).first().copied());
     let host = host.or(uri).unwrap_or_default();
-    (
-        forwarded("x-forwarded-proto") == Some("https"),
-        host.to_owned(),
-    )
+    (hearth_http::is_secure(forwarding, request), host.to_owned())
 }
 
 impl Origin {

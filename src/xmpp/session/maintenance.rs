@@ -1,11 +1,9 @@
-//! Periodic maintenance of XMPP sessions and the certificate, and fencing of sessions when the node
-//! loses quorum.
+//! Periodic maintenance of XMPP sessions, and fencing of sessions when the node loses quorum.
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use hearth_base::ids;
-use hearth_base::telemetry::health::Check;
 use hearth_base::worker::{Next, RunResult, Worker};
 use hearth_service::{Service, ServiceError, properties};
 use hearth_state::sessions::Activity;
@@ -20,20 +18,16 @@ use crate::server::Server;
 
 /// How often sessions are checked. The API shows their last activity with up to this delay.
 const SESSION_CHECK_INTERVAL: Duration = Duration::from_secs(10);
-/// How often the certificate files are checked for changes.
-const RELOAD_INTERVAL: Duration = Duration::from_secs(10);
 /// The maximum number of sessions in one log entry.
 const ACTIVITY_BATCH_SIZE: usize = 1000;
 
-/// Starts the workers of the XMPP server on its runtime.
+/// Starts the worker of the XMPP server on its runtime.
 pub(crate) fn start(server: &Arc<Server>, runtime: &Handle) {
     let _inside = runtime.enter();
     let workers = server.service.workers();
-    let (sessions, tls) = (Arc::clone(server), Arc::clone(server));
+    let sessions = Arc::clone(server);
     let worker = Worker::per_node("xmpp-sessions").every(SESSION_CHECK_INTERVAL);
     workers.spawn(worker, move || check_sessions(Arc::clone(&sessions)));
-    let worker = Worker::per_node("certificate-reload").every(RELOAD_INTERVAL);
-    workers.spawn(worker, move || std::future::ready(reload_certificate(&tls)));
 }
 
 async fn check_sessions(server: Arc<Server>) -> RunResult {
@@ -44,19 +38,6 @@ async fn check_sessions(server: Arc<Server>) -> RunResult {
         .filter_map(|client| client.take_activity())
         .collect();
     report_activity(&server, activity).await?;
-    Ok(Next::Idle)
-}
-
-fn reload_certificate(server: &Server) -> RunResult {
-    let reloaded = server.tls.reload();
-    let findings = server.service.findings();
-    match server.tls.check_validity() {
-        Some(problem) => {
-            findings.report(Check::Certificate, problem.severity(), problem.to_string())
-        }
-        None => findings.clear(Check::Certificate),
-    }
-    reloaded.map_err(|error| format!("{error}; the previous certificate stays in use"))?;
     Ok(Next::Idle)
 }
 

@@ -14,6 +14,7 @@ use hearth_cluster::membership::bootstrap::{BootstrapOutcome, JoiningNode};
 use hearth_cluster::{
     Cluster, ClusterService, FileService, LocalNode, OpenraftGroup, PeerClient, RelayService,
 };
+use hearth_http::tls::NodeCertificates;
 use hearth_raft::{Identity, StartMode};
 use hearth_transport::{Credentials, Dialer, Incoming, NodeName};
 use tokio::net::TcpListener;
@@ -101,13 +102,14 @@ pub(crate) async fn open(
         ));
     }
     rpc_server.publish_identity(&credentials, node.identity())?;
-    let own = LocalNode::new(
+    let mut own = LocalNode::new(
         &node,
         host_name(),
         dialer.address(&advertise).await,
         &config.cluster,
         &config.data_dir,
     );
+    own.certificate_overrides = NodeCertificates::overrides(config);
     let peer_client = PeerClient::new(node.identity().cluster_id, dialer);
     let cluster = Cluster::new(
         OpenraftGroup::clustered(node.clone(), peer_client),

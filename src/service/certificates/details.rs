@@ -1,0 +1,80 @@
+//! Validates a cluster certificate, and describes it without its key.
+
+use hearth_base::clock::Timestamp;
+use hearth_base::jid::Domain;
+use hearth_http::tls::{Certificate, CertificateProblem, Origin, PemError};
+use hearth_state::certificates::Pem;
+use sha2::{Digest, Sha256};
+
+use crate::Invalid;
+
+/// The maximum size of the chain, and of the key. Many TLS clients reject a larger handshake.
+const MAX_PEM_BYTES: usize = 64 * 1024;
+
+/// The public facts about the cluster certificate.
+#[derive(Clone, Debug)]
+pub struct CertificateDetails {
+    pub names: Vec<String>,
+    /// SHA-256 of the server's certificate, as `openssl x509 -fingerprint` prints it.
+    pub fingerprint: String,
+    pub not_before: Option<Timestamp>,
+    pub not_after: Option<Timestamp>,
+    pub installed: Timestamp,
+    /// Why clients reject it, or soon will.
+    pub problem: Option<String>,
+}
+
+impl CertificateDetails {
+    pub(super) fn of(certificate: &Certificate, domain: &Domain, installed: Timestamp) -> Self {
+        let digest = Sha256::digest(certificate.leaf());
+        let bytes: Vec<String> = digest.iter().map(|byte| format!("{byte:02X}")).collect();
+        let problem = certificate.problem(Some(domain), Timestamp::now());
+        Self {
+            names: certificate.names(),
+            fingerprint: bytes.join(":"),
+            not_before: certificate.not_before(),
+            not_after: certificate.not_after(),
+            installed,
+            problem: problem.map(|problem| problem.to_string()),
+        }
+    }
+
+    pub(super) fn audit_details(&self) -> String {
+        let expires = self.not_after.map(Timestamp::to_stamp).unwrap_or_default();
+        let (fingerprint, names) = (&self.fingerprint, self.names.join(", "));
+        format!("fingerprint = {fingerprint}, expires = {expires}, names = {names}")
+    }
+}
+
+pub(super) fn parse(pem: &Pem) -> Result<Certificate, PemError> {
+    Certificate::from_pem(pem.chain.as_bytes(), pem.key.as_bytes(), Origin::Cluster)
+}
+
+/// Parses a new certificate, and checks that it is valid now and for `domain`.
+pub(super) fn validate(
+    pem: &Pem,
+    domain: Option<&Domain>,
+    now: Timestamp,
+) -> Result<Certificate, Invalid> {
+    if pem.chain.len().max(pem.key.len()) > MAX_PEM_BYTES {
+        let reason = format!("the chain and the key can each have at most {MAX_PEM_BYTES} bytes");
+        return Err(Invalid::Certificate(reason));
+    }
+    let certificate = parse(pem).map_err(|error| Invalid::Certificate(error.to_string()))?;
+    let reason = match certificate.problem(domain, now) {
+        Some(CertificateProblem::Expired(at, _)) => {
+            format!("the certificate expired at {}", at.to_stamp())
+        }
+        Some(CertificateProblem::NotYetValid(_)) => {
+            "the certificate is not valid yet; check the system clock".to_owned()
+        }
+        Some(CertificateProblem::DomainMismatch(domain, _)) => format!(
+            "the certificate does not cover the domain {domain}, so XMPP clients would reject it; use force to install it anyway"
+        ),
+        _ if certificate.not_after().is_none() => {
+            "the certificate has no usable validity period".to_owned()
+        }
+        Some(CertificateProblem::ExpiresSoon(..)) | None => return Ok(certificate),
+    };
+    Err(Invalid::Certificate(reason))
+}
