@@ -1,0 +1,204 @@
+//! `hearth certificate`: one TLS certificate for all nodes.
+
+use std::net::IpAddr;
+use std::path::{Path, PathBuf};
+
+use clap::{Arg, ArgAction, ArgMatches, value_parser};
+use serde_json::{Value, json};
+use ureq::http::Uri;
+
+use super::Resource;
+use crate::cli::client::Address;
+use crate::cli::request::{build_request, fetch, path, query};
+use crate::cli::shell::CommandContext;
+use crate::cli::verb::{ConfirmPolicy, Verb, delete, get, put, verb};
+use crate::cli::{Failure, Status, prompt, refusal};
+
+pub(crate) static CERTIFICATE: Resource = Resource {
+    name: "certificate",
+    aliases: &[],
+    about: "Install one TLS certificate for all nodes",
+    verbs: VERBS,
+};
+
+static VERBS: &[Verb] = &[
+    verb(
+        "show",
+        "Show the cluster certificate, and the nodes that do not use it",
+        get("/certificate").own(),
+    )
+    .run(show),
+    verb(
+        "set",
+        "Install a certificate; as a certbot or lego hook it needs no arguments",
+        put("/certificate").own(),
+    )
+    .more(arguments)
+    .run(set),
+    verb(
+        "delete",
+        "Delete the cluster certificate",
+        delete("/certificate").own(),
+    )
+    .care(ConfirmPolicy::Ask),
+];
+
+const CERT: &str = "cert";
+const KEY: &str = "key";
+const ALLOW_PLAIN_HTTP: &str = "allow-plain-http";
+
+fn arguments() -> Vec<Arg> {
+    let file = |id: &'static str, other: &'static str| {
+        Arg::new(id)
+            .long(id)
+            .value_name("FILE")
+            .requires(other)
+            .value_parser(value_parser!(PathBuf))
+    };
+    vec![
+        file(CERT, KEY).help("The certificate followed by its chain, in PEM"),
+        file(KEY, CERT).help("The private key, in PEM; - for standard input"),
+        Arg::new(ALLOW_PLAIN_HTTP)
+            .long(ALLOW_PLAIN_HTTP)
+            .action(ArgAction::SetTrue)
+            .help("Send the private key even to an http:// URL of another machine"),
+    ]
+}
+
+fn show(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
+    print(shell, &fetch(shell, verb, matches)?.json()?)
+}
+
+fn set(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
+    let option = |id: &str| matches.get_one::<PathBuf>(id).cloned();
+    let files = option(CERT).zip(option(KEY));
+    let Some((cert, key)) = files.or_else(|| hook_files(path_variable)) else {
+        let text = "name the files with --cert and --key, or run this as a certbot or lego hook";
+        return Err(refusal(Status::Usage, text));
+    };
+    if !matches.get_flag(ALLOW_PLAIN_HTTP)
+        && let Some(address) = shell.client.addresses().find(|one| is_exposed(one))
+    {
+        let text = format!(
+            "the private key would be sent to {address} unencrypted; use an https:// URL, run this on a node, or add --{ALLOW_PLAIN_HTTP}"
+        );
+        return Err(refusal(Status::Usage, text));
+    }
+    let body = json!({ "chain": read(&cert)?, "key": read(&key)? });
+    let path = path(verb.target, |_| None)? + &query(verb.target, matches)?;
+    let request = build_request(verb.target, &path)?.json(&body);
+    print(shell, &shell.client.execute(&request)?.json()?)?;
+    shell.done(verb.name, "certificate");
+    Ok(())
+}
+
+fn path_variable(name: &str) -> Option<PathBuf> {
+    let value = std::env::var_os(name).filter(|value| !value.is_empty());
+    value.map(PathBuf::from)
+}
+
+/// The chain and the key that an ACME client passes to its hook: certbot, lego 5 or lego 4.
+fn hook_files(variable: impl Fn(&str) -> Option<PathBuf>) -> Option<(PathBuf, PathBuf)> {
+    variable("RENEWED_LINEAGE")
+        .map(|dir| (dir.join("fullchain.pem"), dir.join("privkey.pem")))
+        .or_else(|| variable("LEGO_HOOK_CERT_PATH").zip(variable("LEGO_HOOK_CERT_KEY_PATH")))
+        .or_else(|| variable("LEGO_CERT_PATH").zip(variable("LEGO_CERT_KEY_PATH")))
+}
+
+/// Whether a request to this address leaves the machine unencrypted.
+fn is_exposed(address: &Address) -> bool {
+    let Address::Url(url) = address else {
+        return false;
+    };
+    let Ok(uri) = url.parse::<Uri>() else {
+        return true;
+    };
+    let host = uri.host().unwrap_or_default().trim_matches(['[', ']']);
+    let is_loopback = host.eq_ignore_ascii_case("localhost")
+        || host.parse::<IpAddr>().is_ok_and(|ip| ip.is_loopback());
+    uri.scheme_str() != Some("https") && !is_loopback
+}
+
+fn read(file: &Path) -> Result<String, Failure> {
+    let text = String::from_utf8(prompt::read(file)?);
+    text.map_err(|_| format!("{} is not in PEM format", file.display()).into())
+}
+
+fn print(shell: &CommandContext, status: &Value) -> Result<(), Failure> {
+    let certificate = &status["certificate"];
+    if !certificate.is_null() {
+        for warning in warnings(status) {
+            eprintln!("hearth: warning: {warning}");
+        }
+    }
+    if !shell.output.is_human_readable() {
+        return shell.output.record(status.to_string().as_bytes());
+    }
+    if certificate.is_null() {
+        let text = "No cluster certificate is installed.";
+        return shell.output.copy(text.as_bytes());
+    }
+    let rows = [
+        ("names", joined(&certificate["names"], ", ")),
+        ("valid from", string(&certificate["notBefore"])),
+        ("expires", string(&certificate["notAfter"])),
+        ("installed", string(&certificate["installed"])),
+        ("SHA-256", string(&certificate["fingerprint"])),
+    ];
+    let lines = rows.map(|(label, value)| format!("{label:<12}{value}"));
+    shell.output.copy(lines.join("\n").as_bytes())
+}
+
+/// The certificate's own problem, and the nodes that may present another certificate.
+fn warnings(status: &Value) -> Vec<String> {
+    let problem = status["certificate"]["problem"].as_str();
+    let mut warnings: Vec<String> = problem.map(str::to_owned).into_iter().collect();
+    for node in status["nodes"].as_array().into_iter().flatten() {
+        let name = format!("node {} ({})", node["id"], string(&node["name"]));
+        let keys = joined(&node["overriddenBy"], " and ");
+        if node["reachable"] != true {
+            warnings.push(format!(
+                "{name} does not respond, so it is unknown whether it uses this certificate"
+            ));
+        } else if !keys.is_empty() {
+            let scope = match keys.as_str() {
+                "rest.cert" => " for HTTPS",
+                _ => "",
+            };
+            warnings.push(format!(
+                "{name} does not use this certificate{scope}, because its configuration sets {keys}"
+            ));
+        }
+    }
+    warnings
+}
+
+fn string(value: &Value) -> String {
+    value.as_str().unwrap_or_default().to_owned()
+}
+
+fn joined(list: &Value, separator: &str) -> String {
+    let items: Vec<String> = list.as_array().into_iter().flatten().map(string).collect();
+    items.join(separator)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_plain_http_to_another_machine_exposes_the_key() {
+        for (url, expected) in [
+            ("http://127.0.0.1:9090", false),
+            ("http://[::1]:9090", false),
+            ("http://localhost", false),
+            ("https://chat.example.org", false),
+            ("http://chat.example.org", true),
+            ("http://localhost.example.org", true),
+            ("http://192.0.2.1:9090", true),
+        ] {
+            assert_eq!(is_exposed(&Address::Url(url.into())), expected, "{url}");
+        }
+        assert!(!is_exposed(&Address::Socket("hearth.sock".into())));
+    }
+}
