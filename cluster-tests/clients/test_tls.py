@@ -1,0 +1,273 @@
+"""HTTPS for the API and the console, and the cluster certificate."""
+
+import asyncio
+import base64
+import contextlib
+import hashlib
+import json
+import os
+import re
+import shutil
+import socket
+import ssl
+import subprocess
+
+import pytest
+import requests
+from slixmpp.util.sasl import client as sasl
+
+from certificates import Authority, Issued, is_listening, pebble, presented
+from conftest import DOMAIN, PASSWORD, PATIENCE, SECRET, Node, create_user, eventually, free_ports, on_day, start_cluster
+from test_xmpp_login import EndPoint, binding
+from uploads import LISTENER
+from xmpp_client import Raw, WebSocket
+
+HTTPS = '[rest]\ntls_listen = "127.0.0.1:0"\n'
+API = "/plugins/restapi/v1"
+
+
+@pytest.fixture(scope="module")
+def authority(tmp_path_factory):
+    return Authority(tmp_path_factory.mktemp("authority"))
+
+
+@pytest.fixture
+def cleanup():
+    with contextlib.ExitStack() as stack:
+        yield stack
+
+
+def ready(nodes):
+    """Waits for the store format that has the cluster certificate."""
+    eventually(lambda: nodes[0].api("GET", "/cluster", own=True).json().get("format", 0) >= 3, "format 3")
+    create_user(nodes[0], "ann")
+    return nodes
+
+
+@pytest.fixture(scope="module")
+def cluster():
+    nodes = ready(start_cluster(config=LISTENER + HTTPS))
+    yield nodes
+    for node in nodes:
+        assert node.stop() == 0, "".join(node.log)
+
+
+@pytest.fixture
+def installed(cluster, authority):
+    issued = authority.issue()
+    done = install(cluster[0], issued)
+    assert (done.returncode, done.stderr) == (0, "")
+    assert_in_use(cluster, issued)
+    return issued
+
+
+def hearth(node, *arguments, environment=None) -> subprocess.CompletedProcess:
+    command = [os.environ["HEARTH_BIN"], *arguments, "--data-dir", node.data]
+    return subprocess.run(command, env=environment or {}, check=False, capture_output=True, text=True, timeout=PATIENCE)
+
+
+def install(node, issued, *options):
+    return hearth(node, "certificate", "set", "--cert", issued.cert, "--key", issued.key, *options)
+
+
+def https_port(node) -> int:
+    if node.ports.get("https", (None,))[0] is not node.process:
+        node.ports["https"] = node.process, int(re.findall(r"serving https://127\.0\.0\.1:(\d+)", "".join(node.log))[-1])
+    return node.ports["https"][1]
+
+
+def https(node, authority, method, path, **more) -> requests.Response:
+    url = f"https://127.0.0.1:{https_port(node)}{path}"
+    return requests.request(method, url, verify=str(authority.root.cert), timeout=PATIENCE, allow_redirects=False, **more)
+
+
+def assert_in_use(nodes, issued):
+    for node in nodes:
+        assert node.api("GET", "/users/ann").ok  # a linearizable read, so the node has applied the change
+        assert {presented(port) for port in (https_port(node), node.ports["tls"], node.ports["files"])} == {issued.der()}
+        assert Raw(node).start_tls().socket.getpeercert(binary_form=True) == issued.der()
+
+
+def audit(node) -> list[dict]:
+    return [entry for entry in node.api("GET", "/logs/security").json()["logs"] if "cluster certificate" in entry["summary"]]
+
+
+def finding(node) -> str:
+    findings = node.api("GET", "/cluster", own=True).json()["health"]["findings"]
+    return "".join(one["message"] for one in findings if one["check"] == "certificate")
+
+
+def test_https_serves_what_http_does(cluster, authority, installed):
+    for path in (f"{API}/users/ann", f"{API}/system/liveness", "/metrics", "/console/login"):
+        assert https(cluster[1], authority, "GET", path, headers={"Authorization": SECRET}).status_code == 200, path
+    assert https(cluster[1], authority, "GET", f"{API}/users").status_code == 401
+    assert '"href":"wss://127.0.0.1:' in https(cluster[1], authority, "GET", "/.well-known/host-meta.json").text
+
+
+def test_a_console_login_over_https_gets_a_secure_cookie(cluster, authority, installed):
+    def log_in(scheme):
+        origin = {"Origin": f"{scheme}://127.0.0.1:{https_port(cluster[1])}"}
+        return https(cluster[1], authority, "POST", "/console/login", data={"name": "admin", "password": PASSWORD}, headers=origin)
+
+    assert log_in("http").status_code == 403
+    cookie = log_in("https").headers["Set-Cookie"]
+    assert cookie.startswith("__Host-hearth=") and "; Secure" in cookie
+    page = https(cluster[1], authority, "GET", "/console/users", headers={"Cookie": cookie.split(";")[0]})
+    assert page.status_code == 200 and "ann" in page.text
+
+
+class SecureWebSocket(WebSocket):
+    def __init__(self, node, authority):
+        context = ssl.create_default_context(cafile=authority.root.cert)
+        self.socket = context.wrap_socket(socket.create_connection(("127.0.0.1", https_port(node)), PATIENCE), server_hostname=DOMAIN)
+        upgrade = f"Connection: Upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Key: {base64.b64encode(bytes(16)).decode()}\r\n"
+        protocol = "Sec-WebSocket-Version: 13\r\nSec-WebSocket-Protocol: xmpp\r\n"
+        self.socket.sendall(f"GET /ws/ HTTP/1.1\r\nHost: {DOMAIN}\r\n{upgrade}{protocol}\r\n".encode())
+        self.stream = self.socket.makefile("rb")
+        assert b" 101 " in self.stream.readline()
+        while self.stream.readline().strip():
+            pass
+
+
+def test_a_websocket_over_tls_counts_as_secure(cluster, authority, installed):
+    client = SecureWebSocket(cluster[2], authority).login("ann")  # PLAIN needs a secure connection
+    assert cluster[2].sessions()[f"ann@{DOMAIN}/ws"]["secure"]
+    client.stream.close()
+    client.socket.close()
+
+
+@pytest.mark.parametrize("way", ["starttls", "tls"])
+def test_channel_binding_follows_the_certificate(cluster, authority, installed, monkeypatch, way):
+    monkeypatch.setitem(sasl.MECHANISMS, "SCRAM-SHA-256-PLUS", EndPoint)
+    monkeypatch.setattr(cluster[1], "certificate", authority.root.cert)
+
+    async def run():
+        client = binding("SCRAM-SHA-256-PLUS")
+        await client.login(cluster[1], way)
+        await client.disconnect()
+
+    asyncio.run(run())
+
+
+def test_a_repetition_and_a_dry_run_change_nothing(cluster, authority, installed):
+    before = audit(cluster[0])
+    assert install(cluster[1], installed).returncode == 0
+    assert install(cluster[1], authority.issue(), "--dry-run").returncode == 0
+    assert audit(cluster[0]) == before
+    assert_in_use(cluster, installed)
+
+
+def test_an_unusable_certificate_is_rejected(cluster, authority, installed):
+    good, other = authority.issue().body(), authority.issue("other.example")
+    for body, reason in [
+        ({**good, "chain": "text"}, "no certificate found"),
+        ({**good, "key": good["chain"]}, "no key found"),
+        ({**good, "key": other.body()["key"]}, "does not match"),
+        ({**good, "chain": good["chain"] * 200}, "at most 65536 bytes"),
+        (authority.issue(key=["rsa:1024"]).body(), "not supported"),
+        (authority.issue(environment=on_day(-91)).body(), "expired"),
+        (authority.issue(environment=on_day(2)).body(), "not valid yet"),
+        (other.body(), f"does not cover the domain {DOMAIN}"),
+    ]:
+        answer = cluster[1].api("PUT", "/certificate", own=True, json=body)
+        assert answer.status_code == 400 and reason in answer.json()["message"], answer.text
+    assert_in_use(cluster, installed)
+    assert "does not match the domain" in install(cluster[1], other, "--force").stderr
+    assert_in_use(cluster, other)
+    eventually(lambda: "the cluster certificate does not match" in finding(cluster[0]), "the finding")
+
+
+def test_no_api_key_has_access(cluster, authority, installed):
+    scopes = ["cluster:write", "properties:write", "keys:write"]
+    key = cluster[0].api("POST", "/keys", own=True, json={"name": "operator", "scopes": scopes, "expires": None}).json()["key"]
+    for method, body in [("GET", None), ("PUT", authority.issue().body()), ("DELETE", None)]:
+        assert cluster[0].api(method, "/certificate", own=True, json=body, headers={"Authorization": f"Bearer {key}"}).status_code == 403
+
+
+def test_the_key_is_never_shown_even_if_the_chain_contains_it(cluster, authority, tmp_path):
+    node, issued, both = cluster[0], authority.issue(), tmp_path / "both.pem"
+    both.write_text(issued.key.read_text() + issued.cert.read_text())
+    start = node.api("GET", "/changes", own=True).json()["next"]
+    done = install(node, Issued(both, both))
+    fingerprint = hashlib.sha256(issued.der()).digest().hex(":").upper()
+    assert fingerprint in done.stdout and any(fingerprint in entry["details"] for entry in audit(node))
+    assert json.loads(hearth(node, "certificate", "show", "--json").stdout)["certificate"]["names"] == [DOMAIN]
+    answers = [node.api("GET", path, own=True) for path in ("/certificate", "/export", f"/changes?after={start}")]
+    answers += [node.api("GET", path) for path in ("/logs/security", "/system/properties")]
+    assert all(answer.ok for answer in answers)
+    shown = done.stdout + "".join(answer.text for answer in answers) + "".join(node.log)
+    assert issued.key.read_text().splitlines()[1] not in shown
+
+
+def test_deleting_returns_to_the_self_signed_certificates(cluster, installed):
+    assert hearth(cluster[0], "certificate", "delete", "--yes").returncode == 0
+    for node in cluster:
+        assert_in_use([node], Issued(node.certificate, node.data / "xmpp-key.pem"))
+        eventually(lambda node=node: not (node.data / "cluster-key.pem").exists(), "the removal of the copy")
+    assert hearth(cluster[0], "certificate", "delete", "--yes").returncode == 3
+
+
+def test_it_works_as_a_hook_without_arguments(cluster, authority, tmp_path):
+    assert hearth(cluster[0], "certificate", "set").returncode == 2
+    certbot, lego = authority.issue(key=["rsa:2048"]), authority.issue()
+    shutil.copy(certbot.cert, tmp_path / "fullchain.pem")
+    shutil.copy(certbot.key, tmp_path / "privkey.pem")
+    for issued, environment in [
+        (certbot, {"RENEWED_LINEAGE": tmp_path}),
+        (lego, {"LEGO_HOOK_CERT_PATH": lego.cert, "LEGO_HOOK_CERT_KEY_PATH": lego.key}),
+    ]:
+        assert hearth(cluster[0], "certificate", "set", environment=environment).returncode == 0
+        assert_in_use(cluster, issued)
+
+
+def test_lego_installs_and_renews_a_certificate_from_pebble(cluster, authority, tmp_path):
+    hook, environment = f"{os.environ['HEARTH_BIN']} certificate set", {"HEARTH_DATA_DIR": str(cluster[1].data)}
+    with pebble(authority, tmp_path) as lego:
+        issued = lego("run", "--run-hook", hook, environment=environment)
+        assert_in_use(cluster, issued)
+        first = issued.der()
+        lego("renew", "--days", "9999", "--no-random-sleep", "--renew-hook", hook, environment=environment)
+        assert issued.der() != first
+        assert_in_use(cluster, issued)
+
+
+def test_a_node_keeps_it_after_a_crash_without_a_quorum(cleanup, authority):
+    nodes, issued = start_cluster(config=HTTPS), authority.issue()
+    for node in nodes:
+        cleanup.callback(node.kill)
+    assert install(ready(nodes)[0], issued).returncode == 0
+    eventually((nodes[1].data / "cluster-cert.pem").exists, "the copy")
+    for node in nodes:
+        node.process.kill()
+        node.process.wait()
+        node.follower.join()
+    nodes[1].resume()
+    assert presented(https_port(nodes[1])) == presented(nodes[1].ports["tls"]) == issued.der()
+
+
+def test_files_take_precedence_and_are_reloaded_without_xmpp(cleanup, authority):
+    own, new = authority.issue("admin.example"), authority.issue("admin.example", environment=on_day(-80))
+    node = Node(HTTPS + own.config() + "[xmpp]\nenabled = false\n").serving()
+    cleanup.callback(node.kill)
+    assert "does not use this certificate for HTTPS, because its configuration sets rest.cert" in install(node, authority.issue()).stderr
+    assert "rest.cert" in hearth(node, "certificate", "show").stderr
+    first = own.der()
+    assert presented(https_port(node)) == first and not finding(node)
+    own.cert.write_text("not a certificate")
+    eventually(lambda: "no certificate found" in hearth(node, "cluster", "workers", "--json").stdout, "the failed reload")
+    assert presented(https_port(node)) == first
+    shutil.copy(new.key, own.key)
+    shutil.copy(new.cert, own.cert)
+    eventually(lambda: presented(https_port(node)) == new.der(), "the new certificate")
+    eventually(lambda: "the HTTPS certificate expires on" in finding(node), "the warning")
+
+
+def test_a_starting_node_answers_probes_over_https(cleanup, authority):
+    port, *members = free_ports(3)
+    own, absent = (f"127.0.0.1:{member}" for member in members)
+    options = ["--cluster-listen", own, "--cluster-seeds", f"{own},{absent}", "--cluster-bootstrap-expect", "2"]
+    node = Node(f'[rest]\ntls_listen = "127.0.0.1:{port}"\n[xmpp]\n{authority.issue().config()}', options)
+    cleanup.callback(node.kill)
+    eventually(lambda: is_listening(port), "the HTTPS port")
+    for path, status in [("/system/liveness", 200), ("/system/readiness", 503), ("/users", 503)]:
+        assert requests.get(f"https://127.0.0.1:{port}{API}{path}", verify=str(authority.root.cert), timeout=PATIENCE).status_code == status
