@@ -1,10 +1,24 @@
-# Nightly cluster backups on a separate volume. The last seven are kept.
+# Generated from deploy/helm/hearth by `make manifests`.
+apiVersion: v1
+kind: PersistentVolumeClaim
+metadata:
+  name: hearth-backups
+  labels:
+    app.kubernetes.io/name: "hearth"
+spec:
+  accessModes: ["ReadWriteOnce"]
+  resources:
+    requests: {storage: 20Gi}
+---
+# Scheduled cluster backups on a separate volume.
 #
-# Requires `api-secret` in the Secret `hearth`. An API key with the scope backup:read also works.
+# Requires `api-secret` in the Secret. An API key with the scope backup:read also works.
 apiVersion: batch/v1
 kind: CronJob
 metadata:
   name: hearth-backup
+  labels:
+    app.kubernetes.io/name: "hearth"
 spec:
   schedule: "30 2 * * *"
   concurrencyPolicy: Forbid
@@ -14,21 +28,30 @@ spec:
       backoffLimit: 3
       template:
         metadata:
-          labels: {app.kubernetes.io/name: hearth-backup}
+          labels:
+            app.kubernetes.io/name: hearth-backup
         spec:
           restartPolicy: Never
           automountServiceAccountToken: false
           enableServiceLinks: false
           securityContext:
-            runAsNonRoot: true
-            runAsUser: 10001
-            runAsGroup: 10001
             fsGroup: 10001
             fsGroupChangePolicy: OnRootMismatch
-            seccompProfile: {type: RuntimeDefault}
+            runAsGroup: 10001
+            runAsNonRoot: true
+            runAsUser: 10001
+            seccompProfile:
+              type: RuntimeDefault
           containers:
             - name: backup
-              image: hearth
+              image: hearth:0.3.0
+              imagePullPolicy: IfNotPresent
+              securityContext:
+                allowPrivilegeEscalation: false
+                capabilities:
+                  drop:
+                  - ALL
+                readOnlyRootFilesystem: true
               args:
                 - backup
                 - --url=http://hearth:9090
@@ -36,24 +59,13 @@ spec:
                 - /backups
               env:
                 - name: HEARTH_API_SECRET
-                  valueFrom: {secretKeyRef: {name: hearth, key: api-secret}}
+                  valueFrom: {secretKeyRef: {name: "hearth", key: api-secret}}
               resources:
-                requests: {cpu: 100m, memory: 128Mi}
-              securityContext:
-                allowPrivilegeEscalation: false
-                readOnlyRootFilesystem: true
-                capabilities: {drop: [ALL]}
+                requests:
+                  cpu: 100m
+                  memory: 128Mi
               volumeMounts:
                 - {name: backups, mountPath: /backups}
           volumes:
             - name: backups
-              persistentVolumeClaim: {claimName: hearth-backups}
----
-apiVersion: v1
-kind: PersistentVolumeClaim
-metadata:
-  name: hearth-backups
-spec:
-  accessModes: [ReadWriteOnce]
-  resources:
-    requests: {storage: 20Gi}
+              persistentVolumeClaim: {claimName: "hearth-backups"}

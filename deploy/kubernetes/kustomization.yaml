@@ -1,3 +1,5 @@
+# Generated from deploy/helm/hearth by `make manifests`.
+#
 # A three-node cluster: `kubectl apply -k deploy/kubernetes`. Requires Kubernetes 1.30 or newer.
 #
 # Before the first start, set the domain in hearth.toml and create the Secret:

@@ -1,43 +1,78 @@
+# Generated from deploy/helm/hearth by `make manifests`.
+# Evicts one pod at a time, and none while another is not ready. Unlike minAvailable, this keeps the quorum however many replicas
+# you add: at most five of them vote.
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: hearth
+  labels:
+    app.kubernetes.io/name: "hearth"
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: "hearth"
+---
 # The nodes, each with a stable name and a persistent volume.
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   name: hearth
+  labels:
+    app.kubernetes.io/name: "hearth"
 spec:
   replicas: 3
   serviceName: hearth-nodes
   # Start all pods together, because none becomes ready without a quorum. Updates are still rolling.
   podManagementPolicy: Parallel
+  updateStrategy:
+    type: RollingUpdate
   selector:
-    matchLabels: {app.kubernetes.io/name: hearth}
+    matchLabels:
+      app.kubernetes.io/name: "hearth"
   template:
     metadata:
-      labels: {app.kubernetes.io/name: hearth}
+      labels:
+        app.kubernetes.io/name: hearth
       annotations:
-        prometheus.io/scrape: "true"
         prometheus.io/port: "9090"
+        prometheus.io/scrape: "true"
     spec:
-      # Spread the pods across hosts, so that one host failure takes down only one node.
+      automountServiceAccountToken: false
+      enableServiceLinks: false
+      securityContext:
+        fsGroup: 10001
+        fsGroupChangePolicy: OnRootMismatch
+        runAsGroup: 10001
+        runAsNonRoot: true
+        runAsUser: 10001
+        seccompProfile:
+          type: RuntimeDefault
+      # Spread the pods, so that one failure takes down as few nodes as possible.
       topologySpreadConstraints:
         - maxSkew: 1
           topologyKey: kubernetes.io/hostname
           whenUnsatisfiable: ScheduleAnyway
           labelSelector:
-            matchLabels: {app.kubernetes.io/name: hearth}
-      # Covers the 10 s preStop delay and up to 40 s of shutdown.
+            matchLabels:
+              app.kubernetes.io/name: "hearth"
+        - maxSkew: 1
+          topologyKey: topology.kubernetes.io/zone
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels:
+              app.kubernetes.io/name: "hearth"
       terminationGracePeriodSeconds: 90
-      automountServiceAccountToken: false
-      enableServiceLinks: false
-      securityContext:
-        runAsNonRoot: true
-        runAsUser: 10001
-        runAsGroup: 10001
-        fsGroup: 10001
-        fsGroupChangePolicy: OnRootMismatch
-        seccompProfile: {type: RuntimeDefault}
       containers:
         - name: hearth
-          image: hearth
+          image: hearth:0.3.0
+          imagePullPolicy: IfNotPresent
+          securityContext:
+            allowPrivilegeEscalation: false
+            capabilities:
+              drop:
+              - ALL
+            readOnlyRootFilesystem: true
           args:
             - serve
             - --config=/etc/hearth/hearth.toml
@@ -47,17 +82,22 @@ spec:
             - name: NAME
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
             - name: HEARTH_CLUSTER_SECRET
-              valueFrom: {secretKeyRef: {name: hearth, key: cluster-secret}}
+              valueFrom: {secretKeyRef: {name: "hearth", key: cluster-secret}}
             - name: HEARTH_ADMIN_PASSWORD
-              valueFrom: {secretKeyRef: {name: hearth, key: admin-password, optional: true}}
+              valueFrom: {secretKeyRef: {name: "hearth", key: admin-password, optional: true}}
             - name: HEARTH_API_SECRET
-              valueFrom: {secretKeyRef: {name: hearth, key: api-secret, optional: true}}
+              valueFrom: {secretKeyRef: {name: "hearth", key: api-secret, optional: true}}
           ports:
+            - {name: cluster, containerPort: 5275}
+            - {name: files, containerPort: 5443}
             - {name: rest, containerPort: 9090}
             - {name: xmpp, containerPort: 5222}
             - {name: xmpps, containerPort: 5223}
-            - {name: files, containerPort: 5443}
-            - {name: cluster, containerPort: 5275}
+          startupProbe:
+            httpGet: {path: /plugins/restapi/v1/system/liveness/deadlock, port: rest}
+            failureThreshold: 900
+            periodSeconds: 2
+            timeoutSeconds: 5
           # A node is ready when it is a member and has caught up. During a leader election the probe takes a second or two.
           readinessProbe:
             httpGet: {path: /plugins/restapi/v1/system/readiness, port: rest}
@@ -66,42 +106,34 @@ spec:
           # Not /system/liveness, which fails on all nodes at once when a property change needs a restart.
           livenessProbe:
             httpGet: {path: /plugins/restapi/v1/system/liveness/deadlock, port: rest}
+            failureThreshold: 6
             periodSeconds: 10
             timeoutSeconds: 5
-            failureThreshold: 6
           # Keep serving until the pod has been removed from the Service endpoints.
           lifecycle:
             preStop: {sleep: {seconds: 10}}
           resources:
-            requests: {cpu: 500m, memory: 1Gi}
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities: {drop: [ALL]}
+            requests:
+              cpu: 500m
+              memory: 1Gi
           volumeMounts:
             - {name: data, mountPath: /data}
             - {name: config, mountPath: /etc/hearth, readOnly: true}
-            - {name: tls, mountPath: /etc/hearth-tls, readOnly: true}
+            - mountPath: /etc/hearth-tls
+              name: tls
+              readOnly: true
       volumes:
         - name: config
           configMap: {name: hearth}
-        # The certificate for XMPP clients and uploads; see hearth.toml. The mode is 0440.
         - name: tls
-          secret: {secretName: hearth-tls, optional: true, defaultMode: 288}
+          secret:
+            defaultMode: 288
+            optional: true
+            secretName: hearth-tls
   volumeClaimTemplates:
-    - metadata: {name: data}
+    - metadata:
+        name: data
       spec:
-        accessModes: [ReadWriteOnce]
+        accessModes: ["ReadWriteOnce"]
         resources:
           requests: {storage: 10Gi}
----
-# Evicts one pod at a time, and none while another is not ready. Unlike minAvailable, this keeps the quorum however many replicas
-# you add: at most five of them vote.
-apiVersion: policy/v1
-kind: PodDisruptionBudget
-metadata:
-  name: hearth
-spec:
-  maxUnavailable: 1
-  selector:
-    matchLabels: {app.kubernetes.io/name: hearth}

@@ -1,10 +1,15 @@
+# Generated from deploy/helm/hearth by `make manifests`.
 # For clients: routes to any ready node.
 apiVersion: v1
 kind: Service
 metadata:
   name: hearth
+  labels:
+    app.kubernetes.io/name: "hearth"
 spec:
-  selector: {app.kubernetes.io/name: hearth}
+  type: ClusterIP
+  selector:
+    app.kubernetes.io/name: "hearth"
   ports:
     - {name: rest, port: 9090, targetPort: rest}
     - {name: xmpp, port: 5222, targetPort: xmpp}
@@ -16,9 +21,13 @@ apiVersion: v1
 kind: Service
 metadata:
   name: hearth-nodes
+  labels:
+    app.kubernetes.io/name: "hearth"
+    app.kubernetes.io/component: nodes
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
-  selector: {app.kubernetes.io/name: hearth}
+  selector:
+    app.kubernetes.io/name: "hearth"
   ports:
     - {name: cluster, port: 5275, targetPort: cluster}

@@ -1,0 +1,37 @@
+{{- with .Values.networkPolicy }}
+{{- if .enabled }}
+{{- if and .metricsFrom (not $.Values.metrics.separatePort) }}
+{{- fail "networkPolicy.metricsFrom has no effect unless metrics.separatePort is true" }}
+{{- end }}
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  {{- include "hearth.metadata" (list $ "") | nindent 2 }}
+spec:
+  podSelector:
+    matchLabels:
+      {{- include "hearth.selector" $ | nindent 6 }}
+  policyTypes: [Ingress]
+  ingress:
+    - ports: [{port: cluster}]
+      from:
+        - podSelector:
+            matchLabels:
+              {{- include "hearth.selector" $ | nindent 14 }}
+    - ports: [{port: xmpp}, {port: xmpps}, {port: files}]
+    - ports: [{port: rest}{{ if $.Values.https.enabled }}, {port: https}{{ end }}]
+      {{- with .apiFrom }}
+      from:
+        {{- toYaml . | nindent 8 }}
+        {{- range list "" "-backup" "-test" }}
+        - podSelector:
+            matchLabels:
+              {{- include "hearth.podSelector" (list $ .) | nindent 14 }}
+        {{- end }}
+      {{- end }}
+    {{- if $.Values.metrics.separatePort }}
+    - ports: [{port: metrics}]
+      {{- include "hearth.optional" (list 6 (dict "from" .metricsFrom)) }}
+    {{- end }}
+{{- end }}
+{{- end }}

@@ -1,0 +1,57 @@
+{{- /* A Service for clients. Takes the root context, a suffix for the name, its values, and the names of its ports. */}}
+{{- define "hearth.service" -}}
+{{- $ports := include "hearth.ports" .root | fromYaml -}}
+apiVersion: v1
+kind: Service
+metadata:
+  {{- include "hearth.metadata" (list .root .suffix) | nindent 2 }}
+  {{- include "hearth.optional" (list 2 (pick .values "annotations")) }}
+spec:
+  type: {{ .values.type }}
+  {{- if ne .values.type "ClusterIP" }}
+  externalTrafficPolicy: {{ .values.externalTrafficPolicy }}
+  {{- end }}
+  {{- include "hearth.optional" (list 2 (pick .values "loadBalancerClass" "loadBalancerSourceRanges")) }}
+  selector:
+    {{- include "hearth.selector" .root | nindent 4 }}
+  ports:
+    {{- range $name := .ports }}
+    - {name: {{ $name }}, port: {{ get $ports $name }}, targetPort: {{ $name }}{{ with get $.values.nodePorts $name }}, nodePort: {{ . }}{{ end }}}
+    {{- end }}
+  {{- range $name, $_ := .values.nodePorts }}
+  {{- if not (has $name $.ports) }}
+  {{- fail (printf "nodePorts.%s: the Service %s%s has only the ports %s" $name (include "hearth.fullname" $.root) $.suffix (join ", " $.ports)) }}
+  {{- end }}
+  {{- end }}
+{{- end }}
+{{- $ports := include "hearth.ports" . | fromYaml }}
+{{- $api := .Values.https.enabled | ternary (list "rest" "https") (list "rest") }}
+# For clients: routes to any ready node.
+{{ include "hearth.service" (dict "root" . "suffix" "" "values" .Values.service "ports" (concat $api (list "xmpp" "xmpps" "files"))) }}
+---
+# Headless service for peer discovery. It includes pods that are not ready, because otherwise the cluster could never bootstrap.
+apiVersion: v1
+kind: Service
+metadata:
+  {{- include "hearth.metadata" (list . "-nodes") | nindent 2 }}
+    app.kubernetes.io/component: nodes
+spec:
+  clusterIP: None
+  publishNotReadyAddresses: true
+  selector:
+    {{- include "hearth.selector" . | nindent 4 }}
+  ports:
+    - {name: cluster, port: {{ $ports.cluster }}, targetPort: cluster}
+    {{- if .Values.metrics.serviceMonitor.enabled }}
+    {{- $target := include "hearth.metricsPort" . }}
+    - {name: metrics, port: {{ get $ports $target }}, targetPort: {{ $target }}}
+    {{- end }}
+{{- if .Values.xmppService.enabled }}
+{{- $names := .Values.filesService.enabled | ternary (list "xmpp" "xmpps") (list "xmpp" "xmpps" "files") }}
+---
+{{ include "hearth.service" (dict "root" . "suffix" "-xmpp" "values" .Values.xmppService "ports" $names) }}
+{{- end }}
+{{- if .Values.filesService.enabled }}
+---
+{{ include "hearth.service" (dict "root" . "suffix" "-files" "values" .Values.filesService "ports" (list "files")) }}
+{{- end }}
