@@ -13,6 +13,7 @@ config:
   xmpp: {archive_messages: 100000000, archive_days: 0}
   store: {kept_log_bytes: 1099511627776}
   rest: {docs: false}
+  telemetry: {sample_ratio: 0.5, otlp_headers: {x-tenant: chat}}
 persistence: {size: 50Gi, storageClass: fast, annotations: {a: b}}
 resources: {limits: {memory: 2Gi}}
 service: {type: NodePort, annotations: {a: b}}

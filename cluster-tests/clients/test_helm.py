@@ -114,7 +114,7 @@ def test_the_program_accepts_the_configuration(values, tmp_path):
 def test_values_reach_the_configuration():
     config = tomllib.loads(config_text(EVERYTHING))
     assert config["console"]["hosts"] == ["admin.example.org", "hearth.example.org"]
-    assert config["telemetry"] == {"otlp_endpoint": EVERYTHING["telemetry"]["otlpEndpoint"]}
+    assert config["telemetry"] == {"otlp_endpoint": EVERYTHING["telemetry"]["otlpEndpoint"]} | EVERYTHING["config"]["telemetry"]
     assert (config["xmpp"]["archive_days"], config["rest"]["docs"], config["cluster"]["down_after_ms"]) == (0, False, 6000)
     assert (config["xmpp"]["cert"], config["rest"]["cert"]) == ("/etc/hearth-tls/tls.crt", "/etc/hearth-https/tls.crt")
     assert tomllib.loads(config_text(COMBINATIONS["shared-certificate"]))["rest"].keys() == {"listen", "tls_listen"}

@@ -75,7 +75,15 @@ domain = {{ required "domain is required: set it to the XMPP domain, such as exa
 
 [{{ $section }}]
 {{- range $key, $value := $keys }}
+{{- if kindIs "map" $value }}
+{{- $pairs := list }}
+{{- range $name, $text := $value }}
+{{- $pairs = append $pairs (printf "%s = %s" (toJson $name) (toJson $text)) }}
+{{- end }}
+{{ $key }} = { {{ join ", " $pairs }} }
+{{- else }}
 {{ $key }} = {{ toJson $value }}
+{{- end }}
 {{- end }}
 {{- end }}
 {{- end }}
