@@ -1,7 +1,8 @@
 //! Declares every system property that Hearth acts on: its key, type, default and valid range.
 //!
-//! A declaration is all that a new property needs. Writes are validated against it, the API and the
-//! console take the default and the description from it, and code reads `NAME.get(state)`.
+//! A new property needs a declaration here and a line in [`super::topics`]. Writes are validated
+//! against the declaration, the API and the console take the default and the description from it,
+//! and code reads `NAME.get(state)`.
 
 use hearth_base::secrets::{DEFAULT_ITERATIONS, ITERATIONS};
 use hearth_state::properties as stored;

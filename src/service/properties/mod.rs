@@ -7,6 +7,7 @@ pub(crate) mod ldap;
 pub mod property;
 pub mod registry;
 pub(crate) mod search_field;
+pub mod topics;
 pub mod types;
 pub(crate) mod validation;
 mod values;
@@ -18,6 +19,9 @@ pub use property::Property;
 pub use validation::{invalid_values, warn_about_invalid_values};
 pub(crate) use values::{MASK, awaiting_restart, list_contains_user};
 pub use values::{displayed_stored_value, displayed_value, exists, is_listed, is_masked, keys};
+
+/// New values of properties, by key. `None` removes the stored value.
+pub type Values = Vec<(&'static str, Option<String>)>;
 
 /// The initial properties of a new cluster. The domain comes last, so its presence shows that all
 /// are stored.

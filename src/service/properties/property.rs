@@ -12,6 +12,15 @@ pub enum Kind {
     Text,
 }
 
+/// How a value is entered in a form.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Control {
+    Checkbox,
+    Select(Vec<&'static str>),
+    Number { min: i128, max: i128 },
+    Text,
+}
+
 /// The type of a property, including its default and its valid range.
 pub trait Type: Sync {
     type Value<'s>;
@@ -27,6 +36,10 @@ pub trait Type: Sync {
     /// The value to use for stored text that does not parse. Earlier releases stored any text.
     fn fallback<'s>(&self, _invalid: &'s str) -> Self::Value<'s> {
         self.default()
+    }
+
+    fn control(&self) -> Control {
+        Control::Text
     }
 
     /// The value as the API and the console show it.
@@ -100,6 +113,8 @@ pub trait AnyProperty: Sync {
 
     fn kind(&self) -> Kind;
 
+    fn control(&self) -> Control;
+
     fn is_listed(&self) -> bool;
 
     /// # Errors
@@ -121,6 +136,10 @@ impl<T: Type> AnyProperty for Property<T> {
 
     fn kind(&self) -> Kind {
         T::KIND
+    }
+
+    fn control(&self) -> Control {
+        self.value_type.control()
     }
 
     fn is_listed(&self) -> bool {

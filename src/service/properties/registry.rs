@@ -39,8 +39,8 @@ pub struct Registered {
     /// A human-readable description.
     pub meaning: &'static str,
     pub kind: Kind,
-    /// Whether a change takes effect without a restart.
-    pub dynamic: bool,
+    /// COMPAT(openfire): whether Openfire applies a change without a restart.
+    pub(crate) dynamic: bool,
     /// Whether it is listed even if it is not stored.
     pub listed: bool,
     /// The declaration, if Hearth acts on the property.

@@ -9,7 +9,7 @@ use std::ops::RangeInclusive;
 
 use hearth_state::properties::boolean;
 
-use super::property::{Kind, Type};
+use super::property::{Control, Kind, Type};
 
 /// Checks a text. The error completes "... must be".
 pub type Check = fn(&str) -> Result<(), &'static str>;
@@ -45,6 +45,10 @@ impl Type for Flag {
 
     const KIND: Kind = Kind::Bool;
 
+    fn control(&self) -> Control {
+        Control::Checkbox
+    }
+
     fn parse<'s>(&self, text: &'s str) -> Result<Self::Value<'s>, String> {
         parse_flag(text)
     }
@@ -69,6 +73,10 @@ impl Type for OptionalFlag {
     type Value<'s> = Option<bool>;
 
     const KIND: Kind = Kind::Bool;
+
+    fn control(&self) -> Control {
+        Control::Select(vec!["true", "false"])
+    }
 
     fn parse<'s>(&self, text: &'s str) -> Result<Self::Value<'s>, String> {
         parse_flag(text).map(Some)
@@ -116,6 +124,14 @@ impl<N: Copy + Sync + Display + PartialOrd + Into<i128> + TryFrom<i128>> Type fo
 
     const KIND: Kind = Kind::Number;
 
+    fn control(&self) -> Control {
+        let (min, max) = (*self.range.start(), *self.range.end());
+        Control::Number {
+            min: min.into(),
+            max: max.into(),
+        }
+    }
+
     fn parse<'s>(&self, text: &'s str) -> Result<Self::Value<'s>, String> {
         let (min, max) = (self.range.start(), self.range.end());
         let number = text.parse::<i128>().ok();
@@ -154,6 +170,10 @@ impl<E: Copy + Sync + PartialEq> Type for Choice<E> {
     type Value<'s> = E;
 
     const KIND: Kind = Kind::Text;
+
+    fn control(&self) -> Control {
+        Control::Select(self.options.iter().map(|(name, _)| *name).collect())
+    }
 
     fn parse<'s>(&self, text: &'s str) -> Result<Self::Value<'s>, String> {
         let mut options = self.options.iter();
