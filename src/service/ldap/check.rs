@@ -6,6 +6,7 @@ use hearth_base::clock::Timestamp;
 use hearth_base::jid::Localpart;
 use hearth_base::secrets::Secret;
 use hearth_ldap::{CertificateProblem, Connection, LdapError, Security, Server};
+use hearth_state::State;
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -51,7 +52,7 @@ impl Check {
         self.steps.push(Step { step, good, says });
     }
 
-    fn bad(&mut self, step: &'static str, says: String) {
+    pub(super) fn bad(&mut self, step: &'static str, says: String) {
         let good = false;
         self.steps.push(Step { step, good, says });
     }
@@ -67,20 +68,30 @@ impl LdapManager {
         caller: &Caller,
         login: Option<(String, Secret)>,
     ) -> Result<Check, ServiceError> {
-        let mut check = Check::default();
         let state = self.backend.read().await?;
-        let settings = match Settings::read(&state) {
+        Ok(self.check_in(&state, caller, login).await)
+    }
+
+    /// Like [`Self::check`], with the settings of `state`.
+    pub(super) async fn check_in(
+        &self,
+        state: &State,
+        caller: &Caller,
+        login: Option<(String, Secret)>,
+    ) -> Check {
+        let mut check = Check::default();
+        let settings = match Settings::read(state) {
             Ok(Some(settings)) => settings,
             Ok(None) => {
                 check.bad("settings", super::not_configured().to_string());
-                return Ok(check);
+                return check;
             }
             Err(error) => {
                 check.bad("settings", error.to_string());
-                return Ok(check);
+                return check;
             }
         };
-        let ignored: Vec<String> = ignored_property_warnings(&state).collect();
+        let ignored: Vec<String> = ignored_property_warnings(state).collect();
         check.good(
             "settings",
             match ignored.is_empty() {
@@ -102,7 +113,7 @@ impl LdapManager {
                 .await;
             }
         }
-        Ok(check)
+        check
     }
 
     /// Tests every server, since any of them may be needed for failover. Returns a connection to

@@ -9,14 +9,17 @@
 //! - [`logins`] verifies passwords against the directory, on the client's node.
 //! - [`warnings`] collects what works but is probably not intended.
 //! - [`check`] tests the whole setup step by step, for operators.
+//! - [`draft`] tests and saves settings that were entered together; [`presets`] suggests them.
 
 mod bind;
 mod check;
 pub mod dn;
+mod draft;
 mod group_identity;
 mod groups;
 mod identity;
 mod logins;
+mod presets;
 mod removal_guard;
 mod search;
 mod settings;
@@ -33,9 +36,13 @@ use std::time::{Duration, Instant};
 
 pub use bind::Verdict;
 pub use check::Check;
+pub use draft::{DraftError, DraftTest, Preview, change_exposes_password};
+pub use hearth_ldap::Security;
 use hearth_ldap::{Connection, LdapError, Server};
+pub use presets::{PRESETS, Preset};
 use rustls::ClientConfig;
 use settings::Settings;
+pub use settings::security;
 pub use summary::Summary;
 pub(crate) use sync_worker::start_sync;
 use tokio::sync::Semaphore;
@@ -51,6 +58,8 @@ use crate::users::UserManager;
 const MAX_CONCURRENT_CHECKS: usize = 64;
 /// How many more checks may be queued.
 const MAX_QUEUED_CHECKS: usize = 2000;
+/// The maximum number of concurrent tests of unsaved settings. Each holds a copy of the directory.
+const MAX_DRAFT_TESTS: usize = 2;
 /// How long the trusted CA certificates are cached.
 const CA_CACHE_TTL: Duration = Duration::from_secs(60);
 
@@ -59,6 +68,7 @@ const CA_CACHE_TTL: Duration = Duration::from_secs(60);
 pub struct Directory {
     permits: Semaphore,
     queue: Semaphore,
+    draft_tests: Semaphore,
     /// Until when an unresponsive directory is not contacted.
     backing_off: Mutex<Option<Instant>>,
     /// The server that answered last. It is tried first.
@@ -73,6 +83,7 @@ impl Default for Directory {
         Self {
             permits: Semaphore::new(MAX_CONCURRENT_CHECKS),
             queue: Semaphore::new(MAX_CONCURRENT_CHECKS + MAX_QUEUED_CHECKS),
+            draft_tests: Semaphore::new(MAX_DRAFT_TESTS),
             backing_off: Mutex::default(),
             preferred: Mutex::default(),
             trust: Mutex::default(),

@@ -244,8 +244,9 @@ fn groups(state: &State) -> Result<Option<GroupSettings>, DirectoryError> {
     }))
 }
 
-fn servers(state: &State, hosts: &str) -> Result<Vec<Server>, DirectoryError> {
-    let security = match (
+/// How connections to the directory are encrypted.
+pub fn security(state: &State) -> Security {
+    match (
         properties::LDAP_TLS.get(state),
         properties::LDAP_START_TLS.get(state),
     ) {
@@ -253,7 +254,17 @@ fn servers(state: &State, hosts: &str) -> Result<Vec<Server>, DirectoryError> {
         (_, true) => Security::StartTls,
         (None, _) => Security::Tls,
         (Some(false), _) => Security::Plain,
-    };
+    }
+}
+
+/// The servers that would be contacted: none if their settings are missing or invalid.
+pub(super) fn configured_servers(state: &State) -> Vec<Server> {
+    let hosts = properties::LDAP_HOST.get(state).unwrap_or_default();
+    servers(state, hosts).unwrap_or_default()
+}
+
+fn servers(state: &State, hosts: &str) -> Result<Vec<Server>, DirectoryError> {
+    let security = security(state);
     let default_port = match security {
         Security::Tls => 636,
         Security::StartTls | Security::Plain => 389,

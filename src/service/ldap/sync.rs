@@ -96,7 +96,7 @@ impl LdapManager {
     }
 
     /// Syncs from one server. Sets `has_failed` if the next server should be tried.
-    async fn sync_from(
+    pub(super) async fn sync_from(
         &self,
         (server, mut connection, has_failed): (&Server, Connection, &AtomicBool),
         settings: &Settings,
@@ -154,7 +154,7 @@ impl LdapManager {
         let SyncRun {
             caller, summary, ..
         } = run;
-        if summary.warnings != last.warnings {
+        if summary.warnings != last.warnings && !caller.is_dry_run() {
             for warning in &summary.warnings {
                 tracing::warn!("LDAP sync: {warning}");
             }
