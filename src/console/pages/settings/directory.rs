@@ -1,10 +1,11 @@
-//! The LDAP directory page: synced accounts and groups, settings check, and manual sync.
+//! The LDAP directory page: synced accounts and groups, a test of the stored settings, and the
+//! manual sync.
 
-use hearth_base::secrets::Secret;
-use hearth_service::ldap::{Check, Summary};
+use hearth_service::properties::{LDAP_HOST, LDAP_SYNC_MINUTES, displayed_value};
 use hearth_state::State;
 use maud::{Markup, html};
 
+use super::{directory_form, directory_report};
 use crate::context::call::Call;
 use crate::context::errors::{PageError, Result};
 use crate::http::fields::link;
@@ -17,85 +18,74 @@ pub(crate) async fn show(call: &Call) -> Result<PageContent> {
 
 /// `outcome` is the result of the form that was just submitted.
 fn page(call: &Call, state: &State, outcome: Markup) -> PageContent {
-    let groups = state.groups.iter();
-    let groups = groups.filter(|(_, group)| group.entry.is_some()).count();
+    let has_directory = state.properties.has_directory();
     let main = html! {
         h1 { "Directory " small { "users and groups from LDAP or Active Directory" } }
-        @if state.properties.has_directory() {
-            p {
-                (count(state.users.directory_count(), "user", "users")) " and "
-                (count(groups, "group", "groups")) " are managed in the directory and synced every few minutes."
+        @if has_directory {
+            // The status has no live values, and counting reads every account.
+            @if !call.is_update { (status(state)) }
+            div.tools {
+                a.button href=(directory_form::PAGE) { "Edit the settings" }
+                (call.action_button("directory", "renew", &[], "Sync users and groups now"))
             }
         } @else {
-            p { "No directory is configured. Set " (call.anchor(&link("setting", &[("key", "ldap.host")]), "ldap.host")) " last, because it starts the sync. The settings have the same names as in Openfire." }
+            p { "No directory is configured. With one, users log in with their directory password, and accounts and groups are kept in sync." }
+            p { a.button href=(directory_form::PAGE) { "Connect a directory" } }
         }
-        p { (call.anchor(&link("settings", &[("find", "ldap.")]), "All directory settings")) }
         (outcome)
-        h2 { "Connection test" }
-        (call.form("form", "directory", "check", html! {
-            label for="username" { "Username for a test login (optional)" }
-            input id="username" name="username" value=(call.form.get("username")) autocomplete="off" autocapitalize="none" spellcheck="false";
-            label for="password" { "Password for the test login" }
-            input id="password" name="password" type="password" autocomplete="off";
-            (call.button("main", "Test the settings"))
-        }))
-        @if state.properties.has_directory() {
-            h2 { "Sync" }
-            (call.action_button("directory", "renew", &[], "Sync users and groups now"))
+        @if has_directory {
+            h2 { "Connection test" }
+            (call.form("form", "directory", "check", html! {
+                label for="username" { "Username for a test login (optional)" }
+                input id="username" name="username" value=(call.form.get("username")) autocomplete="off" autocapitalize="none" spellcheck="false";
+                label for="password" { "Password for the test login" }
+                input id="password" name="password" type="password" autocomplete="off";
+                (call.button("main", "Test the settings"))
+            }))
+            p.quiet { "To disconnect the directory, reset " a href=(link("setting", &[("key", LDAP_HOST.key)])) { (LDAP_HOST.key) } ". All accounts remain, and each needs a new password." }
         }
     };
     PageContent::new("Directory", main)
+}
+
+fn status(state: &State) -> Markup {
+    let accounts = state.users.after(None);
+    let entries = accounts.filter_map(|(_, user)| user.entry.as_ref());
+    let departed = entries
+        .filter(|entry| entry.missing_since.is_some())
+        .count();
+    let users = state.users.directory_count().saturating_sub(departed);
+    let groups = state.groups.iter();
+    let entries = groups.filter_map(|(_, group)| group.entry.as_ref());
+    let groups = entries
+        .filter(|entry| entry.missing_since.is_none())
+        .count();
+    html! {
+        p {
+            (count(users, "user", "users")) " and " (count(groups, "group", "groups")) " are managed in the directory."
+            @if departed > 0 { " " (count(departed, "more account is", "more accounts are")) " locked after leaving it." }
+        }
+        dl.facts {
+            div { dt { "Servers" } dd.mono { (displayed_value(state, LDAP_HOST.key, true).unwrap_or_default()) } }
+            div { dt { "Sync interval" } dd { (LDAP_SYNC_MINUTES.get(state)) " min" } }
+        }
+    }
 }
 
 pub(crate) async fn act(call: &Call) -> Result<FormOutcome> {
     let (service, caller) = (call.service(), call.caller());
     let outcome = match call.form.get("do") {
         "check" => {
-            let username = call.form.get("username").trim().to_owned();
-            let password = Secret::new(call.form.get("password"));
-            let login = (!username.is_empty()).then_some((username, password));
-            check_report(&service.ldap.check(&caller, login).await?)
+            let login = directory_form::test_login(call);
+            directory_report::check(&service.ldap.check(&caller, login).await?)
         }
         "renew" => {
             let is_confirmed = call.form.has("confirmed");
             let summary = service.ldap.sync(Some(&caller), is_confirmed).await?;
-            sync_report(call, &summary)
+            directory_report::sync(call, &summary)
         }
         _ => return Err(PageError::unknown_form()),
     };
     // The request's state snapshot predates the sync.
     Ok(FormOutcome::Render(page(call, &service.local(), outcome)))
-}
-
-fn check_report(check: &Check) -> Markup {
-    let is_good = check.steps.iter().all(|step| step.good);
-    html! {
-        h2 { @if is_good { "The test succeeded" } @else { "The test failed" } }
-        div.scroll { table {
-            thead { tr { th { "Step" } th { "Result" } } }
-            tbody { @for step in &check.steps { tr {
-                td.keep { @if step.good { span.good { "● " } } @else { span.bad { "■ " } } (step.step) }
-                td.rest { (step.says) }
-            } } }
-        } }
-    }
-}
-
-fn sync_report(call: &Call, summary: &Summary) -> Markup {
-    html! {
-        @for warning in &summary.warnings { p.notice { span { (warning) } } }
-        @for held in &summary.held { p.notice { span { (held) } } }
-        @if !summary.held.is_empty() {
-            (call.action_button("directory", "renew", &[("confirmed", "yes")], "Confirm these changes"))
-        }
-        p {
-            (count(summary.people, "user", "users")) " found: " (summary.came) " new, " (summary.changed) " changed, "
-            (summary.renamed) " renamed, "
-            (summary.left) " removed. " (count(summary.changed_groups, "group has", "groups have")) " changed, " (summary.renamed_groups) " renamed."
-        }
-        @if !summary.reasons.is_empty() {
-            p { (count(summary.left_out, "entry was", "entries were")) " skipped:" }
-            ul { @for reason in &summary.reasons { li { (reason) } } }
-        }
-    }
 }

@@ -1,9 +1,17 @@
 //! The Settings section.
 //!
 //! ```text
-//! properties   system properties
-//! directory    the LDAP directory
+//! properties         the list of topics, the search, and the page of one system property
+//! topic              the settings of one topic, as a form
+//! directory          the status of the LDAP directory, and its manual sync
+//! directory_form     the guided form for the directory settings, with its test
+//! directory_report   the results of a directory test and of a sync
+//! controls           the form fields for settings, and the values that they submit
 //! ```
 
+mod controls;
 pub(crate) mod directory;
+pub(crate) mod directory_form;
+mod directory_report;
 pub(crate) mod properties;
+pub(crate) mod topic;

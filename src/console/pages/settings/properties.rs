@@ -1,18 +1,20 @@
-//! The system properties pages: each property's meaning, its default, and whether it needs a
-//! restart.
+//! The list of topics, the search over all system properties, and the page of one property.
 
 use std::borrow::Cow;
 use std::collections::BTreeSet;
 
 use hearth_base::scopes::Area;
+use hearth_service::ldap::change_exposes_password;
 use hearth_service::properties::property::Kind;
 use hearth_service::properties::registry::{REGISTRY, Registered};
-use hearth_service::properties::{
-    displayed_stored_value, displayed_value, invalid_values, is_masked, keys,
-};
-use hearth_state::{Item, is_guarded_property};
+use hearth_service::properties::topics::{self, TOPICS};
+use hearth_service::properties::{displayed_stored_value, displayed_value, is_masked, keys};
+use hearth_state::Item;
+use hearth_state::properties::canonical_key;
 use maud::{Markup, html};
 
+use super::controls::{self, invalid_notice};
+use super::{directory_form, topic};
 use crate::context::call::Call;
 use crate::context::errors::{PageError, Result};
 use crate::http::fields::link;
@@ -22,39 +24,53 @@ use crate::ui::edit_conflict;
 use crate::ui::format::{count, id};
 
 /// The maximum number of settings listed.
-const MAX_ROWS: usize = 400;
+const MAX_ROWS: usize = 1000;
 
 pub(crate) async fn show(call: &Call) -> Result<PageContent> {
     let find = call.query.get("find").trim().to_lowercase();
     let state = &call.state;
-    let is_set = |key: &str| state.properties.get(key).is_some();
-    let only_set = find.is_empty() && call.query.get("all").is_empty();
+    let shows_all = !call.query.get("all").is_empty();
+    let only_set = find.is_empty() && !shows_all;
     let is_match = |key: &str| {
         let meaning = REGISTRY.get(key).map_or("", |known| known.meaning);
-        key.to_lowercase().contains(&find) || meaning.to_lowercase().contains(&find)
+        let label = topics::find(key).map_or("", |(_, setting)| setting.label);
+        let mut texts = [key, label, meaning].into_iter();
+        texts.any(|text| text.to_lowercase().contains(&find))
+    };
+    let is_shown = |key: &str| {
+        let is_set = state.properties.get(key).is_some();
+        is_set || shows_all || (!only_set && topics::find(key).is_some())
     };
     let known = REGISTRY.keys().copied().map(Cow::Borrowed);
     let all: BTreeSet<Cow<str>> = keys(state).into_iter().chain(known).collect();
-    let matching = all
-        .iter()
-        .filter(|key| is_match(key) && (is_set(key) || !only_set));
-    let matching: Vec<&str> = matching.map(AsRef::as_ref).take(MAX_ROWS).collect();
+    let names = all.iter().map(|key| &**key);
+    let (matching, hidden): (Vec<&str>, Vec<&str>) = names
+        .filter(|key| is_match(key))
+        .partition(|key| is_shown(key));
     let main = html! {
         h1 { "Settings " small { "system properties, shared by all nodes" } }
         div.tools {
-            form action="settings" role="search" {
+            form action="settings" role="search" aria-label="Settings" {
                 input type="search" name="find" value=(call.query.get("find")) aria-label="Name or description" placeholder="Name or description" autocomplete="off";
                 button { "Search" }
             }
-            @if only_set { a href="settings?all=yes" { "Show all " (count(all.len(), "setting", "settings")) } }
-            @else { a href="settings" { "Show only configured settings" } }
-            @if call.may_open("directory") { a href="directory" { "Directory" } }
+            @if only_set { a href="settings?all=yes" { "Show all " (count(all.len(), "property", "properties")) } }
+            @else { a href="settings" { "Show the topics" } }
             @if call.may_send("setting", "set") { a.button.end href="setting" { "New setting" } }
         }
+        @if only_set { (topic_list(call)) h2 { "Configured properties" } }
         @if matching.is_empty() { p.empty { "No setting matches. You can create one with any name." } } @else {
             div.scroll { table {
                 thead { tr { th { "Setting" } th { "Value" } th.less { "Default" } } }
-                tbody { @for key in &matching { (row(call, key)) } }
+                tbody { @for key in matching.iter().take(MAX_ROWS) { (row(call, key)) } }
+            } }
+        }
+        @if matching.len() > MAX_ROWS {
+            p.quiet { "Showing the first " (count(MAX_ROWS, "property", "properties")) ". Search to find the others." }
+        }
+        @if !only_set && !hidden.is_empty() {
+            p { a href=(link("settings", &[("find", call.query.get("find")), ("all", "yes")])) {
+                "Show " (count(hidden.len(), "Openfire property", "Openfire properties")) " without effect in Hearth"
             } }
         }
         @let services: Vec<_> = state.services.iter().collect();
@@ -70,6 +86,19 @@ pub(crate) async fn show(call: &Call) -> Result<PageContent> {
     Ok(PageContent::new("Settings", main))
 }
 
+fn topic_list(call: &Call) -> Markup {
+    html! {
+        dl.facts.topics {
+            @for entry in TOPICS {
+                div { dt { a href=(topic::href(entry)) { (entry.title) } } dd { (entry.summary) } }
+            }
+            @if call.may_open("directory") {
+                div { dt { a href="directory" { "Directory" } } dd { "Users and groups from LDAP or Active Directory." } }
+            }
+        }
+    }
+}
+
 fn row(call: &Call, key: &str) -> Markup {
     let known = REGISTRY.get(key);
     let value = displayed_value(&call.state, key, true).unwrap_or_default();
@@ -78,6 +107,8 @@ fn row(call: &Call, key: &str) -> Markup {
         tr {
             td {
                 a.mono href=(link("setting", &[("key", key)])) { (key) }
+                @if let Some((_, setting)) = topics::find(key) { " " (setting.label) }
+                @else { " " span.tag { "no effect" } }
                 @if let Some(known) = known { br; span.quiet { (known.meaning) } }
                 (invalid_notice(call, key))
             }
@@ -89,14 +120,6 @@ fn row(call: &Call, key: &str) -> Markup {
     }
 }
 
-/// Points out an invalid value that an earlier release stored.
-fn invalid_notice(call: &Call, key: &str) -> Markup {
-    let is_stored = call.state.properties.get(key).is_some();
-    let invalid =
-        is_stored.then(|| invalid_values(&call.state).find(|(invalid, _)| *invalid == key));
-    html! { @if let Some((_, error)) = invalid.flatten() { p.bad { "Invalid: " (error.to_string()) "." } } }
-}
-
 /// The page of one setting, or the form for a new one.
 pub(crate) async fn show_one(call: &Call) -> Result<PageContent> {
     let key = call.query.get("key");
@@ -105,14 +128,14 @@ pub(crate) async fn show_one(call: &Call) -> Result<PageContent> {
     if is_new && !key.is_empty() && !call.form.has("key") {
         return Err(PageError::not_found("setting", key));
     }
-    let may_change = call.may_send("setting", "set")
-        && (call.viewer.operator.permissions.is_none() || !is_guarded_property(key));
+    let may_change = controls::may_change(call, key);
     let is_hidden = is_masked(&call.state, key);
     let value = displayed_stored_value(&call.state, key, true).unwrap_or_default();
     let value = if is_hidden { "" } else { &value };
     let main = html! {
         h1 { @if is_new { "New setting" } @else { (key) } }
-        @if let Some(known) = known { (meaning(known)) }
+        @if let Some(known) = known { (meaning(call, key, known)) }
+        @else if !is_new { p.notice { span { "Hearth does not know this property. It is stored, but has no effect." } } }
         (invalid_notice(call, key))
         @if !may_change {
             p { @if is_hidden { "Its value is secret." } @else { "Its value is “" (value) "”." } }
@@ -128,8 +151,10 @@ pub(crate) async fn show_one(call: &Call) -> Result<PageContent> {
                 select id="value" name="value" { @for choice in ["true", "false"] {
                     option value=(choice) selected[call.field_value("value", value).eq_ignore_ascii_case(choice)] { (choice) }
                 } }
+            } @else if is_hidden {
+                input type="password" id="value" name="value" maxlength="16384" autocomplete="new-password" aria-describedby="value-hint";
             } @else {
-                textarea.mono id="value" name="value" rows="2" maxlength="16384" spellcheck="false" aria-describedby="value-hint" { (call.field_value("value", value)) }
+                textarea.mono id="value" name="value" rows="2" maxlength="16384" spellcheck="false" { (call.field_value("value", value)) }
             }
             @if is_hidden { p.hint id="value-hint" { "This value is secret and cannot be displayed. A new value replaces it." } }
             (call.button("main", "Save"))
@@ -145,13 +170,36 @@ pub(crate) async fn show_one(call: &Call) -> Result<PageContent> {
     ))
 }
 
-fn meaning(known: &Registered) -> Markup {
+fn meaning(call: &Call, key: &str, known: &Registered) -> Markup {
+    let Some((section, setting)) = topics::find(key) else {
+        return html! {
+            p.notice { span { "This Openfire property has no effect in Hearth. It is stored only for tools that read it." } }
+            p { "In Openfire: " (known.meaning) "." }
+        };
+    };
+    let (href, title) = match TOPICS.iter().any(|other| other.id == section.id) {
+        true => (topic::href(section), section.title),
+        false => (directory_form::PAGE.to_owned(), "Directory"),
+    };
     html! {
         p { (known.meaning) "." }
         dl.facts {
-            div { dt { "Default" } dd.mono { (known.default.as_deref().unwrap_or("none")) } }
-            div { dt { "Takes effect" } dd { @if known.dynamic { "immediately" } @else { "after a restart" } } }
+            div { dt { "Default" } dd.mono { (setting.default_value().as_deref().unwrap_or("none")) } }
+            div { dt { "Takes effect" } dd { (setting.takes_effect.as_str()) } }
+            div { dt { "Topic" } dd { (call.anchor(&href, title)) } }
         }
+    }
+}
+
+/// The directory form asks for the bind password again in this case, so this page must not be a way
+/// around it.
+fn check_bind_password(call: &Call, key: &str, value: Option<&str>) -> Result<()> {
+    let key = canonical_key(key);
+    match controls::may_change(call, key) && change_exposes_password(&call.state, key, value) {
+        true => Err(PageError::invalid(
+            "Nothing was changed: the stored bind password would be sent to another server, or with less encryption. Use the form under Settings → Directory, and enter the password again.",
+        )),
+        false => Ok(()),
     }
 }
 
@@ -162,6 +210,7 @@ pub(crate) async fn act(call: &Call) -> Result<FormOutcome> {
     let is_hidden = is_masked(&call.state, key);
     match call.form.get("do") {
         "set" => {
+            check_bind_password(call, key, Some(value))?;
             let caller = edit_conflict::unless_changed(call, Item::Property(key.to_owned()));
             call.service()
                 .properties
@@ -177,6 +226,7 @@ pub(crate) async fn act(call: &Call) -> Result<FormOutcome> {
             })
         }
         "reset" => {
+            check_bind_password(call, key, None)?;
             call.service()
                 .properties
                 .delete_property(&call.caller(), key, true)

@@ -1,0 +1,42 @@
+// Tests the directory settings without leaving the page, so that typed passwords stay in their
+// fields. The form also works without this script.
+"use strict";
+
+{
+  const form = document.getElementById("directory-form");
+  const result = document.getElementById("result");
+
+  const notice = (text) => {
+    const element = document.createElement("p");
+    element.className = "notice";
+    element.textContent = text;
+    return element;
+  };
+
+  const test = async (button) => {
+    const fields = new URLSearchParams(new FormData(form));
+    fields.set(button.name, button.value);
+    try {
+      const response = await fetch(form.getAttribute("action"), { method: "POST", body: fields });
+      const page = new DOMParser().parseFromString(await response.text(), "text/html");
+      const report = page.querySelectorAll("#said > *, #result > *");
+      if (page.getElementById("result") && report.length > 0) return report;
+      return [notice(`The test did not run (HTTP ${response.status}). Your login may have expired: reload the page.`)];
+    } catch {
+      return [notice("The test did not run: the server cannot be reached. Try again.")];
+    }
+  };
+
+  form.addEventListener("submit", async (event) => {
+    const button = event.submitter;
+    if (button?.value !== "test") return;
+    event.preventDefault();
+    button.disabled = true;
+    document.getElementById("said").replaceChildren();
+    result.replaceChildren(notice("Testing…"));
+    result.focus();
+    result.replaceChildren(...(await test(button)));
+    button.disabled = false;
+    result.scrollIntoView();
+  });
+}

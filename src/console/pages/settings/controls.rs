@@ -1,0 +1,169 @@
+//! The form fields for settings, and the values that they submit. A field is named after its
+//! property.
+
+use data_encoding::HEXLOWER;
+use hearth_service::properties::property::Control;
+use hearth_service::properties::topics::{Setting, TakesEffect, Topic};
+use hearth_service::properties::{invalid_values, is_masked};
+use hearth_state::{Item, Refusal, is_guarded_property};
+use maud::{Markup, html};
+
+use crate::context::call::Call;
+use crate::context::errors::Result;
+use crate::http::fields::link;
+
+/// The form field that identifies the values that the viewer has seen.
+pub(super) const VERSION_FIELD: &str = "version";
+
+/// Whether the viewer may change a property.
+pub(super) fn may_change(call: &Call, key: &str) -> bool {
+    call.may_send("setting", "set")
+        && (call.viewer.operator.permissions.is_none() || !is_guarded_property(key))
+}
+
+pub(super) fn is_editable(call: &Call, setting: &Setting) -> bool {
+    setting.takes_effect != TakesEffect::ReadOnly && may_change(call, setting.key())
+}
+
+/// An entity tag for all settings of these topics, the same on every node.
+pub(super) fn version(call: &Call, topics: &[Topic]) -> String {
+    let key = call.service().tag_key();
+    let settings = topics.iter().flat_map(|topic| topic.settings);
+    let items = settings.map(|setting| Item::Property(setting.key().to_owned()));
+    let tags = items.filter_map(|item| call.state.tag(&key, &item));
+    let content: Vec<u8> = tags.flat_map(|tag| tag.0).collect();
+    HEXLOWER.encode(&key.tag(&content).0)
+}
+
+/// Whether a form was submitted, and a setting has changed since it was shown.
+pub(super) fn is_outdated(call: &Call, topics: &[Topic]) -> bool {
+    let sent = call.form.find(VERSION_FIELD);
+    sent.is_some_and(|sent| sent != version(call, topics))
+}
+
+/// # Errors
+/// 409 if a setting has changed since the form was shown.
+pub(super) fn check_version(call: &Call, topics: &[Topic]) -> Result<()> {
+    match is_outdated(call, topics) {
+        true => Err(Refusal::PreconditionFailed.into()),
+        false => Ok(()),
+    }
+}
+
+/// What the field of a setting shows at first. A secret is never shown.
+fn current(call: &Call, setting: &Setting) -> String {
+    if is_masked(&call.state, setting.key()) {
+        return String::new();
+    }
+    let stored = call.state.properties.value(setting.key());
+    let value = match (setting.property.control(), stored) {
+        (Control::Checkbox | Control::Select(_), _) => setting.property.effective(stored),
+        (_, Some(stored)) => Some(stored.replace("\r\n", "\n")),
+        (_, None) => setting.default_value(),
+    };
+    value.unwrap_or_default()
+}
+
+/// The value to store for a submitted field, in which `None` is the default. There is no entry for
+/// a missing field, or for a secret that was left empty.
+pub(super) fn submitted(call: &Call, setting: &Setting) -> Option<(&'static str, Option<String>)> {
+    let key = setting.key();
+    let sent = call.form.find(key)?;
+    if is_masked(&call.state, key) {
+        return (!sent.is_empty()).then(|| (key, Some(sent.to_owned())));
+    }
+    let sent = sent.trim().replace("\r\n", "\n");
+    if sent == current(call, setting).trim() {
+        return Some((key, call.state.properties.value(key).map(str::to_owned)));
+    }
+    // An empty text can differ from the default: it disables the group sync, for example.
+    let can_be_empty =
+        setting.property.control() == Control::Text && setting.default_value().is_some();
+    Some((key, (can_be_empty || !sent.is_empty()).then_some(sent)))
+}
+
+/// How to render a field.
+#[derive(Clone, Copy, Default)]
+pub(super) struct FieldOptions {
+    /// A value to show instead of the stored one.
+    pub suggestion: Option<&'static str>,
+    pub is_required: bool,
+    /// Whether to point out a stored value that differs from the submitted one.
+    pub has_conflict: bool,
+    /// Whether the page says elsewhere when a change takes effect.
+    pub omits_effect: bool,
+}
+
+/// A labelled control with its description and default.
+pub(super) fn field(call: &Call, setting: &Setting, options: FieldOptions) -> Markup {
+    let (key, stored) = (setting.key(), current(call, setting));
+    let value = call.field_value(key, options.suggestion.unwrap_or(stored.as_str()));
+    let hint = format!("{key}-hint");
+    let is_secret = is_masked(&call.state, key);
+    let is_disabled = !is_editable(call, setting);
+    let control = setting.property.control();
+    html! {
+        @if control == Control::Checkbox {
+            label.tick {
+                input type="checkbox" id=(key) name=(key) value="true" checked[value == "true"] disabled[is_disabled] aria-describedby=(hint);
+                (setting.label)
+            }
+            // A browser submits nothing for an unchecked box.
+            input type="hidden" name=(key) value="false";
+        } @else {
+            label for=(key) { (setting.label) }
+            @if is_secret {
+                input type="password" id=(key) name=(key) autocomplete="new-password" required[options.is_required] disabled[is_disabled] aria-describedby=(hint);
+            } @else if let Control::Select(choices) = &control {
+                select id=(key) name=(key) disabled[is_disabled] aria-describedby=(hint) {
+                    @if setting.default_value().is_none() { option value="" { "Not set" } }
+                    @for choice in choices { option value=(choice) selected[value == *choice] { (choice) } }
+                }
+            } @else if let Control::Number { min, max } = &control {
+                input type="number" id=(key) name=(key) value=(value) min=(min.to_string()) max=(max.to_string()) disabled[is_disabled] aria-describedby=(hint);
+            } @else if setting.is_multiline || value.contains('\n') {
+                textarea id=(key) name=(key) rows="4" disabled[is_disabled] aria-describedby=(hint) { (value) }
+            } @else {
+                input id=(key) name=(key) value=(value) required[options.is_required] disabled[is_disabled] autocomplete="off" autocapitalize="none" spellcheck="false" aria-describedby=(hint);
+            }
+        }
+        p.hint id=(hint) { (description(call, setting, options)) }
+        @if options.has_conflict && !is_secret && value.trim() != stored.trim() {
+            p.warn { "Current value: " @if stored.is_empty() { "empty" } @else { (stored) } }
+        }
+        (invalid_notice(call, key))
+    }
+}
+
+fn description(call: &Call, setting: &Setting, options: FieldOptions) -> Markup {
+    let key = setting.key();
+    let is_stored = call.state.properties.value(key).is_some();
+    let default = setting.default_value();
+    let default = match (setting.property.control(), default.as_deref()) {
+        (Control::Checkbox, Some("true")) => Some("on"),
+        (Control::Checkbox, _) => Some("off"),
+        (_, default) => default,
+    };
+    let is_obvious = matches!(
+        setting.takes_effect,
+        TakesEffect::Immediately | TakesEffect::ReadOnly
+    );
+    html! {
+        (setting.property.description()) ". "
+        @if let Some(default) = default { "Default: " (default) ". " }
+        @if is_stored && is_masked(&call.state, key) && !options.is_required {
+            "A value is stored but never shown; leave the field empty to keep it. "
+        }
+        @if !is_obvious && !options.omits_effect { "Takes effect " (setting.takes_effect.as_str()) ". " }
+        @if call.may_send("setting", "set") && !may_change(call, key) { "Only a full administrator can change it. " }
+        a.mono href=(link("setting", &[("key", key)])) { (key) }
+    }
+}
+
+/// Points out an invalid value that an earlier release stored.
+pub(super) fn invalid_notice(call: &Call, key: &str) -> Markup {
+    let is_stored = call.state.properties.get(key).is_some();
+    let invalid =
+        is_stored.then(|| invalid_values(&call.state).find(|(invalid, _)| *invalid == key));
+    html! { @if let Some((_, error)) = invalid.flatten() { p.bad { "Invalid: " (error.to_string()) "." } } }
+}
