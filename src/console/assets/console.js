@@ -1,8 +1,67 @@
-// Live updates and keyboard shortcuts. Every page works without it.
+// Live updates, local times, lists for phones and keyboard shortcuts. Every page works without it.
 "use strict";
 
 const $ = (id) => document.getElementById(id);
 const body = document.body;
+
+// Times arrive in UTC, which stays in the tooltip. The formats are those of format.rs.
+const zone = Intl.DateTimeFormat().resolvedOptions().timeZone;
+const formatter = (options) => new Intl.DateTimeFormat("en-GB", options).format;
+const clock = formatter({ timeStyle: "short" });
+const exactTime = new Intl.DateTimeFormat("sv-SE", { dateStyle: "short", timeStyle: "long" }).format; // ISO 8601 order
+const shortDay = formatter({ day: "numeric", month: "short" });
+const longDay = formatter({ dateStyle: "long" });
+const localDay = (date) => Date.UTC(date.getFullYear(), date.getMonth(), date.getDate());
+
+function localTime(date, isDeadline) {
+  const time = clock(date);
+  if (isDeadline) return time === "23:59" ? longDay(date) : `${longDay(date)}, ${time}`;
+  const age = (localDay(new Date()) - localDay(date)) / 86400000;
+  if (age === 0) return time;
+  return age >= -1 && age < 300 ? `${shortDay(date)}, ${time}` : `${shortDay(date)} ${date.getFullYear()}`;
+}
+
+// Gives each cell the title of its column, for the cards of console.css. The first cell heads the card.
+function labelCells(table) {
+  const headers = [...(table.tHead?.rows[0]?.cells ?? [])];
+  if (headers.length < 3) return;
+  const titles = headers.map((header) => (header.querySelector(".unseen") ? "" : header.textContent.trim()));
+  const first = titles.findIndex(Boolean);
+  table.classList.add("cards");
+  for (const cell of table.querySelectorAll("tbody td")) {
+    if (cell.cellIndex > first && titles[cell.cellIndex]) cell.dataset.label = titles[cell.cellIndex];
+  }
+}
+
+// Runs on the page, and on each part that a live update replaces.
+function enhance(part) {
+  for (const time of part.querySelectorAll("time[datetime][title]")) {
+    const date = new Date(time.dateTime);
+    if (!isNaN(date)) time.textContent = localTime(date, "day" in time.dataset);
+  }
+  part.querySelectorAll("table").forEach(labelCells);
+}
+
+enhance(body);
+for (const name of document.querySelectorAll("[data-zone]")) name.textContent = zone;
+
+// An expiry date means the end of that day in the viewer's zone. A hidden field submits that instant.
+for (const input of document.querySelectorAll("input[type=date][data-instant]")) {
+  const instant = $(input.dataset.instant);
+  const saved = instant.dataset.saved;
+  const savedDay = saved && new Date(localDay(new Date(saved - 1))).toISOString().slice(0, 10);
+  if (saved && !("submitted" in input.dataset)) input.value = savedDay;
+  input.form.addEventListener("submit", () => {
+    const end = new Date(`${input.value}T00:00`);
+    instant.value = input.value === savedDay ? saved : end.setHours(24, 0, 0, 0) || "";
+  });
+}
+
+// On a narrow screen, the current section and tab may be outside their scrolling lists.
+for (const current of document.querySelectorAll(".pages [aria-current], .tabs [aria-current]")) {
+  const list = current.closest("ul");
+  list.scrollLeft = current.offsetLeft - (list.clientWidth - current.offsetWidth) / 2;
+}
 
 // Live updates: one stream while the page is visible. Changed values are replaced in place.
 let source = null;
@@ -14,7 +73,9 @@ try {
 function update({ set, rows }) {
   for (const [id, html] of Object.entries(set)) {
     const element = $(id);
-    if (element && !element.contains(document.activeElement) && element.innerHTML !== html) element.innerHTML = html;
+    if (!element || element.contains(document.activeElement) || element.innerHTML === html) continue;
+    element.innerHTML = html;
+    enhance(element);
   }
   if (rows) compare(rows);
 }
@@ -86,12 +147,12 @@ function reconnect(reason) {
 // The first update of a new stream has every value, and so restores the headline.
 function showDisconnected(reason) {
   if ($("connection")) return;
-  const since = new Date(lastContact).toISOString().slice(0, 19).replace("T", " ");
+  const since = exactTime(lastContact);
   const notice = document.createElement("p");
   notice.id = "connection";
   notice.className = "notice bad";
   notice.setAttribute("role", "alert");
-  notice.textContent = `${reason} No updates since ${since} UTC, so this page may be out of date. Reconnecting…`;
+  notice.textContent = `${reason} No updates since ${since}, so this page may be out of date. Reconnecting…`;
   $("main").prepend(notice);
   const headline = document.querySelector("#verdict h1");
   if (!headline) return;
