@@ -59,6 +59,9 @@ fn reload_page() -> HttpResponse {
 pub(crate) fn show(request: &HttpRequest, client: &Client) -> HttpResponse {
     let query = Fields::parse(request.query_string().as_bytes());
     let message = match query.get("why") {
+        "ended" if query.get("to").starts_with("import") => Some(
+            "Your session has ended. If an import has replaced your password, use the one from the old server.",
+        ),
         "ended" => Some("Your session has ended."),
         "out" => Some("You have been logged out on all nodes."),
         _ => None,

@@ -50,10 +50,10 @@ pub(crate) fn status_page(
         body { main {
             (layout::brand())
             h1 { "Import" }
-            p.notice {
+            p.notice { span {
                 "Your session has ended. If the import has replaced your password, use the one from the old server. "
-                a href="login?to=import" { "Log in again" }
-            }
+                a href="login?to=import" { "Log in again" } " to see the full report."
+            } }
             (status(&step))
         } }
     };
@@ -65,7 +65,7 @@ pub(crate) fn status_page(
 pub(crate) fn section() -> Markup {
     html! {
         h2 { "Import" }
-        p { "Accounts with their passwords, rosters, groups, rooms and messages can be " a href="import" { "imported from Openfire" } "." }
+        p { "Accounts with their passwords, rosters, groups, rooms and messages can be " a href="import" { "imported from Openfire" } ". That page also has the reports of earlier imports." }
     }
 }
 
@@ -75,7 +75,7 @@ pub(crate) async fn show(call: &Call) -> Result<PageContent> {
         Step::Finished(..) if call.query.has("again") => upload_form(call),
         Step::Previewed(upload, report) => html! {
             h1 { (upload.name) }
-            (import_report::report(&report))
+            (import_report::preview(&report))
             @if report.is_undecided() { p { "You can still import it, with the limitations above." } }
             (password_warning(call))
             div.tools {
@@ -88,7 +88,8 @@ pub(crate) async fn show(call: &Call) -> Result<PageContent> {
             (call.block("moving", running(&step)))
         },
     };
-    Ok(PageContent::new("Import", main))
+    let reports = import_report::list(call).await?;
+    Ok(PageContent::new("Import", html! { (main) (reports) }))
 }
 
 fn upload_form(call: &Call) -> Markup {
@@ -103,7 +104,7 @@ fn upload_form(call: &Call) -> Markup {
             label.tick { input type="checkbox" name="access" checked[call.form.has("access")]; "Keep Openfire’s API secret for existing API clients" }
             label.tick { input type="checkbox" name="now" checked[call.form.has("now")]; "Import immediately, unless a decision is needed first" }
             @if call.state.nodes.len() > 1 {
-                p.hint { "Only this node, " (own_name(call)) ", receives the file. Behind a load balancer without sticky sessions, open the console at one node's address, or import immediately. " a href="audit" { "The audit log" } " records what was imported." }
+                p.hint { "Only this node, " (own_name(call)) ", receives the file. Behind a load balancer without sticky sessions, open the console at one node's address, or import immediately. The report is available on every node." }
             }
             label for="dump" { "Database dump" }
             input id="dump" name="dump" type="file" required;
@@ -131,8 +132,8 @@ fn own_name(call: &Call) -> String {
 fn running(step: &Step) -> Markup {
     html! {
         (status(step))
-        @if matches!(step, Step::Finished(..)) {
-            p { a href="users" { "View users" } " · " a href="import?again=yes" { "Import again" } }
+        @if let Step::Finished(done, _) = step {
+            p { @if done.is_ok() { a href="import-report" { "Open the report" } " · " } a href="users" { "View users" } " · " a href="import?again=yes" { "Import again" } }
         }
     }
 }

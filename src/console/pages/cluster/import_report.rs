@@ -1,13 +1,134 @@
-//! Renders the preview and the outcome of an import.
+//! The report page of an import, and the tables that the import page shares with it.
 
+use std::collections::BTreeMap;
+
+use data_encoding::BASE64;
 use hearth_migrate::{Lines, Report, Section};
+use hearth_service::import::report::{ImportReport, NoteKind, ReportNote};
 use hearth_service::import::{ImportResult, Tally};
 use maud::{Markup, html};
 
-use crate::ui::format::{count, number};
+use crate::context::call::Call;
+use crate::context::errors::{PageError, Result};
+use crate::state::import_notes::outcome_notes;
+use crate::ui::content::PageContent;
+use crate::ui::format::{count, number, time};
+use crate::ui::names::shown;
+
+const TITLE: &str = "Import report";
+/// The titles of [`Tally::counts`].
+const COLUMNS: [&str; 7] = [
+    "New",
+    "Unchanged",
+    "Replaced",
+    "Different",
+    "Refused",
+    "Skipped",
+    "Expired",
+];
+
+/// The report with the requested id. Without one, redirects to the latest.
+pub(crate) async fn show(call: &Call) -> Result<PageContent> {
+    let reports = call.service().import.reports(&call.state).await?;
+    let Some(id) = call.query.find("id") else {
+        let main = html! {
+            h1 { (TITLE) }
+            p.empty { "The audit log records no import. " a href="import" { "Import from Openfire" } }
+        };
+        return Ok(match reports.first() {
+            Some(latest) => PageContent::redirect(url(latest)),
+            None => PageContent::new(TITLE, main),
+        });
+    };
+    let report = reports.iter().find(|report| report.id.to_string() == id);
+    let report = report.ok_or_else(|| PageError::not_found("import report", id))?;
+    let main = html! {
+        h1 { (TITLE) " " small { (report.source) } }
+        (call.block("report", content(report)))
+    };
+    Ok(PageContent::new(TITLE, main))
+}
+
+fn url(report: &ImportReport) -> String {
+    format!("import-report?id={}", report.id)
+}
+
+fn failure(report: &ImportReport) -> Option<&ReportNote> {
+    let mut notes = report.notes.iter().flatten();
+    notes.find(|note| note.kind == NoteKind::Failure)
+}
+
+fn content(report: &ImportReport) -> Markup {
+    let total = |of: fn(&Tally) -> u64| number(report.kinds.values().map(of).sum());
+    let totals = [
+        ("imported", total(|tally| tally.new + tally.replaced)),
+        ("already present", total(|tally| tally.same)),
+        (
+            "skipped or expired",
+            total(|tally| tally.skipped + tally.expired),
+        ),
+        (
+            "different or refused",
+            total(|tally| tally.different + tally.refused),
+        ),
+    ];
+    // The report is small, so the link itself carries the file.
+    let json = serde_json::to_vec_pretty(report).unwrap_or_default();
+    let file = format!("data:application/json;base64,{}", BASE64.encode(&json));
+    html! {
+        @if let Some(failure) = failure(report) {
+            p.notice.failed { "The import has failed: " (failure.reason) ". Import the same file again to continue." }
+        } @else if report.ended.is_none() {
+            p.notice { "The import is still running, or it was interrupted. If it was, import the same file again to continue." }
+        } @else {
+            p.notice.done { "The import has finished." }
+            div.figures { @for (label, total) in &totals { div.figure { b { (total) } " " span.label { (label) } } } }
+        }
+        dl.facts {
+            div { dt { "Started" } dd { (time(report.started)) } }
+            @if let Some(at) = report.ended { div { dt { "Finished" } dd { (time(at)) } } }
+            div { dt { "Started by" } dd { (shown(&report.by)) } }
+            div { dt { "Node" } dd { (report.node) } }
+        }
+        div.tools {
+            a.button href=(file) download=(format!("import-report-{}.json", report.id)) { "Download the report" }
+            a.button href="users" { "View users" }
+            a.button href="import?again=yes" { "All imports" }
+        }
+        @if !report.kinds.is_empty() { h2 { "Imported" } (counts(&report.kinds)) }
+        @match &report.notes {
+            Some(all) => (notes(all)),
+            None => p.quiet { "Names and reasons are recorded at the end of an import in the console. " code { "hearth import" } " prints them instead." },
+        }
+    }
+}
+
+/// The list of the latest imports, through any node or interface.
+pub(crate) async fn list(call: &Call) -> Result<Markup> {
+    let reports = call.service().import.reports(&call.state).await?;
+    let list = html! {
+        @if !reports.is_empty() {
+            h2 { "Import reports" }
+            div.scroll { table {
+                thead { tr { th { "Dump" } th { "Started" } th { "Started by" } th { "State" } } }
+                tbody { @for report in &reports { tr {
+                    td { a href=(url(report)) { (report.source) } }
+                    td.time { (time(report.started)) }
+                    td { (shown(&report.by)) }
+                    td {
+                        @if failure(report).is_some() { span.bad { "failed" } }
+                        @else if report.ended.is_some() { span.good { "finished" } }
+                        @else { span.warn { "running or interrupted" } }
+                    }
+                } } }
+            } }
+        }
+    };
+    Ok(call.block("imports", list))
+}
 
 /// The preview of a dump. Items that need a decision come first.
-pub(crate) fn report(report: &Report) -> Markup {
+pub(crate) fn preview(report: &Report) -> Markup {
     html! {
         @if let Some(section) = report.to_decide() { (table(&section)) }
         p { (report.server) ", " (report.domain) }
@@ -21,51 +142,55 @@ fn table(section: &Section) -> Markup {
         @match &section.lines {
             Lines::Counts(counts) => div.scroll { table {
                 thead { tr { th.n { "Count" } th.rest { "Item" } } }
-                tbody { @for (count, what) in counts { tr { td.n { (number(*count)) } td { (what) } } } }
+                tbody { @for (count, what) in counts { tr { td.n { (number(*count)) } td { (shown(what)) } } } }
             } },
-            Lines::Notes { shown, more } => {
-                div.scroll { table {
-                    thead { tr { th { "Item" } th { "Reason" } } }
-                    tbody { @for (what, reason) in shown { tr { td { b { (what) } } td { (reason) } } } }
-                } }
+            Lines::Notes { shown: lines, more } => {
+                (reasons(lines.iter().map(|(what, reason)| (what, reason))))
                 @if *more > 0 { p.quiet { "And " (count(*more, "more reason", "more reasons")) ", which " code { "hearth import --check --json" } " shows." } }
             },
         }
     }
 }
 
-/// What was imported.
-pub(crate) fn outcome(done: &ImportResult) -> Markup {
-    let kinds = &done.kinds;
-    let differing = kinds.iter().flat_map(|(kind, tally)| {
-        let names = tally.differing.iter();
-        names.map(move |name| {
-            (
-                kind,
-                name,
-                "already exists with different data, and was left unchanged",
-            )
-        })
-    });
-    let refused = kinds.iter().flat_map(|(kind, tally)| {
-        let reasons = tally.reasons.iter();
-        reasons.map(move |(name, reason)| (kind, name, reason.as_str()))
-    });
-    let problems: Vec<_> = refused.chain(differing).collect();
+fn reasons<'r>(rows: impl Iterator<Item = (&'r String, &'r String)>) -> Markup {
     html! {
         div.scroll { table {
-            thead { tr { th { "Type" } @for (_, label) in Tally::default().counts() { th.n { (label) } } } }
+            thead { tr { th { "Item" } th { "Reason" } } }
+            tbody { @for (what, reason) in rows { tr { td { b { (shown(what)) } } td { (reason) } } } }
+        } }
+    }
+}
+
+/// What the import on this node has done so far.
+pub(crate) fn outcome(done: &ImportResult) -> Markup {
+    html! { (counts(&done.kinds)) (notes(&outcome_notes(done))) }
+}
+
+fn counts(kinds: &BTreeMap<String, Tally>) -> Markup {
+    html! {
+        div.scroll { table {
+            thead { tr { th { "Type" } @for title in COLUMNS { th.n { (title) } } } }
             tbody { @for (kind, tally) in kinds { tr {
                 td { b { (kind) } }
-                @for (count, _) in tally.counts() { td.n { (number(count)) } }
+                @for (count, _) in tally.counts() { td.n.quiet[count == 0] { (number(count)) } }
             } } }
         } }
-        @if !problems.is_empty() {
-            h2 { "Needs review" }
-            div.scroll { table {
-                thead { tr { th { "Type" } th { "Name" } th { "Reason" } } }
-                tbody { @for (kind, name, reason) in problems { tr { td { (kind) } td { b { (name) } } td { (reason) } } } }
-            } }
+        p.quiet { "Different: it exists here with other data, and was left unchanged. Refused: it is invalid. Skipped: its account, group or room does not exist. Expired: it is older than the archive keeps." }
+    }
+}
+
+fn notes(all: &[ReportNote]) -> Markup {
+    let section = |kind: NoteKind, title: &str| {
+        let found: Vec<&ReportNote> = all.iter().filter(|note| note.kind == kind).collect();
+        html! {
+            @if !found.is_empty() {
+                h2 { (title) }
+                (reasons(found.iter().map(|note| (&note.subject, &note.reason))))
+            }
         }
+    };
+    html! {
+        (section(NoteKind::Attention, "Needs attention"))
+        (section(NoteKind::Skipped, "Skipped, or imported with changes"))
     }
 }

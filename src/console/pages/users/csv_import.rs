@@ -56,7 +56,8 @@ pub(crate) async fn show(call: &Call) -> Result<PageContent> {
     let is_missing = |id| !matches!(&step, Step::Previewed(list) if list.id == id);
     let main = match step.clone() {
         _ if call.query.find(UPLOAD_ID).is_some_and(is_missing) => html! {
-            p.warn { (UPLOAD_MISSING) }
+            // After a failed form, the flash message says so already.
+            @if call.form.get("do") != "import" { p.notice.failed { (UPLOAD_MISSING) } }
             (upload_form(call))
         },
         Step::Idle => upload_form(call),
