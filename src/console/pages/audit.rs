@@ -9,15 +9,23 @@ use crate::context::call::Call;
 use crate::context::errors::{PageError, Result};
 use crate::http::fields::link;
 use crate::ui::content::{FormOutcome, PageContent};
-use crate::ui::format::{number, time};
+use crate::ui::format::{count, number, time};
+use crate::ui::names::{self, shown};
 
 /// Entries per page.
 const PAGE_SIZE: usize = 50;
 /// Entries in the history of a single object.
 const HISTORY_SIZE: usize = 20;
+/// The lines of an entry that are visible without a click.
+const UNFOLDED_LINES: usize = 8;
 
 pub(crate) async fn show(call: &Call) -> Result<PageContent> {
-    let text = |name: &str| call.query.get(name).trim().to_owned();
+    let text = |name: &str| {
+        let typed = call.query.get(name).trim();
+        let is_group = name == "about" && call.state.groups.get(typed).is_some();
+        let user = names::stored_user(call, typed).filter(|user| user.contains('\\') && !is_group);
+        user.unwrap_or_else(|| typed.to_owned())
+    };
     let wanted = Search {
         by: text("by"),
         about: text("about"),
@@ -38,7 +46,7 @@ pub(crate) async fn show(call: &Call) -> Result<PageContent> {
     let main = html! {
         h1 { "Audit log " small { (call.value("last", format!("{} entries", number(count)))) } }
         div.tools {
-            form action="audit" role="search" {
+            form action="audit" role="search" aria-label="This list" {
                 input type="text" name="by" value=(call.query.get("by")) aria-label="Actor" placeholder="Actor" autocomplete="off" autocapitalize="none";
                 input type="text" name="about" value=(call.query.get("about")) aria-label="Target" placeholder="User, room, group or setting" autocomplete="off" autocapitalize="none";
                 button { "Search" }
@@ -63,8 +71,8 @@ fn table(call: &Call, entries: &[Entry]) -> Markup {
             tbody { @for entry in entries {
                 tr id=(call.row(format!("e{}", entry.id))) {
                     td.time { (time(entry.at)) }
-                    td.keep { b { (entry.text.username) } }
-                    td { (entry.text.summary) (changes(entry)) }
+                    td.keep { b { (shown(&entry.text.username)) } }
+                    td { (shown(&entry.text.summary)) (changes(entry)) }
                     td.quiet.less.keep { "on " (entry.text.node) (origin(entry)) }
                     td.n.less { a href={ "audit?before=" (entry.id + 1) "#e" (entry.id) } { (number(entry.id)) } }
                 }
@@ -80,7 +88,17 @@ fn changes(entry: &Entry) -> Markup {
     let lines = text
         .lines()
         .filter(|line| !line.starts_with("via ") && !line.ends_with(" = "));
-    html! { @for line in lines { br; span.quiet { (line) } } }
+    let lines: Vec<&str> = lines.collect();
+    let (first, rest) = lines.split_at(lines.len().min(UNFOLDED_LINES));
+    html! {
+        @for line in first { br; span.quiet { (line) } }
+        @if !rest.is_empty() {
+            details {
+                summary { (count(rest.len(), "more line", "more lines")) }
+                @for line in rest { div.quiet { (line) } }
+            }
+        }
+    }
 }
 
 /// The recent audit entries about a user, room, group or setting.

@@ -4,6 +4,8 @@ use chrono::DateTime;
 use hearth_base::clock::{DAY_MS, Timestamp};
 use maud::{Markup, html};
 
+const TOOLTIP: &str = "%Y-%m-%d %H:%M:%S UTC";
+
 /// `1048702` as `1,048,702`.
 pub(crate) fn number(value: u64) -> String {
     let digits = value.to_string();
@@ -49,7 +51,8 @@ fn formatted(at: Timestamp, format: &str) -> String {
     date.format(format).to_string()
 }
 
-/// A time in UTC, with the date unless it is today.
+/// A time, with the date unless it is today. It is sent in UTC, and `console.js` converts it to the
+/// viewer's time zone.
 pub(crate) fn time(at: Timestamp) -> Markup {
     let day = |at: Timestamp| at.0.div_euclid(DAY_MS);
     let format = match day(Timestamp::now()) - day(at) {
@@ -57,12 +60,12 @@ pub(crate) fn time(at: Timestamp) -> Markup {
         -1..300 => "%-d %b, %H:%M",
         _ => "%-d %b %Y",
     };
-    html! { time datetime=(at.to_stamp()) title=(formatted(at, "%Y-%m-%d %H:%M:%S UTC")) { (formatted(at, format)) } }
+    html! { time datetime=(at.to_stamp()) title=(formatted(at, TOOLTIP)) { (formatted(at, format)) } }
 }
 
-/// The day, in UTC.
-pub(crate) fn day(at: Timestamp) -> String {
-    formatted(at, "%-d %B %Y")
+/// The day of a deadline, converted like [`time`].
+pub(crate) fn day(at: Timestamp) -> Markup {
+    html! { time datetime=(at.to_stamp()) title=(formatted(at, TOOLTIP)) data-day { (formatted(at, "%-d %B %Y")) } }
 }
 
 /// How long ago, roughly: `4 min`.

@@ -2,6 +2,7 @@
 
 use data_encoding::HEXLOWER;
 use hearth_base::ids;
+use hearth_base::jid::Localpart;
 use maud::{Markup, html};
 
 use crate::context::call::{CSRF_PURPOSE, Call};
@@ -57,6 +58,25 @@ impl Call {
             (self.button("", label))
         };
         self.form("act", to, action, content)
+    }
+
+    /// Like [`Self::action_button`], for an action on a user that nobody may apply to their own
+    /// account. There, the button is disabled and says why.
+    pub(crate) fn button_for_others(
+        &self,
+        name: &Localpart,
+        action: &str,
+        fields: &[(&str, &str)],
+        label: &str,
+    ) -> Markup {
+        if *name != self.viewer.operator.name {
+            return self.action_button("user", action, fields, label);
+        }
+        let content = html! {
+            @for (field, value) in fields { input type="hidden" name=(field) value=(value); }
+            button disabled title="This is your own account. Ask another administrator." { (label) }
+        };
+        self.form("act", "user", action, content)
     }
 
     /// A field's value: the submitted one after a failed submission, otherwise the stored one.

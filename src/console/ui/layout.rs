@@ -6,6 +6,7 @@ use maud::{DOCTYPE, Markup, PreEscaped, html};
 
 use super::content::{PageContent, Undo};
 use super::format::{number, time};
+use super::names;
 use super::navigation::SECTIONS;
 use crate::assets::{ICON, SCRIPT, STYLE};
 use crate::context::call::Call;
@@ -82,7 +83,7 @@ fn bar(call: &Call, tab: &str) -> Markup {
                     }
                 }
             }
-            form.find role="search" action="find" {
+            form.find role="search" aria-label="Everything" action="find" {
                 input type="search" name="q" id="find" autocomplete="off" aria-label="Search for a user, room, group, node or setting" placeholder="Search   /" value=(call.query.get("q"));
             }
         }
@@ -95,7 +96,7 @@ pub(crate) fn quorum_notice(call: &Call) -> Markup {
     let notice = html! {
         @if let Some(since) = quorum_lost_at {
             p.notice.bad { span {
-                b { "This node has had no contact with a quorum since " (time(since)) " UTC." }
+                b { "This node has had no contact with a quorum since " (time(since)) "." }
                 " It shows its state as of log entry " (number(call.state.index)) ". It is read-only until the quorum is restored."
             } }
         } @else if let Some(reason) = call.viewer.read_only_reason {
@@ -127,8 +128,8 @@ fn page_footer(call: &Call) -> Markup {
     let own_page = link("user", &[("name", &operator.name)]);
     html! {
         footer {
-            span { "Logged in as " (call.anchor(&own_page, operator.name.as_str())) " on " b { (call.service().host()) } }
-            span.quiet { "Times are in UTC" }
+            span { "Logged in as " (call.anchor(&own_page, names::shown(&operator.name))) " on " b { (call.service().host()) } }
+            span.quiet { "Time zone: " span data-zone { "UTC" } }
             span.choices {
                 a href="about" { "About" }
                 button type="button" id="pause" hidden aria-pressed="false" { "Pause updates" }

@@ -16,6 +16,15 @@ pub(crate) fn group<'c>(call: &'c Call, name: &str) -> Option<&'c groups::Entry>
     entry.filter(|_| call.state.properties.has_directory())
 }
 
+/// The labels beside a user's name in a list of members.
+pub(crate) fn user_tags(call: &Call, name: &str) -> Markup {
+    let reason = lock_reason(call, name);
+    html! {
+        @if user(call, name).is_some() { " " span.tag { "directory" } }
+        @if !reason.is_empty() { " " span.quiet { "locked (" (reason) ")" } }
+    }
+}
+
 /// The label beside the name of a group.
 pub(crate) fn group_tag(call: &Call, name: &str) -> Markup {
     html! {

@@ -155,7 +155,7 @@ impl<T: Row> Listing<T> {
     pub(crate) fn pagination(&self, call: &Call) -> Markup {
         let sort = (SORT, call.query.get(SORT));
         html! {
-            nav.more aria-label="More" {
+            div.more {
                 @if !call.query.get(AFTER).is_empty() { a href=(self.link(call, &[sort])) { "First page" } }
                 @if let Some(next) = &self.next { a href=(self.link(call, &[sort, (AFTER, next)])) rel="next" { "Next page" } }
             }
@@ -210,7 +210,7 @@ pub(crate) fn search(call: &Call, page: &str, label: &str) -> Markup {
         .chain([SORT])
         .map(|name| (name, call.query.get(name)));
     html! {
-        form action=(page) role="search" {
+        form action=(page) role="search" aria-label="This list" {
             @for (name, value) in others.filter(|(_, value)| !value.is_empty()) { input type="hidden" name=(name) value=(value); }
             input type="search" name=(FIND) value=(call.query.get(FIND)) aria-label=(label) placeholder=(label) autocomplete="off";
             button { "Search" }

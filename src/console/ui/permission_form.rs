@@ -12,6 +12,9 @@ use super::format::day;
 use crate::context::call::Call;
 use crate::context::errors::{PageError, Result};
 
+/// The largest offset of any time zone from UTC.
+const MAX_ZONE_OFFSET: Duration = Duration::from_secs(14 * 3600);
+
 /// The console's labels for the scope areas.
 const AREAS: [(Area, &str); Area::ALL.len()] = [
     (Area::Users, "Users"),
@@ -29,19 +32,21 @@ const AREAS: [(Area, &str); Area::ALL.len()] = [
     (Area::Privacy, "Personal data (export and erasure)"),
 ];
 
-/// Describes the scopes and their expiry.
-pub(crate) fn describe(permissions: &Permissions) -> String {
+pub(crate) fn scope_list(permissions: &Permissions) -> String {
     let scopes = permissions.scopes.iter().map(Scope::to_string);
-    let scopes = scopes.collect::<Vec<_>>().join(", ");
-    let until = permissions.expires.map(last_day);
-    until.map_or_else(
-        || scopes.clone(),
-        |until| format!("{scopes}, until {until}"),
-    )
+    scopes.collect::<Vec<_>>().join(", ")
+}
+
+/// Describes the scopes and their expiry.
+pub(crate) fn describe(permissions: &Permissions) -> Markup {
+    html! {
+        (scope_list(permissions))
+        @if let Some(end) = permissions.expires { ", until " (last_day(end)) }
+    }
 }
 
 /// The last full day of permissions that expire at `end`.
-pub(crate) fn last_day(end: Timestamp) -> String {
+pub(crate) fn last_day(end: Timestamp) -> Markup {
     day(end.earlier(Duration::from_millis(1)))
 }
 
@@ -59,6 +64,8 @@ pub(crate) fn fields(call: &Call, current: &Permissions) -> Markup {
         false => sent.contains(&scope.to_string().as_str()),
     };
     let ends = current.expires.map(date).unwrap_or_default();
+    // An expiry that is left as it is keeps its time of day. Without scopes, it is only a suggestion.
+    let saved = current.expires.filter(|_| !current.scopes.is_empty());
     let choice = |area: Area, writes: bool, label: &str| {
         let scope = Scope { area, writes };
         html! {
@@ -83,8 +90,9 @@ pub(crate) fn fields(call: &Call, current: &Permissions) -> Markup {
             }
         }
         label for="ends" { "Valid until" }
-        input id="ends" name="ends" type="date" value=(call.field_value("ends", &ends)) aria-describedby="ends-hint";
-        p.hint id="ends-hint" { "Leave it empty for no expiry. Dates are in UTC." }
+        input id="ends" name="ends" type="date" value=(call.field_value("ends", &ends)) aria-describedby="ends-hint" data-instant="ends-at" data-submitted[call.form.has("ends")];
+        input type="hidden" name="ends-at" value="" id="ends-at" data-saved=[saved.map(|end| end.0)];
+        p.hint id="ends-hint" { "Leave it empty for no expiry. Time zone: " span data-zone { "UTC" } "." }
         label for="addresses" { "Allowed IP addresses" }
         input id="addresses" name="addresses" value=(call.field_value("addresses", &current.addresses)) autocomplete="off" spellcheck="false" aria-describedby="addresses-hint";
         p.hint id="addresses-hint" { "For example 10.0.0.0/8. Leave it empty to allow all." }
@@ -99,20 +107,51 @@ pub(crate) fn parse_form(call: &Call) -> Result<Permissions> {
     };
     let scopes = call.form.all("scope").filter(|text| !text.is_empty());
     let scopes = scopes.map(scope).collect::<Result<_>>()?;
-    let expires = match call.form.get("ends") {
-        "" => None,
-        text => {
-            let begin = DateTime::parse_from_rfc3339(&format!("{text}T00:00:00Z"));
-            let invalid =
-                |_| PageError::invalid(format!("“{text}” is not a date of the form 2027-02-28."));
-            let begin = begin.map_err(invalid)?.timestamp_millis();
-            Some(Timestamp(begin).later(DAY))
-        }
-    };
+    let expires = parse_expiry(call.form.get("ends"), call.form.get("ends-at"))?;
     Ok(Permissions {
         scopes,
         expires,
         addresses: call.form.get("addresses").trim().to_owned(),
         rate: None,
     })
+}
+
+/// The end of the chosen day: in UTC, or at the `instant` that `console.js` has computed for the
+/// viewer's time zone, in Unix milliseconds.
+fn parse_expiry(date: &str, instant: &str) -> Result<Option<Timestamp>> {
+    if date.is_empty() {
+        return Ok(None);
+    }
+    let begin = DateTime::parse_from_rfc3339(&format!("{date}T00:00:00Z"));
+    let invalid = |_| PageError::invalid(format!("“{date}” is not a date of the form 2027-02-28."));
+    let begin = Timestamp(begin.map_err(invalid)?.timestamp_millis());
+    let end = begin.later(DAY);
+    if instant.is_empty() {
+        return Ok(Some(end));
+    }
+    let in_any_zone = begin.earlier(MAX_ZONE_OFFSET).0..=end.later(MAX_ZONE_OFFSET).0;
+    match instant.parse::<i64>() {
+        Ok(millis) if in_any_zone.contains(&millis) => Ok(Some(Timestamp(millis))),
+        _ => Err(PageError::invalid(format!(
+            "The time of expiry is not on {date}. Reload the page and try again."
+        ))),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_day_ends_in_utc_or_at_an_instant_of_that_day() {
+        let parsed = |date: &str, instant: &str| parse_expiry(date, instant).ok();
+        let at = |millis: i64| Some(Some(Timestamp(millis)));
+        assert_eq!(parsed("", "1"), Some(None));
+        assert_eq!(parsed("1970-01-02", ""), at(172_800_000));
+        assert_eq!(parsed("1970-01-02", "169200000"), at(169_200_000));
+        for instant in ["0", "999999999", "soon"] {
+            assert_eq!(parsed("1970-01-02", instant), None, "{instant}");
+        }
+        assert_eq!(parsed("tomorrow", ""), None);
+    }
 }

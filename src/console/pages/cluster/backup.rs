@@ -17,7 +17,7 @@ use crate::ui::layout::error_page;
 pub(crate) fn section(call: &Call) -> Markup {
     let last = html! {
         @match call.state.nodes.backed_up() {
-            Some(at) => p { "The last backup with " code { "hearth backup" } " was made at " (time(at)) " UTC." },
+            Some(at) => p { "The last backup with " code { "hearth backup" } " was made at " (time(at)) "." },
             None => p { "No backup has been made with " code { "hearth backup" } " yet. Schedule it to run nightly." },
         }
     };

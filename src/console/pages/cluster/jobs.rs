@@ -14,6 +14,7 @@ use crate::ui::confirm::Confirmation;
 use crate::ui::content::{FormOutcome, PageContent};
 use crate::ui::format::{id, number, time};
 use crate::ui::listing::{Fields, Listing, Row};
+use crate::ui::names::shown;
 
 /// A failed line.
 impl Row for (u64, &Arc<Failure>) {
@@ -82,7 +83,7 @@ fn row(call: &Call, job_number: u64, job: &Job) -> Markup {
     html! {
         tr id=(call.row(id("job", &name))) {
             td { (name) }
-            td { (job.by) }
+            td { (shown(&job.by)) }
             td.less { (time(job.begun)) }
             (call.cell(&id("done", &name), "n", done))
             (call.cell(&id("failed", &name), "n", failed))

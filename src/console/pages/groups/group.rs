@@ -20,6 +20,7 @@ use crate::pages::audit;
 use crate::ui::content::{FormOutcome, PageContent};
 use crate::ui::format::{count, number, time};
 use crate::ui::listing::{Fields, Listing, Row};
+use crate::ui::names::{self, shown};
 use crate::ui::{edit_conflict, ldap_managed};
 
 /// A member or admin of the group.
@@ -111,7 +112,7 @@ async fn members(call: &Call, name: &str, group: &Group) -> Markup {
                     @let user = call.state.users.get(jid.node().unwrap_or_default());
                     @let user = user.filter(|_| call.may_read(Area::Users));
                     tr {
-                        td { (call.anchor(&link("user", &[("name", jid.node().unwrap_or_default())]), jid.as_str())) }
+                        td { (call.anchor(&link("user", &[("name", jid.node().unwrap_or_default())]), shown(jid))) @if user.is_some() { (ldap_managed::user_tags(call, jid.node().unwrap_or_default())) } }
                         td { (user.and_then(|user| user.name.as_deref()).unwrap_or_default()) }
                         td { (title(*role)) }
                         @if is_local { td { (call.action_button("group", "remove", &[("name", name), ("user", jid)], "Remove")) } }
@@ -159,7 +160,8 @@ fn confirm_deletion(call: &Call, name: &str, group: &Group) -> PageContent {
 }
 
 pub(crate) async fn act(call: &Call) -> Result<FormOutcome> {
-    let (name, user) = (call.form.get("name"), call.form.get("user"));
+    let user = names::stored(call, call.form.get("user"));
+    let (name, user) = (call.form.get("name"), user.as_str());
     let (page, caller) = (link("group", &[("name", name)]), call.caller());
     let about = [("name", name), ("user", user)];
     match call.form.get("do") {
@@ -169,7 +171,7 @@ pub(crate) async fn act(call: &Call) -> Result<FormOutcome> {
                 .join_groups(&caller, user, vec![name.to_owned()])
                 .await?;
             Ok(
-                FormOutcome::flash(page, format!("{user} was added to the group."))
+                FormOutcome::flash(page, format!("{} was added to the group.", shown(user)))
                     .with_undo("Undo", "group", "remove", &about),
             )
         }
@@ -179,7 +181,7 @@ pub(crate) async fn act(call: &Call) -> Result<FormOutcome> {
                 .leave_groups(&caller, user, vec![name.to_owned()])
                 .await?;
             Ok(
-                FormOutcome::flash(page, format!("{user} was removed from the group."))
+                FormOutcome::flash(page, format!("{} was removed from the group.", shown(user)))
                     .with_undo("Undo", "group", "add", &about),
             )
         }

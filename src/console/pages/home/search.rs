@@ -13,6 +13,7 @@ use crate::http::fields::link;
 use crate::state::overview::display_name;
 use crate::ui::content::PageContent;
 use crate::ui::listing::scan;
+use crate::ui::names;
 
 /// The maximum number of results of each kind.
 const MAX_RESULTS: usize = 10;
@@ -26,7 +27,7 @@ pub(crate) async fn show(call: &Call) -> Result<PageContent> {
         .and_then(|jid| jid.node().map(str::to_owned))
         .unwrap_or_else(|| lower.clone());
     let state = &call.state;
-    if let Some(page) = exact(call, text).filter(|page| call.may_open(page)) {
+    if let Some(page) = exact(call, &names::stored(call, text)).filter(|page| call.may_open(page)) {
         return Ok(PageContent::redirect(page));
     }
     let users = find_users(call, &name, text).await;
@@ -85,7 +86,7 @@ async fn find_users(call: &Call, prefix: &str, text: &str) -> Vec<(String, Strin
     if names.len() < MAX_RESULTS && !text.is_empty() {
         let words = SearchTerms::new(text);
         let others = users.with_prefix("", "");
-        let others = others.map(|(name, user)| words.matches_user(name, user).then_some(name));
+        let others = others.map(|(name, user)| names::matches(&words, name, user).then_some(name));
         scan(others, |name| {
             if !names.contains(name) {
                 names.push(name.clone());
@@ -97,7 +98,8 @@ async fn find_users(call: &Call, prefix: &str, text: &str) -> Vec<(String, Strin
     let shown = |name: &Localpart| {
         let full = users.get(name).and_then(|user| user.name.as_deref());
         let full = full.filter(|full| !full.is_empty());
-        let text = full.map_or_else(|| name.to_string(), |full| format!("{name} ({full})"));
+        let own = names::shown(name);
+        let text = full.map_or_else(|| own.clone(), |full| format!("{own} ({full})"));
         (text, link("user", &[("name", name)]))
     };
     names.iter().map(shown).collect()

@@ -11,7 +11,8 @@ use crate::http::fields::link;
 use crate::ui::confirm::Confirmation;
 use crate::ui::content::{FormOutcome, PageContent};
 use crate::ui::format::{ago, count, id};
-use crate::ui::permission_form::{describe, fields, last_day, parse_form};
+use crate::ui::names::shown;
+use crate::ui::permission_form::{describe, fields, last_day, parse_form, scope_list};
 
 /// The default lifetime of a new key, in milliseconds.
 const DEFAULT_KEY_LIFETIME_MS: i64 = 365 * DAY_MS;
@@ -39,11 +40,10 @@ pub(crate) async fn show(call: &Call) -> Result<PageContent> {
 
 fn row(call: &Call, name: &str, key: &Key) -> Markup {
     let permissions = &key.permissions;
-    let scopes = permissions.scopes.iter().map(ToString::to_string);
     html! {
         tr id=(call.row(id("key", name))) {
-            td.keep { b { (name) } @if let Some(by) = &key.by { br; span.quiet { "by " (by) } } }
-            td { (scopes.collect::<Vec<_>>().join(", ")) @if !permissions.addresses.is_empty() { br; span.quiet { "from " (permissions.addresses) } } }
+            td.keep { b { (name) } @if let Some(by) = &key.by { br; span.quiet { "by " (shown(by)) } } }
+            td { (scope_list(permissions)) @if !permissions.addresses.is_empty() { br; span.quiet { "from " (permissions.addresses) } } }
             td {
                 @match permissions.expires {
                     _ if key.is_paused => span.bad { "paused: the user is locked" },
@@ -61,17 +61,11 @@ fn row(call: &Call, name: &str, key: &Key) -> Markup {
 fn administrators(call: &Call) -> Markup {
     let domain = call.service().domain();
     let admins = call.state.properties.distinct_admins(domain);
-    let admins = admins.map(|jid| {
-        (
-            jid.to_string(),
-            jid.local_user(domain),
-            "full access".into(),
-        )
-    });
+    let admins = admins.map(|jid| (shown(&jid), jid.local_user(domain), html! { "full access" }));
     let delegated_admins = call.state.users.delegated_admins();
     let delegated_admins = delegated_admins.map(|(name, permissions)| {
         let jid = call.service().jid(name);
-        (jid.to_string(), Some(name.clone()), describe(permissions))
+        (shown(&jid), Some(name.clone()), describe(permissions))
     });
     html! {
         div.scroll { table {

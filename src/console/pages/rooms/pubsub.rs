@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use hearth_base::jid::{BareJid, Localpart};
+use hearth_base::jid::Localpart;
 use hearth_service::pagination::FieldType;
 use hearth_state::pubsub::config::{AVATAR_DATA, AVATAR_METADATA};
 use hearth_state::pubsub::{Address, Affiliation, Host, Item, Node, service};
@@ -17,6 +17,7 @@ use crate::ui::content::{FormOutcome, PageContent};
 use crate::ui::format::{count, id, number, size, time};
 use crate::ui::ldap_managed;
 use crate::ui::listing::{Fields, Listing, Row};
+use crate::ui::names::shown;
 
 /// The tab on the page of a user.
 pub(crate) const TAB: &str = "published";
@@ -206,7 +207,7 @@ fn owners(node: &Node) -> String {
         .affiliations()
         .filter(|(_, what)| *what == Affiliation::Owner);
     let owners = owners
-        .map(|(owner, _)| owner.as_str())
+        .map(|(owner, _)| shown(owner.as_str()))
         .take(MAX_OWNERS_SHOWN);
     owners.collect::<Vec<_>>().join(", ")
 }
@@ -219,7 +220,7 @@ async fn items(call: &Call, view: &HostView<'_>, name: &str, node: &Node) -> Mar
         items.filter(move |item| item.number < last).map(Some)
     };
     let listing = Listing::read(call, view.page, rows).await;
-    let publisher = |item: &Item| item.publisher.as_ref().map(BareJid::to_string);
+    let publisher = |item: &Item| item.publisher.as_ref().map(|jid| shown(jid));
     html! {
         h2 { (name) a href=(view.link(&[])) { "All nodes" } }
         div.tools { (view.remove_button(call, &[("node", name)], "Remove the node…")) (listing.new_rows_button()) }

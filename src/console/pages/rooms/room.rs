@@ -19,6 +19,7 @@ use crate::pages::audit;
 use crate::ui::content::{FormOutcome, PageContent};
 use crate::ui::edit_conflict;
 use crate::ui::format::{count, number, time};
+use crate::ui::names::{self, shown};
 use crate::ui::navigation::Tab;
 
 const TABS: &[Tab] = &[
@@ -160,7 +161,7 @@ fn occupant(call: &Call, one: &Occupant, is_selectable: bool) -> Markup {
         tr id=(call.row(id("o"))) {
             @if is_selectable { td.tick-cell { input type="checkbox" name="nick" value=(one.nick.as_str()) aria-label={ "Select " (one.nick.as_str()) }; } }
             (call.cell(&id("n"), "", one.nick.as_str()))
-            td { (call.anchor(&link("user", &[("name", user)]), user)) }
+            td { (call.anchor(&link("user", &[("name", user)]), shown(user))) }
             (call.cell(&id("r"), "", one.role.as_str()))
             (call.cell(&id("a"), "less", one.affiliation.map_or("none", Affiliation::as_str)))
             td.less { (call.console.node_name(&call.state, one.node)) }
@@ -219,7 +220,7 @@ fn affiliations(call: &Call, jid: &BareJid, room: &Room) -> Markup {
                 @let affiliate = affiliate.jid(server);
                 @let fields = about(&affiliate, *affiliation);
                 @let fields = fields.each_ref().map(|(name, value)| (*name, value.as_str()));
-                tr { td { (affiliate) } td { (affiliation.as_str()) } td { (call.action_button("room", "revoke", &fields, "Remove")) } }
+                tr { td { (shown(&affiliate)) } td { (affiliation.as_str()) } td { (call.action_button("room", "revoke", &fields, "Remove")) } }
             } }
         } }
         (call.form("tools", "room", "grant", html! {
@@ -281,6 +282,11 @@ pub(crate) async fn act(call: &Call) -> Result<FormOutcome> {
     let page = link("room", &[("name", &jid), ("tab", call.form.get("tab"))]);
     let (service, caller) = (call.service(), call.caller());
     let target = call.form.get("who");
+    let target = match call.state.groups.get(target) {
+        Some(_) => target.to_owned(),
+        None => names::stored(call, target),
+    };
+    let (target, target_shown) = (target.as_str(), shown(&target));
     let affiliation = || {
         let raw = call.form.get("affiliation");
         let known = Affiliation::ALL.into_iter().find(|one| one.as_str() == raw);
@@ -302,7 +308,7 @@ pub(crate) async fn act(call: &Call) -> Result<FormOutcome> {
             Ok(FormOutcome::flash(
                 page,
                 format!(
-                    "The affiliation of {target} in {name} is now {}.",
+                    "The affiliation of {target_shown} in {name} is now {}.",
                     options.affiliation.as_str()
                 ),
             ))
@@ -316,7 +322,7 @@ pub(crate) async fn act(call: &Call) -> Result<FormOutcome> {
                 .await?;
             Ok(FormOutcome::flash(
                 page,
-                format!("{target} was invited to {name}."),
+                format!("{target_shown} was invited to {name}."),
             ))
         }
         "revoke" => {
@@ -326,7 +332,7 @@ pub(crate) async fn act(call: &Call) -> Result<FormOutcome> {
                 .revoke_affiliation(&caller, &room, old, AffiliateName::Any(target))
                 .await?;
             let text = format!(
-                "The {} affiliation of {target} in {name} was removed.",
+                "The {} affiliation of {target_shown} in {name} was removed.",
                 old.as_str()
             );
             let fields = [

@@ -17,6 +17,7 @@ use crate::ui::confirm::Confirmation;
 use crate::ui::content::{FormOutcome, PageContent};
 use crate::ui::format::{ago, count, number, time};
 use crate::ui::listing::{Fields, Listing, Row, search};
+use crate::ui::names::{shown, shown_session};
 
 impl Row for &Arc<Session> {
     const FIELDS: Fields = &[
@@ -82,7 +83,7 @@ pub(crate) async fn of_user(call: &Call, name: &Localpart) -> Markup {
     };
     let listing = Listing::read(call, "user", rows).await;
     html! {
-        @if listing.rows.is_empty() { p.empty { (name) " is not connected." } } @else { (list(call, &listing)) }
+        @if listing.rows.is_empty() { p.empty { (shown(name)) " is not connected." } } @else { (list(call, &listing)) }
         (listing.pagination(call))
     }
 }
@@ -134,8 +135,8 @@ fn row(call: &Call, session: &Session, is_selectable: bool) -> Markup {
     let presence = presence(session);
     html! {
         tr id=(call.row(id("s"))) {
-            @if is_selectable { td.tick-cell { input type="checkbox" name="session" value=(jid) aria-label={ "Select " (jid) }; } }
-            td { (call.anchor(&link("user", &[("name", user)]), user)) }
+            @if is_selectable { td.tick-cell { input type="checkbox" name="session" value=(jid) aria-label={ "Select " (shown_session(&jid.to_string())) }; } }
+            td { (call.anchor(&link("user", &[("name", user)]), shown(user))) }
             td.less { (resource) }
             (call.cell(&id("p"), "", presence))
             td { (call.console.node_name(&call.state, session.node)) }
@@ -193,7 +194,10 @@ impl SessionFilter {
             } else {
                 let name = word.strip_prefix("user:").unwrap_or(word);
                 let name = name.split('@').next().unwrap_or_default();
-                filter.user = name.to_lowercase();
+                if !filter.user.is_empty() {
+                    filter.user.push(' ');
+                }
+                filter.user.push_str(&name.to_lowercase());
             }
         }
         filter
@@ -210,10 +214,10 @@ impl SessionFilter {
             .is_none_or(|nodes| nodes.contains(&session.node))
             && (self.address.is_empty() || address())
             && self.before.is_none_or(|before| session.active.0 < before)
-            && session
-                .jid
-                .node()
-                .is_some_and(|name| name.starts_with(&self.user))
+            && session.jid.node().is_some_and(|name| {
+                name.starts_with(&self.user)
+                    || (name.contains('\\') && shown(name).starts_with(&self.user))
+            })
     }
 }
 
@@ -242,7 +246,7 @@ pub(crate) async fn act(call: &Call) -> Result<FormOutcome> {
                 .await?;
             Ok(FormOutcome::flash(
                 link("user", &[("name", name)]),
-                format!("All sessions of {name} were closed."),
+                format!("All sessions of {} were closed.", shown(name)),
             ))
         }
         _ => Err(PageError::unknown_form()),
@@ -254,7 +258,7 @@ fn confirm_close(call: &Call, selected: &[&str]) -> FormOutcome {
         title: format!("Close {} sessions", number(selected.len() as u64)),
         consequences: html! {
             p { "The clients receive a not-authorized stream error. Most reconnect immediately." }
-            ul { @for jid in selected { li { (jid) } } }
+            ul { @for jid in selected { li { (shown_session(jid)) } } }
         },
         form: ("sessions", "end"),
         fields: selected.iter().map(|jid| ("session", *jid)).collect(),
@@ -274,7 +278,7 @@ async fn close(call: &Call, selected: &[&str]) -> Result<FormOutcome> {
             .await?;
     }
     let text = match selected {
-        [one] => format!("The session {one} was closed."),
+        [one] => format!("The session {} was closed.", shown_session(one)),
         more => format!("{} sessions were closed.", more.len()),
     };
     Ok(FormOutcome::flash("sessions", text))

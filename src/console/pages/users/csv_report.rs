@@ -4,6 +4,7 @@ use hearth_service::csv_import::CsvImportSummary;
 use maud::{Markup, html};
 
 use crate::ui::format::{count, number};
+use crate::ui::names::shown;
 
 /// The maximum number of users listed per outcome.
 const MAX_ROWS: usize = 100;
@@ -48,7 +49,7 @@ pub(crate) fn outcome(report: &CsvImportSummary) -> Markup {
         @for (label, names) in report.notices.lists() {
             p {
                 b { (number(names.len() as u64)) " " (label) ": " }
-                (names.get(..MAX_ROWS).unwrap_or(names).join(", "))
+                (shown(&names.get(..MAX_ROWS).unwrap_or(names).join(", ")))
                 @if names.len() > MAX_ROWS { ", …" }
             }
         }
@@ -56,7 +57,7 @@ pub(crate) fn outcome(report: &CsvImportSummary) -> Markup {
             div.scroll { table {
                 thead { tr { th { "User" } th { "Outcome" } th { "Details" } } }
                 tbody { @for (class, sign, name, what) in &lines { tr {
-                    td { b { (name) } }
+                    td { b { (shown(name)) } }
                     td.keep { span class=(class) { (sign) } }
                     td { (what) }
                 } } }

@@ -11,6 +11,7 @@ use crate::context::errors::{PageError, Result};
 use crate::http::fields::link;
 use crate::ui::content::FormOutcome;
 use crate::ui::format::{day, time};
+use crate::ui::names::shown;
 
 /// The name of the tab.
 pub(crate) const TAB: &str = "devices";
@@ -19,7 +20,7 @@ pub(crate) fn of_user(call: &Call, name: &Localpart) -> Markup {
     let devices = call.state.devices.of(name);
     html! {
         @if devices.is_empty() {
-            p.empty { "No client of " (name) " has identified its device." }
+            p.empty { "No client of " (shown(name)) " has identified its device." }
         } @else {
             p { "Revoking a device closes its session and makes it log in with the password again." }
             div.scroll { table {
@@ -43,7 +44,7 @@ fn row(call: &Call, name: &Localpart, device: &Device) -> Markup {
             td { (text(&device.software)) }
             td.less { (time(device.first_login)) }
             (call.cell(&format!("l{id}"), "", time(device.last_login)))
-            (call.cell(&format!("u{id}"), "less", until.map_or_else(|| "–".into(), day)))
+            (call.cell(&format!("u{id}"), "less", until.map_or_else(|| html! { "–" }, day)))
             td { (call.action_button("user", "end-device", &[("name", name), ("device", &id)], "Revoke")) }
         }
     }
@@ -62,7 +63,7 @@ pub(crate) async fn revoke(call: &Call, name: &Localpart, all: bool) -> Result<F
         .revoke_devices(&caller, name.clone(), device)
         .await?;
     let text = match all {
-        true => format!("All devices of {name} were revoked."),
+        true => format!("All devices of {} were revoked.", shown(name)),
         false => "The device was revoked.".into(),
     };
     let page = link("user", &[("name", name), ("tab", TAB)]);

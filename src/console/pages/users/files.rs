@@ -16,6 +16,7 @@ use crate::ui::confirm::Confirmation;
 use crate::ui::content::{FormOutcome, PageContent};
 use crate::ui::format::{count, size, time};
 use crate::ui::listing::{Fields, Listing, Row, search};
+use crate::ui::names::shown;
 
 /// The tab on the page of a user.
 pub(crate) const TAB: &str = "files";
@@ -96,7 +97,7 @@ async fn list(call: &Call, owner: Option<&Localpart>) -> Markup {
                 tbody { @for (number, file) in &listing.rows {
                     tr id=(call.row(format!("f{number}"))) {
                         td { (file.name) }
-                        @if owner.is_none() { td { (call.anchor(&link("user", &[("name", &file.owner), ("tab", TAB)]), file.owner.as_str())) } }
+                        @if owner.is_none() { td { (call.anchor(&link("user", &[("name", &file.owner), ("tab", TAB)]), shown(&file.owner))) } }
                         td.n { (size(file.size)) }
                         td.less { (file.media_type) }
                         td.time { (time(file.uploaded)) }

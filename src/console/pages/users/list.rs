@@ -19,6 +19,7 @@ use crate::ui::content::{FormOutcome, PageContent};
 use crate::ui::format::{count, id, time};
 use crate::ui::ldap_managed;
 use crate::ui::listing::{Fields, Listing, Row, search};
+use crate::ui::names::{self, shown};
 
 impl Row for (&Localpart, &Arc<User>) {
     const FIELDS: Fields = &[
@@ -56,7 +57,7 @@ pub(crate) async fn show(call: &Call) -> Result<PageContent> {
     let rows = |after: &str, words| {
         let words = SearchTerms::new(words);
         let users = users.with_prefix("", after);
-        users.map(move |(name, user)| words.matches_user(name, user).then_some((name, user)))
+        users.map(move |(name, user)| names::matches(&words, name, user).then_some((name, user)))
     };
     let listing = Listing::read(call, "users", rows).await;
     let main = html! {
@@ -90,7 +91,7 @@ fn table(call: &Call, users: &Listing<(&Localpart, &Arc<User>)>) -> Markup {
             } }
             tbody { @for (name, user) in &users.rows {
                 tr id=(call.row(id("user", name))) {
-                    td { a href=(link("user", &[("name", name)])) { b { (name) } } }
+                    td { a href=(link("user", &[("name", name)])) { b { (shown(name)) } } }
                     (call.cell(&id("name", name), "", user.name.as_deref().unwrap_or_default()))
                     (call.cell(&id("mail", name), "less", user.email.as_deref().unwrap_or_default()))
                     (call.cell(&id("state", name), "", state(call, name)))
@@ -168,6 +169,6 @@ pub(crate) async fn create(call: &Call) -> Result<FormOutcome> {
     let name = Localpart::parse(name).map_err(|_| PageError::not_found("user", name))?;
     Ok(FormOutcome::flash(
         link("user", &[("name", &name)]),
-        format!("The user {name} was created."),
+        format!("The user {} was created.", shown(&name)),
     ))
 }

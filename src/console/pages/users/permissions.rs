@@ -11,7 +11,8 @@ use crate::context::call::Call;
 use crate::context::errors::{PageError, Result};
 use crate::http::fields::link;
 use crate::ui::content::FormOutcome;
-use crate::ui::permission_form::{describe, fields, parse_form};
+use crate::ui::names::shown;
+use crate::ui::permission_form::{describe, fields, parse_form, scope_list};
 
 /// Whether the viewer can change this account. Nobody can change an account that has permissions
 /// they lack.
@@ -46,20 +47,20 @@ pub(crate) fn of_user(call: &Call, name: &Localpart, user: &User) -> Markup {
     };
     html! {
         @if call.state.properties.is_admin(&call.service().jid(name)) {
-            p { (name) " is an administrator with full access." }
+            p { (shown(name)) " is an administrator with full access." }
             @if let Some(group) = call.state.properties.admin_group_of(&call.service().jid(name)) {
-                p { "To revoke that, remove " (name) " from the group " (call.anchor(&link("group", &[("name", group)]), group)) "." }
+                p { "To revoke that, remove " (shown(name)) " from the group " (call.anchor(&link("group", &[("name", group)]), group)) "." }
             } @else {
-                (call.action_button("user", "dismiss", &about, "Revoke administrator access"))
+                (call.button_for_others(name, "dismiss", &about, "Revoke administrator access"))
             }
         } @else {
             @match &user.permissions {
-                Some(permissions) => p { (name) " is a delegated administrator: " (describe(permissions)) "." },
-                None => p { (name) " has no administrative permissions." },
+                Some(permissions) => p { (shown(name)) " is a delegated administrator: " (describe(permissions)) "." },
+                None => p { (shown(name)) " has no administrative permissions." },
             }
             div.tools {
                 (call.action_button("user", "appoint", &about, "Make administrator"))
-                @if user.permissions.is_some() && may_change(call, name, user) { (call.action_button("user", "release", &about, "Revoke permissions")) }
+                @if user.permissions.is_some() && may_change(call, name, user) { (call.button_for_others(name, "release", &about, "Revoke permissions")) }
             }
             @if may_change(call, name, user) && call.may_send("user", "entrust") {
                 h2 { "Delegated administrator" }
@@ -77,13 +78,13 @@ pub(crate) async fn act(call: &Call, name: &Localpart) -> Result<FormOutcome> {
     match call.form.get("do") {
         "appoint" => {
             service.auth.set_admin(&caller, name, true).await?;
-            let text = format!("{name} is an administrator with full access.");
+            let text = format!("{} is an administrator with full access.", shown(name));
             Ok(FormOutcome::flash(page, text).with_undo("Undo", "user", "dismiss", &about))
         }
         "dismiss" => {
             reject_own_account(call, name, "revoke the permissions of")?;
             service.auth.set_admin(&caller, name, false).await?;
-            let text = format!("{name} is no longer an administrator.");
+            let text = format!("{} is no longer an administrator.", shown(name));
             Ok(FormOutcome::flash(page, text).with_undo("Undo", "user", "appoint", &about))
         }
         "release" => {
@@ -94,14 +95,15 @@ pub(crate) async fn act(call: &Call, name: &Localpart) -> Result<FormOutcome> {
                 .await?;
             Ok(FormOutcome::flash(
                 page,
-                format!("{name} is no longer a delegated administrator."),
+                format!("{} is no longer a delegated administrator.", shown(name)),
             ))
         }
         _ => {
             let permissions = parse_form(call)?;
             let text = format!(
-                "{name} is a delegated administrator: {}.",
-                describe(&permissions)
+                "{} is a delegated administrator: {}.",
+                shown(name),
+                scope_list(&permissions)
             );
             service
                 .auth

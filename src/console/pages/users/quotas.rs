@@ -10,6 +10,7 @@ use crate::context::errors::Result;
 use crate::http::fields::link;
 use crate::ui::content::PageContent;
 use crate::ui::format::{number, size};
+use crate::ui::names::shown;
 
 /// The tab on the page of a user.
 pub(crate) const TAB: &str = "quotas";
@@ -36,7 +37,7 @@ pub(crate) async fn show(call: &Call) -> Result<PageContent> {
                 div.scroll { table {
                     thead { tr { th { "User" } th.n { "Used" } th.n { "% of limit" } } }
                     tbody { @for usage in largest { tr {
-                        td { a href=(link("user", &[("name", &usage.account), ("tab", TAB)])) { (usage.account) } }
+                        td { a href=(link("user", &[("name", &usage.account), ("tab", TAB)])) { (shown(&usage.account)) } }
                         td.n { (amount(*quota, usage.used)) }
                         td.n { (share(call, *quota, usage)) }
                     } } }

@@ -12,6 +12,7 @@ use crate::context::errors::{PageError, Result};
 use crate::http::fields::link;
 use crate::ui::content::FormOutcome;
 use crate::ui::listing::{Fields, Listing, Row};
+use crate::ui::names::{self, shown};
 
 /// Subscription states and their labels, in the order of the API's numeric values.
 const SUBSCRIPTIONS: [(Subscription, &str); 4] = [
@@ -64,18 +65,18 @@ pub(crate) async fn list(call: &Call, name: &Localpart) -> Markup {
         found.map_or("", |(_, text)| *text)
     };
     html! {
-        @if listing.rows.is_empty() { p.empty { (name) " has no contacts." } } @else {
+        @if listing.rows.is_empty() { p.empty { (shown(name)) " has no contacts." } } @else {
             div.scroll { table {
                 thead { tr { (listing.column(call, "", "jid", "Contact")) (listing.column(call, "", "nickname", "Nickname")) th { "Subscription" } th { "Groups" } th { span.unseen { "Actions" } } } }
                 tbody { @for (jid, seen) in &listing.rows {
                     @let fields = about(jid);
                     @let fields = fields.each_ref().map(|(name, value)| (*name, value.as_str()));
                     tr {
-                        td { (jid) }
+                        td { (contact(call, jid)) }
                         td { (seen.contact.nickname.as_deref().unwrap_or_default()) }
-                        td { (presence(seen.contact.subscription)) }
+                        td.keep { (presence(seen.contact.subscription)) }
                         td { (seen.contact.groups.join(", ")) }
-                        td { @if seen.shared_groups.is_empty() { (call.action_button("user", "remove-contact", &fields, "Remove")) } @else { "shared by " (seen.shared_groups.join(", ")) } }
+                        td.quiet[!seen.shared_groups.is_empty()] { @if seen.shared_groups.is_empty() { (call.action_button("user", "remove-contact", &fields, "Remove")) } @else { "shared by " (seen.shared_groups.join(", ")) } }
                     }
                 } }
             } }
@@ -96,8 +97,17 @@ pub(crate) async fn list(call: &Call, name: &Localpart) -> Markup {
     }
 }
 
+/// A contact's JID, with a link if it is an account on this server.
+fn contact(call: &Call, jid: &BareJid) -> Markup {
+    let user = jid.local_user(call.service().domain());
+    match user.filter(|user| call.state.users.contains(user)) {
+        Some(user) => call.anchor(&link("user", &[("name", &user)]), shown(jid)),
+        None => html! { (shown(jid)) },
+    }
+}
+
 pub(crate) async fn add(call: &Call, name: &Localpart) -> Result<FormOutcome> {
-    let jid = call.form.get("jid").trim();
+    let jid = names::stored(call, call.form.get("jid").trim());
     let nickname = call.form.get("nickname").trim();
     let item = Item {
         nickname: (!nickname.is_empty()).then(|| nickname.to_owned()),
@@ -106,11 +116,15 @@ pub(crate) async fn add(call: &Call, name: &Localpart) -> Result<FormOutcome> {
     };
     call.service()
         .rosters
-        .add_contact(&call.caller(), name, Some(jid.to_owned()), item)
+        .add_contact(&call.caller(), name, Some(jid.clone()), item)
         .await?;
     Ok(FormOutcome::flash(
         page(name),
-        format!("{jid} was added to the roster of {name}."),
+        format!(
+            "{} was added to the roster of {}.",
+            shown(&jid),
+            shown(name)
+        ),
     ))
 }
 
@@ -123,7 +137,11 @@ pub(crate) async fn remove(call: &Call, name: &Localpart) -> Result<FormOutcome>
         .await?;
     Ok(FormOutcome::flash(
         page(name),
-        format!("{text} was removed from the roster of {name}."),
+        format!(
+            "{} was removed from the roster of {}.",
+            shown(text),
+            shown(name)
+        ),
     ))
 }
 

@@ -21,6 +21,7 @@ use crate::pages::rooms::pubsub;
 use crate::pages::{audit, sessions};
 use crate::ui::content::{FormOutcome, PageContent};
 use crate::ui::format::{number, time};
+use crate::ui::names::shown;
 use crate::ui::navigation::Tab;
 use crate::ui::{edit_conflict, ldap_managed};
 
@@ -76,12 +77,12 @@ pub(crate) async fn show(call: &Call) -> Result<PageContent> {
     let main = html! {
         h1 {
             @if call.state.pubsub.avatar(&name).is_some() { img.avatar src=(link("avatar", &[("name", &name)])) alt=""; " " }
-            (name) " " small { (call.value("state", list::state(call, &name))) }
+            (shown(&name)) " " small { (call.value("state", list::state(call, &name))) }
         }
         (tabs)
         (content)
     };
-    Ok(PageContent::new(format!("{name} · Users"), main))
+    Ok(PageContent::new(format!("{} · Users", shown(&name)), main))
 }
 
 fn may_delete(call: &Call, name: &Localpart) -> bool {
@@ -119,11 +120,11 @@ fn profile(call: &Call, name: &Localpart, user: &User) -> Markup {
         }
         div.tools {
             @if may_unlock && is_locked { (call.action_button("user", "unlock", &about, "Unlock")) }
-            @if may_change && !is_locked { (call.action_button("user", "lock", &about, "Lock")) }
+            @if may_change && !is_locked { (call.button_for_others(name, "lock", &about, "Lock")) }
             (call.action_button("sessions", "end-all", &about, "Close all sessions"))
             @if may_change && has_own_avatar { (call.action_button("user", "remove-avatar", &about, "Remove the avatar")) }
             (call.action_button("export", "export", &about, "Export personal data"))
-            @if may_change && may_delete(call, name) { a.button.end href=(link("user", &[("name", name), ("do", "delete")])) { "Delete…" } }
+            @if may_change && may_delete(call, name) && *name != call.viewer.operator.name { a.button.end href=(link("user", &[("name", name), ("do", "delete")])) { "Delete…" } }
         }
         @if entry.is_some() { p.quiet { "Name, email and password are managed in the directory." } }
         @if may_change && entry.is_none() { (edit_forms(call, name, user, [full, mail])) }
@@ -179,7 +180,7 @@ fn groups(call: &Call, name: &Localpart) -> Markup {
     let jid = call.service().jid(name);
     let all: Vec<_> = call.state.groups.of(&jid).collect();
     html! {
-        @if all.is_empty() { p.empty { (name) " is not a member of any group." } } @else {
+        @if all.is_empty() { p.empty { (shown(name)) " is not a member of any group." } } @else {
             ul { @for group in all { li { a href=(link("group", &[("name", group)])) { (group) } (ldap_managed::group_tag(call, group)) } } }
         }
         (call.form("tools", "user", "join", html! {
@@ -208,7 +209,7 @@ async fn vcard(call: &Call, name: &Localpart) -> Result<Markup> {
                     (call.action_button("user", "delete-vcard", &[("name", name), ("tab", "vcard")], "Delete the vCard"))
                 }
             },
-            None => p.empty { (name) " has no vCard. Clients create it." },
+            None => p.empty { (shown(name)) " has no vCard. Clients create it." },
         }
     })
 }
@@ -230,10 +231,10 @@ fn rooms(call: &Call, name: &Localpart) -> Markup {
     };
     html! {
         h2 { "Joined rooms" }
-        @if joined.is_empty() { p.empty { (name) " has not joined any rooms." } }
+        @if joined.is_empty() { p.empty { (shown(name)) " has not joined any rooms." } }
         ul { @for address in joined { li { (link(address)) } } }
         h2 { "Affiliations" }
-        @if all.is_empty() { p.empty { (name) " has no room affiliations." } }
+        @if all.is_empty() { p.empty { (shown(name)) " has no room affiliations." } }
         ul { @for (address, affiliation) in all { li { (link(address)) " " span.tag { (affiliation.as_str()) } } } }
     }
 }
@@ -250,7 +251,7 @@ fn confirm_deletion(call: &Call, name: &Localpart) -> PageContent {
         room.is_some_and(|room| room.affiliations.owners() == 1)
     });
     let main = html! {
-        h1 { "Delete " (name) "?" }
+        h1 { "Delete " (shown(name)) "?" }
         p { "This cannot be undone. Deleting the account removes:" }
         ul {
             li { "open sessions: " b { (state.sessions.of(name).count()) } }
@@ -262,14 +263,14 @@ fn confirm_deletion(call: &Call, name: &Localpart) -> PageContent {
         form.form method="post" action="user" {
             (call.hidden_fields("delete"))
             input type="hidden" name="name" value=(name);
-            label for="typed" { "Type " b { (name) } " to confirm" }
+            label for="typed" { "Type " b { (shown(name)) } " to confirm" }
             input id="typed" name="typed" required autofocus autocomplete="off" autocapitalize="none" spellcheck="false";
-            @if call.may_send("user", "erase") { label.tick { input type="checkbox" name="messages"; "Also erase all messages that " (name) " sent to other users and to rooms" } }
-            (call.button("danger", &format!("Delete {name}"))) " "
+            @if call.may_send("user", "erase") { label.tick { input type="checkbox" name="messages"; "Also erase all messages that " (shown(name)) " sent to other users and to rooms" } }
+            (call.button("danger", &format!("Delete {}", shown(name)))) " "
             a.button href=(link("user", &[("name", name)])) { "Cancel" }
         }
     };
-    PageContent::new(format!("Delete {name}"), main)
+    PageContent::new(format!("Delete {}", shown(name)), main)
 }
 
 pub(crate) async fn act(call: &Call) -> Result<FormOutcome> {
@@ -281,7 +282,10 @@ pub(crate) async fn act(call: &Call) -> Result<FormOutcome> {
         "lock" => {
             permissions::reject_own_account(call, &name, "lock")?;
             call.service().auth.lock_user(&caller, name.clone()).await?;
-            let text = format!("{name} is locked, and all their sessions were closed.");
+            let text = format!(
+                "{} is locked, and all their sessions were closed.",
+                shown(&name)
+            );
             Ok(FormOutcome::flash(page, text).with_undo("Unlock", "user", "unlock", &about))
         }
         "unlock" => {
@@ -289,14 +293,14 @@ pub(crate) async fn act(call: &Call) -> Result<FormOutcome> {
                 .auth
                 .unlock_user(&caller, name.clone())
                 .await?;
-            let text = format!("{name} was unlocked.");
+            let text = format!("{} was unlocked.", shown(&name));
             Ok(FormOutcome::flash(page, text).with_undo("Lock", "user", "lock", &about))
         }
         "appoint" | "dismiss" | "entrust" | "release" => permissions::act(call, &name).await,
         "edit" => edit(call, &name, page).await,
         "join" => {
             let group = call.form.get("group").to_owned();
-            let text = format!("{name} was added to the group {group}.");
+            let text = format!("{} was added to the group {group}.", shown(&name));
             call.service()
                 .groups
                 .join_groups(&caller, &name, vec![group])
@@ -315,7 +319,7 @@ pub(crate) async fn act(call: &Call) -> Result<FormOutcome> {
                 .await?;
             Ok(FormOutcome::flash(
                 page,
-                format!("The vCard of {name} was deleted."),
+                format!("The vCard of {} was deleted.", shown(&name)),
             ))
         }
         "remove-avatar" => {
@@ -325,7 +329,7 @@ pub(crate) async fn act(call: &Call) -> Result<FormOutcome> {
                 .await?;
             Ok(FormOutcome::flash(
                 page,
-                format!("The avatar of {name} was removed."),
+                format!("The avatar of {} was removed.", shown(&name)),
             ))
         }
         "unpublish" => pubsub::remove_of_user(call, &name).await,
@@ -344,14 +348,16 @@ pub(crate) async fn act(call: &Call) -> Result<FormOutcome> {
                 .await?;
             Ok(FormOutcome::flash(
                 link("user", &[("name", &to.to_lowercase())]),
-                format!("{name} was renamed to {to}."),
+                format!("{} was renamed to {to}.", shown(&name)),
             ))
         }
         "delete" => {
             permissions::reject_own_account(call, &name, "delete")?;
-            if call.form.get("typed").trim() != name.as_str() {
+            let typed = call.form.get("typed").trim();
+            if typed != name.as_str() && typed != shown(&name) {
                 return Err(PageError::invalid(format!(
-                    "The name you entered does not match {name}."
+                    "The name you entered does not match {}.",
+                    shown(&name)
                 )));
             }
             if !call.form.has("messages") {
@@ -361,7 +367,7 @@ pub(crate) async fn act(call: &Call) -> Result<FormOutcome> {
                     .await?;
                 return Ok(FormOutcome::flash(
                     "users",
-                    format!("The user {name} was deleted."),
+                    format!("The user {} was deleted.", shown(&name)),
                 ));
             }
             call.check_form("user", "erase")?;
@@ -371,7 +377,10 @@ pub(crate) async fn act(call: &Call) -> Result<FormOutcome> {
                 .erase_user(&caller, name.clone(), true, || ());
             let MessageCounts { own, written } = erasure.await?.messages;
             let count = number(own + written);
-            let text = format!("The user {name} and {count} messages were erased.");
+            let text = format!(
+                "The user {} and {count} messages were erased.",
+                shown(&name)
+            );
             Ok(FormOutcome::flash("users", text))
         }
         _ => Err(PageError::unknown_form()),
@@ -392,8 +401,8 @@ async fn edit(call: &Call, name: &Localpart, page: String) -> Result<FormOutcome
         .update_user(&caller, name.clone(), account)
         .await?;
     let text = match password {
-        "" => format!("{name} was updated."),
-        _ => format!("{name} was updated, and the password was changed."),
+        "" => format!("{} was updated.", shown(name)),
+        _ => format!("{} was updated, and the password was changed.", shown(name)),
     };
     Ok(FormOutcome::flash(page, text))
 }
