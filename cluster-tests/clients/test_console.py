@@ -16,6 +16,7 @@ PAGES = [
     *("user?name=ann", "user?name=ann&tab=rights", "user?name=ann&tab=published", "user?name=ann&do=delete", "pubsub", "keys", "new-key"),
     *("groups", "audit", "settings", "setting?key=xmpp.domain", "announce", "about", "find?q=a"),
     *("user?name=ann&tab=devices", "files", "user-list", "directory", "jobs", "import", "webhooks", "new-webhook"),
+    *("import-report", "quotas", "user?name=ann&tab=contacts", "user?name=ann&tab=history", f"{ROOM}&tab=people"),
 ]
 ENTER = "\ue007"
 HOSTILE = '"><img src=x onerror=alert(1)>'
@@ -67,6 +68,38 @@ def test_every_page_is_accessible_in_both_themes_and_breaks_no_rule(browser, nod
             faults += [f"{theme} {page}: {complaint}" for complaint in browser.complaints()]
             assert browser.run("return document.images.length") == 0, page
     assert not faults, "\n".join(faults)
+
+
+def test_every_page_fits_a_phone_with_all_its_columns(browser, nodes):
+    log_in(browser, nodes[0])
+    measure = """
+        const beyond = (element) => element.getBoundingClientRect().right > 375;
+        const cells = [...document.querySelectorAll("tbody td:not(:empty)")].filter((cell) => !cell.closest("details:not([open])"));
+        return {
+            wide: document.documentElement.scrollWidth > 375,
+            tallBar: document.querySelector(".bar").offsetHeight > 100,
+            lost: cells.filter((cell) => !cell.checkVisibility() || beyond(cell)).map((cell) => cell.outerHTML),
+        };"""
+    browser.resize(375, 667)
+    try:
+        for page in PAGES:
+            browser.open(f"{nodes[0].url}/console/{page}")
+            assert browser.run(measure) == {"wide": False, "tallBar": False, "lost": []}, page
+        browser.open(f"{nodes[0].url}/console/users")
+        labels = browser.run("return [...document.getElementById('user-ann').cells].map((cell) => cell.dataset.label)")
+        assert labels == [None, "Full name", "Email", "State", "Created"]
+    finally:
+        browser.resize(1280, 860)
+
+
+def test_links_differ_from_text(browser, nodes):
+    log_in(browser, nodes[0])
+    browser.open(f"{nodes[0].url}/console/users")
+    link, text = (
+        browser.run("const style = getComputedStyle(document.querySelector(arguments[0])); return [style.color, style.textDecorationLine]", css)
+        for css in ("td a", "td")
+    )
+    assert link[0] != text[0] and link[1] == "underline"
 
 
 def test_keys_and_search_lead_everywhere(browser, nodes):
