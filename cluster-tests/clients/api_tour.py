@@ -368,6 +368,9 @@ def cluster(api, own, nodes):
     api("GET /clustering/status")
     api("GET /clustering/nodes/{nodeId}", api("GET /clustering/nodes").body["clusterNodes"][0]["nodeID"])
     own("GET /cluster/nodes", params={"checksum": "true"})
+    own("GET /cluster/history", params={"range": "30d"})
+    own("GET /cluster/history", params={"range": "31d"}, status=[400])
+    own("GET /cluster/history", params={"node": 999_999}, status=[404])
     first, second, third = (node.api("GET", "/cluster", own=True).json()["nodeId"] for node in nodes)
     for leader in (second, first):
         eventually(lambda to=leader: own("POST /cluster/transfer", params={"to": to}, status=[200, 503]).body.get("leader"), "the transfer")
@@ -379,3 +382,4 @@ def cluster(api, own, nodes):
     nodes[1].kill()
     assert "retry-after" in api("GET /users", status=[503]).headers
     own("GET /cluster")
+    own("GET /cluster/history", params={"series": "memory,errors"})

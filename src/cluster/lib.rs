@@ -16,6 +16,8 @@
 //!                  implementation
 //! status, gauges   the cluster's status for operators and for metrics
 //! health_report    health checks for the whole cluster
+//! history          each node's metrics and events of the last 30 days
+//! monitor          records the history, and collects it from all nodes
 //! checksums        compares the state checksums of the nodes
 //! restart          picks the next node of a rolling restart
 //! ```
@@ -28,10 +30,12 @@ mod files;
 mod gauges;
 mod handle;
 pub mod health_report;
+pub mod history;
 mod lease;
 mod liveness;
 mod local_node;
 pub mod membership;
+mod monitor;
 mod openraft_group;
 pub mod raft_group;
 mod rate_limit;

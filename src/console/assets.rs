@@ -25,6 +25,14 @@ pub(crate) static SCRIPT: LazyLock<Asset> = LazyLock::new(|| {
     let content = include_str!("assets/console.js");
     Asset::new("console", "js", "text/javascript; charset=utf-8", content)
 });
+pub(crate) static CHART_STYLE: LazyLock<Asset> = LazyLock::new(|| {
+    let content = include_str!("assets/charts.css");
+    Asset::new("charts", "css", "text/css; charset=utf-8", content)
+});
+pub(crate) static CHART_SCRIPT: LazyLock<Asset> = LazyLock::new(|| {
+    let content = include_str!("assets/charts.js");
+    Asset::new("charts", "js", "text/javascript; charset=utf-8", content)
+});
 pub(crate) static ICON: LazyLock<Asset> = LazyLock::new(|| {
     let content = include_str!("assets/icon.svg");
     Asset::new("icon", "svg", "image/svg+xml", content)
@@ -41,7 +49,7 @@ impl Asset {
     }
 
     pub(crate) fn find(name: &str) -> Option<&'static Self> {
-        let all: [&'static Self; 3] = [&STYLE, &SCRIPT, &ICON];
+        let all: [&'static Self; 5] = [&STYLE, &SCRIPT, &CHART_STYLE, &CHART_SCRIPT, &ICON];
         all.into_iter().find(|asset| asset.name == name)
     }
 

@@ -3,7 +3,7 @@
 use std::time::Instant;
 
 use actix_web::HttpResponse;
-use hearth_base::telemetry::metrics::{Counter, Histogram, Page};
+use hearth_base::telemetry::metrics::{Counter, Histogram, Page, requests};
 
 /// The statuses that have their own label.
 const STATUSES: [u16; 22] = [
@@ -35,7 +35,11 @@ impl Meter {
 
     /// Records the response to a request that arrived at `started`.
     pub(crate) fn record(&self, started: Instant, response: &HttpResponse) {
-        self.latency.record_duration(started.elapsed());
+        let elapsed = started.elapsed();
+        self.latency.record_duration(elapsed);
+        // The change feed waits for events on purpose, which says nothing about latency.
+        let latency = (!self.endpoint.ends_with("/changes")).then_some(elapsed);
+        requests::record(latency, response.status().is_server_error());
         let at = STATUSES
             .binary_search(&response.status().as_u16())
             .unwrap_or(STATUSES.len());

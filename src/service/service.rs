@@ -165,6 +165,7 @@ impl Service {
     pub fn start_workers(&self) {
         let backend = &self.backend;
         self.cluster.start_health_checks();
+        backend.cluster.start_history(backend.gauges.clone());
         backend.cluster.start_state_comparison();
         self.api_keys.start_key_usage();
         retention::schedule(

@@ -33,6 +33,7 @@ pub(crate) const PAGE_PERMISSIONS: &[(&str, RequiredPermission)] = &[
     ("", RequiredPermission::Nothing),
     ("cluster", read(Area::Cluster)),
     ("node", read(Area::Cluster)),
+    ("history", read(Area::Cluster)),
     ("import", RequiredPermission::Administrator),
     ("jobs", RequiredPermission::Nothing),
     ("sessions", read(Area::Sessions)),

@@ -11,7 +11,7 @@ use futures_util::future::LocalBoxFuture;
 use crate::context::call::Call;
 use crate::context::errors::Result;
 use crate::pages::audit;
-use crate::pages::cluster::{import, jobs, node, nodes};
+use crate::pages::cluster::{history, import, jobs, node, nodes};
 use crate::pages::groups::{self, group};
 use crate::pages::home::{about, overview, search};
 use crate::pages::integrations::{api_keys, webhooks};
@@ -66,6 +66,7 @@ const PAGES: &[Page] = &[
     page!("" in ""; overview::show),
     page!("cluster" in "cluster"; nodes::show, nodes::act),
     page!("node" in "cluster"; node::show, node::act),
+    page!("history" in "cluster"; history::show),
     page!("import" in "cluster"; import::show, import::act, import::handle_upload),
     page!("jobs" in "cluster"; jobs::show, jobs::act),
     page!("sessions" in "sessions"; sessions::list::show, sessions::list::act),

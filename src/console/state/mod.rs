@@ -3,7 +3,7 @@
 //! ```text
 //! logins               the logged-in user, and read-only logins that only this node knows
 //! overview             the cached cluster overview, and the display names of nodes
-//! history              statistics for the charts, and when the quorum was lost
+//! history              when the quorum was lost
 //! import, csv_import   uploaded files and running imports
 //! ```
 
@@ -57,7 +57,6 @@ impl Console {
             is_refreshing: AtomicBool::new(false),
             local_logins: Mutex::default(),
         });
-        history::start_sampling(&console);
         tokio::spawn(history::watch_quorum(Arc::downgrade(&console)));
         console
     }

@@ -9,7 +9,7 @@
 //! listing              paginated lists
 //! live_values          elements that receive live updates
 //! ldap_managed         marks for the users and groups that the directory manages
-//! chart, format        sparklines; numbers, sizes and times
+//! chart, format        charts and sparklines; numbers, sizes and times
 //! ```
 
 pub(crate) mod chart;

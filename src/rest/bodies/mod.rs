@@ -9,6 +9,7 @@ pub(crate) mod changes;
 pub(crate) mod cluster;
 pub(crate) mod devices;
 pub(crate) mod directory;
+pub(crate) mod history;
 pub(crate) mod import;
 pub(crate) mod jobs;
 pub(crate) mod keys;

@@ -12,6 +12,7 @@ pub(crate) mod feed;
 pub(crate) mod files;
 pub(crate) mod groups;
 pub(crate) mod health;
+pub(crate) mod history;
 pub(crate) mod import;
 pub(crate) mod invitations;
 pub(crate) mod jobs;

@@ -84,6 +84,13 @@ impl Histogram {
         self.observe(to_f64(value));
     }
 
+    /// The sum and the number of all recorded values.
+    pub fn totals(&self) -> (f64, u64) {
+        let snapshot = self.snapshot();
+        let values = snapshot.get_histogram();
+        (values.get_sample_sum(), values.get_sample_count())
+    }
+
     /// A consistent snapshot of the buckets, sum and count, without labels.
     pub(super) fn snapshot(&self) -> Metric {
         self.inner().map(|inner| inner.metric()).unwrap_or_default()

@@ -7,6 +7,7 @@
 mod instruments;
 mod page;
 pub mod process;
+pub mod requests;
 pub mod xmpp;
 
 pub use instruments::{Counter, Histogram};

@@ -44,6 +44,11 @@ pub fn memory() -> Option<u64> {
     Some(kib as u64 * 1024)
 }
 
+/// The CPU time used so far, in seconds.
+pub fn cpu_time() -> Option<f64> {
+    cpu_seconds(&read("self/stat"))
+}
+
 /// The free space and total size of the file system that holds this path, in bytes.
 pub fn disk(path: &Path) -> Option<[u64; 2]> {
     let disk = rustix::fs::statvfs(path).ok()?;

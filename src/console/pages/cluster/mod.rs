@@ -3,6 +3,7 @@
 //! ```text
 //! nodes, node             the cluster page, and one node
 //! health                  the result of the health checks, and the next node to restart
+//! history                 charts of the last 30 days
 //! backup                  downloads of backups and exports
 //! jobs                    bulk jobs
 //! import, import_report   migration from Openfire
@@ -10,6 +11,7 @@
 
 pub(crate) mod backup;
 pub(crate) mod health;
+pub(crate) mod history;
 pub(crate) mod import;
 mod import_report;
 pub(crate) mod jobs;

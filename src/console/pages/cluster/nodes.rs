@@ -21,6 +21,7 @@ pub(crate) async fn show(call: &Call) -> Result<PageContent> {
         (health(call, &overview))
         (table(call, &overview))
         (call.block("facts", raft_summary(&overview)))
+        p { a href="history" { "History: charts and events of the last 30 days" } }
         h2 id="next" { "Next node to restart" }
         (call.block("restart", restart_advice(&overview)))
         h2 { "Consistency check" }

@@ -35,6 +35,7 @@ static VERBS: &[Verb] = &[
     )
     .columns(status::WORKER_COLUMNS)
     .run(status::workers),
+    super::history::VERB,
     verb(
         "nodes",
         "Show the members in order of seniority",

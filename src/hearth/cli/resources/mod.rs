@@ -7,6 +7,7 @@ mod csv_import;
 mod directory;
 mod files;
 mod groups;
+mod history;
 mod jobs;
 mod keys;
 mod messages;
