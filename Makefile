@@ -140,7 +140,7 @@ HAS_RELEASE := $(or $(filter-out file,$(origin OLD)),$(wildcard $(OLD)),$(shell 
 
 upgrade-test: $(if $(HAS_RELEASE),build $(OLD) $(CLIENTS)/.installed) ## Test a rolling upgrade from the last release under load (OLD names its binary)
 ifneq ($(HAS_RELEASE),)
-	OLD=$(abspath $(OLD)) HEARTH_BIN=$(TARGET)/debug/hearth $(PYTEST) -q -s cluster-tests/clients/test_{upgrade,divergence,file_durability}.py -k 'test_upgrade or last or old_leader'
+	OLD=$(abspath $(OLD)) HEARTH_BIN=$(TARGET)/debug/hearth $(PYTEST) -q -s cluster-tests/clients/test_{upgrade,divergence,file_durability,report}.py -k 'test_upgrade or last or old_leader or older_nodes_contribute'
 else
 	@mkdir -p $(TARGET) && echo 'make upgrade-test: skipped, because this checkout lacks commit $(RELEASE); run `git fetch --unshallow`' | tee -a $(SKIPPED)
 endif

@@ -378,6 +378,7 @@ def cluster(api, own, nodes):
     own("DELETE /cluster/drain", params={"node": third})
     nodes[2].kill()
     eventually(lambda: own("GET /cluster").body["health"]["findings"], "a finding")
+    own("GET /cluster/diagnostics")
     eventually(lambda: not own("DELETE /cluster/nodes/{id}", third, params={"force": "true"}, status=[200, 503]).body, "the removal")
     nodes[1].kill()
     assert "retry-after" in api("GET /users", status=[503]).headers

@@ -25,6 +25,7 @@ use tonic::Code;
 use uuid::Uuid;
 
 use super::PeerClient;
+use super::diagnostics::DiagnosticsSource;
 use super::files::{
     ChunkStream, FetchError, FileGauges, FileReplicator, Inventory, StoreFileError,
 };
@@ -61,6 +62,7 @@ pub struct Cluster {
     pub(super) admin: MembershipAdmin,
     pub(super) own: LocalNode,
     pub(super) history: Arc<History>,
+    pub(super) diagnostics: DiagnosticsSource,
     pub(super) relay: Relay,
     pub(super) replicator: FileReplicator,
     file_guard: FileGuard,
@@ -111,6 +113,7 @@ impl Cluster {
             group,
             views,
             pinned_snapshots,
+            diagnostics: DiagnosticsSource::default(),
             pin_query: CoalescedQuery::default(),
             heartbeats,
             admin,

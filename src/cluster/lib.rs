@@ -19,6 +19,7 @@
 //! history          each node's metrics and events of the last 30 days
 //! monitor          records the history, and collects it from all nodes
 //! checksums        compares the state checksums of the nodes
+//! diagnostics      collects each node's part of a bug report
 //! restart          picks the next node of a rolling restart
 //! ```
 //!
@@ -26,6 +27,7 @@
 
 pub mod checksums;
 mod client;
+mod diagnostics;
 mod files;
 mod gauges;
 mod handle;
@@ -49,6 +51,7 @@ mod tests;
 
 pub use client::propose::Proposer;
 pub use client::read::Reads;
+pub use diagnostics::{DiagnosticsError, NodeDiagnostics};
 pub use files::{ChunkStream, FetchError, StoreFileError};
 pub use gauges::Gauges;
 pub use handle::Cluster;

@@ -2,6 +2,7 @@
 
 mod credential;
 mod hash;
+pub mod redaction;
 mod secret;
 #[cfg(test)]
 mod tests;

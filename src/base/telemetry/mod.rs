@@ -10,6 +10,7 @@ mod rate_limit;
 pub mod recent;
 mod request_ids;
 pub mod trace;
+pub mod system_facts;
 
 use std::io::IsTerminal;
 

@@ -20,6 +20,7 @@ use hearth_transport::cluster::{
     RemoveResponse, ShareRequest, ShareResponse, StatusRequest, StatusResponse, SuspectsRequest,
     SuspectsResponse, TransferRequest, TransferResponse, join_response,
 };
+use hearth_transport::cluster::{DiagnosticsRequest, DiagnosticsResponse};
 use hearth_transport::{NodeName, Peer};
 pub use relay::RelayService;
 use tokio::sync::mpsc;
@@ -234,6 +235,14 @@ impl Calls for ClusterService {
         let leader = request.into_inner().leader;
         let suspects = handle_suspects(&cluster.group, &cluster.suspicion, leader).await;
         Ok(Response::new(SuspectsResponse { suspects }))
+    }
+
+    async fn diagnostics(
+        &self,
+        request: Request<DiagnosticsRequest>,
+    ) -> RpcResult<DiagnosticsResponse> {
+        let (cluster, _) = self.for_member(&request)?;
+        cluster.diagnostics.respond().await.map(Response::new)
     }
 
     async fn share(&self, request: Request<ShareRequest>) -> RpcResult<ShareResponse> {

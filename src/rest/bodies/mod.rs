@@ -8,6 +8,7 @@ pub(crate) mod audit;
 pub(crate) mod changes;
 pub(crate) mod cluster;
 pub(crate) mod devices;
+pub(crate) mod diagnostics;
 pub(crate) mod directory;
 pub(crate) mod history;
 pub(crate) mod import;

@@ -7,6 +7,7 @@ pub(crate) mod backup;
 pub(crate) mod cluster;
 pub(crate) mod csv_import;
 pub(crate) mod devices;
+pub(crate) mod diagnostics;
 pub(crate) mod directory;
 pub(crate) mod feed;
 pub(crate) mod files;

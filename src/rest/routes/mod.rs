@@ -7,6 +7,7 @@ mod api_keys;
 mod audit;
 mod backup;
 mod cluster;
+mod diagnostics;
 mod directory;
 mod documents;
 mod endpoint;
@@ -72,6 +73,7 @@ impl Base {
                 quotas::OWN_ROUTES,
                 documents::ROUTES,
                 cluster::OWN_ROUTES,
+                diagnostics::OWN_ROUTES,
                 feed::OWN_ROUTES,
                 audit::OWN_ROUTES,
                 backup::OWN_ROUTES,

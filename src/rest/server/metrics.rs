@@ -76,6 +76,13 @@ impl Metrics {
         Ok(Some(server))
     }
 
+    /// Makes the page part of this node's diagnostics, even if the endpoint is disabled.
+    pub(super) fn serve_diagnostics(&self) {
+        let (service, connections) = (Arc::downgrade(&self.service), self.connections.clone());
+        let render = move || Some(Self::new(service.upgrade()?, connections.clone()).render());
+        self.service.cluster.serve_diagnostics(render);
+    }
+
     fn render(&self) -> String {
         let mut page = Page::default();
         self.service.cluster.write_metrics(&mut page);

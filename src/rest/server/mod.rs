@@ -57,6 +57,7 @@ impl Server {
         let config = service.config();
         let connections = Connections::new(config.limits.connections);
         let metrics = Metrics::new(Arc::clone(service), connections.clone());
+        metrics.serve_diagnostics();
         let api = Arc::new(Api::new(Arc::clone(service)));
         let own: [Arc<dyn HttpService>; 4] = [
             Arc::new(UserService::new(Arc::clone(service))),

@@ -2,12 +2,14 @@
 //! and draining.
 //!
 //! ```text
+//! diagnostics     what a bug report needs, without secrets
 //! health          liveness and readiness probes
 //! health_checks   health checks for operators
 //! metrics         Prometheus metrics
 //! nodes           cluster status in the terms of Openfire's API
 //! ```
 
+pub mod diagnostics;
 pub mod health;
 mod health_checks;
 mod metrics;

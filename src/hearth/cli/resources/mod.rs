@@ -17,6 +17,7 @@ mod personal;
 mod properties;
 mod pubsub;
 mod quotas;
+mod report;
 mod resource;
 mod rooms;
 mod rosters;

@@ -34,7 +34,11 @@ pub(crate) fn blocks(base: Base) -> impl Iterator<Item = (&'static str, Text)> {
             include_str!("system.md"),
             include_str!("userservice.md"),
         ][..],
-        Base::Hearth => &[include_str!("hearth.md"), include_str!("quotas.md")],
+        Base::Hearth => &[
+            include_str!("hearth.md"),
+            include_str!("quotas.md"),
+            include_str!("diagnostics.md"),
+        ],
     };
     files.iter().copied().flat_map(read)
 }
