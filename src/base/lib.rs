@@ -2,7 +2,7 @@
 //!
 //! ```text
 //! config                  the configuration of a node
-//! telemetry               logging, metrics and health checks
+//! telemetry               logging, request tracing, metrics and health checks
 //! worker, system          background tasks; TCP listeners, uptime and threads
 //! jid, escape             JIDs (RFC 7622) and JID escaping (XEP-0106)
 //! groupjid, userref       references to groups and users

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use hearth_base::system::uptime;
+use hearth_base::telemetry::trace::{self, Phase};
 use hearth_raft::{ElectionHints, MemberAddress, Node, NodeId, Payload, PeerAddresses};
 use hearth_transport::cluster::{HeartbeatRequest, JoinRequest, JoinResponse};
 use openraft::async_runtime::WatchReceiver;
@@ -133,8 +134,12 @@ impl RaftClient for OpenraftGroup {
     }
 
     async fn write(&self, payload: Bytes) -> Result<u64, RaftCallError> {
+        let commit = trace::phase(Phase::Commit);
         match self.node.raft().client_write(Payload(payload)).await {
-            Ok(response) => Ok(response.log_id.index),
+            Ok(response) => {
+                commit.applied_at(response.log_id.index);
+                Ok(response.log_id.index)
+            }
             Err(error) => Err(call_error(error)),
         }
     }

@@ -160,6 +160,7 @@ impl<R: Replica> StateMachine<R> {
         };
         let started = Instant::now();
         let first = (last.index + 1).saturating_sub(batch.size.entries);
+        hearth_base::telemetry::trace::note_apply_start(first, last.index);
         let is_tracked = self.tracker.begin(first, last.index);
         let completion = BatchCompletion {
             tables: self.deps.tables.clone(),

@@ -8,6 +8,7 @@ use std::sync::Arc;
 
 use hearth_base::clock::Timestamp;
 use hearth_base::jid::{BareJid, Domain, Localpart};
+use hearth_base::telemetry::trace;
 use hearth_state::pubsub::Revision;
 use hearth_state::quotas::Quota;
 use hearth_state::{Context, Refusal, State};
@@ -82,7 +83,7 @@ impl QuotaManager {
         top: usize,
     ) -> Result<Vec<Usage>, ServiceError> {
         let (state, domain) = (Arc::clone(state), self.backend.domain().clone());
-        let ranked = tokio::task::spawn_blocking(move || rank(&state, &domain, quota, top));
+        let ranked = trace::spawn_blocking(move || rank(&state, &domain, quota, top));
         ranked.await.map_err(ServiceError::internal)
     }
 

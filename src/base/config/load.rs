@@ -87,7 +87,8 @@ fn malformed(error: &toml::de::Error, text: &str, file: &Path) -> ConfigError {
         .filter(|&&byte| byte == b'\n')
         .count();
     let key = key_of_line(text, line).map_or_else(String::new, |key| key + ": ");
-    let reason = match unquoted_string(text, line) {
+    let is_secret = key.starts_with("telemetry.otlp_headers");
+    let reason = match unquoted_string(text, line).filter(|_| !is_secret) {
         Some(value) => format!("text needs quotes: \"{value}\""),
         None => {
             let words: Vec<_> = error.message().split_whitespace().collect();

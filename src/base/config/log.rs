@@ -21,6 +21,8 @@ pub struct Log {
     /// takes precedence.
     pub filter: String,
     pub format: LogFormat,
+    /// A request that takes this long is logged with its phases. 0: never.
+    pub slow_request_ms: u64,
 }
 
 impl Default for Log {
@@ -30,6 +32,7 @@ impl Default for Log {
                 "info,openraft=error,openraft::raft=off,actix_server=warn,fjall=warn,lsm_tree=warn"
                     .to_owned(),
             format: LogFormat::Auto,
+            slow_request_ms: 1000,
         }
     }
 }

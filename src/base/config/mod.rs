@@ -15,6 +15,7 @@ mod metrics;
 mod proxies;
 mod rest;
 mod store;
+mod telemetry;
 #[cfg(test)]
 mod tests;
 mod throttle;
@@ -39,6 +40,7 @@ pub(crate) use proxies::Proxies;
 pub(crate) use rest::Rest;
 use serde::{Deserialize, Deserializer, Serialize};
 pub use store::Store;
+pub use telemetry::Telemetry;
 pub use throttle::Throttle;
 pub use userservice::UserService;
 pub use webhooks::Webhooks;
@@ -74,6 +76,7 @@ pub struct Config {
     pub directory: Directory,
     pub log: Log,
     pub metrics: Metrics,
+    pub telemetry: Telemetry,
     pub webhooks: Webhooks,
 }
 
@@ -96,6 +99,7 @@ impl Default for Config {
             directory: Directory::default(),
             log: Log::default(),
             metrics: Metrics::default(),
+            telemetry: Telemetry::default(),
             webhooks: Webhooks::default(),
         }
     }

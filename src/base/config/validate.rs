@@ -23,6 +23,7 @@ impl Config {
     pub(super) fn check(&self) -> Result<(), Violation> {
         self.ranges().into_iter().try_for_each(in_range)?;
         self.check_cluster()?;
+        self.telemetry.check()?;
         self.check_remaining()
     }
 
@@ -64,6 +65,7 @@ impl Config {
             ("hashing.queue", to_u64(hashing.queue), COUNT),
             ("hashing.remembered", to_u64(hashing.remembered), COUNT_OR_NONE),
             ("hashing.remembered_s", hashing.remembered_s, SECONDS),
+            ("log.slow_request_ms", self.log.slow_request_ms, 0..=*MILLISECONDS.end()),
         ]
     }
 

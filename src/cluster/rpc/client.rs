@@ -276,6 +276,7 @@ impl PeerClient {
         request: TransferRequest,
     ) -> Result<TransferResponse, Status> {
         let mut client = self.connection(leader, address).client;
+        let (request, _forward) = super::traced::forward(request);
         within(ADMIN_RPC_TIMEOUT, client.transfer(request)).await
     }
 
@@ -286,6 +287,7 @@ impl PeerClient {
         request: DrainRequest,
     ) -> Result<DrainResponse, Status> {
         let mut client = self.connection(node, address).client;
+        let (request, _forward) = super::traced::forward(request);
         within(ADMIN_RPC_TIMEOUT, client.drain(request)).await
     }
 
@@ -296,6 +298,7 @@ impl PeerClient {
         request: RemoveRequest,
     ) -> Result<RemoveResponse, Status> {
         let mut client = self.connection(leader, address).client;
+        let (request, _forward) = super::traced::forward(request);
         within(ADMIN_RPC_TIMEOUT, client.remove(request)).await
     }
 }

@@ -3,6 +3,7 @@
 pub(crate) mod batching;
 pub(crate) mod client;
 pub(crate) mod proposals;
+pub(crate) mod traced;
 
 use std::time::Duration;
 

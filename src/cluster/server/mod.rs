@@ -14,7 +14,7 @@ use hearth_base::telemetry::recent;
 use hearth_raft::{Identity, NodeId, Payload};
 use hearth_transport::cluster::cluster_server::{Cluster as Calls, ClusterServer};
 use hearth_transport::cluster::{
-    Answer, Answers, DrainRequest, DrainResponse, HeartbeatRequest, HeartbeatResponse,
+    Answers, DrainRequest, DrainResponse, HeartbeatRequest, HeartbeatResponse,
     HistoryRequest, HistoryResponse, JoinRequest, JoinResponse, PingRequest, PingResponse,
     ProbeRequest, ProbeResponse, Proposals, ReadIndexRequest, ReadIndexResponse, RemoveRequest,
     RemoveResponse, ShareRequest, ShareResponse, StatusRequest, StatusResponse, SuspectsRequest,
@@ -33,6 +33,7 @@ use super::membership::admin::AdminError;
 use super::membership::heartbeats::{DUPLICATE_PROCESS, receive_heartbeat};
 use super::raft_group::{HeartbeatError, RaftClient, RaftMember, confirmed_read_index};
 use super::rpc::client::MAX_MESSAGE_BYTES;
+use super::rpc::traced::{RpcSpan, Ticket};
 use super::{Cluster, OpenraftGroup};
 
 /// How many batches of proposal responses may be queued for sending.
@@ -275,11 +276,11 @@ impl Calls for ClusterService {
 
     async fn transfer(&self, request: Request<TransferRequest>) -> RpcResult<TransferResponse> {
         let (cluster, _) = self.for_member(&request)?;
+        let span = RpcSpan::start("Transfer", &request);
         let to = request.into_inner().to;
         Ok(Response::new(
             match split_admin_error(
-                cluster
-                    .transfer_leadership((to > 0).then_some(to), true)
+                span.run(cluster.transfer_leadership((to > 0).then_some(to), true))
                     .await,
             )? {
                 Ok(to) => TransferResponse { refused: None, to },
@@ -293,15 +294,20 @@ impl Calls for ClusterService {
 
     async fn drain(&self, request: Request<DrainRequest>) -> RpcResult<DrainResponse> {
         let (cluster, _) = self.for_member(&request)?;
-        cluster.set_draining(request.get_ref().draining).await;
-        Ok(Response::new(DrainResponse {}))
+        let drain = async {
+            cluster.set_draining(request.get_ref().draining).await;
+            Ok::<_, Status>(Response::new(DrainResponse {}))
+        };
+        RpcSpan::start("Drain", &request).run(drain).await
     }
 
     async fn remove(&self, request: Request<RemoveRequest>) -> RpcResult<RemoveResponse> {
         let (cluster, _) = self.for_member(&request)?;
+        let span = RpcSpan::start("Remove", &request);
         let RemoveRequest { node, force, .. } = request.into_inner();
+        let removed = span.run(cluster.remove_node(node, force, true)).await;
         Ok(Response::new(RemoveResponse {
-            refused: split_admin_error(cluster.remove_node(node, force, true).await)?.err(),
+            refused: split_admin_error(removed)?.err(),
         }))
     }
 }
@@ -333,10 +339,11 @@ async fn serve_proposals(
     responses: mpsc::Sender<Answers>,
 ) {
     while let Ok(Some(message)) = incoming.message().await {
-        let (tickets, payloads): (Vec<u64>, Vec<Payload>) = message
+        let received = hearth_base::telemetry::trace::now();
+        let (tickets, payloads): (Vec<Ticket>, Vec<Payload>) = message
             .proposals
             .into_iter()
-            .map(|proposal| (proposal.ticket, Payload(proposal.payload)))
+            .map(|proposal| Ticket::split(proposal, received))
             .unzip();
         let Ok(written) = group.node().raft().client_write_many(payloads).await else {
             return;
@@ -348,7 +355,7 @@ async fn serve_proposals(
                     .ok()
                     .and_then(Result::ok)
                     .map(|written| written.log_id.index);
-                Answer { ticket, index }
+                ticket.answer(index)
             });
         let responses = responses.clone();
         tokio::spawn(async move {

@@ -394,7 +394,7 @@ fn register_watchdog_checks(service: &Service, node: hearth_raft::Node, actors: 
         });
 }
 
-fn host_name() -> String {
+pub(crate) fn host_name() -> String {
     let read = std::fs::read_to_string("/proc/sys/kernel/hostname").ok();
     let name = read
         .as_deref()

@@ -9,6 +9,7 @@ mod reply;
 #[cfg(test)]
 mod tests;
 
+use std::pin::pin;
 use std::sync::{Arc, LazyLock};
 use std::time::Instant;
 
@@ -17,6 +18,8 @@ use actix_web::web::Payload;
 use actix_web::{HttpRequest, HttpResponse};
 use bytes::Bytes;
 use futures_util::future::LocalBoxFuture;
+use hearth_base::telemetry::trace::http::HttpSpan;
+use hearth_base::telemetry::trace::{self, Phase};
 use hearth_http::HttpService;
 use hearth_http::reading::{self, BodyError};
 use hearth_service::properties::USER_SERVICE_ENABLED;
@@ -72,7 +75,9 @@ impl HttpService for UserService {
     fn handle(&self, request: HttpRequest, payload: Payload) -> LocalBoxFuture<'_, HttpResponse> {
         Box::pin(async move {
             let started = Instant::now();
-            let response = self.respond(&request, payload).await;
+            let route = trace::Route("", METER.endpoint.as_str());
+            let handler = pin!(self.respond(&request, payload));
+            let response = HttpSpan::start(&request, Some(route)).run(handler).await;
             METER.record(started, &response);
             response
         })
@@ -124,6 +129,7 @@ impl UserService {
         let form = self.form(request, payload).await?;
         let parameters = Parameters::read(request.query_string(), &form);
         let secret = parameters.get("secret").unwrap_or_default();
+        let authentication = trace::phase(Phase::Authentication);
         if !self.service.auth.verify_secret(state, secret) {
             return Err(
                 match self
@@ -137,6 +143,7 @@ impl UserService {
                 },
             );
         }
+        drop(authentication);
         let mut caller = Caller::new(SECRET_HOLDER, address, VIA);
         if parameters.is_dry_run().map_err(|_| Code::Illegal)? {
             caller = caller.into_dry_run(&*self.service.read().await?);

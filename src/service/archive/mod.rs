@@ -17,6 +17,7 @@ use std::sync::Arc;
 
 use hearth_base::clock::Timestamp;
 use hearth_base::jid::{BareJid, Jid, Localpart};
+use hearth_base::telemetry::trace;
 use hearth_state::messages::Archived;
 use hearth_state::{State, Table};
 use tokio::sync::Semaphore;
@@ -158,7 +159,7 @@ impl ArchiveManager {
             archives: state.messages.archives.clone(),
             owner,
         };
-        let read = tokio::task::spawn_blocking(move || read(reader));
+        let read = trace::spawn_blocking(move || read(reader));
         read.await.map_err(ServiceError::internal)
     }
 }

@@ -5,6 +5,7 @@ use std::io;
 use std::sync::Arc;
 
 use hearth_base::clock::Timestamp;
+use hearth_base::telemetry::trace;
 use hearth_state::messages::Message;
 use hearth_state::{IndexKey, State};
 use hearth_store::TableReader;
@@ -46,7 +47,7 @@ impl ArchiveManager {
                 .map(|item| item.index_keys.is_empty())
                 .collect())
         };
-        let verified = tokio::task::spawn_blocking(verify).await;
+        let verified = trace::spawn_blocking(verify).await;
         verified
             .map_err(ServiceError::internal)?
             .map_err(ServiceError::internal)

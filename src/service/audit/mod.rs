@@ -6,6 +6,7 @@ use std::io;
 use std::ops::Range;
 use std::sync::Arc;
 
+use hearth_base::telemetry::trace;
 use hearth_state::State;
 use hearth_state::audit::{Audit, Entry};
 use hearth_store::{Keyspace, Order, TableReader};
@@ -79,7 +80,7 @@ impl AuditManager {
         let (_pin, mut ids) = self.pin_entries(state);
         ids.end = before.map_or(ids.end, |before| before.clamp(ids.start, ids.end));
         let table = Arc::clone(&self.backend.tables);
-        let read = tokio::task::spawn_blocking(move || read(table.as_ref(), ids, &query));
+        let read = trace::spawn_blocking(move || read(table.as_ref(), ids, &query));
         read.await.map_err(ServiceError::internal)
     }
 
@@ -97,7 +98,7 @@ impl AuditManager {
         let (_pin, ids) = self.pin_entries(state);
         let table = Arc::clone(&self.backend.tables);
         let search = move || search(table.as_ref(), ids, &wanted, limit);
-        let found = tokio::task::spawn_blocking(search).await;
+        let found = trace::spawn_blocking(search).await;
         found
             .map_err(ServiceError::internal)?
             .map_err(ServiceError::internal)
@@ -113,7 +114,7 @@ impl AuditManager {
         let _pin = self.backend.backups.pause_deletions();
         let (table, state) = (Arc::clone(&self.backend.tables), self.backend.local());
         let verify = move || verify(table.as_ref(), &state.audit);
-        let checked = tokio::task::spawn_blocking(verify).await;
+        let checked = trace::spawn_blocking(verify).await;
         checked.map_err(ServiceError::internal)
     }
 
@@ -136,7 +137,7 @@ impl AuditManager {
             });
             read.map(|()| value)
         };
-        let folded = tokio::task::spawn_blocking(fold).await;
+        let folded = trace::spawn_blocking(fold).await;
         folded
             .map_err(ServiceError::internal)?
             .map_err(ServiceError::internal)

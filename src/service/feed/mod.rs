@@ -29,6 +29,7 @@ pub use event::{ChangeEvent, ChangesLostEvent, Gap};
 pub use filter::Filter;
 use hearth_base::clock::Timestamp;
 use hearth_base::position::{Epoch, Position};
+use hearth_base::telemetry::trace;
 use hearth_state::State;
 use hearth_state::changes::{Changes, Entry, FORMAT};
 use hearth_store::{Keyspace, Order, TableReader};
@@ -152,7 +153,7 @@ impl Feed {
         }
         let (table, changes) = (Arc::clone(&self.backend.tables), state.changes.clone());
         let find = move || cursor_after(&*table, &changes, &position);
-        let found = tokio::task::spawn_blocking(find).await;
+        let found = trace::spawn_blocking(find).await;
         let found = found.map_err(ServiceError::internal)?;
         let cursor = found.map_err(ServiceError::internal)?.ok_or_else(lost)?;
         Ok(Reader {
@@ -257,7 +258,7 @@ async fn read(feed: &Feed, keys: Range<u64>) -> Result<Entries, ServiceError> {
         };
         found.into_iter().map(decode).collect()
     };
-    let read: Result<std::io::Result<Entries>, _> = tokio::task::spawn_blocking(read).await;
+    let read: Result<std::io::Result<Entries>, _> = trace::spawn_blocking(read).await;
     let read = read.map_err(ServiceError::internal)?;
     read.map_err(ServiceError::internal)
 }

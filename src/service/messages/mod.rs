@@ -10,6 +10,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use hearth_base::jid::Jid;
+use hearth_base::telemetry::trace;
 use hearth_cluster::{Delivery, RelayError, Unavailable};
 use hearth_state::budget::affordable_messages;
 use hearth_state::messages::{Archived, Command as Message, NewMessage};
@@ -135,7 +136,7 @@ impl MessageManager {
         messages.retain(|id| !state.messages.erased.contains(*id));
         let table = Arc::clone(&self.backend.tables);
         let read = move || read(table.as_ref(), &messages);
-        let read = tokio::task::spawn_blocking(read).await;
+        let read = trace::spawn_blocking(read).await;
         read.map_err(ServiceError::internal)?
     }
 

@@ -11,6 +11,7 @@ pub mod settings;
 use std::sync::Arc;
 
 pub use access::may_see_avatar;
+use hearth_base::telemetry::trace;
 use hearth_state::pubsub::{
     Address, Change, Command as PubSub, Host, Item, Node, OwnerRequest, Retraction,
 };
@@ -65,7 +66,7 @@ impl PubSubManager {
             let read = |item| read(table.as_ref(), item).transpose();
             items.into_iter().filter_map(read).collect()
         };
-        let read = tokio::task::spawn_blocking(read).await;
+        let read = trace::spawn_blocking(read).await;
         read.map_err(ServiceError::internal)?
     }
 

@@ -6,6 +6,7 @@ mod users;
 use std::sync::Arc;
 use std::time::Duration;
 
+use hearth_base::telemetry::trace;
 use hearth_state::State;
 pub use rooms::{RoomSearch, is_room_search_enabled};
 use tokio::sync::Semaphore;
@@ -48,7 +49,7 @@ impl SearchRunner {
         let permit = permit.map_err(|_| ServiceError::Overloaded)?;
         let _permit = permit.map_err(ServiceError::internal)?;
         let state = self.backend.read().await?;
-        let found = tokio::task::spawn_blocking(move || search(&state)).await;
+        let found = trace::spawn_blocking(move || search(&state)).await;
         found.map_err(ServiceError::internal)
     }
 }

@@ -144,6 +144,7 @@ pub fn write(page: &mut Page) {
             count,
         );
     }
+    super::trace::export::write_metrics(page);
     page.histogram("hearth_log_flush_seconds", &[], &FLUSH_TIME);
     page.histogram("hearth_log_flush_jobs", &[], &FLUSH_JOBS);
     page.histogram("hearth_apply_seconds", &[], &APPLY_TIME);

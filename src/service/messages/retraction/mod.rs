@@ -11,6 +11,7 @@ use std::io;
 use std::sync::Arc;
 
 use hearth_base::jid::{BareJid, Jid};
+use hearth_base::telemetry::trace;
 use hearth_state::messages::{
     self, ModerationNotice, Retraction, RoomRetraction, TOMBSTONES_MAX, Tombstone,
 };
@@ -152,7 +153,7 @@ impl MessageManager {
             let versions = find(&search)?.into_iter();
             Ok(versions.map(|one| one.into_tombstone(&markers)).collect())
         };
-        let prepared = tokio::task::spawn_blocking(prepare).await;
+        let prepared = trace::spawn_blocking(prepare).await;
         prepared.map_err(ServiceError::internal)?
     }
 

@@ -5,6 +5,7 @@ mod search;
 use std::sync::Arc;
 
 use hearth_base::jid::Localpart;
+use hearth_base::telemetry::trace;
 use hearth_state::affiliations::Affiliate;
 use hearth_state::lockouts::Command as Lockout;
 use hearth_state::messages::{Command as Message, Erasure};
@@ -158,7 +159,7 @@ impl UserManager {
             include_sent,
             batches,
         };
-        let searching = tokio::task::spawn_blocking(move || find_user_messages.run());
+        let searching = trace::spawn_blocking(move || find_user_messages.run());
         while let Some(batch) = found.recv().await {
             on_batch(batch).await?;
         }
