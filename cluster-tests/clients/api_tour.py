@@ -17,6 +17,7 @@ import requests
 import slapd
 import uploads
 from conftest import DOMAIN, PATIENCE, SECRET, Node, create_user, eventually, start_cluster
+from certificates import Authority
 from device import Device
 from test_directory import company, person, use
 from test_webhooks import Receiver, allowing
@@ -120,7 +121,7 @@ def main() -> Tour:
         tour, api, own = begin(nodes[0])
         eventually(lambda: own("GET /cluster").body["nextFormat"] is None, "the newest storage format")
         start = own("GET /changes").body["next"]
-        for part in (users, groups, rooms, clients, system, keys, jobs, imports, personal_data, conditions):
+        for part in (users, groups, rooms, clients, system, keys, jobs, imports, personal_data, conditions, certificate):
             part(api, own)
         changes(own, start)
         webhooks(own, receiver)
@@ -339,6 +340,17 @@ def conditions(api, _):
     api("GET /groups", headers={"Authorization": "wrong"}, status=[401])
     api("GET /groups", headers={"Accept": "text/html"}, status=[406])
     api("POST /groups", data="Crew", headers={"Content-Type": "text/plain"}, status=[415])
+
+
+def certificate(_, own):
+    assert own("GET /certificate").body["certificate"] is None
+    with tempfile.TemporaryDirectory() as folder:
+        body = Authority(pathlib.Path(folder)).issue("other.example").body()
+    own("PUT /certificate", json=body, status=[400])
+    assert own("PUT /certificate", json=body, params={"force": "true"}).body["certificate"]["problem"]
+    own("GET /certificate")
+    own("DELETE /certificate")
+    own("DELETE /certificate", status=[404])
 
 
 def changes(own, start):

@@ -44,6 +44,7 @@ NOT_RUN = {
     "HEARTH_ARCHIVE_MESSAGES=": ("is a benchmark", None),
     "hearth serve": ("listens on the default ports", "tests/deploy/service.rs"),
     r"HEARTH_API_SECRET=\S+ hearth serve .*--restore-access": ("listens on the default ports", "tests/rest/requests.rs"),
+    "hearth certificate (set|delete)|certbot|lego": ("needs a certificate for the domain", "clients/test_tls.py"),
     "hearth directory check": ("needs an LDAP server", "clients/test_directory_identity.py"),
     "hearth cluster next": ("needs several nodes", "tests/storage/commands.rs"),
     "hearth cluster (drain|remove)": ("needs several nodes", "tests/cluster/operations.rs"),

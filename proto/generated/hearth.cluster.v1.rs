@@ -212,6 +212,9 @@ pub struct StatusResponse {
     /// The background tasks of this node. Releases before format 3 send none.
     #[prost(message, repeated, tag = "22")]
     pub workers: ::prost::alloc::vec::Vec<WorkerStatus>,
+    /// The keys of its configuration that take precedence over the cluster certificate.
+    #[prost(string, repeated, tag = "23")]
+    pub certificate_overrides: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct HealthFinding {

@@ -88,6 +88,7 @@ impl LocalNode {
             address,
             formats: (formats::OLDEST, config.newest_format()),
             data_dir: data_dir.to_owned(),
+            certificate_overrides: Vec::new(),
             draining: Arc::default(),
         }
     }

@@ -26,6 +26,8 @@ pub struct LocalNode {
     /// The oldest and the newest store format that this node may use.
     pub formats: (u8, u8),
     pub data_dir: PathBuf,
+    /// The keys of its configuration that take precedence over the cluster certificate.
+    pub certificate_overrides: Vec<String>,
     /// Whether this node is draining. A draining node must not become the leader again.
     pub draining: Arc<AtomicBool>,
 }

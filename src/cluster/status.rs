@@ -75,6 +75,8 @@ pub struct NodeReport {
     pub clock_ahead: i64,
     /// When its TLS certificate for XMPP clients expires, if it has one.
     pub certificate_expiry: Option<Timestamp>,
+    /// The keys of its configuration that take precedence over the cluster certificate.
+    pub certificate_overrides: Vec<String>,
     /// What its own health checks have found. Older releases send none.
     pub findings: Vec<Finding>,
     /// Its background tasks. Older releases send none.
@@ -196,6 +198,7 @@ impl Cluster {
             clock_ahead: clock::ahead(),
             known_format: formats::NEWEST.into(),
             certificate_end: CERTIFICATE_EXPIRY.get().map(Timestamp::millis),
+            certificate_overrides: self.own.certificate_overrides.clone(),
             findings: findings.into_iter().map(encode_finding).collect(),
             workers: workers.into_iter().map(encode_worker).collect(),
         }
@@ -393,6 +396,7 @@ fn report(own: StatusResponse, last: u64, pinned_index: Option<u64>) -> NodeRepo
         disk: [own.disk_free, own.disk_size],
         clock_ahead: own.clock_ahead,
         certificate_expiry: own.certificate_end.map(Timestamp),
+        certificate_overrides: own.certificate_overrides,
         checksum: pinned_index.zip(own.checksum),
         findings: own.findings.into_iter().map(decode_finding).collect(),
         workers: own.workers.into_iter().map(decode_worker).collect(),

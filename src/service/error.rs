@@ -132,6 +132,9 @@ pub enum Invalid {
     /// Data from another server cannot be imported. The string says why.
     #[error("{0}")]
     Import(String),
+    /// A TLS certificate cannot be installed. The string says why.
+    #[error("{0}")]
+    Certificate(String),
 }
 
 impl Invalid {

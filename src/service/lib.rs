@@ -12,6 +12,7 @@
 //! caller, error, audit_text    who calls, what can fail, and what the audit log says of it
 //! auth, login_throttle         logins, lockouts and permissions; throttling of failed logins
 //! api_keys, devices            API keys; device tokens (XEP-0484)
+//! certificates                 the cluster's TLS certificate; reloading and expiry of those in use
 //! users, groups, rosters       accounts, groups and rosters
 //! privacy                      privacy lists and blocklists
 //! sessions                     client sessions and greetings
@@ -40,6 +41,7 @@ pub mod auth;
 mod backend;
 pub mod backup;
 mod caller;
+pub mod certificates;
 pub mod cluster;
 pub mod csv_import;
 mod date_time;

@@ -8,6 +8,7 @@ use hearth_base::jid::{BareJid, Domain, Localpart};
 use hearth_base::telemetry::health::Findings;
 use hearth_base::worker::Workers;
 use hearth_cluster::MajorityLease;
+use hearth_http::tls::NodeCertificates;
 use hearth_state::{State, TagKey};
 use uuid::Uuid;
 
@@ -16,6 +17,7 @@ use crate::archive::ArchiveManager;
 use crate::audit::AuditManager;
 use crate::auth::AuthManager;
 use crate::backup::BackupManager;
+use crate::certificates::{CertificateManager, start_upkeep};
 use crate::cluster::ClusterManager;
 use crate::csv_import::CsvImporter;
 use crate::devices::DeviceManager;
@@ -56,6 +58,7 @@ pub struct Service {
     pub audit: Arc<AuditManager>,
     pub auth: Arc<AuthManager>,
     pub backup: Arc<BackupManager>,
+    pub certificates: Arc<CertificateManager>,
     pub cluster: Arc<ClusterManager>,
     pub csv_import: Arc<CsvImporter>,
     pub devices: Arc<DeviceManager>,
@@ -87,10 +90,11 @@ impl Service {
     ///
     /// # Errors
     /// [`ServiceError::Internal`] if the operating system's random number generator fails.
-    pub fn new(backend: Backend) -> Result<Self, ServiceError> {
+    pub fn new(backend: Backend, certificates: NodeCertificates) -> Result<Self, ServiceError> {
         let backend = Arc::new(backend);
         let login_throttle = LoginThrottle::new(&backend);
         let api_keys = ApiKeyManager::new(&backend);
+        let certificates = CertificateManager::new(&backend, certificates);
         let devices = DeviceManager::new(&backend);
         let properties = PropertyManager::new(&backend);
         let quotas = QuotaManager::new(&backend);
@@ -134,6 +138,7 @@ impl Service {
             audit,
             auth,
             backup,
+            certificates,
             cluster,
             csv_import,
             devices,
@@ -168,6 +173,7 @@ impl Service {
         backend.cluster.start_history(backend.gauges.clone());
         backend.cluster.start_state_comparison();
         self.api_keys.start_key_usage();
+        start_upkeep(&self.certificates);
         retention::schedule(
             backend,
             "archive-retention",

@@ -24,6 +24,7 @@ impl Config {
         self.ranges().into_iter().try_for_each(in_range)?;
         self.check_cluster()?;
         self.telemetry.check()?;
+        self.rest.check()?;
         self.check_remaining()
     }
 

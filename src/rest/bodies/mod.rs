@@ -5,6 +5,7 @@
 //! also have an XML form are in [`entities`](super::entities).
 
 pub(crate) mod audit;
+pub(crate) mod certificate;
 pub(crate) mod changes;
 pub(crate) mod cluster;
 pub(crate) mod devices;

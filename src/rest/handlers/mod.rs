@@ -4,6 +4,7 @@ pub(crate) mod affiliations;
 pub(crate) mod api_keys;
 pub(crate) mod audit;
 pub(crate) mod backup;
+pub(crate) mod certificate;
 pub(crate) mod cluster;
 pub(crate) mod csv_import;
 pub(crate) mod devices;

@@ -6,6 +6,7 @@
 mod api_keys;
 mod audit;
 mod backup;
+mod certificate;
 mod cluster;
 mod diagnostics;
 mod directory;
@@ -82,6 +83,7 @@ impl Base {
                 sessions::OWN_ROUTES,
                 api_keys::OWN_ROUTES,
                 directory::OWN_ROUTES,
+                certificate::OWN_ROUTES,
             ],
         };
         tables.into_iter().flatten()

@@ -17,12 +17,12 @@ pub(crate) mod respond;
 pub mod startup;
 
 use std::io;
-use std::net::{SocketAddr, TcpListener};
+use std::net::SocketAddr;
 use std::os::unix::net::UnixListener;
 use std::sync::Arc;
 
 use docs::Docs;
-use hearth_http::{Connections, HttpService, Settings};
+use hearth_http::{Connections, HttpService, Listener, Settings};
 use hearth_service::Service;
 use metrics::Metrics;
 use pipeline::Api;
@@ -50,7 +50,7 @@ impl Server {
     /// A listener cannot be used, or no thread can be started.
     pub fn start(
         service: &Arc<Service>,
-        listener: TcpListener,
+        listener: Listener,
         socket: Option<UnixListener>,
         others: Vec<Arc<dyn HttpService>>,
     ) -> io::Result<Self> {

@@ -4,7 +4,6 @@
 //! Without a response, an orchestrator would consider it dead.
 
 use std::io;
-use std::net::TcpListener;
 use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
@@ -14,7 +13,7 @@ use actix_web::web::Payload;
 use actix_web::{HttpRequest, HttpResponse};
 use futures_util::future::{LocalBoxFuture, ready};
 use hearth_base::telemetry::trace::http::HttpSpan;
-use hearth_http::{Connections, HttpService, Server, Settings};
+use hearth_http::{Connections, HttpService, Listener, Server, Settings};
 
 use super::respond::{RequestInfo, error_response, with_headers};
 use crate::request::error::ApiError;
@@ -31,7 +30,7 @@ pub struct StartupServer(Server);
 impl StartupServer {
     /// # Errors
     /// The listener cannot be used, or no thread can be started.
-    pub fn start(listener: TcpListener) -> io::Result<Self> {
+    pub fn start(listener: Listener) -> io::Result<Self> {
         let settings = Settings {
             workers: 1,
             connections: Connections::new(MAX_CONNECTIONS),

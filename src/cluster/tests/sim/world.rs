@@ -172,6 +172,7 @@ impl World {
             host: format!("h{host}"),
             address: None,
             formats: (formats::OLDEST, me.newest),
+            certificate_overrides: Vec::new(),
             draining: Arc::default(),
         };
         let process = Process::new(host, id, own, self.net.clone(), self.checker.clone());

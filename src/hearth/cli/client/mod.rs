@@ -136,6 +136,10 @@ impl Client {
         Self { dry_run, ..self }
     }
 
+    pub(crate) fn addresses(&self) -> impl Iterator<Item = &Address> {
+        self.nodes.iter().map(|(address, _)| address)
+    }
+
     pub(crate) fn is_dry_run(&self) -> bool {
         self.dry_run
     }

@@ -5,8 +5,8 @@ use std::path::PathBuf;
 
 use clap::Subcommand;
 use hearth_base::config::{Config, EXAMPLE};
+use hearth_http::tls::{self, CertificateProblem};
 use hearth_http::{local, trust};
-use hearth_xmpp::CertificateProblem;
 
 use crate::cli::{Failure, print_stdout};
 
@@ -29,10 +29,11 @@ impl Command {
         match self {
             Self::Check { config } => {
                 let checked = Config::load(&config)?;
-                match hearth_xmpp::check_certificate(&checked)? {
-                    Some(ended @ CertificateProblem::Expired(..)) => return Err(ended.into()),
-                    Some(other) => eprintln!("hearth: {other}"),
-                    None => {}
+                for problem in tls::check(&checked)? {
+                    match problem {
+                        CertificateProblem::Expired(..) => return Err(problem.into()),
+                        _ => eprintln!("hearth: {problem}"),
+                    }
                 }
                 check_trusted_certificates(&checked)?;
                 if let Some(user) = service_user(&checked) {
@@ -60,7 +61,8 @@ fn check_trusted_certificates(config: &Config) -> Result<(), String> {
 
 /// The service user, if root runs the check and the configuration names a private key file.
 fn service_user(config: &Config) -> Option<String> {
-    config.xmpp.key.as_ref().filter(|_| config.xmpp.enabled)?;
+    let xmpp_key = config.xmpp.key.as_ref().filter(|_| config.xmpp.enabled);
+    xmpp_key.or(config.rest.key.as_ref())?;
     let owner = std::fs::metadata(&config.data_dir).ok()?.uid();
     let is_other = rustix::process::geteuid().is_root() && owner != 0;
     is_other.then(|| local::name(owner))

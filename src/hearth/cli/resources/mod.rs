@@ -2,6 +2,7 @@
 
 mod affiliations;
 mod audit;
+mod certificate;
 mod cluster;
 mod csv_import;
 mod directory;
@@ -51,5 +52,6 @@ pub(crate) static RESOURCES: &[&Resource] = &[
     &webhooks::WEBHOOKS,
     &audit::AUDIT,
     &directory::DIRECTORY,
+    &certificate::CERTIFICATE,
     &cluster::CLUSTER,
 ];

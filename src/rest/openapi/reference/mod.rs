@@ -38,6 +38,7 @@ pub(crate) fn blocks(base: Base) -> impl Iterator<Item = (&'static str, Text)> {
             include_str!("hearth.md"),
             include_str!("quotas.md"),
             include_str!("diagnostics.md"),
+            include_str!("certificate.md"),
         ],
     };
     files.iter().copied().flat_map(read)
