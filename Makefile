@@ -51,6 +51,12 @@ deb: ## Build a Debian package in target, and check it with lintian if installed
 	echo "$$package"; \
 	! command -v lintian >/dev/null || lintian --allow-root --fail-on error,warning "$$package"
 
+manifests: ## Generate deploy/kubernetes from the Helm chart (helm)
+	$(PYTHON) deploy/helm/manifests.py deploy/kubernetes
+
+chart: ## Package the Helm chart in target (helm)
+	helm package deploy/helm/hearth --destination $(TARGET)
+
 up: image ## Start a three-node cluster in containers, with the API on ports 9091 to 9093
 	$(COMPOSE) up --detach
 

@@ -16,7 +16,7 @@ jobs:
     timeout-minutes: 90
     strategy:
       matrix:
-        target: [archive, deb]
+        target: [archive, deb, chart]
     steps:
       - uses: actions/checkout@v5
         with:
@@ -54,6 +54,13 @@ jobs:
           mv "target/$package" "dist/${package//\~/-}"
           sudo apt-get install -qq -y ./dist/hearth_*.deb
           hearth --version
+      - name: Package the Helm chart
+        if: matrix.target == 'chart'
+        run: |
+          make chart
+          # Fails unless the chart's version and appVersion are the released version.
+          helm show chart "target/hearth-$VERSION.tgz" | grep -Fx "appVersion: $VERSION"
+          mv "target/hearth-$VERSION.tgz" dist
       - uses: actions/upload-artifact@v4
         with:
           name: ${{ matrix.target }}

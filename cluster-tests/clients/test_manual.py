@@ -35,6 +35,7 @@ NOT_RUN = {
     "systemctl|cat /var/lib/hearth/secrets.toml": ("needs systemd", "tests/deploy/service.rs"),
     "journalctl": ("needs systemd", None),
     "kubectl": ("needs Kubernetes", "clients/test_kubernetes.py"),
+    "helm": ("needs Kubernetes", "clients/test_helm_install.py"),
     "npx openapi-typescript": ("downloads a package", "clients/test_typescript.py"),
     "sudo (install -o (ejabberd|prosody)|ejabberdctl|prosody-migrator)": ("needs the other server", "clients/test_export_targets.py"),
     "ejabberdctl|prosody-migrator": ("needs the other server", None),
