@@ -33,6 +33,10 @@ pub(crate) static CHART_SCRIPT: LazyLock<Asset> = LazyLock::new(|| {
     let content = include_str!("assets/charts.js");
     Asset::new("charts", "js", "text/javascript; charset=utf-8", content)
 });
+pub(crate) static DIRECTORY_SCRIPT: LazyLock<Asset> = LazyLock::new(|| {
+    let content = include_str!("assets/directory.js");
+    Asset::new("directory", "js", "text/javascript; charset=utf-8", content)
+});
 pub(crate) static ICON: LazyLock<Asset> = LazyLock::new(|| {
     let content = include_str!("assets/icon.svg");
     Asset::new("icon", "svg", "image/svg+xml", content)
@@ -49,7 +53,7 @@ impl Asset {
     }
 
     pub(crate) fn find(name: &str) -> Option<&'static Self> {
-        let all: [&'static Self; 5] = [&STYLE, &SCRIPT, &CHART_STYLE, &CHART_SCRIPT, &ICON];
+        let all: [&'static Self; 6] = [&STYLE, &SCRIPT, &DIRECTORY_SCRIPT, &CHART_STYLE, &CHART_SCRIPT, &ICON];
         all.into_iter().find(|asset| asset.name == name)
     }
 

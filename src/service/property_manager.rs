@@ -1,5 +1,7 @@
 //! Changes system properties. [`crate::properties`] defines and reads them.
 
+mod edits;
+
 use std::sync::Arc;
 
 use hearth_base::ids;

@@ -54,6 +54,8 @@ pub(crate) const PAGE_PERMISSIONS: &[(&str, RequiredPermission)] = &[
     ("settings", read(Area::Properties)),
     ("setting", read(Area::Properties)),
     ("directory", RequiredPermission::Administrator),
+    ("directory-settings", RequiredPermission::Administrator),
+    ("topic", read(Area::Properties)),
     ("keys", read(Area::Keys)),
     ("new-key", write(Area::Keys)),
     ("webhooks", RequiredPermission::Administrator),

@@ -17,7 +17,7 @@ use crate::pages::home::{about, overview, search};
 use crate::pages::integrations::{api_keys, webhooks};
 use crate::pages::rooms::{self, pubsub, room};
 use crate::pages::sessions::{self, announce};
-use crate::pages::settings::{directory, properties};
+use crate::pages::settings::{directory, directory_form, properties, topic};
 use crate::pages::users::{self, csv_import, files, quotas, user};
 use crate::ui::content::{FormOutcome, PageContent};
 
@@ -87,6 +87,8 @@ const PAGES: &[Page] = &[
     page!("settings" in "settings"; properties::show),
     page!("setting" in "settings"; properties::show_one, properties::act),
     page!("directory" in "settings"; directory::show, directory::act),
+    page!("directory-settings" in "settings"; directory_form::show, directory_form::act),
+    page!("topic" in "settings"; topic::show, topic::act),
     page!("keys" in "keys"; api_keys::show, api_keys::act),
     page!("new-key" in "keys"; api_keys::new, api_keys::create),
     page!("webhooks" in "keys"; webhooks::show, webhooks::act),

@@ -40,7 +40,9 @@ impl ClusterManager {
 
     pub(crate) fn check_pending_restart(&self) {
         let key = self.awaiting_restart();
-        let message = key.map(|key| format!("the new value of {key} takes effect after a restart"));
+        let message = key.map(|key| {
+            format!("{key} has no effect, but its change fails a liveness check until a restart")
+        });
         self.backend
             .findings()
             .set_warning(Check::PendingRestart, message);

@@ -220,7 +220,7 @@ fn groups(command: &Command) -> impl Iterator<Item = &String> {
 }
 
 fn is_guarded(command: &Command, format: u8) -> bool {
-    use properties::Command::{Appoint, Delete, Seed, Set, Update};
+    use properties::Command::{Appoint, Delete, Edit, Seed, Set, Update};
     let command = match command {
         Command::Properties(command) => command,
         Command::Certificates(_) => return true,
@@ -236,6 +236,9 @@ fn is_guarded(command: &Command, format: u8) -> bool {
         Delete { key, .. } => {
             guarded(format).any(|guarded| is_below(key, guarded) || is_below(guarded, key))
         }
+        Edit(edits) => edits
+            .iter()
+            .any(|edit| guarded(format).any(|guarded| is_below(&edit.key, guarded))),
         Seed(_) | Appoint(_) => true,
     }
 }

@@ -48,6 +48,7 @@ fn amplification(command: &Command, size: usize, state: &State) -> Cost {
         Command::Properties(
             properties::Command::Seed(new) | properties::Command::Delete { refill: new, .. },
         ) => Cost::work(5 * new.len()),
+        Command::Properties(properties::Command::Edit(edits)) => Cost::work(5 * edits.len()),
         // These change one record, or a list that has a small fixed limit.
         Command::Vcards(vcards::Command::Set { .. } | vcards::Command::Delete(_))
         | Command::Private(private::Command::Set { .. })

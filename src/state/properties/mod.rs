@@ -6,6 +6,7 @@
 #[cfg(any(test, feature = "testing"))]
 pub mod arbitrary;
 pub mod boolean;
+mod edit;
 mod group_references;
 #[cfg(test)]
 mod tests;
@@ -17,6 +18,7 @@ use hearth_base::jid::{BareJid, Domain};
 use imbl::OrdSet;
 use serde::{Deserialize, Serialize};
 
+pub use self::edit::Edit;
 use super::changes::{ItemChange, Kind, TrackedMap, item_changes};
 use super::encoding::{self, DecodeError};
 use super::{
@@ -111,6 +113,9 @@ pub enum Command {
     /// Grants or revokes the administrator role.
     #[serde(serialize_with = "Since::<2>::variant")]
     Appoint(AdminRoleChange),
+    /// Changes several properties at once, if all of them have the expected values.
+    #[serde(serialize_with = "Since::<3>::variant")]
+    Edit(Vec<Edit>),
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -373,6 +378,7 @@ impl Properties {
             }
             Command::Delete { key, refill, .. } => Ok(self.delete(&key, refill)),
             Command::Appoint(role_change) => self.set_admin_role(cx, &role_change),
+            Command::Edit(edits) => self.edit(edits),
             Command::Seed(mut defaults) => {
                 if cx.format >= 2 {
                     defaults.retain(|(key, value)| !self.adopt_cluster_key(key, value));
@@ -423,6 +429,11 @@ impl Collection for Properties {
                 if canonical_key(key) == ADMIN_GROUP =>
             {
                 vec![Lookup::Group(value.clone())]
+            }
+            Command::Edit(edits) => {
+                let edits = edits.iter().filter(|edit| edit.key == ADMIN_GROUP);
+                let groups = edits.filter_map(|edit| edit.new.clone());
+                groups.map(Lookup::Group).collect()
             }
             _ => Vec::new(),
         }

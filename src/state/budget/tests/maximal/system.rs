@@ -153,6 +153,15 @@ pub(super) fn builders() -> Vec<Builder> {
         },
         |input| properties::Command::Seed(many_properties(input)).into(),
         |input| {
+            let edit = |(key, value)| properties::Edit {
+                key,
+                old: None,
+                new: Some(value),
+            };
+            let edits = many_properties(input).into_iter().map(edit);
+            properties::Command::Edit(edits.collect()).into()
+        },
+        |input| {
             let (domain, service) = service(input);
             services::Command::Create { domain, service }.into()
         },
