@@ -36,7 +36,8 @@ class WebBrowser:
         browser, driver = chromium()
         with socket.create_server(("127.0.0.1", 0)) as free:
             port = free.getsockname()[1]
-        self.driver = subprocess.Popen([driver, f"--port={port}"], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+        in_utc = {**os.environ, "TZ": "UTC"}
+        self.driver = subprocess.Popen([driver, f"--port={port}"], env=in_utc, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
         self.url = f"http://127.0.0.1:{port}/session"
         arguments = ["--headless=new", "--disable-dev-shm-usage", "--disable-gpu", "--hide-scrollbars", "--lang=en", *OFFLINE]
         arguments += [f"--window-size={width},{height}", *(["--force-dark-mode"] if dark else [])]

@@ -30,6 +30,7 @@ const PAGES: [&str; 25] = [
     "directory",
     "jobs",
     "import",
+    "import-report",
     "webhooks",
     "new-webhook",
 ];

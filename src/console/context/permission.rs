@@ -35,6 +35,7 @@ pub(crate) const PAGE_PERMISSIONS: &[(&str, RequiredPermission)] = &[
     ("node", read(Area::Cluster)),
     ("history", read(Area::Cluster)),
     ("import", RequiredPermission::Administrator),
+    ("import-report", RequiredPermission::Administrator),
     ("jobs", RequiredPermission::Nothing),
     ("sessions", read(Area::Sessions)),
     ("rooms", read(Area::Rooms)),

@@ -11,7 +11,7 @@ use futures_util::future::LocalBoxFuture;
 use crate::context::call::Call;
 use crate::context::errors::Result;
 use crate::pages::audit;
-use crate::pages::cluster::{history, import, jobs, node, nodes};
+use crate::pages::cluster::{history, import, import_report, jobs, node, nodes};
 use crate::pages::groups::{self, group};
 use crate::pages::home::{about, overview, search};
 use crate::pages::integrations::{api_keys, webhooks};
@@ -68,6 +68,7 @@ const PAGES: &[Page] = &[
     page!("node" in "cluster"; node::show, node::act),
     page!("history" in "cluster"; history::show),
     page!("import" in "cluster"; import::show, import::act, import::handle_upload),
+    page!("import-report" in "cluster"; import_report::show),
     page!("jobs" in "cluster"; jobs::show, jobs::act),
     page!("sessions" in "sessions"; sessions::list::show, sessions::list::act),
     page!("rooms" in "rooms"; rooms::list::show),

@@ -7,10 +7,12 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Instant;
 
 use hearth_migrate::{Dump, DumpError, Options, Report};
+use hearth_service::import::report::{NoteKind, ReportNote};
 use hearth_service::import::{Import, ImportResult as Tallies};
 use hearth_service::{Caller, Service};
 use tokio::runtime::Handle;
 
+use super::import_notes::{dump_notes, outcome_notes};
 use crate::http::cookies::{is_signed, sign};
 
 const READING_MESSAGE: &str = "reading the dump";
@@ -109,6 +111,8 @@ impl Upload {
     ) -> Result<Tallies, String> {
         let dump = self.dump()?;
         let total = dump.messages;
+        let mut notes = dump_notes(service, dump.report.clone());
+        let mut has_begun = false;
         let mut import = Import {
             id: dump.id,
             replaces: false,
@@ -124,6 +128,7 @@ impl Upload {
             let tallies = service.import.run(caller, &mut import, batch.lines, || ());
             let tallies = state.runtime.block_on(tallies);
             let tallies = tallies.map_err(|error| DumpError::Sink(Box::new(error)))?;
+            has_begun = true;
             so_far.merge(tallies.clone());
             state.set(Step::Running(
                 READING_MESSAGE.into(),
@@ -132,6 +137,22 @@ impl Upload {
             Ok(tallies)
         };
         let done = dump.deliver(self.name.clone(), &|file| Box::new(file), &mut send);
-        done.map_err(|error| error.to_string())
+        let done = done.map_err(|error| error.to_string());
+        if has_begun {
+            if let Err(error) = &done {
+                notes.insert(
+                    0,
+                    ReportNote::new(NoteKind::Failure, "import", error.as_str()),
+                );
+            }
+            notes.extend(outcome_notes(&so_far));
+            let recorded = state
+                .runtime
+                .block_on(service.import.record_notes(caller, &notes));
+            if let Err(error) = recorded {
+                tracing::warn!(%error, "cannot record the notes of the import report");
+            }
+        }
+        done
     }
 }

@@ -5,11 +5,13 @@
 //! overview             the cached cluster overview, and the display names of nodes
 //! history              when the quorum was lost
 //! import, csv_import   uploaded files and running imports
+//! import_notes         what an import's report lists besides its counts
 //! ```
 
 pub(crate) mod csv_import;
 pub(crate) mod history;
 pub(crate) mod import;
+pub(crate) mod import_notes;
 pub(crate) mod logins;
 pub(crate) mod overview;
 

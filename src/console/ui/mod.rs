@@ -10,6 +10,7 @@
 //! live_values          elements that receive live updates
 //! ldap_managed         marks for the users and groups that the directory manages
 //! chart, format        charts and sparklines; numbers, sizes and times
+//! names                usernames without their XEP-0106 escapes
 //! ```
 
 pub(crate) mod chart;
@@ -22,5 +23,6 @@ pub(crate) mod layout;
 pub(crate) mod ldap_managed;
 pub(crate) mod listing;
 mod live_values;
+pub(crate) mod names;
 pub(crate) mod navigation;
 pub(crate) mod permission_form;

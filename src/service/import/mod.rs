@@ -16,6 +16,7 @@ mod messages;
 mod nodes;
 mod privacy;
 mod properties;
+pub mod report;
 mod room_affiliations;
 mod tally;
 
@@ -90,6 +91,7 @@ pub struct Importer {
     profiles: Arc<ProfileManager>,
     ldap: Arc<LdapManager>,
     import_history: tokio::sync::Mutex<Arc<ImportHistory>>,
+    report_log: tokio::sync::Mutex<report::ReportLog>,
 }
 
 impl Importer {
@@ -111,6 +113,7 @@ impl Importer {
             profiles: Arc::clone(profiles),
             ldap: Arc::clone(ldap),
             import_history: tokio::sync::Mutex::default(),
+            report_log: tokio::sync::Mutex::default(),
         })
     }
 

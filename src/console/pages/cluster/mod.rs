@@ -13,7 +13,7 @@ pub(crate) mod backup;
 pub(crate) mod health;
 pub(crate) mod history;
 pub(crate) mod import;
-mod import_report;
+pub(crate) mod import_report;
 pub(crate) mod jobs;
 pub(crate) mod node;
 pub(crate) mod nodes;

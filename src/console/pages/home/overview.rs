@@ -145,7 +145,7 @@ async fn last(call: &Call) -> Result<Markup> {
                     tbody { @for entry in &entries {
                         tr {
                             td.quiet.time { (time(entry.at)) }
-                            td { b { (entry.text.username) } " " (entry.text.summary) }
+                            td { b { (crate::ui::names::shown(&entry.text.username)) } " " (crate::ui::names::shown(&entry.text.summary)) }
                             td.quiet.less { "on " (entry.text.node) (audit::origin(entry)) }
                         }
                     } }
