@@ -83,6 +83,11 @@ pub struct Proposal {
     pub ticket: u64,
     #[prost(bytes = "bytes", tag = "2")]
     pub payload: ::prost::bytes::Bytes,
+    /// The W3C trace context and the id of the request that made the proposal, or empty. Neither enters the log.
+    #[prost(string, tag = "3")]
+    pub traceparent: ::prost::alloc::string::String,
+    #[prost(string, tag = "4")]
+    pub request_id: ::prost::alloc::string::String,
 }
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct Answers {
@@ -308,6 +313,70 @@ pub struct DrainRequest {
 }
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct DrainResponse {}
+/// Times are in milliseconds since 1970.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct HistoryRequest {
+    #[prost(sint64, tag = "1")]
+    pub start: i64,
+    #[prost(sint64, tag = "2")]
+    pub end: i64,
+    /// The length of one point.
+    #[prost(uint32, tag = "3")]
+    pub step_seconds: u32,
+}
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct HistoryResponse {
+    /// When the first point begins.
+    #[prost(sint64, tag = "1")]
+    pub start: i64,
+    #[prost(uint32, tag = "2")]
+    pub step_seconds: u32,
+    #[prost(message, repeated, tag = "3")]
+    pub series: ::prost::alloc::vec::Vec<HistorySeries>,
+    #[prost(message, repeated, tag = "4")]
+    pub events: ::prost::alloc::vec::Vec<HistoryEvent>,
+}
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct HistorySeries {
+    /// A newer release may send names that the receiver does not know.
+    #[prost(string, tag = "1")]
+    pub name: ::prost::alloc::string::String,
+    /// One value per point. NaN where nothing was recorded.
+    #[prost(float, repeated, tag = "2")]
+    pub mean: ::prost::alloc::vec::Vec<f32>,
+    #[prost(float, repeated, tag = "3")]
+    pub max: ::prost::alloc::vec::Vec<f32>,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct HistoryEvent {
+    #[prost(sint64, tag = "1")]
+    pub time: i64,
+    /// "election", "restart" or "upgrade". A newer release may send others.
+    #[prost(string, tag = "2")]
+    pub kind: ::prost::alloc::string::String,
+    #[prost(string, tag = "3")]
+    pub text: ::prost::alloc::string::String,
+}
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct DiagnosticsRequest {}
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct DiagnosticsResponse {
+    /// The effective configuration in TOML, with secrets masked.
+    #[prost(string, tag = "1")]
+    pub configuration: ::prost::alloc::string::String,
+    /// In the Prometheus text format.
+    #[prost(string, tag = "2")]
+    pub metrics: ::prost::alloc::string::String,
+    /// Recent warnings and errors as log lines, oldest first.
+    #[prost(string, repeated, tag = "3")]
+    pub warnings: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    /// The operating system, CPU count, uptime and limits of the process.
+    #[prost(map = "string, string", tag = "4")]
+    pub system: ::std::collections::HashMap<
+        ::prost::alloc::string::String,
+        ::prost::alloc::string::String,
+    >,
+}
 /// Generated client implementations.
 pub mod cluster_client {
     #![allow(
@@ -679,6 +748,56 @@ pub mod cluster_client {
                 .insert(GrpcMethod::new("hearth.cluster.v1.Cluster", "Drain"));
             self.inner.unary(req, path, codec).await
         }
+        /// Returns the receiver's own metrics history. Releases before format 3 do not implement it.
+        pub async fn history(
+            &mut self,
+            request: impl tonic::IntoRequest<super::HistoryRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::HistoryResponse>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = tonic_prost::ProstCodec::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/hearth.cluster.v1.Cluster/History",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(GrpcMethod::new("hearth.cluster.v1.Cluster", "History"));
+            self.inner.unary(req, path, codec).await
+        }
+        /// Returns what a bug report needs from the receiver. Releases before format 3 do not implement it.
+        pub async fn diagnostics(
+            &mut self,
+            request: impl tonic::IntoRequest<super::DiagnosticsRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::DiagnosticsResponse>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = tonic_prost::ProstCodec::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/hearth.cluster.v1.Cluster/Diagnostics",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(GrpcMethod::new("hearth.cluster.v1.Cluster", "Diagnostics"));
+            self.inner.unary(req, path, codec).await
+        }
     }
 }
 /// Generated server implementations.
@@ -773,6 +892,19 @@ pub mod cluster_server {
             &self,
             request: tonic::Request<super::DrainRequest>,
         ) -> std::result::Result<tonic::Response<super::DrainResponse>, tonic::Status>;
+        /// Returns the receiver's own metrics history. Releases before format 3 do not implement it.
+        async fn history(
+            &self,
+            request: tonic::Request<super::HistoryRequest>,
+        ) -> std::result::Result<tonic::Response<super::HistoryResponse>, tonic::Status>;
+        /// Returns what a bug report needs from the receiver. Releases before format 3 do not implement it.
+        async fn diagnostics(
+            &self,
+            request: tonic::Request<super::DiagnosticsRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::DiagnosticsResponse>,
+            tonic::Status,
+        >;
     }
     #[derive(Debug)]
     pub struct ClusterServer<T> {
@@ -1352,6 +1484,94 @@ pub mod cluster_server {
                     let inner = self.inner.clone();
                     let fut = async move {
                         let method = DrainSvc(inner);
+                        let codec = tonic_prost::ProstCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/hearth.cluster.v1.Cluster/History" => {
+                    #[allow(non_camel_case_types)]
+                    struct HistorySvc<T: Cluster>(pub Arc<T>);
+                    impl<T: Cluster> tonic::server::UnaryService<super::HistoryRequest>
+                    for HistorySvc<T> {
+                        type Response = super::HistoryResponse;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::HistoryRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as Cluster>::history(&inner, request).await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = HistorySvc(inner);
+                        let codec = tonic_prost::ProstCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/hearth.cluster.v1.Cluster/Diagnostics" => {
+                    #[allow(non_camel_case_types)]
+                    struct DiagnosticsSvc<T: Cluster>(pub Arc<T>);
+                    impl<
+                        T: Cluster,
+                    > tonic::server::UnaryService<super::DiagnosticsRequest>
+                    for DiagnosticsSvc<T> {
+                        type Response = super::DiagnosticsResponse;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::DiagnosticsRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as Cluster>::diagnostics(&inner, request).await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = DiagnosticsSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
                             .apply_compression_config(
