@@ -82,7 +82,7 @@ proto: ## Generate the Rust code for the protobuf messages in proto/
 	$(CARGO) run --package generate-proto
 
 # Clippy compiles our own code for the tests, so that nothing is compiled a second time for the lints.
-TESTS := build test unit crate-tests black-box simulation clients pictures fuzz-api upgrade-test soak sim power-cut damage
+TESTS := build test unit crate-tests black-box simulation clients pictures fuzz-api collector-test upgrade-test soak sim power-cut damage
 $(TESTS): export RUSTC_WORKSPACE_WRAPPER := clippy-driver
 $(TESTS): export CLIPPY_ARGS := -Dwarnings__CLIPPY_HACKERY__
 
@@ -136,6 +136,10 @@ pictures: build $(CLIENTS)/.installed ## Take the console screenshots for the do
 
 fuzz-api: build $(CLIENTS)/.installed ## Fuzz every API endpoint with generated requests (EXAMPLES, SEED)
 	HEARTH_BIN=$(TARGET)/debug/hearth EXAMPLES=$(or $(EXAMPLES),400) SEED=$(or $(SEED),random) $(PYTEST) cluster-tests/clients/test_document.py
+
+collector-test: build $(CLIENTS)/.installed ## Export traces to a real OpenTelemetry Collector, built from source (Go)
+	$(GO) build -C cluster-tests/otelcol -o $(TARGET)/otelcol/otelcol .
+	PATH="$(TARGET)/otelcol:$$PATH" HEARTH_BIN=$(TARGET)/debug/hearth $(PYTEST) -q cluster-tests/clients/test_tracing_collector.py
 
 # The commit of the last release. Set OLD to use an existing binary instead.
 RELEASE := 9f64f86

@@ -61,3 +61,13 @@ jobs:
       - name: Check for Java and Maven
         run: for tool in java keytool mvn curl; do command -v "$tool"; done
       - run: make conformance
+
+  collector:
+    name: make collector-test
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - run: make collector-test

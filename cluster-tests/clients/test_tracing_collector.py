@@ -1,16 +1,19 @@
 """The OpenTelemetry Collector accepts Hearth's traces."""
 
 import contextlib
+import re
 import shutil
 import socket
 import subprocess
 
 import pytest
 
-from conftest import PATIENCE, Node, eventually, free_ports
+from conftest import PATIENCE, eventually, free_ports, start_cluster
+from test_tracing import roles
 
 COLLECTOR = shutil.which("otelcol") or shutil.which("otelcol-contrib")
 TRACE, PARENT = "4bf92f3577b34da6a3ce929d0e0e4736", "00f067aa0ba902b7"
+SPAN_NAME = rf"Trace ID +: {TRACE}\n.*\n.*\n +Name +: (.*)"
 CONFIG = """
 receivers: {otlp: {protocols: {http: {endpoint: "127.0.0.1:%d"}}}}
 exporters: {debug: {verbosity: detailed}}
@@ -26,8 +29,8 @@ def listens(port: int) -> bool:
     return False
 
 
-@pytest.mark.skipif(not COLLECTOR, reason="needs the OpenTelemetry Collector (otelcol)")
-def test_the_collector_prints_a_write_with_its_phases(tmp_path):
+@pytest.mark.skipif(not COLLECTOR, reason="needs the OpenTelemetry Collector (otelcol); `make collector-test` builds it")
+def test_the_collector_prints_a_forwarded_write_as_one_trace_of_two_nodes(tmp_path):
     [port], config, output = free_ports(1), tmp_path / "collector.yaml", tmp_path / "collector.log"
     config.write_text(CONFIG % port)
     with contextlib.ExitStack() as stack:
@@ -35,11 +38,14 @@ def test_the_collector_prints_a_write_with_its_phases(tmp_path):
         stack.callback(collector.wait, PATIENCE)
         stack.callback(collector.kill)
         eventually(lambda: listens(port), "the collector")
-        node = Node(f'[telemetry]\notlp_endpoint = "http://127.0.0.1:{port}"\nsample_ratio = 1\n').serving()
-        stack.callback(node.stop)
+        nodes = start_cluster(config=f'[telemetry]\notlp_endpoint = "http://127.0.0.1:{port}"\nsample_ratio = 1\n')
+        for node in nodes:
+            stack.callback(node.stop)
+        _, follower = roles(nodes)
         account = {"username": "private-name", "password": "private-password"}
-        assert node.api("POST", "/users", json=account, headers={"traceparent": f"00-{TRACE}-{PARENT}-01"}).status_code == 201
+        assert follower.api("POST", "/users", json=account, headers={"traceparent": f"00-{TRACE}-{PARENT}-01"}).status_code == 201
         expected = [TRACE, PARENT, "service.name: Str(hearth)", "http.response.status_code: Int(201)", "POST /plugins/restapi/v1/users"]
-        expected += [f": {phase}\n" for phase in ("authentication", "hashing", "commit", "apply")]
-        eventually(lambda: all(text in output.read_text() for text in expected), "the spans in the collector's output")
+        names = {"authentication", "hashing", "forward", "hearth.cluster.v1.Cluster/Propose", "commit", "apply"}
+        eventually(lambda: names <= set(re.findall(SPAN_NAME, output.read_text())), "the spans in the collector's output")
+    assert all(text in output.read_text() for text in expected)
     assert "private-" not in output.read_text()
