@@ -40,7 +40,7 @@ groups:
         for: 1h
         labels: {severity: warning}
         annotations:
-          summary: The XMPP certificate of a node expires soon or is not valid
+          summary: A TLS certificate of a node expires soon or is not valid
           description: "`hearth cluster status` names the node and the file. Replace the file; Hearth reloads it within seconds."
 
       - alert: HearthWebhookFails
