@@ -53,7 +53,14 @@ impl Asset {
     }
 
     pub(crate) fn find(name: &str) -> Option<&'static Self> {
-        let all: [&'static Self; 6] = [&STYLE, &SCRIPT, &DIRECTORY_SCRIPT, &CHART_STYLE, &CHART_SCRIPT, &ICON];
+        let all: [&'static Self; 6] = [
+            &STYLE,
+            &SCRIPT,
+            &DIRECTORY_SCRIPT,
+            &CHART_STYLE,
+            &CHART_SCRIPT,
+            &ICON,
+        ];
         all.into_iter().find(|asset| asset.name == name)
     }
 

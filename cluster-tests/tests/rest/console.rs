@@ -6,7 +6,7 @@ use cluster_tests::{Client, Node, PASSWORD};
 /// A name that would run a script if it were not shown as text.
 const HOSTILE: &str = "\"><img src=x onerror=alert(1)>";
 
-const PAGES: [&str; 25] = [
+const PAGES: [&str; 26] = [
     "",
     "cluster",
     "sessions",

@@ -9,8 +9,8 @@ pub mod metrics;
 mod rate_limit;
 pub mod recent;
 mod request_ids;
-pub mod trace;
 pub mod system_facts;
+pub mod trace;
 
 use std::io::IsTerminal;
 

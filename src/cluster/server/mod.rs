@@ -14,11 +14,11 @@ use hearth_base::telemetry::recent;
 use hearth_raft::{Identity, NodeId, Payload};
 use hearth_transport::cluster::cluster_server::{Cluster as Calls, ClusterServer};
 use hearth_transport::cluster::{
-    Answers, DrainRequest, DrainResponse, HeartbeatRequest, HeartbeatResponse,
-    HistoryRequest, HistoryResponse, JoinRequest, JoinResponse, PingRequest, PingResponse,
-    ProbeRequest, ProbeResponse, Proposals, ReadIndexRequest, ReadIndexResponse, RemoveRequest,
-    RemoveResponse, ShareRequest, ShareResponse, StatusRequest, StatusResponse, SuspectsRequest,
-    SuspectsResponse, TransferRequest, TransferResponse, join_response,
+    Answers, DrainRequest, DrainResponse, HeartbeatRequest, HeartbeatResponse, HistoryRequest,
+    HistoryResponse, JoinRequest, JoinResponse, PingRequest, PingResponse, ProbeRequest,
+    ProbeResponse, Proposals, ReadIndexRequest, ReadIndexResponse, RemoveRequest, RemoveResponse,
+    ShareRequest, ShareResponse, StatusRequest, StatusResponse, SuspectsRequest, SuspectsResponse,
+    TransferRequest, TransferResponse, join_response,
 };
 use hearth_transport::cluster::{DiagnosticsRequest, DiagnosticsResponse};
 use hearth_transport::{NodeName, Peer};

@@ -17,6 +17,8 @@ pub fn command() -> BoxedStrategy<Command> {
         ]
         .prop_map(String::from)
     };
+    let value = || proptest::option::of("[xy]");
+    let edit = (key(), value(), value()).prop_map(|(key, old, new)| Edit { key, old, new });
     prop_oneof![
         (key(), "[xyz]{0,3}").prop_map(|(key, value)| Command::Set { key, value }),
         Just(Command::Set {
@@ -36,6 +38,7 @@ pub fn command() -> BoxedStrategy<Command> {
             refill: vec![("secret".into(), "new".into())]
         }),
         proptest::collection::vec((key(), "[xyz]{0,3}"), 0..3).prop_map(Command::Seed),
+        proptest::collection::vec(edit, 0..3).prop_map(Command::Edit),
     ]
     .boxed()
 }
