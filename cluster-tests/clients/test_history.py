@@ -9,7 +9,7 @@ import pytest
 from conftest import PATIENCE, SECRET, Node, create_user, eventually, start_cluster
 
 
-def get(node, **parameters):
+def get(node, /, **parameters):
     return node.api("GET", "/cluster/history", own=True, params=parameters)
 
 
@@ -23,7 +23,7 @@ def own(node, **parameters):
     return history
 
 
-def samples(node, name, **parameters):
+def samples(node, name, /, **parameters):
     """The recorded means of one of the node's own series, by time."""
     answer = get(node, node=node_id(node), series=name, **parameters).json()
     (series,) = answer["nodes"][0]["series"]
