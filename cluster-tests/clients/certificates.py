@@ -35,14 +35,17 @@ class Issued:
 
 
 class Authority:
-    def __init__(self, folder: pathlib.Path):
+    def __init__(self, folder: pathlib.Path, environment: dict[str, str] | None = None):
         self.folder, self.serials = folder, itertools.count()
-        self.root = self._request("Test CA", P256, ["-days", "365", "-addext", "keyUsage=keyCertSign"], {})
+        self.root = self._request("Test CA", P256, ["-days", "365", "-addext", "keyUsage=keyCertSign"], environment or {})
 
-    def issue(self, name: str = DOMAIN, key=P256, environment: dict[str, str] | None = None) -> Issued:
-        """A certificate for a name and for 127.0.0.1, valid for 90 days."""
+    def issue(self, name: str = DOMAIN, key=P256, environment: dict[str, str] | None = None, usage: str = "serverAuth") -> Issued:
+        """A certificate for a name and for 127.0.0.1, valid for 90 days, followed by that of its issuer."""
         extensions = ["-addext", f"subjectAltName=DNS:{name},IP:127.0.0.1", "-addext", "basicConstraints=critical,CA:FALSE"]
-        return self._request(name, key, ["-days", "90", "-CA", self.root.cert, "-CAkey", self.root.key, *extensions], environment or {})
+        extensions += ["-addext", f"extendedKeyUsage={usage}"]
+        issued = self._request(name, key, ["-days", "90", "-CA", self.root.cert, "-CAkey", self.root.key, *extensions], environment or {})
+        issued.cert.write_text(issued.cert.read_text() + self.root.cert.read_text())
+        return issued
 
     def _request(self, name, key, options, environment) -> Issued:
         serial = next(self.serials)

@@ -152,7 +152,8 @@ def test_channel_binding_follows_the_certificate(cluster, authority, installed, 
 def test_a_repetition_and_a_dry_run_change_nothing(cluster, authority, installed):
     before = audit(cluster[0])
     assert install(cluster[1], installed).returncode == 0
-    assert install(cluster[1], authority.issue(), "--dry-run").returncode == 0
+    for done in (install(cluster[1], authority.issue(), "--dry-run"), hearth(cluster[1], "certificate", "delete", "--dry-run")):
+        assert done.returncode == 0 and "nothing was changed" in done.stdout + done.stderr
     assert audit(cluster[0]) == before
     assert_in_use(cluster, installed)
 
@@ -167,6 +168,8 @@ def test_an_unusable_certificate_is_rejected(cluster, authority, installed):
         (authority.issue(key=["rsa:1024"]).body(), "not supported"),
         (authority.issue(environment=on_day(-91)).body(), "expired"),
         (authority.issue(environment=on_day(2)).body(), "not valid yet"),
+        ({**good, "chain": good["chain"][:-100]}, "truncated or damaged"),
+        (authority.issue(usage="clientAuth").body(), "lacks serverAuth"),
         (other.body(), f"does not cover the domain {DOMAIN}"),
     ]:
         answer = cluster[1].api("PUT", "/certificate", own=True, json=body)
@@ -175,6 +178,34 @@ def test_an_unusable_certificate_is_rejected(cluster, authority, installed):
     assert "does not match the domain" in install(cluster[1], other, "--force").stderr
     assert_in_use(cluster, other)
     eventually(lambda: "the cluster certificate does not match" in finding(cluster[0]), "the finding")
+
+
+def test_files_joined_without_a_newline_keep_their_chain(cluster, authority):
+    issued = authority.issue()
+    issued.cert.write_text("\ufeff" + issued.cert.read_text().replace("-----\n-----", "-" * 10), "utf-8")
+    done = install(cluster[0], issued)
+    assert (done.returncode, done.stderr) == (0, "") and "CN=Test CA" in done.stdout and "2 certificates" in done.stdout
+    assert hearth(cluster[0], "certificate", "show", "--quiet").stdout == f"{DOMAIN}\n"
+
+
+def test_a_missing_chain_and_an_ed25519_key_get_warnings(cluster, authority):
+    issued = authority.issue(key=["ed25519"])
+    issued.cert.write_text(ssl.DER_cert_to_PEM_cert(issued.der()))
+    done = install(cluster[0], issued, "--dry-run")
+    assert done.returncode == 0 and "lacks the issuer's certificate" in done.stderr and "Ed25519" in done.stderr
+
+
+def test_an_expired_issuer_needs_force_but_starts_a_node(cleanup, cluster, authority, tmp_path):
+    issued, reason = Authority(tmp_path, on_day(-400)).issue(), "certificate 2 of the chain has expired"
+    refused = install(cluster[0], issued)
+    assert refused.returncode != 0 and reason in refused.stderr
+    assert install(cluster[0], issued, "--force").returncode == 0
+    eventually(lambda: reason in finding(cluster[0]), "the finding")
+    assert install(cluster[0], authority.issue()).returncode == 0
+    eventually(lambda: not finding(cluster[0]), "the end of the finding")
+    node = Node(f"[xmpp]\n{issued.config()}").serving()
+    cleanup.callback(node.kill)
+    eventually(lambda: reason in finding(node), "the finding for the files")
 
 
 def test_no_api_key_has_access(cluster, authority, installed):

@@ -53,6 +53,10 @@ impl Default for Rest {
 impl Rest {
     /// Returns the key that is wrong, and why.
     pub(super) fn check(&self) -> Result<(), (&'static str, String)> {
+        if let Some(tls) = self.tls_listen.filter(|tls| overlaps(*tls, self.listen)) {
+            let reason = format!("{tls} is taken by rest.listen; HTTPS needs a port of its own");
+            return Err(("rest.tls_listen", reason));
+        }
         let reason = match (&self.cert, &self.key, self.tls_listen) {
             (Some(_), Some(_), None) => "has no effect without rest.tls_listen",
             (Some(_), None, _) | (None, Some(_), _) => "must be set together with rest.key",
@@ -67,6 +71,35 @@ impl Rest {
             super::cpu_count()
         } else {
             self.workers
+        }
+    }
+}
+
+/// Whether two listeners cannot both bind.
+fn overlaps(one: SocketAddr, other: SocketAddr) -> bool {
+    let has_wildcard = one.ip().is_unspecified() || other.ip().is_unspecified();
+    let shares_address =
+        one.ip() == other.ip() || (has_wildcard && one.is_ipv4() == other.is_ipv4());
+    shares_address && one.port() == other.port() && one.port() != 0
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn https_needs_a_port_of_its_own() {
+        for (ip, port, is_valid) in [
+            (Ipv4Addr::LOCALHOST, 9090, false),
+            (Ipv4Addr::UNSPECIFIED, 9090, false),
+            (Ipv4Addr::new(192, 0, 2, 1), 9090, true),
+            (Ipv4Addr::LOCALHOST, 9091, true),
+        ] {
+            let rest = Rest {
+                tls_listen: Some(SocketAddr::from((ip, port))),
+                ..Rest::default()
+            };
+            assert_eq!(rest.check().is_ok(), is_valid, "{ip}:{port}");
         }
     }
 }

@@ -8,20 +8,26 @@ use hearth_base::jid::Domain;
 use hearth_base::telemetry::health::expires_soon;
 use rustls::crypto::ring as provider;
 use rustls::pki_types::pem::PemObject;
-use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName, UnixTime};
+use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName};
 use rustls::server::NoServerSessionStorage;
 use rustls::sign::{CertifiedKey, SingleCertAndKey};
-use rustls::{ServerConfig, version};
+use rustls::{ServerConfig, SignatureAlgorithm, version};
 use tokio_rustls::TlsAcceptor;
-use webpki::{EndEntityCert, KeyUsage};
+use webpki::EndEntityCert;
 
-use super::problem::{CertificateProblem, Origin, PemError};
+use super::problem::{CertificateProblem, Defect, Origin, PemError};
+use super::{chain, pem};
 
 const HTTP_ALPN: &[u8] = b"http/1.1";
 
 /// A certificate that a server can present. It has no `Debug`, because it holds the private key.
 pub struct Certificate {
     leaf: CertificateDer<'static>,
+    /// Starts with `leaf`.
+    chain: Vec<CertificateDer<'static>>,
+    /// Whether the PEM text has certificates that could not be read.
+    is_incomplete: bool,
+    is_ed25519: bool,
     config: ServerConfig,
     origin: Origin,
 }
@@ -32,13 +38,22 @@ impl Certificate {
     /// # Errors
     /// Either is malformed, or the key is unsupported or does not match the certificate.
     pub fn from_pem(chain: &[u8], key: &[u8], origin: Origin) -> Result<Self, PemError> {
-        let chain = CertificateDer::pem_slice_iter(chain).collect::<Result<Vec<_>, _>>();
-        let chain = chain.map_err(|_| PemError::NoCertificate)?;
+        let (clean_chain, clean_key) = (pem::normalize(chain), pem::normalize(key));
+        // Earlier releases skipped what normalizing uncovers. If that is damaged, the files must
+        // still start a node.
+        Self::parse(&clean_chain, &clean_key, origin.clone())
+            .or_else(|error| Self::parse(chain, key, origin).map_err(|_| error))
+    }
+
+    fn parse(text: &[u8], key: &[u8], origin: Origin) -> Result<Self, PemError> {
+        let chain = pem::certificates(text)?;
         let leaf = chain.first().cloned().ok_or(PemError::NoCertificate)?;
         let key = PrivateKeyDer::from_pem_slice(key).map_err(|_| PemError::NoKey)?;
         let provider = provider::default_provider();
         let key = provider.key_provider.load_private_key(key);
-        let certified = CertifiedKey::new(chain, key.map_err(|_| PemError::UnsupportedKey)?);
+        let key = key.map_err(|_| PemError::UnsupportedKey)?;
+        let is_ed25519 = key.algorithm() == SignatureAlgorithm::ED25519;
+        let certified = CertifiedKey::new(chain.clone(), key);
         certified.keys_match().map_err(PemError::KeyMismatch)?;
         let mut config = ServerConfig::builder_with_provider(Arc::new(provider))
             .with_protocol_versions(&[&version::TLS13, &version::TLS12])
@@ -51,6 +66,9 @@ impl Certificate {
         config.send_tls13_tickets = 0;
         Ok(Self {
             leaf,
+            is_incomplete: pem::count_certificates(text) > chain.len(),
+            chain,
+            is_ed25519,
             config,
             origin,
         })
@@ -59,6 +77,16 @@ impl Certificate {
     /// The server's own certificate, in DER.
     pub fn leaf(&self) -> &[u8] {
         &self.leaf
+    }
+
+    /// The number of certificates that clients receive, including the server's own.
+    pub fn chain_length(&self) -> usize {
+        self.chain.len()
+    }
+
+    /// The name of the authority that issued the server's certificate.
+    pub fn issuer(&self) -> Option<String> {
+        chain::issuer_name(&self.leaf)
     }
 
     /// Accepts TLS with this certificate and these ALPN protocols.
@@ -102,7 +130,22 @@ impl Certificate {
         }
     }
 
-    /// The most severe problem to report to the operator, if any.
+    /// What is wrong with the chain, the key or the usage, in addition to [`Self::problem`].
+    pub fn defects(&self, now: Timestamp) -> Vec<Defect> {
+        let mut defects = Vec::new();
+        defects.extend(self.is_incomplete.then_some(Defect::Unreadable));
+        defects.extend(chain::defects(&self.chain, now));
+        defects.extend(self.is_ed25519.then_some(Defect::Ed25519));
+        defects.dedup();
+        defects
+    }
+
+    /// One of the [`Self::defects`], in the form that names this certificate.
+    pub fn defect_problem(&self, defect: Defect) -> CertificateProblem {
+        CertificateProblem::Defect(defect, self.origin.clone())
+    }
+
+    /// The most severe problem with the validity period or the names, if any.
     pub fn problem(&self, domain: Option<&Domain>, now: Timestamp) -> Option<CertificateProblem> {
         let origin = || self.origin.clone();
         let not_after = self.not_after();
@@ -120,14 +163,8 @@ impl Certificate {
         Some(CertificateProblem::ExpiresSoon(not_after, origin()))
     }
 
-    /// The verification error that `webpki` reports at the given time. It checks the validity
-    /// period first. With no trust anchors, verification always fails.
     fn verify_at(&self, since_epoch: Duration) -> Option<webpki::Error> {
-        let certificate = EndEntityCert::try_from(&self.leaf).ok()?;
-        let time = UnixTime::since_unix_epoch(since_epoch);
-        let usage = KeyUsage::server_auth();
-        let result = certificate.verify_for_usage(&[], &[], &[], time, usage, None, None);
-        result.err()
+        chain::verify_at(&self.leaf, since_epoch)
     }
 
     /// Whether the certificate is valid for the domain. True if either cannot be parsed.

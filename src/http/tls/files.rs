@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::SystemTime;
 
+use hearth_base::clock::Timestamp;
 use rcgen::{CertificateParams, DnType, KeyPair};
 
 use super::certificate::Certificate;
@@ -56,6 +57,7 @@ impl PemFiles {
         let origin = Origin::File(self.purpose, cert.clone());
         Certificate::from_pem(&chain, &private, origin).map_err(|error| match error {
             PemError::NoCertificate => CertificateError::NoCertificate(cert),
+            PemError::DamagedChain => CertificateError::Unusable { file: cert, error },
             PemError::NoKey => CertificateError::NoKey(key),
             PemError::KeyMismatch(error) => CertificateError::KeyMismatch { cert, key, error },
             error => CertificateError::Unusable { file: key, error },
@@ -105,8 +107,15 @@ impl Loaded {
     fn read(files: &PemFiles) -> Result<Self, CertificateError> {
         // Taken first, so that a write during the read causes another reload.
         let versions = files.versions();
+        let certificate = files.read()?;
+        // The health check reports the serious ones.
+        for defect in certificate.defects(Timestamp::now()) {
+            if !defect.is_serious() {
+                tracing::warn!("{}", certificate.defect_problem(defect));
+            }
+        }
         Ok(Self {
-            certificate: Arc::new(files.read()?),
+            certificate: Arc::new(certificate),
             versions,
         })
     }

@@ -145,7 +145,10 @@ pub fn check(config: &Config) -> Result<Vec<CertificateProblem>, CertificateErro
         if let Some(files) = configured(config, purpose) {
             let serves_xmpp = purpose == Purpose::Xmpp && config.xmpp.enabled;
             let domain = config.domain.as_ref().filter(|_| serves_xmpp);
-            problems.extend(files.read()?.problem(domain, Timestamp::now()));
+            let (certificate, now) = (files.read()?, Timestamp::now());
+            problems.extend(certificate.problem(domain, now));
+            let defects = certificate.defects(now).into_iter();
+            problems.extend(defects.map(|defect| certificate.defect_problem(defect)));
         }
     }
     Ok(problems)

@@ -73,6 +73,10 @@ impl Origin {
 pub enum PemError {
     #[error("no certificate found: expected a PEM certificate chain")]
     NoCertificate,
+    #[error(
+        "the certificate chain is truncated or damaged: a PEM block is incomplete or not base64"
+    )]
+    DamagedChain,
     #[error("no key found: expected an unencrypted PEM private key")]
     NoKey,
     #[error(
@@ -128,6 +132,41 @@ fn advice(purpose: Purpose, error: &io::Error) -> String {
     }
 }
 
+/// A fault that does not keep a node from presenting a certificate. Positions in the chain start at 1.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum Defect {
+    #[error("a certificate of the chain is damaged or not plain PEM, so clients cannot use it")]
+    Unreadable,
+    #[error("its extended key usage lacks serverAuth, so clients reject it")]
+    NotForServers,
+    #[error("certificate {0} of the chain has expired, so clients that need it reject the chain")]
+    IssuerExpired(usize),
+    #[error(
+        "certificate {0} of the chain is not valid yet, so clients that need it reject the chain"
+    )]
+    IssuerNotYetValid(usize),
+    #[error("certificate {0} of the chain is not the issuer of any other; remove it")]
+    Unrelated(usize),
+    #[error(
+        "the chain lacks the issuer's certificate, so only clients that trust the issuer directly accept it; use the full chain, such as certbot's fullchain.pem"
+    )]
+    IssuerMissing,
+    #[error(
+        "browsers do not support its Ed25519 key, so they cannot open the console or connect over WebSocket with it; use ECDSA or RSA"
+    )]
+    Ed25519,
+}
+
+impl Defect {
+    /// Whether it is a mistake in any deployment. The others can be intended, as with a private CA.
+    pub fn is_serious(self) -> bool {
+        !matches!(
+            self,
+            Self::Unrelated(_) | Self::IssuerMissing | Self::Ed25519
+        )
+    }
+}
+
 /// Why clients reject a certificate, or soon will.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum CertificateProblem {
@@ -139,6 +178,8 @@ pub enum CertificateProblem {
     NotYetValid(Origin),
     #[error("{} does not match the domain {}, so clients reject it", .1.full_name(), .0)]
     DomainMismatch(Domain, Origin),
+    #[error("{}: {}", .1.full_name(), .0)]
+    Defect(Defect, Origin),
 }
 
 impl CertificateProblem {
@@ -146,7 +187,9 @@ impl CertificateProblem {
         match self {
             Self::Expired(..) | Self::NotYetValid(_) => Severity::Critical,
             // Clients may have pinned the certificate, or reach the node through a TLS proxy.
-            Self::ExpiresSoon(..) | Self::DomainMismatch(..) => Severity::Warning,
+            Self::ExpiresSoon(..) | Self::DomainMismatch(..) | Self::Defect(..) => {
+                Severity::Warning
+            }
         }
     }
 }

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use hearth_base::clock::{DAY, Timestamp};
 use hearth_base::config::Config;
 use hearth_base::jid::Domain;
-use rcgen::{CertificateParams, KeyPair};
+use rcgen::{CertificateParams, DnType, ExtendedKeyUsagePurpose, Issuer, KeyPair};
 
 use super::files::{PemFiles, generate};
 use super::*;
@@ -168,4 +168,68 @@ fn a_starting_node_presents_the_certificate_that_it_last_used() {
     assert_eq!(name(), "cluster");
     certificates.save_cluster_copy(8, None).unwrap();
     assert_eq!(name(), "example.org");
+}
+
+/// 2025-01-01
+const NOW: Timestamp = Timestamp(1_735_689_600_000);
+
+/// The PEM of a server's certificate, of its issuer's, and of its key.
+fn issue(issuer_end: i32, usage: ExtendedKeyUsagePurpose) -> [String; 3] {
+    let [ca_key, key] = [(); 2].map(|()| KeyPair::generate().unwrap());
+    let mut ca = CertificateParams::default();
+    ca.distinguished_name.push(DnType::CommonName, "Test CA");
+    ca.not_after = rcgen::date_time_ymd(issuer_end, 1, 1);
+    let ca_pem = ca.self_signed(&ca_key).unwrap().pem();
+    let mut params = CertificateParams::new(vec!["example.org".to_owned()]).unwrap();
+    params.extended_key_usages = vec![usage];
+    let leaf = params.signed_by(&key, &Issuer::new(ca, ca_key)).unwrap();
+    [leaf.pem(), ca_pem, key.serialize_pem()]
+}
+
+fn parse(chain: &str, key: &str) -> Result<Certificate, PemError> {
+    Certificate::from_pem(chain.as_bytes(), key.as_bytes(), Origin::Cluster)
+}
+
+#[test]
+fn a_byte_order_mark_or_a_missing_newline_loses_no_certificate() {
+    let [leaf, ca, key] = issue(2030, ExtendedKeyUsagePurpose::ServerAuth);
+    let (bare, key) = (leaf.trim_end(), format!("\u{feff}{key}"));
+    for chain in [
+        format!("{bare}{ca}"),
+        format!("\u{feff}{leaf}\u{feff}{ca}"),
+        format!("{bare}\u{feff}{ca}"),
+    ] {
+        let certificate = parse(&chain, &key).unwrap();
+        assert_eq!(certificate.chain_length(), 2);
+        assert_eq!(certificate.issuer().unwrap(), "CN=Test CA");
+        assert!(certificate.defects(NOW).is_empty());
+    }
+}
+
+#[test]
+fn a_defective_chain_is_loaded_and_reported() {
+    let defects = |chain: &str, key: &str| parse(chain, key).unwrap().defects(NOW);
+    let [leaf, ca, key] = issue(2030, ExtendedKeyUsagePurpose::ServerAuth);
+    assert_eq!(defects(&leaf, &key), [Defect::IssuerMissing]);
+    let (other, _) = generate("other").unwrap();
+    let chain = format!("{leaf}{ca}{other}");
+    assert_eq!(defects(&chain, &key), [Defect::Unrelated(3)]);
+    let (bare, cut) = (leaf.trim_end(), &ca[..100]);
+    for chain in [format!("{leaf} {ca}"), format!("{bare}{cut}")] {
+        let expected = [Defect::Unreadable, Defect::IssuerMissing];
+        assert_eq!(defects(&chain, &key), expected);
+    }
+    let truncated = parse(&format!("{leaf}{cut}"), &key);
+    assert!(matches!(truncated, Err(PemError::DamagedChain)));
+
+    let [leaf, ca, key] = issue(2020, ExtendedKeyUsagePurpose::ClientAuth);
+    let expected = [Defect::NotForServers, Defect::IssuerExpired(2)];
+    assert_eq!(defects(&format!("{leaf}{ca}"), &key), expected);
+
+    let key = KeyPair::generate_for(&rcgen::PKCS_ED25519).unwrap();
+    let chain = CertificateParams::default()
+        .self_signed(&key)
+        .unwrap()
+        .pem();
+    assert_eq!(defects(&chain, &key.serialize_pem()), [Defect::Ed25519]);
 }

@@ -32,6 +32,10 @@ pub(crate) struct ClusterCertificate {
     pub names: Vec<String>,
     /// Its SHA-256 fingerprint.
     pub fingerprint: String,
+    /// The name of the authority that issued it.
+    pub issuer: Option<String>,
+    /// The number of certificates that clients receive, including this one.
+    pub chain_length: usize,
     /// The start of its validity period.
     pub not_before: Option<DateTime>,
     /// The end of its validity period.
@@ -40,6 +44,8 @@ pub(crate) struct ClusterCertificate {
     pub installed: DateTime,
     /// Why clients reject it, or soon will.
     pub problem: Option<String>,
+    /// What else is wrong with its chain, its key or its usage.
+    pub warnings: Vec<String>,
 }
 
 /// Whether a node uses the cluster certificate.

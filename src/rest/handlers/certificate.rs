@@ -50,10 +50,13 @@ async fn status(call: &Call, state: &State) -> Result<Response> {
     let certificate = details.map(|details| ClusterCertificate {
         names: details.names,
         fingerprint: details.fingerprint,
+        issuer: details.issuer,
+        chain_length: details.chain_length,
         not_before: details.not_before.map(DateTime),
         not_after: details.not_after.map(DateTime),
         installed: DateTime(details.installed),
         problem: details.problem,
+        warnings: details.warnings,
     });
     let overview = call.service.cluster.overview(false).await;
     let mut nodes = Vec::new();

@@ -26,7 +26,7 @@ pub(crate) static OWN_ROUTES: &[Route] = &[Route {
         )
         .query(&[boolean(
             "force",
-            "Install the certificate even if it does not cover the XMPP domain",
+            "Install the certificate even if it does not cover the XMPP domain, or has a defective chain or usage",
         )])
         .takes_json::<CertificateRequest>()
         .gives_json::<CertificateStatus>(),

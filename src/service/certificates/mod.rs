@@ -85,8 +85,8 @@ impl CertificateManager {
         Ok(Some(details))
     }
 
-    /// Installs a certificate for all nodes. With `force`, it need not cover the XMPP domain. If it is
-    /// installed already, nothing is written.
+    /// Installs a certificate for all nodes. With `force`, it need not cover the XMPP domain, and may
+    /// have defects. If it is installed already, nothing is written.
     ///
     /// # Errors
     /// The caller is not an administrator, the certificate is unusable, or the cluster is unavailable
@@ -96,8 +96,7 @@ impl CertificateManager {
         let state = self.backend.read_for(caller).await?;
         let is_installed = state.certificates.is_installed(&pem);
         let (domain, now) = (self.backend.domain(), Timestamp::now());
-        let required = (!force && !is_installed).then_some(domain);
-        let certificate = details::validate(&pem, required, now)?;
+        let certificate = details::validate(&pem, domain, force || is_installed, now)?;
         if is_installed {
             return Ok(());
         }

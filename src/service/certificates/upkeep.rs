@@ -9,7 +9,7 @@ use hearth_base::clock::{DAY, Timestamp};
 use hearth_base::telemetry::health::Check;
 use hearth_base::telemetry::metrics::xmpp::CERTIFICATE_EXPIRY;
 use hearth_base::worker::{Next, RunResult, Task, Worker};
-use hearth_http::tls::{CertificateProblem, Purpose};
+use hearth_http::tls::{Certificate, CertificateProblem, Purpose};
 use hearth_state::State;
 use hearth_state::certificates::Installed;
 
@@ -17,8 +17,9 @@ use super::{CertificateManager, details};
 
 /// How often the certificate files are checked for changes.
 const RELOAD_INTERVAL: Duration = Duration::from_secs(10);
-/// How soon the health check notices a new cluster certificate. Connections do not wait for this.
-const STATE_POLL_INTERVAL: Duration = Duration::from_secs(1);
+/// How often a busy node looks for a new cluster certificate, for the health check. Connections do
+/// not wait for this.
+const STATE_POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 pub(crate) fn start_upkeep(manager: &Arc<CertificateManager>) {
     let worker = Worker::per_node("certificate-reload").every(RELOAD_INTERVAL);
@@ -47,8 +48,15 @@ impl Task for Upkeep {
     }
 
     async fn woken(&mut self) {
-        while self.is_current(&self.manager.backend.local()) {
+        loop {
+            let state = self.manager.backend.local();
+            if !self.is_current(&state) {
+                return;
+            }
+            let next = state.index + 1;
+            drop(state);
             tokio::time::sleep(STATE_POLL_INTERVAL).await;
+            self.manager.backend.wait_applied(next).await;
         }
     }
 }
@@ -101,18 +109,31 @@ impl Upkeep {
 /// The problems of the certificates in use, the most severe first. Also updates the expiry metric.
 fn problems(manager: &CertificateManager) -> Vec<CertificateProblem> {
     let (config, now) = (manager.backend.config(), Timestamp::now());
-    let mut problems = Vec::new();
+    let mut problems: Vec<CertificateProblem> = Vec::new();
     let xmpp = manager.current(Purpose::Xmpp);
     if let Some(certificate) = xmpp.filter(|_| config.xmpp.enabled) {
         CERTIFICATE_EXPIRY.set(certificate.not_after());
         problems.extend(certificate.problem(Some(manager.backend.domain()), now));
+        problems.extend(serious_defects(&certificate, now));
     }
     // The API can have any host name, so its certificate need not cover the domain.
     let https = manager.current(Purpose::Https);
     if let Some(certificate) = https.filter(|_| config.rest.tls_listen.is_some()) {
-        problems.extend(certificate.problem(None, now));
+        let own = certificate.problem(None, now).into_iter();
+        for problem in own.chain(serious_defects(&certificate, now)) {
+            if !problems.contains(&problem) {
+                problems.push(problem);
+            }
+        }
     }
-    problems.dedup();
     problems.sort_by_key(|problem| Reverse(problem.severity()));
     problems
+}
+
+fn serious_defects(certificate: &Certificate, now: Timestamp) -> Vec<CertificateProblem> {
+    let defects = certificate.defects(now).into_iter();
+    let serious = defects.filter(|defect| defect.is_serious());
+    serious
+        .map(|defect| certificate.defect_problem(defect))
+        .collect()
 }

@@ -9,7 +9,7 @@ use ureq::http::Uri;
 
 use super::Resource;
 use crate::cli::client::Address;
-use crate::cli::request::{build_request, fetch, path, query};
+use crate::cli::request::{self, build_request, fetch, path, query};
 use crate::cli::shell::CommandContext;
 use crate::cli::verb::{ConfirmPolicy, Verb, delete, get, put, verb};
 use crate::cli::{Failure, Status, prompt, refusal};
@@ -40,7 +40,8 @@ static VERBS: &[Verb] = &[
         "Delete the cluster certificate",
         delete("/certificate").own(),
     )
-    .care(ConfirmPolicy::Ask),
+    .care(ConfirmPolicy::Ask)
+    .run(remove),
 ];
 
 const CERT: &str = "cert";
@@ -88,8 +89,28 @@ fn set(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(), 
     let path = path(verb.target, |_| None)? + &query(verb.target, matches)?;
     let request = build_request(verb.target, &path)?.json(&body);
     print(shell, &shell.client.execute(&request)?.json()?)?;
-    shell.done(verb.name, "certificate");
+    if shell.client.is_dry_run() {
+        eprintln!("hearth: dry run: the certificate would be installed; nothing was changed");
+    } else {
+        shell.done(verb.name, "certificate");
+    }
     Ok(())
+}
+
+fn remove(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
+    request::run(shell, verb, matches)?;
+    if !shell.output.is_human_readable() {
+        return Ok(());
+    }
+    let text = match shell.client.is_dry_run() {
+        true => {
+            "Dry run: nothing was changed. Nodes without certificate files would return to self-signed certificates."
+        }
+        false => {
+            "Deleted the cluster certificate. Nodes without certificate files now use self-signed certificates."
+        }
+    };
+    shell.output.copy(text.as_bytes())
 }
 
 fn path_variable(name: &str) -> Option<PathBuf> {
@@ -131,6 +152,13 @@ fn print(shell: &CommandContext, status: &Value) -> Result<(), Failure> {
             eprintln!("hearth: warning: {warning}");
         }
     }
+    if shell.output.is_quiet() {
+        let names = joined(&certificate["names"], "\n");
+        return match names.is_empty() {
+            true => Ok(()),
+            false => shell.output.copy(names.as_bytes()),
+        };
+    }
     if !shell.output.is_human_readable() {
         return shell.output.record(status.to_string().as_bytes());
     }
@@ -138,21 +166,33 @@ fn print(shell: &CommandContext, status: &Value) -> Result<(), Failure> {
         let text = "No cluster certificate is installed.";
         return shell.output.copy(text.as_bytes());
     }
+    let installed = match shell.client.is_dry_run() {
+        true => "no (dry run)".to_owned(),
+        false => string(&certificate["installed"]),
+    };
+    let chain = match certificate["chainLength"].as_u64().unwrap_or_default() {
+        1 => "1 certificate".to_owned(),
+        length => format!("{length} certificates"),
+    };
     let rows = [
         ("names", joined(&certificate["names"], ", ")),
+        ("issuer", string(&certificate["issuer"])),
+        ("chain", chain),
         ("valid from", string(&certificate["notBefore"])),
         ("expires", string(&certificate["notAfter"])),
-        ("installed", string(&certificate["installed"])),
+        ("installed", installed),
         ("SHA-256", string(&certificate["fingerprint"])),
     ];
     let lines = rows.map(|(label, value)| format!("{label:<12}{value}"));
     shell.output.copy(lines.join("\n").as_bytes())
 }
 
-/// The certificate's own problem, and the nodes that may present another certificate.
+/// The certificate's own problems, and the nodes that may present another certificate.
 fn warnings(status: &Value) -> Vec<String> {
     let problem = status["certificate"]["problem"].as_str();
     let mut warnings: Vec<String> = problem.map(str::to_owned).into_iter().collect();
+    let defects = status["certificate"]["warnings"].as_array();
+    warnings.extend(defects.into_iter().flatten().map(string));
     for node in status["nodes"].as_array().into_iter().flatten() {
         let name = format!("node {} ({})", node["id"], string(&node["name"]));
         let keys = joined(&node["overriddenBy"], " and ");
