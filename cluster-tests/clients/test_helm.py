@@ -113,7 +113,9 @@ def test_the_program_accepts_the_configuration(values, tmp_path):
 
 def test_values_reach_the_configuration():
     config = tomllib.loads(config_text(EVERYTHING))
-    assert config["console"]["hosts"] == ["admin.example.org", "hearth.example.org"]
+    services = ["hearth", "hearth.chat", "hearth.chat.svc", "hearth.chat.svc.cluster.local"]
+    assert config["console"]["hosts"] == ["admin.example.org", "hearth.example.org", *services]
+    assert tomllib.loads(config_text({}))["console"]["hosts"] == services
     assert config["telemetry"] == {"otlp_endpoint": EVERYTHING["telemetry"]["otlpEndpoint"]} | EVERYTHING["config"]["telemetry"]
     assert (config["xmpp"]["archive_days"], config["rest"]["docs"], config["cluster"]["down_after_ms"]) == (0, False, 6000)
     assert (config["xmpp"]["cert"], config["rest"]["cert"]) == ("/etc/hearth-tls/tls.crt", "/etc/hearth-https/tls.crt")

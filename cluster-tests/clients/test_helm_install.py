@@ -109,6 +109,16 @@ def test_scaling_down_is_refused_where_it_would_cost_the_quorum(namespace):
     eventually(lambda: namespace.names("pods") == {"hearth-0"}, "one pod")
 
 
+def test_the_domain_cannot_change(namespace):
+    namespace.deploy({})
+    assert "cannot change the domain from example.org to other.org" in namespace.deploy({"domain": "other.org"}, check=False).stderr
+    assert "other.org" not in namespace.api("GET", "configmaps/hearth").text
+
+
+def test_a_load_balancer_for_the_api_gets_a_warning(namespace):
+    assert "plain HTTP on port 9090" in namespace.deploy({"service": {"type": "LoadBalancer"}, "https": {"enabled": True}}).stdout
+
+
 def test_the_plain_manifests_apply_and_helm_can_take_them_over(namespace):
     assert "PodSecurity" not in namespace.kubectl("apply", "--kustomize", CHART.parents[1] / "kubernetes").stderr
     start_pods(namespace, 3)

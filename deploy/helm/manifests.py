@@ -60,6 +60,8 @@ def manifests() -> dict[str, str]:
     """The content of each file, by name."""
     files = {name: render(name) for name in RESOURCES}
     config = textwrap.dedent(render("configmap.yaml").partition("hearth.toml: |\n")[2])
+    # The namespace is unknown, so only the short name of the Service remains.
+    config = re.sub(r"(?m)^hosts = .*", 'hosts = ["hearth"]', config)
     files["hearth.toml"] = config.replace("[xmpp]\n", "[xmpp]\n" + CERTIFICATE)
     (tag,) = re.findall(r"image: hearth:(\S+)", files["nodes.yaml"])
     files["kustomization.yaml"] = KUSTOMIZATION.format(resources="\n".join(f"  - {name}" for name in RESOURCES), tag=tag)

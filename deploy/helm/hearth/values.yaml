@@ -55,6 +55,7 @@ resources:
 
 # For clients inside the Kubernetes cluster, the Ingress and backups. It has the API, XMPP and file ports.
 service:
+  # Any other type also publishes the API and the console over plain HTTP on port 9090, even with https.enabled.
   type: ClusterIP
   annotations: {}
   # Local preserves the addresses of clients, which rate limits depend on. Not used with the type ClusterIP.

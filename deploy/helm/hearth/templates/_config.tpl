@@ -44,11 +44,13 @@ need them, and a restart during a scale-down could cost the quorum.
 {{- end }}
 
 {{- /* The console rejects host names that it does not know. */}}
-{{- if .Values.ingress.enabled }}
+{{- $name := include "hearth.fullname" . }}
+{{- $qualified := printf "%s.%s" $name .Release.Namespace }}
+{{- $services := list $name $qualified (print $qualified ".svc") (print $qualified ".svc.cluster.local") }}
+{{- $ingress := .Values.ingress.enabled | ternary .Values.ingress.hosts list }}
 {{- $console := get $settings "console" | default dict }}
-{{- $_ := set $console "hosts" (concat ($console.hosts | default list) .Values.ingress.hosts | uniq) }}
+{{- $_ := set $console "hosts" (concat ($console.hosts | default list) $ingress $services | uniq) }}
 {{- $_ := set $settings "console" $console }}
-{{- end }}
 {{- toJson $settings }}
 {{- end }}
 
