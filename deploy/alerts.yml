@@ -174,3 +174,11 @@ groups:
         annotations:
           summary: No backup has been made in the last two days
           description: "Run `hearth backup`, and check why the nightly hearth-backup timer or CronJob failed."
+
+      - alert: HearthTracesDropped
+        expr: rate(hearth_trace_spans_dropped_total[15m]) > 0
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot export its traces: {{ $labels.reason }}"
+          description: The OpenTelemetry collector is down, too slow or rejects them. The node's log has the cause.

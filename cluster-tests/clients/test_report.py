@@ -147,7 +147,8 @@ def test_a_report_contains_no_secret(cleanup, closed_port):
     assert "a login failed" in files["nodes/1/warnings.log"]
     assert "an *** during a sync" in files["nodes/1/warnings.log"]
     assert "HEARTH_FUTURE" in files["nodes/1/system.txt"]
-    assert tomllib.loads(files["nodes/1/hearth.toml"])["telemetry"]["otlp_endpoint"] == "***"
+    shown = tomllib.loads(files["nodes/1/hearth.toml"])["telemetry"]
+    assert (shown["otlp_endpoint"], shown["service_name"]) == (f"http://127.0.0.1:{closed_port}/***", "hearth")
     properties = json.loads(files["properties.json"])
     assert properties["ldap.host"] == "127.0.0.1"
     assert properties["rss.url"] == "https://***@127.0.0.1/***"

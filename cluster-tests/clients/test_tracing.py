@@ -191,6 +191,15 @@ def test_a_caller_cannot_force_sampling_and_a_long_poll_is_not_slow():
         assert not logged(node, "slow request", "poll")
 
 
+def test_probes_and_scrapes_are_neither_exported_nor_slow(traced, receiver):
+    node, (probe, headers), (request, later) = traced[0], new_trace(), new_trace()
+    for path in ("/plugins/restapi/v1/system/readiness", "/plugins/restapi/v1/system/liveness", "/metrics"):
+        requests.get(node.url + path, headers=headers, timeout=PATIENCE)
+    node.api("GET", "/users", headers=later)
+    eventually(lambda: receiver.trace(request), "the trace of a later request")
+    assert not receiver.trace(probe) and not logged(node, "slow request", probe)
+
+
 def test_a_dead_collector_costs_only_spans():
     with running(export_to(f"http://127.0.0.1:{free_ports(1)[0]}")) as node:
         assert new_user(node, {}).status_code == 201

@@ -121,3 +121,14 @@ tests:
         exp_samples:
           - {labels: '{alertname="HearthLdapSyncFailing"}', value: 1}
           - {labels: '{alertname="HearthNoNodeToSpare"}', value: 1}
+
+  - name: A trace export that keeps failing raises an alert, and a single failure does not
+    interval: 1m
+    input_series:
+      - {series: 'hearth_trace_spans_dropped_total{instance="a", reason="export_failed"}', values: 0+5x120}
+      - {series: 'hearth_trace_spans_dropped_total{instance="b", reason="export_failed"}', values: 0x50 5x70}
+    promql_expr_test:
+      - expr: 'count by (alertname, instance) (ALERTS{alertstate="firing"})'
+        eval_time: 1h
+        exp_samples:
+          - {labels: '{alertname="HearthTracesDropped", instance="a"}', value: 1}

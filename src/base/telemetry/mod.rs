@@ -51,7 +51,7 @@ pub fn start(log: &Log) -> Result<(), TelemetryError> {
     let filter = filter(from_environment.as_deref(), log)?;
     trace::set_slow_threshold(log.slow_request_ms);
     let terminal = std::io::stderr().is_terminal();
-    let recent = recent::Recent::default.with_max_level(Level::WARN);
+    let recent = recent::RecentLog.with_max_level(Level::WARN);
     subscriber(
         style(log.format, terminal),
         filter,

@@ -156,6 +156,9 @@ fn start_span(request: &HttpRequest, target: Option<&Target>) -> HttpSpan {
     let found = target.and_then(|target| Some((target.base, target.route.as_ref()?.0)));
     let template = found.map(|(base, route)| trace::Route(base.path(), route.path));
     let endpoint = found.and_then(|(_, route)| route.endpoint(request.method()));
+    if found.is_some_and(|(_, route)| route.access() == Access::Public) {
+        return HttpSpan::of_probe(request, template);
+    }
     HttpSpan::start(request, template).long_running(endpoint.is_some_and(is_long_running))
 }
 

@@ -56,7 +56,8 @@ impl HttpService for Starting {
     fn handle(&self, request: HttpRequest, _: Payload) -> LocalBoxFuture<'_, HttpResponse> {
         Box::pin(async move {
             let handler = pin!(ready(starting_response(&RequestInfo::of(&request))));
-            HttpSpan::start(&request, None).run(handler).await
+            // Nearly all requests to a starting node are probes, and none has phases to trace.
+            HttpSpan::of_probe(&request, None).run(handler).await
         })
     }
 }

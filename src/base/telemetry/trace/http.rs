@@ -23,6 +23,16 @@ pub struct HttpSpan {
 
 impl HttpSpan {
     pub fn start(request: &HttpRequest, route: Option<Route>) -> Self {
+        Self::new(request, route, should_sample())
+    }
+
+    /// A health probe is neither exported nor logged as slow, because a load balancer sends so many
+    /// that they would crowd out real requests.
+    pub fn of_probe(request: &HttpRequest, route: Option<Route>) -> Self {
+        Self::new(request, route, false).long_running(true)
+    }
+
+    fn new(request: &HttpRequest, route: Option<Route>, is_sampled: bool) -> Self {
         let (mut traceparent, mut request_id) = (None, None);
         // One pass over a few headers is cheaper than hashing two names. A repeated header is invalid.
         for (name, value) in request.headers() {
@@ -41,7 +51,7 @@ impl HttpSpan {
         let context = Context::of_client(
             traceparent.unwrap_or_default(),
             request_id.unwrap_or_default(),
-            should_sample(),
+            is_sampled,
         );
         let method = request.method().as_str();
         let operation = Operation::Http {
