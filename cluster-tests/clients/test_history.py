@@ -95,6 +95,8 @@ def test_requests_and_writes_are_recorded(nodes):
         ({"endTime": 2**63 - 1}, 400, "9999"),
         ({"endTime": "now"}, 400, "Unix seconds"),
         ({"series": "memory,colour"}, 400, "Unknown series"),
+        ({"since": "1h"}, 400, "Unknown parameter"),
+        ({"startTime": 2**35}, 400, "in the future"),
         ({"node": 999_999}, 404, "no such node"),
     ],
 )
@@ -106,6 +108,7 @@ def test_a_bad_query_is_refused(nodes, parameters, status, message):
 def test_the_command_prints_summaries_events_and_points(nodes):
     eventually(lambda: samples(nodes[0], "memory"), "a sample")
     assert "MiB" in hearth(nodes[0], "--series", "memory").stdout
+    assert hearth(nodes[0], "--series", "memory", "-q").stdout == "memory\n"
     assert "Started version" in hearth(nodes[0], "--events", "--since", "30d").stdout
     assert json.loads(hearth(nodes[0], "--range", "24h", "--json").stdout)["stepSeconds"] == 60
 
@@ -130,7 +133,7 @@ def test_the_history_survives_a_shutdown_a_crash_and_damage():
 
 
 def test_elections_are_recorded_and_the_history_works_without_a_quorum(nodes):
-    """It comes last, because it leaves the cluster without a majority."""
+    """It comes last, because it kills nodes."""
     create_user(nodes[0], "ann")
     leader = eventually(lambda: next((node for node in nodes if node.api("GET", "/cluster", own=True).json()["state"] == "leader"), None), "a leader")
     survivor, other = (node for node in nodes if node is not leader)
@@ -139,6 +142,7 @@ def test_elections_are_recorded_and_the_history_works_without_a_quorum(nodes):
     crash(leader)
     eventually(lambda: len(events(survivor, "election")) > elections, "the election")
     crash(other)
+    eventually(lambda: events(survivor, "quorum")[-1:] == ["Lost contact with a majority"], "the loss of the quorum")
     crash(survivor)
     survivor.resume()
     assert events(survivor, "restart")[-1] == "Restarted after a crash or power loss"
@@ -148,3 +152,9 @@ def test_elections_are_recorded_and_the_history_works_without_a_quorum(nodes):
     errors = {node["id"]: node["error"] for node in get(survivor).json()["nodes"] if node["error"]}
     assert set(errors) == lost and all("is unreachable" in error for error in errors.values())
     assert "is unreachable" in hearth(survivor).stderr
+    with pytest.raises(subprocess.CalledProcessError) as failed:
+        hearth(survivor, "--node", str(min(lost)))
+    assert failed.value.returncode == 5
+    eventually(lambda: events(survivor, "quorum")[-1] == "Lost contact with a majority", "the missing quorum")
+    other.resume()
+    eventually(lambda: events(survivor, "quorum")[-1] == "Regained contact with a majority", "the return of the quorum")

@@ -105,8 +105,10 @@ impl Cluster {
         let heartbeats = HeartbeatTable::default();
         let admin = MembershipAdmin::new(group.clone(), views.clone(), heartbeats.clone());
         let (incarnation, stopped) = (watch::channel(None).0, watch::channel(None).0);
+        let history = History::open(&own.data_dir, Timestamp::now())
+            .with_loaded_state(&views.load_full(), own.formats.1);
         Self {
-            history: Arc::new(History::open(&own.data_dir, Timestamp::now())),
+            history: Arc::new(history),
             file_guard: FileGuard::new(group.clone(), views.clone()),
             replicator: FileReplicator::new(group.clone()),
             relay: Relay::new(group.clone(), views.clone()),

@@ -74,6 +74,11 @@ impl MajorityLease {
         self.end.borrow().is_unexpired()
     }
 
+    /// Whether contact is lost. A newly started node is neither valid nor expired at first.
+    pub(crate) fn is_expired(&self) -> bool {
+        self.end.borrow().is_expired()
+    }
+
     /// Sets the expiry; `None` expires the lease immediately. Logs when the node starts or stops
     /// serving.
     pub fn set(&self, end: Option<Duration>) {

@@ -16,7 +16,7 @@ use uuid::Uuid;
 
 use super::raft_group::{RaftCallError, RaftClient};
 
-const DOMAIN: &str = "xmpp.domain";
+pub(crate) const DOMAIN: &str = "xmpp.domain";
 
 #[derive(Clone, Debug)]
 pub struct LocalNode {

@@ -25,6 +25,7 @@ use std::time::Duration;
 
 use hearth_base::clock::Timestamp;
 use hearth_raft::NodeId;
+use hearth_state::State;
 use serde::{Deserialize, Serialize};
 use tokio::task::spawn_blocking;
 use tokio::time::timeout;
@@ -35,7 +36,10 @@ pub use self::series::{Series, Unit};
 use self::store::Store;
 pub(crate) use self::window::TIERS;
 pub use self::window::{Period, Window, WindowError};
+use crate::local_node::DOMAIN;
 
+/// The store format of the first release that has a history.
+const FIRST_FORMAT: u8 = 3;
 /// How long a shutdown waits for the last write.
 const STOP_TIMEOUT: Duration = Duration::from_secs(2);
 
@@ -50,6 +54,8 @@ pub struct Event {
 
 impl Event {
     pub const ELECTION: &str = "election";
+    /// The node lost or regained contact with a majority.
+    pub const QUORUM: &str = "quorum";
     pub const RESTART: &str = "restart";
     pub const UPGRADE: &str = "upgrade";
     /// A part of the history was lost.
@@ -96,6 +102,8 @@ pub(crate) struct History {
     file: Mutex<HistoryFile>,
     /// The file is written only between `start` and `stop`.
     is_recording: AtomicBool,
+    /// A release without a history has written the data directory.
+    has_older_data: bool,
 }
 
 impl History {
@@ -112,7 +120,17 @@ impl History {
             store: Mutex::new(store),
             file: Mutex::new(loaded.file),
             is_recording: AtomicBool::new(false),
+            has_older_data: false,
         }
+    }
+
+    /// Notes the state that the node has loaded from disk, and the newest format that it may write.
+    /// Data in an earlier format is the only trace that a release without a history leaves.
+    pub(crate) fn with_loaded_state(mut self, state: &State, newest_format: u8) -> Self {
+        self.has_older_data = state.properties.value(DOMAIN).is_some()
+            && state.nodes.format() < FIRST_FORMAT
+            && newest_format >= FIRST_FORMAT;
+        self
     }
 
     /// Records a clean shutdown.
@@ -128,7 +146,7 @@ impl History {
     }
 
     pub(crate) fn start(&self, now: Timestamp, version: &str) {
-        self.store().start_run(now, version);
+        self.store().start_run(now, version, self.has_older_data);
         self.is_recording.store(true, Ordering::Relaxed);
     }
 

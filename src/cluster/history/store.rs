@@ -19,7 +19,7 @@ use super::window::{TIERS, Window};
 use super::{Event, Points, Recording};
 
 const RUN_SLOT: usize = 0;
-/// Separate from the elections, so that a series of those does not displace the restarts.
+/// Separate from the elections and quorum events, so that a series of those does not displace the restarts.
 const LIFECYCLE_SLOTS: Range<usize> = 1..129;
 const ELECTION_SLOTS: Range<usize> = 129..513;
 pub(crate) const SLOTS: usize = tier_slots(TIERS.len() - 1).end;
@@ -94,7 +94,7 @@ impl Store {
     }
 
     /// Records the start of a process, and how it differs from the previous one.
-    pub(crate) fn start_run(&mut self, time: Timestamp, version: &str) {
+    pub(crate) fn start_run(&mut self, time: Timestamp, version: &str, has_older_data: bool) {
         let previous = self.run().cloned();
         let text = match &previous {
             None => format!("Started version {version}"),
@@ -104,6 +104,10 @@ impl Store {
         self.add_event(time, Event::RESTART, text);
         if let Some(run) = previous.as_ref().filter(|run| run.version != version) {
             let text = format!("Version changed from {} to {version}", run.version);
+            self.add_event(time, Event::UPGRADE, text);
+        }
+        if previous.is_none() && has_older_data {
+            let text = format!("Version changed from a release before 0.3.0 to {version}");
             self.add_event(time, Event::UPGRADE, text);
         }
         let run = Run {
@@ -140,7 +144,7 @@ impl Store {
 
     pub(crate) fn add_event(&mut self, time: Timestamp, kind: &str, text: String) {
         let slots = match kind {
-            Event::ELECTION => ELECTION_SLOTS,
+            Event::ELECTION | Event::QUORUM => ELECTION_SLOTS,
             _ => LIFECYCLE_SLOTS,
         };
         let last = self.events(slots.clone()).map(|(number, _)| number).max();

@@ -204,3 +204,14 @@ fn the_default_step_is_the_finest_that_is_kept_and_bad_periods_are_refused() {
     assert_eq!(Window::requested(0, i64::MAX, 5), Err(WindowError::Times));
     assert_eq!(Window::requested(0, T0, 5), Err(WindowError::TooManyPoints));
 }
+
+#[test]
+fn the_first_start_with_older_data_is_an_upgrade() {
+    let mut store = super::Store::new(Vec::new());
+    store.start_run(Timestamp(T0), "0.3.0", true);
+    store.start_run(Timestamp(T0 + MINUTE), "0.3.0", true);
+    let recording = store.read(window("1h", None, T0 + 2 * MINUTE).unwrap());
+    let events = recording.events.iter();
+    let kinds: Vec<_> = events.map(|event| event.kind.as_str()).collect();
+    assert_eq!(kinds, [Event::RESTART, Event::UPGRADE, Event::RESTART]);
+}

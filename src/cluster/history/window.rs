@@ -49,6 +49,8 @@ pub enum WindowError {
     RangeAndStart,
     #[error("The start must be before the end, and both between the years 1970 and 9999")]
     Times,
+    #[error("The start is in the future")]
+    Future,
     #[error("The history covers at most 30 days")]
     TooLong,
     #[error("For this period the step must be a multiple of {0} seconds, and at most one day")]
@@ -89,6 +91,9 @@ impl Window {
             (None, Some(start)) => start.0,
             (None, None) => end.saturating_sub(HOUR_MS),
         };
+        if period.end.is_none() && start > now.0 {
+            return Err(WindowError::Future);
+        }
         let [.., coarsest] = TIERS;
         if end.saturating_sub(start) > coarsest.retention + SLACK_MS {
             return Err(WindowError::TooLong);

@@ -1,4 +1,4 @@
-//! The worker that samples this node's metrics and watches for elections.
+//! The worker that samples this node's metrics and watches for elections and the loss of the quorum.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -9,7 +9,7 @@ use hearth_base::version;
 use hearth_base::worker::{Next, RunResult, Task, Worker};
 use tokio::task::spawn_blocking;
 
-use crate::history::{Series, Summary, TIERS};
+use crate::history::{Event, Series, Summary, TIERS};
 use crate::raft_group::{RaftCandidate, RaftClient};
 use crate::{Cluster, Gauges};
 
@@ -54,6 +54,8 @@ struct Recorder {
     baseline: Option<(Instant, Vec<Reading>)>,
     /// The number of the last step that has a sample.
     sampled_step: Option<i64>,
+    /// The loss of the quorum has been recorded, and its return has not.
+    has_lost_quorum: bool,
 }
 
 impl Cluster {
@@ -66,6 +68,7 @@ impl Cluster {
             gauges,
             baseline: None,
             sampled_step: None,
+            has_lost_quorum: false,
         };
         let interval = Duration::from_millis(SAMPLE_INTERVAL_MS.unsigned_abs());
         let worker = Worker::per_node("metrics-history").every(interval);
@@ -123,6 +126,20 @@ impl Recorder {
         }
     }
 
+    fn observe_quorum(&mut self, now: Timestamp) {
+        let is_lost = self.cluster.group.lease().is_expired();
+        if is_lost == self.has_lost_quorum {
+            return;
+        }
+        self.has_lost_quorum = is_lost;
+        let text = match is_lost {
+            true => "Lost contact with a majority",
+            false => "Regained contact with a majority",
+        };
+        let mut store = self.cluster.history.store();
+        store.add_event(now, Event::QUORUM, text.to_owned());
+    }
+
     fn add_sample(&mut self, now: Timestamp, readings: Vec<Reading>) {
         let baseline = self.baseline.as_ref();
         let usable = baseline.filter(|(taken, _)| taken.elapsed() >= MIN_RATE_INTERVAL);
@@ -142,6 +159,7 @@ impl Task for Recorder {
     async fn run(&mut self) -> RunResult {
         let now = Timestamp::now();
         self.observe_leader(now);
+        self.observe_quorum(now);
         let step = now.0.div_euclid(SAMPLE_INTERVAL_MS);
         if self.sampled_step.replace(step) != Some(step) {
             let (cluster, gauges) = (self.cluster.clone(), self.gauges.clone());
@@ -161,7 +179,12 @@ impl Task for Recorder {
         }
         let known = self.cluster.history.store().term();
         let is_new = move |leader: Option<u64>, term: u64| leader.is_some() && known != Some(term);
-        self.cluster.group.wait_for_leader(is_new).await;
+        let (group, has_lost_quorum) = (&self.cluster.group, self.has_lost_quorum);
+        tokio::select! {
+            () = group.wait_for_leader(is_new) => {}
+            () = group.lease().lost(), if !has_lost_quorum => {}
+            () = group.lease().acquired(), if has_lost_quorum => {}
+        }
     }
 }
 

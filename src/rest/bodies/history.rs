@@ -49,7 +49,7 @@ pub(crate) struct HistorySeries {
 pub(crate) struct HistoryEvent {
     /// When the node recorded it, in Unix milliseconds.
     pub event_date: i64,
-    /// `election`, `restart`, `upgrade` or `damage`. Later releases may add kinds.
+    /// `election`, `quorum`, `restart`, `upgrade` or `damage`. Later releases may add kinds.
     pub kind: String,
     /// A description for people.
     pub text: String,

@@ -9,8 +9,11 @@ use crate::bodies::history::{ClusterHistory, HistoryEvent, HistorySeries, Member
 use crate::request::error::{ApiError, Result};
 use crate::request::{Call, Response};
 
+const PARAMETERS: [&str; 6] = ["range", "startTime", "endTime", "step", "node", "series"];
+
 /// `GET /hearth/v1/cluster/history`
 pub(crate) async fn get(call: Call) -> Result<Response> {
+    check_parameters(&call)?;
     let period = Period {
         range: call.query.get("range"),
         start: time_parameter(&call, "startTime")?,
@@ -40,6 +43,18 @@ pub(crate) async fn get(call: Call) -> Result<Response> {
             .collect(),
     };
     Ok(Response::json(StatusCode::OK, &body))
+}
+
+/// A misspelled parameter would silently select the wrong period. All endpoints take `consistency`.
+fn check_parameters(call: &Call) -> Result<()> {
+    let mut names = call.query.iter().map(|(name, _)| name);
+    match names.find(|name| !PARAMETERS.contains(name) && *name != "consistency") {
+        Some(name) => {
+            let message = format!("Unknown parameter; there are {}", PARAMETERS.join(", "));
+            Err(ApiError::illegal(message, name))
+        }
+        None => Ok(()),
+    }
 }
 
 fn time_parameter(call: &Call, name: &str) -> Result<Option<Timestamp>> {
