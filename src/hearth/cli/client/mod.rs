@@ -255,10 +255,15 @@ fn is_denied(error: &ureq::Error) -> bool {
 
 /// Formats the error without the HTTP library's own wording.
 fn describe_error(error: &ureq::Error) -> String {
-    match error {
+    let text = match error {
         ureq::Error::Io(error) => error.to_string(),
         ureq::Error::Timeout(_) => "timed out".to_owned(),
         ureq::Error::HostNotFound => "host not found".to_owned(),
         other => other.to_string(),
+    };
+    // The TLS library's error arrives wrapped in several ways, which all keep its text.
+    if text.contains("UnknownIssuer") {
+        return format!("{text} (to trust a private CA, give its certificate with --ca)");
     }
+    text
 }

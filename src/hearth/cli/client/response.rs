@@ -13,6 +13,10 @@ use crate::cli::failure::{Status, refusal};
 /// The maximum size of a response that is buffered, in bytes. Lists are streamed.
 const MAX_BUFFERED_BODY: u64 = 64 << 20;
 
+const LOAD_BALANCER_HINT: &str = "; if this is a load balancer, it has no ready node: \
+    give a node's own address with --url, where `cluster status`, `cluster history` and \
+    `cluster report` work without a quorum";
+
 #[derive(Debug)]
 pub(crate) struct ApiResponse(pub(super) Response<Body>);
 
@@ -35,13 +39,15 @@ impl ApiResponse {
         if (200..=299).contains(&status) {
             return Ok(self);
         }
-        let hint = match status {
-            401 => "; the API secret or the password is missing or wrong",
-            _ => "",
-        };
         let error_detail = self
             .text()
             .map_or_else(|_| String::new(), |body| error_detail(&body));
+        let hint = match status {
+            401 => "; the API secret or the password is missing or wrong",
+            // A node's own 503 has a message.
+            503 if error_detail.is_empty() => LOAD_BALANCER_HINT,
+            _ => "",
+        };
         let text = format!("the node returned {status}{error_detail}{hint}");
         Err(refusal(Status::of_http(status), text))
     }

@@ -194,3 +194,18 @@ fn a_local_node_without_a_quorum_falls_back_to_a_local_read() {
         "get /x?a=b&consistency=local http/1.1"
     );
 }
+
+#[test]
+fn a_load_balancers_503_says_to_ask_a_node() {
+    let (url, _) = server(BUSY);
+    let failure = client(&[&url]).get("/").unwrap_err();
+    let refusal = failure.downcast_ref::<Refusal>().unwrap();
+    assert_eq!(refusal.status, Status::Unavailable);
+    assert!(refusal.text.contains("--url"), "{refusal}");
+}
+
+#[test]
+fn an_unknown_issuer_says_how_to_trust_it() {
+    let error = std::io::Error::other("invalid peer certificate: UnknownIssuer");
+    assert!(describe_error(&ureq::Error::Io(error)).contains("--ca"));
+}

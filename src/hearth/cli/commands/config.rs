@@ -53,6 +53,9 @@ fn check_trusted_certificates(config: &Config) -> Result<(), String> {
     if let Some(file) = &config.webhooks.ca {
         trust::certificates(Some(file)).map_err(|error| format!("webhooks.ca: {error}"))?;
     }
+    if let Some(file) = &config.telemetry.otlp_ca {
+        trust::certificates(Some(file)).map_err(|error| format!("telemetry.otlp_ca: {error}"))?;
+    }
     if let Some(file) = &config.directory.ca {
         hearth_ldap::tls_config(Some(file)).map_err(|error| format!("directory.ca: {error}"))?;
     }
@@ -66,4 +69,17 @@ fn service_user(config: &Config) -> Option<String> {
     let owner = std::fs::metadata(&config.data_dir).ok()?.uid();
     let is_other = rustix::process::geteuid().is_root() && owner != 0;
     is_other.then(|| local::name(owner))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_missing_ca_file_of_the_collector_is_an_error() {
+        let mut config = Config::default();
+        config.telemetry.otlp_ca = Some("/nonexistent/ca.pem".into());
+        let checked = check_trusted_certificates(&config);
+        assert!(checked.is_err_and(|error| error.starts_with("telemetry.otlp_ca: ")));
+    }
 }

@@ -3,11 +3,12 @@
 use clap::{Arg, ArgAction, ArgMatches};
 use serde_json::{Value, json};
 
-use crate::cli::Failure;
+use crate::cli::failure::Refusal;
 use crate::cli::output::{Column, text};
 use crate::cli::request;
 use crate::cli::shell::CommandContext;
 use crate::cli::verb::{Verb, get, verb};
+use crate::cli::{Failure, Status, refusal};
 
 pub(super) const VERB: Verb = verb(
     "history",
@@ -35,25 +36,45 @@ const EVENT_COLUMNS: &[Column] = &[
 
 fn arguments() -> Vec<Arg> {
     let events = Arg::new("events").long("events").action(ArgAction::SetTrue);
-    vec![events.help("List the elections, restarts and upgrades instead")]
+    vec![events.help("List the elections, losses of the quorum, restarts and upgrades instead")]
 }
 
 fn run(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
-    let history: Value = request::fetch(shell, verb, matches)?.json()?;
-    for node in items(&history["nodes"]) {
-        if !node["error"].is_null() {
-            eprintln!("hearth: {}", text("", &node["error"]));
-        }
+    let response = request::fetch(shell, verb, matches).map_err(explain_missing_route)?;
+    let history: Value = response.json()?;
+    let nodes = items(&history["nodes"]);
+    let failed = nodes.iter().filter(|node| !node["error"].is_null());
+    let errors: Vec<String> = failed.map(|node| text("", &node["error"])).collect();
+    if !errors.is_empty() && errors.len() == nodes.len() {
+        return Err(refusal(Status::Unavailable, errors.join("; ")));
+    }
+    for error in errors {
+        eprintln!("hearth: {error}");
     }
     let (rows, columns) = if matches.get_flag("events") {
         (events(&history), EVENT_COLUMNS)
     } else if shell.output.is_human_readable() {
         (summaries(&history), SERIES_COLUMNS)
+    } else if shell.output.is_quiet() {
+        // `--quiet` prints the first column.
+        let mut rows = summaries(&history);
+        rows.dedup_by(|a, b| a["series"] == b["series"]);
+        (rows, SERIES_COLUMNS)
     } else {
         return shell.output.record(history.to_string().as_bytes());
     };
     let rows = Value::Array(rows).to_string();
     shell.output.list(rows.as_bytes(), columns)
+}
+
+/// The 404 for an unknown node has a message of its own.
+fn explain_missing_route(failure: Failure) -> Failure {
+    match failure.downcast_ref::<Refusal>() {
+        Some(found) if found.status == Status::NotFound && found.text.ends_with("Not Found") => {
+            "the responding node runs an older release without a history; give an upgraded node with --url".into()
+        }
+        _ => failure,
+    }
 }
 
 fn items(list: &Value) -> &[Value] {
@@ -119,6 +140,14 @@ fn quantity(value: f64, unit: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_missing_route_means_an_older_release() {
+        let explain =
+            |text: &str| explain_missing_route(refusal(Status::NotFound, text)).to_string();
+        assert!(explain("the node returned 404: Not Found").contains("older release"));
+        assert_eq!(explain("no such node"), "no such node");
+    }
 
     #[test]
     fn a_summary_skips_gaps_and_says_when_the_peak_was() {

@@ -62,6 +62,7 @@ pub(super) fn collect(client: &Client) -> Result<Report, Failure> {
         401 => status.success()?,
         _ => status,
     };
+    let is_unavailable = Status::of_http(status.status()) == Status::Unavailable;
     if let Err(error) = add_status(&mut report, status) {
         report.add_missing("the cluster status", &error.to_string());
     }
@@ -81,6 +82,11 @@ pub(super) fn collect(client: &Client) -> Result<Report, Failure> {
         }
     }
     if report.is_empty() {
+        // The other parts only repeat the reason.
+        if is_unavailable && let Some(first) = report.missing().first() {
+            let text = format!("nothing was collected: {first}");
+            return Err(refusal(Status::Unavailable, text));
+        }
         let text = format!("nothing was collected: {}", report.missing().join("; "));
         return Err(refusal(Status::Failed, text));
     }

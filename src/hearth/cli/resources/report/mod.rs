@@ -66,6 +66,9 @@ fn destination(argument: &Path, now: Timestamp, may_replace: bool) -> Result<Pat
         let stamp = now.to_stamp().replace(':', "");
         let seconds = stamp.split('.').next().unwrap_or_default();
         argument.join(format!("hearth-report-{seconds}Z.tar.gz"))
+    } else if argument.to_string_lossy().ends_with('/') {
+        let text = format!("{}: no such directory", argument.display());
+        return Err(refusal(Status::Failed, text));
     } else {
         argument.to_owned()
     };
@@ -89,5 +92,7 @@ mod tests {
         std::fs::write(&path, "").unwrap();
         assert!(destination(&path, Timestamp(0), false).is_err());
         assert_eq!(destination(&path, Timestamp(0), true).unwrap(), path);
+        let missing = destination(&dir.path().join("none/"), Timestamp(0), false);
+        assert!(missing.unwrap_err().to_string().contains("none/: no such"));
     }
 }
