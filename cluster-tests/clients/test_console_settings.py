@@ -3,6 +3,7 @@
 import html
 import re
 import socket
+import time
 
 import pytest
 from axe_core_python.base import AXE_SCRIPT
@@ -70,6 +71,10 @@ def filled(admin, slapd, preset="openldap", suffix=OPEN):
 
 def leaks(page):
     return READERS_PASSWORD in html.unescape(page)
+
+
+def locks_out(answer):
+    return answer.status_code == 422 and "you would lose your access" in text(answer)
 
 
 def topics(admin):
@@ -202,6 +207,70 @@ def test_the_administrator_group_takes_effect(nodes, admin):
     assert "Directory settings" in text(Visitor(nodes[1], "chief", "secret").get(FORM))
 
 
+def test_no_form_locks_out_its_author(nodes, admin):
+    admins, group = "admin.authorizedJIDs", "provider.group.groupBasedAdminProvider.groupName"
+    assert nodes[0].api("POST", "/users", json={"username": "keeper", "password": "secret"}).status_code == 201
+    assert nodes[0].api("POST", "/groups", json={"name": "Keepers", "members": [f"keeper@{DOMAIN}"]}).status_code == 201
+    use(nodes[0], {admins: f"admin@{DOMAIN}", group: "Keepers"})
+    keeper = Visitor(nodes[0], "keeper", "secret")
+    for visitor, topic, key, value in (
+        (admin, "server", admins, f"admn@{DOMAIN}"),
+        (admin, "api", "plugin.restapi.allowedIPs", "127.0.0.9"),
+        (keeper, "server", group, "Nobody"),
+    ):
+        before = stored(nodes[0], key)
+        assert locks_out(visitor.post("topic", visitor.form(f"topic?name={topic}") | {key: value})), key
+        assert locks_out(visitor.post("setting", visitor.form(f"setting?key={key}") | {"value": value})), key
+        assert stored(nodes[0], key) == before
+    for key in (group, "provider.group"):  # a reset includes the properties below the key
+        assert locks_out(keeper.post("setting", keeper.form("setting") | {"do": "reset", "key": key})), key
+    assert admin.post("setting", admin.form("setting") | {"do": "reset", "key": group}).status_code == 200
+
+
+def test_an_administrator_from_the_directory_keeps_access(slapd, nodes, admin):
+    admin.post(FORM, filled(admin, slapd) | SAVE)
+    assert "Last sync:" in text(admin.post("directory", admin.form("directory") | {"do": "renew"}))
+    use(nodes[0], {"admin.authorizedJIDs": f"admin@{DOMAIN},ann@{DOMAIN}"})
+    ann = Visitor(nodes[0], "ann", "pass of ann")
+    for wrong in ({"ldap.searchFilter": "(uid=bob)"}, {BIND_PASSWORD: "wrong"}):
+        assert locks_out(ann.post(FORM, ann.form(FORM) | SAVE | wrong)), wrong
+    assert locks_out(ann.post("setting", ann.form("setting") | {"do": "reset", "key": "ldap.host"}))
+    assert "1 setting was saved" in text(ann.post(FORM, ann.form(FORM) | SAVE | {"ldap.renewal.minutes": "9"}))
+    use(nodes[0], {"admin.authorizedJIDs": f"admin@{DOMAIN}"})
+
+
+def test_every_node_shows_a_failed_sync(slapd, nodes, admin):
+    admin.post(FORM, filled(admin, slapd) | SAVE | {BIND_PASSWORD: "wrong"})
+    for visitor in map(Visitor, nodes):
+        deadline = time.monotonic() + 60
+        while "The last sync failed" not in text(visitor.get("directory")):
+            assert time.monotonic() < deadline
+            time.sleep(0.5)
+
+
+def test_a_test_login_takes_a_plain_name_and_notices_a_local_account(slapd, nodes, admin):
+    slapd.modify(OPEN, user("o'brien"))
+    fields = filled(admin, slapd) | TEST | {"username": "o'brien", "password": "pass of o'brien"}
+    said = text(admin.post(FORM, fields))
+    assert "o'brien can log in" in said and "\\27" not in said
+    assert nodes[0].api("POST", "/users", json={"username": "o\\27brien", "password": "secret"}).status_code == 201
+    said = text(admin.post(FORM, fields))
+    assert "The test failed" in said and "o'brien is the name of a local account" in said
+    slapd.modify(OPEN, delete("o'brien"))
+
+
+def test_advice_names_the_encryption_field(slapd, admin):
+    for wrong in ({"security": "ldaps"}, {"security": "none", "ldap.host": "ldap.invalid"}):
+        step = SAVE if "ldap.host" in wrong else TEST
+        assert "set “Encryption” to StartTLS" in text(admin.post(FORM, filled(admin, slapd) | step | wrong))
+
+
+def test_numbers_are_explained(admin):
+    assert "Currently 50 MB" in text(admin.get("topic?name=files"))
+    sessions = text(admin.get("topic?name=sessions"))
+    assert "360000 (6 min)" in sessions and "Refuse the new session" in sessions
+
+
 def test_secrets_are_masked_and_properties_without_effect_are_marked(nodes, admin):
     use(nodes[0], {"xmpp.relay.secret": "hunter2"})
     for page in ("topic?name=calls", "settings", "setting?key=xmpp.relay.secret"):
@@ -229,6 +298,9 @@ def test_in_a_browser_the_password_is_typed_once(browser, slapd, nodes, admin):
     for name, value in connection(slapd).items():
         browser.type(f'[name="{name}"]', value)
     browser.click("option[value=starttls]")
+    for preset, member in (("posix", "memberUid"), ("openldap", "member")):  # what was typed stays
+        browser.click(f'a[href$="preset={preset}"]')
+        assert browser.run("return document.getElementById('ldap.groupMemberField').value") == member
     browser.click("button[value=test]")
     browser.wait("return document.getElementById('result').innerText.includes('Sample users')")
     assert violations(browser) == [] and browser.complaints() == []

@@ -1,5 +1,5 @@
-// Tests the directory settings without leaving the page, so that typed passwords stay in their
-// fields. The form also works without this script.
+// Applies presets and tests the directory settings without leaving the page, so that typed values
+// stay in their fields. The form also works without this script.
 "use strict";
 
 {
@@ -26,6 +26,19 @@
       return [notice("The test did not run: the server cannot be reached. Try again.")];
     }
   };
+
+  for (const link of document.querySelectorAll("a[data-preset]")) {
+    link.addEventListener("click", (event) => {
+      event.preventDefault();
+      for (const [key, value] of Object.entries(JSON.parse(link.dataset.preset))) {
+        const field = document.getElementById(key);
+        if (field.type === "checkbox") field.checked = value === "true";
+        else field.value = value;
+      }
+      result.replaceChildren(notice(`The user and group fields show the values for ${link.textContent}. They are not saved yet.`));
+      result.focus();
+    });
+  }
 
   form.addEventListener("submit", async (event) => {
     const button = event.submitter;

@@ -3,6 +3,7 @@
 use std::io::ErrorKind;
 
 use hearth_base::clock::Timestamp;
+use hearth_base::escape::escape_node;
 use hearth_base::jid::Localpart;
 use hearth_base::secrets::Secret;
 use hearth_ldap::{CertificateProblem, Connection, LdapError, Security, Server};
@@ -178,6 +179,8 @@ impl LdapManager {
         check: &mut Check,
     ) {
         const STEP: &str = "login";
+        let escaped = Localpart::parse(name).is_err().then(|| escape_node(name));
+        let name = escaped.as_deref().unwrap_or(name);
         if let Some(seconds) = self.login_throttle.retry_after(caller.address, Some(name)) {
             return check.bad(
                 STEP,
@@ -207,6 +210,12 @@ impl LdapManager {
         if account.is_some_and(|account| account.is_different_user(&found.user.entry)) {
             let says = format!(
                 "{dn} is a different person than the owner of the account {name}, and cannot log in until that account is deleted"
+            );
+            return check.bad(STEP, says);
+        }
+        if self.is_shadowed(settings, &state, &found.user.username) {
+            let says = format!(
+                "{name} is the name of a local account, so {dn} cannot log in. Rename or delete that account, or enable ldap.adoptAccounts unless it is an administrator's"
             );
             return check.bad(STEP, says);
         }

@@ -5,6 +5,7 @@
 
 use std::sync::atomic::AtomicBool;
 
+use hearth_base::escape::unescape_node;
 use hearth_base::secrets::Secret;
 use hearth_ldap::{Security, Server};
 use hearth_state::properties::{Command as Change, Edit};
@@ -61,6 +62,7 @@ impl Preview {
             let entry = user.entry.as_ref()?;
             entry.missing_since.is_none().then(|| {
                 let (full_name, email) = (user.name.as_deref(), user.email.as_deref());
+                let name = unescape_node(name);
                 [Some(name.as_str()), full_name, email]
                     .map(|text| text.unwrap_or_default().to_owned())
             })

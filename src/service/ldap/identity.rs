@@ -7,6 +7,7 @@ use hearth_state::users::{Command as User, EntryId, EntryRename};
 use hearth_state::{Command, State};
 
 use super::LdapManager;
+use super::settings::Settings;
 use super::user_entry::UserEntry;
 use crate::{AuditText, Caller, ServiceError};
 
@@ -59,6 +60,12 @@ impl Bindings {
 }
 
 impl LdapManager {
+    /// Whether a local account has this name, and keeps it in a sync.
+    pub(super) fn is_shadowed(&self, settings: &Settings, state: &State, name: &Localpart) -> bool {
+        let is_local = state.users.get(name).is_some_and(|user| user.is_local());
+        is_local && (!settings.adopts || state.properties.is_admin(&self.backend.jid(name)))
+    }
+
     pub(super) async fn rename_entry(
         &self,
         caller: &Caller,

@@ -6,11 +6,13 @@
 //! - [`identity`] and [`group_identity`] link them to entries across renames and reused names.
 //! - [`sync`] syncs the state with the directory; [`sync_worker`] runs it every few minutes, on the
 //!   leader. [`removal_guard`] holds back mass changes, and [`summary`] is the result.
+//! - [`attempt`] remembers how the last sync ended.
 //! - [`logins`] verifies passwords against the directory, on the client's node.
 //! - [`warnings`] collects what works but is probably not intended.
 //! - [`check`] tests the whole setup step by step, for operators.
 //! - [`draft`] tests and saves settings that were entered together; [`presets`] suggests them.
 
+mod attempt;
 mod bind;
 mod check;
 pub mod dn;
@@ -34,6 +36,7 @@ use std::io;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
+pub use attempt::SyncAttempt;
 pub use bind::Verdict;
 pub use check::Check;
 pub use draft::{DraftError, DraftTest, Preview, change_exposes_password};
@@ -44,6 +47,7 @@ use rustls::ClientConfig;
 use settings::Settings;
 pub use settings::security;
 pub use summary::Summary;
+pub use sync_worker::SYNC_WORKER;
 pub(crate) use sync_worker::start_sync;
 use tokio::sync::Semaphore;
 
@@ -76,6 +80,7 @@ pub struct Directory {
     trust: Mutex<Option<(Instant, Arc<ClientConfig>)>>,
     /// The result of this node's last sync. The lock allows one sync at a time.
     last_sync: tokio::sync::Mutex<Summary>,
+    last_attempt: Mutex<Option<SyncAttempt>>,
 }
 
 impl Default for Directory {
@@ -88,6 +93,7 @@ impl Default for Directory {
             preferred: Mutex::default(),
             trust: Mutex::default(),
             last_sync: tokio::sync::Mutex::default(),
+            last_attempt: Mutex::default(),
         }
     }
 }

@@ -23,9 +23,11 @@ pub static PRESETS: [Preset; 3] = [
         title: "Active Directory",
         username: "sAMAccountName",
         name: "displayName",
-        // Computers have the class `user` too.
-        user_filter: "(&(objectCategory=person)(objectClass=user))",
-        group_filter: "(objectClass=group)",
+        // Computers have the class `user` too. Administrator, Guest and krbtgt are system objects.
+        user_filter: "(&(objectCategory=person)(objectClass=user)(!(isCriticalSystemObject=TRUE)))",
+        // Two system groups hold people: Domain Users, the primary group of most, and Domain Admins.
+        // The groups of the DNS server are not marked as system objects.
+        group_filter: "(&(objectClass=group)(|(!(isCriticalSystemObject=TRUE))(cn=Domain Users)(cn=Domain Admins))(!(cn=DnsAdmins))(!(cn=DnsUpdateProxy)))",
         member: "member",
         posix_mode: "false",
     },

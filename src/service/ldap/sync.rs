@@ -53,11 +53,8 @@ pub(super) struct SyncRun<'r> {
 }
 
 impl LdapManager {
-    /// Syncs users and groups from the directory. `caller` is `None` for a scheduled sync.
-    ///
-    /// # Errors
-    /// The directory or the cluster is unavailable.
-    pub async fn sync(
+    /// Syncs from the first server that works.
+    pub(super) async fn sync_with_failover(
         &self,
         caller: Option<&Caller>,
         is_confirmed: bool,
@@ -85,7 +82,7 @@ impl LdapManager {
             outcome = self
                 .sync_from(source, &settings, caller, is_confirmed, &mut last)
                 .await;
-            if outcome.is_ok() {
+            if outcome.is_ok() && !caller.is_some_and(Caller::is_dry_run) {
                 self.directory.prefer(server);
             }
             if !has_failed.into_inner() {
@@ -322,13 +319,7 @@ impl SyncRun<'_> {
                 new.dn
             ));
         }
-        let is_local = old.is_some_and(|old| old.is_local());
-        let adopts = self.settings.adopts
-            && !self
-                .state
-                .properties
-                .is_admin(&self.manager.backend.jid(name));
-        if is_local && !adopts {
+        if self.manager.is_shadowed(self.settings, &self.state, name) {
             return Err(format!(
                 "{name} is the name of a local account, which is left unchanged"
             ));

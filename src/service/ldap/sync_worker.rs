@@ -12,6 +12,8 @@ use sha2::{Digest, Sha256};
 use super::LdapManager;
 use crate::properties::LDAP_SYNC_MINUTES;
 
+/// The name of the worker in the status of a node.
+pub const SYNC_WORKER: &str = "ldap-sync";
 /// How often the leader checks whether a sync is due. Changed settings must be stable for this long.
 const POLL_INTERVAL: Duration = Duration::from_secs(5);
 /// The delay after a sync that failed or was held.
@@ -23,7 +25,7 @@ pub(crate) fn start_sync(manager: &Arc<LdapManager>) {
         settings: None,
         due: Instant::now(),
     };
-    let worker = Worker::leader_only("ldap-sync").every(POLL_INTERVAL);
+    let worker = Worker::leader_only(SYNC_WORKER).every(POLL_INTERVAL);
     manager.backend.workers().spawn(worker, task);
 }
 

@@ -87,7 +87,7 @@ properties! {
     };
     /// The shared secret of the REST API; a random one replaces a blank or deleted value.
     API_SECRET: Text = "plugin.restapi.secret", Text::OPTIONAL;
-    /// The IP addresses and ranges that may call the REST API; if empty, all may.
+    /// The IP addresses and ranges that may use the REST API and the console; if empty, all may.
     API_ALLOWED_IPS: List = "plugin.restapi.allowedIPs", List::new("", checks::ip_range);
     /// Whether creating a room also creates its chat service.
     API_CREATE_SERVICES: Flag = "plugin.restapi.muc.create-missing-services.enabled", Flag::new(true).or_default();

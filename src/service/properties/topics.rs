@@ -34,12 +34,22 @@ impl TakesEffect {
     }
 }
 
+/// The unit of a number that is hard to read as it is stored.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Unit {
+    Bytes,
+    Milliseconds,
+}
+
 /// A property that Hearth acts on, as it is presented.
 pub struct Setting {
     pub property: &'static dyn AnyProperty,
     pub label: &'static str,
     pub takes_effect: TakesEffect,
     pub is_multiline: bool,
+    pub unit: Option<Unit>,
+    /// The values and titles of a number that stands for a choice.
+    pub named_values: &'static [(&'static str, &'static str)],
 }
 
 const fn setting(
@@ -52,12 +62,29 @@ const fn setting(
         label,
         takes_effect,
         is_multiline: false,
+        unit: None,
+        named_values: &[],
     }
 }
 
 impl Setting {
     const fn multiline(mut self) -> Self {
         self.is_multiline = true;
+        self
+    }
+
+    const fn bytes(mut self) -> Self {
+        self.unit = Some(Unit::Bytes);
+        self
+    }
+
+    const fn millis(mut self) -> Self {
+        self.unit = Some(Unit::Milliseconds);
+        self
+    }
+
+    const fn choice(mut self, named_values: &'static [(&'static str, &'static str)]) -> Self {
+        self.named_values = named_values;
         self
     }
 
@@ -81,6 +108,17 @@ pub struct Topic {
     pub settings: &'static [Setting],
 }
 
+impl Topic {
+    /// The start of the summary, for a list of topics.
+    pub fn first_sentence(&self) -> &'static str {
+        self.summary
+            .split_inclusive(". ")
+            .next()
+            .unwrap_or_default()
+            .trim_end()
+    }
+}
+
 /// A property's topic and presentation. `None` if Hearth does not act on it.
 pub fn find(key: &str) -> Option<(&'static Topic, &'static Setting)> {
     TOPICS.iter().chain(DIRECTORY_TOPICS).find_map(|topic| {
@@ -94,7 +132,7 @@ pub static TOPICS: &[Topic] = &[
     Topic {
         id: "server",
         title: "Server",
-        summary: "The domain, the administrators, and how long the audit log and the change feed are kept. Ports and certificates are set in the configuration file of each node.",
+        summary: "The domain, the administrators and log retention. Ports and certificates are set in the configuration file of each node.",
         settings: &[
             setting(&DOMAIN, "XMPP domain", ReadOnly),
             setting(&ADMINS, "Administrators", Immediately),
@@ -143,27 +181,31 @@ pub static TOPICS: &[Topic] = &[
         title: "Client sessions",
         summary: "Idle clients, resource conflicts, stream resumption and inactive mobile clients.",
         settings: &[
-            setting(&CLIENT_IDLE, "Idle timeout", Immediately),
-            setting(&CONFLICT_LIMIT, "Resource conflicts", NewLogins),
-            setting(&DETACH_TIMEOUT, "Resumption timeout", NewLogins),
+            setting(&CLIENT_IDLE, "Idle timeout", Immediately).millis(),
+            setting(&CONFLICT_LIMIT, "Resource conflicts", NewLogins).choice(&[
+                ("0", "Replace the old session"),
+                ("-1", "Refuse the new session"),
+            ]),
+            setting(&DETACH_TIMEOUT, "Resumption timeout", NewLogins).millis(),
             setting(&CSI_ENABLED, "Offer client state indication", NewLogins),
             setting(
                 &CSI_CAPACITY,
                 "Stanzas held for an inactive client",
                 NewLogins,
             ),
-            setting(&CSI_MAX_DELAY, "Delay for an inactive client", NewLogins),
+            setting(&CSI_MAX_DELAY, "Delay for an inactive client", NewLogins).millis(),
         ],
     },
     Topic {
         id: "messages",
         title: "Offline messages and the archive",
-        summary: "Messages for offline users are always stored, and expire with the archive, whose retention is set by archive_days and archive_messages in the [xmpp] section of the configuration file. Openfire's xmpp.offline.* properties have no effect.",
+        summary: "How much users can send, and how long it is kept. Messages for offline users are always stored, and expire with the archive, whose retention is set by archive_days and archive_messages in the [xmpp] section of the configuration file. Openfire's xmpp.offline.* properties have no effect.",
         settings: &[setting(
             &QUOTA_MESSAGE_BYTES,
             "Message bytes per account and day",
             Immediately,
-        )],
+        )
+        .bytes()],
     },
     Topic {
         id: "rooms",
@@ -190,7 +232,7 @@ pub static TOPICS: &[Topic] = &[
             setting(&MUC_VCARDS, "Allow room vCards and avatars", Immediately),
             setting(&MUC_SEARCH, "Allow room search", Immediately),
             setting(&QUOTA_ROOMS, "Rooms per account", Immediately),
-            setting(&QUOTA_MUC_BYTES, "Room data per account", Immediately),
+            setting(&QUOTA_MUC_BYTES, "Room data per account", Immediately).bytes(),
         ],
     },
     Topic {
@@ -206,7 +248,7 @@ pub static TOPICS: &[Topic] = &[
                 Immediately,
             ),
             setting(&SEARCH_EXCLUDED, "Hidden fields", Immediately),
-            setting(&QUOTA_ROSTER_BYTES, "Roster size per account", Immediately),
+            setting(&QUOTA_ROSTER_BYTES, "Roster size per account", Immediately).bytes(),
         ],
     },
     Topic {
@@ -216,9 +258,9 @@ pub static TOPICS: &[Topic] = &[
         settings: &[
             setting(&UPLOAD_ENABLED, "Allow file upload", Immediately),
             setting(&UPLOAD_URL, "Base URL", Immediately),
-            setting(&UPLOAD_MAX_FILE, "Maximum file size", Immediately),
-            setting(&UPLOAD_MAX_PER_DAY, "Uploads per user and day", Immediately),
-            setting(&UPLOAD_MAX_TOTAL, "Total storage", Immediately),
+            setting(&UPLOAD_MAX_FILE, "Maximum file size", Immediately).bytes(),
+            setting(&UPLOAD_MAX_PER_DAY, "Uploads per user and day", Immediately).bytes(),
+            setting(&UPLOAD_MAX_TOTAL, "Total storage", Immediately).bytes(),
             setting(&UPLOAD_DAYS, "File retention", NextCleanup),
         ],
     },
@@ -234,11 +276,11 @@ pub static TOPICS: &[Topic] = &[
     Topic {
         id: "pubsub",
         title: "Publish-subscribe",
-        summary: "The PubSub service, and the personal nodes that hold avatars, bookmarks and encryption keys.",
+        summary: "The PubSub service and personal nodes. Personal nodes hold avatars, bookmarks and encryption keys.",
         settings: &[
             setting(&PEP_ENABLED, "Offer personal eventing", Immediately),
             setting(&PEP_MAX_NODES, "Personal nodes per account", Immediately),
-            setting(&PEP_MAX_BYTES, "Personal payloads per account", Immediately),
+            setting(&PEP_MAX_BYTES, "Personal payloads per account", Immediately).bytes(),
             setting(&PUBSUB_ENABLED, "Offer the PubSub service", Immediately),
             setting(
                 &PUBSUB_ANYONE_CREATES,
@@ -249,14 +291,14 @@ pub static TOPICS: &[Topic] = &[
             setting(&PUBSUB_SYSADMINS, "PubSub administrators", Immediately),
             setting(&PUBSUB_MAX_NODES, "Nodes of the service", Immediately),
             setting(&PUBSUB_MAX_ITEMS, "Items per node", NextPublish),
-            setting(&PUBSUB_MAX_PAYLOAD, "Maximum item size", NextPublish),
+            setting(&PUBSUB_MAX_PAYLOAD, "Maximum item size", NextPublish).bytes(),
             setting(&PUBSUB_MAX_SUBSCRIBERS, "Subscribers per node", Immediately),
             setting(
                 &QUOTA_PUBSUB_NODES,
                 "Service nodes per account",
                 Immediately,
             ),
-            setting(&QUOTA_PUBSUB_BYTES, "Stored bytes per account", Immediately),
+            setting(&QUOTA_PUBSUB_BYTES, "Stored bytes per account", Immediately).bytes(),
             setting(
                 &QUOTA_PUBSUB_AFFILIATIONS,
                 "Affiliations and subscriptions per account",
@@ -352,8 +394,8 @@ pub static DIRECTORY_TOPICS: &[Topic] = &[
             setting(&LDAP_USERNAME_SUFFIX, "Username suffix", NextSync),
             setting(&LDAP_ID, "Id attributes", NextSync),
             setting(&LDAP_VCARD, "vCard template", NextSync).multiline(),
-            setting(&LDAP_CONNECT_TIMEOUT, "Connection timeout", NextSync),
-            setting(&LDAP_READ_TIMEOUT, "Response timeout", NextSync),
+            setting(&LDAP_CONNECT_TIMEOUT, "Connection timeout", NextSync).millis(),
+            setting(&LDAP_READ_TIMEOUT, "Response timeout", NextSync).millis(),
             setting(&LDAP_PAGE_SIZE, "Page size", NextSync),
             setting(&LDAP_SYNC_MINUTES, "Sync interval", NextSync),
             setting(&LDAP_OFFLINE_HOURS, "Logins during an outage", NextSync),

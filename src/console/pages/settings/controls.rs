@@ -8,6 +8,7 @@ use hearth_service::properties::{invalid_values, is_masked};
 use hearth_state::{Item, Refusal, is_guarded_property};
 use maud::{Markup, html};
 
+use super::units;
 use crate::context::call::Call;
 use crate::context::errors::Result;
 use crate::http::fields::link;
@@ -119,6 +120,11 @@ pub(super) fn field(call: &Call, setting: &Setting, options: FieldOptions) -> Ma
                     @if setting.default_value().is_none() { option value="" { "Not set" } }
                     @for choice in choices { option value=(choice) selected[value == *choice] { (choice) } }
                 }
+            } @else if !setting.named_values.is_empty() {
+                select id=(key) name=(key) disabled[is_disabled] aria-describedby=(hint) {
+                    @for (choice, title) in setting.named_values { option value=(choice) selected[value == *choice] { (title) " (" (choice) ")" } }
+                    @if setting.named_values.iter().all(|(choice, _)| value != *choice) { option value=(value) selected { (value) } }
+                }
             } @else if let Control::Number { min, max } = &control {
                 input type="number" id=(key) name=(key) value=(value) min=(min.to_string()) max=(max.to_string()) disabled[is_disabled] aria-describedby=(hint);
             } @else if setting.is_multiline || value.contains('\n') {
@@ -127,12 +133,18 @@ pub(super) fn field(call: &Call, setting: &Setting, options: FieldOptions) -> Ma
                 input id=(key) name=(key) value=(value) required[options.is_required] disabled[is_disabled] autocomplete="off" autocapitalize="none" spellcheck="false" aria-describedby=(hint);
             }
         }
+        (readable_hint(key, &stored))
         p.hint id=(hint) { (description(call, setting, options)) }
         @if options.has_conflict && !is_secret && value.trim() != stored.trim() {
             p.warn { "Current value: " @if stored.is_empty() { "empty" } @else { (stored) } }
         }
         (invalid_notice(call, key))
     }
+}
+
+/// The size or duration that is in effect, in readable units.
+pub(super) fn readable_hint(key: &str, value: &str) -> Markup {
+    html! { @if let Some(readable) = units::readable(key, value) { p.hint { "Currently " b { (readable) } "." } } }
 }
 
 fn description(call: &Call, setting: &Setting, options: FieldOptions) -> Markup {
@@ -150,7 +162,7 @@ fn description(call: &Call, setting: &Setting, options: FieldOptions) -> Markup 
     );
     html! {
         (setting.property.description()) ". "
-        @if let Some(default) = default { "Default: " (default) ". " }
+        @if let Some(default) = default { "Default: " (units::annotated(key, default)) ". " }
         @if is_stored && is_masked(&call.state, key) && !options.is_required {
             "A value is stored but never shown; leave the field empty to keep it. "
         }

@@ -5,7 +5,7 @@ use hearth_service::properties::{LDAP_HOST, LDAP_SYNC_MINUTES, displayed_value};
 use hearth_state::State;
 use maud::{Markup, html};
 
-use super::{directory_form, directory_report};
+use super::{directory_form, directory_report, last_sync};
 use crate::context::call::Call;
 use crate::context::errors::{PageError, Result};
 use crate::http::fields::link;
@@ -13,17 +13,21 @@ use crate::ui::content::{FormOutcome, PageContent};
 use crate::ui::format::count;
 
 pub(crate) async fn show(call: &Call) -> Result<PageContent> {
-    Ok(page(call, &call.state, Markup::default()))
+    Ok(page(call, &call.state, Markup::default()).await)
 }
 
 /// `outcome` is the result of the form that was just submitted.
-fn page(call: &Call, state: &State, outcome: Markup) -> PageContent {
+async fn page(call: &Call, state: &State, outcome: Markup) -> PageContent {
     let has_directory = state.properties.has_directory();
+    let last_sync = match has_directory && !call.is_update {
+        true => last_sync::status(call).await,
+        false => Markup::default(),
+    };
     let main = html! {
         h1 { "Directory " small { "users and groups from LDAP or Active Directory" } }
         @if has_directory {
             // The status has no live values, and counting reads every account.
-            @if !call.is_update { (status(state)) }
+            @if !call.is_update { (status(state)) (last_sync) }
             div.tools {
                 a.button href=(directory_form::PAGE) { "Edit the settings" }
                 (call.action_button("directory", "renew", &[], "Sync users and groups now"))
@@ -87,5 +91,6 @@ pub(crate) async fn act(call: &Call) -> Result<FormOutcome> {
         _ => return Err(PageError::unknown_form()),
     };
     // The request's state snapshot predates the sync.
-    Ok(FormOutcome::Render(page(call, &service.local(), outcome)))
+    let state = service.local();
+    Ok(FormOutcome::Render(page(call, &state, outcome).await))
 }

@@ -3,6 +3,8 @@
 //! Every request carries all values, so any node can answer it. Passwords are never sent back:
 //! `directory.js` runs the test in place, and without it they have to be typed again.
 
+use std::collections::BTreeMap;
+
 use hearth_base::secrets::Secret;
 use hearth_service::ldap::{DraftError, PRESETS, Preset, Security, security};
 use hearth_service::properties::topics::{DIRECTORY_TOPICS, Topic};
@@ -13,7 +15,8 @@ use hearth_service::properties::{
 use maud::{Markup, html};
 
 use super::controls::{self, FieldOptions, VERSION_FIELD};
-use super::{directory_report, topic};
+use super::wording::for_form;
+use super::{directory_report, lockout, topic};
 use crate::assets::DIRECTORY_SCRIPT;
 use crate::context::call::Call;
 use crate::context::errors::{PageError, Result};
@@ -43,7 +46,7 @@ impl From<DraftError> for PageError {
     fn from(error: DraftError) -> Self {
         match error {
             DraftError::Service(error) => error.into(),
-            error => Self::invalid(format!("Nothing was changed: {error}.")),
+            error => Self::invalid(for_form(&format!("Nothing was changed: {error}."))),
         }
     }
 }
@@ -83,12 +86,14 @@ fn page(call: &Call, preset: Option<&Preset>, result: Markup) -> PageContent {
         p { "Start from a preset, fill in the connection, and test it. Nothing is stored until you save." }
         div.tools {
             span { "Presets:" }
-            @for choice in &PRESETS { a.button href=(link(PAGE, &[("preset", choice.id)])) { (choice.title) } }
+            @for choice in &PRESETS { a.button href=(link(PAGE, &[("preset", choice.id)])) data-preset=(preset_json(choice)) { (choice.title) } }
         }
-        @if let Some(preset) = preset {
-            p.notice { span { "The user and group fields show the values for " (preset.title) ". They are not saved yet." } }
+        div id="result" tabindex="-1" {
+            @if let Some(preset) = preset {
+                p.notice { span { "The user and group fields show the values for " (preset.title) ". They are not saved yet." } }
+            }
+            (result)
         }
-        div id="result" tabindex="-1" { (result) }
         form.form id="directory-form" method="post" action=(PAGE) {
             (call.hidden_fields("submit"))
             input type="hidden" name=(VERSION_FIELD) value=(version);
@@ -100,7 +105,7 @@ fn page(call: &Call, preset: Option<&Preset>, result: Markup) -> PageContent {
                     (section(call, topic, preset))
                 }
             }
-            h2 { "Test and save" }
+            h2 { "4. Test and save" }
             label for="username" { "Username for a test login (optional)" }
             input id="username" name="username" value=(call.form.get("username")) autocomplete="off" autocapitalize="none" spellcheck="false";
             label for="password" { "Password for the test login" }
@@ -114,6 +119,15 @@ fn page(call: &Call, preset: Option<&Preset>, result: Markup) -> PageContent {
         script src=(DIRECTORY_SCRIPT.name) defer {}
     };
     PageContent::new("Directory settings", main)
+}
+
+/// The values of a preset by field, for `directory.js`.
+fn preset_json(preset: &Preset) -> String {
+    let settings = DIRECTORY_TOPICS.iter().flat_map(|topic| topic.settings);
+    let values: BTreeMap<&str, &str> = settings
+        .filter_map(|setting| Some((setting.key(), preset.value(setting.key())?)))
+        .collect();
+    serde_json::to_string(&values).unwrap_or_default()
 }
 
 fn section(call: &Call, topic: &Topic, preset: Option<&Preset>) -> Markup {
@@ -205,6 +219,10 @@ pub(crate) async fn act(call: &Call) -> Result<FormOutcome> {
         ("submit", "save") => {
             controls::check_version(call, DIRECTORY_TOPICS)?;
             let values = submitted_values(call)?;
+            let dry_run = lockout::dry_run(call);
+            ldap.save_draft(&dry_run, &call.state, values.clone())
+                .await?;
+            lockout::check(call, &dry_run).await?;
             let changed = ldap.save_draft(&caller, &call.state, values).await?;
             Ok(FormOutcome::flash(
                 "directory",

@@ -3,6 +3,7 @@
 use hearth_service::ldap::{Check, DraftTest, Preview, Summary};
 use maud::{Markup, html};
 
+use super::wording::for_form;
 use crate::context::call::Call;
 use crate::ui::format::{count, number};
 
@@ -17,7 +18,7 @@ pub(super) fn check(check: &Check) -> Markup {
                     @else { span.bad role="img" aria-label="Failed" { "■ " } }
                     (step_title(step.step))
                 }
-                td.rest { (step.says) }
+                td.rest { (for_form(&step.says)) }
             } } }
         } }
     }
@@ -76,7 +77,7 @@ pub(super) fn sync(call: &Call, summary: &Summary) -> Markup {
 fn changes(summary: &Summary) -> Markup {
     let figure = |value: usize| number(value as u64);
     html! {
-        @for notice in summary.warnings.iter().chain(&summary.held) { p.notice { span { (notice) } } }
+        @for notice in summary.warnings.iter().chain(&summary.held) { p.notice { span { (for_form(notice)) } } }
         p {
             (count(summary.people, "user", "users")) " found: " (figure(summary.came)) " new, "
             (figure(summary.changed)) " changed, " (figure(summary.renamed)) " renamed. "
@@ -92,7 +93,7 @@ fn changes(summary: &Summary) -> Markup {
                 (count(summary.left_out, "entry", "entries")) " skipped"
                 @if summary.reasons.len() < summary.left_out { ", among them" } ":"
             }
-            ul { @for reason in &summary.reasons { li { (reason) } } }
+            ul { @for reason in &summary.reasons { li { (for_form(reason)) } } }
         }
     }
 }

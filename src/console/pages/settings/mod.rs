@@ -7,11 +7,19 @@
 //! directory_form     the guided form for the directory settings, with its test
 //! directory_report   the results of a directory test and of a sync
 //! controls           the form fields for settings, and the values that they submit
+//! last_sync          the time and result of the last directory sync
+//! lockout            the check that a change leaves its author access to the console
+//! units              sizes and durations in readable units
+//! wording            the directory's messages in the words of the form
 //! ```
 
 mod controls;
 pub(crate) mod directory;
 pub(crate) mod directory_form;
 mod directory_report;
+mod last_sync;
+mod lockout;
 pub(crate) mod properties;
 pub(crate) mod topic;
+mod units;
+mod wording;

@@ -14,7 +14,7 @@ use hearth_state::properties::canonical_key;
 use maud::{Markup, html};
 
 use super::controls::{self, invalid_notice};
-use super::{directory_form, topic};
+use super::{directory_form, lockout, topic, units};
 use crate::context::call::Call;
 use crate::context::errors::{PageError, Result};
 use crate::http::fields::link;
@@ -90,7 +90,7 @@ fn topic_list(call: &Call) -> Markup {
     html! {
         dl.facts.topics {
             @for entry in TOPICS {
-                div { dt { a href=(topic::href(entry)) { (entry.title) } } dd { (entry.summary) } }
+                div { dt { a href=(topic::href(entry)) { (entry.title) } } dd { (entry.first_sentence()) } }
             }
             @if call.may_open("directory") {
                 div { dt { a href="directory" { "Directory" } } dd { "Users and groups from LDAP or Active Directory." } }
@@ -102,6 +102,7 @@ fn topic_list(call: &Call) -> Markup {
 fn row(call: &Call, key: &str) -> Markup {
     let known = REGISTRY.get(key);
     let value = displayed_value(&call.state, key, true).unwrap_or_default();
+    let value = units::annotated(key, &value);
     let is_set = call.state.properties.get(key).is_some();
     html! {
         tr {
@@ -115,7 +116,7 @@ fn row(call: &Call, key: &str) -> Markup {
             (call.cell(&id("value", key), "mono", html! {
                 @if is_set { b { (value) } } @else { span.quiet { (value) } }
             }))
-            td.mono.quiet.less { (known.and_then(|known| known.default.as_deref()).unwrap_or_default()) }
+            td.mono.quiet.less { (units::annotated(key, known.and_then(|known| known.default.as_deref()).unwrap_or_default())) }
         }
     }
 }
@@ -156,6 +157,7 @@ pub(crate) async fn show_one(call: &Call) -> Result<PageContent> {
             } @else {
                 textarea.mono id="value" name="value" rows="2" maxlength="16384" spellcheck="false" { (call.field_value("value", value)) }
             }
+            (controls::readable_hint(key, value))
             @if is_hidden { p.hint id="value-hint" { "This value is secret and cannot be displayed. A new value replaces it." } }
             (call.button("main", "Save"))
         } }
@@ -184,7 +186,7 @@ fn meaning(call: &Call, key: &str, known: &Registered) -> Markup {
     html! {
         p { (known.meaning) "." }
         dl.facts {
-            div { dt { "Default" } dd.mono { (setting.default_value().as_deref().unwrap_or("none")) } }
+            div { dt { "Default" } dd.mono { (units::annotated(key, setting.default_value().as_deref().unwrap_or("none"))) } }
             div { dt { "Takes effect" } dd { (setting.takes_effect.as_str()) } }
             div { dt { "Topic" } dd { (call.anchor(&href, title)) } }
         }
@@ -208,12 +210,16 @@ pub(crate) async fn act(call: &Call) -> Result<FormOutcome> {
     let page = link("setting", &[("key", key)]);
     let old = call.state.properties.value(key).map(str::to_owned);
     let is_hidden = is_masked(&call.state, key);
+    let (properties, dry_run) = (&call.service().properties, lockout::dry_run(call));
     match call.form.get("do") {
         "set" => {
             check_bind_password(call, key, Some(value))?;
+            properties
+                .set_property(&dry_run, key, value.to_owned())
+                .await?;
+            lockout::check(call, &dry_run).await?;
             let caller = edit_conflict::unless_changed(call, Item::Property(key.to_owned()));
-            call.service()
-                .properties
+            properties
                 .set_property(&caller, key, value.to_owned())
                 .await?;
             let done = FormOutcome::flash(page, format!("{key} was saved."));
@@ -227,8 +233,9 @@ pub(crate) async fn act(call: &Call) -> Result<FormOutcome> {
         }
         "reset" => {
             check_bind_password(call, key, None)?;
-            call.service()
-                .properties
+            properties.delete_property(&dry_run, key, true).await?;
+            lockout::check(call, &dry_run).await?;
+            properties
                 .delete_property(&call.caller(), key, true)
                 .await?;
             let done = FormOutcome::flash("settings", format!("{key} is no longer set."));

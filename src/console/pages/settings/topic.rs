@@ -7,6 +7,7 @@ use hearth_service::properties::topics::{TOPICS, Topic};
 use maud::html;
 
 use super::controls::{self, FieldOptions, VERSION_FIELD};
+use super::lockout;
 use crate::context::call::Call;
 use crate::context::errors::{PageError, Result};
 use crate::http::fields::link;
@@ -64,6 +65,11 @@ pub(crate) async fn act(call: &Call) -> Result<FormOutcome> {
         .filter_map(|setting| controls::submitted(call, setting))
         .collect();
     let (properties, caller) = (&call.service().properties, call.caller());
+    let dry_run = lockout::dry_run(call);
+    properties
+        .set_properties(&dry_run, &call.state, values.clone())
+        .await?;
+    lockout::check(call, &dry_run).await?;
     let changed = properties
         .set_properties(&caller, &call.state, values)
         .await?;

@@ -1,0 +1,44 @@
+//! Runs a sync, and remembers how the last one on this node ended.
+
+use std::sync::PoisonError;
+
+use hearth_base::clock::Timestamp;
+
+use super::{LdapManager, Summary};
+use crate::{Caller, ServiceError};
+
+/// How a sync ended.
+#[derive(Clone, Debug)]
+pub struct SyncAttempt {
+    pub at: Timestamp,
+    pub error: Option<String>,
+}
+
+impl LdapManager {
+    /// Syncs users and groups from the directory. `caller` is `None` for a scheduled sync.
+    ///
+    /// # Errors
+    /// The directory or the cluster is unavailable.
+    pub async fn sync(
+        &self,
+        caller: Option<&Caller>,
+        is_confirmed: bool,
+    ) -> Result<Summary, ServiceError> {
+        let outcome = self.sync_with_failover(caller, is_confirmed).await;
+        if !caller.is_some_and(Caller::is_dry_run) {
+            let attempt = SyncAttempt {
+                at: Timestamp::now(),
+                error: outcome.as_ref().err().map(ToString::to_string),
+            };
+            let last = self.directory.last_attempt.lock();
+            *last.unwrap_or_else(PoisonError::into_inner) = Some(attempt);
+        }
+        outcome
+    }
+
+    /// The last sync that this node has run, whether scheduled or manual.
+    pub fn last_attempt(&self) -> Option<SyncAttempt> {
+        let last = self.directory.last_attempt.lock();
+        last.unwrap_or_else(PoisonError::into_inner).clone()
+    }
+}
