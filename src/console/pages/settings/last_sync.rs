@@ -1,6 +1,6 @@
 //! The time and result of the last directory sync that this node knows of.
 
-use hearth_base::telemetry::health::Check;
+use hearth_base::telemetry::health::{Check, Finding};
 use hearth_service::ldap::{SYNC_WORKER, SyncAttempt};
 use maud::{Markup, html};
 
@@ -11,7 +11,8 @@ use crate::ui::format::time;
 /// Every node reports its scheduled syncs. A manual sync is known only to the node that ran it.
 pub(super) async fn status(call: &Call) -> Markup {
     let overview = call.console.overview().await;
-    let (mut attempts, mut held) = (Vec::new(), Vec::new());
+    let mut attempts: Vec<SyncAttempt> = Vec::new();
+    let mut held: Vec<&Finding> = Vec::new();
     for report in overview.members.iter().flat_map(|member| &member.report) {
         let mut workers = report.workers.iter();
         let Some(worker) = workers.find(|worker| worker.name == SYNC_WORKER) else {

@@ -38,7 +38,8 @@ pub(super) async fn check(call: &Call, dry_run: &Caller) -> Result<()> {
     let account = call.state.users.get(&call.viewer.operator.name);
     let is_from_directory = account.is_some_and(|account| account.entry.is_some());
     if is_from_directory && !ldap_properties(&call.state).eq(ldap_properties(&edited)) {
-        check_directory(call, dry_run, &edited).await?;
+        // Boxed, so that the future of every settings form stays small.
+        Box::pin(check_directory(call, dry_run, &edited)).await?;
     }
     Ok(())
 }
@@ -63,7 +64,10 @@ async fn check_directory(call: &Call, dry_run: &Caller, edited: &State) -> Resul
         };
     }
     let synced = service.read_for(dry_run).await?;
-    match keeps_role(call, &synced) {
+    let account = synced.users.get(&call.viewer.operator.name);
+    let entry = account.and_then(|account| account.entry.as_ref());
+    let is_active = entry.is_some_and(|entry| entry.missing_since.is_none() && !entry.disabled);
+    match is_active && keeps_role(call, &synced) {
         true => Ok(()),
         false => Err(refuse(
             "a sync with these settings would lock it, rename it or revoke its role",
