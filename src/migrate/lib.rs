@@ -56,7 +56,7 @@ use kind::DumpFormat;
 pub use parts::{Part, Parts};
 pub use passwords::SecurityFile;
 pub use problem::{DumpError, Result};
-pub use report::{Lines, Report, Section};
+pub use report::{Lines, Report, Section, kind_label};
 pub use submission::Batch;
 
 /// Wraps the file while it is read, for progress reporting.

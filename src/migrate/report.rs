@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::fmt;
 
+use hearth_service::import::line::Line;
 use serde_json::{Value, json};
 
 /// The maximum number of names per line in the human-readable report. The JSON report has all.
@@ -145,6 +146,17 @@ impl Report {
         }
     }
 
+    /// Counts a line of a kind that has no other count, so that the report lists every kind that the
+    /// result of the import will.
+    pub(crate) fn count_line(&mut self, line: &Line) {
+        if matches!(
+            line,
+            Line::Service(_) | Line::Roster(_) | Line::Seen(_) | Line::Retired(_)
+        ) {
+            self.count(kind_label(line.kind()), 1);
+        }
+    }
+
     /// Records that something is not imported, or is imported with changes.
     pub(crate) fn record_loss(&mut self, subject: impl Into<String>, reason: impl Into<String>) {
         if !self.is_silent {
@@ -218,9 +230,9 @@ impl Report {
         let counts = self.counts.iter().filter(|(_, count)| **count > 0);
         let counts = counts.map(|(kind, count)| (*count, label(kind).to_owned()));
         let all = [
-            ("Imported", Lines::Counts(counts.collect())),
+            ("To be imported", Lines::Counts(counts.collect())),
             ("Passwords", Lines::Counts(self.passwords.counts())),
-            ("Not imported, or imported with changes", self.lost.lines()),
+            ("To be skipped, or imported with changes", self.lost.lines()),
         ];
         let all = all.into_iter().filter(|(_, lines)| !lines.is_empty());
         all.map(|(title, lines)| Section { title, lines })
@@ -271,6 +283,8 @@ impl fmt::Display for Report {
 /// report and the audit log contain them.
 fn label(key: &str) -> &str {
     match key {
+        "contacts" => "contacts in rosters",
+        "published items" => "items in PubSub nodes",
         "elements of private storage" => "private XML storage elements",
         "items of the pubsub service" => "PubSub items",
         "messages in rooms" => "room messages",
@@ -283,6 +297,28 @@ fn label(key: &str) -> &str {
         "locks and properties of external accounts" => {
             "lockouts and properties of external accounts"
         }
+        key => key,
+    }
+}
+
+/// The label of a key of [`ImportResult::kinds`](hearth_service::import::ImportResult::kinds), in the
+/// words of the report that precedes the import. These keys cannot be reworded either.
+pub fn kind_label(key: &str) -> &str {
+    match key {
+        "blocks" => "accounts with a blocklist or privacy lists",
+        "directory" => "LDAP directory",
+        "external accounts" => label("locks and properties of external accounts"),
+        "external groups" => "shared external groups",
+        "last seen" => "last-seen times",
+        "messages" => "archived and offline messages",
+        "nodes" => label("nodes of publish-subscribe"),
+        "private" => label("elements of private storage"),
+        "retired" => "retired room names",
+        "rights" => "entries of permission lists",
+        "room vcards" => label("vCards of rooms"),
+        "services" => "chat services",
+        "users" => "accounts",
+        "vcards" => "vCards",
         key => key,
     }
 }

@@ -4,7 +4,7 @@ use hearth_service::import::ImportResult;
 use hearth_service::import::line::{Beginning, Ending, Line};
 
 use super::problem::Result;
-use super::{Dump, ReaderWrapper};
+use super::{Dump, ReaderWrapper, kind_label};
 
 /// The maximum number of lines in a batch, and its approximate maximum size in bytes.
 const BATCH_LINES: usize = 1_000;
@@ -24,7 +24,10 @@ impl Batch {
             Some(Line::Message(_)) => format!("importing messages: {} of {total}", self.before),
             Some(Line::Begin(_)) => "starting the import".into(),
             Some(Line::End(_)) => "finishing the import".into(),
-            line => format!("importing {}", line.map(Line::kind).unwrap_or_default()),
+            line => format!(
+                "importing {}",
+                kind_label(line.map(Line::kind).unwrap_or_default())
+            ),
         }
     }
 }

@@ -124,7 +124,14 @@ impl Messages {
                 let is_direct = is_private || domain_of(from) == domain_of(to);
                 let to = if is_direct { "" } else { to };
                 let key = (to.to_owned(), at / DAY_MS);
-                *self.archived.entry(key).or_default() += 1;
+                let copies = match is_private {
+                    true => {
+                        let stanza = Element::stored(row.name("stanza").trim()).ok();
+                        private_message_copies(stanza.as_ref(), "", "", String::new()).len()
+                    }
+                    false => 1,
+                };
+                *self.archived.entry(key).or_default() += copies as u64;
             }
             _ => {}
         }

@@ -343,6 +343,7 @@ impl Openfire {
         self.report.set_recording(true);
         self.report_messages();
         self.convert_settings(&domain);
+        self.report.set_recording(true);
         let parts = &self.options.parts;
         for lines in [
             &mut self.before_accounts,
@@ -350,6 +351,9 @@ impl Openfire {
             &mut self.final_lines,
         ] {
             lines.retain(|line| parts.has_line(line));
+            for line in lines.iter() {
+                self.report.count_line(line);
+            }
         }
         if !parts.has(Part::Users) {
             self.source_accounts.clear();

@@ -177,6 +177,7 @@ impl Openfire {
         self.before_accounts.insert(0, Line::Directory(directory));
         // Only the directory knows the members of that group.
         if let Some(value) = admin_group {
+            self.report.count("properties", 1);
             let (key, replaces) = (ADMIN_GROUP.to_owned(), false);
             self.final_lines.push(Line::Property(Property {
                 key,
@@ -224,6 +225,7 @@ impl Openfire {
                 self.report.record_loss("admin", reason);
             }
             self.report.count("administrators", jids.len() as u64);
+            self.report.count("properties", 1);
             let (key, value) = (ADMINS.to_owned(), jids.join(","));
             self.final_lines.push(Line::Property(Property {
                 key,

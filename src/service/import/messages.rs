@@ -88,12 +88,15 @@ impl ImportRun<'_> {
         let plan =
             archive.plan_restore(&restoration, self.importer.backend.domain(), format, exists)?;
         let planned = restoration.messages.iter().zip(&plan.owners);
+        let cutoff = self.importer.archive.cutoff(Timestamp::now());
         let outcome =
             |(position, (message, new)): (u64, (&ImportedMessage, &Vec<ArchiveOwner>))| {
                 if withheld.contains(&position) {
                     return skipped(describe(message), REASSIGNED);
                 }
-                let outcome = if !new.is_empty() {
+                let outcome = if !new.is_empty() && message.at < cutoff {
+                    ImportOutcome::Expired
+                } else if !new.is_empty() {
                     ImportOutcome::New
                 } else if position < plan.known
                     && !self.index_keys(message, position, false).is_empty()

@@ -25,7 +25,7 @@ pub(crate) enum ImportOutcome {
     /// It was not stored because its account, group or room is missing. This is not an error, and a
     /// later run adds it. The report names it if there is a reason to show.
     Skipped(Option<String>),
-    /// It was imported, and the archive's retention has removed it since.
+    /// It is older than the archive's retention, which has removed it or will at its next run.
     Expired,
 }
 
@@ -46,7 +46,7 @@ pub struct Tally {
     pub refused: u64,
     /// How many belong to an account, group or room that does not exist.
     pub skipped: u64,
-    /// How many messages the archive's retention has removed since an earlier import.
+    /// How many messages are older than the archive's retention, which removes them.
     pub expired: u64,
     /// The names of those that differ.
     pub differing: Vec<String>,
