@@ -27,6 +27,10 @@ PICTURES = [
     ("overview-dark", "", "dark", 1280),
     ("sessions", "sessions", "light", 1280),
     ("audit", "audit", "light", 1280),
+    ("settings", "settings", "light", 1280),
+    ("settings-topic", "topic?name=login", "light", 1280),
+    ("ldap", "directory-settings", "light", 1280),
+    ("history", "history", "light", 1280),
 ]
 
 

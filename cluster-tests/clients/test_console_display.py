@@ -9,7 +9,8 @@ import re
 import pytest
 import requests
 
-from conftest import DOMAIN, PASSWORD, create_user, eventually, start_cluster
+from conftest import DOMAIN, PASSWORD, Node, create_user, eventually, start_cluster
+from test_import import DATA
 from test_import_providers import ADMIN, run, write_dump
 from web_browser import WebBrowser
 
@@ -19,10 +20,10 @@ ZONE, OFFSET = "Pacific/Marquesas", datetime.timezone(-datetime.timedelta(hours=
 
 
 class Console:
-    def __init__(self, node, password=PASSWORD):
+    def __init__(self, node, password=PASSWORD, name="admin"):
         self.url, self.session = f"{node.url}/console/", requests.Session()
         self.session.headers["Origin"] = node.url
-        self.session.post(self.url + "login", data={"name": "admin", "password": password})
+        self.session.post(self.url + "login", data={"name": name, "password": password})
 
     def get(self, path, **query):
         answer = self.session.get(self.url + path, params=query)
@@ -120,6 +121,48 @@ def test_a_deletion_is_confirmed_with_the_name_that_is_shown(nodes):
     assert "The user o'hara was deleted" in text(Console(nodes[0]).post("user", "delete", name=r"o\27hara", typed="o'hara"))
 
 
+def test_a_user_is_created_renamed_and_logged_in_with_the_name_that_is_shown(nodes):
+    console = Console(nodes[0])
+    assert "The user o'neil was created" in text(console.post("new-user", "create", username="O'Neil", password=PASSWORD))
+    assert console.post("new-user", "create", username=f"neil@{DOMAIN}", password=PASSWORD).status_code >= 400
+    assert "o'neil was renamed to o'neill" in text(console.post("user", "rename", name=r"o\27neil", to="o'neill"))
+    assert console.post("user", "appoint", name=r"o\27neill").status_code == 200
+    for typed in ("o'neill", r"o\27neill"):
+        assert "Logged in as o'neill" in text(Console(nodes[0], name=typed).get("about"))
+
+
+def test_the_audit_log_shows_the_interface_of_a_change(nodes):
+    console = Console(nodes[0])
+    create_user(nodes[0], "audited")
+    assert console.post("user", "lock", name="audited").status_code == 200
+    assert "via admin console from 127." in text(console.get("audit", about="audited"))
+
+
+def test_the_history_calls_nodes_by_their_names(nodes):
+    console = Console(nodes[0])
+    eventually(lambda: "became the leader" in text(console.get("history")), "an election")
+    assert not re.search(r"Node \d+ became", text(console.get("history")))
+
+
+def test_the_preview_and_the_result_of_an_import_agree():
+    node = Node().serving()
+    try:
+        console = Console(node)
+        dump = (DATA / "openfire-5.2-pg_dump.sql.gz").read_bytes()
+        preview = text(console.post("import", "upload", files={"dump": ("openfire.sql.gz", dump)}))
+        assert "To be imported" in preview and "20 archived messages 5 offline messages" in preview
+        console.post("import", "import")
+        eventually(lambda: "The import has finished" in text(console.get("import")), "the outcome")
+        result = text(console.get("import"))
+        for label in ("accounts", "chat services", "last-seen times", "private XML storage elements", "properties", "PubSub nodes", "rosters"):
+            counts = re.search(rf" {label}((?: \d+){{7}})", result)[1]
+            assert f" {sum(map(int, counts.split()))} {label}" in preview, label
+        counts = [int(count) for count in re.search(r"offline messages((?: \d+){7})", result)[1].split()]
+        assert sum(counts) == 25 and counts[-1] >= 2, "the messages of 2019 have expired"
+    finally:
+        node.kill()
+
+
 def test_the_own_account_cannot_be_locked_or_deleted_from_its_page(nodes):
     page = Console(nodes[0]).get("user", name="admin").text
     assert re.search("<button disabled[^>]*>Lock<", page) and "do=delete" not in page
@@ -146,7 +189,7 @@ def test_every_node_has_the_report_of_an_import_even_after_a_restart(nodes, tmp_
         console = Console(node, ADMIN["plainpassword"])
         page = console.get("import-report")
         assert re.search(r"import-report\?id=\d+$", page.url)
-        for expected in ("openfire.sql", "The import has finished", "users 1 0", "Needs attention", "users: ann", "register.inband"):
+        for expected in ("openfire.sql", "The import has finished", "accounts 1 0", "Needs attention", "accounts: ann", "register.inband"):
             assert expected in text(page)
     report = json.loads(base64.b64decode(re.search('href="data:application/json;base64,([^"]*)" download', page.text)[1]))
     assert report["kinds"]["users"]["new"] == 1 and {note["kind"] for note in report["notes"]} == {"attention", "skipped"}

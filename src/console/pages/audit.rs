@@ -18,6 +18,8 @@ const PAGE_SIZE: usize = 50;
 const HISTORY_SIZE: usize = 20;
 /// The lines of an entry that are visible without a click.
 const UNFOLDED_LINES: usize = 8;
+/// What precedes `set password` in the entry of a password reset.
+const UNCHANGED_PROFILE: &str = "set name = (unchanged), email = (unchanged), ";
 
 pub(crate) async fn show(call: &Call) -> Result<PageContent> {
     let text = |name: &str| {
@@ -72,8 +74,8 @@ fn table(call: &Call, entries: &[Entry]) -> Markup {
                 tr id=(call.row(format!("e{}", entry.id))) {
                     td.time { (time(entry.at)) }
                     td.keep { b { (shown(&entry.text.username)) } }
-                    td { (shown(&entry.text.summary)) (changes(entry)) }
-                    td.quiet.less.keep { "on " (entry.text.node) (origin(entry)) }
+                    td { (summary(entry)) (changes(entry)) }
+                    td.quiet.less.keep { (origin(entry)) }
                     td.n.less { a href={ "audit?before=" (entry.id + 1) "#e" (entry.id) } { (number(entry.id)) } }
                 }
             } }
@@ -87,6 +89,7 @@ fn changes(entry: &Entry) -> Markup {
     let text = entry.text.changes.as_deref().unwrap_or(details);
     let lines = text
         .lines()
+        .map(|line| line.strip_prefix(UNCHANGED_PROFILE).unwrap_or(line))
         .filter(|line| !line.starts_with("via ") && !line.ends_with(" = "));
     let lines: Vec<&str> = lines.collect();
     let (first, rest) = lines.split_at(lines.len().min(UNFOLDED_LINES));
@@ -122,14 +125,28 @@ pub(crate) async fn history_of(call: &Call, name: &str) -> Result<Markup> {
     })
 }
 
-/// The client address, if the entry records one: `, from 10.0.3.17`.
-pub(crate) fn origin(entry: &Entry) -> String {
+/// The entry's summary in the console's terms. The stored wording cannot change between releases.
+pub(crate) fn summary(entry: &Entry) -> String {
+    let text = shown(&entry.text.summary);
+    let granted = text.strip_suffix(" an assistant");
+    if let Some(start) = granted.filter(|start| start.starts_with("made ")) {
+        return format!("{start} a delegated administrator");
+    }
+    match text.strip_prefix("took the rights of an assistant from ") {
+        Some(jid) => format!("revoked the delegated permissions of {jid}"),
+        None => text,
+    }
+}
+
+/// The node that took the request, and its interface and client if the entry records them:
+/// `via admin console from 10.0.3.17`.
+pub(crate) fn origin(entry: &Entry) -> Markup {
     let details = entry.text.details.as_deref().unwrap_or_default();
     let last = details.lines().last().unwrap_or_default();
-    let address = last
-        .strip_prefix("via ")
-        .and_then(|last| last.split_once(" from "));
-    address.map_or_else(String::new, |(_, address)| format!(", from {address}"))
+    html! {
+        "on " (entry.text.node)
+        @if last.starts_with("via ") { br; (last) }
+    }
 }
 
 pub(crate) async fn act(call: &Call) -> Result<FormOutcome> {

@@ -20,6 +20,7 @@ use crate::http::headers::{html, redirect, response};
 use crate::http::origin::{self, Client};
 use crate::state::Console;
 use crate::ui::layout::{self, error_page};
+use crate::ui::names;
 
 /// The maximum size of the login form, in bytes.
 const MAX_FORM_SIZE: usize = 8 * 1024;
@@ -149,7 +150,8 @@ fn safe_redirect_path(to: &str) -> &str {
 
 impl Console {
     async fn log_in(&self, form: &Fields, client: &Client) -> Result<String, PageError> {
-        let (name, password) = (form.get("name").trim(), form.get("password"));
+        let name = names::username(&self.service.local(), form.get("name"));
+        let (name, password) = (name.as_str(), form.get("password"));
         let (service, address) = (&self.service, client.address);
         let operator = match service.login_throttle.retry_after(address, Some(name)) {
             Some(_) => None,

@@ -1,6 +1,6 @@
 //! The notes of an import report: what was skipped, and what needs attention.
 
-use hearth_migrate::{Lines, Report};
+use hearth_migrate::{Lines, Report, kind_label};
 use hearth_service::Service;
 use hearth_service::import::ImportResult;
 use hearth_service::import::report::{NoteKind, ReportNote};
@@ -50,7 +50,7 @@ pub(crate) fn outcome_notes(done: &ImportResult) -> Vec<ReportNote> {
     let mut notes = Vec::new();
     for (kind, tally) in &done.kinds {
         let mut add = |name: &str, reason: &str| {
-            let subject = format!("{kind}: {name}");
+            let subject = format!("{}: {name}", kind_label(kind));
             notes.push(ReportNote::new(NoteKind::Attention, subject, reason));
         };
         for (name, reason) in &tally.reasons {

@@ -24,6 +24,7 @@ use hearth_base::jid::Localpart;
 use hearth_service::Service;
 use hearth_state::logins::TokenHash;
 use tokio::sync::watch;
+use uuid::Uuid;
 
 use self::csv_import::CsvImports;
 use self::history::History;
@@ -41,6 +42,8 @@ pub struct Console {
     pub stopping: watch::Sender<bool>,
     overview: Mutex<CachedOverview>,
     is_refreshing: AtomicBool,
+    /// The last known host name of each member.
+    hosts: Mutex<HashMap<Uuid, String>>,
     /// Logins that began while this node had no quorum.
     local_logins: Mutex<HashMap<TokenHash, (Instant, Localpart)>>,
 }
@@ -57,6 +60,7 @@ impl Console {
             stopping: watch::channel(false).0,
             overview: Mutex::default(),
             is_refreshing: AtomicBool::new(false),
+            hosts: Mutex::default(),
             local_logins: Mutex::default(),
         });
         tokio::spawn(history::watch_quorum(Arc::downgrade(&console)));

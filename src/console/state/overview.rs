@@ -39,11 +39,24 @@ impl Console {
 
     async fn fetch_overview(&self) -> Arc<Overview> {
         let mut overview = self.service.cluster.overview(false).await;
+        self.remember_hosts(&mut overview);
         disambiguate_names(&mut overview);
         let overview = Arc::new(overview);
         *self.cached_overview() = Some((Instant::now(), Arc::clone(&overview)));
         self.is_refreshing.store(false, Ordering::Relaxed);
         overview
+    }
+
+    /// Gives a node that is down the host name that it last had, so that it keeps its name.
+    fn remember_hosts(&self, overview: &mut Overview) {
+        let mut hosts = self.hosts.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut previous = std::mem::take(&mut *hosts);
+        for member in &mut overview.members {
+            member.host = member.host.take().or_else(|| previous.remove(&member.uuid));
+            if let Some(host) = &member.host {
+                hosts.insert(member.uuid, host.clone());
+            }
+        }
     }
 
     fn cached_overview(&self) -> MutexGuard<'_, CachedOverview> {

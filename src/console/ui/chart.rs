@@ -114,6 +114,8 @@ struct Scale {
     unit: &'static str,
     /// The value at the top, in the unit that is shown.
     top: f64,
+    /// Whether values are rounded to whole numbers, since the mean of a count has a fraction.
+    is_count: bool,
 }
 
 impl Scale {
@@ -135,11 +137,13 @@ impl Scale {
             factor,
             unit: name,
             top: digit.unwrap_or(10.0) * magnitude,
+            is_count: matches!(unit, Unit::Count),
         }
     }
 
     fn text(&self, value: f32) -> String {
-        decimal(f64::from(value) * self.factor)
+        let value = f64::from(value) * self.factor;
+        decimal(if self.is_count { value.round() } else { value })
     }
 
     /// The values for `charts.js`, separated by commas. A gap is an empty value.
@@ -267,6 +271,17 @@ mod tests {
         assert_eq!(axis(Unit::PerSecond, 8100.0), "10k/s");
         assert_eq!(axis(Unit::Seconds, 0.0123), "20ms");
         assert_eq!(axis(Unit::Bytes, 3.5 * GIB), "4GB");
+    }
+
+    #[test]
+    fn counts_are_whole_numbers_and_rates_are_not() {
+        assert_eq!(Scale::new(Unit::Count, 2.0).text(0.769), "1");
+        assert_eq!(Scale::new(Unit::PerSecond, 2.0).text(0.769), "0.769");
+    }
+
+    #[test]
+    fn an_event_of_an_unknown_kind_has_a_symbol() {
+        assert_eq!(event_symbol("of a later release"), "■");
     }
 
     #[test]

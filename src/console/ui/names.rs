@@ -4,13 +4,21 @@
 use hearth_base::escape::{escape_node, unescape_node};
 use hearth_base::jid::{BareJid, Localpart};
 use hearth_service::users::lookup::SearchTerms;
+use hearth_state::State;
 use hearth_state::users::User;
+use maud::{Markup, html};
 
 use crate::context::call::Call;
 
 /// The display form of a username or a bare JID. A domain contains no escape sequences.
 pub(crate) fn shown(name: &str) -> String {
     unescape_node(name)
+}
+
+/// A displayed JID that wraps before its `@` rather than within a word.
+pub(crate) fn wrapping(jid: &str) -> Markup {
+    let (name, domain) = jid.split_at(jid.rfind('@').unwrap_or(jid.len()));
+    html! { span.jid { (name) wbr; (domain) } }
 }
 
 /// The display form of a full JID. Its resource is not escaped.
@@ -28,9 +36,19 @@ pub(crate) fn matches(terms: &SearchTerms, name: &Localpart, user: &User) -> boo
         || (name.contains('\\') && terms.matches_fields([Some(shown(name).as_str()), full, email]))
 }
 
-/// The stored name of the user with this display name, if there is one.
+/// The stored form of a username that was typed in either form. Text with an `@` is more likely a
+/// JID, so it is escaped only if that account exists. Invalid text is left for the caller to refuse.
+pub(crate) fn username(state: &State, typed: &str) -> String {
+    let typed = typed.trim();
+    match Localpart::parse(typed).or_else(|_| Localpart::parse(&escape_node(typed))) {
+        Ok(name) if !typed.contains('@') || state.users.contains(name.as_str()) => name.to_string(),
+        _ => typed.to_owned(),
+    }
+}
+
+/// Like [`username`], if that user exists.
 pub(crate) fn stored_user(call: &Call, typed: &str) -> Option<String> {
-    let name = escape_node(&typed.to_lowercase());
+    let name = username(&call.state, typed);
     call.state.users.contains(&name).then_some(name)
 }
 
@@ -50,6 +68,14 @@ pub(crate) fn stored(call: &Call, typed: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_jid_wraps_before_its_domain() {
+        assert_eq!(
+            wrapping("a@b@example.org").0,
+            "<span class=\"jid\">a@b<wbr>@example.org</span>"
+        );
+    }
 
     #[test]
     fn only_the_localpart_is_unescaped() {

@@ -1,6 +1,6 @@
-//! The history page: charts of each node's metrics, with elections, restarts and upgrades.
+//! The history page: charts of each node's metrics, with events such as elections and restarts.
 
-use std::collections::HashSet;
+use std::collections::{BTreeSet, HashSet};
 
 use hearth_base::clock::{DAY_MS, Timestamp};
 use hearth_service::cluster::history::{Event, NodeHistory, Period, Series, Window};
@@ -109,16 +109,35 @@ fn pickers(overview: &Overview, range: Range, node: Option<NodeId>) -> Markup {
         let href = format!("history?range={}{filter}", to_range.name);
         html! { a href=(href) aria-current=[is_current.then_some("true")] { (title) } }
     };
+    // In the order of the legends.
+    let mut members: Vec<_> = overview.members.iter().collect();
+    members.sort_by_key(|member| member.id);
     html! {
         div.pickers {
             nav.picker aria-label="Time range" { @for one in RANGES { (choice(one.title, one, node)) } }
             @if overview.members.len() > 1 {
                 nav.picker aria-label="Nodes" {
                     (choice("All nodes", range, None))
-                    @for member in &overview.members { (choice(&display_name(member), range, Some(member.id))) }
+                    @for member in &members { (choice(&display_name(member), range, Some(member.id))) }
                 }
             }
         }
+    }
+}
+
+/// Replaces the id in `Node 7 became the leader` with the name of that node, if it is a member.
+fn with_node_name(text: &str, overview: &Overview) -> Option<String> {
+    let (id, rest) = text.strip_prefix("Node ")?.split_once(' ')?;
+    let id: NodeId = id.parse().ok()?;
+    let member = overview.members.iter().find(|member| member.id == id)?;
+    Some(format!("{} {rest}", display_name(member)))
+}
+
+/// The name of a kind of event in the key. A node's first start is recorded as a restart too.
+fn kind_label(kind: &str) -> String {
+    match kind {
+        Event::RESTART => "start".to_owned(),
+        kind => kind.replace(['-', '_'], " "),
     }
 }
 
@@ -136,7 +155,8 @@ impl View {
         };
         let window = Window::of(period, Timestamp::now())
             .map_err(|error| PageError::invalid(format!("{error}.")))?;
-        let histories = call.service().cluster.history(window, node).await;
+        let mut histories = call.service().cluster.history(window, node).await;
+        histories.sort_by_key(|history| history.id);
         let describe = |history: NodeHistory| {
             let id = history.id;
             let member = overview.members.iter().find(|member| member.id == id);
@@ -156,6 +176,11 @@ impl View {
         events.retain(|(_, event)| {
             event.kind != Event::ELECTION || elections.insert(event.text.clone())
         });
+        for (_, event) in &mut events {
+            if let Some(text) = with_node_name(&event.text, overview) {
+                event.text = text;
+            }
+        }
         let omitted_events = events.len().saturating_sub(MAX_EVENTS);
         Ok(Self {
             range,
@@ -188,15 +213,21 @@ impl View {
                 @if let Err(reason) = &history.recording { p.notice { span { "No history: " (name) " " (reason) } } }
             }
         };
-        html! {
-            (call.block("history-missing", missing))
+        let recorded = self.events.iter().map(|(_, event)| event.kind.as_str());
+        let mut kinds: BTreeSet<&str> = recorded.collect();
+        kinds.extend([Event::ELECTION, Event::RESTART, Event::UPGRADE]);
+        let key = html! {
             p.chart-key {
                 "Each point covers " (self.range.step) ": the line is the mean, the faint line the maximum. "
-                @for kind in [Event::ELECTION, Event::RESTART, Event::UPGRADE] {
-                    span { span aria-hidden="true" { (event_symbol(kind)) " " } (kind) } " "
+                @for kind in kinds {
+                    span { span aria-hidden="true" { (event_symbol(kind)) " " } (kind_label(kind)) } " "
                 }
-                noscript { "Times are in UTC." }
             }
+        };
+        html! {
+            (call.block("history-missing", missing))
+            (call.block("history-key", key))
+            noscript { p.chart-key { "Times are in UTC." } }
             div.charts { @for series in shown {
                 (call.block(&format!("history-{}", series.name()), line_chart(*series, &self.lines(*series), &timeline)))
             } }
@@ -205,7 +236,7 @@ impl View {
 
     fn event_list(&self) -> Markup {
         if self.events.is_empty() {
-            return html! { p.empty { "No elections, restarts or upgrades in this period." } };
+            return html! { p.empty { "No events in this period." } };
         }
         html! {
             div.scroll { table {

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use data_encoding::BASE64;
-use hearth_migrate::{Lines, Report, Section};
+use hearth_migrate::{Lines, Report, Section, kind_label};
 use hearth_service::import::report::{ImportReport, NoteKind, ReportNote};
 use hearth_service::import::{ImportResult, Tally};
 use maud::{Markup, html};
@@ -95,10 +95,9 @@ fn content(report: &ImportReport) -> Markup {
             a.button href="users" { "View users" }
             a.button href="import?again=yes" { "All imports" }
         }
-        @if !report.kinds.is_empty() { h2 { "Imported" } (counts(&report.kinds)) }
-        @match &report.notes {
-            Some(all) => (notes(all)),
-            None => p.quiet { "Names and reasons are recorded at the end of an import in the console. " code { "hearth import" } " prints them instead." },
+        (details(&report.kinds, report.notes.as_deref().unwrap_or_default()))
+        @if report.notes.is_none() {
+            p.quiet { "Names and reasons are recorded at the end of an import in the console. " code { "hearth import" } " prints them instead." }
         }
     }
 }
@@ -133,6 +132,7 @@ pub(crate) fn preview(report: &Report) -> Markup {
         @if let Some(section) = report.to_decide() { (table(&section)) }
         p { (report.server) ", " (report.domain) }
         @for section in report.sections() { (table(&section)) }
+        p.quiet { "A message that the dump has twice, such as an offline message that was also archived, is imported once." }
     }
 }
 
@@ -163,14 +163,19 @@ fn reasons<'r>(rows: impl Iterator<Item = (&'r String, &'r String)>) -> Markup {
 
 /// What the import on this node has done so far.
 pub(crate) fn outcome(done: &ImportResult) -> Markup {
-    html! { (counts(&done.kinds)) (notes(&outcome_notes(done))) }
+    details(&done.kinds, &outcome_notes(done))
 }
 
 fn counts(kinds: &BTreeMap<String, Tally>) -> Markup {
+    let mut rows: Vec<_> = kinds
+        .iter()
+        .map(|(kind, tally)| (kind_label(kind), tally))
+        .collect();
+    rows.sort_by_key(|(label, _)| label.to_lowercase());
     html! {
         div.scroll { table {
             thead { tr { th { "Type" } @for title in COLUMNS { th.n { (title) } } } }
-            tbody { @for (kind, tally) in kinds { tr {
+            tbody { @for (kind, tally) in rows { tr {
                 td { b { (kind) } }
                 @for (count, _) in tally.counts() { td.n.quiet[count == 0] { (number(count)) } }
             } } }
@@ -179,7 +184,8 @@ fn counts(kinds: &BTreeMap<String, Tally>) -> Markup {
     }
 }
 
-fn notes(all: &[ReportNote]) -> Markup {
+/// The counts and the notes. What needs attention comes first.
+fn details(kinds: &BTreeMap<String, Tally>, all: &[ReportNote]) -> Markup {
     let section = |kind: NoteKind, title: &str| {
         let found: Vec<&ReportNote> = all.iter().filter(|note| note.kind == kind).collect();
         html! {
@@ -191,6 +197,7 @@ fn notes(all: &[ReportNote]) -> Markup {
     };
     html! {
         (section(NoteKind::Attention, "Needs attention"))
+        @if !kinds.is_empty() { h2 { "Results by type" } (counts(kinds)) }
         (section(NoteKind::Skipped, "Skipped, or imported with changes"))
     }
 }

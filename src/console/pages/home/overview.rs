@@ -145,8 +145,8 @@ async fn last(call: &Call) -> Result<Markup> {
                     tbody { @for entry in &entries {
                         tr {
                             td.quiet.time { (time(entry.at)) }
-                            td { b { (crate::ui::names::shown(&entry.text.username)) } " " (crate::ui::names::shown(&entry.text.summary)) }
-                            td.quiet.less { "on " (entry.text.node) (audit::origin(entry)) }
+                            td { b { (crate::ui::names::shown(&entry.text.username)) } " " (audit::summary(entry)) }
+                            td.quiet.less { (audit::origin(entry)) }
                         }
                     } }
                 } }

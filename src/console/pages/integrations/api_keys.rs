@@ -11,7 +11,7 @@ use crate::http::fields::link;
 use crate::ui::confirm::Confirmation;
 use crate::ui::content::{FormOutcome, PageContent};
 use crate::ui::format::{ago, count, id};
-use crate::ui::names::shown;
+use crate::ui::names::{shown, wrapping};
 use crate::ui::permission_form::{describe, fields, last_day, parse_form, scope_list};
 
 /// The default lifetime of a new key, in milliseconds.
@@ -72,7 +72,7 @@ fn administrators(call: &Call) -> Markup {
             thead { tr { th { "User" } th { "Permissions" } } }
             tbody { @for (jid, user, permissions) in admins.chain(delegated_admins) {
                 tr {
-                    td { @if let Some(user) = user { (call.anchor(&link("user", &[("name", &user), ("tab", "rights")]), jid)) } @else { (jid) } }
+                    td { @if let Some(user) = user { (call.anchor(&link("user", &[("name", &user), ("tab", "rights")]), wrapping(&jid))) } @else { (wrapping(&jid)) } }
                     td { (permissions) }
                 }
             } }

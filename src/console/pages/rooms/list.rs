@@ -16,6 +16,7 @@ use crate::http::fields::link;
 use crate::ui::content::{FormOutcome, PageContent};
 use crate::ui::format::{self, ago, count, number};
 use crate::ui::listing::{Fields, Listing, Row, search};
+use crate::ui::names;
 
 impl Row for (&Localpart, &Arc<Room>) {
     const FIELDS: Fields = &[
@@ -200,7 +201,7 @@ pub(crate) async fn create(call: &Call) -> Result<FormOutcome> {
         natural_name: Some(title.unwrap_or(name).to_owned()),
         broadcast: Role::ALL.map(|role| role.as_str().to_owned()).to_vec(),
         owners: Affiliates {
-            users: vec![call.form.get("owner").to_owned()],
+            users: vec![names::stored(call, call.form.get("owner"))],
             groups: Vec::new(),
         },
         ..RoomForm::default()

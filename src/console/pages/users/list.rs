@@ -153,10 +153,10 @@ pub(crate) async fn new(call: &Call) -> Result<PageContent> {
 }
 
 pub(crate) async fn create(call: &Call) -> Result<FormOutcome> {
-    let name = call.form.get("username");
+    let name = names::username(&call.state, call.form.get("username"));
     let text = |name: &str| Some(call.form.get(name).to_owned());
     let account = Account {
-        username: Some(name.to_owned()),
+        username: Some(name.clone()),
         password: Some(Secret::new(call.form.get("password"))),
         name: text("name"),
         email: text("email"),
@@ -166,7 +166,7 @@ pub(crate) async fn create(call: &Call) -> Result<FormOutcome> {
         .users
         .create_users(&call.caller(), vec![account])
         .await?;
-    let name = Localpart::parse(name).map_err(|_| PageError::not_found("user", name))?;
+    let name = Localpart::parse(&name).map_err(|_| PageError::not_found("user", &name))?;
     Ok(FormOutcome::flash(
         link("user", &[("name", &name)]),
         format!("The user {} was created.", shown(&name)),

@@ -21,7 +21,7 @@ use crate::pages::rooms::pubsub;
 use crate::pages::{audit, sessions};
 use crate::ui::content::{FormOutcome, PageContent};
 use crate::ui::format::{number, time};
-use crate::ui::names::shown;
+use crate::ui::names::{self, shown};
 use crate::ui::navigation::Tab;
 use crate::ui::{edit_conflict, ldap_managed};
 
@@ -46,7 +46,8 @@ const TABS: &[Tab] = &[
 /// The account that the page is about.
 fn requested_user(call: &Call) -> Result<(Localpart, &Arc<User>)> {
     let text = call.query.get("name");
-    let name = Localpart::parse(text).map_err(|_| PageError::not_found("user", text))?;
+    let name = Localpart::parse(&names::username(&call.state, text))
+        .map_err(|_| PageError::not_found("user", text))?;
     let user = call.state.users.get(&name);
     Ok((
         name,
@@ -337,9 +338,9 @@ pub(crate) async fn act(call: &Call) -> Result<FormOutcome> {
         "end-devices" => devices::revoke(call, &name, true).await,
         "remove-file" => files::remove(call, Some(&name)).await,
         "rename" => {
-            let to = call.form.get("to");
+            let to = names::username(&call.state, call.form.get("to"));
             let account = Account {
-                username: Some(to.to_owned()),
+                username: Some(to.clone()),
                 ..Account::default()
             };
             call.service()
@@ -347,8 +348,8 @@ pub(crate) async fn act(call: &Call) -> Result<FormOutcome> {
                 .rename_user(&caller, name.clone(), account)
                 .await?;
             Ok(FormOutcome::flash(
-                link("user", &[("name", &to.to_lowercase())]),
-                format!("{} was renamed to {to}.", shown(&name)),
+                link("user", &[("name", to.as_str())]),
+                format!("{} was renamed to {}.", shown(&name), shown(&to)),
             ))
         }
         "delete" => {
@@ -390,10 +391,16 @@ pub(crate) async fn act(call: &Call) -> Result<FormOutcome> {
 async fn edit(call: &Call, name: &Localpart, page: String) -> Result<FormOutcome> {
     let caller = edit_conflict::unless_changed(call, Item::User(name.clone()));
     let password = call.form.get("password");
+    // Fields that are left as they are stay out of the audit entry.
+    let user = call.state.users.get(name);
+    let changed = |field: &str, old: Option<&str>| {
+        let new = call.form.get(field);
+        (new != old.unwrap_or_default()).then(|| new.to_owned())
+    };
     let account = Account {
         password: (!password.is_empty()).then(|| Secret::new(password)),
-        name: Some(call.form.get("full").to_owned()),
-        email: Some(call.form.get("email").to_owned()),
+        name: changed("full", user.and_then(|user| user.name.as_deref())),
+        email: changed("email", user.and_then(|user| user.email.as_deref())),
         ..Account::default()
     };
     call.service()
