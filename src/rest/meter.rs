@@ -18,6 +18,8 @@ pub(crate) const OTHER: &str = "other";
 pub(crate) struct Meter {
     pub endpoint: String,
     pub method: &'static str,
+    /// Probes are left out of the totals of all requests, which the history records.
+    is_probe: bool,
     latency: Histogram,
     /// By status as in [`STATUSES`]; the last is for all others.
     responses: [Counter; STATUSES.len() + 1],
@@ -28,9 +30,14 @@ impl Meter {
         Self {
             endpoint,
             method,
+            is_probe: false,
             latency: Histogram::for_durations(),
             responses: [const { Counter::new() }; STATUSES.len() + 1],
         }
+    }
+
+    pub(crate) fn for_probe(self, is_probe: bool) -> Self {
+        Self { is_probe, ..self }
     }
 
     /// Records the response to a request that arrived at `started`.
@@ -39,7 +46,9 @@ impl Meter {
         self.latency.record_duration(elapsed);
         // The change feed waits for events on purpose, which says nothing about latency.
         let latency = (!self.endpoint.ends_with("/changes")).then_some(elapsed);
-        requests::record(latency, response.status().is_server_error());
+        if !self.is_probe {
+            requests::record(latency, response.status().is_server_error());
+        }
         let at = STATUSES
             .binary_search(&response.status().as_u16())
             .unwrap_or(STATUSES.len());

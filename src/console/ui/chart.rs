@@ -194,6 +194,7 @@ fn axis_label(value: f64) -> String {
 pub(crate) fn event_symbol(kind: &str) -> &'static str {
     match kind {
         Event::ELECTION => "◆",
+        Event::QUORUM => "▼",
         Event::RESTART => "●",
         Event::UPGRADE => "▲",
         _ => "■",

@@ -9,7 +9,7 @@ use actix_web::http::Method;
 use hearth_base::telemetry::metrics::Page;
 
 use crate::meter::{Meter, OTHER};
-use crate::routes::{Base, Route};
+use crate::routes::{Access, Base, Route};
 use crate::{openapi, userservice};
 
 /// The meters of every route: one per method, and a last one for all other methods.
@@ -31,9 +31,10 @@ fn route_meters(base: Base, route: &Route) -> Vec<Meter> {
     };
     let methods = ["GET", "POST", "PUT", "DELETE"].into_iter().filter(has);
     let endpoint = format!("{}{}", base.path(), route.path);
+    let is_probe = route.access() == Access::Public;
     methods
         .chain([OTHER])
-        .map(|method| Meter::new(endpoint.clone(), method))
+        .map(|method| Meter::new(endpoint.clone(), method).for_probe(is_probe))
         .collect()
 }
 

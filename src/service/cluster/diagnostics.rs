@@ -18,7 +18,7 @@ use hearth_state::properties::is_secret;
 use super::{ClusterManager, NodeId};
 use crate::properties::property::Kind;
 use crate::properties::registry::REGISTRY;
-use crate::properties::{self, MOTD_MESSAGE, WELCOME_MESSAGE};
+use crate::properties::{self, MOTD_MESSAGE, MOTD_SUBJECT, WELCOME_MESSAGE};
 use crate::{Backend, ServiceError};
 
 /// The diagnostics of the cluster, without secrets.
@@ -121,7 +121,7 @@ fn reported_properties(state: &State, redactor: &Redactor) -> BTreeMap<String, S
 /// token under any name. `is_premasked` says that the values which Openfire would encrypt are masked
 /// already; otherwise any text could be one of them.
 pub fn reported_value<'v>(key: &str, value: &'v str, is_premasked: bool) -> &'v str {
-    let is_message = [WELCOME_MESSAGE.key, MOTD_MESSAGE.key].contains(&key);
+    let is_message = [WELCOME_MESSAGE.key, MOTD_SUBJECT.key, MOTD_MESSAGE.key].contains(&key);
     let is_public = match REGISTRY.get(key).map(|registered| registered.kind) {
         Some(Kind::Bool | Kind::Number) => true,
         Some(Kind::List | Kind::Text) => is_premasked && !is_secret(key) && !is_message,
@@ -147,6 +147,7 @@ mod tests {
             ("ldap.adminPassword", "", true, ""),
             ("register.password", "true", false, "true"),
             ("xmpp.client.idle", "360000", false, "360000"),
+            ("plugin.motd.subject", "Door code 1234", true, MASK),
             ("plugin.motd.message", "The door code is 1234", true, MASK),
             ("plugin.other.token", "abc", true, MASK),
             ("plugin.other.pin", "1234", true, MASK),
