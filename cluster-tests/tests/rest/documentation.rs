@@ -254,6 +254,9 @@ fn the_examples_of_the_openapi_documents_work() {
         "put /webhooks/{webhook}",
         "delete /webhooks/{webhook}",
         "post /webhooks/{webhook}/rotate",
+        // A private key cannot be an example. `test_tls.py` covers both.
+        "put /certificate",
+        "delete /certificate",
         // This node has no directory.
         "post /directory/renewal",
         // A job would keep writing during the dry runs of other requests.
