@@ -215,7 +215,12 @@ impl View {
         };
         let recorded = self.events.iter().map(|(_, event)| event.kind.as_str());
         let mut kinds: BTreeSet<&str> = recorded.collect();
-        kinds.extend([Event::ELECTION, Event::QUORUM, Event::RESTART, Event::UPGRADE]);
+        kinds.extend([
+            Event::ELECTION,
+            Event::QUORUM,
+            Event::RESTART,
+            Event::UPGRADE,
+        ]);
         let key = html! {
             p.chart-key {
                 "Each point covers " (self.range.step) ": the line is the mean, the faint line the maximum. "
