@@ -1,13 +1,15 @@
 """Takes the pictures of the console for the documentation: from three nodes, with people who talk.
 
-make pictures
+make pictures          (MINUTES: how long the cluster runs first, to fill the history; default 30)
 """
 
 import asyncio
+import math
 import os
 import pathlib
 import sys
 import tempfile
+import time
 
 from conftest import DOMAIN, PASSWORD, Node, create_user, eventually, free_ports
 from web_browser import WebBrowser
@@ -87,11 +89,16 @@ async def talk(nodes: list[Node], pictures):
         number += 1
         room = "tea" if number % len(clients) % 2 else "incident-412"
         clients[number % len(clients)].send_message(f"{room}@conference.{DOMAIN}", WORDS[number % len(WORDS)], mtype="groupchat")
-        await asyncio.sleep(0.3)
+        await asyncio.sleep(1.5 + math.sin(number / 40))
     await taking
 
 
-def take(url: str, folder: pathlib.Path):
+def take(nodes: list[Node], folder: pathlib.Path):
+    url = nodes[0].url
+    seconds = 60 * float(os.environ.get("MINUTES", "30"))
+    time.sleep(seconds / 2)
+    eventually(lambda: nodes[0].api("POST", "/cluster/transfer", own=True).ok, "a transfer of leadership")
+    time.sleep(seconds / 2)
     folder.mkdir(exist_ok=True)
     browser = WebBrowser()
     browser.open(url)
@@ -113,7 +120,7 @@ def main():
     with tempfile.TemporaryDirectory() as folder:
         nodes = start(folder)
         furnish(nodes[0])
-        asyncio.run(talk(nodes, lambda: take(nodes[0].url, pathlib.Path(sys.argv[1]))))
+        asyncio.run(talk(nodes, lambda: take(nodes, pathlib.Path(sys.argv[1]))))
         for node in nodes:
             node.stop()
 

@@ -140,6 +140,7 @@ def test_the_audit_log_shows_the_interface_of_a_change(nodes):
 
 def test_the_history_calls_nodes_by_their_names(nodes):
     console = Console(nodes[0])
+    eventually(lambda: nodes[0].api("POST", "/cluster/transfer", own=True).ok, "a transfer of leadership")
     eventually(lambda: "became the leader" in text(console.get("history")), "an election")
     assert not re.search(r"Node \d+ became", text(console.get("history")))
 

@@ -330,7 +330,7 @@ def test_the_console_reads_an_upload_and_imports_it(tmp_path):
         # The administrator has the password of the other server now.
         login["password"] = EXPECTED["users"][0]["password"]
         eventually(lambda: "/console/login" not in page.post(f"{node.url}/console/login", data=login, headers=of_this_site).url, "the login")
-        eventually(lambda: "users 38 0 1 0 0" in words(page.get(f"{node.url}/console/import")), "the result")
+        eventually(lambda: "accounts 38 0 1 0 0" in words(page.get(f"{node.url}/console/import")), "the result")
         again = re.search('href="([^"]*)">Import again', page.get(f"{node.url}/console/import").text)[1]
         assert 'name="dump"' in page.get(f"{node.url}/console/{again}").text
     finally:

@@ -242,7 +242,7 @@ def test_the_console_shows_the_outcome_to_the_login_that_the_import_ended(empty,
         return text
 
     eventually(lambda: "The import has finished" in status(), "the outcome")
-    assert "Your session has ended" in status() and "users 1 0 1 0 0" in status()
+    assert "Your session has ended" in status() and "accounts 1 0 1 0 0" in status()
     for session, path in ((starter, "users"), (other, "import")):
         assert session.get(f"{console}/{path}").url.startswith(f"{console}/login")
     again = starter.post(f"{console}/login", data={"name": "admin", "password": ADMIN["plainpassword"], "to": "import"}, headers=origin)
