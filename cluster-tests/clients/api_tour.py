@@ -16,8 +16,8 @@ import requests
 
 import slapd
 import uploads
-from conftest import DOMAIN, PATIENCE, SECRET, Node, create_user, eventually, start_cluster
 from certificates import Authority
+from conftest import DOMAIN, PATIENCE, SECRET, Node, create_user, eventually, start_cluster
 from device import Device
 from test_directory import company, person, use
 from test_webhooks import Receiver, allowing

@@ -12,6 +12,7 @@ import tempfile
 import pytest
 
 from conftest import Node, eventually
+from console_forms import Visitor
 from slapd import entry
 from test_directory import change, gets_in, renew, use
 from test_directory_identity import add_contact, appoint, contacts, is_admin
@@ -153,3 +154,20 @@ def test_a_refused_login_has_the_reason_of_the_directory(node, name, attributes,
     assert "not-authorized" in Raw(node, "tls").plain(name, "wrong")
     steps = node.api("POST", "/directory/check", own=True, json={"username": name, "password": PASSWORD}).json()["steps"]
     assert reason in steps[-1]["says"], steps
+
+
+def test_the_console_preset_syncs_people_and_leaves_out_system_objects(samba):
+    modify(user("preset") + "\n" + entry(dn("Presets"), objectClass="group", sAMAccountName="Presets", member=[dn("preset")]))
+    node = Node().serving()
+    try:
+        admin = Visitor(node)
+        connection = {"ldap.host": HOST, "ldap.baseDN": BASE, "ldap.adminDN": ADMIN, "ldap.adminPassword": PASSWORD, "security": "none"}
+        saved = admin.post("directory-settings", admin.form("directory-settings?preset=active-directory") | connection | {"step": "save"})
+        assert saved.status_code == 200, saved.text
+        renew(node)
+        users = {one["username"] for one in node.api("GET", "/users").json()["users"]}
+        groups = {one["name"] for one in node.api("GET", "/groups").json()["groups"]}
+        assert "preset" in users and not users & {"krbtgt", "guest", "administrator"}
+        assert {"Presets", "Domain Users", "Domain Admins"} <= groups and not groups & {"Guests", "Schema Admins", "DnsAdmins"}
+    finally:
+        node.kill()
