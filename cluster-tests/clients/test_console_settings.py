@@ -282,6 +282,12 @@ def test_secrets_are_masked_and_properties_without_effect_are_marked(nodes, admi
     assert "has no effect in Hearth" in single and "Takes effect" not in single
 
 
+def test_the_domain_has_no_form_and_the_search_finds_only_settings_with_an_effect(admin):
+    assert 'name="value"' not in admin.get("setting?key=xmpp.domain").text
+    found = text(admin.get("find?q=admin"))
+    assert "admin.authorizedJIDs" in found and "adminConsole.CSP.enabled" not in found
+
+
 def test_every_settings_page_is_accessible_and_fits_a_phone(browser, nodes, admin):
     log_in(browser, nodes[0])
     browser.resize(375, 800)

@@ -77,7 +77,7 @@ pub(crate) async fn show(call: &Call) -> Result<PageContent> {
             h2 { "Settings" @if may_delete { a href=(link("group", &[("name", name), ("do", "delete")])) { "Delete the group…" } } }
             (settings(call, name, group))
         } @else { p { (group.description.as_deref().unwrap_or_default()) } }
-        @if call.may_read(Area::Audit) { h2 { "History" } (audit::history_of(call, name).await?) }
+        @if call.may_read(Area::Audit) { h2 { "Audit log" } (audit::history_of(call, name).await?) }
     };
     Ok(PageContent::new(format!("{name} · Groups"), main))
 }

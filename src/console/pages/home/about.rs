@@ -1,6 +1,7 @@
 //! The About page: version and node configuration.
 
 use hearth_base::scopes::Area;
+use hearth_base::secrets::redaction::Redactor;
 use hearth_base::version;
 use maud::html;
 
@@ -12,7 +13,9 @@ use crate::ui::format::count;
 pub(crate) async fn show(call: &Call) -> Result<PageContent> {
     let overview = call.console.overview().await;
     let (config, state) = (call.service().config(), &call.state);
-    let setup = toml::to_string(config).unwrap_or_default();
+    let setup = Redactor::default()
+        .configuration(config)
+        .unwrap_or_default();
     let main = html! {
         h1 { "Hearth " (version::display()) }
         p { "The Openfire REST API and XMPP, served by a cluster. Free software under the Apache License 2.0." }
@@ -25,7 +28,7 @@ pub(crate) async fn show(call: &Call) -> Result<PageContent> {
         @if call.may_open("announce") { p { a.button href="announce" { "Send an announcement" } } }
         @if call.may_read(Area::Cluster) {
             h2 { "Configuration of this node" }
-            p { "It contains no secrets, so you can include it in a bug report." }
+            p { "Secrets are masked. For a bug report, " code { "hearth cluster report" } " collects this and more from all nodes." }
             pre { (setup) }
         }
     };

@@ -3,6 +3,7 @@
 
 use hearth_base::jid::{BareJid, Localpart};
 use hearth_service::properties::registry::REGISTRY;
+use hearth_service::properties::topics;
 use hearth_service::users::lookup::SearchTerms;
 use hearth_state::pubsub::service;
 use maud::{Markup, html};
@@ -53,7 +54,8 @@ pub(crate) async fn show(call: &Call) -> Result<PageContent> {
         .collect();
     let settings = REGISTRY
         .keys()
-        .filter(|key| !lower.is_empty() && has_segment_with_prefix(key, &lower));
+        .filter(|key| !lower.is_empty() && has_segment_with_prefix(key, &lower))
+        .filter(|key| topics::find(key).is_some());
     let settings = settings
         .take(MAX_RESULTS)
         .map(|key| ((*key).to_owned(), link("setting", &[("key", key)])))

@@ -27,7 +27,7 @@ const TABS: &[Tab] = &[
     ("settings", "Settings", Area::Rooms),
     ("people", "Affiliations", Area::Rooms),
     ("words", "Recent messages", Area::Messages),
-    ("history", "History", Area::Audit),
+    ("history", "Audit log", Area::Audit),
 ];
 
 /// A boolean setting: its form field, its label, and an accessor.

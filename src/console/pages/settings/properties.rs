@@ -129,7 +129,10 @@ pub(crate) async fn show_one(call: &Call) -> Result<PageContent> {
     if is_new && !key.is_empty() && !call.form.has("key") {
         return Err(PageError::not_found("setting", key));
     }
-    let may_change = controls::may_change(call, key);
+    let may_change = match topics::find(key) {
+        Some((_, setting)) => controls::is_editable(call, setting),
+        None => controls::may_change(call, key),
+    };
     let is_hidden = is_masked(&call.state, key);
     let value = displayed_stored_value(&call.state, key, true).unwrap_or_default();
     let value = if is_hidden { "" } else { &value };
@@ -164,7 +167,7 @@ pub(crate) async fn show_one(call: &Call) -> Result<PageContent> {
         @if stored.is_some() && may_change {
             p { (call.action_button("setting", "reset", &[("key", key)], if known.is_some() { "Reset to the default" } else { "Delete" })) }
         }
-        @if !is_new && call.may_read(Area::Audit) { h2 { "History" } (audit::history_of(call, key).await?) }
+        @if !is_new && call.may_read(Area::Audit) { h2 { "Audit log" } (audit::history_of(call, key).await?) }
     };
     Ok(PageContent::new(
         format!("{} · Settings", if is_new { "New" } else { key }),

@@ -40,7 +40,7 @@ const TABS: &[Tab] = &[
     (files::TAB, "Files", Area::Users),
     (quotas::TAB, "Quotas", Area::Users),
     ("rights", "Permissions", Area::Keys),
-    ("history", "History", Area::Audit),
+    ("history", "Audit log", Area::Audit),
 ];
 
 /// The account that the page is about.
