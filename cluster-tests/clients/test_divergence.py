@@ -33,6 +33,9 @@ def roll_back(nodes, later_writes):
     absent.halt()
     for name in LOST:
         create_group(witness, name)
+    # A node protects only the entries that it knows to be committed, and its commit index on disk lags by up to two writes.
+    for _ in range(2):
+        eventually(lambda: witness.api("POST", "/system/properties", json={"@key": "filler", "@value": "x"}), "a later write")
     crash(witness)
     crash(restored)
     shutil.rmtree(restored.data)
