@@ -14,7 +14,8 @@ const PRESENTATION: [&str; 5] = [
 ];
 /// Other code that handles stored values as such: it writes or repairs them, or needs the domain
 /// below the service layer.
-const STORAGE: [&str; 4] = [
+const STORAGE: [&str; 5] = [
+    "cluster/history/mod.rs",
     "cluster/local_node.rs",
     "service/property_manager",
     "service/import/",
