@@ -1,4 +1,5 @@
-//! Three nodes of Hearth against three of etcd, each loaded through a follower.
+//! Three nodes of Hearth against three of etcd, each loaded through a follower. CPU time and context
+//! switches are summed over all three nodes.
 //!
 //! One load generator drives both: the Go program in `cluster-tests/etcd`, which reaches etcd over
 //! gRPC with etcd's own client. `ETCD_BENCH_DIR` names the directory with that program, `load`, and
@@ -9,7 +10,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, ChildStdout, Command, Stdio};
 use std::time::Duration;
 
-use cluster_tests::node::SECRET;
+use cluster_tests::node::{Node, SECRET};
 use measurement::load::{Generator, interleave};
 use measurement::stats::Slice;
 use measurement::table::{Table, Target};
@@ -21,8 +22,15 @@ use crate::support::cluster::{BenchCluster, free_address, wait_for};
 use crate::support::contenders::Contender;
 use crate::support::scratch_dir;
 
-/// The operation and the number of concurrent callers of each row.
-const WORKLOADS: [(&str, usize); 4] = [("write", 1), ("write", 64), ("write", 256), ("read", 64)];
+/// The target for Hearth's rate over etcd's, and for etcd's CPU time over Hearth's.
+const TARGET: Target = Target::AtLeast(1.5);
+/// The operation, the number of concurrent callers and the target of each workload.
+const WORKLOADS: [(&str, usize, Target); 4] = [
+    ("write", 1, Target::None),
+    ("write", 64, TARGET),
+    ("write", 256, TARGET),
+    ("read", 64, TARGET),
+];
 
 /// Compares durable writes and linearizable reads.
 pub(crate) fn measure(plan: &Plan, table: &mut Table) {
@@ -32,23 +40,25 @@ pub(crate) fn measure(plan: &Plan, table: &mut Table) {
     let scratch = scratch_dir();
     let members = start_etcd(&tools, scratch.path());
     let three = BenchCluster::start(scratch.path());
-    // After this, leadership stays where it is.
-    wait_for("a senior that leads", || {
-        let senior = three.index_of("senior")?;
-        (three.index_of("leader") == Some(senior)).then_some(())
-    });
+    three.await_senior_leader();
     let name = format!("etcd {}", etcd_version(&tools));
-    for (operation, callers) in WORKLOADS {
-        let followers = [
-            ("hearth", three.node(three.leader_and_follower().1).server()),
-            ("etcd", etcd_follower(&tools, &members).server()),
+    let hearth_pids: Vec<u32> = three.running().map(Node::pid).collect();
+    let etcd_pids: Vec<u32> = members.iter().map(|member| member.server().1).collect();
+    for (operation, callers, target) in WORKLOADS {
+        let follower = three.node(three.leader_and_follower().1);
+        let systems = [
+            ("hearth", &follower.address, &hearth_pids),
+            ("etcd", &etcd_follower(&tools, &members).address, &etcd_pids),
         ];
-        let loads = followers
-            .map(|(system, server)| LoadProcess::start(&tools, system, operation, server, callers));
+        let loads = systems.map(|(system, address, pids)| {
+            LoadProcess::start(&tools, system, operation, address, pids, callers)
+        });
         let [hearth, etcd] = interleave(loads, plan.rounds);
         let what = format!("{operation} through a follower, {callers} callers");
-        let ratio = hearth.rate / etcd.rate;
-        table.versus(&what, hearth, (&name, etcd), ratio, Target::None);
+        let row = format!("{what}: rate, Hearth / etcd");
+        table.versus(&row, hearth, (&name, etcd), hearth.rate / etcd.rate, target);
+        let row = format!("{what}: CPU time of all nodes per operation, etcd / Hearth");
+        table.versus(&row, hearth, (&name, etcd), etcd.cpu / hearth.cpu, target);
     }
 }
 
@@ -101,7 +111,7 @@ fn etcd_follower<'m>(tools: &Path, members: &'m [Contender]) -> &'m Contender {
 struct LoadProcess {
     process: Child,
     results: BufReader<ChildStdout>,
-    server_pid: u32,
+    server_pids: Vec<u32>,
 }
 
 impl LoadProcess {
@@ -109,7 +119,8 @@ impl LoadProcess {
         tools: &Path,
         system: &str,
         operation: &str,
-        (address, server_pid): (&str, u32),
+        address: &str,
+        server_pids: &[u32],
         callers: usize,
     ) -> Self {
         let mut process = Command::new(tools.join("load"))
@@ -123,19 +134,23 @@ impl LoadProcess {
         Self {
             process,
             results,
-            server_pid,
+            server_pids: server_pids.to_vec(),
         }
+    }
+
+    fn server_usage(&self) -> Usage {
+        self.server_pids.iter().copied().map(Usage::of).sum()
     }
 }
 
 impl Generator for LoadProcess {
     fn slice(&mut self, span: Duration) -> Slice {
-        let before = Usage::of(self.server_pid);
+        let before = self.server_usage();
         let input = self.process.stdin.as_mut().expect("it is piped");
         writeln!(input, "{}ms", span.as_millis()).expect("the load generator runs");
         let mut line = String::new();
         self.results.read_line(&mut line).expect("its result");
-        let usage = Usage::of(self.server_pid) - before;
+        let usage = self.server_usage() - before;
         let mut result: Value = serde_json::from_str(&line).expect("every request succeeds");
         Slice {
             latencies: serde_json::from_value(result["latencies"].take()).expect("latencies"),

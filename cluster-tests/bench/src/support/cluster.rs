@@ -1,4 +1,4 @@
-//! A cluster of three nodes on one machine.
+//! A cluster on one machine.
 
 use std::net::TcpListener;
 use std::path::{Path, PathBuf};
@@ -9,12 +9,14 @@ use cluster_tests::node::{Node, serve};
 use cluster_tests::rest::Client;
 use serde_json::Value;
 
-/// How long three nodes may take to become a cluster.
+/// How long the nodes may take to become a cluster.
 const WAIT_TIMEOUT: Duration = Duration::from_secs(120);
 /// The cluster secret.
 const CLUSTER_SECRET: &str = "the secret of a benchmark";
+/// Further nodes stay learners.
+const VOTERS_MAX: usize = 5;
 
-/// Three nodes of Hearth.
+/// The nodes of a Hearth cluster.
 pub(crate) struct BenchCluster {
     addresses: Vec<String>,
     config: PathBuf,
@@ -27,6 +29,16 @@ pub(crate) struct BenchCluster {
 pub(crate) fn free_address() -> String {
     let listener = TcpListener::bind("127.0.0.1:0").expect("a free port");
     listener.local_addr().expect("its address").to_string()
+}
+
+/// Distinct addresses that are free for now.
+fn free_addresses(count: usize) -> Vec<String> {
+    let bind = |_| TcpListener::bind("127.0.0.1:0").expect("a free port");
+    let listeners: Vec<TcpListener> = (0..count).map(bind).collect();
+    listeners
+        .iter()
+        .map(|listener| listener.local_addr().expect("its address").to_string())
+        .collect()
 }
 
 /// Polls until `poll` returns a value.
@@ -45,25 +57,32 @@ pub(crate) fn wait_for<T>(what: &str, mut poll: impl FnMut() -> Option<T>) -> T 
 }
 
 impl BenchCluster {
-    /// Starts the nodes with their data in `dir`. Leadership moves to the senior member quickly.
+    /// Starts three nodes with their data in `dir`.
     pub(crate) fn start(dir: &Path) -> Self {
-        let addresses: Vec<String> = (0..3).map(|_| free_address()).collect();
-        let config = dir.join("three.toml");
+        Self::with_size(dir, 3)
+    }
+
+    /// Starts `size` nodes with their data in `dir`. Leadership moves to the senior member quickly.
+    pub(crate) fn with_size(dir: &Path, size: usize) -> Self {
+        let addresses = free_addresses(size);
+        let config = dir.join("cluster.toml");
         std::fs::write(
             &config,
             "[cluster]\ntransfer_after_ms = 500\n[xmpp]\nstanzas_per_s = 0\nbytes_per_s = 0\n",
         )
         .expect("a configuration file");
-        let data = (0..3).map(|n| dir.join(format!("node{n}"))).collect();
-        let mut three = Self {
+        let data = (0..size).map(|n| dir.join(format!("node{n}"))).collect();
+        let mut cluster = Self {
             addresses,
             config,
             data,
             nodes: Vec::new(),
         };
         // Each waits for the others, so they are started concurrently.
-        three.nodes = std::thread::scope(|scope| {
-            let started: Vec<_> = (0..3).map(|n| (three.command(n), &three.data[n])).collect();
+        cluster.nodes = std::thread::scope(|scope| {
+            let started: Vec<_> = (0..size)
+                .map(|n| (cluster.command(n), &cluster.data[n]))
+                .collect();
             let started: Vec<_> = started
                 .into_iter()
                 .map(|(command, data)| scope.spawn(move || Node::spawn(command, data)))
@@ -73,14 +92,19 @@ impl BenchCluster {
                 .map(|node| Some(node.join().expect("it starts")))
                 .collect()
         });
-        wait_for("a cluster of three voters", || {
-            three.overview().filter(|all| {
+        wait_for("all voters", || {
+            cluster.overview().filter(|all| {
                 all["voters"]
                     .as_array()
-                    .is_some_and(|voters| voters.len() == 3)
+                    .is_some_and(|voters| voters.len() == cluster.seeds().len())
             })
         });
-        three
+        cluster
+    }
+
+    /// There are as many seeds as voters.
+    fn seeds(&self) -> &[String] {
+        &self.addresses[..self.addresses.len().min(VOTERS_MAX)]
     }
 
     fn command(&self, n: usize) -> Command {
@@ -89,9 +113,9 @@ impl BenchCluster {
             "--cluster-listen",
             &self.addresses[n],
             "--cluster-seeds",
-            &self.addresses.join(","),
+            &self.seeds().join(","),
             "--cluster-bootstrap-expect",
-            "3",
+            &self.seeds().len().to_string(),
         ]);
         command
             .arg("--config")
@@ -100,7 +124,8 @@ impl BenchCluster {
         command
     }
 
-    fn running(&self) -> impl Iterator<Item = &Node> {
+    /// The nodes that have not been killed.
+    pub(crate) fn running(&self) -> impl Iterator<Item = &Node> {
         self.nodes.iter().flatten()
     }
 
@@ -114,8 +139,28 @@ impl BenchCluster {
     /// The numbers of the leader and of a follower.
     pub(crate) fn leader_and_follower(&self) -> (usize, usize) {
         let leader = wait_for("a leader", || self.index_of("leader"));
-        let follower = (0..3).find(|index| *index != leader && self.nodes[*index].is_some());
+        let follower =
+            (0..self.nodes.len()).find(|index| *index != leader && self.nodes[*index].is_some());
         (leader, follower.expect("a node that follows"))
+    }
+
+    /// Waits until the senior member leads, after which leadership stays put. Returns its number.
+    pub(crate) fn await_senior_leader(&self) -> usize {
+        wait_for("a senior that leads", || {
+            let senior = self.index_of("senior")?;
+            (self.index_of("leader") == Some(senior)).then_some(senior)
+        })
+    }
+
+    /// The numbers of the running nodes that are voters.
+    pub(crate) fn voters(&self) -> Vec<usize> {
+        let all = wait_for("the cluster status", || self.overview());
+        let voters = all["voters"].as_array().expect("a list of voters");
+        let is_voter = |index: &usize| {
+            let id = self.nodes[*index].as_ref().and_then(own_id);
+            id.is_some_and(|id| voters.contains(&Value::from(id)))
+        };
+        (0..self.nodes.len()).filter(is_voter).collect()
     }
 
     /// The number of the node for which this field of the status is true.
@@ -126,7 +171,7 @@ impl BenchCluster {
             .iter()
             .find(|node| node[what] == true)?;
         let id = node["id"].as_u64()?;
-        (0..3).find(|index| self.nodes[*index].as_ref().and_then(own_id) == Some(id))
+        (0..self.nodes.len()).find(|index| self.nodes[*index].as_ref().and_then(own_id) == Some(id))
     }
 
     pub(crate) fn client(&self, index: usize) -> Client {
@@ -153,9 +198,9 @@ impl BenchCluster {
         self.await_all();
     }
 
-    /// Waits until all three are up and have caught up.
+    /// Waits until all nodes are up and have caught up.
     pub(crate) fn await_all(&self) {
-        wait_for("three nodes that are up", || {
+        wait_for("all nodes to be up", || {
             let all = self.overview()?;
             let up = all["nodes"]
                 .as_array()?
@@ -164,7 +209,7 @@ impl BenchCluster {
                     node["up"] == true && node["lag"].as_u64().is_some_and(|lag| lag < 100)
                 })
                 .count();
-            (up == 3).then_some(())
+            (up == self.nodes.len()).then_some(())
         });
     }
 }
