@@ -40,7 +40,13 @@ impl PairedRatio {
                 pair[side] = sample(side);
             }
         }
-        let count = pairs as f64;
+        Self::of(&samples)
+    }
+
+    /// The ratio from independent pairs of samples. Its error reflects how the pairs' ratios vary,
+    /// and takes at least two pairs.
+    pub fn of(samples: &[[f64; 2]]) -> Self {
+        let count = samples.len() as f64;
         let means = [0, 1].map(|side| samples.iter().map(|pair| pair[side]).sum::<f64>() / count);
         let residual = |pair: &[f64; 2]| (pair[0] - pair[1] * means[0] / means[1]).powi(2);
         let variance = samples.iter().map(residual).sum::<f64>() / (count - 1.0);
@@ -115,6 +121,13 @@ mod tests {
         });
         assert!((paired.ratio() - 0.9).abs() < 1e-9, "{paired:?}");
         assert!(paired.error > 0.0 && paired.error < 0.01, "{paired:?}");
+    }
+
+    #[test]
+    fn the_error_is_that_of_the_ratios_of_the_pairs() {
+        assert!(PairedRatio::of(&[[90.0, 100.0], [180.0, 200.0]]).error < 1e-9);
+        let paired = PairedRatio::of(&[[90.0, 100.0], [110.0, 100.0]]);
+        assert!((paired.error - 0.1).abs() < 1e-9, "{paired:?}");
     }
 
     #[test]

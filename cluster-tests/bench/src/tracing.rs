@@ -2,6 +2,8 @@
 //!
 //! The baseline is the binary in `HEARTH_BEFORE`, which should be the last commit without tracing.
 //! Without it, only the cost of exporting is measured. As in `releases`, the servers take short turns.
+//! Every round starts new server processes, and the margin is computed over the rounds, so it includes
+//! the differences between processes. It takes at least two rounds.
 
 use std::io::{self, BufRead, BufReader, Read, Write};
 use std::net::{SocketAddr, TcpListener, TcpStream};
@@ -23,35 +25,43 @@ const EXPORT_OFF_COST_MAX: f64 = 0.01;
 const EXPORT_ON_COST_MAX: f64 = 0.05;
 const SLICE: Duration = Duration::from_millis(200);
 const PAIRS_PER_ROUND: usize = 20;
+const CONNECTIONS: [usize; 2] = [1, 64];
 
 /// The bytes that the sink has received.
 static EXPORTED_BYTES: AtomicU64 = AtomicU64::new(0);
 
+/// A binary and its configuration.
+type Setup<'a> = (&'a Path, &'a str);
+
+/// The mean of each of the two servers in one round.
+struct Round {
+    rate: [f64; 2],
+    cpu: [f64; 2],
+}
+
 pub(crate) fn measure(plan: &Plan, table: &mut Table) {
-    let scratch = scratch_dir();
-    let start = |name: &str, program: &Path, config: &str| {
-        start_node(program, &scratch.path().join(name), config)
-    };
+    let program = binary();
     let export = format!("[telemetry]\notlp_endpoint = \"http://{}\"\n", start_sink());
-    let (off, on) = (start("off", &binary(), ""), start("on", &binary(), &export));
+    let off = (program.as_path(), "");
+    let on = (program.as_path(), export.as_str());
     if let Some(before) = std::env::var_os("HEARTH_BEFORE") {
-        let before = start("before", Path::new(&before), "");
+        let before = (Path::new(&before), "");
         let what = "Export off / no tracing";
-        compare(plan, table, what, [&off, &before], EXPORT_OFF_COST_MAX);
+        compare(plan, table, what, [off, before], EXPORT_OFF_COST_MAX);
         let what = "Export on / no tracing";
-        compare(plan, table, what, [&on, &before], EXPORT_ON_COST_MAX);
+        compare(plan, table, what, [on, before], EXPORT_ON_COST_MAX);
     } else {
         let what = "Export off / no tracing";
         table.note(what, "skipped: HEARTH_BEFORE is not set");
         let what = "Export on / export off";
-        compare(plan, table, what, [&on, &off], EXPORT_ON_COST_MAX);
+        compare(plan, table, what, [on, off], EXPORT_ON_COST_MAX);
     }
     let exported = EXPORTED_BYTES.load(Ordering::Relaxed);
     assert!(exported > 0, "no spans were exported");
     table.note("Exported spans", &format!("{} KiB", exported / 1024));
 }
 
-fn start_node(program: &Path, data: &Path, config: &str) -> Node {
+fn start_node((program, config): Setup<'_>, data: &Path) -> Node {
     let file = data.with_extension("toml");
     std::fs::write(&file, config).expect("a configuration file");
     let mut command = serve_with_binary(program, data, "127.0.0.1:0");
@@ -61,28 +71,49 @@ fn start_node(program: &Path, data: &Path, config: &str) -> Node {
     node
 }
 
-/// Reports the throughput and CPU time of the first node relative to the second.
-fn compare(plan: &Plan, table: &mut Table, what: &str, nodes: [&Node; 2], max_cost: f64) {
-    let pairs = plan.rounds * PAIRS_PER_ROUND;
-    for connections in [1, 64] {
-        let mut loads = nodes.map(|node| Load::open(node.server(), connections, property(0)));
-        for load in &mut loads {
-            load.run(WARM_UP);
+/// Reports the throughput and CPU time of the first setup relative to the second.
+fn compare(plan: &Plan, table: &mut Table, what: &str, setups: [Setup<'_>; 2], max_cost: f64) {
+    let mut results = CONNECTIONS.map(|_| Vec::<Round>::new());
+    for _ in 0..plan.rounds {
+        let scratch = scratch_dir();
+        let nodes = [0_usize, 1]
+            .map(|side| start_node(setups[side], &scratch.path().join(format!("node{side}"))));
+        for (connections, rounds) in CONNECTIONS.into_iter().zip(&mut results) {
+            rounds.push(run_round(&nodes, connections));
         }
-        let mut cpu_samples = [Vec::new(), Vec::new()];
-        let rate = PairedRatio::sample(pairs, |side| {
-            let slice = loads[side].run(SLICE);
-            cpu_samples[side].push(slice.usage.cpu as f64 / slice.latencies.len() as f64);
-            slice.rate()
-        });
-        let mut cpu_samples = cpu_samples.map(Vec::into_iter);
-        let cpu = PairedRatio::sample(pairs, |side| {
-            cpu_samples[side].next().expect("one for each slice")
-        });
+    }
+    for (connections, rounds) in CONNECTIONS.into_iter().zip(results) {
+        let (rates, cpu): (Vec<_>, Vec<_>) =
+            rounds.iter().map(|round| (round.rate, round.cpu)).unzip();
         let row = format!("{what}: writes, {connections} connections");
-        table.paired(&row, "/s", rate, Target::AtLeast(1.0 - max_cost));
+        table.paired(
+            &row,
+            "/s",
+            PairedRatio::of(&rates),
+            Target::AtLeast(1.0 - max_cost),
+        );
         let row = format!("{what}: CPU time per write, {connections} connections");
-        table.paired(&row, " µs", cpu, Target::None);
+        table.paired(&row, " µs", PairedRatio::of(&cpu), Target::None);
+    }
+}
+
+fn run_round(nodes: &[Node; 2], connections: usize) -> Round {
+    let mut loads = nodes
+        .each_ref()
+        .map(|node| Load::open(node.server(), connections, property(0)));
+    for load in &mut loads {
+        load.run(WARM_UP);
+    }
+    let (mut cpu, mut writes) = ([0_u64; 2], [0_usize; 2]);
+    let rate = PairedRatio::sample(PAIRS_PER_ROUND, |side| {
+        let slice = loads[side].run(SLICE);
+        cpu[side] += slice.usage.cpu;
+        writes[side] += slice.latencies.len();
+        slice.rate()
+    });
+    Round {
+        rate: rate.means,
+        cpu: [0_usize, 1].map(|side| cpu[side] as f64 / writes[side] as f64),
     }
 }
 
