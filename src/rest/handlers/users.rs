@@ -12,7 +12,7 @@ use hearth_service::{Invalid, ServiceError};
 use hearth_state::Refusal;
 use hearth_state::users::User as Stored;
 
-use crate::entities::{self, NewUsers, Property, Users};
+use crate::entities::{self, JsonWriter, NewUsers, Property, Users};
 use crate::request::error::{ApiError, Result, map};
 use crate::request::{CREATED, Call, DONE, Response, listing};
 
@@ -21,6 +21,9 @@ const EXISTS: &str = "UserAlreadyExistsException";
 const GET: &str = "Could not get user";
 const CREATE: &str = "Could not create new user";
 const UPDATE: &str = "Could not update user";
+
+/// About as many accounts as fill one chunk of a list.
+const PREFETCH_LEN: usize = 224;
 
 /// The local user that the path names, or the 404 of the endpoint.
 pub(crate) fn local_user(call: &Call, absent: impl FnOnce(&str) -> ApiError) -> Result<Localpart> {
@@ -38,30 +41,38 @@ pub(crate) async fn list(call: Call) -> Result<Response> {
     let state = call.state().await?;
     let user_filter = user_filter(&call);
     let is_search = call.query.get("search").is_some();
+    let prefetch_len = if is_search { 0 } else { PREFETCH_LEN };
     Ok(listing::records::<Users, _>(
         call.accept,
         move |after, chunk| {
-            if !is_search {
-                prefetch(state.users.after(after));
+            let mut users = state.users.after(after).fuse();
+            let mut first = Vec::with_capacity(prefetch_len);
+            first.extend(users.by_ref().take(prefetch_len));
+            prefetch(&first);
+            let users = first.into_iter().chain(users);
+            if let Some(out) = chunk.json() {
+                return listing::fill_json(out, users, |name, user, out| {
+                    if user_filter(name, user) {
+                        write_json(name, user, out);
+                    }
+                });
             }
-            chunk.fill(state.users.after(after), |name, user| {
+            chunk.fill(users, |name, user| {
                 user_filter(name, user).then(|| entity(name, user))
             })
         },
     ))
 }
 
-/// Prefetches about one chunk of accounts into the CPU cache. Their strings are scattered in
-/// memory: this tight loop overlaps the cache misses, whereas the serializer would stall on each.
-fn prefetch<'a>(users: impl Iterator<Item = (&'a Localpart, &'a Arc<Stored>)>) {
-    const CHUNK_LEN: usize = 256;
+/// Prefetches accounts into the CPU cache. Their strings are scattered in memory: this tight loop
+/// overlaps the cache misses, whereas the serializer would stall on each.
+fn prefetch(users: &[(&Localpart, &Arc<Stored>)]) {
     let touch = |text: &str| black_box(text.bytes().next());
-    let users: Vec<_> = users.take(CHUNK_LEN).collect();
-    for (name, user) in &users {
+    for (name, user) in users {
         touch(name);
         black_box((user.name.is_some(), user.properties.len()));
     }
-    for (_, user) in &users {
+    for (_, user) in users {
         black_box([&user.name, &user.email].map(|text| text.as_deref().map(touch)));
         black_box(user.properties.first().map(|(key, _)| key.len()));
     }
@@ -76,7 +87,7 @@ fn user_filter(call: &Call) -> impl Fn(&Localpart, &Stored) -> bool + use<> {
     let (by_property, has_property) = (call.query.get("propertyKey").is_some(), has_property(call));
     move |name, user| match by_property {
         true => has_property(user),
-        false => name.contains(&search),
+        false => search.is_empty() || name.contains(&search),
     }
 }
 
@@ -243,6 +254,13 @@ fn entity<'a>(username: &'a Localpart, user: &'a Stored) -> entities::User<'a> {
         password: None,
         properties: Some(properties(user)),
     }
+}
+
+/// Writes the JSON of [`entity`].
+fn write_json(username: &Localpart, user: &Stored, out: &mut JsonWriter) {
+    let name = user.name.as_deref().unwrap_or_default();
+    let email = user.email.as_deref();
+    entities::User::write_json_row(username, name, email, &user.properties, out);
 }
 
 /// A user's custom properties.

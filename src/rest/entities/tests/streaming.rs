@@ -36,6 +36,50 @@ fn users_stream_to_the_same_bytes() {
 }
 
 #[test]
+fn a_user_row_is_the_same_json_as_its_entity() {
+    let properties = [("team", "a \"b\""), ("\n", "")];
+    let properties = properties.map(|(key, value)| (key.to_owned(), value.to_owned()));
+    for (email, count) in [(None, 0), (Some(""), 1), (Some("a\\b@example.org"), 2)] {
+        let properties = &properties[..count];
+        let entities = properties.iter().map(|(key, value)| Property {
+            key: Some(key.into()),
+            value: Some(value.into()),
+        });
+        let user = User {
+            username: Some("ann".into()),
+            name: Some("Ann \u{1F600}".into()),
+            email: email.map(Into::into),
+            password: None,
+            properties: Some(entities.collect()),
+        };
+        let mut out = JsonWriter::default();
+        User::write_json_row("ann", "Ann \u{1F600}", email, properties, &mut out);
+        assert_eq!(out.into_bytes(), encode(&user, Format::Json));
+    }
+}
+
+#[test]
+fn json_escapes_are_found_at_every_offset() {
+    let escapes = [
+        ("\"", r#"\""#),
+        ("\\", r"\\"),
+        ("\0", r"\u0000"),
+        ("\u{1F}", r"\u001F"),
+        ("\u{1F600}", r"\uD83D\uDE00"),
+    ];
+    for (special, escaped) in escapes {
+        for before in 0..20 {
+            for after in 0..20 {
+                let (before, after) = ("a".repeat(before), "b".repeat(after));
+                let mut out = JsonWriter::default();
+                out.string(&format!("{before}{special}{after}"));
+                assert_eq!(out.as_str(), format!("\"{before}{escaped}{after}\""));
+            }
+        }
+    }
+}
+
+#[test]
 fn strings_and_singular_keys_stream_too() {
     let names = vec!["r&d".to_owned(), String::new()];
     let whole = UserGroups {

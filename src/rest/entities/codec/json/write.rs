@@ -51,11 +51,27 @@ impl JsonWriter {
     pub fn string(&mut self, text: &str) {
         self.separate();
         self.out.push('"');
-        append(&mut self.out, text, &SPECIAL, escape);
+        self.string_content(text);
         self.out.push('"');
     }
 
-    /// Writes a value that is encoded already.
+    /// Appends escaped text to a string that is already open.
+    pub(crate) fn string_content(&mut self, text: &str) {
+        if is_plain_ascii(text.as_bytes()) {
+            self.out.push_str(text);
+        } else {
+            append_escaped(&mut self.out, text);
+        }
+    }
+
+    /// Continues a value that [`Self::raw`] began. Inlined, so that the copy has a constant size.
+    #[inline(always)]
+    pub(crate) fn fragment(&mut self, json: &'static str) {
+        self.out.push_str(json);
+    }
+
+    /// Writes a value that is encoded already, or the beginning of one.
+    #[inline]
     pub(crate) fn raw(&mut self, json: &str) {
         self.separate();
         self.out.push_str(json);
@@ -81,7 +97,8 @@ impl JsonWriter {
 
     /// Takes the bytes written so far. Writing can continue afterwards.
     pub fn take(&mut self) -> Vec<u8> {
-        let next = String::with_capacity(self.out.len());
+        // The headroom saves a reallocation if the next chunk is slightly longer.
+        let next = String::with_capacity(self.out.len() + self.out.len() / 8);
         std::mem::replace(&mut self.out, next).into_bytes()
     }
 
@@ -102,6 +119,36 @@ impl JsonWriter {
         }
         self.comma = true;
     }
+}
+
+/// Whether `bytes` are ASCII that needs no escapes. Tests a word at a time, with overlapping words
+/// for the remainder, and returns false for fewer than four bytes.
+fn is_plain_ascii(bytes: &[u8]) -> bool {
+    if let Some(last) = bytes.last_chunk::<8>() {
+        let is_plain = |word: &[u8; 8]| is_plain_word(u64::from_ne_bytes(*word));
+        return is_plain(last) && bytes.as_chunks::<8>().0.iter().all(is_plain);
+    }
+    let (Some(first), Some(last)) = (bytes.first_chunk::<4>(), bytes.last_chunk::<4>()) else {
+        return false;
+    };
+    let half = |half: &[u8; 4]| u64::from(u32::from_ne_bytes(*half));
+    is_plain_word((half(first) << 32) | half(last))
+}
+
+/// Subtracting sets the high bit of an ASCII byte that is below the subtrahend, and XOR turns the
+/// byte that is searched for into zero.
+fn is_plain_word(word: u64) -> bool {
+    let repeat = |byte: u8| u64::from_ne_bytes([byte; 8]);
+    let control = word.wrapping_sub(repeat(0x20));
+    let quote = (word ^ repeat(b'"')).wrapping_sub(repeat(1));
+    let backslash = (word ^ repeat(b'\\')).wrapping_sub(repeat(1));
+    ((word | control | quote | backslash) & repeat(0x80)) == 0
+}
+
+/// Not inlined, so that the path for plain text stays small.
+#[inline(never)]
+fn append_escaped(out: &mut String, text: &str) {
+    append(out, text, &SPECIAL, escape);
 }
 
 /// Bytes from 0xF0 begin the characters above U+FFFF.
