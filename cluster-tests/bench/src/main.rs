@@ -12,6 +12,7 @@
 //! - XMPP clients: `publish`, `files`, `entries`.
 //! - Migration and bulk loading: `import`, `directory`, `jobs`.
 //! - Cluster: `cluster`, `kills`, `freezes`, `steady`, `catch-up`.
+//! - Capacity by cluster size and by data size: `capacity-nodes`, `capacity-data`.
 //! - XMPP clients of a cluster: `talk`, `talk-rooms`, `phones`, `leaving`, `crowd`.
 //! - Comparison with the release in `HEARTH_BEFORE`: `releases`.
 //! - The cost of request tracing, against `HEARTH_BEFORE` if it is set: `tracing`.
@@ -152,6 +153,12 @@ fn run(plan: &Plan) {
     }
     if plan.selects_explicitly("catch-up") {
         cluster::catch_up::measure(plan, &mut table);
+    }
+    if plan.selects_explicitly("capacity-nodes") {
+        cluster::capacity::measure_nodes(plan, &mut table);
+    }
+    if plan.selects_explicitly("capacity-data") {
+        cluster::capacity::measure_data(plan, &mut table);
     }
     println!("\n{table}");
 }

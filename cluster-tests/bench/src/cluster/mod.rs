@@ -1,5 +1,6 @@
-//! Benchmarks of a three-node cluster: throughput, failover and recovery.
+//! Benchmarks of a cluster: throughput, capacity, failover and recovery.
 
+pub(crate) mod capacity;
 pub(crate) mod catch_up;
 pub(crate) mod etcd;
 pub(crate) mod failover;

@@ -52,7 +52,7 @@ pub(crate) fn measure(plan: &Plan, table: &mut Table) {
         Target::AtMost(120.0),
         &|dump| {
             write_users(dump, accounts)?;
-            rooms(dump)
+            write_rooms(dump, ROOMS)
         },
     );
     let messages = plan.messages;
@@ -72,6 +72,20 @@ pub(crate) fn measure(plan: &Plan, table: &mut Table) {
             write_pep_items(dump, accounts)
         },
     );
+}
+
+/// Imports accounts without contacts, and rooms. No password is hashed. `path` is for the dump.
+pub(crate) fn populate(node: &Node, path: &Path, accounts: usize, rooms: usize) {
+    write(path, &|dump| {
+        write_accounts(dump, accounts)?;
+        write_rooms(dump, rooms)
+    })
+    .expect("a dump");
+    measure_process(hearth(
+        &["import", "--yes", "--data-dir"],
+        node.data(),
+        path,
+    ));
 }
 
 type Dump = BufWriter<File>;
@@ -105,7 +119,7 @@ fn name(number: usize) -> String {
     format!("p{number:06}")
 }
 
-fn write_users(dump: &mut Dump, accounts: usize) -> io::Result<()> {
+fn write_accounts(dump: &mut Dump, accounts: usize) -> io::Result<()> {
     let table = "ofuser (username, storedkey, serverkey, salt, iterations, plainpassword, encryptedpassword, name, email, creationdate, modificationdate)";
     copy(dump, table, |dump| {
         for number in 0..accounts {
@@ -116,7 +130,12 @@ fn write_users(dump: &mut Dump, accounts: usize) -> io::Result<()> {
             )?;
         }
         Ok(())
-    })?;
+    })
+}
+
+/// Accounts with their contacts.
+fn write_users(dump: &mut Dump, accounts: usize) -> io::Result<()> {
+    write_accounts(dump, accounts)?;
     let table = "ofroster (rosterid, username, jid, sub, ask, recv, nick, stanza)";
     copy(dump, table, |dump| {
         let mut id = 0;
@@ -138,7 +157,7 @@ fn write_users(dump: &mut Dump, accounts: usize) -> io::Result<()> {
     })
 }
 
-fn rooms(dump: &mut Dump) -> io::Result<()> {
+fn write_rooms(dump: &mut Dump, rooms: usize) -> io::Result<()> {
     copy(
         dump,
         "ofmucservice (serviceid, subdomain, description, ishidden)",
@@ -146,7 +165,7 @@ fn rooms(dump: &mut Dump) -> io::Result<()> {
     )?;
     let table = "ofmucroom (serviceid, roomid, creationdate, modificationdate, name, naturalname, description, lockeddate, emptydate, canchangesubject, maxusers, publicroom, moderated, membersonly, caninvite, roompassword, candiscoverjid, logenabled)";
     copy(dump, table, |dump| {
-        for room in 1..=ROOMS {
+        for room in 1..=rooms {
             writeln!(
                 dump,
                 "1\t{room}\t00{TIME}\t00{TIME}\troom{room}\tRoom {room}\tA room\t000000000000000\t\\N\t0\t30\t1\t0\t0\t0\t\\N\t0\t1"
@@ -158,7 +177,7 @@ fn rooms(dump: &mut Dump) -> io::Result<()> {
         dump,
         "ofmucaffiliation (roomid, jid, affiliation)",
         |dump| {
-            for room in 1..=ROOMS {
+            for room in 1..=rooms {
                 writeln!(dump, "{room}\t{}@{DOMAIN}\t10", name(room))?;
             }
             Ok(())
