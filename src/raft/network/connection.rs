@@ -20,6 +20,7 @@ use tokio::time::timeout;
 use tonic::transport::Channel;
 use tonic::{Code, Response, Status};
 
+use super::heartbeat::HeartbeatStream;
 use super::{ChannelPurpose, Target, convert, snapshot};
 use crate::snapshot::SnapshotFile;
 use crate::types::{TypeConfig, Vote};
@@ -35,17 +36,23 @@ type Appended<'s> = BoxStream<'s, Result<StreamAppendResult<TypeConfig>, Error>>
 /// Implements [`RaftNetworkV2`] over gRPC.
 pub(crate) struct RaftConnection {
     target: Option<Target>,
+    /// The stream of the last heartbeat, if that succeeded.
+    heartbeats: Option<HeartbeatStream>,
 }
 
 impl RaftConnection {
     /// Every request fails: a standalone node has no peers.
     pub(super) fn standalone() -> Self {
-        Self { target: None }
+        Self {
+            target: None,
+            heartbeats: None,
+        }
     }
 
     pub(super) fn to(target: Target) -> Self {
         Self {
             target: Some(target),
+            heartbeats: None,
         }
     }
 
@@ -55,9 +62,36 @@ impl RaftConnection {
         self.target.as_ref().ok_or_else(standalone)
     }
 
+    /// Sends a heartbeat on the stream of the previous one. The stream is kept only after a
+    /// success, so a late response is never taken for that of a later heartbeat.
+    async fn heartbeat(
+        &mut self,
+        request: &AppendEntriesRequest<TypeConfig>,
+        limit: Duration,
+    ) -> Result<StreamAppendResult<TypeConfig>, Error> {
+        let request = convert::append_request(request)
+            .map_err(|error| RPCError::Network(NetworkError::new(&error)))?;
+        let (previous, target) = (self.heartbeats.take(), self.target()?);
+        let exchange = async {
+            // The stream may have broken since, as when the node has restarted.
+            if let Some(stream) = previous
+                && let Ok(answered) = stream.exchange(request.clone()).await
+            {
+                return Ok(answered);
+            }
+            HeartbeatStream::open(target.client(), request).await
+        };
+        let (stream, response) = target.with_timeout(limit, exchange).await?;
+        let result =
+            convert::from_append_response(response).map_err(|status| to_rpc_error(&status))?;
+        // The other node ends the stream after a rejection.
+        self.heartbeats = result.is_ok().then_some(stream);
+        Ok(result)
+    }
+
     /// Makes a unary call and decodes its response.
     async fn call<A, T, F>(
-        &self,
+        &mut self,
         option: &RPCOption,
         send: impl FnOnce(Client) -> F,
         read: impl FnOnce(A) -> Result<T, Status>,
@@ -136,14 +170,15 @@ impl RaftNetworkV2<TypeConfig> for RaftConnection {
             let Some(first) = requests.next().await else {
                 return Ok(stream::empty().boxed());
             };
+            if self.target()?.purpose == ChannelPurpose::Heartbeat {
+                // openraft calls this once for each heartbeat.
+                let result = self.heartbeat(&first, option.soft_ttl()).await?;
+                return Ok(stream::iter([Ok(result)]).boxed());
+            }
             let target = self.target()?;
             let (outgoing, encode_error) = encode(stream::iter([first]).chain(requests));
-            let limit = match target.purpose {
-                ChannelPurpose::Heartbeat => option.soft_ttl(),
-                ChannelPurpose::Log | ChannelPurpose::Snapshot => OPEN_STREAM_TIMEOUT,
-            };
             let responses = target
-                .with_timeout(limit, target.client().append(outgoing))
+                .with_timeout(OPEN_STREAM_TIMEOUT, target.client().append(outgoing))
                 .await?
                 .into_inner();
             let responses = responses.map(|response| {

@@ -5,6 +5,7 @@
 
 mod connection;
 pub(crate) mod convert;
+mod heartbeat;
 mod snapshot;
 
 use std::collections::HashMap;

@@ -174,6 +174,25 @@ async fn entries_are_replicated_and_any_node_can_lead() {
     first.started.node.progress().wait(index).await;
 }
 
+/// Heartbeats share a stream, on which an old response must not confirm a new read.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn every_read_needs_a_new_heartbeat_response() {
+    let dirs = [(); 2].map(|()| tempfile::tempdir().unwrap());
+    let leader = bootstrap_node(dirs[0].path(), &no_snapshots()).await;
+    let follower = member(dirs[1].path(), &no_snapshots(), Some(identity(&leader, 7))).await;
+    let raft = leader.started.node.raft();
+    let address = follower.address.node();
+    raft.add_learner(7, address, true).await.unwrap();
+    raft.change_membership([1, 7], false).await.unwrap();
+    let read = || raft.get_read_linearizer(openraft::ReadPolicy::ReadIndex);
+    for key in 0..20 {
+        let written = leader.started.write(key, b"value").await.unwrap();
+        assert!(read().await.unwrap().read_log_id().index() >= written);
+    }
+    follower.started.node.close().await.unwrap();
+    assert!(read().await.is_err());
+}
+
 /// The log is purged up to the last snapshot.
 fn purging() -> Store {
     Store {
