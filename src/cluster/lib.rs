@@ -14,6 +14,7 @@
 //! raft_group       traits for what the cluster logic needs from Raft, peers and time
 //! openraft_group   implements them with openraft and gRPC; the simulation in `tests` has its own
 //!                  implementation
+//! scheduling       runs work that requests share, and lets batches grow while the CPU is busy
 //! status, gauges   the cluster's status for operators and for metrics
 //! health_report    health checks for the whole cluster
 //! history          each node's metrics and events of the last 30 days
@@ -44,6 +45,7 @@ mod rate_limit;
 mod relay;
 pub mod restart;
 mod rpc;
+pub mod scheduling;
 mod server;
 mod status;
 #[cfg(test)]

@@ -13,6 +13,7 @@ use openraft::async_runtime::WatchReceiver;
 use openraft::impls::BasicNode;
 use openraft::raft::TransferLeaderRequest;
 use openraft::{ChangeMembers, ReadPolicy};
+use tokio::runtime::Handle;
 use tokio::time::timeout;
 use tonic::{Code, Status};
 use uuid::Uuid;
@@ -24,6 +25,7 @@ use super::raft_group::{
 };
 use super::rpc::batching::CoalescedQuery;
 use super::rpc::client::PeerClient;
+use super::scheduling::Scheduler;
 
 /// The maximum wait in [`RaftClient::backoff`].
 const MAX_BACKOFF: Duration = Duration::from_millis(25);
@@ -32,6 +34,8 @@ const MAX_BACKOFF: Duration = Duration::from_millis(25);
 #[derive(Clone)]
 pub struct OpenraftGroup {
     node: Node,
+    /// The runtime that runs Raft.
+    runtime: Handle,
     peer_client: Option<PeerClient>,
     lease: MajorityLease,
     read_index_rounds: CoalescedQuery<Result<u64, RaftCallError>>,
@@ -44,6 +48,7 @@ impl OpenraftGroup {
     pub fn standalone(node: Node) -> Self {
         Self {
             node,
+            runtime: Handle::current(),
             peer_client: None,
             lease: MajorityLease::unlimited(),
             read_index_rounds: CoalescedQuery::default(),
@@ -55,6 +60,7 @@ impl OpenraftGroup {
     pub fn clustered(node: Node, peer_client: PeerClient) -> Self {
         Self {
             node,
+            runtime: Handle::current(),
             peer_client: Some(peer_client),
             lease: MajorityLease::awaiting_first_contact(),
             read_index_rounds: CoalescedQuery::default(),
@@ -102,11 +108,26 @@ impl OpenraftGroup {
         }
     }
 
-    async fn confirm_leadership(node: Node) -> Result<u64, RaftCallError> {
-        match node.raft().get_read_linearizer(ReadPolicy::ReadIndex).await {
+    async fn confirm_leadership(self) -> Result<u64, RaftCallError> {
+        match self
+            .node
+            .raft()
+            .get_read_linearizer(ReadPolicy::ReadIndex)
+            .await
+        {
             Ok(read) => Ok(read.read_log_id().index()),
             Err(error) => Err(call_error(error)),
         }
+    }
+}
+
+impl Scheduler for OpenraftGroup {
+    fn spawn(&self, task: impl Future<Output = ()> + Send + 'static) {
+        drop(self.runtime.spawn(task));
+    }
+
+    async fn yield_while_busy(&self) {
+        self.runtime.yield_while_busy().await;
     }
 }
 
@@ -158,10 +179,8 @@ impl RaftClient for OpenraftGroup {
         if self.node.is_only_voter() {
             return Ok(self.applied());
         }
-        let node = self.node.clone();
-        self.read_index_rounds
-            .join(move || Self::confirm_leadership(node))
-            .await
+        let round = self.read_index_rounds.join(self, Self::confirm_leadership);
+        round.await.unwrap_or(Err(RaftCallError::Retry))
     }
 
     async fn read_index_at(&self, leader: NodeId) -> Result<u64, RaftCallError> {
@@ -245,6 +264,13 @@ impl RaftMember for OpenraftGroup {
             voter: voters.contains(id),
         };
         membership.nodes().map(to_member).collect()
+    }
+
+    /// Every forwarded write calls this, so it does not list all members.
+    fn address_of(&self, id: NodeId) -> Option<MemberAddress> {
+        let metrics = self.node.raft().server_metrics();
+        let address = MemberAddress::of(metrics.borrow_watched().membership_config.get_node(&id)?)?;
+        Some(self.peer_addresses().current(id, address))
     }
 
     fn peer_addresses(&self) -> &PeerAddresses {

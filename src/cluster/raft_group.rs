@@ -16,6 +16,8 @@ use openraft::impls::BasicNode;
 use openraft::{ChangeMembers, RaftTypeConfig};
 use uuid::Uuid;
 
+use super::scheduling::Scheduler;
+
 /// A member in the Raft membership configuration.
 #[derive(Clone, Debug)]
 pub struct GroupMember {
@@ -85,7 +87,7 @@ impl MembershipChange {
 }
 
 /// The operations needed for reads and writes.
-pub trait RaftClient: Clone + Send + Sync + 'static {
+pub trait RaftClient: Scheduler {
     fn me(&self) -> NodeId;
 
     /// The leader known to this node.
@@ -212,18 +214,8 @@ pub trait RaftMember: RaftClient {
     fn ping(&self, node: NodeId) -> impl Future<Output = Result<(), io::ErrorKind>> + Send;
 
     fn address_of(&self, id: NodeId) -> Option<MemberAddress> {
-        let MemberAddress {
-            uuid,
-            host_port: at,
-        } = self
-            .members()
-            .into_iter()
-            .find(|member| member.id == id)?
-            .address?;
-        Some(MemberAddress {
-            uuid,
-            host_port: self.peer_addresses().get(id).unwrap_or(at),
-        })
+        let member = self.members().into_iter().find(|member| member.id == id)?;
+        Some(self.peer_addresses().current(id, member.address?))
     }
 
     fn sleep_until(&self, time: Duration) -> impl Future<Output = ()> + Send {

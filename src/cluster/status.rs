@@ -316,10 +316,12 @@ impl Cluster {
     /// Pins a new snapshot on every node. `None` if the log write fails or times out.
     pub async fn pin_snapshot(&self) -> Option<Arc<State>> {
         let cluster = self.clone();
-        let mark = move || async move { cluster.mark().await.ok() };
-        let index = timeout(PIN_TIMEOUT, self.pin_query.join(mark))
-            .await
-            .ok()??;
+        let mark = move |_| {
+            let cluster = cluster.clone();
+            async move { cluster.mark().await.ok() }
+        };
+        let marked = timeout(PIN_TIMEOUT, self.pin_query.join(&self.group, mark));
+        let index = marked.await.ok().flatten().flatten()?;
         timeout(PIN_TIMEOUT, self.group.wait_applied(index))
             .await
             .ok()?;

@@ -40,6 +40,14 @@ impl PeerAddresses {
             .cloned()
     }
 
+    /// Updates an address from the membership with what the member has reported since.
+    pub fn current(&self, node: NodeId, listed: MemberAddress) -> MemberAddress {
+        MemberAddress {
+            uuid: listed.uuid,
+            host_port: self.get(node).unwrap_or(listed.host_port),
+        }
+    }
+
     /// Records the address that an authenticated node reports. Ignored if it is not a member.
     pub fn report(&self, node: NodeId, at: &str) {
         let mut known = self.known();

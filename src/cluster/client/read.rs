@@ -53,12 +53,7 @@ impl<G: RaftClient> Reads<G> {
 
     async fn caught_up(&self) -> Result<(), Unavailable> {
         loop {
-            let group = self.group.clone();
-            match self
-                .rounds
-                .join(|| async move { request_read_index(&group).await })
-                .await
-            {
+            match self.read_index().await {
                 Ok(index) => {
                     self.group.wait_applied(index).await;
                     return Ok(());
@@ -68,12 +63,20 @@ impl<G: RaftClient> Reads<G> {
             }
         }
     }
+
+    /// The leader coalesces its own rounds, which include the requests of its followers.
+    async fn read_index(&self) -> Result<u64, RaftCallError> {
+        if self.group.leader() == Some(self.group.me()) {
+            return self.group.read_index().await;
+        }
+        let round = self.rounds.join(&self.group, request_read_index);
+        round.await.unwrap_or(Err(RaftCallError::Retry))
+    }
 }
 
-async fn request_read_index<G: RaftClient>(group: &G) -> Result<u64, RaftCallError> {
+async fn request_read_index<G: RaftClient>(group: G) -> Result<u64, RaftCallError> {
     match group.leader() {
-        Some(leader) if leader == group.me() => group.read_index().await,
-        Some(leader) => group.read_index_at(leader).await,
-        None => Err(RaftCallError::Retry),
+        Some(leader) if leader != group.me() => group.read_index_at(leader).await,
+        _ => Err(RaftCallError::Retry),
     }
 }

@@ -1,64 +1,84 @@
 //! Coalesces concurrent queries.
 //!
-//! All callers that arrive while a query is in flight share the next one.
+//! All callers that arrive while a query is in flight share the next one. A task sends the queries,
+//! so a caller is woken only once, and one that is cancelled or no longer polled delays no other.
 
 use std::future::Future;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use futures_util::FutureExt;
-use futures_util::future::{BoxFuture, Shared};
+use tokio::sync::oneshot;
 
-type Round<T> = Shared<BoxFuture<'static, T>>;
+use crate::scheduling::{MIN_BATCH_SIZE, Scheduler};
 
 /// Gives each caller the result of a query that was sent after its call. Clones share the queries.
 #[derive(Clone)]
-pub(crate) struct CoalescedQuery<T: Clone> {
-    state: Arc<Mutex<State<T>>>,
+pub(crate) struct CoalescedQuery<T> {
+    /// The callers of the next query; `None` while no task runs. The listeners' limits and the
+    /// timeout of a query bound their number.
+    waiting: Arc<Mutex<Option<Callers<T>>>>,
 }
 
-struct State<T: Clone> {
-    /// The last query that was sent.
-    in_flight: Option<Round<T>>,
-    /// The query to send once `in_flight` completes.
-    next: Option<Round<T>>,
-}
+type Callers<T> = Vec<oneshot::Sender<T>>;
 
-impl<T: Clone> Default for CoalescedQuery<T> {
+impl<T> Default for CoalescedQuery<T> {
     fn default() -> Self {
         Self {
-            state: Arc::new(Mutex::new(State {
-                in_flight: None,
-                next: None,
-            })),
+            waiting: Arc::default(),
         }
     }
 }
 
-impl<T: Clone + Send + Sync + 'static> CoalescedQuery<T> {
-    /// Joins the next query, creating it with `query` if there is none yet.
-    pub(crate) fn join<A, F>(&self, query: A) -> impl Future<Output = T> + Send + use<A, F, T>
+impl<T: Clone + Send + 'static> CoalescedQuery<T> {
+    /// Joins the next query. All callers must pass an equivalent `query`, since only one of them is
+    /// used. `None` if the scheduler shuts down during the query.
+    pub(crate) fn join<S, Q, F>(
+        &self,
+        scheduler: &S,
+        query: Q,
+    ) -> impl Future<Output = Option<T>> + Send + use<S, Q, F, T>
     where
-        A: FnOnce() -> F + Send + 'static,
+        S: Scheduler,
+        Q: Fn(S) -> F + Send + 'static,
         F: Future<Output = T> + Send + 'static,
     {
-        let mut state = self.state.lock().unwrap_or_else(PoisonError::into_inner);
-        if let Some(next) = &state.next {
-            return next.clone();
+        let (caller, result) = oneshot::channel();
+        if self.enqueue(caller) {
+            scheduler.spawn(self.clone().run(scheduler.clone(), query));
         }
-        let (before, rounds) = (state.in_flight.clone(), Arc::downgrade(&self.state));
-        let round = async move {
-            if let Some(before) = before {
-                before.await;
+        async { result.await.ok() }
+    }
+
+    fn waiting(&self) -> MutexGuard<'_, Option<Callers<T>>> {
+        self.waiting.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Returns whether a task has to be started.
+    fn enqueue(&self, caller: oneshot::Sender<T>) -> bool {
+        let mut waiting = self.waiting();
+        let was_idle = waiting.is_none();
+        waiting.get_or_insert_default().push(caller);
+        was_idle
+    }
+
+    /// The callers of the next query. If there are none, the task must end.
+    fn dequeue(&self) -> Option<Callers<T>> {
+        let mut waiting = self.waiting();
+        let callers = waiting.take().filter(|callers| !callers.is_empty())?;
+        *waiting = Some(Vec::with_capacity(callers.len()));
+        Some(callers)
+    }
+
+    async fn run<S: Scheduler, F: Future<Output = T>>(self, scheduler: S, query: impl Fn(S) -> F) {
+        while let Some(callers) = self.dequeue() {
+            let result = query(scheduler.clone()).await;
+            let is_busy = callers.len() >= MIN_BATCH_SIZE;
+            for caller in callers {
+                let _ = caller.send(result.clone()); // the caller may have given up
             }
-            if let Some(rounds) = rounds.upgrade() {
-                let mut state = rounds.lock().unwrap_or_else(PoisonError::into_inner);
-                state.in_flight = state.next.take();
+            if is_busy {
+                scheduler.yield_while_busy().await;
             }
-            query().await
-        };
-        let round = round.boxed().shared();
-        state.next = Some(round.clone());
-        round
+        }
     }
 }
 
@@ -67,40 +87,63 @@ impl<T: Clone + Send + Sync + 'static> CoalescedQuery<T> {
 mod tests {
     use std::sync::atomic::{AtomicU64, Ordering};
 
+    use futures_util::future::join_all;
+    use tokio::runtime::Handle;
     use tokio::sync::Semaphore;
+    use tokio::task::yield_now;
 
     use super::*;
 
+    /// Each query returns its number once the test permits a response.
+    struct Fixture {
+        queries: CoalescedQuery<u64>,
+        sent: Arc<AtomicU64>,
+        responses: Arc<Semaphore>,
+    }
+
+    impl Fixture {
+        fn new() -> Self {
+            Self {
+                queries: CoalescedQuery::default(),
+                sent: Arc::default(),
+                responses: Arc::new(Semaphore::new(0)),
+            }
+        }
+
+        fn join(&self) -> impl Future<Output = Option<u64>> + use<> {
+            let (sent, responses) = (Arc::clone(&self.sent), Arc::clone(&self.responses));
+            self.queries.join(&Handle::current(), move |_| {
+                let (number, responses) = (sent.fetch_add(1, Ordering::Relaxed), responses.clone());
+                async move {
+                    responses.acquire().await.unwrap().forget();
+                    number
+                }
+            })
+        }
+    }
+
     #[tokio::test]
     async fn callers_during_a_query_share_the_next_one() {
-        let (rounds, sent, responses) = (
-            CoalescedQuery::default(),
-            Arc::new(AtomicU64::new(0)),
-            Arc::new(Semaphore::new(0)),
-        );
-        let join = || {
-            let (sent, responses) = (Arc::clone(&sent), Arc::clone(&responses));
-            Box::pin(rounds.join(move || async move {
-                let number = sent.fetch_add(1, Ordering::Relaxed);
-                responses.acquire().await.unwrap().forget();
-                number
-            }))
-        };
-        let mut first = join();
-        assert!((&mut first).now_or_never().is_none());
-        let (mut second, mut third) = (join(), join());
-        assert!((&mut second).now_or_never().is_none() && (&mut third).now_or_never().is_none());
-        assert_eq!(sent.load(Ordering::Relaxed), 1, "one query at a time");
-        responses.add_permits(1);
-        assert_eq!(first.await, 0);
-        responses.add_permits(1);
-        assert_eq!((second.await, third.await), (1, 1));
-        drop(join());
-        responses.add_permits(1);
-        assert_eq!(
-            join().await,
-            2,
-            "an abandoned query is sent by the next caller"
-        );
+        let fixture = Fixture::new();
+        let first = fixture.join();
+        yield_now().await;
+        let later: Vec<_> = (0..10).map(|_| fixture.join()).collect();
+        yield_now().await;
+        assert_eq!(fixture.sent.load(Ordering::Relaxed), 1, "one at a time");
+        fixture.responses.add_permits(3);
+        assert_eq!(first.await, Some(0));
+        assert_eq!(join_all(later).await, [Some(1); 10]);
+        assert_eq!(fixture.join().await, Some(2), "no result is reused");
+    }
+
+    #[tokio::test]
+    async fn a_cancelled_or_stalled_caller_delays_no_other() {
+        let fixture = Fixture::new();
+        drop(fixture.join());
+        yield_now().await;
+        let _never_polled = fixture.join();
+        let last = fixture.join();
+        fixture.responses.add_permits(2);
+        assert_eq!(last.await, Some(1));
     }
 }

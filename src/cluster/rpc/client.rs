@@ -47,10 +47,9 @@ struct Inner {
     dialer: Dialer,
     cluster: Uuid,
     /// The connections to each peer, with the address that they were opened to.
-    connections: Mutex<HashMap<NodeId, PeerConnection>>,
+    connections: Mutex<HashMap<NodeId, Arc<PeerConnection>>>,
 }
 
-#[derive(Clone)]
 struct PeerConnection {
     at: String,
     client: ClusterClient<Channel>,
@@ -85,7 +84,7 @@ impl PeerClient {
         })
     }
 
-    fn connection(&self, node: NodeId, address: &MemberAddress) -> PeerConnection {
+    fn connection(&self, node: NodeId, address: &MemberAddress) -> Arc<PeerConnection> {
         let mut connections = self
             .inner
             .connections
@@ -98,12 +97,12 @@ impl PeerClient {
                 let client = ClusterClient::new(channel)
                     .max_decoding_message_size(MAX_MESSAGE_BYTES)
                     .max_encoding_message_size(MAX_MESSAGE_BYTES);
-                let connection = PeerConnection {
+                let connection = Arc::new(PeerConnection {
                     at: address.host_port.clone(),
                     pings: ClusterClient::new(self.channel(node, address)),
                     proposals: ProposalStream::new(self.inner.runtime.clone(), client.clone()),
                     client,
-                };
+                });
                 connections.insert(node, connection.clone());
                 connection
             }
@@ -147,7 +146,7 @@ impl PeerClient {
         leader: NodeId,
         address: &MemberAddress,
     ) -> Result<u64, RaftCallError> {
-        let mut client = self.connection(leader, address).client;
+        let mut client = self.connection(leader, address).client.clone();
         let response = within(RPC_TIMEOUT, client.read_index(ReadIndexRequest {}))
             .await
             .map_err(|_| RaftCallError::Retry)?;
@@ -162,7 +161,7 @@ impl PeerClient {
         address: &MemberAddress,
         heartbeat: HeartbeatRequest,
     ) -> Result<u64, Status> {
-        let mut client = self.connection(leader, address).client;
+        let mut client = self.connection(leader, address).client.clone();
         let sent_at = Instant::now();
         let response = within(RPC_TIMEOUT, client.heartbeat(heartbeat)).await?;
         // The timestamp in a slow response is too imprecise.
@@ -179,7 +178,7 @@ impl PeerClient {
 
     /// Waits for the response without a timeout.
     pub async fn ping(&self, node: NodeId, address: &MemberAddress) -> Result<(), Status> {
-        let mut client = self.connection(node, address).pings;
+        let mut client = self.connection(node, address).pings.clone();
         client.ping(PingRequest {}).await.map(drop)
     }
 
@@ -190,7 +189,7 @@ impl PeerClient {
         address: &MemberAddress,
         leader: NodeId,
     ) -> bool {
-        let mut client = self.connection(voter, address).pings;
+        let mut client = self.connection(voter, address).pings.clone();
         within(RPC_TIMEOUT, client.suspects(SuspectsRequest { leader }))
             .await
             .is_ok_and(|response| response.suspects)
@@ -203,7 +202,7 @@ impl PeerClient {
         address: &MemberAddress,
         request: ShareRequest,
     ) -> Result<ShareResponse, Status> {
-        let mut client = self.connection(leader, address).client;
+        let mut client = self.connection(leader, address).client.clone();
         within(RPC_TIMEOUT, client.share(request)).await
     }
 
@@ -214,7 +213,7 @@ impl PeerClient {
         request: StatusRequest,
         limit: Duration,
     ) -> Result<StatusResponse, Status> {
-        let mut client = self.connection(node, address).client;
+        let mut client = self.connection(node, address).client.clone();
         within(limit, client.status(request)).await
     }
 
@@ -225,7 +224,7 @@ impl PeerClient {
         request: HistoryRequest,
         limit: Duration,
     ) -> Result<HistoryResponse, Status> {
-        let mut client = self.connection(node, address).client;
+        let mut client = self.connection(node, address).client.clone();
         within(limit, client.history(request)).await
     }
 
@@ -236,7 +235,7 @@ impl PeerClient {
         address: &MemberAddress,
         request: JoinRequest,
     ) -> Result<JoinResponse, Status> {
-        let mut client = self.connection(leader, address).client;
+        let mut client = self.connection(leader, address).client.clone();
         within(ADMIN_RPC_TIMEOUT, client.join(request)).await
     }
 
@@ -275,7 +274,7 @@ impl PeerClient {
         address: &MemberAddress,
         request: TransferRequest,
     ) -> Result<TransferResponse, Status> {
-        let mut client = self.connection(leader, address).client;
+        let mut client = self.connection(leader, address).client.clone();
         let (request, _forward) = super::traced::forward(request);
         within(ADMIN_RPC_TIMEOUT, client.transfer(request)).await
     }
@@ -286,7 +285,7 @@ impl PeerClient {
         address: &MemberAddress,
         request: DrainRequest,
     ) -> Result<DrainResponse, Status> {
-        let mut client = self.connection(node, address).client;
+        let mut client = self.connection(node, address).client.clone();
         let (request, _forward) = super::traced::forward(request);
         within(ADMIN_RPC_TIMEOUT, client.drain(request)).await
     }
@@ -297,7 +296,7 @@ impl PeerClient {
         address: &MemberAddress,
         request: RemoveRequest,
     ) -> Result<RemoveResponse, Status> {
-        let mut client = self.connection(leader, address).client;
+        let mut client = self.connection(leader, address).client.clone();
         let (request, _forward) = super::traced::forward(request);
         within(ADMIN_RPC_TIMEOUT, client.remove(request)).await
     }

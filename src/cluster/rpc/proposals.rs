@@ -1,29 +1,40 @@
 //! Forwards proposals to the leader in batches over one gRPC stream.
+//!
+//! A batch costs a sync and several messages on every node, whatever its size. Under load, new
+//! proposals therefore wait briefly for the previous batch, as in Nagle's algorithm.
 
 use std::collections::HashMap;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Mutex, PoisonError};
+use std::time::Duration;
 
 use bytes::Bytes;
+use futures_util::{FutureExt, Stream, TryStreamExt};
 use hearth_base::telemetry::trace::{self, Phase, Propagated};
 use hearth_transport::cluster::cluster_client::ClusterClient;
 use hearth_transport::cluster::{Answer, Answers, Proposal, Proposals};
 use tokio::runtime::Handle;
-use tokio::sync::{mpsc, oneshot};
+use tokio::sync::{mpsc, oneshot, watch};
+use tokio::time::timeout;
 use tokio_stream::wrappers::ReceiverStream;
+use tonic::Status;
 use tonic::transport::Channel;
-use tonic::{Status, Streaming};
 
 use crate::raft_group::RaftCallError;
+use crate::scheduling::{MIN_BATCH_SIZE, Scheduler};
 
 /// The maximum number of proposals queued for sending.
 const MAX_QUEUED_PROPOSALS: usize = 1024;
-/// The maximum number of proposals in one message.
-const MAX_BATCH_SIZE: usize = 256;
 /// The maximum bytes in one message, unless a single proposal is larger.
 const MAX_BATCH_BYTES: usize = 1024 * 1024;
 /// The maximum number of messages queued for sending.
 const MAX_QUEUED_MESSAGES: usize = 4;
+/// How long a batch may wait for each proposal that is still in flight.
+const DELAY_PER_PROPOSAL: Duration = Duration::from_micros(250);
+/// Bounds the latency that batching adds when the leader is distant or slow.
+const MAX_DELAY: Duration = Duration::from_millis(10);
 
+/// The proposals that the leader has not answered yet, by ticket.
+type InFlight = watch::Sender<HashMap<u64, Waiter>>;
 type Waiter = oneshot::Sender<Option<u64>>;
 
 struct PendingProposal {
@@ -32,14 +43,13 @@ struct PendingProposal {
     waiter: Waiter,
 }
 
-/// Opens the stream on demand, and reopens it after a failure. Clones share it.
-#[derive(Clone)]
+/// Opens the stream on demand, and reopens it after a failure.
 pub(crate) struct ProposalStream {
     /// The stream runs on this runtime, because the first caller's thread may be busy or exit
     /// earlier.
     runtime: Handle,
     client: ClusterClient<Channel>,
-    queue: Arc<Mutex<Option<mpsc::Sender<PendingProposal>>>>,
+    queue: Mutex<Option<mpsc::Sender<PendingProposal>>>,
 }
 
 impl ProposalStream {
@@ -47,7 +57,7 @@ impl ProposalStream {
         Self {
             runtime,
             client,
-            queue: Arc::default(),
+            queue: Mutex::default(),
         }
     }
 
@@ -97,33 +107,77 @@ async fn run(mut client: ClusterClient<Channel>, mut queue: mpsc::Receiver<Pendi
 async fn exchange(
     queue: &mut mpsc::Receiver<PendingProposal>,
     out: &mpsc::Sender<Proposals>,
-    mut responses: Streaming<Answers>,
+    responses: impl Stream<Item = Result<Answers, Status>> + Unpin,
 ) -> Result<(), Status> {
-    let (mut waiting, mut tickets, mut batch) = (HashMap::<u64, Waiter>::new(), 0_u64, Vec::new());
-    loop {
-        tokio::select! {
-            taken = queue.recv_many(&mut batch, MAX_BATCH_SIZE) => {
-                if taken == 0 {
-                    return Ok(()); // the `ProposalStream` was dropped
-                }
-                for message in messages(batch.drain(..), &mut tickets, &mut waiting) {
-                    out.send(message).await.map_err(|_| Status::unavailable("the proposal stream is closed"))?;
-                }
-            }
-            received = responses.message() => {
-                let received = received?.ok_or_else(|| Status::unavailable("the leader closed the proposal stream"))?;
-                for Answer { ticket, index } in received.answers {
-                    let waiter = waiting.remove(&ticket);
-                    let _ = waiter.map(|waiter| waiter.send(index)); // the caller may have given up
-                }
+    let in_flight = InFlight::default();
+    tokio::select! {
+        sent = send_batches(queue, out, &in_flight) => sent,
+        received = receive_answers(responses, &in_flight) => received,
+    }
+}
+
+/// Ends when the [`ProposalStream`] is dropped.
+async fn send_batches(
+    queue: &mut mpsc::Receiver<PendingProposal>,
+    out: &mpsc::Sender<Proposals>,
+    in_flight: &InFlight,
+) -> Result<(), Status> {
+    let (mut tickets, mut is_busy) = (0, false);
+    while let Some(first) = queue.recv().await {
+        if queue.len() < MAX_QUEUED_PROPOSALS / 2 {
+            wait_for_answers(in_flight).await;
+            if is_busy {
+                Handle::current().yield_while_busy().await;
             }
         }
+        let mut batch = vec![first];
+        batch.extend((0..queue.len()).map_while(|_| queue.try_recv().ok()));
+        is_busy = batch.len() >= MIN_BATCH_SIZE;
+        let mut packed = Vec::new();
+        in_flight.send_modify(|waiting| packed = messages(batch, &mut tickets, waiting));
+        for message in packed {
+            let closed = |_| Status::unavailable("the proposal stream is closed");
+            out.send(message).await.map_err(closed)?;
+        }
     }
+    Ok(())
+}
+
+/// Waits until no proposal is in flight, but at most for [`max_delay`].
+async fn wait_for_answers(in_flight: &InFlight) {
+    let delay = max_delay(in_flight.borrow().len());
+    if !delay.is_zero() {
+        let mut changes = in_flight.subscribe();
+        let _ = timeout(delay, changes.wait_for(HashMap::is_empty).map(drop)).await;
+    }
+}
+
+fn max_delay(in_flight: usize) -> Duration {
+    if in_flight < MIN_BATCH_SIZE {
+        return Duration::ZERO;
+    }
+    let count = u32::try_from(in_flight).unwrap_or(u32::MAX);
+    DELAY_PER_PROPOSAL.saturating_mul(count).min(MAX_DELAY)
+}
+
+async fn receive_answers(
+    mut responses: impl Stream<Item = Result<Answers, Status>> + Unpin,
+    in_flight: &InFlight,
+) -> Result<(), Status> {
+    while let Some(received) = responses.try_next().await? {
+        in_flight.send_modify(|waiting| {
+            for Answer { ticket, index } in received.answers {
+                let waiter = waiting.remove(&ticket);
+                let _ = waiter.map(|waiter| waiter.send(index)); // the caller may have given up
+            }
+        });
+    }
+    Err(Status::unavailable("the leader closed the proposal stream"))
 }
 
 /// Gives each proposal a ticket, and packs them into as few messages as possible.
 fn messages(
-    queue: impl Iterator<Item = PendingProposal>,
+    batch: Vec<PendingProposal>,
     tickets: &mut u64,
     waiting: &mut HashMap<u64, Waiter>,
 ) -> Vec<Proposals> {
@@ -132,7 +186,7 @@ fn messages(
         payload,
         context,
         waiter,
-    } in queue
+    } in batch
     {
         *tickets += 1;
         waiting.insert(*tickets, waiter);
@@ -151,4 +205,53 @@ fn messages(
         }
     }
     messages
+}
+
+#[cfg(test)]
+#[allow(clippy::unwrap_used)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_delay_is_zero_under_light_load_and_always_bounded() {
+        assert_eq!(max_delay(MIN_BATCH_SIZE - 1), Duration::ZERO);
+        assert_eq!(max_delay(8), Duration::from_millis(2));
+        assert_eq!(max_delay(usize::MAX), MAX_DELAY);
+    }
+
+    #[tokio::test]
+    async fn an_unanswered_batch_does_not_hold_back_the_next() {
+        let (proposals, mut queue) = mpsc::channel(MAX_QUEUED_PROPOSALS);
+        let (out, mut sent) = mpsc::channel(MAX_QUEUED_MESSAGES);
+        let (answers, responses) = mpsc::channel(1);
+        let responses = ReceiverStream::new(responses);
+        let stream = tokio::spawn(async move { exchange(&mut queue, &out, responses).await });
+        let propose = || {
+            let (waiter, result) = oneshot::channel();
+            let proposal = PendingProposal {
+                payload: Bytes::new(),
+                context: Propagated::default(),
+                waiter,
+            };
+            assert!(proposals.try_send(proposal).is_ok());
+            result
+        };
+
+        let unanswered: Vec<_> = (0..8).map(|_| propose()).collect();
+        assert_eq!(sent.recv().await.unwrap().proposals.len(), 8);
+        let late = propose();
+        let ticket = sent.recv().await.unwrap().proposals[0].ticket;
+        let index = Some(42);
+        let answer = Answers {
+            answers: vec![Answer { ticket, index }],
+        };
+        answers.send(Ok(answer)).await.unwrap();
+        assert_eq!(late.await, Ok(index));
+
+        drop(answers);
+        assert!(stream.await.unwrap().is_err());
+        for result in unanswered {
+            assert!(result.await.is_err(), "its caller retries");
+        }
+    }
 }

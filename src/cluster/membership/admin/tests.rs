@@ -63,6 +63,12 @@ impl MockGroup {
     }
 }
 
+impl crate::scheduling::Scheduler for MockGroup {
+    fn spawn(&self, task: impl Future<Output = ()> + Send + 'static) {
+        drop(tokio::spawn(task));
+    }
+}
+
 impl RaftClient for MockGroup {
     fn me(&self) -> NodeId {
         ME

@@ -34,6 +34,7 @@ use crate::raft_group::{
     RaftStatus, call_error, confirmed_read_index, hang_if_stopped,
 };
 use crate::rpc::batching::CoalescedQuery;
+use crate::scheduling::Scheduler;
 
 /// The maximum wait in [`RaftClient::backoff`].
 const MAX_BACKOFF: Duration = Duration::from_millis(25);
@@ -244,6 +245,12 @@ impl Process {
     }
 }
 
+impl Scheduler for Process {
+    fn spawn(&self, task: impl Future<Output = ()> + Send + 'static) {
+        Process::spawn(self, task);
+    }
+}
+
 impl RaftClient for Process {
     fn me(&self) -> NodeId {
         self.id
@@ -286,10 +293,9 @@ impl RaftClient for Process {
         if self.is_only_voter() {
             return Ok(self.recovered());
         }
-        let raft = self.raft().clone();
-        self.read_index_rounds
-            .join(move || Self::confirm_leadership(raft))
-            .await
+        let confirm = |process: Self| Self::confirm_leadership(process.raft().clone());
+        let round = self.read_index_rounds.join(self, confirm);
+        round.await.unwrap_or(Err(RaftCallError::Retry))
     }
 
     async fn read_index_at(&self, leader: NodeId) -> Result<u64, RaftCallError> {
