@@ -45,3 +45,19 @@ def test_a_username_can_be_typed_without_its_escapes(node):
     user("revoke", "w.o'hara")
     assert r"w.o\27hara" not in delegates()
     assert node.api("DELETE", "/users/w.o%5C27hara").status_code == 200
+
+
+def test_advice_about_a_username_can_be_pasted_into_a_shell(node):
+    environment = {**os.environ, "HEARTH_URL": node.url, "HEARTH_API_SECRET": SECRET}
+
+    def user(line):
+        command = ["sh", "-c", f'"$HEARTH_BIN" user {line}']
+        return subprocess.run(command, env=environment, capture_output=True, text=True, input="secret", timeout=60)
+
+    for line in ("show ann@corp.example", "edit ann@corp.example --name Ann", "create ann@corp.example --password-file -"):
+        escaped = user(line).stderr.partition("part of the username, type ")[2].strip()
+        assert escaped == r"'ann\40corp.example'"
+    for name in (escaped, '"q.o\'hara x"'):
+        assert user(f"create {name} --password-file -").returncode == 0
+        option = user(f"delete {name}").stderr.partition("add ")[2].strip()
+        assert user(f"delete {name} {option}").returncode == 0

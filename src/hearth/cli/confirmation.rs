@@ -3,6 +3,7 @@
 use clap::ArgMatches;
 
 use super::arguments::{CONFIRM, YES};
+use super::failure::quoted;
 use super::shell::CommandContext;
 use super::verb::{ConfirmPolicy, Verb};
 use super::{Failure, Status, prompt, refusal};
@@ -34,7 +35,7 @@ pub(crate) fn confirm(
             if names.iter().all(|name| confirmed.contains(&name)) {
                 return Ok(());
             }
-            let confirm = |name: &String| format!("--confirm={name}");
+            let confirm = |name: &String| format!("--confirm={}", quoted(name));
             names.iter().map(confirm).collect::<Vec<_>>().join(" ")
         }
     };

@@ -49,6 +49,15 @@ pub(crate) fn refusal(status: Status, text: impl Into<String>) -> Failure {
     Refusal { status, text }.into()
 }
 
+/// An argument as the user must type it in a shell, for the advice in an error.
+pub(crate) fn quoted(argument: &str) -> String {
+    let is_plain = |c: char| c.is_alphanumeric() || "-_.@:/".contains(c);
+    match argument.chars().all(is_plain) {
+        true => argument.to_owned(),
+        false => format!("'{}'", argument.replace('\'', r"'\''")),
+    }
+}
+
 /// The exit status of a failure.
 pub(crate) fn exit_code(failure: &Failure) -> ExitCode {
     let refusal = failure.downcast_ref::<Refusal>();

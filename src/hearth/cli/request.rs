@@ -14,6 +14,7 @@ use ureq::http::{Method, header};
 use super::arguments::{FILE, Field, FieldKind, parameters, query_id};
 use super::client::{ApiRequest, ApiResponse, Body};
 use super::confirmation::confirm;
+use super::failure::{Refusal, quoted};
 use super::output::SUBSCRIPTIONS;
 use super::pagination::Pages;
 use super::prompt;
@@ -73,11 +74,25 @@ fn send(
     let (_, endpoint) = route(verb.target)?;
     let mut request = build_request(verb.target, &path(verb.target, names)?)?;
     request.path += &query_from_args(endpoint, matches);
+    let explain = |failure| suggest_escape(failure, names);
     if !matches!(endpoint.takes, RequestKind::Nothing) {
-        let (body, tag) = body(shell, verb, matches)?;
+        let (body, tag) = body(shell, verb, matches).map_err(explain)?;
         (request.body, request.if_match) = (Some(body), tag);
     }
-    shell.client.execute(&request)
+    shell.client.execute(&request).map_err(explain)
+}
+
+/// Adds the escaped spelling to an error about a username with `@`, which was taken for a JID.
+fn suggest_escape(mut failure: Failure, names: ArgLookup) -> Failure {
+    let mut usernames = ["{username}", "username"].into_iter().filter_map(names);
+    if let Some(name) = usernames.find(|name| name.contains('@'))
+        && let Some(Refusal { status, text }) = failure.downcast_mut()
+        && matches!(status, Status::NotFound | Status::Failed)
+    {
+        let escaped = quoted(&escape_node(&name));
+        *text += &format!("; if the @ is part of the username, type {escaped}");
+    }
+    failure
 }
 
 fn run_once(
