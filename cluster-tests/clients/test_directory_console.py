@@ -133,6 +133,8 @@ def test_wrong_attributes_get_warning_rows(slapd, node):
     assert "no user has an email address: check “Email attribute”" in rows
     assert "they have no members: check “Member attribute” (member, uniqueMember or memberUid)" in rows
     assert f"<h2>The test succeeded with {len(rows)} warnings</h2>" in answer.text
+    saved = forms.text(admin.post(FORM, admin.form(FORM) | wrong | {"step": "save"}))
+    assert f"settings were saved. The test gave {len(rows)} warnings" in saved
 
 
 def test_the_help_has_examples_that_agree_with_the_manual(node):

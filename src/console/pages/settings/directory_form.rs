@@ -23,6 +23,7 @@ use crate::context::call::Call;
 use crate::context::errors::{PageError, Result};
 use crate::http::fields::link;
 use crate::ui::content::{FormOutcome, PageContent};
+use crate::ui::format::count;
 
 pub(super) const PAGE: &str = "directory-settings";
 /// Marks a form whose bind password was typed and then cleared by a page load.
@@ -243,6 +244,7 @@ pub(crate) async fn act(call: &Call) -> Result<FormOutcome> {
             ldap.save_draft(&dry_run, &call.state, values.clone())
                 .await?;
             lockout::check(call, &dry_run).await?;
+            let mut warnings = 0;
             if step != SAVE_ANYWAY {
                 // Boxed, so that the future of this form stays small.
                 let test =
@@ -251,12 +253,15 @@ pub(crate) async fn act(call: &Call) -> Result<FormOutcome> {
                     let result = not_saved(&test.check);
                     return Ok(FormOutcome::Render(page(call, None, result, true)));
                 }
+                warnings = directory_report::warning_count(&test.check);
             }
             let changed = ldap.save_draft(&caller, &call.state, values).await?;
-            Ok(FormOutcome::flash(
-                "directory",
-                topic::saved_message(changed),
-            ))
+            let mut message = topic::saved_message(changed);
+            if warnings > 0 {
+                let found = count(warnings, "warning", "warnings");
+                message += &format!(" The test gave {found}; run the connection test for details.");
+            }
+            Ok(FormOutcome::flash("directory", message))
         }
         _ => Err(PageError::unknown_form()),
     }

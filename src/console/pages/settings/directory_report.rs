@@ -7,8 +7,12 @@ use super::wording::for_form;
 use crate::context::call::Call;
 use crate::ui::format::{count, number};
 
+pub(super) fn warning_count(check: &Check) -> usize {
+    check.steps.iter().map(|step| step.warnings.len()).sum()
+}
+
 pub(super) fn check(check: &Check) -> Markup {
-    let warnings: usize = check.steps.iter().map(|step| step.warnings.len()).sum();
+    let warnings = warning_count(check);
     html! {
         h2 {
             @if !check.passed() { "The test failed" }
