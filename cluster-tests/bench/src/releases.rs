@@ -69,10 +69,13 @@ pub(crate) fn measure(plan: &Plan, table: &mut Table) {
 }
 
 fn measure_user_list(plan: &Plan, nodes: &[Node; 2], table: &mut Table) {
-    let mut loads = nodes.each_ref().map(|node| {
+    // Both are filled first, because a server closes a connection that sends no request.
+    for node in nodes {
         lists::fill(node.server().0, SECRET);
-        lists::open_load(node.server(), SECRET, "/users", "json")
-    });
+    }
+    let mut loads = nodes
+        .each_ref()
+        .map(|node| lists::open_load(node.server(), SECRET, "/users", "json"));
     let cpu = |side: usize| {
         let slice = loads[side].run(SLICE);
         slice.usage.cpu as f64 / slice.latencies.len() as f64

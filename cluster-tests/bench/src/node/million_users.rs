@@ -17,6 +17,7 @@ use hearth_base::jid::{Domain, Localpart};
 use hearth_base::secrets::{Credential, Verifier};
 use hearth_cluster::{OpenraftGroup, Proposer};
 use hearth_raft as raft;
+use hearth_state::budget::Budget;
 use hearth_state::users::{Command as User, NewUser};
 use hearth_state::{Authority, Command, Proposal, Reply, RequestId};
 use measurement::load::{Load, interleave};
@@ -194,7 +195,7 @@ impl Log {
             quotas: Default::default(),
         };
         self.proposer
-            .propose(proposal)
+            .propose_within(Budget::ADMINISTRATIVE, proposal)
             .await
             .expect("the log takes it")
             .expect("the state takes it")
