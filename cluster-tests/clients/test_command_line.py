@@ -52,7 +52,7 @@ def test_advice_about_a_username_can_be_pasted_into_a_shell(node):
 
     def user(line):
         command = ["sh", "-c", f'"$HEARTH_BIN" user {line}']
-        return subprocess.run(command, env=environment, capture_output=True, text=True, input="secret", timeout=60)
+        return subprocess.run(command, env=environment, check=False, capture_output=True, text=True, input="secret", timeout=60)
 
     for line in ("show ann@corp.example", "edit ann@corp.example --name Ann", "create ann@corp.example --password-file -"):
         escaped = user(line).stderr.partition("part of the username, type ")[2].strip()
