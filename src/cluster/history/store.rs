@@ -24,6 +24,10 @@ const LIFECYCLE_SLOTS: Range<usize> = 1..129;
 const ELECTION_SLOTS: Range<usize> = 129..513;
 pub(crate) const SLOTS: usize = tier_slots(TIERS.len() - 1).end;
 
+/// These texts are stored, and the last of them tells a new process whether the quorum was lost.
+const QUORUM_LOST: &str = "Lost contact with a majority";
+const QUORUM_REGAINED: &str = "Regained contact with a majority";
+
 const fn tier_slots(tier: usize) -> Range<usize> {
     let start = match tier {
         0 => ELECTION_SLOTS.end,
@@ -140,6 +144,24 @@ impl Store {
             let text = format!("Node {leader} became the leader in term {term}");
             self.add_event(time, Event::ELECTION, text);
         }
+    }
+
+    /// Whether the loss of the quorum is recorded and its return is not, by any process.
+    pub(crate) fn has_lost_quorum(&self) -> bool {
+        self.events(ELECTION_SLOTS)
+            .filter(|(_, event)| event.kind == Event::QUORUM)
+            .max_by_key(|(sequence, _)| *sequence)
+            .is_some_and(|(_, event)| event.text == QUORUM_LOST)
+    }
+
+    /// Records the loss or the return of the quorum, unless that is already the last such event.
+    pub(crate) fn observe_quorum(&mut self, time: Timestamp, has_quorum: bool) {
+        let text = match (self.has_lost_quorum(), has_quorum) {
+            (false, false) => QUORUM_LOST,
+            (true, true) => QUORUM_REGAINED,
+            _ => return,
+        };
+        self.add_event(time, Event::QUORUM, text.to_owned());
     }
 
     pub(crate) fn add_event(&mut self, time: Timestamp, kind: &str, text: String) {

@@ -215,3 +215,23 @@ fn the_first_start_with_older_data_is_an_upgrade() {
     let kinds: Vec<_> = events.map(|event| event.kind.as_str()).collect();
     assert_eq!(kinds, [Event::RESTART, Event::UPGRADE, Event::RESTART]);
 }
+
+#[test]
+fn a_quorum_that_was_lost_before_a_restart_is_regained_after_it() {
+    let dir = tempfile::tempdir().unwrap();
+    for (time, observations) in [(T0, [true, false]), (T0 + MINUTE, [true, true])] {
+        let history = started(&dir, time, "1");
+        for has_quorum in observations {
+            history.store().observe_quorum(Timestamp(time), has_quorum);
+        }
+        history.save().unwrap();
+    }
+    let history = started(&dir, T0 + 2 * MINUTE, "1");
+    assert_eq!(
+        events(&history, Event::QUORUM),
+        [
+            "Lost contact with a majority",
+            "Regained contact with a majority"
+        ]
+    );
+}

@@ -9,7 +9,7 @@ use hearth_base::version;
 use hearth_base::worker::{Next, RunResult, Task, Worker};
 use tokio::task::spawn_blocking;
 
-use crate::history::{Event, Series, Summary, TIERS};
+use crate::history::{Series, Summary, TIERS};
 use crate::raft_group::{RaftCandidate, RaftClient};
 use crate::{Cluster, Gauges};
 
@@ -54,8 +54,6 @@ struct Recorder {
     baseline: Option<(Instant, Vec<Reading>)>,
     /// The number of the last step that has a sample.
     sampled_step: Option<i64>,
-    /// The loss of the quorum has been recorded, and its return has not.
-    has_lost_quorum: bool,
 }
 
 impl Cluster {
@@ -63,12 +61,12 @@ impl Cluster {
     pub fn start_history(&self, gauges: Gauges) {
         self.history
             .start(Timestamp::now(), &version::with_commit());
+        requests::start_counting();
         let recorder = Recorder {
             cluster: self.clone(),
             gauges,
             baseline: None,
             sampled_step: None,
-            has_lost_quorum: false,
         };
         let interval = Duration::from_millis(SAMPLE_INTERVAL_MS.unsigned_abs());
         let worker = Worker::per_node("metrics-history").every(interval);
@@ -126,18 +124,14 @@ impl Recorder {
         }
     }
 
-    fn observe_quorum(&mut self, now: Timestamp) {
-        let is_lost = self.cluster.group.lease().is_expired();
-        if is_lost == self.has_lost_quorum {
-            return;
+    fn observe_quorum(&self, now: Timestamp) {
+        let lease = self.cluster.group.lease();
+        // A node that has just started has neither gained nor lost the quorum.
+        if lease.is_valid() {
+            self.cluster.history.store().observe_quorum(now, true);
+        } else if lease.is_expired() {
+            self.cluster.history.store().observe_quorum(now, false);
         }
-        self.has_lost_quorum = is_lost;
-        let text = match is_lost {
-            true => "Lost contact with a majority",
-            false => "Regained contact with a majority",
-        };
-        let mut store = self.cluster.history.store();
-        store.add_event(now, Event::QUORUM, text.to_owned());
     }
 
     fn add_sample(&mut self, now: Timestamp, readings: Vec<Reading>) {
@@ -179,7 +173,8 @@ impl Task for Recorder {
         }
         let known = self.cluster.history.store().term();
         let is_new = move |leader: Option<u64>, term: u64| leader.is_some() && known != Some(term);
-        let (group, has_lost_quorum) = (&self.cluster.group, self.has_lost_quorum);
+        let has_lost_quorum = self.cluster.history.store().has_lost_quorum();
+        let group = &self.cluster.group;
         tokio::select! {
             () = group.wait_for_leader(is_new) => {}
             () = group.lease().lost(), if !has_lost_quorum => {}

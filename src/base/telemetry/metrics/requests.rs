@@ -1,8 +1,11 @@
 //! Totals of the REST API over all endpoints, for the metrics history.
 
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use super::Counter;
+
+static IS_COUNTING: AtomicBool = AtomicBool::new(false);
 
 pub static COMPLETED: Counter = Counter::new();
 /// Responses with a 5xx status.
@@ -11,8 +14,16 @@ pub static SERVER_ERRORS: Counter = Counter::new();
 static TIMED: Counter = Counter::new();
 static LATENCY_MICROS: Counter = Counter::new();
 
+/// Requests are counted only in a process that records a history.
+pub fn start_counting() {
+    IS_COUNTING.store(true, Ordering::Relaxed);
+}
+
 /// Counts a request. `latency` is `None` for one that may wait on purpose.
 pub fn record(latency: Option<Duration>, is_server_error: bool) {
+    if !IS_COUNTING.load(Ordering::Relaxed) {
+        return;
+    }
     COMPLETED.add(1);
     if is_server_error {
         SERVER_ERRORS.add(1);
