@@ -132,6 +132,16 @@ def test_the_history_survives_a_shutdown_a_crash_and_damage():
         node.kill()
 
 
+def test_the_history_can_be_turned_off():
+    node = Node(config="[telemetry]\nhistory = false\n").serving()
+    try:
+        node.restart()
+        assert own(node)["events"] == [] and not samples(node, "memory")
+        assert not (node.data / "metrics-history").exists()
+    finally:
+        node.kill()
+
+
 def test_elections_are_recorded_and_the_history_works_without_a_quorum(nodes):
     """It comes last, because it kills nodes."""
     create_user(nodes[0], "ann")

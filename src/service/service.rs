@@ -170,7 +170,9 @@ impl Service {
     pub fn start_workers(&self) {
         let backend = &self.backend;
         self.cluster.start_health_checks();
-        backend.cluster.start_history(backend.gauges.clone());
+        if backend.config.telemetry.history {
+            backend.cluster.start_history(backend.gauges.clone());
+        }
         backend.cluster.start_state_comparison();
         self.api_keys.start_key_usage();
         start_upkeep(&self.certificates);

@@ -15,7 +15,7 @@
 //! - Capacity by cluster size and by data size: `capacity-nodes`, `capacity-data`.
 //! - XMPP clients of a cluster: `talk`, `talk-rooms`, `phones`, `leaving`, `crowd`.
 //! - Comparison with the release in `HEARTH_BEFORE`: `releases`.
-//! - The cost of request tracing: `tracing`.
+//! - The cost of request tracing and the metrics history: `tracing`.
 //! - Every one of them: `all`.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic)]
 

@@ -1,8 +1,10 @@
-//! The cost of request tracing for durable writes, with export off and at the default sample ratio.
+//! The cost of request tracing and the metrics history for durable writes, with export off and at the
+//! default sample ratio.
 //!
-//! The baseline is the same binary with `tracing = false`. As in `releases`, the servers take short turns.
+//! The baseline is the same binary with both turned off. The servers take short turns, and each is
+//! frozen during the other's turn, so that background work such as sampling slows only its own side.
 //! Every round starts new server processes, and the margin is computed over the rounds, so it includes
-//! the differences between processes. It takes at least two rounds.
+//! the differences between processes.
 
 use std::io::{self, BufRead, BufReader, Read, Write};
 use std::net::{SocketAddr, TcpListener, TcpStream};
@@ -12,19 +14,19 @@ use std::thread;
 use std::time::Duration;
 
 use cluster_tests::node::{Node, binary, serve_with_binary};
-use measurement::load::{Load, WARM_UP};
+use measurement::load::Load;
 use measurement::stats::PairedRatio;
 use measurement::table::{Table, Target};
+use rustix::process::{Pid, Signal, kill_process};
 
 use crate::node::writes::{prepare, property};
 use crate::plan::Plan;
 use crate::support::scratch_dir;
 
-const EXPORT_OFF_COST_MAX: f64 = 0.01;
-const EXPORT_ON_COST_MAX: f64 = 0.05;
-const SLICE: Duration = Duration::from_millis(200);
-const PAIRS_PER_ROUND: usize = 20;
-const NO_TRACING: &str = "[telemetry]\ntracing = false\n";
+const SLICE: Duration = Duration::from_millis(50);
+const WARM_UP: Duration = Duration::from_millis(300);
+const PAIRS_PER_ROUND: usize = 40;
+const BASELINE: &str = "[telemetry]\nhistory = false\ntracing = false\n";
 const CONNECTIONS: [usize; 2] = [1, 64];
 
 /// The bytes that the sink has received.
@@ -38,20 +40,9 @@ struct Round {
 
 pub(crate) fn measure(plan: &Plan, table: &mut Table) {
     let export = format!("[telemetry]\notlp_endpoint = \"http://{}\"\n", start_sink());
-    compare(
-        plan,
-        table,
-        "Export off / no tracing",
-        "",
-        EXPORT_OFF_COST_MAX,
-    );
-    compare(
-        plan,
-        table,
-        "Export on / no tracing",
-        &export,
-        EXPORT_ON_COST_MAX,
-    );
+    // A smaller cost takes more rounds to resolve.
+    compare(8 * plan.rounds, table, "Export off", "", 0.01);
+    compare(2 * plan.rounds, table, "Export on", &export, 0.05);
     let exported = EXPORTED_BYTES.load(Ordering::Relaxed);
     assert!(exported > 0, "no spans were exported");
     table.note("Exported spans", &format!("{} KiB", exported / 1024));
@@ -67,11 +58,11 @@ fn start_node(config: &str, data: &Path) -> Node {
     node
 }
 
-/// Reports the throughput and CPU time with `config`, relative to no tracing.
-fn compare(plan: &Plan, table: &mut Table, what: &str, config: &str, max_cost: f64) {
-    let setups = [config, NO_TRACING];
+/// Reports the throughput and CPU time with `config`, relative to the baseline.
+fn compare(rounds: usize, table: &mut Table, what: &str, config: &str, max_cost: f64) {
+    let setups = [config, BASELINE];
     let mut results = CONNECTIONS.map(|_| Vec::<Round>::new());
-    for _ in 0..plan.rounds {
+    for _ in 0..rounds {
         let scratch = scratch_dir();
         let nodes = [0_usize, 1]
             .map(|side| start_node(setups[side], &scratch.path().join(format!("node{side}"))));
@@ -82,14 +73,16 @@ fn compare(plan: &Plan, table: &mut Table, what: &str, config: &str, max_cost: f
     for (connections, rounds) in CONNECTIONS.into_iter().zip(results) {
         let (rates, cpu): (Vec<_>, Vec<_>) =
             rounds.iter().map(|round| (round.rate, round.cpu)).unzip();
-        let row = format!("{what}: writes, {connections} connections");
+        let row = format!("{what} / no tracing or history: writes, {connections} connections");
         table.paired(
             &row,
             "/s",
             PairedRatio::of(&rates),
             Target::AtLeast(1.0 - max_cost),
         );
-        let row = format!("{what}: CPU time per write, {connections} connections");
+        let row = format!(
+            "{what} / no tracing or history: CPU time per write, {connections} connections"
+        );
         table.paired(&row, " µs", PairedRatio::of(&cpu), Target::None);
     }
 }
@@ -103,15 +96,26 @@ fn run_round(nodes: &[Node; 2], connections: usize) -> Round {
     }
     let (mut cpu, mut writes) = ([0_u64; 2], [0_usize; 2]);
     let rate = PairedRatio::sample(PAIRS_PER_ROUND, |side| {
+        signal(&nodes[1 - side], Signal::STOP);
+        signal(&nodes[side], Signal::CONT);
         let slice = loads[side].run(SLICE);
         cpu[side] += slice.usage.cpu;
         writes[side] += slice.latencies.len();
         slice.rate()
     });
+    for node in nodes {
+        signal(node, Signal::CONT);
+    }
     Round {
         rate: rate.means,
         cpu: [0_usize, 1].map(|side| cpu[side] as f64 / writes[side] as f64),
     }
+}
+
+/// Unlike [`Node::signal`], this starts no process, which would disturb a short turn.
+fn signal(node: &Node, signal: Signal) {
+    let pid = Pid::from_raw(node.pid().cast_signed()).expect("a process id");
+    kill_process(pid, signal).expect("the node runs");
 }
 
 /// Starts an OTLP/HTTP receiver that discards everything.

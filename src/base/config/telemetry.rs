@@ -1,4 +1,4 @@
-//! Request tracing, and exporting traces to an OpenTelemetry collector.
+//! The metrics history, request tracing, and exporting traces to an OpenTelemetry collector.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -17,6 +17,8 @@ const RESERVED_HEADERS: [&str; 3] = ["content-length", "content-type", "transfer
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Telemetry {
+    /// Whether this node records its metrics history.
+    pub history: bool,
     /// Whether requests have ids and timed phases, which the slow request log and the export need.
     pub tracing: bool,
     /// The base URL of an OTLP/HTTP receiver. Absent: traces are not exported.
@@ -37,6 +39,7 @@ pub struct Telemetry {
 impl Default for Telemetry {
     fn default() -> Self {
         Self {
+            history: true,
             tracing: true,
             otlp_endpoint: None,
             otlp_headers: OtlpHeaders::default(),

@@ -118,7 +118,10 @@ fn current_rate(values: &[Option<f32>]) -> String {
     let (sum, count) = recent.fold((0.0_f32, 0.0_f32), |(sum, count), rate| {
         (sum + rate, count + 1.0)
     });
-    match (sum * 10.0 / count.max(1.0)).round() as u64 {
+    if count == 0.0 {
+        return "–".to_owned();
+    }
+    match (sum * 10.0 / count).round() as u64 {
         tenths @ (0 | 100..) => format!("{} /s", number(tenths / 10)),
         tenths => format!("{}.{} /s", tenths / 10, tenths % 10),
     }
@@ -164,6 +167,6 @@ mod tests {
         let values = [Some(900.0), Some(2.0), Some(0.0), Some(1.0), None];
         assert_eq!(current_rate(&values), "1.0 /s");
         assert_eq!(current_rate(&values[..1]), "900 /s");
-        assert_eq!(current_rate(&[None]), "0 /s");
+        assert_eq!(current_rate(&[None]), "–");
     }
 }
