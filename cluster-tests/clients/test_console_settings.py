@@ -312,6 +312,15 @@ def test_in_a_browser_the_password_is_typed_once(browser, slapd, nodes, admin):
     assert browser.run("return document.querySelectorAll('button[value=test]').length") == 4
     assert browser.run("return document.querySelector('.step').nextElementSibling.id") == "result"
     assert violations(browser) == [] and browser.complaints() == []
+    browser.type("#username", "nobody")
+    browser.click("form > button[value=test]")
+    browser.wait("return document.getElementById('username').hasAttribute('aria-invalid')")
+    set_base_dn = "document.getElementById('ldap.baseDN').value = arguments[0]"
+    browser.run(set_base_dn, f"ou=missing,{OPEN}")
+    browser.click("button[value=save]")
+    browser.wait("return document.getElementById('result').innerText.includes('Nothing was saved')")
+    assert browser.run("return document.querySelector('#save-anyway') && !document.querySelector('details[open], #retype-hint')")
+    browser.run(set_base_dn, OPEN)
     browser.click("button[value=save]")
     browser.wait("return document.body.innerText.includes('settings were saved')")
     assert gets_in(nodes[0], "bob")

@@ -60,7 +60,9 @@ for (const input of document.querySelectorAll("input[type=date][data-instant]"))
 // On a narrow screen, the current section and tab may be outside their scrolling lists.
 for (const current of document.querySelectorAll(".pages [aria-current], .tabs [aria-current]")) {
   const list = current.closest("ul");
-  list.scrollLeft = current.offsetLeft - (list.clientWidth - current.offsetWidth) / 2;
+  const centre = () => (list.scrollLeft = current.offsetLeft - (list.clientWidth - current.offsetWidth) / 2);
+  new ResizeObserver(centre).observe(list);
+  centre();
 }
 
 // Live updates: one stream while the page is visible. Changed values are replaced in place.

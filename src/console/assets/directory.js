@@ -1,5 +1,5 @@
-// Applies presets and tests the directory settings without leaving the page, so that typed values
-// stay in their fields. The form also works without this script.
+// Applies presets, and tests and saves the directory settings without leaving the page, so that typed
+// values stay in their fields. The form also works without this script.
 "use strict";
 
 {
@@ -17,29 +17,47 @@
   const markFaultyFields = () => {
     const faults = document.querySelectorAll("#said .failed, #result .failed, #result [data-failed]");
     const text = Array.from(faults, (fault) => fault.textContent).join(" ");
+    const loginFailed = result.querySelector("[data-failed][data-step=login]");
+    const isFaulty = (field) =>
+      ["username", "password"].includes(field.id) ? loginFailed : text.includes(`“${field.labels?.[0]?.textContent.trim()}”`);
     for (const field of form.elements) {
-      const label = field.labels?.[0]?.textContent.trim();
-      if (label && text.includes(`“${label}”`)) {
-        field.setAttribute("aria-invalid", "true");
-        field.closest("details")?.setAttribute("open", "");
-      } else {
-        field.removeAttribute("aria-invalid");
-      }
+      if (isFaulty(field)) field.setAttribute("aria-invalid", "true");
+      else field.removeAttribute("aria-invalid");
     }
+    // The advanced settings open only if no other field is at fault.
+    form.querySelector("[aria-invalid]")?.closest("details")?.setAttribute("open", "");
   };
   markFaultyFields();
 
-  const test = async (button) => {
-    const fields = new URLSearchParams(new FormData(form));
-    fields.set(button.name, button.value);
+  // A refused save returns a new form, with a new version and the values of a conflicting change.
+  const adoptForm = (received) => {
+    const passwords = form.querySelectorAll("input[type=password]");
+    form.replaceChildren(...received.childNodes);
+    for (const { id, value } of passwords) document.getElementById(id).value = value;
+    document.getElementById("retype-hint")?.remove();
+  };
+
+  // Returns the elements that report the outcome.
+  const submit = async (fields) => {
+    const isTest = fields.get("step") === "test";
+    const failure = isTest ? "The test did not run" : "Saving was not confirmed";
     try {
-      const response = await fetch(form.getAttribute("action"), { method: "POST", body: fields });
+      const options = { method: "POST", body: fields, redirect: isTest ? "follow" : "manual" };
+      const response = await fetch(form.getAttribute("action"), options);
+      if (response.type === "opaqueredirect") {
+        location.assign("directory");
+        return [];
+      }
       const page = new DOMParser().parseFromString(await response.text(), "text/html");
       const report = page.querySelectorAll("#said > *, #result > *");
-      if (page.getElementById("result") && report.length > 0) return report;
-      return [notice(`The test did not run (HTTP ${response.status}). Your login may have expired: reload the page.`)];
+      const received = page.getElementById(form.id);
+      if (!received || report.length === 0) {
+        return [...report, notice(`${failure} (HTTP ${response.status}). Your login may have expired: reload the page.`)];
+      }
+      if (!isTest) adoptForm(received);
+      return report;
     } catch {
-      return [notice("The test did not run: the server cannot be reached. Try again.")];
+      return [notice(`${failure}: the server cannot be reached. Try again.`)];
     }
   };
 
@@ -59,15 +77,16 @@
 
   form.addEventListener("submit", async (event) => {
     const button = event.submitter;
-    if (button?.value !== "test") return;
+    if (!button) return;
     event.preventDefault();
+    const fields = new URLSearchParams(new FormData(form, button));
     button.disabled = true;
     document.getElementById("said").replaceChildren();
     // The result appears below the button, next to the fields that it is about.
     (button.closest(".step") ?? form).after(result);
-    result.replaceChildren(notice("Testing…"));
+    result.replaceChildren(notice(button.value === "test" ? "Testing…" : "Saving…"));
     result.focus();
-    result.replaceChildren(...(await test(button)));
+    result.replaceChildren(...(await submit(fields)));
     markFaultyFields();
     button.disabled = false;
     result.scrollIntoView({ block: "nearest" });

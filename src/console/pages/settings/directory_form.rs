@@ -1,7 +1,7 @@
 //! The guided form for the directory settings, with presets and a test of the unsaved values.
 //!
 //! Every request carries all values, so any node can answer it. Passwords are never sent back:
-//! `directory.js` runs the test in place, and without it they have to be typed again.
+//! `directory.js` submits the form in place, and without it they have to be typed again.
 
 use std::collections::BTreeMap;
 
@@ -171,7 +171,7 @@ fn section(call: &Call, topic: &Topic, preset: Option<&Preset>) -> Markup {
             } @else if asks_again(setting.key()) {
                 (controls::field(call, setting, FieldOptions { is_required: true, ..options(setting.key()) }))
                 input type="hidden" name=(RETYPE_FIELD) value="yes";
-                p.warn { "Enter the bind password again: it is never sent back to the browser." }
+                p.warn id="retype-hint" { "Enter the bind password again: it is never sent back to the browser." }
             } @else if setting.key() != LDAP_START_TLS.key {
                 (controls::field(call, setting, options(setting.key())))
             }

@@ -28,7 +28,7 @@ pub(super) fn check(check: &Check) -> Markup {
                         @else { span.bad role="img" aria-label="Failed" { "■ " } }
                         (step_title(step.step))
                     }
-                    td.rest data-failed[!step.good] { (for_form(&step.finding)) }
+                    td.rest data-failed[!step.good] data-step=(step.step) { (for_form(&step.finding)) }
                 }
                 @for warning in &step.warnings { tr {
                     td.keep { span.warn role="img" aria-label="Warning" { "▲ " } (step_title(step.step)) }
