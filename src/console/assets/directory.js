@@ -50,7 +50,7 @@
       }
       const page = new DOMParser().parseFromString(await response.text(), "text/html");
       const report = page.querySelectorAll("#said > *, #result > *");
-      const received = page.getElementById(form.id);
+      const received = page.getElementById("directory-form");
       if (!received || report.length === 0) {
         return [...report, notice(`${failure} (HTTP ${response.status}). Your login may have expired: reload the page.`)];
       }
