@@ -86,6 +86,7 @@ rootdn "{READER}"
 rootpw {PASSWORD}
 directory ldap
 maxsize 4294967296
+index objectClass eq
 index uid eq,pres
 "#
     )
