@@ -22,12 +22,15 @@ use crate::support::xmpp::{
 const SESSIONS: usize = 1000;
 /// Pairs of users who exchange messages.
 const PAIRS: usize = 50;
-/// Messages per pair.
+/// Messages per pair. Prosody gets fewer, which take it longer.
 const MESSAGES: usize = 1000;
+const PROSODY_MESSAGES: usize = 200;
 /// The maximum number of messages in flight per pair.
 const WINDOW: usize = 20;
+/// The time to fill a room grows with the square of its size: 1,000 take Prosody several minutes.
+const LARGE_ROOM: usize = 500;
 /// Occupants of a room, and messages sent to it.
-const ROOMS: [(usize, usize); 3] = [(30, 2000), (100, 1000), (SESSIONS - 1, 200)];
+const ROOMS: [(usize, usize); 3] = [(30, 2000), (100, 600), (LARGE_ROOM, 120)];
 
 /// A message with and without text. Only the first kind is archived.
 #[derive(Clone, Copy, Debug)]
@@ -53,7 +56,7 @@ struct Costs {
     memory: f64,
     /// CPU milliseconds per login.
     login: f64,
-    /// KiB for each occupant of a room with all of them.
+    /// KiB for each occupant of a large room.
     occupant: f64,
     /// For messages with a body: CPU microseconds per message, and messages per second.
     text: (f64, f64),
@@ -69,11 +72,11 @@ pub(crate) fn measure(table: &mut Table) {
     let node = unlimited(&scratch.path().join("hearth"));
     create_users(&node.client().json(), SESSIONS);
     let measured = MeasuredServer::node(&node);
-    let hearth = costs(&measured);
+    let hearth = costs(&measured, MESSAGES);
     let other = prosody(&scratch.path().join("prosody"), node.data(), SESSIONS);
     let other = other.map(|(contender, server)| {
         let pid = contender.server().1;
-        costs(&MeasuredServer { pid, server })
+        costs(&MeasuredServer { pid, server }, PROSODY_MESSAGES)
     });
     if let Some(other) = &other {
         let what = "Prosody / Hearth: CPU time for a login";
@@ -93,7 +96,7 @@ pub(crate) fn measure(table: &mut Table) {
         at_most(20.0),
     );
     row(
-        "memory of an occupant of a room of 1,000",
+        &format!("memory of an occupant of a room of {LARGE_ROOM}"),
         "KiB",
         |one| one.occupant,
         Target::None,
@@ -136,17 +139,20 @@ pub(crate) fn measure(table: &mut Table) {
     }
 }
 
-fn costs(measured: &MeasuredServer) -> Costs {
+fn costs(measured: &MeasuredServer, messages: usize) -> Costs {
     runtime().block_on(async {
         let (used, held) = (Usage::of(measured.pid), memory(measured.pid));
-        let clients = log_in(&measured.server, 0..SESSIONS).await;
+        let mut clients = log_in(&measured.server, 0..SESSIONS).await;
         sleep(Duration::from_secs(2)).await;
         let (used, held) = (Usage::of(measured.pid) - used, memory(measured.pid) - held);
         let each = |all: u64| all as f64 / SESSIONS as f64;
+        // The others stay connected, or the room would reuse their memory.
+        let others = clients.split_off(LARGE_ROOM);
         let occupant = occupants(measured, clients).await;
+        drop(others);
         let (text, state) = (
-            measure_messages(measured, Kind::Text, MESSAGES).await,
-            measure_messages(measured, Kind::ChatState, MESSAGES).await,
+            measure_messages(measured, Kind::Text, messages).await,
+            measure_messages(measured, Kind::ChatState, messages).await,
         );
         let mut rooms = Vec::new();
         for (occupant_count, messages) in ROOMS {
