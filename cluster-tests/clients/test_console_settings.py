@@ -160,13 +160,14 @@ def test_the_stored_password_goes_only_to_its_server(slapd, nodes, admin):
 
 def test_a_concurrent_edit_is_detected_even_after_a_test(slapd, nodes, admin):
     fields, password = filled(admin, slapd), {BIND_PASSWORD: READERS_PASSWORD}
-    use(nodes[1], {"ldap.emailField": "otherMailbox"})
-    tested = admin.post(FORM, fields | TEST)
+    use(nodes[1], {"ldap.emailField": "otherMailbox", "ldap.nameField": "sn"})
+    tested = admin.post(FORM, fields | TEST | {"ldap.nameField": "uid"})
     conflict = admin.post(FORM, Fields(tested.text).values | password | SAVE)
     assert conflict.status_code == 409 and "Current value: otherMailbox" in text(conflict)
     assert stored(nodes[0], "ldap.host") is None
     assert admin.post(FORM, Fields(conflict.text).values | password | SAVE).status_code == 200
-    assert stored(nodes[0], "ldap.emailField") == "mail"
+    # The edited field overwrites the other change, and the untouched one keeps it.
+    assert (stored(nodes[0], "ldap.nameField"), stored(nodes[0], "ldap.emailField")) == ("uid", "otherMailbox")
 
 
 def test_a_delegated_administrator_changes_only_unguarded_settings(slapd, nodes, admin):

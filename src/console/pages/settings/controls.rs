@@ -83,14 +83,52 @@ pub(super) fn submitted(call: &Call, setting: &Setting) -> Option<(&'static str,
     Some((key, (can_be_empty || !sent.is_empty()).then_some(sent)))
 }
 
+/// The value of a field, merged with a change that someone else has made since the form was shown.
+pub(super) struct MergedField {
+    pub value: String,
+    /// Someone else has changed the setting, and it now differs from the submitted value.
+    pub is_conflict: bool,
+    /// Tells the next request which stored value the viewer has seen.
+    pub seen_field: Markup,
+}
+
+/// After a conflict, a field that the viewer has not edited takes the new stored value, so that
+/// saving again does not revert it.
+pub(super) fn merge(
+    call: &Call,
+    name: &str,
+    stored: &str,
+    sent: &str,
+    options: FieldOptions,
+) -> MergedField {
+    let seen_name = format!("seen:{name}");
+    let seen = call.form.find(&seen_name);
+    let is_same = |a: &str, b: &str| a.trim().lines().eq(b.trim().lines());
+    let was_seen = |value: &str| seen.is_some_and(|seen| is_same(seen, value));
+    let is_conflict = options.has_conflict && !was_seen(stored) && !is_same(sent, stored);
+    let kept = seen.filter(|_| options.keeps_version);
+    let value = if is_conflict && was_seen(sent) && kept.is_none() {
+        stored
+    } else {
+        sent
+    };
+    MergedField {
+        value: value.to_owned(),
+        is_conflict,
+        seen_field: html! { input type="hidden" name=(seen_name) value=(kept.unwrap_or(stored)); },
+    }
+}
+
 /// How to render a field.
 #[derive(Clone, Copy, Default)]
 pub(super) struct FieldOptions {
     /// A value to show instead of the stored one.
     pub suggestion: Option<&'static str>,
     pub is_required: bool,
-    /// Whether to point out a stored value that differs from the submitted one.
+    /// Whether a setting has changed since the submitted form was shown.
     pub has_conflict: bool,
+    /// Whether the page repeats the submitted version, which leaves a conflict to the next save.
+    pub keeps_version: bool,
     /// Whether the page says elsewhere when a change takes effect.
     pub omits_effect: bool,
 }
@@ -98,7 +136,9 @@ pub(super) struct FieldOptions {
 /// A labelled control with its description and default.
 pub(super) fn field(call: &Call, setting: &Setting, options: FieldOptions) -> Markup {
     let (key, stored) = (setting.key(), current(call, setting));
-    let value = call.field_value(key, options.suggestion.unwrap_or(stored.as_str()));
+    let sent = call.field_value(key, options.suggestion.unwrap_or(stored.as_str()));
+    let merged = merge(call, key, &stored, sent, options);
+    let value = merged.value.as_str();
     let hint = format!("{key}-hint");
     let is_secret = is_masked(&call.state, key);
     let is_disabled = !is_editable(call, setting);
@@ -135,7 +175,8 @@ pub(super) fn field(call: &Call, setting: &Setting, options: FieldOptions) -> Ma
         }
         (readable_hint(key, &stored))
         p.hint id=(hint) { (description(call, setting, options)) }
-        @if options.has_conflict && !is_secret && value.trim() != stored.trim() {
+        (merged.seen_field)
+        @if merged.is_conflict && !is_secret {
             p.warn { "Current value: " @if stored.is_empty() { "empty" } @else { (stored) } }
         }
         (invalid_notice(call, key))

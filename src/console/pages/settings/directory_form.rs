@@ -127,7 +127,7 @@ fn page(
             input id="username" name="username" value=(call.form.get("username")) autocomplete="off" autocapitalize="none" spellcheck="false";
             label for="password" { "Password for the test login" }
             input id="password" name="password" type="password" autocomplete="new-password";
-            p.hint { "Save tests the settings first. Saved settings apply to logins immediately, on all nodes. A sync starts shortly afterwards." }
+            p.hint { "Save tests the settings first, without the test login. Saved settings apply to logins immediately, on all nodes. A sync starts shortly afterwards." }
             // The first button is the one that the Enter key presses, so a test must precede Save.
             (test_button)
             " "
@@ -160,6 +160,7 @@ fn section(call: &Call, topic: &Topic, preset: Option<&Preset>) -> Markup {
             suggestion: preset.and_then(|preset| preset.value(key)),
             is_required: is_essential && !is_masked(&call.state, key),
             has_conflict,
+            keeps_version: is_test(call),
             omits_effect: true,
         }
     };
@@ -167,7 +168,7 @@ fn section(call: &Call, topic: &Topic, preset: Option<&Preset>) -> Markup {
         p.quiet { (topic.summary) }
         @for setting in topic.settings {
             @if setting.key() == LDAP_TLS.key {
-                (security_field(call, has_conflict))
+                (security_field(call, options(SECURITY_FIELD)))
             } @else if asks_again(setting.key()) {
                 (controls::field(call, setting, FieldOptions { is_required: true, ..options(setting.key()) }))
                 input type="hidden" name=(RETYPE_FIELD) value="yes";
@@ -179,18 +180,22 @@ fn section(call: &Call, topic: &Topic, preset: Option<&Preset>) -> Markup {
     }
 }
 
-fn security_field(call: &Call, has_conflict: bool) -> Markup {
+fn security_field(call: &Call, options: FieldOptions) -> Markup {
     let stored = security(&call.state);
-    let shown = submitted_security(call).unwrap_or(stored);
+    let found = SECURITY_CHOICES
+        .into_iter()
+        .find(|(_, choice, _)| *choice == stored);
+    let (stored, _, stored_title) = found.unwrap_or(SECURITY_CHOICES[0]);
+    let sent = call.field_value(SECURITY_FIELD, stored);
+    let merged = controls::merge(call, SECURITY_FIELD, stored, sent, options);
     html! {
         label for=(SECURITY_FIELD) { "Encryption" }
         select id=(SECURITY_FIELD) name=(SECURITY_FIELD) aria-describedby="security-hint" {
-            @for (value, choice, title) in SECURITY_CHOICES { option value=(value) selected[choice == shown] { (title) } }
+            @for (value, _, title) in SECURITY_CHOICES { option value=(value) selected[value == merged.value] { (title) } }
         }
         p.hint id="security-hint" { "The server's certificate must be trusted by the system, or by directory.ca in the configuration file of every node." }
-        @for (_, choice, title) in SECURITY_CHOICES {
-            @if has_conflict && choice == stored && choice != shown { p.warn { "Current value: " (title) } }
-        }
+        (merged.seen_field)
+        @if merged.is_conflict { p.warn { "Current value: " (stored_title) } }
     }
 }
 
