@@ -133,13 +133,14 @@ def test_the_history_survives_a_shutdown_a_crash_and_damage():
 
 
 def test_the_history_can_be_turned_off():
-    node = Node(config="[telemetry]\nhistory = false\n").serving()
+    nodes = start_cluster(config="[telemetry]\nhistory = false\n")
     try:
-        node.restart()
-        assert own(node)["events"] == [] and not samples(node, "memory")
-        assert not (node.data / "metrics-history").exists()
+        assert [node["error"].count("turned off") for node in get(nodes[0]).json()["nodes"]] == [1, 1, 1]
+        eventually((nodes[0].data / "metrics-history").exists, "the record of the start")
+        assert b"Started version" in (nodes[0].data / "metrics-history").read_bytes()
     finally:
-        node.kill()
+        for node in nodes:
+            node.kill()
 
 
 def test_elections_are_recorded_and_the_history_works_without_a_quorum(nodes):

@@ -172,6 +172,8 @@ impl Service {
         self.cluster.start_health_checks();
         if backend.config.telemetry.history {
             backend.cluster.start_history(backend.gauges.clone());
+        } else {
+            backend.cluster.turn_off_history();
         }
         backend.cluster.start_state_comparison();
         self.api_keys.start_key_usage();

@@ -102,6 +102,8 @@ pub(crate) struct History {
     file: Mutex<HistoryFile>,
     /// The file is written only between `start` and `stop`.
     is_recording: AtomicBool,
+    /// Only starts and stops are recorded, and nothing is served.
+    is_turned_off: AtomicBool,
     /// A release without a history has written the data directory.
     has_older_data: bool,
 }
@@ -120,6 +122,7 @@ impl History {
             store: Mutex::new(store),
             file: Mutex::new(loaded.file),
             is_recording: AtomicBool::new(false),
+            is_turned_off: AtomicBool::new(false),
             has_older_data: false,
         }
     }
@@ -148,6 +151,15 @@ impl History {
     pub(crate) fn start(&self, now: Timestamp, version: &str) {
         self.store().start_run(now, version, self.has_older_data);
         self.is_recording.store(true, Ordering::Relaxed);
+    }
+
+    pub(crate) fn turn_off(&self) {
+        self.is_turned_off.store(true, Ordering::Relaxed);
+    }
+
+    /// `None` if the history is turned off, because old samples would pass for current ones.
+    pub(crate) fn read(&self, window: Window) -> Option<Recording> {
+        (!self.is_turned_off.load(Ordering::Relaxed)).then(|| self.store().read(window))
     }
 
     pub(crate) fn store(&self) -> MutexGuard<'_, Store> {

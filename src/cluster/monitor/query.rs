@@ -9,16 +9,17 @@ use hearth_transport::cluster::{HistoryEvent, HistoryRequest, HistoryResponse, H
 use tonic::{Code, Status};
 
 use crate::Cluster;
-use crate::history::{Event, NodeHistory, Points, Recording, Series, Window, WindowError};
+use crate::history::{Event, NodeHistory, Points, Recording, Series, Window};
 use crate::raft_group::{GroupMember, RaftClient, RaftMember};
 
 /// How long a node may take to respond.
 const HISTORY_TIMEOUT: Duration = Duration::from_secs(3);
+const TURNED_OFF: &str = "has its history turned off (telemetry.history)";
 
 impl Cluster {
-    /// The history of this node, from memory.
-    pub fn own_history(&self, window: Window) -> Recording {
-        self.history.store().read(window)
+    /// The history of this node, from memory. `None` if it is turned off.
+    pub fn own_history(&self, window: Window) -> Option<Recording> {
+        self.history.read(window)
     }
 
     /// The history of one member or of all, ordered by id. Empty if there is no such member.
@@ -34,14 +35,18 @@ impl Cluster {
     pub(crate) fn serve_history(
         &self,
         request: &HistoryRequest,
-    ) -> Result<HistoryResponse, WindowError> {
-        let window = Window::requested(request.start, request.end, request.step_seconds)?;
-        Ok(encode(window, self.own_history(window)))
+    ) -> Result<HistoryResponse, Status> {
+        let window = Window::requested(request.start, request.end, request.step_seconds)
+            .map_err(|error| Status::invalid_argument(error.to_string()))?;
+        let recording = self.own_history(window);
+        let recording = recording.ok_or_else(|| Status::failed_precondition(TURNED_OFF))?;
+        Ok(encode(window, recording))
     }
 
     async fn member_history(&self, member: GroupMember, window: Window) -> NodeHistory {
         let recording = if member.id == self.group.me() {
-            Ok(self.own_history(window))
+            self.own_history(window)
+                .ok_or_else(|| TURNED_OFF.to_owned())
         } else {
             self.request_history(member.id, window).await
         };
@@ -77,6 +82,7 @@ impl Cluster {
 fn failure_reason(status: &Status) -> String {
     match status.code() {
         Code::Unimplemented => "runs an older release that keeps no history".to_owned(),
+        Code::FailedPrecondition if status.message() == TURNED_OFF => TURNED_OFF.to_owned(),
         _ => format!("is unreachable: {}", status.message()),
     }
 }

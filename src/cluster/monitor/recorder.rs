@@ -73,6 +73,19 @@ impl Cluster {
         self.workers().spawn(worker, recorder);
     }
 
+    /// Records only this start and its shutdown, so that a later process knows how this one ended.
+    pub fn turn_off_history(&self) {
+        tracing::info!("the metrics history is turned off");
+        let history = Arc::clone(&self.history);
+        history.turn_off();
+        history.start(Timestamp::now(), &version::with_commit());
+        spawn_blocking(move || {
+            if let Err(error) = history.save() {
+                tracing::warn!(%error, "cannot record this start in the metrics history");
+            }
+        });
+    }
+
     /// A reading for each of [`Series::ALL`]. Blocks, because it reads from the file system.
     fn readings(&self, gauges: &Gauges) -> Vec<Reading> {
         let (state, raft) = (self.views.load_full(), gauges.read());

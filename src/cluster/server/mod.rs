@@ -269,10 +269,7 @@ impl Calls for ClusterService {
 
     async fn history(&self, request: Request<HistoryRequest>) -> RpcResult<HistoryResponse> {
         let (cluster, _) = self.for_member(&request)?;
-        cluster
-            .serve_history(request.get_ref())
-            .map(Response::new)
-            .map_err(|error| Status::invalid_argument(error.to_string()))
+        cluster.serve_history(request.get_ref()).map(Response::new)
     }
 
     async fn transfer(&self, request: Request<TransferRequest>) -> RpcResult<TransferResponse> {

@@ -78,8 +78,8 @@ impl ClusterManager {
         self.backend.cluster.history(window, node).await
     }
 
-    /// The metrics history of this node. It contacts no other node and does not read the disk.
-    pub fn own_history(&self, window: Window) -> Recording {
+    /// The metrics history of this node, from memory. `None` if it is turned off.
+    pub fn own_history(&self, window: Window) -> Option<Recording> {
         self.backend.cluster.own_history(window)
     }
 

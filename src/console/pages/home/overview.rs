@@ -52,7 +52,7 @@ fn figures(call: &Call) -> Markup {
         ..Period::default()
     };
     let window = Window::of(period, Timestamp::now()).ok();
-    let recording = window.map(|window| call.service().cluster.own_history(window));
+    let recording = window.and_then(|window| call.service().cluster.own_history(window));
     let recent = |series: Series| {
         let points = recording.as_ref().and_then(|all| all.points(series));
         points.map(|points| points.mean.clone()).unwrap_or_default()
