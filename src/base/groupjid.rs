@@ -20,7 +20,7 @@ pub fn encode(name: &str, domain: &Domain) -> Jid {
 
 /// The name of the group, or `None` if this is not a group JID.
 pub fn decode(jid: &Jid) -> Option<String> {
-    let (node, resource) = (jid.node()?, jid.resource.as_deref()?);
+    let (node, resource) = (jid.bare.split_once('@')?.0, jid.resource.as_deref()?);
     let name = BASE32HEX
         .decode(node.to_ascii_uppercase().as_bytes())
         .ok()?;

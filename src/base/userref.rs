@@ -55,7 +55,8 @@ pub fn path_user(text: &str, domain: &Domain) -> PathUser {
     if jid.domain() != domain.as_str() {
         return PathUser::Remote;
     }
-    jid.localpart().map_or(PathUser::Invalid, PathUser::Local)
+    jid.local_user(domain)
+        .map_or(PathUser::Invalid, PathUser::Local)
 }
 
 /// An entry of a list that may name users and groups, before the groups are looked up.

@@ -34,7 +34,7 @@ pub struct Usage {
 fn rank(state: &State, domain: &Domain, quota: Quota, top: usize) -> Vec<Usage> {
     let (now, mut largest) = (Timestamp::now(), BinaryHeap::new());
     for (name, _) in state.users.after(None) {
-        let used = state.quota_usage(&BareJid::new(Some(name), domain), quota, now);
+        let used = state.quota_usage(domain, &BareJid::new(Some(name), domain), quota, now);
         if used > 0 {
             largest.push((Reverse(used), name));
         }
@@ -45,7 +45,7 @@ fn rank(state: &State, domain: &Domain, quota: Quota, top: usize) -> Vec<Usage> 
     let usage = |(Reverse(used), name): (Reverse<u64>, &Localpart)| Usage {
         account: name.clone(),
         used,
-        is_exempt: state.properties.is_admin(&BareJid::new(Some(name), domain)),
+        is_exempt: state.properties.is_admin(name, domain),
     };
     largest.into_sorted_vec().into_iter().map(usage).collect()
 }
@@ -66,8 +66,8 @@ impl QuotaManager {
         let jid = self.backend.jid(account);
         Usage {
             account: account.clone(),
-            used: state.quota_usage(&jid, quota, Timestamp::now()),
-            is_exempt: state.properties.is_admin(&jid),
+            used: state.quota_usage(self.backend.domain(), &jid, quota, Timestamp::now()),
+            is_exempt: state.properties.is_admin(account, self.backend.domain()),
         }
     }
 
@@ -107,8 +107,8 @@ impl QuotaManager {
     ) -> Result<(), Refusal> {
         let (jid, quota) = (self.backend.jid(account), Quota::PubSubBytes);
         let cx = self.next_context(state);
-        let before = state.quota_usage(&jid, quota, cx.at);
+        let before = state.quota_usage(&cx.domain, &jid, quota, cx.at);
         let after = state.pubsub.bytes_after(&cx, account, revision);
-        limits(state, &jid, &[quota]).check(quota, before, after)
+        limits(state, &cx.domain, &jid, &[quota]).check(quota, before, after)
     }
 }

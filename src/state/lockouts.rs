@@ -89,7 +89,7 @@ impl Lockouts {
 impl Collection for Lockouts {
     type Command = Command;
 
-    fn lookups(command: &Command) -> Vec<Lookup> {
+    fn lookups(_: &Context, command: &Command) -> Vec<Lookup> {
         let (Command::Lock(name) | Command::Unlock(name)) = command;
         vec![Lookup::User(name.clone())]
     }

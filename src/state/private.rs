@@ -117,7 +117,7 @@ impl Private {
 impl Collection for Private {
     type Command = Command;
 
-    fn lookups(command: &Command) -> Vec<Lookup> {
+    fn lookups(_: &Context, command: &Command) -> Vec<Lookup> {
         let (Command::Set { username, .. } | Command::Split(SplitElement { username, .. })) =
             command;
         vec![Lookup::User(username.clone())]

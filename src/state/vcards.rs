@@ -111,7 +111,7 @@ impl Vcards {
 impl Collection for Vcards {
     type Command = Command;
 
-    fn lookups(command: &Command) -> Vec<Lookup> {
+    fn lookups(_: &Context, command: &Command) -> Vec<Lookup> {
         match command {
             Command::Set { username, .. } | Command::Split(SplitVcard { username, .. }) => {
                 vec![Lookup::User(username.clone())]

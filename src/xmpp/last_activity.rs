@@ -30,11 +30,12 @@ impl IqRequest<'_> {
     /// their presence.
     fn last_seen(&self, state: &State, other: &BareJid) -> Result<Option<Timestamp>, StanzaError> {
         let own = &self.session.jid.bare;
-        let name = other.local_user(self.session.service().domain());
-        let name = name.filter(|_| may_see_account(state, own, other));
+        let domain = self.session.service().domain();
+        let name = other.local_user(domain);
+        let name = name.filter(|_| may_see_account(state, domain, own, other));
         let name = name.ok_or(StanzaCondition::Forbidden)?;
         // A session that hides its presence from the client counts as offline.
-        let filter = state.privacy_filter(other, &self.session.jid);
+        let filter = state.privacy_filter(domain, other, &self.session.jid);
         let mut sessions = state.sessions.of(&name);
         if sessions.any(|one| filter.allows(Some(one), StanzaKind::PresenceOut)) {
             return Ok(None);

@@ -75,7 +75,8 @@ impl IqRequest<'_> {
             ("default", ns::PRIVACY) => Ok(Change::SetDefault(optional_name()?)),
             ("list", ns::PRIVACY) => {
                 let (name, list) = (xml::parse_name(name)?, xml::parse_list(child)?);
-                if let Some(group) = unknown_group(state, &self.session.jid.bare, &name, &list) {
+                let owner = (&self.session.user, &self.session.jid.bare);
+                if let Some(group) = unknown_group(state, owner, &name, &list) {
                     let error = StanzaError::new(StanzaCondition::ItemNotFound);
                     return Err(error.with_text(format!("your roster has no group {group}")));
                 }

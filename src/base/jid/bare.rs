@@ -41,14 +41,21 @@ impl BareJid {
         Ok((bare, resource))
     }
 
-    /// The part before the `@`, if there is one.
+    /// The part before the `@`, whatever the domain. Only for tests: a lookup by it would take a user
+    /// of another domain for the local one. See [`BareJid::local_user`].
+    #[cfg(any(test, feature = "testing"))]
     pub fn node(&self) -> Option<&str> {
         self.0.split_once('@').map(|(node, _)| node)
     }
 
-    /// The same as a [`Localpart`].
-    pub fn localpart(&self) -> Option<Localpart> {
-        self.node().map(Localpart::trusted)
+    /// Whether there is a part before an `@`.
+    pub fn has_node(&self) -> bool {
+        self.0.contains('@')
+    }
+
+    /// The part before the `@`, or nothing, for display. It does not identify a user.
+    pub fn display_node(&self) -> impl std::fmt::Display {
+        self.0.split_once('@').map_or("", |(node, _)| node)
     }
 
     /// The part after the `@`, or the whole text.

@@ -38,7 +38,8 @@ impl Jid {
         self.bare
     }
 
-    /// The part before the `@`, if there is one.
+    /// See [`BareJid::node`].
+    #[cfg(any(test, feature = "testing"))]
     pub fn node(&self) -> Option<&str> {
         self.bare.node()
     }

@@ -128,7 +128,7 @@ fn a_jid_is_split_at_the_first_slash_and_the_at_before_it() {
 
     let service = Jid::parse("example.org/a@b").unwrap();
     assert_eq!((service.node(), service.domain()), (None, "example.org"));
-    assert_eq!(service.bare.localpart(), None);
+    assert!(!service.bare.has_node());
 }
 
 #[test]
@@ -154,7 +154,7 @@ fn a_bare_jid_knows_its_parts() {
     let mira = Localpart::parse("mira").unwrap();
     let bare = BareJid::new(Some(&mira), &domain);
     assert_eq!(bare, "mira@example.org");
-    assert_eq!(bare.localpart(), Some(mira.clone()));
+    assert_eq!(bare.display_node().to_string(), "mira");
     assert_eq!(bare.local_user(&domain), Some(mira));
     assert_eq!(bare.local_user(&Domain::parse("other.org").unwrap()), None);
     assert_eq!(bare.to_domain(), domain);

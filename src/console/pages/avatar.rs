@@ -59,11 +59,9 @@ async fn of_user(call: &Call) -> Result<Option<Photo>> {
 async fn of_room(call: &Call, jid: &str) -> Result<Option<Photo>> {
     call.check(read(Area::Rooms))?;
     let jid = BareJid::parse(jid).ok();
-    let room = jid.and_then(|jid| Some((jid.to_domain(), jid.localpart()?)));
-    let Some((service, room)) = room else {
+    let Some(address) = jid.as_ref().and_then(Address::of) else {
         return Ok(None);
     };
-    let address = Address { service, room };
     if !is_servable(call.state.pubsub.vcard_of(&address)) {
         return Ok(None);
     }

@@ -138,7 +138,7 @@ impl Openfire {
         );
         let room = RoomName {
             service: label(jid.domain(), server).to_owned(),
-            room: jid.node()?.to_owned(),
+            room: hearth_state::rooms::Address::of(&jid)?.room.to_string(),
         };
         let xml = repair_vcard(document).xml;
         let vcard = RoomVcard { room, xml };

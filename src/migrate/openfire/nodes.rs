@@ -281,7 +281,10 @@ impl Openfire {
         let payload = row.take("payload").unwrap_or_default();
         check::payload(&payload).ok()?;
         if is_element {
-            let username = BareJid::parse(&key.0).ok()?.node()?.to_owned();
+            let username = BareJid::parse(&key.0)
+                .ok()?
+                .local_user(self.domain.as_ref()?)?
+                .to_string();
             let document = Document {
                 username,
                 xml: payload,

@@ -126,10 +126,7 @@ fn host(call: &Call) -> Result<Host> {
 /// The room address for a JID at a chat service.
 fn room(state: &State, jid: &BareJid) -> Option<rooms::Address> {
     state.services.get(jid.domain())?;
-    Some(rooms::Address {
-        service: jid.to_domain(),
-        room: jid.localpart()?,
-    })
+    rooms::Address::of(jid)
 }
 
 fn address(call: &Call) -> Result<Address> {

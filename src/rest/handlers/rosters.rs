@@ -22,7 +22,7 @@ pub(crate) async fn get(call: Call) -> Result<Response> {
     if !state.users.contains(&name) {
         return Err(unknown_owner(call.param(0)));
     }
-    let items = contacts(&state, &call.service.jid(&name))
+    let items = contacts(&state, call.service.domain(), &call.service.jid(&name))
         .map(entity)
         .collect();
     Ok(listing::buffered::<Roster>(call.accept, items))

@@ -97,7 +97,7 @@ fn entity(session: &Stored, local_node: Uuid) -> Session {
             if *anonymous {
                 "Anonymous"
             } else {
-                jid.node().unwrap_or_default()
+                session.username()
             }
             .to_owned(),
         ),

@@ -99,7 +99,7 @@ impl AuthManager {
             name: name.clone(),
             permissions,
         };
-        if state.properties.is_admin(&self.backend.jid(name)) {
+        if state.properties.is_admin(name, self.backend.domain()) {
             return Some(operator(None));
         }
         let permissions = user.permissions.clone()?;

@@ -76,7 +76,7 @@ impl AuthManager {
             .read_for(caller)
             .await?
             .properties
-            .is_admin(&self.backend.jid(name))
+            .is_admin(name, self.backend.domain())
         {
             true => self.set_admin(caller, name, false).await,
             false => self.set_delegated_permissions(caller, name, None).await,

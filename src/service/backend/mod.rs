@@ -271,7 +271,7 @@ impl Backend {
             at: Timestamp::now(),
             domain: self.domain().clone(),
             audit,
-            quotas: quota_limits::limits_for(&self.local(), &command),
+            quotas: quota_limits::limits_for(&self.local(), self.domain(), &command),
             command,
             precondition: None,
             authority: Authority::Full,

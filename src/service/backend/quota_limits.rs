@@ -1,6 +1,6 @@
 //! The quota limits that a proposal carries into the log.
 
-use hearth_base::jid::BareJid;
+use hearth_base::jid::{BareJid, Domain};
 use hearth_state::quotas::{self, Quota, QuotaLimits};
 use hearth_state::{Command, State};
 
@@ -21,15 +21,21 @@ pub fn limit(state: &State, quota: Quota) -> Option<u64> {
 }
 
 /// The limits to put into the log entry of a command.
-pub(super) fn limits_for(state: &State, command: &Command) -> QuotaLimits {
+pub(super) fn limits_for(state: &State, domain: &Domain, command: &Command) -> QuotaLimits {
     let payer = quotas::payer(command);
     payer.map_or_else(QuotaLimits::default, |(account, quotas)| {
-        limits(state, account, quotas)
+        limits(state, domain, account, quotas)
     })
 }
 
-pub(crate) fn limits(state: &State, account: &BareJid, quotas: &[Quota]) -> QuotaLimits {
-    if state.nodes.format() < quotas::FORMAT || state.properties.is_admin(account) {
+pub(crate) fn limits(
+    state: &State,
+    domain: &Domain,
+    account: &BareJid,
+    quotas: &[Quota],
+) -> QuotaLimits {
+    let is_admin = |name| state.properties.is_admin(&name, domain);
+    if state.nodes.format() < quotas::FORMAT || account.local_user(domain).is_some_and(is_admin) {
         return QuotaLimits::default();
     }
     let limited = |quota: &Quota| Some((*quota, limit(state, *quota)?));

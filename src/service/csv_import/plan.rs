@@ -227,5 +227,5 @@ impl Plan {
 
 /// Whether the user is neither an administrator nor a delegated administrator.
 fn is_ordinary(state: &State, backend: &Backend, name: &Localpart, user: &User) -> bool {
-    user.permissions.is_none() && !state.properties.is_admin(&backend.jid(name))
+    user.permissions.is_none() && !state.properties.is_admin(name, backend.domain())
 }

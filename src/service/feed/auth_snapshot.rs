@@ -34,7 +34,7 @@ impl Feed {
             key: key.and_then(|(name, _)| Some(state.keys.get(name)?.without_last_used())),
             is_admin: user
                 .as_ref()
-                .is_some_and(|name| state.properties.is_admin(&self.backend.jid(name))),
+                .is_some_and(|name| state.properties.is_admin(name, self.backend.domain())),
             is_locked: state.lockouts.contains(&caller.name),
             user: user.and_then(|name| state.users.get(&name).cloned()),
             api_secret: API_SECRET.get(state).map(str::to_owned),

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use hearth_base::jid::BareJid;
 use hearth_state::changes::{ChangeKind, Entry, Kind, NAMED_ROSTERS_MAX};
-use hearth_state::testing::{World, arbitrary, name};
+use hearth_state::testing::{World, arbitrary, domain, name};
 use hearth_state::{Applied, Command, State, Table, groups, rosters, users};
 use proptest::prelude::*;
 
@@ -18,7 +18,7 @@ fn jid(user: &str) -> BareJid {
 fn all_rosters(state: &State) -> BTreeMap<String, Vec<(BareJid, EffectiveContact)>> {
     let owners = state.users.after(None).map(|(owner, _)| owner.to_string());
     let with_roster = |owner: String| {
-        let roster: Vec<_> = contacts(state, &jid(&owner)).collect();
+        let roster: Vec<_> = contacts(state, &domain(), &jid(&owner)).collect();
         (owner, roster)
     };
     owners.map(with_roster).collect()

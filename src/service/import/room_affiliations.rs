@@ -111,7 +111,13 @@ impl ImportRun<'_> {
         // import may have replaced `admin` as administrator after making it the owner.
         if owners.all(|one| absent.contains(&one))
             && let [Affiliate::User(owner)] = old.affiliations.list(Affiliation::Owner).as_slice()
-            && (owner.node() == Some("admin") || self.state.properties.is_admin(owner))
+            && let domain = self.importer.backend.domain()
+            && (owner.local_user(domain).is_some_and(|name| name == "admin")
+                || self
+                    .state
+                    .properties
+                    .admins(domain)
+                    .any(|admin| admin == *owner))
         {
             let fallback = UserOrGroup::Jid(owner.clone().into());
             let listed = new.affiliations.iter().rfind(|one| one.name == fallback);

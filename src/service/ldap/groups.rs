@@ -363,7 +363,10 @@ fn empty_groups(state: &State, missing: &[Arc<str>]) -> Option<ConditionalWrite>
 }
 
 fn names(members: &[BareJid]) -> String {
-    let names: Vec<&str> = members.iter().filter_map(BareJid::node).collect();
+    let names: Vec<_> = members
+        .iter()
+        .map(|jid| jid.display_node().to_string())
+        .collect();
     names.join(", ")
 }
 

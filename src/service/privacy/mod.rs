@@ -22,7 +22,7 @@ pub fn has_privacy_lists(state: &State) -> bool {
 /// stored version names are accepted, so a list stays editable after one of its groups is gone.
 pub fn unknown_group<'l>(
     state: &State,
-    owner: &BareJid,
+    (username, owner): (&Localpart, &BareJid),
     name: &str,
     list: &'l List,
 ) -> Option<&'l str> {
@@ -30,7 +30,6 @@ pub fn unknown_group<'l>(
     if unknown.is_empty() {
         return None;
     }
-    let username = owner.node().unwrap_or_default();
     let stored = state.blocks.lists(username).and_then(|all| all.get(name));
     let stored = stored.into_iter().flat_map(|list| groups(list));
     let own = state

@@ -24,7 +24,7 @@ pub(crate) fn subdomain(text: &str) -> Checked {
 }
 
 pub(crate) fn user_jid(text: &str) -> Checked {
-    let is_valid = BareJid::parse(text).is_ok_and(|jid| jid.node().is_some());
+    let is_valid = BareJid::parse(text).is_ok_and(|jid| jid.has_node());
     require(is_valid, "the JID of a user, such as ann@example.org")
 }
 

@@ -27,15 +27,17 @@ pub fn service(state: &State, domain: &Domain) -> Option<BareJid> {
 }
 
 /// Whether a user may create nodes at the service.
-pub fn may_create(state: &State, requester: &BareJid) -> bool {
+pub fn may_create(state: &State, domain: &Domain, requester: &BareJid) -> bool {
     PUBSUB_ANYONE_CREATES.get(state)
         || list_contains_user(state, &PUBSUB_CREATORS, requester)
-        || is_administrator(state, requester)
+        || is_administrator(state, domain, requester)
 }
 
 /// Whether a user has owner privileges on all nodes of the service.
-pub fn is_administrator(state: &State, requester: &BareJid) -> bool {
-    state.properties.is_admin(requester) || list_contains_user(state, &PUBSUB_SYSADMINS, requester)
+pub fn is_administrator(state: &State, domain: &Domain, requester: &BareJid) -> bool {
+    let name = requester.local_user(domain);
+    name.is_some_and(|name| state.properties.is_admin(&name, domain))
+        || list_contains_user(state, &PUBSUB_SYSADMINS, requester)
 }
 
 /// Checks that an entity may subscribe to a node and read it. PEP nodes appear not to exist to
@@ -52,7 +54,7 @@ pub fn admit(
     if let Host::Account(_) = address.host
         && let Some(owner) = address.host.jid(domain)
         && owner != *requester
-        && is_blocked(state, &owner, requester)
+        && is_blocked(state, domain, &owner, requester)
     {
         return Err(Fault::NoNode);
     }
@@ -82,13 +84,21 @@ pub fn has_contact_access(
         .filter(|(_, affiliation)| *affiliation == Affiliation::Owner);
     let mut owners = owners.map(|(owner, _)| owner).chain(&account);
     owners.any(|owner| match node.config.access {
-        AccessModel::Roster => is_in_group(state, owner, requester, &node.config.texts().groups),
-        _ => is_granted(state, requester, owner),
+        AccessModel::Roster => {
+            is_in_group(state, domain, owner, requester, &node.config.texts().groups)
+        }
+        _ => is_granted(state, domain, requester, owner),
     })
 }
 
-fn is_in_group(state: &State, owner: &BareJid, requester: &BareJid, groups: &[Box<str>]) -> bool {
-    let Some(seen) = contact(state, owner, requester) else {
+fn is_in_group(
+    state: &State,
+    domain: &Domain,
+    owner: &BareJid,
+    requester: &BareJid,
+    groups: &[Box<str>],
+) -> bool {
+    let Some(seen) = contact(state, domain, owner, requester) else {
         return false;
     };
     let own = seen.contact.groups.iter().map(AsRef::as_ref);

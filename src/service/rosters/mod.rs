@@ -10,7 +10,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use data_encoding::BASE64URL_NOPAD;
-use hearth_base::jid::{BareJid, Localpart};
+use hearth_base::jid::{BareJid, Domain, Localpart};
 use hearth_state::groups::{MergedJids, Viewer};
 use hearth_state::rosters::{Command as Roster, Contact, Subscription, SubscriptionStanza};
 use hearth_state::users::User;
@@ -60,15 +60,16 @@ pub struct EffectiveContact {
 /// All contacts of a user, by JID.
 pub fn contacts<'s>(
     state: &'s State,
+    domain: &'s Domain,
     owner: &'s BareJid,
 ) -> impl Iterator<Item = (BareJid, EffectiveContact)> + 's {
-    let candidates = candidates(state, owner);
-    candidates.filter_map(|jid| contact(state, owner, &jid).map(|seen| (jid, seen)))
+    let candidates = candidates(state, domain, owner);
+    candidates.filter_map(|jid| contact(state, domain, owner, &jid).map(|seen| (jid, seen)))
 }
 
 /// All JIDs that may be in a user's roster.
-pub fn candidates(state: &State, owner: &BareJid) -> MergedJids {
-    let stored = state.rosters.of(owner.node().unwrap_or_default());
+pub fn candidates(state: &State, domain: &Domain, owner: &BareJid) -> MergedJids {
+    let stored = state.rosters.of_jid(domain, owner);
     let stored = stored.map(|(jid, _)| jid.clone()).collect();
     let groups = state.groups.seen_by(Viewer::user(owner)).into_iter();
     groups.fold(
@@ -79,13 +80,18 @@ pub fn candidates(state: &State, owner: &BareJid) -> MergedJids {
 
 /// One item of a user's roster, if it exists. Someone who only sees the user through a shared group
 /// has no item.
-pub fn contact(state: &State, owner: &BareJid, contact: &BareJid) -> Option<EffectiveContact> {
-    let name = owner.node().unwrap_or_default();
-    let stored = state.rosters.contact(name, contact);
+pub fn contact(
+    state: &State,
+    domain: &Domain,
+    owner: &BareJid,
+    contact: &BareJid,
+) -> Option<EffectiveContact> {
+    let name = owner.local_user(domain);
+    let stored = name.and_then(|name| state.rosters.contact(&name, contact));
     let shared_groups = state
         .groups
         .roster_group_names(Viewer::user(owner), contact);
-    let local = contact.local_user(&owner.to_domain());
+    let local = contact.local_user(domain);
     let account = local.as_ref().and_then(|name| state.users.get(name));
     let nickname = match shared_groups.is_empty() {
         true => None,
@@ -130,7 +136,12 @@ fn default_nickname(
 
 /// The roster version (RFC 6121 §2.6), a hash of the roster's contents. `None` for more than
 /// `max_items` contacts, because hashing them would hold up other work.
-pub fn version(state: &State, owner: &BareJid, max_items: usize) -> Option<String> {
+pub fn version(
+    state: &State,
+    domain: &Domain,
+    owner: &BareJid,
+    max_items: usize,
+) -> Option<String> {
     let groups = state.groups.seen_by(Viewer::user(owner));
     if groups.iter().any(|(_, group)| group.len() > max_items) {
         return None;
@@ -145,7 +156,7 @@ pub fn version(state: &State, owner: &BareJid, max_items: usize) -> Option<Strin
                 shared_groups,
             },
         ),
-    ) in contacts(state, owner).enumerate()
+    ) in contacts(state, domain, owner).enumerate()
     {
         if count == max_items {
             return None;
@@ -239,7 +250,7 @@ impl RosterManager {
         let change = change.and_then(|item| Change::new(&contact, item));
         let precheck = |state: &State| {
             exists(state, owner)?;
-            is_contact(state, &jid, &contact)
+            is_contact(state, owner, &jid, &contact)
         };
         let change = self
             .backend
@@ -347,8 +358,12 @@ impl RosterManager {
     }
 }
 
-fn is_contact(state: &State, owner: &BareJid, contact: &BareJid) -> Result<(), Refusal> {
-    let name = owner.node().unwrap_or_default();
+fn is_contact(
+    state: &State,
+    name: &Localpart,
+    owner: &BareJid,
+    contact: &BareJid,
+) -> Result<(), Refusal> {
     let is_stored = state.rosters.contact(name, contact).is_some();
     if is_stored || state.groups.sees(Viewer::user(owner), contact) {
         Ok(())
@@ -444,7 +459,7 @@ fn audit_text(
 #[allow(clippy::unwrap_used)]
 mod tests {
     use hearth_state::groups::{Command as Group, Definition, Sharing, arbitrary};
-    use hearth_state::testing::World;
+    use hearth_state::testing::{World, domain};
     use proptest::prelude::*;
 
     use super::*;
@@ -484,7 +499,9 @@ mod tests {
                 shared_groups.join(", ")
             )
         };
-        contacts(&world.state, &owner).map(line).collect()
+        contacts(&world.state, &domain(), &owner)
+            .map(line)
+            .collect()
     }
 
     #[test]
@@ -548,11 +565,11 @@ mod tests {
             }
             let state = &world.state;
             for one in USERS.map(jid) {
-                for (other, seen) in contacts(state, &one) {
-                    prop_assert_eq!(contact(state, &one, &other), Some(seen.clone()));
+                for (other, seen) in contacts(state, &domain(), &one) {
+                    prop_assert_eq!(contact(state, &domain(), &one, &other), Some(seen.clone()));
                     prop_assert!(seen.contact.subscription.has_to());
                     let is_seen = seen.contact.subscription.has_from();
-                    let is_listed = contact(state, &other, &one).is_some();
+                    let is_listed = contact(state, &domain(), &other, &one).is_some();
                     prop_assert!(is_seen == is_listed || other.domain() != one.domain());
                 }
             }

@@ -58,14 +58,14 @@ impl SessionManager {
     /// # Errors
     /// [`Invalid::Jid`] if it is not a full JID, or the cluster is unavailable.
     pub async fn kick_session(&self, caller: &Caller, jid: Jid) -> Result<(), ServiceError> {
-        let not_full = || Invalid::Jid(jid.to_string());
-        let kick = Session::Kick {
-            username: jid.bare.localpart().ok_or_else(not_full)?,
-            resource: Some(jid.resource.clone().ok_or_else(not_full)?),
-        };
-        if jid.domain() != self.backend.domain().as_str() {
-            return Ok(());
+        if !jid.bare.has_node() || jid.resource.is_none() {
+            return Err(Invalid::Jid(jid.to_string()).into());
         }
+        let Some(username) = jid.bare.local_user(self.backend.domain()) else {
+            return Ok(());
+        };
+        let resource = jid.resource.clone();
+        let kick = Session::Kick { username, resource };
         let text = AuditText::new(format!("closed session for address {jid}"));
         self.backend
             .execute_audited(caller, text, Command::Sessions(kick))

@@ -57,13 +57,13 @@ pub enum Authority {
 
 impl Authority {
     /// The lookups that [`Self::check`] needs.
-    pub(crate) fn lookups(&self, command: &Command, domain: &Domain) -> Vec<Lookup> {
+    pub(crate) fn lookups(&self, command: &Command, cx: &Context) -> Vec<Lookup> {
         if *self == Self::Full {
             return Vec::new();
         }
         let mut lookups = Vec::new();
-        for name in accounts(command) {
-            lookups.extend([is_admin(&name, domain), Lookup::User(name)]);
+        for name in accounts(cx, command) {
+            lookups.extend([is_admin(&name, &cx.domain), Lookup::User(name)]);
         }
         lookups.extend(groups(command).map(|name| Lookup::IsAdminGroup(name.clone())));
         match self {
@@ -88,7 +88,7 @@ impl Authority {
         if *self == Self::Full {
             return Ok(());
         }
-        let accounts = accounts(command);
+        let accounts = accounts(cx, command);
         let is_admin_account = |name| reads.is(&is_admin(name, &cx.domain));
         // Joining the administrators' group makes a user an administrator.
         let makes_admins = |name: &String| reads.is(&Lookup::IsAdminGroup(name.clone()));
@@ -183,14 +183,14 @@ fn scopes(command: &Command) -> Vec<Scope> {
 }
 
 /// The accounts whose password, name, lockout or permissions the command changes.
-fn accounts(command: &Command) -> Vec<Localpart> {
+fn accounts(cx: &Context, command: &Command) -> Vec<Localpart> {
     match command {
         Command::Users(users::Command::Create(new)) => {
             new.iter().map(|user| user.username.clone()).collect()
         }
         Command::Users(users::Command::Rename { from, to, .. }) => vec![from.clone(), to.clone()],
         Command::Users(users::Command::Entrust(trust)) => {
-            trust.jid.localpart().into_iter().collect()
+            cx.username(&trust.jid).into_iter().collect()
         }
         Command::Users(
             users::Command::Update { username: name, .. }

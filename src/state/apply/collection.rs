@@ -5,7 +5,7 @@
 
 use hearth_base::clock::Timestamp;
 use hearth_base::formats;
-use hearth_base::jid::Domain;
+use hearth_base::jid::{BareJid, Domain, Localpart};
 use serde::{Deserialize, Serialize};
 
 use crate::changes::{self, ItemChange};
@@ -28,6 +28,17 @@ pub struct Context {
     pub format: u8,
 }
 
+impl Context {
+    /// The name of the local user with this JID. Before format 3, the rules that call this ignored
+    /// the domain.
+    pub(crate) fn username(&self, jid: &BareJid) -> Option<Localpart> {
+        match self.format >= 3 {
+            true => jid.local_user(&self.domain),
+            false => jid.local_user(&jid.to_domain()),
+        }
+    }
+}
+
 /// The records of a collection, as bytes.
 pub type Records<'a> = Box<dyn Iterator<Item = Vec<u8>> + Send + 'a>;
 
@@ -37,14 +48,20 @@ pub trait Collection: Clone + Default + Send + Sync + 'static {
     type Command: Send + 'static;
 
     /// The lookups in other collections that `command` depends on.
-    fn lookups(command: &Self::Command) -> Vec<Lookup> {
-        let _ = command;
+    fn lookups(cx: &Context, command: &Self::Command) -> Vec<Lookup> {
+        let _ = (cx, command);
         Vec::new()
     }
 
     /// Resolves a lookup for another collection.
     fn lookup(&self, lookup: &Lookup) -> LookupResult {
         let _ = lookup;
+        LookupResult::Unknown
+    }
+
+    /// Resolves a lookup that names a user by JID. `user` is `None` if that JID is not local.
+    fn lookup_for_user(&self, user: Option<Localpart>, lookup: &Lookup) -> LookupResult {
+        let _ = (user, lookup);
         LookupResult::Unknown
     }
 
@@ -127,6 +144,9 @@ pub trait Collection: Clone + Default + Send + Sync + 'static {
                 let resolve = |lookup| {
                     let result = match &lookup {
                         Lookup::Content(item) => LookupResult::Content(self.content(item)),
+                        Lookup::Privacy { owner: jid, .. }
+                        | Lookup::Contact { owner: jid, .. }
+                        | Lookup::IsAdmin(jid) => self.lookup_for_user(cx.username(jid), &lookup),
                         lookup => self.lookup(lookup),
                     };
                     (lookup, result)

@@ -30,9 +30,9 @@ macro_rules! commands {
 
         impl Command {
             /// The lookups in other collections that must run before the command is executed.
-            pub fn lookups(&self) -> Vec<Lookup> {
+            pub fn lookups(&self, cx: &crate::Context) -> Vec<Lookup> {
                 match self {
-                    $(Self::$Collection(command) => crate::$module::$Collection::lookups(command),)*
+                    $(Self::$Collection(command) => crate::$module::$Collection::lookups(cx, command),)*
                 }
             }
         }

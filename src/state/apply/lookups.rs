@@ -81,8 +81,8 @@ impl Lookup {
     /// messages to the others do not pay for the data that those need.
     pub(crate) fn follow_up(&self, result: &LookupResult) -> Vec<Self> {
         match (self, result) {
-            (Self::Privacy { owner, peer }, LookupResult::PrivacyLists(Some(lists))) => {
-                blocks::follow_up(owner, peer, lists)
+            (Self::Privacy { owner, peer }, LookupResult::PrivacyLists(Some((name, lists)))) => {
+                blocks::follow_up(name, owner, peer, lists)
             }
             _ => Vec::new(),
         }
@@ -125,7 +125,8 @@ pub enum LookupResult {
     Groups(Vec<NamedGroup>),
     Ties(SharedGroupLinks),
     Contact(Option<Arc<Contact>>),
-    PrivacyLists(Option<Arc<Lists>>),
+    /// The lists, with the name of their owner.
+    PrivacyLists(Option<(Localpart, Arc<Lists>)>),
     Room(Option<Arc<Room>>),
     Session(Option<Arc<Session>>),
     Sessions(Vec<Arc<Session>>),

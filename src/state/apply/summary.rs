@@ -5,8 +5,8 @@
 use std::fmt::{self, Write};
 
 use crate::{
-    Authority, Command, Proposal, devices, files, jobs, logins, messages, private, pubsub, rooms,
-    rosters, sessions, vcards,
+    Authority, Command, Proposal, blocks, devices, files, jobs, logins, messages, private, pubsub,
+    rooms, rosters, sessions, vcards,
 };
 
 impl Proposal {
@@ -71,7 +71,13 @@ fn sender(command: &Command) -> Option<String> {
             | rosters::Command::Set { owner, .. }
             | rosters::Command::Send { owner, .. },
         ) => owner,
-        Command::Blocks(command) => return Some(command.owner().to_owned()),
+        Command::Blocks(blocks::Command::Change(request)) => &request.jid,
+        Command::Blocks(
+            blocks::Command::Block { username, .. }
+            | blocks::Command::Unblock { username, .. }
+            | blocks::Command::UnblockAll(username)
+            | blocks::Command::Import((username, _)),
+        ) => username,
         Command::Vcards(
             vcards::Command::Set { username, .. } | vcards::Command::Delete(username),
         )

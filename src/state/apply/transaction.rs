@@ -17,7 +17,6 @@
 use std::collections::VecDeque;
 
 use hearth_base::formats;
-use hearth_base::jid::Domain;
 
 use super::appends::Appends;
 use super::ldap_ownership;
@@ -129,10 +128,10 @@ fn lookups(
     command: &Command,
     authority: &Authority,
     precondition: Option<&Precondition>,
-    domain: &Domain,
+    cx: &Context,
 ) -> Vec<Lookup> {
-    let mut lookups = command.lookups();
-    lookups.extend(authority.lookups(command, domain));
+    let mut lookups = command.lookups(cx);
+    lookups.extend(authority.lookups(command, cx));
     lookups.extend(ldap_ownership::lookups(command));
     lookups.extend(cleanups::lookup(command));
     lookups.extend(precondition.and_then(Precondition::lookup));
@@ -158,17 +157,18 @@ impl Transaction {
             authority,
             quotas,
         } = entry.proposal;
+        let cx = Context {
+            index,
+            at,
+            domain,
+            format,
+        };
         let lookups = match is_new {
-            true => lookups(&command, &authority, precondition.as_deref(), &domain),
+            true => lookups(&command, &authority, precondition.as_deref(), &cx),
             false => Vec::new(),
         };
         Self {
-            cx: Context {
-                index,
-                at,
-                domain,
-                format,
-            },
+            cx,
             id: id.filter(|_| is_new),
             fingerprint,
             lookups,
@@ -215,12 +215,7 @@ impl Transaction {
         };
         let (command, precondition) = (request.command, request.precondition);
         self.authority = batch.authority.clone();
-        self.lookups = lookups(
-            &command,
-            &self.authority,
-            precondition.as_deref(),
-            &self.cx.domain,
-        );
+        self.lookups = lookups(&command, &self.authority, precondition.as_deref(), &self.cx);
         self.read_set = ReadSet::default();
         self.command = Some(command);
         self.precondition = precondition;

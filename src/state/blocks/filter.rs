@@ -5,7 +5,7 @@
 
 use std::sync::Arc;
 
-use hearth_base::jid::{BareJid, Jid};
+use hearth_base::jid::{BareJid, Domain, Jid, Localpart};
 
 use super::Lists;
 use super::list::{Peer, StanzaKind};
@@ -13,7 +13,7 @@ use crate::groups::{Groups, SharedGroupLinks};
 use crate::messages::Message;
 use crate::rosters::{Contact, Rosters, Subscription};
 use crate::sessions::Session;
-use crate::{Effect, Lookup, LookupResult, Output, ReadSet, State};
+use crate::{Context, Effect, Lookup, LookupResult, Output, ReadSet, State};
 
 /// The default filter allows everything.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -82,8 +82,13 @@ impl Filter {
 }
 
 impl State {
-    pub fn privacy_filter(&self, owner: &BareJid, peer: &Jid) -> Filter {
-        let name = owner.node().unwrap_or_default();
+    /// Allows everything if `owner` is not a user of `domain`.
+    pub fn privacy_filter(&self, domain: &Domain, owner: &BareJid, peer: &Jid) -> Filter {
+        let name = owner.local_user(domain);
+        name.map_or_else(Filter::default, |name| self.filter_of(&name, owner, peer))
+    }
+
+    fn filter_of(&self, name: &str, owner: &BareJid, peer: &Jid) -> Filter {
         let mut filter = Filter::new(owner, self.blocks.lists(name), peer);
         if filter.uses_roster() {
             let contact = self.rosters.contact(name, &peer.bare);
@@ -94,20 +99,25 @@ impl State {
 
     /// Whether the privacy list of a session allows a stanza from or to `peer`.
     pub fn session_allows(&self, session: &Session, peer: &Jid, kind: StanzaKind) -> bool {
-        let filter = self.privacy_filter(&session.jid.bare, peer);
+        let filter = self.filter_of(session.username(), &session.jid.bare, peer);
         filter.allows(Some(session), kind)
     }
 
     /// The same for a JID. If no session has it, the default list of its account decides.
-    pub fn privacy_allows(&self, own: &Jid, peer: &Jid, kind: StanzaKind) -> bool {
-        let filter = self.privacy_filter(&own.bare, peer);
+    pub fn privacy_allows(&self, domain: &Domain, own: &Jid, peer: &Jid, kind: StanzaKind) -> bool {
+        let filter = self.privacy_filter(domain, &own.bare, peer);
         filter.lists.is_none() || filter.allows(self.sessions.get(own).map(Arc::as_ref), kind)
     }
 }
 
 /// What else [`ReadSet::privacy_filter`] needs, once the owner is known to have these lists.
-pub(crate) fn follow_up(owner: &BareJid, peer: &BareJid, lists: &Lists) -> Vec<Lookup> {
-    let mut lookups = Vec::from_iter(owner.localpart().map(Lookup::SessionsOf));
+pub(crate) fn follow_up(
+    name: &Localpart,
+    owner: &BareJid,
+    peer: &BareJid,
+    lists: &Lists,
+) -> Vec<Lookup> {
+    let mut lookups = vec![Lookup::SessionsOf(name.clone())];
     if lists.uses_roster() {
         lookups.extend(roster_lookups(owner, peer));
     }
@@ -128,13 +138,19 @@ fn roster_lookups(owner: &BareJid, peer: &BareJid) -> [Lookup; 2] {
 }
 
 impl ReadSet {
+    fn privacy_lists(&self, owner: &BareJid, peer: &Jid) -> Option<&(Localpart, Arc<Lists>)> {
+        match self.get(&Lookup::privacy(owner, &peer.bare)) {
+            LookupResult::PrivacyLists(lists) => lists.as_ref(),
+            _ => None,
+        }
+    }
+
     /// Needs [`Lookup::privacy`].
     pub fn privacy_filter(&self, owner: &BareJid, peer: &Jid) -> Filter {
-        let LookupResult::PrivacyLists(lists) = self.get(&Lookup::privacy(owner, &peer.bare))
-        else {
+        let Some((_, lists)) = self.privacy_lists(owner, peer) else {
             return Filter::default();
         };
-        let mut filter = Filter::new(owner, lists.as_ref(), peer);
+        let mut filter = Filter::new(owner, Some(lists), peer);
         if filter.uses_roster()
             && let [LookupResult::Contact(contact), LookupResult::Ties(ties)] =
                 roster_lookups(owner, &peer.bare).map(|lookup| self.get(&lookup))
@@ -147,8 +163,10 @@ impl ReadSet {
     /// The filter, and the sessions of its owner if it can deny anything.
     fn filter_with_sessions(&self, owner: &BareJid, peer: &Jid) -> (Filter, &[Arc<Session>]) {
         let filter = self.privacy_filter(owner, peer);
-        let name = owner.localpart().filter(|_| filter.lists.is_some());
-        let sessions = name.map(|name| self.sessions_of(&name));
+        let lists = self
+            .privacy_lists(owner, peer)
+            .filter(|_| filter.lists.is_some());
+        let sessions = lists.map(|(name, _)| self.sessions_of(name));
         (filter, sessions.unwrap_or_default())
     }
 
@@ -189,9 +207,10 @@ impl Filtering {
         })
     }
 
-    pub(crate) fn add_contact(mut self: Box<Self>, rosters: &Rosters) -> Output {
-        let owner = self.message.to.node().unwrap_or_default();
-        self.contact = rosters.contact(owner, &self.message.from.bare).cloned();
+    pub(crate) fn add_contact(mut self: Box<Self>, cx: &Context, rosters: &Rosters) -> Output {
+        let owner = cx.username(&self.message.to.bare);
+        self.contact =
+            owner.and_then(|name| rosters.contact(&name, &self.message.from.bare).cloned());
         Output::with_effect(Effect::FilterNeedsGroups(self))
     }
 

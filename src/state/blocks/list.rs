@@ -155,7 +155,7 @@ impl List {
             .0
             .iter()
             .filter(|item| !item.allows && item.covers(kind));
-        let jids = denials.map(|item| item.jid().filter(|jid| jid.node().is_some()));
+        let jids = denials.map(|item| item.jid().filter(|jid| jid.bare.has_node()));
         jids.map(|jid| Some(&jid?.bare)).collect()
     }
 

@@ -19,7 +19,7 @@ pub use filter::Filter;
 pub(crate) use filter::Filtering;
 pub(super) use filter::follow_up;
 use hearth_base::formats::Since;
-use hearth_base::jid::{BareJid, Jid, Localpart};
+use hearth_base::jid::{BareJid, Domain, Jid, Localpart};
 use imbl::{OrdMap, OrdSet};
 pub use list::{Item, List, Peer, StanzaKind};
 pub use lists::{Lists, MAX_ITEMS};
@@ -54,13 +54,13 @@ pub enum Command {
 
 impl Command {
     /// The name of the account whose lists change.
-    pub fn owner(&self) -> &str {
+    pub(crate) fn owner(&self, domain: &Domain) -> Option<Localpart> {
         match self {
             Self::Block { username, .. }
             | Self::Unblock { username, .. }
             | Self::UnblockAll(username)
-            | Self::Import((username, _)) => username,
-            Self::Change(request) => request.jid.node().unwrap_or_default(),
+            | Self::Import((username, _)) => Some(username.clone()),
+            Self::Change(request) => request.jid.bare.local_user(domain),
         }
     }
 }
@@ -202,7 +202,9 @@ impl Blocks {
 
     /// Passes on a message of a room or the server, unless its recipient denies it.
     fn offer(&self, cx: &Context, message: Arc<Message>) -> Output {
-        let lists = self.lists(message.to.node().unwrap_or_default());
+        let lists = cx
+            .username(&message.to.bare)
+            .and_then(|name| self.lists(&name));
         let filter = Filter::new(&message.to.bare, lists, &message.from);
         if cx.format >= FORMAT && lists.is_some() {
             return Filtering::start(message, filter);
@@ -217,20 +219,21 @@ impl Blocks {
 impl Collection for Blocks {
     type Command = Command;
 
-    fn lookups(command: &Command) -> Vec<Lookup> {
+    fn lookups(cx: &Context, command: &Command) -> Vec<Lookup> {
         match command {
             Command::Block { username, .. } | Command::Import((username, _)) => {
                 vec![Lookup::User(username.clone())]
             }
-            Command::Change(request) => request.lookups(),
+            Command::Change(request) => request.lookups(cx),
             Command::Unblock { .. } | Command::UnblockAll(_) => Vec::new(),
         }
     }
 
-    fn lookup(&self, lookup: &Lookup) -> LookupResult {
+    fn lookup_for_user(&self, user: Option<Localpart>, lookup: &Lookup) -> LookupResult {
         match lookup {
-            Lookup::Privacy { owner, .. } => {
-                LookupResult::PrivacyLists(self.lists(owner.node().unwrap_or_default()).cloned())
+            Lookup::Privacy { .. } => {
+                let lists = user.as_ref().and_then(|name| self.lists(name)).cloned();
+                LookupResult::PrivacyLists(user.zip(lists))
             }
             _ => LookupResult::Unknown,
         }

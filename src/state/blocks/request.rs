@@ -29,8 +29,8 @@ pub enum Change {
 }
 
 impl Request {
-    pub(super) fn lookups(&self) -> Vec<Lookup> {
-        let owner = self.jid.bare.localpart().into_iter();
+    pub(super) fn lookups(&self, cx: &Context) -> Vec<Lookup> {
+        let owner = self.jid.bare.local_user(&cx.domain).into_iter();
         let lookups_for =
             |owner: Localpart| [Lookup::User(owner.clone()), Lookup::SessionsOf(owner)];
         owner.flat_map(lookups_for).collect()
@@ -49,7 +49,7 @@ impl Blocks {
             serial,
             change,
         } = request;
-        let owner = jid.bare.localpart();
+        let owner = jid.bare.local_user(&cx.domain);
         let owner = owner.filter(|name| reads.user(name).is_some());
         let owner = owner.ok_or_else(|| Refusal::UserNotFound(jid.bare.to_string()))?;
         let sessions = reads.sessions_of(&owner).iter().map(Arc::as_ref);

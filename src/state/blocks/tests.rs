@@ -4,7 +4,7 @@
 use proptest::prelude::*;
 
 use super::*;
-use crate::testing::{World, name};
+use crate::testing::{World, domain, name};
 use crate::users;
 
 fn jids(texts: &[&str]) -> Vec<Jid> {
@@ -39,9 +39,12 @@ fn an_entry_covers_more_specific_jids() {
     ] {
         let world = ann_blocks(&[entry]);
         let is_blocked = |peer| {
-            !world
-                .state
-                .privacy_allows(&ann, &Jid::parse(peer).unwrap(), StanzaKind::Other)
+            !world.state.privacy_allows(
+                &domain(),
+                &ann,
+                &Jid::parse(peer).unwrap(),
+                StanzaKind::Other,
+            )
         };
         assert!(is_blocked(covered), "{entry} covers {covered}");
         assert!(!is_blocked(free), "{entry} does not cover {free}");
@@ -116,7 +119,7 @@ fn import_default(world: &mut World, items: Vec<Item>) {
 
 fn ann_allows(world: &World, peer: &str, kind: StanzaKind) -> bool {
     let [ann, peer] = ["ann@example.org", peer].map(|jid| Jid::parse(jid).unwrap());
-    world.state.privacy_allows(&ann, &peer, kind)
+    world.state.privacy_allows(&domain(), &ann, &peer, kind)
 }
 
 #[test]
@@ -184,5 +187,27 @@ proptest! {
             restored.restore(&record).unwrap();
         }
         prop_assert_eq!(restored.by_owner, world.state.blocks.by_owner);
+    }
+}
+
+#[test]
+fn the_lists_of_a_user_do_not_apply_to_a_namesake_in_another_domain() {
+    let mut state = ann_blocks(&["bob@example.org"]).state;
+    let [local, remote, bob] = ["ann@example.org", "ann@elsewhere.org", "bob@example.org"]
+        .map(|text| Jid::parse(text).unwrap());
+    assert!(!state.privacy_allows(&domain(), &local, &bob, StanzaKind::Message));
+    assert!(state.privacy_allows(&domain(), &remote, &bob, StanzaKind::Message));
+    // Entries of older formats keep their results.
+    for (format, finds_lists) in [(2, true), (3, false)] {
+        let cx = Context {
+            index: 9,
+            at: hearth_base::clock::Timestamp(0),
+            domain: domain(),
+            format,
+        };
+        let lookup = Lookup::privacy(&remote.bare, &bob.bare);
+        let report = state.blocks.perform(&cx, crate::Task::Lookup(vec![lookup]));
+        let found = matches!(report, crate::Report::LookupResults(results) if matches!(results[0].1, LookupResult::PrivacyLists(Some(_))));
+        assert_eq!(found, finds_lists, "format {format}");
     }
 }

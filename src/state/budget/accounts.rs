@@ -5,6 +5,7 @@ use super::messages::from_server;
 use super::sizes::{ENVELOPE_BYTES, text_len};
 use crate::affiliations::Affiliate;
 use crate::{Collection, Lookup, LookupResult, State, blocks, groups, rosters, users};
+use hearth_base::jid::Domain;
 
 /// Adding one member to a group or removing one, in microseconds.
 const PER_MEMBER: usize = 2;
@@ -71,10 +72,12 @@ pub(super) fn rosters(command: &rosters::Command, size: usize, state: &State) ->
     }
 }
 
-pub(super) fn blocks(command: &blocks::Command, state: &State) -> Cost {
+pub(super) fn blocks(command: &blocks::Command, domain: &Domain, state: &State) -> Cost {
     use blocks::Command::*;
     // Every change compares the account's lists before and after.
-    let stored = state.blocks.lists(command.owner());
+    let stored = command
+        .owner(domain)
+        .and_then(|name| state.blocks.lists(&name));
     let stored = Cost::work(stored.map_or(0, |lists| lists.item_count()));
     let items = match command {
         Block { jids, .. } | Unblock { jids, .. } => jids.len(),

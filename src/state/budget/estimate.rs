@@ -11,7 +11,7 @@ impl Cost {
     /// Estimates what `proposal` costs if it is applied to `state`.
     pub fn of(proposal: &Proposal, state: &State) -> Self {
         let size = encoded_len(proposal);
-        Self::entry(size) + amplification(&proposal.command, size, state)
+        Self::entry(size) + amplification(proposal, size, state)
     }
 
     /// Replicating and decoding this many bytes, and storing them once.
@@ -29,12 +29,12 @@ impl Cost {
 }
 
 /// What a command costs beyond its own `size`.
-fn amplification(command: &Command, size: usize, state: &State) -> Cost {
-    match command {
+fn amplification(proposal: &Proposal, size: usize, state: &State) -> Cost {
+    match &proposal.command {
         Command::Users(command) => accounts::users(command, size, state),
         Command::Groups(command) => accounts::groups(command, size, state),
         Command::Rosters(command) => accounts::rosters(command, size, state),
-        Command::Blocks(command) => accounts::blocks(command, state),
+        Command::Blocks(command) => accounts::blocks(command, &proposal.domain, state),
         Command::Rooms(command) => rooms::cost(command, size, state),
         Command::Messages(command) => messages::cost(command, size, state),
         Command::PubSub(command) => pubsub::cost(command, size, state),

@@ -7,6 +7,7 @@ use super::sizes::{ENVELOPE_BYTES, encoded_len};
 use super::{Budget, Cost, OverBudget};
 use crate::State;
 use crate::messages::{Command, NewMessage, Retraction, RoomMessageKind};
+use crate::rooms::Address;
 
 /// Routing and archiving a message, in microseconds.
 const ROUTING_MICROS: usize = 12;
@@ -56,7 +57,7 @@ fn send(from: &Jid, new: &NewMessage, state: &State) -> Cost {
     let to = &new.to.bare;
     let envelope = ENVELOPE_BYTES + from.bare.len() + to.len();
     let bytes = new.stanza.len() + envelope;
-    let room = || state.rooms.get(to.domain(), to.node()?);
+    let room = || Address::of(to).and_then(|at| state.rooms.get(&at.service, &at.room));
     let occupants = || room().map_or(0, |room| room.occupant_count());
     let delivery = match &new.room {
         None => to_sessions(
@@ -107,6 +108,5 @@ fn to_sessions(bytes: usize, sessions: usize) -> Cost {
 }
 
 pub(super) fn sessions_of(user: &BareJid, state: &State) -> usize {
-    user.node()
-        .map_or(0, |name| state.sessions.of(name).count())
+    state.sessions.of_jid(user).count()
 }

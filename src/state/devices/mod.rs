@@ -161,7 +161,7 @@ impl Devices {
 impl Collection for Devices {
     type Command = Command;
 
-    fn lookups(command: &Command) -> Vec<Lookup> {
+    fn lookups(_: &Context, command: &Command) -> Vec<Lookup> {
         vec![Lookup::User(command.user().clone())]
     }
 

@@ -229,7 +229,7 @@ impl Files {
 impl Collection for Files {
     type Command = Command;
 
-    fn lookups(command: &Command) -> Vec<Lookup> {
+    fn lookups(_: &Context, command: &Command) -> Vec<Lookup> {
         match command {
             Command::Add(Upload { file, .. }) => vec![
                 Lookup::User(file.owner.clone()),

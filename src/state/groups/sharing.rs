@@ -110,7 +110,7 @@ impl Groups {
     pub fn links(&self, user: &BareJid, other: &BareJid) -> SharedGroupLinks {
         let viewer = Viewer {
             jid: other,
-            is_user: other.node().is_some() && other.domain() == user.domain(),
+            is_user: other.has_node() && other.domain() == user.domain(),
         };
         SharedGroupLinks {
             group_names: self.roster_group_names(Viewer::user(user), other),

@@ -103,7 +103,7 @@ impl Logins {
 impl Collection for Logins {
     type Command = Command;
 
-    fn lookups(command: &Command) -> Vec<Lookup> {
+    fn lookups(_: &Context, command: &Command) -> Vec<Lookup> {
         match command {
             Command::Begin { username, .. } => vec![
                 Lookup::User(username.clone()),

@@ -131,7 +131,9 @@ fn restored() -> impl Strategy<Value = ImportedMessage> {
 }
 
 pub(crate) fn location() -> impl Strategy<Value = MessageLocation> {
-    let user = jid().prop_filter_map("a user", |jid| jid.bare.localpart());
+    let user = jid().prop_filter_map("a user", |jid| {
+        jid.bare.local_user(&crate::testing::domain())
+    });
     prop_oneof![
         (user, any::<bool>())
             .prop_map(|(user, has_body)| MessageLocation::Offline { user, has_body }),

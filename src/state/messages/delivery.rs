@@ -91,7 +91,7 @@ impl Messages {
 
     /// Delivers the user's offline messages to a session that has become available.
     pub(super) fn deliver_offline(&mut self, cx: &Context, session: Arc<Session>) -> Output {
-        let user = session.jid.bare.localpart();
+        let user = session.to_username();
         let Some(offline) = user.and_then(|user| self.offline.remove(&user)) else {
             return Output::default();
         };

@@ -27,14 +27,6 @@ pub fn room_index_key(room: &BareJid, since: u64, by: Option<&str>) -> IndexKey 
     IndexKey(*hash.first_chunk().unwrap_or(&[0; 16]))
 }
 
-/// The room that a message is addressed to.
-pub(super) fn address(to: &Jid) -> Option<Address> {
-    Some(Address {
-        service: to.bare.to_domain(),
-        room: to.bare.localpart()?,
-    })
-}
-
 fn occupant_jid(address: &Address, occupant: &Occupant) -> Jid {
     Jid::new(address.jid(), Some(occupant.nick.clone()))
 }
@@ -59,7 +51,7 @@ impl Messages {
         history_limit: u32,
     ) -> Result<Output, Refusal> {
         let missing = || Refusal::RoomNotFound(new.to.to_string());
-        let address = address(&new.to).ok_or_else(missing)?;
+        let address = Address::of(&new.to.bare).ok_or_else(missing)?;
         let room = reads.room(&address).ok_or_else(missing)?;
         if let Some(RoomMessageKind::Subject(text) | RoomMessageKind::Body(text)) = &new.room
             && text.len() > BODY_MAX

@@ -217,8 +217,7 @@ impl Messages {
         }
         let mut output = Output::default();
         let mut last = sender.last_message;
-        let username = from.node().unwrap_or_default();
-        let sent_before = self.daily_usage(username).bytes_at(cx.at);
+        let sent_before = self.daily_usage(sender.username()).bytes_at(cx.at);
         let mut sent_today = sent_before;
         for new in messages {
             if new.number <= last {
@@ -250,7 +249,7 @@ impl Messages {
                 }),
             }
         }
-        if let Some(user) = from.bare.localpart() {
+        if let Some(user) = sender.to_username() {
             self.charge(cx, user, sent_today - sent_before);
         }
         if last > sender.last_message {
@@ -339,19 +338,21 @@ impl Messages {
 impl Collection for Messages {
     type Command = Command;
 
-    fn lookups(command: &Command) -> Vec<Lookup> {
+    fn lookups(cx: &Context, command: &Command) -> Vec<Lookup> {
         let (from, messages) = match command {
             Command::Send { from, messages, .. } => (from, messages),
             Command::Retract(retraction) => return retraction.lookups(),
             Command::Purge { .. } | Command::Erase(_) => return Vec::new(),
-            Command::Restore(restoration) => return restore::lookups(restoration),
+            Command::Restore(restoration) => return restore::lookups(cx, restoration),
         };
         let (to_rooms, to_users): (Vec<_>, Vec<_>) =
             messages.iter().partition(|new| new.room.is_some());
         let rooms = to_rooms
             .iter()
-            .filter_map(|new| groupchat::address(&new.to));
-        let users = to_users.iter().filter_map(|new| new.to.bare.localpart());
+            .filter_map(|new| crate::rooms::Address::of(&new.to.bare));
+        let users = to_users
+            .iter()
+            .filter_map(|new| new.to.bare.local_user(&cx.domain));
         let about = |user: Localpart| [Lookup::User(user.clone()), Lookup::SessionsOf(user)];
         let blocks = to_users
             .iter()

@@ -11,11 +11,11 @@ use hearth_base::jid::{Domain, Jid, Localpart};
 use serde::{Deserialize, Serialize};
 
 use super::backfill::Summary;
-use super::groupchat::{address, index_keys};
+use super::groupchat::index_keys;
 use super::skipped::{ArchiveOwner, GAPS_MAX, Gap, OwnerKey, Skipped};
 use super::{MAX_MESSAGES_PER_COMMAND, MAX_OFFLINE_MESSAGES, Message, Messages};
 use crate::audit::ImportId;
-use crate::rooms::GroupchatMessage;
+use crate::rooms::{Address, GroupchatMessage};
 use crate::{Context, Effect, IndexKey, Lookup, Output, ReadSet, Refusal, Reply};
 
 /// A batch of messages from another server.
@@ -68,7 +68,7 @@ impl ImportedMessage {
     pub fn owners(&self, domain: &Domain) -> Vec<ArchiveOwner> {
         let Message { from, to, .. } = &self.message;
         if self.groupchat.is_some() {
-            let room = address(to).filter(|_| from.resource.is_some());
+            let room = Address::of(&to.bare).filter(|_| from.resource.is_some());
             return room.map(ArchiveOwner::Room).into_iter().collect();
         }
         let is_listed = !self.message.handling.is_transient;
@@ -79,27 +79,29 @@ impl ImportedMessage {
         users.map(ArchiveOwner::User).collect()
     }
 
-    /// The localparts of its sender and recipient, which may be local accounts.
-    fn users(&self) -> impl Iterator<Item = Localpart> {
+    /// Its sender and recipient, if they are local.
+    fn users(&self, domain: &Domain) -> impl Iterator<Item = Localpart> {
         let parties = [&self.message.from, &self.message.to];
-        parties.into_iter().filter_map(|jid| jid.bare.localpart())
+        parties
+            .into_iter()
+            .filter_map(|jid| jid.bare.local_user(domain))
     }
 
-    fn lookups(&self) -> Vec<Lookup> {
+    fn lookups(&self, domain: &Domain) -> Vec<Lookup> {
         match &self.groupchat {
             Some((speaker, _)) => {
-                let room = address(&self.message.to).map(Lookup::Room);
-                let speaker = speaker.bare.localpart().map(Lookup::User);
+                let room = Address::of(&self.message.to.bare).map(Lookup::Room);
+                let speaker = speaker.bare.local_user(domain).map(Lookup::User);
                 room.into_iter().chain(speaker).collect()
             }
-            None => self.users().map(Lookup::User).collect(),
+            None => self.users(domain).map(Lookup::User).collect(),
         }
     }
 }
 
-pub(super) fn lookups(batch: &MessageImportBatch) -> Vec<Lookup> {
+pub(super) fn lookups(cx: &Context, batch: &MessageImportBatch) -> Vec<Lookup> {
     let messages = batch.messages.iter();
-    messages.flat_map(ImportedMessage::lookups).collect()
+    messages.flat_map(|one| one.lookups(&cx.domain)).collect()
 }
 
 impl Messages {
@@ -249,7 +251,7 @@ impl Messages {
         reads: &ReadSet,
     ) -> Output {
         let ImportedMessage { at, message, .. } = restored;
-        let address = address(&message.to);
+        let address = Address::of(&message.to.bare);
         let room = address.as_ref().and_then(|address| reads.room(address));
         let (Some(address), Some(room), Some(nick)) =
             (&address, room, message.from.resource.clone())

@@ -14,7 +14,7 @@ mod tests;
 use std::sync::Arc;
 
 use hearth_base::formats::Since;
-use hearth_base::jid::{BareJid, Domain};
+use hearth_base::jid::{BareJid, Domain, Localpart};
 use imbl::OrdSet;
 use serde::{Deserialize, Serialize};
 
@@ -207,14 +207,15 @@ impl Properties {
 
     /// Whether a local user is one of [`Properties::admins`]. This runs on every request, so names
     /// that are already in canonical form are not parsed.
-    pub fn is_admin(&self, jid: &BareJid) -> bool {
+    pub fn is_admin(&self, username: &Localpart, domain: &Domain) -> bool {
+        let jid = &BareJid::new(Some(username), domain);
         let is_same = |name: &str| {
             name == jid.as_str() || BareJid::parse(name).is_ok_and(|listed| listed == *jid)
         };
         let mut listed = self.listed_admins().peekable();
         let is_listed = match listed.peek() {
             Some(_) => listed.any(is_same),
-            None => jid.node() == Some("admin"),
+            None => *username == "admin",
         };
         is_listed || self.group.contains(jid)
     }
@@ -441,7 +442,7 @@ fn listed_admins(list: Option<&str>) -> impl Iterator<Item = &str> {
 impl Collection for Properties {
     type Command = Command;
 
-    fn lookups(command: &Command) -> Vec<Lookup> {
+    fn lookups(_: &Context, command: &Command) -> Vec<Lookup> {
         match command {
             Command::Set { key, value } | Command::Update { key, value, .. }
                 if canonical_key(key) == ADMIN_GROUP =>
@@ -457,9 +458,17 @@ impl Collection for Properties {
         }
     }
 
+    fn lookup_for_user(&self, user: Option<Localpart>, lookup: &Lookup) -> LookupResult {
+        match lookup {
+            Lookup::IsAdmin(jid) => {
+                LookupResult::Is(user.is_some_and(|name| self.is_admin(&name, &jid.to_domain())))
+            }
+            _ => LookupResult::Unknown,
+        }
+    }
+
     fn lookup(&self, lookup: &Lookup) -> LookupResult {
         match lookup {
-            Lookup::IsAdmin(jid) => LookupResult::Is(self.is_admin(jid)),
             Lookup::Welcome => LookupResult::Text(self.welcome().map(str::to_owned)),
             Lookup::HasDirectory => LookupResult::Is(self.has_directory()),
             Lookup::IsAdminGroup(name) => LookupResult::Is(self.value(ADMIN_GROUP) == Some(name)),

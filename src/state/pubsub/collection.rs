@@ -71,13 +71,13 @@ impl PubSub {
 impl Collection for PubSub {
     type Command = Command;
 
-    fn lookups(command: &Command) -> Vec<Lookup> {
+    fn lookups(cx: &Context, command: &Command) -> Vec<Lookup> {
         if let Command::Restore(new) = command {
-            return new.lookups();
+            return new.lookups(cx);
         }
-        let user = command.by().and_then(|by| by.user.localpart());
+        let user = command.by().and_then(|by| by.user.local_user(&cx.domain));
         let user = user.map(Lookup::User).into_iter();
-        user.chain(command.quota_question()).collect()
+        user.chain(command.quota_question(cx)).collect()
     }
 
     fn execute(

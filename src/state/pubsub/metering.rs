@@ -92,9 +92,10 @@ fn first_owner(node: &Node) -> Option<&BareJid> {
     affiliations.find_map(|(entity, what)| (what == Affiliation::Owner).then_some(entity))
 }
 
+/// The key under which an item is metered: the JID of its publisher, or else the name of its host.
 fn publisher<'i>(host: &'i Host, item: &'i Item) -> Option<&'i str> {
     match (&item.publisher, host) {
-        (Some(publisher), _) => publisher.node(),
+        (Some(publisher), _) => Some(publisher),
         (None, Host::Account(name)) => Some(name),
         (None, Host::Service | Host::Room(_)) => None,
     }
@@ -151,21 +152,21 @@ impl Command {
     }
 
     /// See [`quotas::charge_notifications`].
-    pub(super) fn quota_question(&self) -> Option<Lookup> {
+    pub(super) fn quota_question(&self, cx: &Context) -> Option<Lookup> {
         let (user, quotas) = self.payer()?;
         let sends_messages = quotas.contains(&Quota::MessageBytes);
-        sends_messages.then(|| user.localpart().map(Lookup::DailyUsage))?
+        sends_messages.then(|| user.local_user(&cx.domain).map(Lookup::DailyUsage))?
     }
 }
 
 impl PubSub {
-    pub(crate) fn quota_usage(&self, account: &BareJid, quota: Quota) -> u64 {
-        let (meter, name) = (&self.meter, account.node().unwrap_or_default());
-        let totals = meter.charges.totals(account);
+    pub(crate) fn quota_usage(&self, name: &Localpart, account: &BareJid, quota: Quota) -> u64 {
+        let meter = &self.meter;
+        let totals = meter.charges.totals(name);
         match quota {
             Quota::PubSubNodes => totals.objects + meter.by_first_owner.get(account),
             Quota::PubSubAffiliations => totals.affiliations,
-            Quota::PubSubBytes => totals.bytes + meter.items.get(name),
+            Quota::PubSubBytes => totals.bytes + meter.items.get(account) + meter.items.get(name),
             _ => 0,
         }
     }
@@ -175,8 +176,8 @@ impl PubSub {
     pub fn bytes_after(&self, cx: &Context, account: &Localpart, revision: &Revision) -> u64 {
         let mut copy = self.clone();
         copy.revise(cx, &Host::Account(account.clone()), revision, false);
-        let account = BareJid::new(Some(account), &cx.domain);
-        copy.quota_usage(&account, Quota::PubSubBytes)
+        let jid = BareJid::new(Some(account), &cx.domain);
+        copy.quota_usage(account, &jid, Quota::PubSubBytes)
     }
 
     /// Executes a command, and charges its user for what it stores.
@@ -193,7 +194,7 @@ impl PubSub {
         };
         let address = command.address().clone();
         let old = self.get(&address).cloned();
-        let usage = |pubsub: &Self, quota| pubsub.quota_usage(&user, quota);
+        let usage = |pubsub: &Self, quota| pubsub.quota_usage(&name, &user, quota);
         reads.quotas.enforce(self, usage, |pubsub| {
             if let (Some(old), Command::SetAffiliations(_)) = (&old, &command) {
                 pubsub.meter.pin(cx, &address, old);

@@ -63,9 +63,7 @@ impl Host {
     pub fn is_account_of(&self, jid: &BareJid, domain: &Domain) -> bool {
         match self {
             Self::Service | Self::Room(_) => false,
-            Self::Account(name) => {
-                jid.node() == Some(name.as_str()) && jid.domain() == domain.as_str()
-            }
+            Self::Account(name) => jid.local_user(domain).as_ref() == Some(name),
         }
     }
 

@@ -25,7 +25,7 @@ impl KnownAccounts<'_> {
 }
 
 impl NodeImport {
-    pub(super) fn lookups(&self) -> Vec<Lookup> {
+    pub(super) fn lookups(&self, cx: &Context) -> Vec<Lookup> {
         let host = match &self.address.host {
             Host::Account(name) => Some(name.clone()),
             Host::Service | Host::Room(_) => None,
@@ -34,7 +34,8 @@ impl NodeImport {
         let subscribed = self.subscriptions.iter().map(|(jid, _)| &jid.bare);
         let publishers = self.items.iter().filter_map(|item| item.publisher.as_ref());
         let named = affiliated.chain(subscribed).chain(publishers);
-        let mut names: Vec<Localpart> = named.filter_map(BareJid::localpart).chain(host).collect();
+        let local = named.filter_map(|jid| jid.local_user(&cx.domain));
+        let mut names: Vec<Localpart> = local.chain(host).collect();
         names.sort_unstable();
         names.dedup();
         let room = match &self.address.host {

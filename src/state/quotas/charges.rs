@@ -71,8 +71,8 @@ impl<O: Ord> Default for Charges<O> {
 }
 
 impl<O: Ord + Clone> Charges<O> {
-    pub(crate) fn totals(&self, account: &BareJid) -> Totals {
-        let payer = account.node().and_then(|name| self.payers.get(name));
+    pub(crate) fn totals(&self, account: &Localpart) -> Totals {
+        let payer = self.payers.get(account);
         let totals = payer.and_then(|payer| self.totals.get(payer));
         totals.copied().unwrap_or_default()
     }

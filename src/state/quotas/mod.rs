@@ -14,7 +14,7 @@ pub(super) use charges::{Charges, Part, Record};
 pub(crate) use daily::DailyUsage;
 pub(super) use daily::{charge_notifications, message_cost};
 use hearth_base::clock::Timestamp;
-use hearth_base::jid::BareJid;
+use hearth_base::jid::{BareJid, Domain};
 use serde::{Deserialize, Serialize};
 pub(super) use tally::Tally;
 
@@ -157,17 +157,23 @@ pub fn payer(command: &Command) -> Option<(&BareJid, &'static [Quota])> {
 
 impl State {
     /// How much of a quota an account of this server uses. `time` selects the day for daily quotas.
-    pub fn quota_usage(&self, account: &BareJid, quota: Quota, time: Timestamp) -> u64 {
+    pub fn quota_usage(
+        &self,
+        domain: &Domain,
+        account: &BareJid,
+        quota: Quota,
+        time: Timestamp,
+    ) -> u64 {
+        let Some(name) = account.local_user(domain) else {
+            return 0;
+        };
         match quota {
-            Quota::Rooms | Quota::MucBytes => self.rooms.quota_usage(account, quota),
+            Quota::Rooms | Quota::MucBytes => self.rooms.quota_usage(&name, account, quota),
             Quota::PubSubNodes | Quota::PubSubBytes | Quota::PubSubAffiliations => {
-                self.pubsub.quota_usage(account, quota)
+                self.pubsub.quota_usage(&name, account, quota)
             }
-            Quota::RosterBytes => self.rosters.quota_usage(account),
-            Quota::MessageBytes => {
-                let name = account.node().unwrap_or_default();
-                self.messages.daily_usage(name).bytes_at(time)
-            }
+            Quota::RosterBytes => self.rosters.quota_usage(domain, account),
+            Quota::MessageBytes => self.messages.daily_usage(&name).bytes_at(time),
         }
     }
 }

@@ -6,7 +6,7 @@ use uuid::Uuid;
 
 use super::*;
 use crate::affiliations::Affiliation;
-use crate::testing::{World, arbitrary, empty, empty_with_format, name};
+use crate::testing::{World, arbitrary, domain, empty, empty_with_format, name};
 use crate::{LogEntry, Outcome, Proposal, RequestId, pubsub, rooms, rosters, users};
 
 const PUBSUB_LIMITS: pubsub::Limits = pubsub::Limits {
@@ -22,7 +22,7 @@ fn jid(user: &str) -> BareJid {
 }
 
 fn used(state: &State, user: &str, quota: Quota) -> u64 {
-    state.quota_usage(&jid(user), quota, Timestamp(1_700_000_000_000))
+    state.quota_usage(&domain(), &jid(user), quota, Timestamp(1_700_000_000_000))
 }
 
 fn all_usage(state: &State) -> Vec<[u64; 7]> {
@@ -136,11 +136,11 @@ proptest! {
             let payer = payer(&proposal.command).map(|(user, quotas)| (user.clone(), quotas));
             let (at, before) = (proposal.at, state.clone());
             if let Some((user, quotas)) = payer.as_ref().filter(|_| index % 3 == 0) {
-                let current = |quota: &Quota| (*quota, before.quota_usage(user, *quota, at));
+                let current = |quota: &Quota| (*quota, before.quota_usage(&domain(), user, *quota, at));
                 proposal.quotas = quotas.iter().map(current).collect();
                 state.apply(index, proposal.into());
                 for quota in Quota::ALL {
-                    prop_assert!(state.quota_usage(user, quota, at) <= before.quota_usage(user, quota, at), "{quota:?}");
+                    prop_assert!(state.quota_usage(&domain(), user, quota, at) <= before.quota_usage(&domain(), user, quota, at), "{quota:?}");
                 }
             } else {
                 state.apply(index, proposal.into());

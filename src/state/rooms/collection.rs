@@ -108,7 +108,7 @@ impl Rooms {
 impl Collection for Rooms {
     type Command = Command;
 
-    fn lookups(command: &Command) -> Vec<Lookup> {
+    fn lookups(cx: &Context, command: &Command) -> Vec<Lookup> {
         let service = |address: &Address| Lookup::HasService(address.service.clone());
         let about = |address, names: &[UserOrGroup]| {
             let groups = names.iter().filter_map(UserOrGroup::lookup);
@@ -160,7 +160,7 @@ impl Collection for Rooms {
             | Command::Leave { address, .. } => vec![service(address)],
             Command::Expire(_) | Command::Retire(_) | Command::GiveUp(_) => Vec::new(),
         };
-        lookups.extend(command.quota_question());
+        lookups.extend(command.quota_question(cx));
         lookups
     }
 

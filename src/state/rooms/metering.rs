@@ -131,10 +131,10 @@ impl Command {
     }
 
     /// See [`quotas::charge_notifications`].
-    pub(super) fn quota_question(&self) -> Option<Lookup> {
+    pub(super) fn quota_question(&self, cx: &Context) -> Option<Lookup> {
         let (user, quotas) = self.payer()?;
         let sends_messages = quotas.contains(&Quota::MessageBytes);
-        sends_messages.then(|| user.localpart().map(Lookup::DailyUsage))?
+        sends_messages.then(|| user.local_user(&cx.domain).map(Lookup::DailyUsage))?
     }
 
     /// The parts of its room that a user's command can write.
@@ -164,8 +164,8 @@ impl Command {
 }
 
 impl Rooms {
-    pub(crate) fn quota_usage(&self, account: &BareJid, quota: Quota) -> u64 {
-        let totals = self.meter.charges.totals(account);
+    pub(crate) fn quota_usage(&self, name: &Localpart, account: &BareJid, quota: Quota) -> u64 {
+        let totals = self.meter.charges.totals(name);
         match quota {
             Quota::Rooms => totals.objects + self.meter.by_first_owner.get(account),
             Quota::MucBytes => totals.bytes,
@@ -191,7 +191,7 @@ impl Rooms {
         if old.is_some() && matches!(command, Command::Enter { .. }) {
             return self.dispatch(cx, command, reads);
         }
-        let usage = |rooms: &Self, quota| rooms.quota_usage(&user, quota);
+        let usage = |rooms: &Self, quota| rooms.quota_usage(&name, &user, quota);
         reads.quotas.enforce(self, usage, |rooms| {
             if let (Some(old), Command::Moderate { .. }) = (&old, &command) {
                 rooms.meter.pin(cx, &address, old);

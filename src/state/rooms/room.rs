@@ -20,6 +20,13 @@ pub struct Address {
 }
 
 impl Address {
+    /// The room that a JID would name. `None` for the JID of a service.
+    pub fn of(jid: &BareJid) -> Option<Self> {
+        let service = jid.to_domain();
+        let room = jid.local_user(&service)?;
+        Some(Self { service, room })
+    }
+
     pub fn jid(&self) -> BareJid {
         BareJid::new(Some(&self.room), &self.service)
     }

@@ -62,7 +62,7 @@ pub fn command() -> BoxedStrategy<Command> {
     let requests = vec((contact(), "[a-b]".prop_map(Into::into)), 0..2);
     let list =
         (owner(), contacts, requests).prop_filter_map("a name", |(owner, contacts, requests)| {
-            let owner = owner.localpart()?;
+            let owner = owner.local_user(&crate::testing::domain())?;
             Some(ImportedRoster {
                 owner,
                 contacts,

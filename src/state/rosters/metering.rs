@@ -3,7 +3,7 @@
 //! A contact counts for the roster's owner. A pending subscription request is stored in the
 //! recipient's roster but counts for its sender, so nobody can fill another account's quota.
 
-use hearth_base::jid::BareJid;
+use hearth_base::jid::{BareJid, Domain};
 
 use super::{Command, Roster, Rosters};
 use crate::quotas::{self, RECORD_OVERHEAD, list_bytes, text_bytes};
@@ -31,8 +31,10 @@ impl Command {
 }
 
 impl Rosters {
-    pub(crate) fn quota_usage(&self, account: &BareJid) -> u64 {
-        let roster = account.node().and_then(|name| self.by_owner.get(name));
+    pub(crate) fn quota_usage(&self, domain: &Domain, account: &BareJid) -> u64 {
+        let roster = account
+            .local_user(domain)
+            .and_then(|name| self.by_owner.get(&name));
         roster.map_or(0, |roster| roster.bytes) + self.request_bytes.get(account)
     }
 
@@ -45,10 +47,10 @@ impl Rosters {
     ) -> Result<Output, Refusal> {
         let payer = command.payer().filter(|_| cx.format >= quotas::FORMAT);
         let Some(user) = payer.cloned() else {
-            return self.dispatch(command, reads);
+            return self.dispatch(cx, command, reads);
         };
-        let usage = |rosters: &Self, _| rosters.quota_usage(&user);
-        let change = |rosters: &mut Self| rosters.dispatch(command, reads);
+        let usage = |rosters: &Self, _| rosters.quota_usage(&cx.domain, &user);
+        let change = |rosters: &mut Self| rosters.dispatch(cx, command, reads);
         reads.quotas.enforce(self, usage, change)
     }
 }

@@ -18,7 +18,7 @@ use std::sync::Arc;
 
 use exchange::Party;
 use hearth_base::formats::Since;
-use hearth_base::jid::{BareJid, Localpart};
+use hearth_base::jid::{BareJid, Domain, Localpart};
 use imbl::OrdMap;
 use index::{ContactIndex, RosterNumber};
 use serde::{Deserialize, Serialize};
@@ -198,6 +198,18 @@ impl Rosters {
         roster.into_iter().flat_map(|roster| &roster.contacts)
     }
 
+    /// The stored contacts of a JID. Only users of `domain` have any.
+    pub fn of_jid<'r>(
+        &'r self,
+        domain: &Domain,
+        owner: &BareJid,
+    ) -> impl Iterator<Item = (&'r BareJid, &'r Arc<Contact>)> + use<'r> {
+        let roster = owner
+            .local_user(domain)
+            .and_then(|name| self.by_owner.get(&name));
+        roster.into_iter().flat_map(|roster| &roster.contacts)
+    }
+
     pub fn contact(&self, owner: &str, contact: &BareJid) -> Option<&Arc<Contact>> {
         self.by_owner.get(owner)?.contacts.get(contact)
     }
@@ -214,14 +226,21 @@ impl Rosters {
 }
 
 impl Rosters {
-    fn dispatch(&mut self, command: Command, reads: &ReadSet) -> Result<Output, Refusal> {
+    fn dispatch(
+        &mut self,
+        cx: &Context,
+        command: Command,
+        reads: &ReadSet,
+    ) -> Result<Output, Refusal> {
         let Some((owner, contact)) = command.parties() else {
             return Ok(self.replace(command, reads));
         };
         let exists = |name: &Localpart| reads.user(name).is_some();
-        let Some(name) = owner.localpart().filter(exists) else {
-            let name = owner.node().unwrap_or(owner);
-            return Err(Refusal::UserNotFound(name.to_owned()));
+        let Some(name) = cx.username(owner).filter(exists) else {
+            let name = cx.username(owner);
+            return Err(Refusal::UserNotFound(
+                name.as_deref().unwrap_or(owner).to_owned(),
+            ));
         };
         let context = ContactContext::of(&command, (owner, contact), reads);
         match command {
@@ -266,7 +285,7 @@ impl Rosters {
 impl Collection for Rosters {
     type Command = Command;
 
-    fn lookups(command: &Command) -> Vec<Lookup> {
+    fn lookups(cx: &Context, command: &Command) -> Vec<Lookup> {
         let Some((owner, contact)) = command.parties() else {
             return change::owners(command).map(Lookup::User).collect();
         };
@@ -278,19 +297,18 @@ impl Collection for Rosters {
             user: owner.clone(),
             other: contact.clone(),
         });
-        lookups.extend(owner.localpart().map(Lookup::User));
+        lookups.extend(cx.username(owner).map(Lookup::User));
         if let Some(name) = contact.local_user(&owner.to_domain()) {
             lookups.extend([Lookup::User(name), Lookup::privacy(contact, owner)]);
         }
         lookups
     }
 
-    fn lookup(&self, lookup: &Lookup) -> LookupResult {
+    fn lookup_for_user(&self, user: Option<Localpart>, lookup: &Lookup) -> LookupResult {
         match lookup {
-            Lookup::Contact { owner, contact } => LookupResult::Contact(
-                self.contact(owner.node().unwrap_or_default(), contact)
-                    .cloned(),
-            ),
+            Lookup::Contact { contact, .. } => {
+                LookupResult::Contact(user.and_then(|name| self.contact(&name, contact).cloned()))
+            }
             _ => LookupResult::Unknown,
         }
     }
@@ -317,7 +335,7 @@ impl Collection for Rosters {
             Effect::UserDeleted(name) | Effect::CleanupContinued(name) => {
                 self.remove_account(cx, &name, &jid(&name))
             }
-            Effect::FilterNeedsContact(filtering) => filtering.add_contact(self),
+            Effect::FilterNeedsContact(filtering) => filtering.add_contact(cx, self),
             Effect::UserRenamed { from, to } => self.rename((&from, &jid(&from)), (&to, &jid(&to))),
             Effect::PublicGroupsSeen(users) => {
                 let owners = users.iter().flat_map(|user| {

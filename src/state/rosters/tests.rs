@@ -526,3 +526,22 @@ fn an_imported_roster_replaces_only_its_owners_roster() {
     apply(&mut world, Command::Replace(lists)).unwrap();
     assert_eq!(of(&world, "ann"), ["cyd@example.org"]);
 }
+
+#[test]
+fn a_namesake_in_another_domain_has_no_roster() {
+    let mut world = world();
+    add(&mut world, "ann", "bob", Contact::default()).unwrap();
+    let refused = add(&mut world, "ann@elsewhere.org", "cyd", Contact::default());
+    assert_eq!(
+        refused,
+        Err(Refusal::UserNotFound("ann@elsewhere.org".into()))
+    );
+    let count = |owner| {
+        world
+            .state
+            .rosters
+            .of_jid(&crate::testing::domain(), &user(owner))
+            .count()
+    };
+    assert_eq!((count("ann"), count("ann@elsewhere.org")), (1, 0));
+}

@@ -64,7 +64,7 @@ fn new_session() -> impl Strategy<Value = NewSession> {
 fn kick() -> impl Strategy<Value = Command> {
     (jid(), any::<bool>()).prop_filter_map("a name", |(jid, all)| {
         Some(Command::Kick {
-            username: jid.bare.localpart()?,
+            username: jid.bare.local_user(&crate::testing::domain())?,
             resource: jid.resource.filter(|_| !all),
         })
     })
@@ -82,7 +82,7 @@ fn activity() -> impl Strategy<Value = Activity> {
 
 fn received() -> impl Strategy<Value = Received> {
     (jid(), vec(1..9_u64, 0..4)).prop_filter_map("a name", |(jid, messages)| {
-        let user = jid.bare.localpart()?;
+        let user = jid.bare.local_user(&crate::testing::domain())?;
         Some(Received { user, messages })
     })
 }
@@ -99,7 +99,7 @@ fn relocation() -> impl Strategy<Value = Move> {
 
 fn seen() -> impl Strategy<Value = LastSeen> {
     (jid(), 0..9_i64).prop_filter_map("a name", |(jid, at)| {
-        let user = jid.bare.localpart()?;
+        let user = jid.bare.local_user(&crate::testing::domain())?;
         let at = Timestamp(at);
         Some(LastSeen { user, at })
     })

@@ -90,7 +90,7 @@ impl Sessions {
     ) -> Vec<Departure> {
         let mut unconfirmed = BTreeMap::<Localpart, Vec<u64>>::new();
         for session in ended {
-            if let Some(user) = session.jid.bare.localpart() {
+            if let Some(user) = session.to_username() {
                 let messages = session.deliveries.unconfirmed();
                 unconfirmed.entry(user).or_default().extend(messages);
             }
@@ -195,9 +195,10 @@ impl Sessions {
     /// was evicted.
     pub(super) fn confirm(&mut self, cx: &Context, session: &Session, count: u64) -> Output {
         let confirmed = session.deliveries.confirmed(count);
-        let Some(user) = session.jid.node().filter(|_| !confirmed.is_empty()) else {
+        if confirmed.is_empty() {
             return Output::default();
-        };
+        }
+        let user = session.username();
         // Includes the hidden sessions of a dead node, whose unacknowledged messages are
         // redelivered when they are removed.
         let counts = |one: &&Arc<Session>| cx.format >= 2 || self.is_visible(one);
@@ -212,7 +213,7 @@ impl Sessions {
             }
             self.put(Arc::new(one));
         }
-        let user = session.jid.bare.localpart().filter(|_| cx.format >= 3);
+        let user = session.to_username().filter(|_| cx.format >= 3);
         user.map_or_else(Output::default, |user| {
             let messages = confirmed;
             Output::with_effect(Effect::MessagesReceived { user, messages })

@@ -29,9 +29,9 @@ enum Record {
 impl Collection for Sessions {
     type Command = Command;
 
-    fn lookups(command: &Command) -> Vec<Lookup> {
+    fn lookups(cx: &Context, command: &Command) -> Vec<Lookup> {
         match command {
-            Command::Open(new) => new.lookups(),
+            Command::Open(new) => new.lookups(cx),
             Command::Move(to) => vec![Lookup::IsUp(to.node, to.incarnation)],
             Command::TakeOver(others) => {
                 let user = |one: &LastSeen| Lookup::User(one.user.clone());
@@ -212,8 +212,8 @@ impl Sessions {
                 self.follow_rename(&from, &to);
                 self.end_for_account(cx, &from, Some(&to))
             }
-            Effect::MessageArrived(message) => self.route(message, &Filter::default()),
-            Effect::FilterReady(filtering) => self.route(filtering.message, &filtering.filter),
+            Effect::MessageArrived(message) => self.route(cx, message, &Filter::default()),
+            Effect::FilterReady(filtering) => self.route(cx, filtering.message, &filtering.filter),
             Effect::PrivacyListActivated { jid, name } => {
                 self.update(&jid, |session| session.privacy_list = name)
             }
@@ -222,7 +222,7 @@ impl Sessions {
                 message,
                 clients,
                 author,
-            } => self.route_to(message, &clients, author),
+            } => self.route_to(cx, message, &clients, author),
             Effect::MessagesAccepted { from, last } => {
                 self.update(&from, |session| session.last_message = last)
             }
@@ -251,11 +251,7 @@ impl Sessions {
     /// Maps the users who joined or left a group to the serials of their sessions.
     fn on_group_changed(&self, group: Arc<str>, joined: &[BareJid], left: &[BareJid]) -> Output {
         let of = |users: &[BareJid]| -> Vec<u64> {
-            // A user of another server may have the same name.
-            let sessions = users.iter().flat_map(|user| {
-                let own = self.of(user.node().unwrap_or_default());
-                own.filter(|one| one.jid.bare == *user)
-            });
+            let sessions = users.iter().flat_map(|user| self.of_jid(user));
             sessions.map(|one| one.serial).collect()
         };
         let (joined, left) = (of(joined), of(left));

@@ -2,11 +2,11 @@
 
 use std::sync::Arc;
 
-use hearth_base::jid::Jid;
+use hearth_base::jid::{BareJid, Jid};
 use imbl::OrdMap;
 use uuid::Uuid;
 
-use super::{Session, Sessions};
+use super::{Session, Sessions, key};
 use crate::util::prefix_scan::prefix_scan;
 
 impl Sessions {
@@ -35,6 +35,11 @@ impl Sessions {
         sessions.filter(|session| self.is_visible(session))
     }
 
+    /// The sessions of a bare JID, sorted by resource. A user of another domain has none.
+    pub fn of_jid(&self, user: &BareJid) -> impl Iterator<Item = &Arc<Session>> {
+        self.of(key(user)).filter(move |one| one.jid.bare == *user)
+    }
+
     /// The number of the last message that was committed from this session, even if it has recently
     /// ended.
     pub fn last_message(&self, username: &str, serial: u64) -> Option<u64> {
@@ -58,7 +63,7 @@ impl Sessions {
         &'s self,
         jid: Option<&Jid>,
     ) -> impl Iterator<Item = &'s Arc<Session>> + use<'s> {
-        let user = jid.and_then(Jid::node).unwrap_or_default();
+        let user = jid.map_or("", |jid| key(&jid.bare));
         let resource = jid.and_then(|jid| jid.resource.clone());
         let same = self.by_user.get(user).into_iter();
         let same = same.flat_map(OrdMap::values);

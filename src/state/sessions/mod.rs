@@ -27,7 +27,7 @@ pub use command::{Activity, Announcement, Command, Received};
 pub use deliveries::Deliveries;
 pub use handover::Move;
 use hearth_base::clock::Timestamp;
-use hearth_base::jid::{Jid, Localpart, Resource};
+use hearth_base::jid::{BareJid, Jid, Localpart, Resource};
 use imbl::{OrdMap, OrdSet, Vector};
 pub use last_activity::LastSeen;
 pub use open::NewSession;
@@ -59,6 +59,11 @@ pub struct Sessions {
     last_seen_at: OrdMap<Localpart, Timestamp>,
 }
 
+/// The key in [`Sessions::by_user`] under which the sessions of `jid` would be. It ignores the domain.
+fn key(jid: &BareJid) -> &str {
+    jid.split_once('@').map_or("", |(name, _)| name)
+}
+
 impl Sessions {
     fn is_visible(&self, session: &Arc<Session>) -> bool {
         self.dead_incarnations.is_empty() || !self.dead_incarnations.contains(&session.incarnation)
@@ -66,13 +71,16 @@ impl Sessions {
 
     /// The session of a full JID, even if its node is down.
     fn stored(&self, jid: &Jid) -> Option<&Arc<Session>> {
-        self.by_user.get(jid.node()?)?.get(jid.resource.as_ref()?)
+        let sessions = self.by_user.get(key(&jid.bare))?;
+        sessions
+            .get(jid.resource.as_ref()?)
+            .filter(|one| one.jid.bare == jid.bare)
     }
 
     /// Adds a session, or replaces it with an updated version.
     fn put(&mut self, session: Arc<Session>) {
         let jid = &session.jid;
-        let (Some(name), Some(resource)) = (jid.bare.localpart(), jid.resource.clone()) else {
+        let (Some(name), Some(resource)) = (session.to_username(), jid.resource.clone()) else {
             return;
         };
         let new = || IncarnationSessions {
@@ -89,7 +97,7 @@ impl Sessions {
 
     fn remove(&mut self, session: &Session) {
         let jid = &session.jid;
-        let (Some(name), Some(resource)) = (jid.bare.localpart(), &jid.resource) else {
+        let (Some(name), Some(resource)) = (session.to_username(), &jid.resource) else {
             return;
         };
         if let Some(sessions) = self.by_user.get_mut(&name) {

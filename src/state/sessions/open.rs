@@ -47,18 +47,18 @@ pub struct NewSession {
 }
 
 impl NewSession {
-    pub(super) fn lookups(&self) -> Vec<Lookup> {
+    pub(super) fn lookups(&self, cx: &Context) -> Vec<Lookup> {
         let mut lookups = vec![Lookup::IsUp(self.node, self.incarnation)];
-        if let (false, Some(name)) = (self.anonymous, self.jid.bare.localpart()) {
+        if let (false, Some(name)) = (self.anonymous, self.jid.bare.local_user(&cx.domain)) {
             lookups.extend([Lookup::User(name.clone()), Lookup::IsLocked(name)]);
         }
-        lookups.extend(self.token_lookup());
+        lookups.extend(self.token_lookup(cx));
         lookups
     }
 
     /// The lookup that validates the token that the client presented instead of a password.
-    fn token_lookup(&self) -> Option<Lookup> {
-        let (name, login) = (self.jid.bare.localpart()?, self.device.as_ref()?);
+    fn token_lookup(&self, cx: &Context) -> Option<Lookup> {
+        let (name, login) = (self.jid.bare.local_user(&cx.domain)?, self.device.as_ref()?);
         let presented = login.presented.clone()?;
         Some(Lookup::IsTokenValid(name, login.id, presented))
     }
@@ -79,7 +79,7 @@ impl NewSession {
             return Err(Refusal::UserLocked(name.to_string()));
         }
         if self
-            .token_lookup()
+            .token_lookup(cx)
             .is_some_and(|token_lookup| !reads.is(&token_lookup))
         {
             return Err(Refusal::TokenEnded);

@@ -8,7 +8,7 @@ use hearth_base::jid::Jid;
 use super::{Session, Sessions};
 use crate::blocks::{Filter, StanzaKind};
 use crate::messages::Message;
-use crate::{Effect, IndexKey, Output};
+use crate::{Context, Effect, IndexKey, Output};
 
 /// The user's `sessions` that receive a message addressed to `to`. If there are none, it becomes an
 /// offline message. `None` if it was only for one resource, which is not connected.
@@ -63,11 +63,12 @@ impl Sessions {
     /// Routes a message to these sessions of its recipient.
     pub(super) fn route_to(
         &self,
+        cx: &Context,
         message: Arc<Message>,
         clients: &[Jid],
         author: Option<IndexKey>,
     ) -> Output {
-        let Some(user) = message.to.bare.localpart() else {
+        let Some(user) = cx.username(&message.to.bare) else {
             return Output::default();
         };
         let recipients = clients.iter().filter_map(|jid| self.get(jid));
@@ -81,8 +82,8 @@ impl Sessions {
     }
 
     /// Routes a message to the sessions of a local account.
-    pub(super) fn route(&self, message: Arc<Message>, filter: &Filter) -> Output {
-        let Some(user) = message.to.bare.localpart() else {
+    pub(super) fn route(&self, cx: &Context, message: Arc<Message>, filter: &Filter) -> Output {
+        let Some(user) = cx.username(&message.to.bare) else {
             return Output::default();
         };
         let sessions: Vec<_> = self.of(&user).cloned().collect();

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use hearth_base::clock::Timestamp;
 use hearth_base::formats::Since;
-use hearth_base::jid::Jid;
+use hearth_base::jid::{Jid, Localpart};
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
@@ -94,6 +94,16 @@ pub struct Session {
 }
 
 impl Session {
+    /// The name of the user. Only local users have sessions.
+    pub fn username(&self) -> &str {
+        super::key(&self.jid.bare)
+    }
+
+    /// [`Session::username`] as a [`Localpart`].
+    pub fn to_username(&self) -> Option<Localpart> {
+        self.jid.bare.local_user(&self.jid.bare.to_domain())
+    }
+
     /// Whether messages to the bare JID reach this client (RFC 6121 §8.5.2).
     pub fn accepts_messages(&self) -> bool {
         self.presence.available && self.presence.priority >= 0

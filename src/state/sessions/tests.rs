@@ -490,3 +490,17 @@ fn last_seen_is_when_the_last_client_disconnected() {
     world.apply(users::Command::Delete(name("anna")));
     assert_eq!(seen(&world, "anna"), None);
 }
+
+#[test]
+fn a_namesake_in_another_domain_has_no_sessions() {
+    let mut world = world();
+    open(&mut world, "ann/phone");
+    let sessions = &world.state.sessions;
+    let (local, remote) = (
+        jid("ann/phone"),
+        Jid::parse("ann@elsewhere.org/phone").unwrap(),
+    );
+    assert!(sessions.get(&local).is_some() && sessions.get(&remote).is_none());
+    assert_eq!(shown(sessions.of_jid(&local.bare)), ["ann/phone"]);
+    assert_eq!(sessions.of_jid(&remote.bare).count(), 0);
+}

@@ -109,7 +109,7 @@ pub fn effect() -> impl Strategy<Value = Effect> {
     let ended = session().prop_map(|session| {
         let serial = session.serial;
         let departure = sessions::Departure {
-            user: session.jid.bare.localpart().unwrap(),
+            user: session.to_username().unwrap(),
             is_offline: true,
             unconfirmed: vec![serial],
             available: Vec::new(),

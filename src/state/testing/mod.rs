@@ -6,4 +6,4 @@ pub(crate) mod world;
 
 #[cfg(test)]
 pub(crate) use world::empty_with_format;
-pub use world::{World, empty, name};
+pub use world::{World, domain, empty, name};

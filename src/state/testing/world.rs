@@ -1,7 +1,7 @@
 //! Test fixture: a state to apply commands to.
 
 use hearth_base::formats;
-use hearth_base::jid::Localpart;
+use hearth_base::jid::{Domain, Localpart};
 use uuid::Uuid;
 
 use super::arbitrary;
@@ -111,4 +111,9 @@ impl From<Proposal> for LogEntry {
 
 pub fn name(text: &str) -> Localpart {
     Localpart::parse(text).unwrap()
+}
+
+/// The domain of the server in tests.
+pub fn domain() -> Domain {
+    Domain::parse("example.org").unwrap()
 }

@@ -371,7 +371,7 @@ fn sorted(properties: Vec<Property>) -> Box<[Property]> {
 impl Collection for Users {
     type Command = Command;
 
-    fn lookups(command: &Command) -> Vec<Lookup> {
+    fn lookups(_: &Context, command: &Command) -> Vec<Lookup> {
         match command {
             Command::Entrust(trust) => vec![Lookup::IsAdmin(trust.jid.clone())],
             Command::Create(_) => vec![Lookup::Welcome],
@@ -446,7 +446,9 @@ impl Collection for Users {
             }
             Effect::RostersAffected(rosters) => rosters.into_output(|owner| self.contains(owner)),
             Effect::MessageSent(message)
-                if message.to.node().is_some_and(|name| self.contains(name)) =>
+                if cx
+                    .username(&message.to.bare)
+                    .is_some_and(|name| self.contains(&name)) =>
             {
                 Output::with_effect(Effect::MessageArrived(message))
             }

@@ -70,7 +70,7 @@ fn online(state: &State) -> impl Iterator<Item = (Localpart, bool)> {
         while let Some(next) = sessions.next_if(|next| next.jid.bare == first.jid.bare) {
             is_used |= is_active(next);
         }
-        Some((first.jid.bare.localpart()?, is_used))
+        Some((first.to_username()?, is_used))
     })
 }
 
@@ -108,7 +108,11 @@ impl IqRequest<'_> {
         let address = self.session.account(&user);
         let shown = vec![address.to_string()];
         let report = result_form(ADMIN_FORM_TYPE, [("accountjids", "jid-multi", shown)]);
-        Ok(Some(report.with_child(roster::list(&state, &address))))
+        Ok(Some(report.with_child(roster::list(
+            &state,
+            self.session.service().domain(),
+            &address,
+        ))))
     }
 
     /// When the newest session started, or else when the last one ended. Empty for a user who has
@@ -131,7 +135,11 @@ impl IqRequest<'_> {
         let sessions: Vec<_> = state.sessions.of(&user).collect();
         let addresses = sessions.iter().filter_map(|one| one.address);
         let resources = sessions.iter().filter_map(|one| one.jid.resource.as_ref());
-        let contacts = roster::list(&state, &self.session.account(&user));
+        let contacts = roster::list(
+            &state,
+            self.session.service().domain(),
+            &self.session.account(&user),
+        );
         let fields = [
             (
                 "accountjids",

@@ -33,7 +33,12 @@ pub(crate) fn list<'j>(name: &'static str, jids: impl IntoIterator<Item = &'j Ji
 /// Rejects a stanza to a recipient that the sender has blocked (XEP-0191 §3.5).
 pub(crate) fn check_recipient(session: &Session, to: &Jid) -> Result<(), StanzaError> {
     let state = session.service().local();
-    if state.privacy_allows(&session.jid, to, StanzaKind::Other) {
+    if state.privacy_allows(
+        session.service().domain(),
+        &session.jid,
+        to,
+        StanzaKind::Other,
+    ) {
         return Ok(());
     }
     let error = StanzaError::new(StanzaCondition::NotAcceptable).with_type(StanzaErrorType::Cancel);

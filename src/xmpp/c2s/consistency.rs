@@ -57,13 +57,15 @@ impl Session {
             return is_groupchat && (is_logged(stanza) || is_chat_state(stanza));
         }
         let is_form = stanza.child("x", ns::DATA).is_some();
-        if is_form || !state.privacy_allows(&self.jid, to, StanzaKind::Other) {
+        if is_form
+            || !state.privacy_allows(self.service().domain(), &self.jid, to, StanzaKind::Other)
+        {
             return false;
         }
         if !is_chat_state(stanza) {
             return is_logged(stanza);
         }
-        let mut sessions = state.sessions.of(to.node().unwrap_or_default());
+        let mut sessions = state.sessions.of_jid(&to.bare);
         sessions.any(|one| match to.resource {
             Some(_) => one.jid == *to,
             None => one.accepts_messages(),

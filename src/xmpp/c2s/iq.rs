@@ -75,13 +75,21 @@ fn forward(session: &Session, stanza: &Element, to: &Jid) -> Option<Element> {
     let is_request = matches!(stanza.attr("type"), Some("get" | "set"));
     // Last activity is only available to those who may see the user's presence (XEP-0012 §4).
     let is_about_activity = is_request && stanza.child("query", ns::LAST_ACTIVITY).is_some();
-    if is_about_activity && !may_see_account(&state, &session.jid.bare, &to.bare) {
+    if is_about_activity
+        && !may_see_account(
+            &state,
+            session.service().domain(),
+            &session.jid.bare,
+            &to.bare,
+        )
+    {
         return StanzaError::new(StanzaCondition::Forbidden).reply_to(stanza);
     }
     if is_request && let Err(error) = check_recipient(session, to) {
         return error.reply_to(stanza);
     }
-    let is_allowed = state.privacy_allows(to, &session.jid, StanzaKind::Iq);
+    let is_allowed =
+        state.privacy_allows(session.service().domain(), to, &session.jid, StanzaKind::Iq);
     if is_allowed && session.server.deliver_to(&state, to, &forwarded) {
         return None;
     }
@@ -121,13 +129,18 @@ fn addressee(
         let service = service_at(session, &to);
         return service.ok_or_else(|| StanzaCondition::RemoteServerNotFound.into());
     }
-    match (to.node(), &to.resource) {
-        (None, None) => Ok(IqTarget::Server),
-        (Some(_), None) if to.bare == session.jid.bare => Ok(IqTarget::Account),
-        (Some(_), None) => {
+    match (to.bare.has_node(), &to.resource) {
+        (false, None) => Ok(IqTarget::Server),
+        (true, None) if to.bare == session.jid.bare => Ok(IqTarget::Account),
+        (true, None) => {
             // The server answers on behalf of the account, so its default list applies.
             let state = session.service().local();
-            match state.privacy_allows(&to, &session.jid, StanzaKind::Iq) {
+            match state.privacy_allows(
+                session.service().domain(),
+                &to,
+                &session.jid,
+                StanzaKind::Iq,
+            ) {
                 true => Ok(IqTarget::Other(to.bare)),
                 false => Err(StanzaCondition::ServiceUnavailable.into()),
             }

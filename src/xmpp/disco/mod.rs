@@ -126,8 +126,10 @@ impl IqRequest<'_> {
         let IqTarget::Other(other) = &self.to else {
             return false;
         };
-        let own = &self.session.jid.bare;
-        !is_pep_enabled(state) || !is_granted(state, own, other) || is_blocked(state, own, other)
+        let (domain, own) = (self.session.service().domain(), &self.session.jid.bare);
+        !is_pep_enabled(state)
+            || !is_granted(state, domain, own, other)
+            || is_blocked(state, domain, own, other)
     }
 
     pub(crate) fn disco_items(&self) -> IqResult {
@@ -199,6 +201,6 @@ impl IqRequest<'_> {
             .service()
             .local()
             .properties
-            .is_admin(&self.session.jid.bare)
+            .is_admin(&self.session.user, self.session.service().domain())
     }
 }

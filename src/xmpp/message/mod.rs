@@ -77,13 +77,12 @@ impl Session {
     /// Sends a message to the recipient's current sessions, bypassing the log.
     fn send_directly(&self, stanza: &Element, addressee: Jid) -> MessageOutcome {
         let (state, to) = (self.service().local(), &addressee);
-        let user = to.node().unwrap_or_default();
-        let sessions: Vec<_> = state.sessions.of(user).cloned().collect();
+        let sessions: Vec<_> = state.sessions.of_jid(&to.bare).cloned().collect();
         let kind = stanza.attr("type").unwrap_or_default();
         let found = recipients(&sessions, to, is_conversational(stanza));
         let found =
             found.filter(|_| kind != "groupchat" && kind != "error" || to.resource.is_some());
-        let filter = state.privacy_filter(&to.bare, &self.jid);
+        let filter = state.privacy_filter(self.service().domain(), &to.bare, &self.jid);
         let targets = found.filter(|found| !found.is_empty()).and_then(|found| {
             let copied = carbon_recipients(&sessions, &self.jid, &found);
             permitted(&filter, found, copied)

@@ -50,8 +50,8 @@ pub(crate) fn receives_carbon(
     from: &Jid,
     other: &sessions::Session,
 ) -> bool {
-    let name = to.node().unwrap_or_default();
-    let Some(room) = state.rooms.get(to.domain(), name) else {
+    let room = Address::of(&to.bare).and_then(|at| state.rooms.get(&at.service, &at.room));
+    let Some(room) = room else {
         return true;
     };
     let own = room.iter().find(|one| one.session == *from);
@@ -66,11 +66,7 @@ fn is_open(room: &Room) -> bool {
 }
 
 fn address(to: &Jid) -> Result<Address, StanzaError> {
-    let room = to.bare.localpart();
-    Ok(Address {
-        service: to.bare.to_domain(),
-        room: room.ok_or(StanzaCondition::ServiceUnavailable)?,
-    })
+    Ok(Address::of(&to.bare).ok_or(StanzaCondition::ServiceUnavailable)?)
 }
 
 /// Parses a nickname. Blank ones are rejected, because they would be invisible (§17.1).
@@ -111,7 +107,9 @@ impl Session {
             return Err(StanzaCondition::ItemNotFound.into());
         }
         check_recipient(self, to)?;
-        let allows = |one: &Arc<Occupant>| state.privacy_allows(&one.session, own, kind);
+        let allows = |one: &Arc<Occupant>| {
+            state.privacy_allows(self.service().domain(), &one.session, own, kind)
+        };
         match recipient_occupants.iter().all(allows) {
             true => Ok(recipient_occupants),
             false => Err(StanzaCondition::ServiceUnavailable.into()),

@@ -50,7 +50,7 @@ struct SearchQuery {
 
 /// Returns the search form, or the results for a submitted form.
 pub(crate) async fn handle_iq(session: &Session, to: &Jid, request: &Element) -> IqResult {
-    if to.node().is_some() {
+    if to.bare.has_node() {
         return Err(StanzaCondition::ServiceUnavailable.into());
     }
     if request.child("x", ns::DATA).is_none() {

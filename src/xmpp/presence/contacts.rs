@@ -32,7 +32,7 @@ impl Server {
         state: &'s State,
         user: &'s BareJid,
     ) -> impl Iterator<Item = (&'s Arc<Session>, Arc<Client>)> {
-        let sessions = sessions_of(state, &self.service, user);
+        let sessions = state.sessions.of_jid(user);
         sessions.filter_map(|session| Some((session, self.local_client(session)?)))
     }
 
@@ -63,7 +63,9 @@ impl Server {
         state: &'s State,
         user: &'s BareJid,
     ) -> Vec<(&'s Arc<Session>, Arc<Client>)> {
-        let Some(mut subscribers) = watchers(state, user, self.clients.len()) else {
+        let Some(mut subscribers) =
+            watchers(state, self.service.domain(), user, self.clients.len())
+        else {
             return self.all_clients(state).collect();
         };
         subscribers.insert(user);
@@ -108,8 +110,8 @@ impl Server {
     pub(crate) fn resend_presence(&self, state: &State, watcher: &BareJid, user: &BareJid) {
         let clients = self.clients_of(state, watcher);
         for (session, client) in clients.filter(|(session, _)| session.presence.available) {
-            let mut seen = visible_presence(state, &self.service, &session.jid, user);
-            if seen.is_empty() && !is_blocked(state, watcher, user) {
+            let mut seen = visible_presence(state, &session.jid, user);
+            if seen.is_empty() && !is_blocked(state, self.service.domain(), watcher, user) {
                 // The user's last session may just have ended, and this client would not be
                 // notified otherwise.
                 seen.push(unavailable(&user.clone().into()));
@@ -131,7 +133,7 @@ impl Server {
         children: Option<&str>,
     ) {
         let to = self.service.jid(to);
-        let filter = state.privacy_filter(&to, &from.clone().into());
+        let filter = state.privacy_filter(self.service.domain(), &to, &from.clone().into());
         let outgoing = subscriptions::write(from, &to, stanza, children);
         for (session, client) in self.clients_of(state, &to) {
             let is_target = match stanza {
@@ -147,16 +149,14 @@ impl Server {
 
 /// The presence of a user's sessions as a client should see it. Sessions that it is not subscribed
 /// to are unavailable, and those that a privacy list hides are omitted.
-pub(crate) fn visible_presence(
-    state: &State,
-    service: &Service,
-    watcher: &Jid,
-    user: &BareJid,
-) -> Vec<Element> {
+pub(crate) fn visible_presence(state: &State, watcher: &Jid, user: &BareJid) -> Vec<Element> {
     let Some(watcher) = state.sessions.get(watcher) else {
         return Vec::new();
     };
-    let available = sessions_of(state, service, user).filter(|session| session.presence.available);
+    let available = state
+        .sessions
+        .of_jid(user)
+        .filter(|session| session.presence.available);
     let allowed = available.filter(|session| lists_allow_presence(state, watcher, session));
     let seen = allowed.map(|session| match may_see(state, watcher, session) {
         true => write(state, session),
@@ -172,12 +172,18 @@ pub(crate) fn initial_presence_stanzas(
     client: &Jid,
 ) -> impl Iterator<Item = Outgoing> + use<> {
     let state = service.local();
-    let name = client.node().unwrap_or_default();
-    let is_allowed =
-        |from: &BareJid| state.privacy_allows(client, &from.clone().into(), StanzaKind::Other);
-    let requests = state
-        .rosters
-        .requests(name)
+    let name = client.bare.local_user(service.domain());
+    let is_allowed = |from: &BareJid| {
+        state.privacy_allows(
+            service.domain(),
+            client,
+            &from.clone().into(),
+            StanzaKind::Other,
+        )
+    };
+    let requests = name
+        .iter()
+        .flat_map(|name| state.rosters.requests(name))
         .filter(|(from, _)| is_allowed(from));
     let subscribe = SubscriptionStanza::Subscribe;
     let requests = requests.map(|(from, children)| {
@@ -185,11 +191,11 @@ pub(crate) fn initial_presence_stanzas(
     });
     let requests: Vec<_> = requests.collect();
     let own: Arc<[BareJid]> = Arc::new([client.bare.clone()]);
-    let contacts = watched(&state, &client.bare).with_jids(own);
+    let contacts = watched(&state, service.domain(), &client.bare).with_jids(own);
     let (service, client) = (Arc::clone(service), client.clone());
     let presences = contacts.flat_map(move |contact| {
         let state = service.local();
-        let sessions = sessions_of(&state, &service, &contact);
+        let sessions = state.sessions.of_jid(&contact);
         let available = sessions.filter(|session| session.presence.available);
         let others = available.filter(|session| session.jid != client);
         let watcher = state.sessions.get(&client);
@@ -200,16 +206,4 @@ pub(crate) fn initial_presence_stanzas(
     });
     let presences = presences.map(Outgoing::from);
     requests.into_iter().chain(presences)
-}
-
-/// The sessions of a user. Empty for a user of another domain.
-fn sessions_of<'s>(
-    state: &'s State,
-    service: &Service,
-    user: &'s BareJid,
-) -> impl Iterator<Item = &'s Arc<Session>> + use<'s> {
-    let name = user
-        .node()
-        .filter(|_| user.domain() == service.domain().as_str());
-    name.into_iter().flat_map(|name| state.sessions.of(name))
 }

@@ -43,9 +43,11 @@ impl Server {
                     AffectedContacts::Only(affected) => {
                         Box::new((0..affected.len()).map(move |at| affected[at].clone()))
                     }
-                    AffectedContacts::WholeRoster(before) => {
-                        Box::new(before.merge(candidates(state, &session.jid.bare)))
-                    }
+                    AffectedContacts::WholeRoster(before) => Box::new(before.merge(candidates(
+                        state,
+                        self.service.domain(),
+                        &session.jid.bare,
+                    ))),
                 }
             };
             let seen = view.clone();
@@ -88,14 +90,22 @@ impl GroupChangeView {
         if other == own || !difference.item_changed {
             return updates;
         }
-        let is_known = difference.was_listed || contact(&state, own, other).is_some();
+        let is_known =
+            difference.was_listed || contact(&state, self.service.domain(), own, other).is_some();
         if is_known && self.client.has_roster.load(Ordering::SeqCst) {
-            updates.push(roster::push(&state, own, other, id, None));
+            updates.push(roster::push(
+                &state,
+                self.service.domain(),
+                own,
+                other,
+                id,
+                None,
+            ));
         }
         let session = state.sessions.get(&self.jid);
         let is_available = session.is_some_and(|session| session.presence.available);
         if difference.visibility_changed && is_available {
-            updates.extend(visible_presence(&state, &self.service, &self.jid, other));
+            updates.extend(visible_presence(&state, &self.jid, other));
         }
         updates
     }

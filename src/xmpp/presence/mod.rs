@@ -107,7 +107,7 @@ fn send_directed(
     let own = &session.jid;
     // COMPAT(openfire): an item for <presence-out/> drops the stanza without an error. Spark sends
     // directed presence to everybody whom it hides from, and would show them as offline after an error.
-    if !state.privacy_allows(own, to, StanzaKind::PresenceOut) {
+    if !state.privacy_allows(service.domain(), own, to, StanzaKind::PresenceOut) {
         return blocking::check_recipient(session, to);
     }
     let Some(sender) = state.sessions.get(own) else {
@@ -117,7 +117,7 @@ fn send_directed(
         Some(_) => one.jid == *to,
         None => one.presence.available,
     };
-    let recipients = state.sessions.of(to.node().unwrap_or_default());
+    let recipients = state.sessions.of_jid(&to.bare);
     let recipients = recipients.filter(is_target);
     let recipients = recipients.filter(|one| lists_allow_presence(&state, one, sender));
     let recipients: Vec<_> = recipients.cloned().collect();
@@ -142,15 +142,15 @@ fn probe(session: &Session, to: &Jid) -> Result<(), StanzaError> {
         return Err(StanzaCondition::RemoteServerNotFound.into());
     }
     let state = service.local();
-    let is_known = to.bare == own.bare || is_granted(&state, &own.bare, &to.bare);
-    if !is_known || is_blocked(&state, &own.bare, &to.bare) {
+    let is_known = to.bare == own.bare || is_granted(&state, service.domain(), &own.bare, &to.bare);
+    if !is_known || is_blocked(&state, service.domain(), &own.bare, &to.bare) {
         let no = SubscriptionStanza::Unsubscribed;
         let handle_presence = subscriptions::write(&to.bare, &own.bare, no, None);
         session.client.outbox.push(handle_presence);
         return Ok(());
     }
     let watcher = state.sessions.get(own);
-    let of_user = state.sessions.of(to.node().unwrap_or_default());
+    let of_user = state.sessions.of_jid(&to.bare);
     let is_target = |one: &&Arc<sessions::Session>| {
         let is_match = to.resource.is_none() || one.jid == *to;
         is_match

@@ -106,7 +106,9 @@ impl Server {
             let refresh = |user: &BareJid| self.refresh(states, (watcher, &client), user);
             match states.affected(name, StanzaKind::PresenceIn) {
                 Some(users) => users.into_iter().for_each(refresh),
-                None => watched(before, &owner).for_each(|user| refresh(&user)),
+                None => {
+                    watched(before, self.service.domain(), &owner).for_each(|user| refresh(&user))
+                }
             }
         }
         self.revoke_directed(states.after, &owner);
@@ -130,11 +132,12 @@ impl Server {
     ) {
         let Transition { before, after } = states;
         let own = &watcher.jid.bare;
-        let is_local = user.domain() == self.service.domain().as_str();
-        if !watcher.presence.available || !is_local || !is_granted(before, own, user) {
+        let domain = self.service.domain();
+        let is_local = user.domain() == domain.as_str();
+        if !watcher.presence.available || !is_local || !is_granted(before, domain, own, user) {
             return;
         }
-        let sessions = before.sessions.of(user.node().unwrap_or_default());
+        let sessions = before.sessions.of_jid(user);
         for old in sessions.filter(|session| session.presence.available) {
             let current = after.sessions.latest(old);
             let was_allowed = lists_allow_presence(before, watcher, old);
@@ -143,26 +146,27 @@ impl Server {
                 client.outbox.push(unavailable(&old.jid).into());
             } else if is_allowed
                 && !was_allowed
-                && is_granted(after, own, user)
+                && is_granted(after, domain, own, user)
                 && let Some(current) = current.filter(|one| one.presence.available)
             {
                 client.outbox.push(write(after, current).into());
             }
         }
-        if is_blocked(before, own, user) && !is_blocked(after, own, user) {
+        if is_blocked(before, domain, own, user) && !is_blocked(after, domain, own, user) {
             self.send_last_items(client, own, Box::new(std::iter::once(user.clone())));
         }
     }
 
     /// Ends directed presence from or to a user that a list denies now.
     fn revoke_directed(&self, state: &State, user: &BareJid) {
+        let domain = self.service.domain();
         let is_denied = |sender: &Jid, stream: u64| {
             let client = self.clients.get(stream);
             let session = client.as_ref().and_then(|client| client.session.get());
             session.is_some_and(|(recipient, _)| {
                 (sender.bare == *user || recipient.bare == *user)
-                    && !(state.privacy_allows(sender, recipient, StanzaKind::PresenceOut)
-                        && state.privacy_allows(recipient, sender, StanzaKind::PresenceIn))
+                    && !(state.privacy_allows(domain, sender, recipient, StanzaKind::PresenceOut)
+                        && state.privacy_allows(domain, recipient, sender, StanzaKind::PresenceIn))
             })
         };
         for (sender, stream) in self.directed.take_if(is_denied) {

@@ -46,7 +46,7 @@ pub(crate) fn read(stanza: &Element) -> Result<Option<Presence>, StanzaCondition
 /// hash.
 pub(crate) fn write(state: &State, session: &Session) -> Element {
     let mut presence = as_sent(session);
-    let avatar = state.vcards.photo(session.jid.node().unwrap_or_default());
+    let avatar = state.vcards.photo(session.username());
     if let Some(avatar) = avatar.filter(|_| session.presence.available) {
         add_avatar(&mut presence, avatar);
     }

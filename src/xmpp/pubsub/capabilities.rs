@@ -88,7 +88,12 @@ impl Session {
         let (service, own) = (self.service(), &self.jid.bare);
         let state = service.local();
         let first = own_catch_up_notifications(&state, service.domain(), &self.user, &gained);
-        let others = due(service, own, gained, Box::new(watched(&state, own)));
+        let others = due(
+            service,
+            own,
+            gained,
+            Box::new(watched(&state, service.domain(), own)),
+        );
         let all = first.into_iter().chain(others);
         self.client.outbox.push_notifications(Box::new(all));
     }

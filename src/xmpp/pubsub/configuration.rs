@@ -22,7 +22,13 @@ impl NodeRequest<'_> {
             Some(name) => name.to_owned(),
             None => new_name()?,
         };
-        if self.host == Host::Service && !may_create(&self.state, &self.session.jid.bare) {
+        if self.host == Host::Service
+            && !may_create(
+                &self.state,
+                self.session.service().domain(),
+                &self.session.jid.bare,
+            )
+        {
             return Err(StanzaCondition::Forbidden.into());
         }
         let configure = self.payload.child("configure", ns::PUBSUB);

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use hearth_base::jid::{BareJid, Jid};
+use hearth_base::jid::{BareJid, Domain, Jid};
 use hearth_service::profiles::vcard4;
 use hearth_service::pubsub::access::admit;
 use hearth_service::rosters::visibility::{is_granted, watchers};
@@ -105,7 +105,7 @@ impl Server {
             return;
         };
         let by = item.publisher.as_ref().unwrap_or(&from);
-        let mut sessions = state.sessions.of(by.node().unwrap_or_default());
+        let mut sessions = state.sessions.of_jid(by);
         let publisher = sessions.find(|one| one.serial == item.session);
         let publisher = publisher.map(|session| session.jid.clone());
         let (with_presence, without_presence): (Vec<_>, Vec<_>) =
@@ -175,7 +175,7 @@ impl Server {
             let own = table.of(owner).iter();
             let own = own.filter(|one| wants_own(one, &address.node));
             own.for_each(|one| add(&one.client, true));
-            for user in contacts(&table, state, owner) {
+            for user in contacts(&table, state, domain, owner) {
                 let all = table.of(user).iter();
                 let mut all = all.filter(|one| one.wants(&address.node)).peekable();
                 if all.peek().is_some() && is_admitted(user) {
@@ -192,7 +192,7 @@ impl Server {
                 clients.iter().for_each(|client| add(client, false));
             }
         }
-        audience.retain(|_, (client, _)| accepts_messages(state, client, &from));
+        audience.retain(|_, (client, _)| accepts_messages(state, domain, client, &from));
         audience
     }
 
@@ -228,7 +228,7 @@ impl Server {
             let from = Jid::from(from);
             for client in clients
                 .iter()
-                .filter(|one| accepts_messages(state, one, &from))
+                .filter(|one| accepts_messages(state, self.service.domain(), one, &from))
             {
                 client.outbox.push(outgoing.clone());
             }
@@ -289,7 +289,7 @@ impl Server {
             Host::Service | Host::Room(_) => true,
             Host::Account(_) => {
                 let owner = address.host.jid(domain);
-                owner.is_some_and(|owner| owner != *own && !is_granted(state, own, &owner))
+                owner.is_some_and(|owner| owner != *own && !is_granted(state, domain, own, &owner))
             }
         };
         let own_jids = [Jid::from(own.clone()), session.jid.clone()];
@@ -323,20 +323,23 @@ impl Server {
 }
 
 /// Whether the privacy list of a client allows notifications from a service or an account.
-fn accepts_messages(state: &State, client: &Client, from: &Jid) -> bool {
+fn accepts_messages(state: &State, domain: &Domain, client: &Client, from: &Jid) -> bool {
     let session = client.session.get();
-    session.is_none_or(|(jid, _)| state.privacy_allows(jid, from, StanzaKind::Message))
+    session.is_none_or(|(jid, _)| state.privacy_allows(domain, jid, from, StanzaKind::Message))
 }
 
 /// The account's presence subscribers that may have clients here.
 fn contacts<'s>(
     table: &'s InterestTable,
     state: &'s State,
+    domain: &Domain,
     owner: &'s BareJid,
 ) -> Vec<&'s BareJid> {
     let here = table.users();
-    match watchers(state, owner, here.len()) {
+    match watchers(state, domain, owner, here.len()) {
         Some(all) => all.into_iter().collect(),
-        None => here.filter(|user| is_granted(state, user, owner)).collect(),
+        None => here
+            .filter(|user| is_granted(state, domain, user, owner))
+            .collect(),
     }
 }

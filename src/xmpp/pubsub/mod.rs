@@ -97,7 +97,7 @@ fn check_readable(
 ) -> Result<(), Fault> {
     let requester = &session.jid.bare;
     let is_service = address.host == Host::Service;
-    if is_service && is_administrator(state, requester) {
+    if is_service && is_administrator(state, session.service().domain(), requester) {
         return Ok(());
     }
     match admit(
@@ -193,7 +193,12 @@ impl NodeRequest<'_> {
     /// affiliation.
     fn owner(&self) -> Option<Actor> {
         let is_service = self.host == Host::Service;
-        let is_admin = is_service && is_administrator(&self.state, &self.session.jid.bare);
+        let is_admin = is_service
+            && is_administrator(
+                &self.state,
+                self.session.service().domain(),
+                &self.session.jid.bare,
+            );
         (!is_admin).then(|| self.session.actor())
     }
 

@@ -117,7 +117,12 @@ impl Session {
         let read = read.await.map_err(read_failed)?;
         let from = notification.address.host.jid(service.domain());
         let from = from.filter(|from| {
-            state.privacy_allows(&self.jid, &from.clone().into(), StanzaKind::Message)
+            state.privacy_allows(
+                service.domain(),
+                &self.jid,
+                &from.clone().into(),
+                StanzaKind::Message,
+            )
         });
         let written = read.first().zip(from);
         let written = written.map(|((_, payload), from)| notification.write(&from, payload));
@@ -160,7 +165,7 @@ pub(crate) fn due(
     contacts.flat_map(move |contact| {
         let (state, domain) = (service.local(), service.domain());
         let name = contact.local_user(domain).filter(|_| contact != client);
-        let name = name.filter(|_| is_granted(&state, &client, &contact));
+        let name = name.filter(|_| is_granted(&state, domain, &client, &contact));
         let of_contact = |name| of_account(&state, domain, (&name, &client), &gained, false);
         name.map(of_contact).unwrap_or_default()
     })

@@ -29,12 +29,12 @@ impl IqRequest<'_> {
         // Enable pushes before reading the roster, so that no change is missed.
         session.client.has_roster.store(true, Ordering::SeqCst);
         let state = session.service().local();
-        let owner = &session.jid.bare;
+        let (domain, owner) = (session.service().domain(), &session.jid.bare);
         let Some(known) = self.payload.attr("ver") else {
-            return Some(roster::list(&state, owner));
+            return Some(roster::list(&state, domain, owner));
         };
-        let version = version(&state, owner, usize::MAX).unwrap_or_default();
-        (known != version).then(|| roster::list(&state, owner).with_attr("ver", version))
+        let version = version(&state, domain, owner, usize::MAX).unwrap_or_default();
+        (known != version).then(|| roster::list(&state, domain, owner).with_attr("ver", version))
     }
 
     /// Adds, updates or removes one roster item (§2.3 to §2.5).

@@ -10,7 +10,7 @@ mod shared_groups;
 
 use std::sync::atomic::Ordering;
 
-use hearth_base::jid::{BareJid, Localpart};
+use hearth_base::jid::{BareJid, Domain, Localpart};
 use hearth_service::rosters::{self, EffectiveContact};
 use hearth_state::{Event, State};
 use hearth_xml::Element;
@@ -25,8 +25,8 @@ use super::server::Server;
 const VERSIONED_MAX: usize = 1000;
 
 /// The user's whole roster.
-pub(crate) fn list(state: &State, owner: &BareJid) -> Element {
-    let contacts = rosters::contacts(state, owner);
+pub(crate) fn list(state: &State, domain: &Domain, owner: &BareJid) -> Element {
+    let contacts = rosters::contacts(state, domain, owner);
     let items = contacts.map(|(jid, seen)| item(&jid, &seen));
     Element::new("query", ns::ROSTER).with_children(items)
 }
@@ -36,6 +36,7 @@ pub(crate) fn list(state: &State, owner: &BareJid) -> Element {
 /// login.
 pub(crate) fn push(
     state: &State,
+    domain: &Domain,
     owner: &BareJid,
     contact: &BareJid,
     id: String,
@@ -46,7 +47,7 @@ pub(crate) fn push(
             .with_attr("jid", contact.as_str())
             .with_attr("subscription", "remove")
     };
-    let seen = rosters::contact(state, owner, contact);
+    let seen = rosters::contact(state, domain, owner, contact);
     let query = Element::new("query", ns::ROSTER)
         .with_attr("ver", version.unwrap_or_else(|| id.clone()))
         .with_child(seen.map_or_else(removed, |seen| item(contact, &seen)));
@@ -105,9 +106,16 @@ impl Server {
         if later.clone().any(|other| other == contact) {
             return; // the last push is enough
         }
-        let version = || rosters::version(state, &owner, VERSIONED_MAX);
+        let version = || rosters::version(state, self.service.domain(), &owner, VERSIONED_MAX);
         let version = later.next().is_none().then(version).flatten();
-        let outgoing = Outgoing::from(push(state, &owner, contact, id.to_string(), version));
+        let outgoing = Outgoing::from(push(
+            state,
+            self.service.domain(),
+            &owner,
+            contact,
+            id.to_string(),
+            version,
+        ));
         for (_, client) in clients {
             client.outbox.push(outgoing.clone());
         }

@@ -109,10 +109,11 @@ async fn members(call: &Call, name: &str, group: &Group) -> Markup {
             div.scroll { table {
                 thead { tr { (listing.column(call, "", "jid", "User")) th { "Full name" } (listing.column(call, "", "role", "Role")) @if is_local { th { span.unseen { "Actions" } } } } }
                 tbody { @for (jid, role) in &listing.rows {
-                    @let user = call.state.users.get(jid.node().unwrap_or_default());
+                    @let username = jid.local_user(call.service().domain());
+                    @let user = username.as_ref().and_then(|name| call.state.users.get(name));
                     @let user = user.filter(|_| call.may_read(Area::Users));
                     tr {
-                        td { (call.anchor(&link("user", &[("name", jid.node().unwrap_or_default())]), shown(jid))) @if user.is_some() { (ldap_managed::user_tags(call, jid.node().unwrap_or_default())) } }
+                        td { @if let Some(username) = &username { (call.anchor(&link("user", &[("name", username)]), shown(jid))) @if user.is_some() { (ldap_managed::user_tags(call, username)) } } @else { (shown(jid)) } }
                         td { (user.and_then(|user| user.name.as_deref()).unwrap_or_default()) }
                         td { (title(*role)) }
                         @if is_local { td { (call.action_button("group", "remove", &[("name", name), ("user", jid)], "Remove")) } }

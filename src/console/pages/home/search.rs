@@ -25,8 +25,8 @@ pub(crate) async fn show(call: &Call) -> Result<PageContent> {
     // For a JID, search by its localpart.
     let name = BareJid::parse(text)
         .ok()
-        .and_then(|jid| jid.node().map(str::to_owned))
-        .unwrap_or_else(|| lower.clone());
+        .filter(BareJid::has_node)
+        .map_or_else(|| lower.clone(), |jid| jid.display_node().to_string());
     let state = &call.state;
     if let Some(page) = exact(call, &names::stored(call, text)).filter(|page| call.may_open(page)) {
         return Ok(PageContent::redirect(page));
@@ -123,7 +123,8 @@ fn exact(call: &Call, text: &str) -> Option<String> {
     if service(call.service().domain()).as_ref() == Some(&jid) {
         return Some("pubsub".to_owned());
     }
-    let room = call.state.rooms.get(jid.domain(), jid.node()?);
+    let address = hearth_state::rooms::Address::of(&jid)?;
+    let room = call.state.rooms.get(&address.service, &address.room);
     room.map(|_| link("room", &[("name", &jid)]))
 }
 

@@ -69,11 +69,8 @@ const BOOLEAN_FIELDS: [BooleanField; 10] = [
 fn requested_room(call: &Call) -> Result<(Address, &Arc<Room>)> {
     let text = call.query.get("name");
     let jid = BareJid::parse(text).map_err(|_| PageError::not_found("room", text))?;
-    let found = NamedRoom::new(
-        jid.domain(),
-        jid.node().unwrap_or_default(),
-        call.service().domain(),
-    );
+    let name = jid.display_node().to_string();
+    let found = NamedRoom::new(jid.domain(), &name, call.service().domain());
     found
         .find(&call.state)
         .map_err(|_| PageError::not_found("room", text))
@@ -155,13 +152,13 @@ fn occupants_tab(call: &Call, address: &Address, room: &Room) -> Markup {
 }
 
 fn occupant(call: &Call, one: &Occupant, is_selectable: bool) -> Markup {
-    let user = one.session.node().unwrap_or_default();
+    let user = one.session.bare.local_user(call.service().domain());
     let id = |what: &str| format!("{what}{}", one.serial);
     html! {
         tr id=(call.row(id("o"))) {
             @if is_selectable { td.tick-cell { input type="checkbox" name="nick" value=(one.nick.as_str()) aria-label={ "Select " (one.nick.as_str()) }; } }
             (call.cell(&id("n"), "", one.nick.as_str()))
-            td { (call.anchor(&link("user", &[("name", user)]), shown(user))) }
+            td { @if let Some(user) = &user { (call.anchor(&link("user", &[("name", user)]), shown(user))) } @else { (shown(&one.session.bare)) } }
             (call.cell(&id("r"), "", one.role.as_str()))
             (call.cell(&id("a"), "less", one.affiliation.map_or("none", Affiliation::as_str)))
             td.less { (call.console.node_name(&call.state, one.node)) }
@@ -249,7 +246,7 @@ fn recent_messages(room: &Room) -> Markup {
 }
 
 fn confirm_destruction(call: &Call, jid: &BareJid, room: &Room) -> PageContent {
-    let name = jid.node().unwrap_or_default();
+    let name = &jid.display_node().to_string();
     let main = html! {
         h1 { "Destroy " (name) "?" }
         p { "This cannot be undone. Destroying the room removes:" }
@@ -277,7 +274,7 @@ fn confirm_destruction(call: &Call, jid: &BareJid, room: &Room) -> PageContent {
 pub(crate) async fn act(call: &Call) -> Result<FormOutcome> {
     let text = call.form.get("name");
     let jid = BareJid::parse(text).map_err(|_| PageError::not_found("room", text))?;
-    let name = jid.node().unwrap_or_default();
+    let name = &jid.display_node().to_string();
     let room = NamedRoom::new(jid.domain(), name, call.service().domain());
     let page = link("room", &[("name", &jid), ("tab", call.form.get("tab"))]);
     let (service, caller) = (call.service(), call.caller());

@@ -35,7 +35,7 @@ impl Row for &Arc<Session> {
 
     fn field(&self, _: &Call, name: &str) -> Value {
         match name {
-            "username" => self.jid.node().into(),
+            "username" => Some(self.username()).into(),
             "resource" => self.jid.resource.as_deref().into(),
             "hostAddress" => self.address.map(|address| address.to_string()).into(),
             "secure" => self.secure.into(),
@@ -128,7 +128,7 @@ fn table(call: &Call, sessions: &Listing<&Arc<Session>>, is_selectable: bool) ->
 fn row(call: &Call, session: &Session, is_selectable: bool) -> Markup {
     let jid = &session.jid;
     let (user, resource) = (
-        jid.node().unwrap_or_default(),
+        session.username(),
         jid.resource.as_deref().unwrap_or_default(),
     );
     let id = |what: &str| format!("{what}{}", session.serial);
@@ -214,10 +214,11 @@ impl SessionFilter {
             .is_none_or(|nodes| nodes.contains(&session.node))
             && (self.address.is_empty() || address())
             && self.before.is_none_or(|before| session.active.0 < before)
-            && session.jid.node().is_some_and(|name| {
+            && {
+                let name = session.username();
                 name.starts_with(&self.user)
                     || (name.contains('\\') && shown(name).starts_with(&self.user))
-            })
+            }
     }
 }
 

@@ -106,7 +106,10 @@ fn table(call: &Call, users: &Listing<(&Localpart, &Arc<User>)>) -> Markup {
 /// administrator.
 pub(crate) fn state(call: &Call, name: &Localpart) -> Markup {
     let sessions = call.state.sessions.of(name).count();
-    let is_admin = call.state.properties.is_admin(&call.service().jid(name));
+    let is_admin = call
+        .state
+        .properties
+        .is_admin(name, call.service().domain());
     let user = call.state.users.get(name);
     html! {
         @if call.state.lockouts.contains(name) {

@@ -19,7 +19,10 @@ use crate::ui::permission_form::{describe, fields, parse_form, scope_list};
 pub(crate) fn may_change(call: &Call, name: &Localpart, user: &User) -> bool {
     let covers = |own: &Arc<Permissions>| {
         let theirs = user.permissions.as_deref();
-        !call.state.properties.is_admin(&call.service().jid(name))
+        !call
+            .state
+            .properties
+            .is_admin(name, call.service().domain())
             && theirs.is_none_or(|theirs| own.covers(theirs))
     };
     call.viewer.operator.permissions.as_ref().is_none_or(covers)
@@ -46,7 +49,7 @@ pub(crate) fn of_user(call: &Call, name: &Localpart, user: &User) -> Markup {
         (call.button("main", "Save"))
     };
     html! {
-        @if call.state.properties.is_admin(&call.service().jid(name)) {
+        @if call.state.properties.is_admin(name, call.service().domain()) {
             p { (shown(name)) " is an administrator with full access." }
             @if let Some(group) = call.state.properties.admin_group_of(&call.service().jid(name)) {
                 p { "To revoke that, remove " (shown(name)) " from the group " (call.anchor(&link("group", &[("name", group)]), group)) "." }

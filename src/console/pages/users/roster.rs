@@ -47,7 +47,7 @@ pub(crate) async fn list(call: &Call, name: &Localpart) -> Markup {
     let owner = call.service().jid(name);
     let rows = |after: &str, _| {
         let after = BareJid::parse(after).ok();
-        let contacts = rosters::contacts(&call.state, &owner);
+        let contacts = rosters::contacts(&call.state, call.service().domain(), &owner);
         contacts.map(move |(jid, seen)| (Some(&jid) > after.as_ref()).then_some((jid, seen)))
     };
     let listing = Listing::read(call, "user", rows).await;

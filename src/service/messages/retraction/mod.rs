@@ -145,7 +145,9 @@ impl MessageManager {
             secret: occupant_id_secret(&archive.state),
             archive,
             conversation: request.conversation.clone(),
-            user: jid.localpart().ok_or(RetractionError::NotAuthor)?,
+            user: jid
+                .local_user(self.backend.domain())
+                .ok_or(RetractionError::NotAuthor)?,
             jid,
         };
         let markers = request.markers.clone();

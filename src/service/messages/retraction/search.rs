@@ -105,12 +105,24 @@ impl RetractionSearch {
             }
             // An index key has the JID that the other party had at the time, and either may be
             // renamed.
-            Conversation::Chat(contact) => index_keys.extend([
-                archives.index_key(&self.user, Some(contact)),
-                archives.index_key(contact.node().unwrap_or_default(), Some(&self.jid)),
-            ]),
+            Conversation::Chat(contact) => {
+                index_keys.push(archives.index_key(&self.user, Some(contact)));
+                index_keys.extend(self.contact_index_key(contact, &self.jid));
+            }
         }
         index_keys
+    }
+
+    /// The index key of the messages with `peer` in the archive of a contact, who must be local.
+    fn contact_index_key(&self, contact: &BareJid, peer: &BareJid) -> Option<IndexKey> {
+        let name = contact.local_user(&self.jid.to_domain())?;
+        Some(
+            self.archive
+                .state
+                .messages
+                .archives
+                .index_key(&name, Some(peer)),
+        )
     }
 
     fn is_own(&self, found: &IndexedMessage) -> bool {
@@ -130,12 +142,11 @@ impl RetractionSearch {
                 (from.bare == *room) != (to.bare == *room) && self.is_own(found)
             }
             Conversation::Chat(contact) => {
-                let archives = &self.archive.state.messages.archives;
-                let received =
-                    archives.index_key(contact.node().unwrap_or_default(), Some(&from.bare));
+                let received = self.contact_index_key(contact, &from.bare);
                 from.domain() == self.jid.domain()
                     && (from.bare == self.jid || self.is_own(found))
-                    && (to.bare == *contact || found.index_keys.contains(&received))
+                    && (to.bare == *contact
+                        || received.is_some_and(|key| found.index_keys.contains(&key)))
             }
         }
     }

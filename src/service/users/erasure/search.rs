@@ -76,7 +76,8 @@ impl SearchRun<'_> {
             if !is_shared {
                 if may_have_copies
                     && archives.is_author(username, message, &found.index_keys)
-                    && let Some(recipient) = message.to.bare.localpart()
+                    && let Some(recipient) =
+                        message.to.bare.local_user(&self.search.jid.to_domain())
                 {
                     let times = unshared.entry((recipient, message.from.bare.clone()));
                     times.or_default().insert(found.archived.at);
@@ -174,18 +175,15 @@ impl SearchRun<'_> {
     fn locate(&self, found: &IndexedMessage) -> Option<MessageLocation> {
         let state = &self.search.archive.state;
         let message = &found.archived.message;
-        let name = message.to.bare.localpart()?;
+        let recipient = message.to.bare.local_user(&self.search.jid.to_domain());
         let is_waiting = |user: &&Localpart| state.messages.is_queued_offline(user, found.id);
-        if let Some(user) = self.owners(found).chain([&name]).find(is_waiting) {
+        if let Some(user) = self.owners(found).chain(&recipient).find(is_waiting) {
             return Some(MessageLocation::Offline {
                 user: user.clone(),
                 has_body: message.handling.has_body,
             });
         }
-        let address = Address {
-            service: message.to.bare.to_domain(),
-            room: name,
-        };
+        let address = Address::of(&message.to.bare)?;
         let room = state.rooms.get(&address.service, &address.room)?;
         if room.history.iter().any(|one| one.id == found.id) {
             return Some(MessageLocation::History(address));

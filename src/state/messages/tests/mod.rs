@@ -172,3 +172,43 @@ fn close(text: &str, serial: u64, confirmed: u64) -> Session {
         confirmed,
     }
 }
+
+#[test]
+fn a_message_to_a_namesake_in_another_domain_does_not_reach_the_local_user() {
+    let (mut world, ann) = world();
+    log_in(&mut world, "bob@example.org/desk");
+    let applied = send(&mut world, ann, vec![chat(1, "bob@elsewhere.org/desk")]);
+    assert_eq!((sent(&applied).len(), refused(&applied)), (0, 1));
+
+    // Messages of rooms and the server are routed by effects.
+    let cx = Context {
+        index: 9,
+        at: Timestamp(0),
+        domain: crate::testing::domain(),
+        format: 3,
+    };
+    for (to, routed) in [("bob@example.org", 1), ("bob@elsewhere.org", 0)] {
+        let NewMessage {
+            to,
+            stanza,
+            handling,
+            ..
+        } = chat(1, to);
+        let from = jid("example.org");
+        let message = Arc::new(Message {
+            from,
+            to,
+            stanza,
+            handling,
+        });
+        let (sent, arrived) = (
+            Effect::MessageSent(Arc::clone(&message)),
+            Effect::MessageArrived(message),
+        );
+        assert_eq!(world.state.users.on_effect(&cx, sent).effects.len(), routed);
+        assert_eq!(
+            world.state.sessions.on_effect(&cx, arrived).effects.len(),
+            routed
+        );
+    }
+}

@@ -76,7 +76,7 @@ impl Fixture {
 
     fn facts(&mut self, command: &Command) -> ReadSet {
         let (mut reads, cx) = (ReadSet::default(), self.cx());
-        let mut lookups = Rooms::lookups(command);
+        let mut lookups = Rooms::lookups(&cx, command);
         while let Some(lookup) = lookups.pop() {
             let step = Step::lookup(lookup.collection(), vec![lookup]);
             if let Report::LookupResults(results) = self.world.state.perform(&cx, step) {

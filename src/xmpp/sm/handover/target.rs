@@ -127,7 +127,7 @@ impl Server {
             None
         });
         if let Some(gained) = gained.flatten() {
-            let publishers = Box::new(watched(&self.service.local(), own));
+            let publishers = Box::new(watched(&self.service.local(), self.service.domain(), own));
             let missed = due(&self.service, own, gained, publishers);
             client.outbox.push_notifications(Box::new(missed));
         }
@@ -160,7 +160,7 @@ impl Server {
             jid: session.jid.clone(),
             serial: session.serial,
         };
-        let Some(user) = session.jid.bare.localpart() else {
+        let Some(user) = session.to_username() else {
             return; // every session has a user
         };
         // The client's address is set when it resumes.

@@ -138,7 +138,7 @@ fn session_builders() -> Vec<Builder> {
         },
         |input| {
             let seen = |jid: BareJid| sessions::LastSeen {
-                user: jid.localpart().unwrap(),
+                user: jid.local_user(&crate::testing::domain()).unwrap(),
                 at: Timestamp(1),
             };
             sessions::Command::TakeOver(input.others().map(seen).collect()).into()
