@@ -1,6 +1,7 @@
 //! Closed-loop load: each connection sends its next request when it has the response to the last
 //! one.
 
+use std::ops::RangeInclusive;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -23,6 +24,7 @@ struct Client {
     number: usize,
     sent: u64,
     connection: Connection,
+    accepted_statuses: RangeInclusive<u16>,
 }
 
 /// A number of connections to one server.
@@ -44,6 +46,7 @@ impl Load {
             number,
             sent: 0,
             connection: Connection::open(address).await.expect("the server listens"),
+            accepted_statuses: 200..=299,
         };
         let clients = runtime.block_on(async {
             let mut clients = Vec::new();
@@ -58,6 +61,15 @@ impl Load {
             clients,
             make,
         }
+    }
+
+    /// Requires this status of every response, instead of any success.
+    #[must_use]
+    pub fn expect_status(mut self, status: u16) -> Self {
+        for client in &mut self.clients {
+            client.accepted_statuses = status..=status;
+        }
+        self
     }
 
     /// Loads the server for `span`. Every response must be a success.
@@ -102,7 +114,7 @@ async fn drive(mut client: Client, make: RequestFactory, end: Instant) -> (Clien
         let response = client.connection.send(&request).await.expect("an answer");
         let now = Instant::now();
         assert!(
-            (200..300).contains(&response.status),
+            client.accepted_statuses.contains(&response.status),
             "{} to {}",
             response.status,
             String::from_utf8_lossy(&request)

@@ -74,10 +74,22 @@ impl Table {
 
     /// This build and an earlier release. The margin is two standard errors.
     pub fn paired(&mut self, what: &str, unit: &str, paired: PairedRatio, target: Target) {
+        self.paired_with(what, unit, "before", paired, target);
+    }
+
+    /// Like [`Table::paired`], with a baseline of this name.
+    pub fn paired_with(
+        &mut self,
+        what: &str,
+        unit: &str,
+        baseline: &str,
+        paired: PairedRatio,
+        target: Target,
+    ) {
         self.row([
             what.into(),
             format!("{:.1}{unit}", paired.means[0]),
-            format!("before: {:.1}{unit}", paired.means[1]),
+            format!("{baseline}: {:.1}{unit}", paired.means[1]),
             format!("{:.3} ± {:.3}", paired.ratio(), 2.0 * paired.error),
             target.text(""),
             target.verdict(paired.ratio()).into(),

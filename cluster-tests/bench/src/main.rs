@@ -14,6 +14,7 @@
 //! - Cluster: `cluster`, `kills`, `freezes`, `steady`, `catch-up`.
 //! - Capacity by cluster size and by data size: `capacity-nodes`, `capacity-data`.
 //! - XMPP clients of a cluster: `talk`, `talk-rooms`, `phones`, `leaving`, `crowd`.
+//! - The chat API of a cluster: `chat`, `chat-search`.
 //! - Comparison with the release in `HEARTH_BEFORE`: `releases`.
 //! - The cost of request tracing and the metrics history: `tracing`.
 //! - Every one of them: `all`.
@@ -136,6 +137,12 @@ fn run(plan: &Plan) {
     }
     if plan.selects_explicitly("talk-rooms") {
         xmpp::muc::measure_latency(&mut table);
+    }
+    if plan.selects_explicitly("chat") {
+        cluster::chat::measure(plan, &mut table);
+    }
+    if plan.selects_explicitly("chat-search") {
+        cluster::chat::measure_search(plan, &mut table);
     }
     if plan.selects_explicitly("cluster") {
         cluster::etcd::measure(plan, &mut table);

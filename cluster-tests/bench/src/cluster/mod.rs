@@ -2,6 +2,7 @@
 
 pub(crate) mod capacity;
 pub(crate) mod catch_up;
+pub(crate) mod chat;
 pub(crate) mod etcd;
 pub(crate) mod failover;
 pub(crate) mod shutdown;

@@ -145,6 +145,7 @@ async fn write_messages(log: &Log, messages: usize) {
             limit: 1,
             carbons: false,
             device: None,
+            login_token: None,
         });
         let serial = number(log.write(Command::Sessions(open)).await);
         let presence = Presence {

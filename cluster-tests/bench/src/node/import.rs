@@ -115,7 +115,8 @@ fn copy(
     writeln!(dump, "\\.\n")
 }
 
-fn name(number: usize) -> String {
+/// The username of an imported account.
+pub(crate) fn name(number: usize) -> String {
     format!("p{number:06}")
 }
 
