@@ -29,10 +29,19 @@ pub enum Area {
     /// What users and API clients publish, such as bookmarks.
     #[serde(serialize_with = "Since::<2>::unit")]
     PubSub,
+    /// Reading: presence. Writing: sending messages, and moderating rooms.
+    #[serde(serialize_with = "Since::<3>::unit")]
+    Chat,
+    /// The content of messages: archives, conversations and the message feed.
+    #[serde(serialize_with = "Since::<3>::unit")]
+    Archive,
+    /// Login tokens and app passwords.
+    #[serde(serialize_with = "Since::<3>::unit")]
+    Logins,
 }
 
 impl Area {
-    pub const ALL: [(Self, &'static str); 13] = [
+    pub const ALL: [(Self, &'static str); 16] = [
         (Self::Users, "users"),
         (Self::Groups, "groups"),
         (Self::Rosters, "rosters"),
@@ -46,11 +55,21 @@ impl Area {
         (Self::Backup, "backup"),
         (Self::Privacy, "privacy"),
         (Self::PubSub, "pubsub"),
+        (Self::Chat, "chat"),
+        (Self::Archive, "archive"),
+        (Self::Logins, "logins"),
     ];
 
-    /// Whether the area has a write scope. Backups cannot be restored through the API.
+    /// Whether the area has a write scope.
     pub fn is_writable(self) -> bool {
-        self != Self::Backup
+        !matches!(self, Self::Backup | Self::Archive)
+    }
+
+    pub const fn read(self) -> Scope {
+        Scope {
+            area: self,
+            writes: false,
+        }
     }
 
     fn name(self) -> &'static str {

@@ -135,6 +135,9 @@ pub enum Invalid {
     /// A TLS certificate cannot be installed. The string says why.
     #[error("{0}")]
     Certificate(String),
+    /// The string is the rule that the request violates.
+    #[error("{0}")]
+    Request(String),
 }
 
 impl Invalid {

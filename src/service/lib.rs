@@ -12,6 +12,7 @@
 //! caller, error, audit_text    who calls, what can fail, and what the audit log says of it
 //! auth, login_throttle         logins, lockouts and permissions; throttling of failed logins
 //! api_keys, devices            API keys; device tokens (XEP-0484)
+//! login_tokens                 login tokens and app passwords
 //! certificates                 the cluster's TLS certificate; reloading and expiry of those in use
 //! users, groups, rosters       accounts, groups and rosters
 //! privacy                      privacy lists and blocklists
@@ -22,7 +23,7 @@
 //! files, stun_turn             HTTP file upload; STUN/TURN servers
 //! search                       user and room search
 //! ldap                         directory sync and logins
-//! feed, webhooks               the change feed and its events; webhooks and their delivery
+//! feed, webhooks               the change feed and the message feed; webhooks and their delivery
 //! jobs                         bulk jobs
 //! import, csv_import, export   import from other servers, CSV user import, XEP-0227 export
 //! properties                   the catalog of system properties
@@ -55,6 +56,7 @@ pub mod import;
 pub mod jobs;
 pub mod ldap;
 mod login_throttle;
+pub mod login_tokens;
 pub mod messages;
 pub mod pagination;
 pub mod privacy;

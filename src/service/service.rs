@@ -29,6 +29,7 @@ use crate::import::Importer;
 use crate::jobs::JobManager;
 use crate::ldap::LdapManager;
 use crate::login_throttle::LoginThrottle;
+use crate::login_tokens::LoginTokenManager;
 use crate::messages::MessageManager;
 use crate::pagination::Paginator;
 use crate::privacy::PrivacyManager;
@@ -70,6 +71,7 @@ pub struct Service {
     pub jobs: Arc<JobManager>,
     pub ldap: Arc<LdapManager>,
     pub login_throttle: Arc<LoginThrottle>,
+    pub login_tokens: Arc<LoginTokenManager>,
     pub messages: Arc<MessageManager>,
     pub pagination: Arc<Paginator>,
     pub privacy: Arc<PrivacyManager>,
@@ -96,11 +98,12 @@ impl Service {
         let api_keys = ApiKeyManager::new(&backend);
         let certificates = CertificateManager::new(&backend, certificates);
         let devices = DeviceManager::new(&backend);
+        let login_tokens = LoginTokenManager::new(&backend);
         let properties = PropertyManager::new(&backend);
         let quotas = QuotaManager::new(&backend);
         let audit = AuditManager::new(&backend);
         let archive = ArchiveManager::new(&backend);
-        let feed = Feed::new(&backend);
+        let feed = Feed::new(&backend, &archive);
         let groups = GroupManager::new(&backend);
         let rosters = RosterManager::new(&backend);
         let privacy = PrivacyManager::new(&backend);
@@ -150,6 +153,7 @@ impl Service {
             jobs,
             ldap,
             login_throttle,
+            login_tokens,
             messages,
             pagination,
             privacy,

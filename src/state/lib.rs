@@ -24,8 +24,8 @@
 //! The other modules are the collections:
 //!
 //! ```text
-//! accounts         users, lockouts, devices, vcards, private (XML storage), cleanups (of deleted
-//!                  accounts)
+//! accounts         users, lockouts, devices, login_tokens, vcards, private (XML storage), cleanups
+//!                  (of deleted accounts)
 //! contacts         groups, rosters, blocks (privacy lists and blocklists)
 //! messaging        sessions, messages, services (MUC), rooms, pubsub, files
 //! administration   properties, keys (API keys), logins (console), audit, nodes (of the cluster),
@@ -66,6 +66,7 @@ macro_rules! collections {
             files: Files = 22,
             cleanups: Cleanups = 23,
             certificates: Certificates = 24,
+            login_tokens: LoginTokens = 25,
         }
     };
 }
@@ -83,6 +84,7 @@ pub mod groups;
 pub mod jobs;
 pub mod keys;
 pub mod lockouts;
+pub mod login_tokens;
 pub mod logins;
 pub mod messages;
 pub mod nodes;
@@ -124,6 +126,7 @@ pub use apply::precondition::{Item, Precondition, Tag, TagKey, Tags};
 pub use apply::proposal::{LogEntry, Proposal, RequestId};
 pub use apply::refusal::Refusal;
 pub use apply::transaction::{Applied, Executed, Transaction};
+use hearth_base::formats::Since;
 pub use replicated_state::{Checksum, State};
 use serde::{Deserialize, Serialize};
 
@@ -137,6 +140,8 @@ pub enum Reply {
     Each(Vec<Option<Refusal>>),
     /// The number of what was created: the serial of a session, the incarnation of a node.
     Number(u64),
+    #[serde(serialize_with = "Since::<3>::variant")]
+    Posted(Box<messages::Posted>),
 }
 
 /// The outcome of a proposal, the same on every node.

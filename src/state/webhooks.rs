@@ -1,6 +1,6 @@
 //! Webhooks: URLs that are notified of changes, and the delivery status of each.
 //!
-//! The change feed is their queue, so a webhook is only a cursor into it, which its deliveries
+//! A feed is their queue, so a webhook is only a cursor into it, which its deliveries
 //! advance.
 
 use std::fmt;
@@ -8,6 +8,7 @@ use std::sync::Arc;
 
 use hearth_base::clock::Timestamp;
 use hearth_base::formats::Since;
+use hearth_base::jid::{BareJid, Localpart};
 use hearth_base::position::Position;
 use imbl::OrdMap;
 use serde::{Deserialize, Serialize};
@@ -102,6 +103,20 @@ pub struct Settings {
     pub kinds: Vec<Kind>,
     #[serde(with = "Since::<3>")]
     pub authorization: Option<Authorization>,
+    /// Present if the webhook follows the message feed instead of the change feed.
+    #[serde(with = "Since::<3>")]
+    pub messages: Option<MessageFilter>,
+}
+
+/// Selects messages of the message feed. Without users and rooms, it selects those to anybody.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct MessageFilter {
+    /// Messages to these users.
+    pub users: Vec<Localpart>,
+    /// Messages in these rooms.
+    pub rooms: Vec<BareJid>,
+    /// Only messages with a recipient who is offline, or absent from the room.
+    pub offline: bool,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -304,6 +319,10 @@ pub mod arbitrary {
                     authorization: kinds
                         .contains(&Kind::Rooms)
                         .then(|| Authorization("Bearer token".into())),
+                    messages: kinds.is_empty().then(|| MessageFilter {
+                        offline: true,
+                        ..MessageFilter::default()
+                    }),
                     kinds,
                 })
         };
@@ -368,6 +387,7 @@ mod tests {
             url: "https://receiver.example/in".into(),
             kinds: Vec::new(),
             authorization: None,
+            messages: None,
         };
         let (name, since) = ("portal".to_owned(), None);
         let create = Command::Create {

@@ -106,6 +106,10 @@ pub const OCCUPANT_ID: &str = "urn:xmpp:occupant-id:0";
 pub const MUC_USER: &str = "http://jabber.org/protocol/muc#user";
 /// Stream management (XEP-0198).
 pub const SM: &str = "urn:xmpp:sm:3";
+/// Full-text search in MAM (XEP-0431).
+pub const FULL_TEXT: &str = "urn:xmpp:fulltext:0";
+/// Message displayed synchronization (XEP-0490).
+pub const DISPLAYED_SYNC: &str = "urn:xmpp:mds:displayed:0";
 /// Extended MAM query fields, and flipped pages.
 pub const MAM_EXTENDED: &str = "urn:xmpp:mam:2#extended";
 /// Result set management (XEP-0059).

@@ -7,8 +7,8 @@ use std::sync::Arc;
 use chrono::DateTime;
 use hearth_base::clock::Timestamp;
 use hearth_base::jid::{BareJid, Jid};
-use hearth_service::Service;
-use hearth_service::archive::{ArchiveError, ArchiveIds, Owner, PAGE_MAX, Page, Query};
+use hearth_service::archive::{ArchiveError, ArchiveIds, Owner, PAGE_MAX, Page, Query, TextFilter};
+use hearth_service::{Invalid, Service};
 use hearth_state::messages::Archived;
 use hearth_xml::forms::Submitted;
 use hearth_xml::ns;
@@ -23,14 +23,17 @@ use crate::stanza_error::{StanzaCondition, StanzaError};
 /// The page size if the client requests none.
 const DEFAULT_PAGE_SIZE: usize = 50;
 /// The fields of a query, and their types.
-const FIELDS: [(&str, &str); 6] = [
+const FIELDS: [(&str, &str); 7] = [
     ("with", "jid-single"),
     ("start", "text-single"),
     ("end", "text-single"),
     ("before-id", "text-single"),
     ("after-id", "text-single"),
     (IDS, "list-multi"),
+    (TEXT, "text-single"),
 ];
+/// Full-text search (XEP-0431).
+const TEXT: &str = "{urn:xmpp:fulltext:0}fulltext";
 const IDS: &str = "ids";
 const FORM_TYPE: &str = "FORM_TYPE";
 
@@ -108,6 +111,10 @@ impl ArchiveRequest<'_> {
             return Err(StanzaCondition::Forbidden.into());
         }
         let mut page = service.archive.page(self.owner.clone(), query).await??;
+        // RSM can continue only from a message of the page.
+        if page.messages.is_empty() && page.resume.is_some() {
+            return Err(ArchiveError::TooMany.into());
+        }
         // Read the state again: a message may have arrived since, and switched the archive to
         // opaque ids.
         let state = service.local();
@@ -247,6 +254,12 @@ fn apply_form(query: &mut Query, form: Submitted, known: &ArchiveIds) -> Result<
     if let Some(with) = form.first("with") {
         let with = Jid::parse(&with).map_err(|_| StanzaCondition::JidMalformed)?;
         query.with = Some(with);
+    }
+    if let Some(text) = form.first(TEXT) {
+        let bad = |error: Invalid| {
+            StanzaError::new(StanzaCondition::BadRequest).with_text(error.to_string())
+        };
+        query.text = TextFilter::parse(&text).map_err(bad)?;
     }
     let time = |name| form.first(name).map(|text| time(&text)).transpose();
     (query.start, query.end) = (time("start")?, time("end")?);

@@ -99,6 +99,10 @@ impl IqRequest<'_> {
         let is_removal = self.payload.child("remove", ns::REGISTER).is_some();
         match (self.is_set, is_removal) {
             (false, _) => Ok(Some(self.registered())),
+            (true, _) if !self.session.has_full_credentials() => {
+                let error = StanzaError::new(StanzaCondition::NotAllowed);
+                Err(error.with_text("log in with the account's password to change or delete it"))
+            }
             (true, true) if REGISTRATION.get(&state) => self.remove().await,
             (true, false) if PASSWORD_CHANGE.get(&state) => self.change_password().await,
             _ => Err(StanzaCondition::NotAllowed.into()),

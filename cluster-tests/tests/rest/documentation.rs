@@ -236,6 +236,12 @@ fn the_examples_of_the_openapi_documents_work() {
         "put /groups/{groupName}",
         // Its body is what `hearth import` produces from a dump.
         "post /import",
+        // These need a room with messages and occupants, or a token.
+        "get /rooms/{roomName}/messages",
+        "delete /rooms/{roomName}/messages/{message}",
+        "put /rooms/{roomName}/occupants/{nick}",
+        "delete /rooms/{roomName}/occupants/{nick}",
+        "delete /users/{username}/logins/{login}",
         // These need XMPP clients that publish, upload and log in.
         "delete /users/{username}/avatar",
         "delete /files/{file}",

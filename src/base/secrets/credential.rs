@@ -84,6 +84,18 @@ impl Credential {
         Self::from_salted_password(hash, &salted, salt, iterations)
     }
 
+    /// Hashes another password with this credential's hash, salt and iteration count. This takes
+    /// milliseconds.
+    #[must_use]
+    pub fn with_password(&self, password: &str) -> Self {
+        let password = prepare(password);
+        let (stored_key, server_key) = keys(self.hash(), &password, self.salt(), self.iterations);
+        Self {
+            bytes: [self.salt(), &stored_key, &server_key].concat().into(),
+            ..*self
+        }
+    }
+
     /// Builds a credential from `SaltedPassword` (RFC 5802 §3), which can only be computed from the
     /// password.
     pub fn from_salted_password(

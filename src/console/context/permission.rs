@@ -48,6 +48,7 @@ pub(crate) const PAGE_PERMISSIONS: &[(&str, RequiredPermission)] = &[
     ("new-user", write(Area::Users)),
     ("user-list", write(Area::Users)),
     ("user", read(Area::Users)),
+    ("messages", read(Area::Archive)),
     ("groups", read(Area::Groups)),
     ("new-group", write(Area::Groups)),
     ("group", read(Area::Groups)),

@@ -23,6 +23,7 @@ pub(crate) mod groups;
 pub(crate) mod home;
 pub(crate) mod integrations;
 pub(crate) mod login;
+pub(crate) mod messages;
 pub(crate) mod rooms;
 pub(crate) mod sessions;
 pub(crate) mod settings;

@@ -69,7 +69,8 @@ impl Drop for LiveStream {
 pub(crate) fn stream(call: Call) -> HttpResponse {
     let path = call.query.get("page");
     let (name, query) = path.split_once('?').unwrap_or((path, ""));
-    let Some(page) = page_table::find(name.trim_start_matches("./")) else {
+    let page = page_table::find(name.trim_start_matches("./"));
+    let Some(page) = page.filter(|page| page.name != crate::pages::messages::PAGE) else {
         return last_event(NOT_LIVE);
     };
     let open = call.console.streams.fetch_add(1, Ordering::Relaxed);

@@ -15,6 +15,7 @@ use crate::pages::cluster::{history, import, import_report, jobs, node, nodes};
 use crate::pages::groups::{self, group};
 use crate::pages::home::{about, overview, search};
 use crate::pages::integrations::{api_keys, webhooks};
+use crate::pages::messages;
 use crate::pages::rooms::{self, pubsub, room};
 use crate::pages::sessions::{self, announce};
 use crate::pages::settings::{directory, directory_form, properties, topic};
@@ -81,6 +82,7 @@ const PAGES: &[Page] = &[
     page!("new-user" in "users"; users::list::new, users::list::create),
     page!("user-list" in "users"; csv_import::show, csv_import::act, csv_import::handle_upload),
     page!("user" in "users"; user::show, user::act),
+    page!("messages" in "users"; messages::show),
     page!("groups" in "groups"; groups::list::show),
     page!("new-group" in "groups"; groups::list::new, groups::list::create),
     page!("group" in "groups"; group::show, group::act),

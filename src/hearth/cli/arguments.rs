@@ -209,6 +209,11 @@ fn path_parameter_help(id: &str) -> Option<&'static str> {
         "{owner}" => "Owner of the PubSub nodes",
         "{node}" => "PubSub node name",
         "{item}" => "Item id",
+        "{message}" => "Message id, as shown by `hearth room message list`",
+        "{nick}" => "Nickname of the occupant",
+        "{login}" => "Token id, as shown by `hearth login-token list`",
+        "body" => "Text of the message",
+        "role" => "moderator, participant or visitor",
         "receiver" => "URL to deliver events to",
         _ => return None,
     })
@@ -226,6 +231,7 @@ fn placeholder(id: &'static str) -> String {
         "serviceName" => "service",
         "nodeId" | "id" => "node",
         "body" => "text",
+        "login" => "token",
         "receiver" => "url",
         other => other,
     };

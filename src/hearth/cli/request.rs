@@ -65,6 +65,25 @@ pub(crate) fn fetch(
     send(shell, verb, matches, &|id| text(matches, id))
 }
 
+/// Sends the verb's request with a JSON body.
+pub(crate) fn send_json(
+    shell: &CommandContext,
+    verb: &Verb,
+    matches: &ArgMatches,
+    body: Map<String, Value>,
+) -> Result<ApiResponse, Failure> {
+    let mut request = build_request(verb.target, &path(verb.target, |id| text(matches, id))?)?;
+    request.path += &query(verb.target, matches)?;
+    request.body = Some(Body::of(Value::Object(body).to_string().into_bytes()));
+    shell.client.execute(&request)
+}
+
+/// Those of these arguments that are present, as fields of a JSON body.
+pub(crate) fn string_fields(matches: &ArgMatches, ids: &[&str]) -> Map<String, Value> {
+    let field = |id: &&str| Some(((*id).to_owned(), text(matches, id)?.into()));
+    ids.iter().filter_map(field).collect()
+}
+
 fn send(
     shell: &CommandContext,
     verb: &Verb,
@@ -122,7 +141,7 @@ fn run_once(
         ResponseKind::Vcard => shell.output.copy(response.reader()),
         ResponseKind::Entity(_)
         | ResponseKind::Json(_)
-        | ResponseKind::Changes
+        | ResponseKind::Feed { .. }
         | ResponseKind::Download
             if verb.columns.is_empty() =>
         {
@@ -130,7 +149,7 @@ fn run_once(
         }
         ResponseKind::Entity(_)
         | ResponseKind::Json(_)
-        | ResponseKind::Changes
+        | ResponseKind::Feed { .. }
         | ResponseKind::Download => shell.output.list(response.reader(), verb.columns),
     }
 }
@@ -216,6 +235,16 @@ pub(crate) fn encoded(text: &str) -> String {
 /// There is no such endpoint.
 pub(crate) fn query(target: Target, matches: &ArgMatches) -> Result<String, Failure> {
     Ok(query_from_args(route(target)?.1, matches))
+}
+
+/// Like [`query`], without some parameters.
+pub(crate) fn query_without(
+    target: Target,
+    matches: &ArgMatches,
+    except: &[&str],
+) -> Result<String, Failure> {
+    let wanted = parameters(route(target)?.1).filter(|one| !except.contains(&one.name));
+    Ok(query_of(wanted, matches))
 }
 
 fn query_from_args(endpoint: &Endpoint, matches: &ArgMatches) -> String {

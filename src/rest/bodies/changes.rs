@@ -1,6 +1,6 @@
 //! JSON bodies of the change feed.
 
-use hearth_service::feed::{ChangeEvent, ChangesLostEvent, Gap, PositionExpired};
+use hearth_service::feed::{ChangeEvent, ChangesLostEvent, FeedEvent, Gap, PositionExpired};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -8,7 +8,8 @@ use serde::Serialize;
 #[derive(Serialize, JsonSchema)]
 pub(crate) struct ChangeBatch {
     /// The events, oldest first.
-    pub events: Vec<ChangeEvent>,
+    #[schemars(with = "Vec<ChangeEvent>")]
+    pub events: Vec<FeedEvent>,
     /// The position to pass as `after` in the next request.
     pub next: String,
 }
@@ -46,6 +47,7 @@ pub(crate) struct StreamPosition {
 #[derive(Serialize, JsonSchema)]
 #[serde(untagged)]
 pub(crate) enum StreamData {
+    #[expect(dead_code, reason = "the variant only contributes its schema")]
     Change(ChangeEvent),
     Lost(ChangesLostEvent),
     Position(StreamPosition),

@@ -7,6 +7,7 @@ use super::cluster::{ClusterMember, ClusterMembers};
 use super::devices::{Device, Devices};
 use super::jobs::{Job, JobFailure, JobFailures, Jobs};
 use super::keys::{ApiKey, ApiKeys};
+use super::login_tokens::{LoginToken, LoginTokens};
 use super::permissions::{PermissionsList, UserPermissions};
 use super::webhooks::{Webhook, Webhooks};
 
@@ -35,6 +36,7 @@ json_list!(ApiKeys, keys, ApiKey);
 json_list!(Devices, devices, Device);
 json_list!(JobFailures, failures, JobFailure);
 json_list!(Jobs, jobs, Job);
+json_list!(LoginTokens, logins, LoginToken);
 json_list!(PermissionsList, rights, UserPermissions);
 json_list!(Webhooks, webhooks, Webhook);
 

@@ -7,6 +7,7 @@
 pub(crate) mod audit;
 pub(crate) mod certificate;
 pub(crate) mod changes;
+pub(crate) mod chat;
 pub(crate) mod cluster;
 pub(crate) mod devices;
 pub(crate) mod diagnostics;
@@ -16,6 +17,7 @@ pub(crate) mod import;
 pub(crate) mod jobs;
 pub(crate) mod keys;
 mod lists;
+pub(crate) mod login_tokens;
 pub(crate) mod permissions;
 pub(crate) mod privacy;
 pub(crate) mod webhooks;

@@ -20,6 +20,23 @@ pub(crate) struct WebhookRequest {
     /// The `Authorization` header of deliveries. Omit it to keep the current one, or send an empty
     /// string to remove it.
     pub authorization: Option<String>,
+    /// Makes the webhook deliver the message feed instead of changes.
+    pub messages: Option<WebhookMessages>,
+}
+
+/// The messages that a webhook delivers, with the filters of `GET /messages`.
+#[derive(Deserialize, Serialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct WebhookMessages {
+    /// Messages to these users.
+    #[serde(default)]
+    pub to: Vec<String>,
+    /// Messages in these rooms.
+    #[serde(default)]
+    pub room: Vec<String>,
+    /// Only messages with a recipient who is offline, or absent from the room.
+    #[serde(default)]
+    pub offline: bool,
 }
 
 /// The webhooks that the caller may see.
@@ -38,6 +55,9 @@ pub(crate) struct Webhook {
     pub url: String,
     /// The kinds of items that are reported; all that the owner may read if it is empty.
     pub types: Vec<&'static str>,
+    /// Present if the webhook delivers the message feed.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub messages: Option<WebhookMessages>,
     /// Whether deliveries carry an `Authorization` header.
     pub has_authorization: bool,
     /// Whose permissions decide which events are delivered.

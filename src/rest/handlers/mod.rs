@@ -2,9 +2,11 @@
 
 pub(crate) mod affiliations;
 pub(crate) mod api_keys;
+pub(crate) mod archives;
 pub(crate) mod audit;
 pub(crate) mod backup;
 pub(crate) mod certificate;
+pub(crate) mod chat;
 pub(crate) mod cluster;
 pub(crate) mod csv_import;
 pub(crate) mod devices;
@@ -19,6 +21,7 @@ pub(crate) mod import;
 pub(crate) mod invitations;
 pub(crate) mod jobs;
 pub(crate) mod lockouts;
+pub(crate) mod login_tokens;
 pub(crate) mod messages;
 pub(crate) mod nodes;
 pub(crate) mod occupants;

@@ -148,6 +148,7 @@ mod tests {
     fn a_session_is_serialized_in_openfires_format() {
         let local_node = Uuid::from_u128(1);
         let mut session = Stored {
+            login_token: None,
             jid: Jid::parse("ann@corp.example/phone-7").unwrap(),
             serial: 5,
             node: local_node,

@@ -4,16 +4,20 @@ use std::time::Duration;
 
 use actix_web::http::StatusCode;
 use hearth_base::clock::Timestamp;
+use hearth_base::scopes::Area;
 use hearth_service::webhooks::WebhookStatus;
 use hearth_service::{Invalid, Service, ServiceError};
 use hearth_state::webhooks::{Authorization, Settings, Webhook};
 use hearth_state::{Refusal, State};
 
+use super::chat::chat_error;
 use super::feed::{kinds, position};
 use crate::bodies::DateTime;
 use crate::bodies::keys::SecretRotation;
 use crate::bodies::webhooks as body;
-use crate::bodies::webhooks::{WebhookRequest, WebhookSecret, WebhookState, Webhooks};
+use crate::bodies::webhooks::{
+    WebhookMessages, WebhookRequest, WebhookSecret, WebhookState, Webhooks,
+};
 use crate::request::error::{ApiError, Result, map};
 use crate::request::{Call, DONE, Response};
 
@@ -40,7 +44,7 @@ pub(crate) async fn get(call: Call) -> Result<Response> {
 /// `POST /hearth/v1/webhooks`
 pub(crate) async fn create(call: Call) -> Result<Response> {
     let body: WebhookRequest = call.read_json()?;
-    let (settings, after) = (settings(&body)?, position(&body.after)?);
+    let (settings, after) = (settings(&call, &body).await?, position(&body.after)?);
     let created = call
         .service
         .webhooks
@@ -56,7 +60,7 @@ pub(crate) async fn create(call: Call) -> Result<Response> {
 /// `PUT /hearth/v1/webhooks/{webhook}`
 pub(crate) async fn update(call: Call) -> Result<Response> {
     let (id, body): (_, WebhookRequest) = (id(&call)?, call.read_json()?);
-    let (settings, after) = (settings(&body)?, position(&body.after)?);
+    let (settings, after) = (settings(&call, &body).await?, position(&body.after)?);
     let updated = call
         .service
         .webhooks
@@ -93,14 +97,29 @@ pub(crate) async fn rotate(call: Call) -> Result<Response> {
     Ok(Response::json(StatusCode::OK, &response))
 }
 
-fn settings(body: &WebhookRequest) -> Result<Settings> {
+async fn settings(call: &Call, body: &WebhookRequest) -> Result<Settings> {
     let kinds = match body.types.is_empty() {
         true => Vec::new(),
         false => kinds(&body.types.join(","))?,
     };
     let url = body.url.clone();
     let authorization = body.authorization.clone().map(Authorization);
+    let messages = match &body.messages {
+        Some(WebhookMessages { to, room, offline }) => {
+            // The errors of a filter reveal which users and rooms exist.
+            if !call.caller.has_scope(Area::Archive.read()) {
+                return Err(ServiceError::from(Refusal::LacksScope(Area::Archive.read())).into());
+            }
+            let (state, feed) = (call.state().await?, &call.service.feed);
+            Some(
+                feed.message_filter(&state, to, room, *offline)
+                    .map_err(chat_error)?,
+            )
+        }
+        None => None,
+    };
     Ok(Settings {
+        messages,
         url,
         kinds,
         authorization,
@@ -125,6 +144,11 @@ fn entity(service: &Service, state: &State, id: u64, webhook: &Webhook) -> body:
         id,
         url: settings.url.clone(),
         types: types.collect(),
+        messages: settings.messages.as_ref().map(|filter| WebhookMessages {
+            to: filter.users.iter().map(ToString::to_string).collect(),
+            room: filter.rooms.iter().map(ToString::to_string).collect(),
+            offline: filter.offline,
+        }),
         has_authorization: settings.authorization.is_some(),
         owner: webhook.owner.name.clone(),
         created: DateTime(webhook.created),

@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 use super::reference::Text;
 use super::schemas::Schemas;
 use crate::bodies::JsonType;
-use crate::bodies::changes::{ChangeBatch, ChangesLostError, StreamData};
+use crate::bodies::changes::ChangesLostError;
 use crate::bodies::import::ImportLine;
 use crate::bodies::jobs::JobLineFields;
 use crate::entities::{self, Entity, ErrorBody};
@@ -50,9 +50,9 @@ pub(crate) fn success(schemas: &Schemas, gives: ResponseKind) -> Option<Value> {
         ResponseKind::Entity(name) => entity(name),
         ResponseKind::Vcard => vcard(),
         ResponseKind::Json(body) => json_only(schemas.response(body)),
-        ResponseKind::Changes => {
-            let mut content = json_only(schemas.response(JsonType::of::<ChangeBatch>()));
-            content["text/event-stream"] = stream(schemas.response(JsonType::of::<StreamData>()));
+        ResponseKind::Feed { batch, data } => {
+            let mut content = json_only(schemas.response(batch));
+            content["text/event-stream"] = stream(schemas.response(data));
             content
         }
         ResponseKind::Download => {
@@ -64,7 +64,7 @@ pub(crate) fn success(schemas: &Schemas, gives: ResponseKind) -> Option<Value> {
 
 pub(crate) fn error(schemas: &Schemas, gives: ResponseKind, status: u16) -> Value {
     match (gives, status) {
-        (ResponseKind::Changes, 410) => {
+        (ResponseKind::Feed { .. }, 410) => {
             json_only(schemas.response(JsonType::of::<ChangesLostError>()))
         }
         _ => entity(ErrorBody::NAME),

@@ -111,7 +111,7 @@ pub(crate) fn parameters(route: &Route, endpoint: &Endpoint) -> Vec<Value> {
         consistency["schema"]["enum"] = json!(["local"]);
         all.push(consistency);
     }
-    if matches!(endpoint.gives, ResponseKind::Changes) {
+    if matches!(endpoint.gives, ResponseKind::Feed { .. }) {
         let about = "Resumes an event stream after this position. It takes precedence over `after`";
         all.push(parameter("Last-Event-ID", about, false));
     }
@@ -122,7 +122,7 @@ pub(crate) fn parameters(route: &Route, endpoint: &Endpoint) -> Vec<Value> {
 pub(crate) fn of_response(endpoint: &Endpoint, status: u16) -> Map<String, Value> {
     let is_read = reads_state(endpoint) && status < 400;
     let is_download = matches!(endpoint.gives, ResponseKind::Download);
-    let is_feed = matches!(endpoint.gives, ResponseKind::Changes);
+    let is_feed = matches!(endpoint.gives, ResponseKind::Feed { .. });
     // The feed's own 410 is a regular response of its handler.
     let is_handled = is_read || is_feed && status == 410;
     let applicable = [

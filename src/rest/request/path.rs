@@ -1,6 +1,9 @@
 //! Splits and decodes the path and the query of a request.
 
 use std::borrow::Cow;
+use std::ops::RangeInclusive;
+
+use super::error::ApiError;
 
 use hearth_state::properties::boolean;
 use percent_encoding::percent_decode_str;
@@ -83,6 +86,52 @@ impl Query {
     /// A boolean parameter: `true` in any letter case is true, everything else is false.
     pub fn flag(&self, name: &str) -> bool {
         self.get(name).is_some_and(boolean::is_true)
+    }
+
+    /// A flag that must be `true`, `false` or absent.
+    pub(crate) fn boolean(&self, name: &str) -> Result<bool, ApiError> {
+        match self.get(name) {
+            None | Some("false") => Ok(false),
+            Some("true") => Ok(true),
+            Some(other) => Err(ApiError::illegal(format!("{name} is true or false"), other)),
+        }
+    }
+
+    /// An integer within a range.
+    pub(crate) fn number(
+        &self,
+        name: &str,
+        default: usize,
+        range: RangeInclusive<usize>,
+    ) -> Result<usize, ApiError> {
+        let text = self.get(name).unwrap_or_default();
+        if text.is_empty() {
+            return Ok(default);
+        }
+        let number = text.parse().ok().filter(|number| range.contains(number));
+        number.ok_or_else(|| {
+            let (min, max) = (range.start(), range.end());
+            ApiError::illegal(format!("{name} is a number from {min} to {max}"), text)
+        })
+    }
+
+    /// The values of a parameter that can be repeated, or separated by commas.
+    pub(crate) fn list(&self, name: &str) -> Vec<String> {
+        let values = self.iter().filter(|(key, _)| *key == name);
+        let values = values.flat_map(|(_, value)| value.split(','));
+        values.map(|value| value.trim().to_owned()).collect()
+    }
+
+    /// Rejects other parameters, where a mistyped filter would widen the result.
+    pub(crate) fn allow_only(&self, names: &[&str]) -> Result<(), ApiError> {
+        let is_unknown = |(name, _): &(&str, &str)| *name != "consistency" && !names.contains(name);
+        match self.iter().find(is_unknown) {
+            None => Ok(()),
+            Some((name, _)) => {
+                let message = format!("Unknown parameter; the known ones are {}", names.join(", "));
+                Err(ApiError::illegal(message, name))
+            }
+        }
     }
 }
 

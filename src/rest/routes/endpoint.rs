@@ -68,8 +68,8 @@ pub enum ResponseKind {
     Vcard,
     /// JSON, whatever the client accepts.
     Json(JsonType),
-    /// The change feed, as JSON or as server-sent events.
-    Changes,
+    /// A feed, as a batch in JSON or as server-sent events with this data.
+    Feed { batch: JsonType, data: JsonType },
     /// A file, whatever the client accepts.
     Download,
 }
@@ -289,8 +289,8 @@ impl Endpoint {
         with!(self, gives: ResponseKind::Json(JsonType::of::<T>()))
     }
 
-    pub(crate) const fn gives_changes(self) -> Self {
-        with!(self, gives: ResponseKind::Changes)
+    pub(crate) const fn gives_feed<Batch: JsonSchema, Data: JsonSchema>(self) -> Self {
+        with!(self, gives: ResponseKind::Feed { batch: JsonType::of::<Batch>(), data: JsonType::of::<Data>() })
     }
 
     pub(crate) const fn gives_download(self) -> Self {

@@ -21,7 +21,7 @@ pub(crate) static OWN_ROUTES: &[Route] = &[
     Route {
         path: "/changes",
         endpoints: &[get(CHANGES, "Read the change feed", handler!(feed::read))
-            .gives_changes()
+            .gives_feed::<bodies::changes::ChangeBatch, bodies::changes::StreamData>()
             .refusals(&[410])
             .query(&[
                 string(
@@ -45,7 +45,7 @@ pub(crate) static OWN_ROUTES: &[Route] = &[
             post(WEBHOOKS, "Create a webhook", handler!(webhooks::create))
                 .takes_json::<bodies::webhooks::WebhookRequest>()
                 .gives_json::<bodies::webhooks::WebhookSecret>()
-                .refusals(&[409]),
+                .refusals(&[404, 409]),
         ],
     },
     Route {

@@ -7,6 +7,7 @@ mod api_keys;
 mod audit;
 mod backup;
 mod certificate;
+mod chat;
 mod cluster;
 mod diagnostics;
 mod directory;
@@ -70,6 +71,7 @@ impl Base {
             ],
             Self::Hearth => vec![
                 users::OWN_ROUTES,
+                chat::OWN_ROUTES,
                 pubsub::OWN_ROUTES,
                 quotas::OWN_ROUTES,
                 documents::ROUTES,

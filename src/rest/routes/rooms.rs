@@ -12,7 +12,7 @@ const ROOMS: Section = section("Chat room", Area::Rooms);
 const ARCHIVE: Section = section("Message Archive", Area::Messages);
 const HISTORY: Section = section("Chat room", Area::Messages);
 
-const SERVICE: Parameter = string(
+pub(super) const SERVICE: Parameter = string(
     "servicename",
     "The chat service; the default is `conference`",
 );

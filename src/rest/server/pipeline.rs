@@ -168,7 +168,7 @@ fn is_long_running(endpoint: &Endpoint) -> bool {
         RequestKind::Upload | RequestKind::Lines | RequestKind::Table
     ) || matches!(
         endpoint.gives,
-        ResponseKind::Changes | ResponseKind::Download
+        ResponseKind::Feed { .. } | ResponseKind::Download
     )
 }
 
@@ -304,7 +304,7 @@ fn response_format(endpoint: &Endpoint, heads: &RequestInfo) -> Result<Format> {
     let format = match endpoint.gives {
         ResponseKind::Nothing
         | ResponseKind::Json(_)
-        | ResponseKind::Changes
+        | ResponseKind::Feed { .. }
         | ResponseKind::Download => Some(Format::Xml),
         ResponseKind::Entity(_) => heads.accept.success(),
         ResponseKind::Vcard => heads.accept.accepts_xml().then_some(Format::Xml),

@@ -1,14 +1,18 @@
-//! Queries on the message archive (MAM, XEP-0313) of a user or room: by contact, time and id.
+//! Queries on the message archive (MAM, XEP-0313) of a user or room: by contact, time, text and id.
 
+mod access;
 #[cfg(test)]
 mod backfill_tests;
 mod by_user;
+mod content;
+mod conversations;
 mod ids;
 mod reader;
 mod record;
 mod retention;
 #[cfg(test)]
 pub mod tests;
+mod text;
 mod timeline;
 mod verify;
 
@@ -22,9 +26,14 @@ use hearth_state::messages::Archived;
 use hearth_state::{State, Table};
 use tokio::sync::Semaphore;
 
+pub use self::access::MessagePage;
 pub(crate) use self::by_user::{Archive, IndexedMessage};
+pub(crate) use self::content::Content;
+pub use self::content::{ChatMessage, ChatType};
+pub use self::conversations::{Conversation, ConversationPage};
 pub use self::ids::ArchiveIds;
 use self::reader::Reader;
+pub use self::text::TextFilter;
 pub(crate) use self::verify::ExpectedMessage;
 use super::ServiceError;
 use crate::Backend;
@@ -54,6 +63,10 @@ pub struct Query {
     pub start: Option<Timestamp>,
     /// Only messages up to this time.
     pub end: Option<Timestamp>,
+    /// Only messages with this text.
+    pub text: Option<TextFilter>,
+    /// Only messages that people wrote, without receipts and markers.
+    pub only_listed: bool,
     /// Only messages after all of these.
     pub after: Vec<u64>,
     /// Only messages before all of these.
@@ -73,6 +86,8 @@ pub struct Page {
     pub messages: Vec<(u64, Archived)>,
     /// Whether there are no more in this direction.
     pub is_complete: bool,
+    /// The last message that a search has read, if it stopped before the page was full.
+    pub resume: Option<u64>,
     /// The total number of results, if it is cheap to determine.
     pub count: Option<usize>,
 }
@@ -94,12 +109,14 @@ pub enum ArchiveError {
 /// Reads, verifies and purges the message archive.
 pub struct ArchiveManager {
     backend: Arc<Backend>,
+    audited: access::AuditedReads,
 }
 
 impl ArchiveManager {
     pub(crate) fn new(backend: &Arc<Backend>) -> Arc<Self> {
         Arc::new(Self {
             backend: Arc::clone(backend),
+            audited: access::AuditedReads::default(),
         })
     }
 

@@ -13,13 +13,16 @@ use hearth_store::{FindByIndexKey, Keyspace, Order, TableReader};
 
 use super::record::decode;
 use super::timeline::Timeline;
-use super::{ArchiveBound, ArchiveError, Owner, PAGE_MAX, Page, Query};
+use super::{ArchiveBound, ArchiveError, Content, Owner, PAGE_MAX, Page, Query};
 
 /// A page ends when its messages have this many bytes.
 const PAGE_BYTES: usize = 256 * 1024;
-/// How many messages one query may read. A query reads more than it returns only if it filters by a
-/// contact's full JID.
+/// How many messages a query that filters by a contact's full JID may read.
 const READ_MAX: usize = 5_000;
+/// A query that filters by content stops after this many messages, or this many bytes.
+const SCAN_MAX: (usize, usize) = (100_000, 128 << 20);
+/// How many message numbers such a query fetches from the index at a time.
+const SCAN_BATCH_SIZE: usize = 2048;
 /// Counting stops at this many messages.
 const COUNTED_MAX: usize = 10_000;
 
@@ -47,6 +50,10 @@ impl Reader {
         let segments = self.segments(query)?;
         if !query.ids.is_empty() {
             return self.by_ids(query, &segments);
+        }
+        if query.limit == 0 && query.text.is_some() {
+            // Counting the results would take the whole search.
+            return Ok(Page::default());
         }
         if query.limit == 0 {
             let index_key = self.index_key(query.with.as_ref());
@@ -87,21 +94,34 @@ impl Reader {
             true => Order::Descending,
             false => Order::Ascending,
         };
-        let (mut page, mut bytes, mut read) = (Page::default(), 0, 0);
+        let (mut page, mut bytes) = (Page::default(), 0);
+        let (mut read, mut read_bytes) = (0, 0);
+        let is_scan = query.text.is_some() || query.only_listed;
         loop {
-            let wanted = limit + 1 - page.messages.len();
+            let wanted = match is_scan && read > 0 {
+                true => SCAN_BATCH_SIZE,
+                false => limit + 1 - page.messages.len(),
+            };
             let ids = self.find(index_key, segments.clone(), order, wanted)?;
             for id in &ids {
                 if page.messages.len() == limit || bytes >= PAGE_BYTES {
                     return Ok(page);
                 }
                 read += 1;
-                if read > READ_MAX {
+                if read > READ_MAX && !is_scan {
                     return Err(ArchiveError::TooMany);
                 }
-                if let Some(message) = self.message(*id)?.filter(|archived| query.wants(archived)) {
-                    bytes += message.message.stanza.len();
-                    page.messages.push((*id, message));
+                if let Some(message) = self.message(*id)? {
+                    let size = message.message.stanza.len();
+                    read_bytes += size;
+                    if query.wants(&message) {
+                        bytes += size;
+                        page.messages.push((*id, message));
+                    }
+                }
+                if is_scan && (read >= SCAN_MAX.0 || read_bytes >= SCAN_MAX.1) {
+                    page.resume = Some(*id);
+                    return Ok(page);
                 }
             }
             match ids.last() {
@@ -265,20 +285,19 @@ fn message(table: &dyn TableReader, id: u64) -> io::Result<Option<Archived>> {
 }
 
 impl Query {
-    /// Whether the message matches the query's time range and `with` filter.
+    /// Whether the message matches the query's filters.
     fn wants(&self, archived: &Archived) -> bool {
-        if self.start.is_some_and(|start| archived.at < start)
-            || self.end.is_some_and(|end| archived.at > end)
-        {
-            return false;
-        }
-        let Some(with) = &self.with else {
-            return true;
-        };
         let message = &archived.message;
-        let parties = [&message.from, &message.to].into_iter();
-        parties.chain(&archived.publisher).any(|jid| {
-            jid.bare == with.bare && (with.resource.is_none() || jid.resource == with.resource)
-        })
+        let is_party = |with: &Jid| {
+            let parties = [&message.from, &message.to].into_iter();
+            parties.chain(&archived.publisher).any(|jid| {
+                jid.bare == with.bare && (with.resource.is_none() || jid.resource == with.resource)
+            })
+        };
+        self.start.is_none_or(|start| archived.at >= start)
+            && self.end.is_none_or(|end| archived.at <= end)
+            && self.with.as_ref().is_none_or(is_party)
+            && self.text.as_ref().is_none_or(|text| text.matches(archived))
+            && (!self.only_listed || Content::of(archived).is_listed())
     }
 }

@@ -1,6 +1,6 @@
 #![allow(clippy::unwrap_used)]
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use bytes::Bytes;
@@ -45,6 +45,12 @@ impl TableReader for MemoryArchive {
 }
 
 impl FindByIndexKey for MemoryArchive {
+    fn keys(&self, range: Range<IndexKey>, limit: usize) -> io::Result<BTreeSet<IndexKey>> {
+        let all = self.0.values().flat_map(|put| put.index_keys.clone());
+        let all: BTreeSet<_> = all.filter(|key| range.contains(key)).collect();
+        Ok(all.into_iter().take(limit).collect())
+    }
+
     fn read(&self, id: u64) -> io::Result<Option<(Bytes, Vec<IndexKey>)>> {
         let put = self.0.get(&id);
         Ok(put.map(|put| (put.value.clone().into(), put.index_keys.clone())))
@@ -179,6 +185,8 @@ fn query() -> impl Strategy<Value = Query> {
     let id = || vec(1..50_u64, 0..2);
     let parts = (with, time(), time(), id(), id(), any::<bool>(), 1..12_usize);
     parts.prop_map(|(with, start, end, after, before, from_end, limit)| Query {
+        text: None,
+        only_listed: false,
         with: with.map(|(name, client)| jid(name, client)),
         start,
         end,

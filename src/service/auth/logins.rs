@@ -6,6 +6,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use hearth_base::clock::Timestamp;
+use hearth_base::ids::random_bytes;
 use hearth_base::jid::Localpart;
 use hearth_base::secrets::{Credential, ScramHash, Secret, Verifier};
 use hearth_state::users::{Command as Users, HashUpgrade, User};
@@ -13,19 +15,38 @@ use hearth_state::{Command, State};
 use tokio::time::timeout;
 
 use super::AuthManager;
-use crate::ServiceError;
 use crate::ldap::Verdict;
 use crate::properties::{CHANNEL_BINDING, SCRAM_SHA_256_ALWAYS};
+use crate::{ServiceError, login_tokens};
 
 /// The maximum delay that a hash upgrade may add to a login.
 const HASH_UPGRADE_TIMEOUT: Duration = Duration::from_secs(2);
 
-impl AuthManager {
-    /// The SCRAM iteration count for new passwords.
-    pub fn scram_iterations(&self) -> u32 {
-        self.backend.scram_iterations()
-    }
+/// What a SCRAM login is checked against.
+#[derive(Clone, Debug)]
+pub struct ScramCredentials {
+    /// The account's own credential, or a decoy.
+    pub account: Credential,
+    /// Those of the account's login tokens, with their ids.
+    pub tokens: Vec<(u64, Credential)>,
+}
 
+impl ScramCredentials {
+    /// Each credential, with the id of its token.
+    pub fn iter(&self) -> impl Iterator<Item = (&Credential, Option<u64>)> {
+        let tokens = self.tokens.iter().map(|(id, one)| (one, Some(*id)));
+        std::iter::once((&self.account, None)).chain(tokens)
+    }
+}
+
+impl From<Credential> for ScramCredentials {
+    fn from(account: Credential) -> Self {
+        let tokens = Vec::new();
+        Self { account, tokens }
+    }
+}
+
+impl AuthManager {
     /// The minimum length of a password, in characters.
     pub fn min_password_length(&self) -> usize {
         self.backend.min_password_length()
@@ -77,28 +98,49 @@ impl AuthManager {
         CHANNEL_BINDING.get(&self.backend.local())
     }
 
-    /// The credential of an account for a SCRAM mechanism. If there is none, a decoy that matches
+    /// The credentials of an account for a SCRAM mechanism. If there are none, a decoy that matches
     /// no password.
     ///
     /// # Errors
     /// The cluster is unavailable.
-    pub async fn credential(
+    pub async fn credentials(
         &self,
         name: &str,
         hash: ScramHash,
-    ) -> Result<Credential, ServiceError> {
+    ) -> Result<ScramCredentials, ServiceError> {
         let state = self.backend.read().await?;
-        let decoy = || {
-            let secret = state.properties.cluster_key();
-            Credential::decoy(
-                hash,
-                name,
-                secret.as_bytes(),
-                self.backend.scram_iterations(),
-            )
-        };
         let verifier = self.verifier_or_decoy(&state, name);
-        Ok(verifier.credential(hash).cloned().unwrap_or_else(decoy))
+        let account = self
+            .backend
+            .credential_or_decoy(&state, &verifier, name, hash);
+        let (user, now) = (Localpart::parse(name).ok(), Timestamp::now());
+        let tokens = user
+            .iter()
+            .flat_map(|user| state.login_tokens.of(user, now));
+        let tokens =
+            tokens.filter_map(|one| Some((one.id, one.verifier.credential(hash)?.clone())));
+        Ok(ScramCredentials {
+            account,
+            tokens: tokens.collect(),
+        })
+    }
+
+    /// The salt and the iteration count for an account's first SCRAM-SHA-256 credential. They are
+    /// those of its login tokens, if it has any, so that these keep working.
+    ///
+    /// # Errors
+    /// The operating system's random number generator failed.
+    pub fn upgrade_salt(&self, user: &Localpart) -> Result<([u8; 16], u32), ServiceError> {
+        let state = self.backend.local();
+        let token = state.login_tokens.of(user, Timestamp::now()).last();
+        let model = token.and_then(|token| token.verifier.credential(ScramHash::Sha256));
+        if let Some(model) = model
+            && let Ok(salt) = model.salt().try_into()
+        {
+            return Ok((salt, model.iterations()));
+        }
+        let salt = random_bytes().map_err(ServiceError::internal)?;
+        Ok((salt, self.backend.scram_iterations()))
     }
 
     /// The SCRAM credentials of an account. An unknown name gets decoy credentials, which are the
@@ -123,23 +165,22 @@ impl AuthManager {
         own.or_else(|| state.users.pick(&seed()))
     }
 
-    /// Verifies the password of an account. It takes just as long if there is no such account.
+    /// Verifies the password of an XMPP client. It takes just as long if there is no such account.
+    /// Also returns the id of the login token that the password is.
     ///
     /// # Errors
     /// [`ServiceError::Overloaded`], or the cluster is unavailable.
-    pub async fn verify_user(&self, name: &str, password: Secret) -> Result<Verdict, ServiceError> {
+    pub async fn verify_user(
+        &self,
+        name: &str,
+        password: Secret,
+    ) -> Result<(Verdict, Option<u64>), ServiceError> {
         let state = self.backend.read().await?;
-        match self
-            .ldap
-            .verify_directory_password(&state, name, &password)
-            .await?
-        {
-            Some(verdict) => Ok(verdict),
-            None => Ok(self
-                .verify_local_password(&state, name, password)
-                .await?
-                .into()),
+        let user = Localpart::parse(name).ok();
+        if let Some(id) = user.and_then(|user| login_tokens::find(&state, &user, &password)) {
+            return Ok((Verdict::Accepted, Some(id)));
         }
+        Ok((self.check_password(&state, name, password).await?, None))
     }
 
     /// Verifies a password against this state. An account that has only a weak hash gets a hash
@@ -153,13 +194,29 @@ impl AuthManager {
         name: &str,
         password: Secret,
     ) -> Result<bool, ServiceError> {
+        Ok(self.check_password(state, name, password).await? == Verdict::Accepted)
+    }
+
+    async fn check_password(
+        &self,
+        state: &State,
+        name: &str,
+        password: Secret,
+    ) -> Result<Verdict, ServiceError> {
+        // The directory would count an expired token as a wrong password, and lock the account.
+        if state.properties.has_directory() && login_tokens::is_token(&password) {
+            return Ok(Verdict::Rejected);
+        }
         match self
             .ldap
             .verify_directory_password(state, name, &password)
             .await?
         {
-            Some(verdict) => Ok(verdict == Verdict::Accepted),
-            None => self.verify_local_password(state, name, password).await,
+            Some(verdict) => Ok(verdict),
+            None => Ok(self
+                .verify_local_password(state, name, password)
+                .await?
+                .into()),
         }
     }
 
@@ -198,11 +255,11 @@ impl AuthManager {
         if self.backend.local().nodes.format() < 2 {
             return Ok(());
         }
-        let (hasher, iterations) = (&self.backend.hasher, self.backend.scram_iterations());
-        let new = hasher
-            .upgrade_hash(old.clone(), password, iterations)
-            .await?;
-        let (Ok(username), Some(new)) = (Localpart::parse(name), new) else {
+        let Ok(username) = Localpart::parse(name) else {
+            return Ok(());
+        };
+        let (hasher, salt) = (&self.backend.hasher, self.upgrade_salt(&username)?);
+        let Some(new) = hasher.upgrade_hash(old.clone(), password, salt).await? else {
             return Ok(());
         };
         self.replace_verifier(HashUpgrade { username, old, new })

@@ -5,7 +5,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use hearth_base::config::Hashing;
 use hearth_base::ids;
-use hearth_base::secrets::{Secret, Verifier};
+use hearth_base::secrets::{Credential, Secret, Verifier};
 use hearth_base::telemetry::metrics::Bound;
 use hearth_base::telemetry::trace::{self, Phase};
 use tokio::runtime::Handle;
@@ -79,11 +79,26 @@ impl Hasher {
         &self,
         verifier: Verifier,
         password: Secret,
-        iterations: u32,
+        (salt, iterations): ([u8; 16], u32),
     ) -> Result<Option<Verifier>, ServiceError> {
-        let salt = ids::random_bytes().map_err(ServiceError::internal)?;
         self.run(move || verifier.upgraded(password.expose(), salt, iterations))
             .await
+    }
+
+    /// Hashes a password with the salts and iteration counts of other credentials.
+    ///
+    /// # Errors
+    /// [`ServiceError::Overloaded`]
+    pub(crate) async fn derive_like(
+        &self,
+        models: [Credential; 2],
+        password: Secret,
+    ) -> Result<Verifier, ServiceError> {
+        self.run(move || {
+            let [one, other] = models.map(|model| model.with_password(password.expose()));
+            Verifier::new(one, Some(other))
+        })
+        .await
     }
 
     /// Whether the verifier was made from this password.

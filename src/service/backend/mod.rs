@@ -138,6 +138,23 @@ impl Backend {
         Ok(self.write(caller, proposal).await??)
     }
 
+    /// Executes a command with the caller's authority and idempotency key, and with the quotas of the
+    /// account that it is charged to. It is not administrative, so it has no audit entry.
+    ///
+    /// # Errors
+    /// As [`Self::execute_audited`].
+    pub(crate) async fn execute_once(
+        &self,
+        caller: &Caller,
+        command: Command,
+    ) -> Result<Reply, ServiceError> {
+        let proposal = Proposal {
+            authority: caller.authority.clone(),
+            ..self.tracked_proposal(caller.idempotency_key, None, command)
+        };
+        Ok(self.write(caller, proposal).await??)
+    }
+
     /// Executes a command with the caller's authority but without an audit entry, because an
     /// earlier entry covers it. It has no idempotency key, so a retried request may execute it
     /// twice.

@@ -1,6 +1,7 @@
 //! The password policy, which applies however a password is set.
 
-use hearth_base::secrets::Secret;
+use hearth_base::secrets::{Credential, ScramHash, Secret, Verifier};
+use hearth_state::State;
 
 use super::Backend;
 use crate::Invalid;
@@ -15,6 +16,19 @@ impl Backend {
     /// The SCRAM iteration count for new passwords.
     pub(crate) fn scram_iterations(&self) -> u32 {
         SCRAM_ITERATIONS.get(&self.local())
+    }
+
+    /// The credential whose salt a SCRAM login with this name and hash is sent.
+    pub(crate) fn credential_or_decoy(
+        &self,
+        state: &State,
+        verifier: &Verifier,
+        name: &str,
+        hash: ScramHash,
+    ) -> Credential {
+        let secret = state.properties.cluster_key().as_bytes();
+        let decoy = || Credential::decoy(hash, name, secret, self.scram_iterations());
+        verifier.credential(hash).cloned().unwrap_or_else(decoy)
     }
 }
 

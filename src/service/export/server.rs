@@ -201,6 +201,7 @@ fn messages(
             at,
             message,
             publisher,
+            ..
         } = found?.archived;
         let Some(publisher) = publisher else {
             continue;

@@ -1,16 +1,15 @@
-//! Collects change events for one response or webhook delivery.
+//! Collects events for one response, stream chunk or webhook delivery.
 
 use hearth_base::clock::Timestamp;
 use hearth_base::position::Position;
-use serde_json::json;
 
-use super::event::ChangeEvent;
+use super::event::FeedEvent;
 use super::filter::Filter;
 use super::{FollowError, Reader};
 
 /// A batch of events, limited by count and by size.
 pub struct Batch {
-    pub events: Vec<ChangeEvent>,
+    pub events: Vec<FeedEvent>,
     /// When the first event happened.
     pub first_event_at: Option<Timestamp>,
     max_events: usize,
@@ -36,13 +35,13 @@ impl Batch {
     }
 
     pub(crate) fn last_id(&self) -> &str {
-        self.events.last().map_or("", |event| &event.id)
+        self.events.last().map_or("", FeedEvent::id)
     }
 
     /// Drops the events after `end`.
     pub fn truncate(&mut self, end: Position) {
         self.events.retain(|event| {
-            let id = event.id.parse::<Position>();
+            let id = event.id().parse::<Position>();
             id.is_ok_and(|id| id.order() <= end.order())
         });
     }
@@ -52,7 +51,7 @@ impl Batch {
     ///
     /// # Errors
     /// As [`Reader::next`].
-    pub async fn fill(
+    pub(super) async fn fill(
         &mut self,
         reader: &mut Reader,
         filter: &Filter,
@@ -61,7 +60,7 @@ impl Batch {
         for news in &found {
             let entry = &*news.entry;
             for (offset, _, event) in filter.events(epoch, news) {
-                let taken = self.add(event, entry.at);
+                let taken = self.add(FeedEvent::Change(Box::new(event)), entry.at);
                 if self.is_full {
                     let taken = offset + usize::from(taken);
                     if taken > 0 {
@@ -76,8 +75,8 @@ impl Batch {
     }
 
     /// Returns whether the event fitted.
-    fn add(&mut self, event: ChangeEvent, at: Timestamp) -> bool {
-        let size = json!(event).to_string().len() + 1;
+    pub(super) fn add(&mut self, event: FeedEvent, at: Timestamp) -> bool {
+        let size = serde_json::to_vec(&event).map_or(0, |json| json.len()) + 1;
         if size > self.bytes_left && !self.events.is_empty() {
             self.is_full = true;
             return false;

@@ -7,7 +7,7 @@ use hearth_base::position::Epoch;
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use super::PositionExpired;
+use super::{MessageEvent, PositionExpired};
 use crate::DateTime;
 
 pub(super) const CLOUDEVENTS_VERSION: &str = "1.0";
@@ -15,6 +15,24 @@ pub(super) const CLOUDEVENTS_VERSION: &str = "1.0";
 /// The `source` attribute of the events of an epoch.
 pub(super) fn source(epoch: Epoch) -> String {
     format!("/hearth/{epoch}")
+}
+
+/// An event of the change feed or of the message feed.
+#[derive(Serialize)]
+#[serde(untagged)]
+pub enum FeedEvent {
+    Change(Box<ChangeEvent>),
+    Message(Box<MessageEvent>),
+}
+
+impl FeedEvent {
+    /// Its position in its feed.
+    pub fn id(&self) -> &str {
+        match self {
+            Self::Change(event) => &event.id,
+            Self::Message(event) => &event.id,
+        }
+    }
 }
 
 /// A change, as a CloudEvent. It names the changed item and never includes its content.
@@ -55,7 +73,7 @@ pub struct Gap {
     pub resource: String,
     /// The oldest position that is still available.
     pub oldest: String,
-    /// The current position. Read your lists again, then continue from here.
+    /// The position to continue from. For changes it is the current one, so read your lists again first.
     pub now: String,
 }
 

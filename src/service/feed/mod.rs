@@ -6,16 +6,19 @@
 //! ```
 //!
 //! A reader costs only a cursor into the table, not a queue. All nodes have the same table, so a
-//! reader can resume on any of them.
+//! reader can resume on any of them. The message feed (`messages`) reads the archive in the same way,
+//! and a [`Subscription`] follows either.
 
 mod auth_snapshot;
 mod batch;
 mod event;
 mod expiry;
 mod filter;
+mod messages;
 mod recent;
 #[cfg(test)]
 mod roster_tests;
+mod subscription;
 #[cfg(test)]
 mod tests;
 
@@ -25,7 +28,7 @@ use std::time::Duration;
 
 pub use auth_snapshot::AuthSnapshot;
 pub use batch::Batch;
-pub use event::{ChangeEvent, ChangesLostEvent, Gap};
+pub use event::{ChangeEvent, ChangesLostEvent, FeedEvent, Gap};
 pub use filter::Filter;
 use hearth_base::clock::Timestamp;
 use hearth_base::position::{Epoch, Position};
@@ -33,11 +36,15 @@ use hearth_base::telemetry::trace;
 use hearth_state::State;
 use hearth_state::changes::{Changes, Entry, FORMAT};
 use hearth_store::{Keyspace, Order, TableReader};
+pub use messages::MessageEvent;
 use recent::Recent;
+pub(crate) use subscription::describe;
+pub use subscription::{Subscription, Topic};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, watch};
 
 use super::ServiceError;
 use crate::Backend;
+use crate::archive::ArchiveManager;
 
 /// The maximum number of open streams on this node.
 const STREAMS_MAX: usize = 1000;
@@ -47,6 +54,7 @@ const BATCH_SIZE: usize = 128;
 /// Opens readers of the change feed, and holds what they share on this node.
 pub struct Feed {
     backend: Arc<Backend>,
+    archive: Arc<ArchiveManager>,
     recent: Recent,
     streams: Arc<Semaphore>,
     /// Whether the node is stopping, so that readers reconnect elsewhere.
@@ -54,9 +62,10 @@ pub struct Feed {
 }
 
 impl Feed {
-    pub(crate) fn new(backend: &Arc<Backend>) -> Arc<Self> {
+    pub(crate) fn new(backend: &Arc<Backend>, archive: &Arc<ArchiveManager>) -> Arc<Self> {
         Arc::new(Self {
             backend: Arc::clone(backend),
+            archive: Arc::clone(archive),
             recent: Recent::default(),
             streams: Arc::new(Semaphore::new(STREAMS_MAX)),
             stopping: watch::Sender::new(false),
@@ -90,6 +99,7 @@ impl Feed {
 pub struct PositionExpired {
     /// The oldest position from which a reader can still resume.
     pub oldest: Position,
+    /// Where a reader continues that must not fail.
     pub now: Position,
 }
 

@@ -1,9 +1,11 @@
 //! Messages: server broadcasts, messages between users, and relaying between nodes.
 //!
 //! ```text
+//! post         messages that API callers send
 //! retraction   retraction by the author (XEP-0424) or by a moderator (XEP-0425)
 //! ```
 
+mod post;
 pub mod retraction;
 
 use std::sync::Arc;
@@ -19,6 +21,7 @@ use hearth_state::{Command, encoding};
 use hearth_store::{Keyspace, TableReader};
 use uuid::Uuid;
 
+pub use self::post::{Destination, OutgoingMessage};
 use super::{AuditText, Caller, Invalid, ServiceError};
 use crate::Backend;
 use crate::archive::ArchiveManager;

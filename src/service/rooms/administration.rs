@@ -6,7 +6,10 @@ use hearth_state::rooms::{Command as Chat, Role, Settings};
 
 use super::RoomManager;
 use super::names::NamedRoom;
-use crate::{AuditText, Caller, ServiceError};
+use crate::{AuditText, Caller, Invalid, ServiceError};
+
+/// The longest reason for a role change, in characters.
+const REASON_MAX: usize = 1024;
 
 impl RoomManager {
     /// Changes the role of occupants. A `role` of `None` kicks them.
@@ -22,6 +25,10 @@ impl RoomManager {
         role: Option<Role>,
         reason: Option<Box<str>>,
     ) -> Result<(), ServiceError> {
+        if let Some(reason) = &reason {
+            Invalid::check_length(reason, REASON_MAX, "the reason", room.display_name())?;
+            Invalid::check_xml_chars(reason, "the reason")?;
+        }
         let address = self.address(caller, room).await?;
         let nick_names: Vec<&str> = nicks.iter().map(Resource::as_str).collect();
         let summary = match role {

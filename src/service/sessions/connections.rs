@@ -34,6 +34,8 @@ pub struct Connection {
     pub carbons: bool,
     /// The client's device, if it has identified one.
     pub device: Option<DeviceLogin>,
+    /// The login token that the client has authenticated with.
+    pub login_token: Option<u64>,
 }
 
 impl SessionManager {
@@ -72,6 +74,7 @@ impl SessionManager {
             limit: u32::try_from(self.backend.config().xmpp.sessions_per_user).unwrap_or(u32::MAX),
             carbons: connection.carbons,
             device: connection.device.clone().map(Box::new),
+            login_token: connection.login_token,
         };
         match self
             .backend

@@ -5,7 +5,7 @@
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use crate::feed::{ChangeEvent, ChangesLostEvent};
+use crate::feed::{ChangeEvent, ChangesLostEvent, FeedEvent, MessageEvent};
 
 /// The body of a webhook delivery.
 #[derive(Serialize, JsonSchema)]
@@ -20,6 +20,16 @@ pub struct WebhookDelivery {
 #[derive(Serialize, JsonSchema)]
 #[serde(untagged)]
 pub enum WebhookEvent {
-    Change(ChangeEvent),
+    Change(Box<ChangeEvent>),
     Lost(ChangesLostEvent),
+    Message(Box<MessageEvent>),
+}
+
+impl From<FeedEvent> for WebhookEvent {
+    fn from(event: FeedEvent) -> Self {
+        match event {
+            FeedEvent::Change(event) => Self::Change(event),
+            FeedEvent::Message(event) => Self::Message(event),
+        }
+    }
 }

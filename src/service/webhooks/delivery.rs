@@ -1,4 +1,4 @@
-//! Webhook delivery. The leader sends change events to each receiver in order, one batch at a time,
+//! Webhook delivery. The leader sends events to each receiver in order, one batch at a time,
 //! and retries until the batch is accepted.
 //!
 //! Each webhook has a task. It commits the end of a batch before the first attempt, so every retry has the
@@ -28,7 +28,7 @@ use super::body::{WebhookDelivery, WebhookEvent};
 use super::health::problems;
 use super::post::{ReceiverResponse, agent, post};
 use crate::ServiceError;
-use crate::feed::{Batch, ChangesLostEvent, Filter, FollowError, PositionExpired, Reader};
+use crate::feed::{Batch, ChangesLostEvent, FollowError, PositionExpired, Subscription, Topic};
 
 /// How often delivery progress is committed to the Raft log.
 const PROGRESS_INTERVAL: Duration = Duration::from_secs(1);
@@ -227,7 +227,8 @@ impl Delivery {
             batch_end,
             ..
         } = *self.status_tx.borrow();
-        let mut reader = match self.manager.feed.follow(Some(position)).await {
+        let topic = Topic::from(&self.webhook.settings);
+        let mut reader = match self.manager.feed.subscribe(&topic, Some(position)).await {
             Err(FollowError::PositionExpired(lost)) => {
                 // A retry keeps its id. Only the ids of other events have an event number.
                 let is_retry =
@@ -262,14 +263,14 @@ impl Delivery {
         let happened = batch.first_event_at.unwrap_or_else(Timestamp::now);
         let mut next = DeliveryStatus::at(end);
         next.waiting_since = batch.is_full().then_some(happened);
-        let events = batch.events.into_iter().map(WebhookEvent::Change);
+        let events = batch.events.into_iter().map(WebhookEvent::from);
         self.send(&id, events.collect(), next, happened).await;
         Ok(())
     }
 
     /// Waits for a batch of events. `None` if the webhook has lost access, or if it was idle for
     /// [`IDLE_CHECKPOINT_INTERVAL`] and only its position advanced.
-    async fn collect(&self, reader: &mut Reader) -> Result<Option<Batch>, FollowError> {
+    async fn collect(&self, reader: &mut Subscription) -> Result<Option<Batch>, FollowError> {
         let started = std::time::Instant::now();
         let mut batch = Batch::new(BATCH_LIMITS.0, BATCH_LIMITS.1);
         loop {
@@ -279,8 +280,7 @@ impl Delivery {
             let Some(caller) = caller else {
                 return Ok(None);
             };
-            let filter = Filter::permitted(&self.webhook.settings.kinds, &caller);
-            let examined = batch.fill(reader, &filter).await?;
+            let examined = reader.fill(&mut batch, &caller).await?;
             if batch.is_full() || (examined == 0 && !batch.events.is_empty()) {
                 return Ok(Some(batch));
             }

@@ -1,5 +1,4 @@
-//! Webhook management: validation, secrets, and the identity under which a webhook reads the change
-//! feed.
+//! Webhook management: validation, secrets, and the identity under which a webhook reads its feed.
 
 mod body;
 mod delivery;
@@ -15,7 +14,8 @@ use base64::engine::general_purpose::STANDARD;
 pub use body::WebhookDelivery;
 pub(crate) use delivery::start_delivery;
 use hearth_base::clock::Timestamp;
-use hearth_base::position::{Epoch, Position};
+use hearth_base::position::Position;
+use hearth_base::scopes::Area;
 use hearth_base::secrets::Secret;
 use hearth_state::changes::FORMAT;
 use hearth_state::webhooks::{Command as Change, Owner, Settings, SigningKey, Webhook, WebhookRef};
@@ -24,7 +24,7 @@ use ureq::http::Uri;
 
 use super::{AuditText, Caller, Invalid, ServiceError};
 use crate::Backend;
-use crate::feed::Feed;
+use crate::feed::{Feed, Topic, describe};
 
 /// The prefix of every secret, as specified by Standard Webhooks.
 const PREFIX: &str = "whsec_";
@@ -80,7 +80,8 @@ impl WebhookManager {
         resolve_authorization(&mut settings, None)?;
         let seed = self.backend.secret_bytes(caller, b"webhook")?;
         let secret = Secret::new(format!("{PREFIX}{}", STANDARD.encode(&seed)));
-        let text = AuditText::new(format!("created a webhook to {}", settings.url));
+        let text = audit_text(format!("created a webhook to {}", settings.url), &settings);
+        let head = self.feed.head(&Topic::from(&settings), &state);
         let create = Change::Create {
             settings,
             owner: Owner {
@@ -89,7 +90,7 @@ impl WebhookManager {
                 since: caller.api_key.as_ref().map(|(_, key)| key.created),
             },
             key: SigningKey(seed.into()),
-            position: after.unwrap_or_else(|| self.feed.position(state.index)),
+            position: after.unwrap_or(head),
         };
         let created =
             self.backend
@@ -116,10 +117,13 @@ impl WebhookManager {
         let current = state.webhooks.get(id);
         let current = current.filter(|webhook| webhook.is_managed_by(&caller.authority));
         resolve_authorization(&mut settings, current.map(|webhook| &webhook.settings))?;
-        let is_old = |webhook: &Arc<Webhook>| webhook.status.position.epoch != self.epoch();
-        let now = || state.webhooks.get(id).filter(|webhook| is_old(webhook));
-        let position = after.or_else(|| now().map(|_| self.feed.position(state.index)));
-        let text = AuditText::new(format!("changed webhook {id} to {}", settings.url));
+        let head = self.feed.head(&Topic::from(&settings), &state);
+        let is_old = current.is_some_and(|webhook| webhook.status.position.epoch != head.epoch);
+        let position = after.or(is_old.then_some(head));
+        let text = audit_text(
+            format!("changed webhook {id} to {}", settings.url),
+            &settings,
+        );
         let named = named(caller, id);
         let update = Change::Update {
             target: named,
@@ -169,10 +173,6 @@ impl WebhookManager {
             .await
     }
 
-    fn epoch(&self) -> Epoch {
-        self.feed.position(0).epoch
-    }
-
     /// The caller on whose behalf a webhook reads: its owner, with the owner's current permissions.
     /// `None` if the owner has lost access.
     fn webhook_caller(&self, webhook: &Webhook, state: &State) -> Option<Caller> {
@@ -200,14 +200,17 @@ impl WebhookManager {
         };
         let is_locked =
             matches!(authority, Authority::DelegatedAdmin(name) if state.lockouts.contains(name));
-        (!is_locked && self.feed.has_unexpired_permissions(&caller)).then_some(caller)
+        let may_read =
+            webhook.settings.messages.is_none() || caller.has_scope(Area::Archive.read());
+        (!is_locked && may_read && self.feed.has_unexpired_permissions(&caller)).then_some(caller)
     }
 
     pub fn status(&self, webhook: &Webhook, state: &State) -> WebhookStatus {
         if webhook.status.is_disabled {
             return WebhookStatus::Disabled;
         }
-        if webhook.status.position.epoch != self.epoch() {
+        let head = self.feed.head(&Topic::from(&webhook.settings), state);
+        if webhook.status.position.epoch != head.epoch {
             return WebhookStatus::StaleEpoch;
         }
         match self.webhook_caller(webhook, state) {
@@ -242,6 +245,13 @@ fn resolve_authorization(
     Ok(())
 }
 
+fn audit_text(summary: String, settings: &Settings) -> AuditText {
+    match &settings.messages {
+        Some(filter) => AuditText::with_details(summary, describe(filter)),
+        None => AuditText::new(summary),
+    }
+}
+
 fn named(caller: &Caller, id: u64) -> WebhookRef {
     let by = caller.authority.clone();
     WebhookRef { id, by }
@@ -260,7 +270,15 @@ fn check(caller: &Caller, settings: &Settings) -> Result<(), ServiceError> {
         let rule = "url begins with https://, names a host, and has neither a user nor a password";
         return Err(Invalid::Webhook(rule).into());
     }
-    let mut scopes = settings.kinds.iter().map(|kind| kind.scope());
+    if settings.messages.is_some() && !settings.kinds.is_empty() {
+        return Err(Invalid::Webhook("a webhook has either types or messages, not both").into());
+    }
+    let of_messages = settings.messages.iter().map(|_| Area::Archive.read());
+    let mut scopes = settings
+        .kinds
+        .iter()
+        .map(|kind| kind.scope())
+        .chain(of_messages);
     match scopes.find(|scope| !caller.has_scope(*scope)) {
         Some(scope) => Err(Refusal::LacksScope(scope).into()),
         None => Ok(()),

@@ -11,7 +11,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::permissions::Permissions;
 use crate::{
-    Command, Context, Lookup, ReadSet, Refusal, groups, keys, lockouts, properties, sessions, users,
+    Command, Context, Lookup, ReadSet, Refusal, groups, keys, lockouts, messages, properties,
+    rooms, sessions, users,
 };
 
 /// Properties that control API access or protect passwords, including all keys below them. Only
@@ -159,6 +160,11 @@ fn scopes(command: &Command) -> Vec<Scope> {
         Command::Users(users::Command::Delete(_)) | Command::Lockouts(_) => {
             return [Area::Users, Area::Privacy].map(write).into();
         }
+        Command::Rooms(rooms::Command::SetRole { .. }) => {
+            return [Area::Rooms, Area::Chat].map(write).into();
+        }
+        Command::Messages(messages::Command::Post(_) | messages::Command::Remove(_)) => Area::Chat,
+        Command::LoginTokens(_) => Area::Logins,
         Command::Users(users::Command::Entrust(_)) | Command::Keys(_) => Area::Keys,
         Command::Users(_)
         | Command::Cleanups(_)
@@ -182,7 +188,8 @@ fn scopes(command: &Command) -> Vec<Scope> {
     vec![write(area)]
 }
 
-/// The accounts whose password, name, lockout or permissions the command changes.
+/// The accounts whose password, name, lockout or permissions the command changes, or in whose name it
+/// writes.
 fn accounts(cx: &Context, command: &Command) -> Vec<Localpart> {
     match command {
         Command::Users(users::Command::Create(new)) => {
@@ -200,6 +207,8 @@ fn accounts(cx: &Context, command: &Command) -> Vec<Localpart> {
         | Command::Lockouts(lockouts::Command::Lock(name) | lockouts::Command::Unlock(name)) => {
             vec![name.clone()]
         }
+        Command::LoginTokens(command) => vec![command.user().clone()],
+        Command::Messages(messages::Command::Post(post)) => post.sender(cx).into_iter().collect(),
         _ => Vec::new(),
     }
 }

@@ -10,8 +10,9 @@ use hearth_base::jid::{BareJid, Domain, Jid, Localpart};
 use uuid::Uuid;
 
 use crate::CollectionId::{
-    self, Audit, Blocks, Changes, Cleanups, Devices, Files, Groups, Jobs, Keys, Lockouts, Logins,
-    Messages, Private, Properties, PubSub, Rooms, Rosters, Services, Sessions, Users, Vcards,
+    self, Audit, Blocks, Changes, Cleanups, Devices, Files, Groups, Jobs, Keys, Lockouts,
+    LoginTokens, Logins, Messages, Private, Properties, PubSub, Rooms, Rosters, Services, Sessions,
+    Users, Vcards,
 };
 use crate::IndexKey;
 use crate::audit::NewEntry;
@@ -235,6 +236,11 @@ pub enum Effect {
         user: Localpart,
         sessions: Vec<u64>,
     },
+    /// One login token of a user was revoked, or with `None` all of them.
+    LoginTokensRevoked {
+        user: Localpart,
+        id: Option<u64>,
+    },
     /// The command was executed, and the audit log gets its entry.
     Audited(Box<NewEntry>),
     /// A user's sessions and console logins end, forcing a new login.
@@ -270,19 +276,36 @@ impl Effect {
     pub(crate) fn followers(&self) -> &'static [CollectionId] {
         match self {
             Self::UserDeleted(_) | Self::UserRenamed { .. } => &[
-                Lockouts, Groups, Rosters, Vcards, Private, Blocks, Rooms, Messages, Properties,
-                Sessions, Logins, PubSub, Devices, Files, Keys, Jobs,
+                Lockouts,
+                Groups,
+                Rosters,
+                Vcards,
+                Private,
+                Blocks,
+                Rooms,
+                Messages,
+                Properties,
+                Sessions,
+                Logins,
+                PubSub,
+                Devices,
+                Files,
+                Keys,
+                Jobs,
+                LoginTokens,
             ],
             Self::CleanupPending(_) => &[Cleanups],
             Self::CleanupContinued(_) => &[Rosters, Rooms, PubSub],
-            Self::UserLocked(_) => &[Sessions, Logins, Devices, Keys],
+            Self::UserLocked(_) => &[Sessions, Logins, Devices, Keys, LoginTokens],
             Self::UserUnlocked(_) | Self::PermissionsGranted { .. } => &[Keys],
             Self::UserLoggedOut(_) => &[Sessions, Logins],
             Self::DirectoryLockChanged { .. } => &[Lockouts],
-            Self::PasswordChanged(_) => &[Logins, Devices],
+            Self::PasswordChanged(_) => &[Logins, Devices, LoginTokens],
             Self::DelegationRevoked(_) => &[Logins, Keys],
             Self::AdminsChanged { .. } => &[Users, Logins, Keys],
-            Self::NodeGone { .. } | Self::DevicesRevoked { .. } => &[Sessions],
+            Self::NodeGone { .. }
+            | Self::DevicesRevoked { .. }
+            | Self::LoginTokensRevoked { .. } => &[Sessions],
             Self::GroupChanged { .. } => &[Sessions, Properties],
             Self::DeviceLoggedIn { .. } => &[Devices],
             Self::SessionsEnded { .. } => &[Rooms, Messages],

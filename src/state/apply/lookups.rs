@@ -18,7 +18,7 @@ use crate::rooms::{Address, Room};
 use crate::rosters::Contact;
 use crate::sessions::Session;
 use crate::users::User;
-use crate::{CollectionId, Item};
+use crate::{CollectionId, Item, messages};
 
 /// A read from another collection.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -69,6 +69,10 @@ pub enum Lookup {
     DailyUsage(Localpart),
     /// The deleted accounts that still have data.
     PendingCleanups,
+    /// Whether this login token of a user has not been revoked.
+    HasLoginToken(Localpart, u64),
+    /// A group, and whatever is needed to deliver a message to its members.
+    GroupRecipients { group: String, from: BareJid },
 }
 
 impl Lookup {
@@ -84,6 +88,9 @@ impl Lookup {
             (Self::Privacy { owner, peer }, LookupResult::PrivacyLists(Some((name, lists)))) => {
                 blocks::follow_up(name, owner, peer, lists)
             }
+            (Self::GroupRecipients { from, .. }, LookupResult::Group(Some(group))) => {
+                messages::group_lookups(group, from)
+            }
             _ => Vec::new(),
         }
     }
@@ -93,9 +100,11 @@ impl Lookup {
         match self {
             Self::User(_) => CollectionId::Users,
             Self::IsLocked(_) => CollectionId::Lockouts,
-            Self::Group(_) | Self::GroupsOf(_) | Self::Shared { .. } | Self::HasTitle(_) => {
-                CollectionId::Groups
-            }
+            Self::Group(_)
+            | Self::GroupRecipients { .. }
+            | Self::GroupsOf(_)
+            | Self::Shared { .. }
+            | Self::HasTitle(_) => CollectionId::Groups,
             Self::Room(_) => CollectionId::Rooms,
             Self::HasService(_) | Self::ServicesFull => CollectionId::Services,
             Self::Session(_) | Self::SessionsOf(_) => CollectionId::Sessions,
@@ -109,6 +118,7 @@ impl Lookup {
             Self::DailyUsage(_) => CollectionId::Messages,
             Self::Key(_) => CollectionId::Keys,
             Self::IsTokenValid(..) => CollectionId::Devices,
+            Self::HasLoginToken(..) => CollectionId::LoginTokens,
             Self::Content(item) => item.collection(),
         }
     }
@@ -186,6 +196,15 @@ impl ReadSet {
 
     pub fn group(&self, name: &str) -> Option<&Arc<Group>> {
         match self.get(&Lookup::Group(name.to_owned())) {
+            LookupResult::Group(group) => group.as_ref(),
+            _ => None,
+        }
+    }
+
+    /// See [`Lookup::GroupRecipients`].
+    pub(crate) fn group_recipients(&self, name: &str, from: &BareJid) -> Option<&Arc<Group>> {
+        let (group, from) = (name.to_owned(), from.clone());
+        match self.get(&Lookup::GroupRecipients { group, from }) {
             LookupResult::Group(group) => group.as_ref(),
             _ => None,
         }

@@ -183,4 +183,16 @@ pub enum Refusal {
     #[error("the privacy list {0} applies to another session")]
     #[serde(serialize_with = "Since::<3>::variant")]
     PrivacyListInUse(String),
+    #[error("the sender has blocked the recipient")]
+    #[serde(serialize_with = "Since::<3>::unit")]
+    RecipientBlocked,
+    #[error("the group has no member on this server other than the sender")]
+    #[serde(serialize_with = "Since::<3>::unit")]
+    NoRecipients,
+    #[error("no such login token: {0}")]
+    #[serde(serialize_with = "Since::<3>::variant")]
+    LoginTokenNotFound(u64),
+    #[error("the user's password has just changed; repeat the request")]
+    #[serde(serialize_with = "Since::<3>::unit")]
+    CredentialsChanged,
 }

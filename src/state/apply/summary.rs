@@ -58,6 +58,7 @@ fn sender(command: &Command) -> Option<String> {
     let sender: &dyn fmt::Display = match command {
         Command::Messages(messages::Command::Send { from, .. }) => from,
         Command::Messages(messages::Command::Retract(retraction)) => &retraction.by,
+        Command::Messages(messages::Command::Post(post)) => &post.caller,
         Command::Sessions(command) => session_owner(command)?,
         Command::Rooms(rooms::Command::Leave { serial, .. }) => {
             return Some(format!("session {serial}"));

@@ -62,6 +62,7 @@ fn amplification(proposal: &Proposal, size: usize, state: &State) -> Cost {
         | Command::Changes(_)
         | Command::Webhooks(_)
         | Command::Devices(_)
+        | Command::LoginTokens(_)
         | Command::Files(_)
         // These do their work in slices. The lines of a job are checked when they are submitted.
         | Command::Nodes(_)

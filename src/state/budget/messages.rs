@@ -6,7 +6,9 @@ use hearth_base::jid::{BareJid, Jid};
 use super::sizes::{ENVELOPE_BYTES, encoded_len};
 use super::{Budget, Cost, OverBudget};
 use crate::State;
-use crate::messages::{Command, NewMessage, Retraction, RoomMessageKind};
+use crate::messages::{
+    Command, MAX_GROUP_RECIPIENTS, NewMessage, Post, Recipient, RoomMessageKind, RoomRetraction,
+};
 use crate::rooms::Address;
 
 /// Routing and archiving a message, in microseconds.
@@ -25,7 +27,9 @@ pub(super) fn cost(command: &Command, size: usize, state: &State) -> Cost {
         Command::Send { from, messages, .. } => {
             messages.iter().map(|new| send(from, new, state)).sum()
         }
-        Command::Retract(retraction) => retract(retraction, size, state),
+        Command::Post(new) => post(new, state),
+        Command::Retract(one) => retract(one.room.as_ref(), one.tombstones.len(), size, state),
+        Command::Remove(one) => retract(Some(&one.room), one.tombstones.len(), size, state),
         Command::Restore(_) => Cost::bulk(size),
         Command::Purge { .. } | Command::Erase(_) => Cost::default(),
     }
@@ -80,8 +84,31 @@ fn send(from: &Jid, new: &NewMessage, state: &State) -> Cost {
     Cost::work(ROUTING_MICROS + bytes / ARCHIVE_BYTES_PER_MICRO) + Cost::stored(envelope) + delivery
 }
 
-fn retract(retraction: &Retraction, size: usize, state: &State) -> Cost {
-    let broadcast = retraction.room.as_ref().map(|one| {
+fn post(post: &Post, state: &State) -> Cost {
+    let bytes = post.stanza.len() + ENVELOPE_BYTES + post.caller.len() + 2 * post.from.len();
+    let own = sessions_of(&post.from, state);
+    let to_user = |name: &str, sessions| from_server(bytes + name.len(), own + sessions);
+    match &post.to {
+        Recipient::User(user) => to_user(user, state.sessions.of(user).count()),
+        Recipient::Group(name) => {
+            let members = state.groups.get(name).into_iter();
+            let members = members.flat_map(|group| group.members());
+            let members = members.take(MAX_GROUP_RECIPIENTS);
+            members
+                .map(|jid| to_user(jid, sessions_of(jid, state)))
+                .sum()
+        }
+        Recipient::Room(to) => {
+            let room = state.rooms.get(&to.address.service, &to.address.room);
+            let occupants = room.map_or(0, |room| room.occupant_count());
+            let bytes = bytes + 2 * to.address.jid().len();
+            from_server(bytes, 0) + Cost::work(occupants / 8) + Cost::sent(bytes, occupants)
+        }
+    }
+}
+
+fn retract(room: Option<&RoomRetraction>, tombstones: usize, size: usize, state: &State) -> Cost {
+    let broadcast = room.map(|one| {
         let room = state.rooms.get(&one.address.service, &one.address.room);
         let occupants = room.map_or(0, |room| room.occupant_count());
         let notice = one.notice.as_ref().map_or(0, |notice| notice.stanza.len());
@@ -90,9 +117,7 @@ fn retract(retraction: &Retraction, size: usize, state: &State) -> Cost {
             + Cost::sent(ENVELOPE_BYTES + notice, occupants)
             + Cost::sent(ENVELOPE_BYTES, occupants)
     });
-    let work = ROUTING_MICROS
-        + OVERWRITE_MICROS * retraction.tombstones.len()
-        + size / ARCHIVE_BYTES_PER_MICRO;
+    let work = ROUTING_MICROS + OVERWRITE_MICROS * tombstones + size / ARCHIVE_BYTES_PER_MICRO;
     Cost::work(work) + broadcast.unwrap_or_default()
 }
 

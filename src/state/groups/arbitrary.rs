@@ -7,7 +7,7 @@ use proptest::prelude::*;
 
 use super::{Command, Definition, GroupRename, Sharing, SyncedGroup};
 
-fn name() -> impl Strategy<Value = String> {
+pub(crate) fn name() -> impl Strategy<Value = String> {
     prop::sample::select(vec!["Crew", "Drivers", "Night Shift"]).prop_map(String::from)
 }
 

@@ -246,7 +246,9 @@ impl Collection for Groups {
 
     fn lookup(&self, lookup: &Lookup) -> LookupResult {
         match lookup {
-            Lookup::Group(name) => LookupResult::Group(self.get(name).cloned()),
+            Lookup::Group(name) | Lookup::GroupRecipients { group: name, .. } => {
+                LookupResult::Group(self.get(name).cloned())
+            }
             Lookup::GroupsOf(jid) => {
                 let entry = |name| self.by_name.get_key_value(name);
                 let entries = self.of(jid).filter_map(entry);

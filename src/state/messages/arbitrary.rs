@@ -87,7 +87,34 @@ pub fn command() -> BoxedStrategy<Command> {
         })
     });
     let retract = retraction().prop_map(|one| Command::Retract(Box::new(one)));
-    prop_oneof![4 => send, 1 => retract, 1 => purge, 1 => erase, 2 => restore].boxed()
+    let remove = retraction().prop_filter_map("in a room", |one| {
+        let (tombstones, room) = (one.tombstones, one.room?);
+        Some(Command::Remove(Box::new(Removal { tombstones, room })))
+    });
+    let post = post().prop_map(|post| Command::Post(Box::new(post)));
+    prop_oneof![4 => send, 1 => retract, 1 => purge, 1 => erase, 2 => restore, 3 => post, 1 => remove].boxed()
+}
+
+fn post() -> impl Strategy<Value = Post> {
+    let domain = crate::testing::domain;
+    let user = || jid().prop_filter_map("a user", move |jid| jid.bare.local_user(&domain()));
+    let room = address().prop_map(|address| RoomPost {
+        address,
+        nick: None,
+        body: "hi".into(),
+        history: 10,
+    });
+    let to = prop_oneof![
+        user().prop_map(Recipient::User),
+        crate::groups::arbitrary::name().prop_map(Recipient::Group),
+        room.prop_map(Recipient::Room),
+    ];
+    (option::of(user()), to, stanza()).prop_map(move |(from, to, stanza)| Post {
+        from: hearth_base::jid::BareJid::new(from.as_ref(), &domain()),
+        to,
+        stanza,
+        caller: "API key portal".into(),
+    })
 }
 
 fn retraction() -> impl Strategy<Value = Retraction> {
@@ -98,6 +125,7 @@ fn retraction() -> impl Strategy<Value = Retraction> {
             at: Timestamp(1_700_000_000_000),
             message,
             publisher: None,
+            feed: None,
         },
         index_keys: Vec::new(),
         was_subject,

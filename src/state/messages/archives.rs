@@ -3,6 +3,8 @@
 //! The on-disk index identifies each user's archive by a number. An archive therefore survives a
 //! rename, and a new account does not see the messages of a deleted account with the same name.
 
+use std::ops::Range;
+
 use hearth_base::jid::{BareJid, Domain, Localpart};
 use imbl::OrdMap;
 use sha2::{Digest, Sha256};
@@ -29,6 +31,12 @@ impl Archives {
     pub fn author_key(&self, username: &str) -> IndexKey {
         let number = self.0.get(username).copied().unwrap_or(0);
         compose_key(number, AUTHOR_SUFFIX)
+    }
+
+    /// The range of the index keys of a user's conversations.
+    pub fn conversation_keys(&self, username: &Localpart) -> Range<IndexKey> {
+        let number = self.0.get(username).copied().unwrap_or(0);
+        compose_key(number, 1_u64.to_be_bytes())..compose_key(number, AUTHOR_SUFFIX)
     }
 
     /// Whether the user authored a message in their archive.

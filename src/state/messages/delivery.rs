@@ -6,18 +6,20 @@ use std::sync::Arc;
 
 use hearth_base::jid::Localpart;
 
-use super::{MAX_OFFLINE_MESSAGES, Message, Messages, Sent};
+use super::{FeedInfo, MAX_OFFLINE_MESSAGES, Message, Messages, Sent};
 use crate::sessions::{Departure, Session, carbon_recipients, permitted, recipients};
 use crate::{Context, Effect, Event, Output, ReadSet, Refusal};
 
 impl Messages {
-    /// Delivers a message to a local user, or queues it as an offline message.
+    /// Delivers a message to a local user, or queues it as an offline message. Also returns
+    /// [`FeedInfo::is_offline`].
     pub(super) fn deliver(
         &mut self,
         cx: &Context,
         message: &Message,
+        caller: Option<&Arc<str>>,
         reads: &ReadSet,
-    ) -> Result<Output, Refusal> {
+    ) -> Result<(Output, bool), Refusal> {
         let not_found = || Refusal::UserNotFound(message.to.to_string());
         let user = message
             .to
@@ -35,7 +37,9 @@ impl Messages {
         if recipients.is_empty() && self.offline(&user) >= MAX_OFFLINE_MESSAGES {
             return Err(Refusal::TooMany("messages that wait for the user".into()));
         }
-        Ok(self.store(cx, &user, message.clone(), (recipients, copied)))
+        let is_offline = none_is_connected(&recipients);
+        let output = self.store(cx, &user, message.clone(), caller, (recipients, copied));
+        Ok((output, is_offline))
     }
 
     pub(super) fn store(
@@ -43,6 +47,7 @@ impl Messages {
         cx: &Context,
         user: &Localpart,
         message: Message,
+        caller: Option<&Arc<str>>,
         (recipients, mut copied): (Vec<Arc<Session>>, Vec<Arc<Session>>),
     ) -> Output {
         let id = self.last + 1;
@@ -59,7 +64,11 @@ impl Messages {
             true => Vec::new(),
             false => self.archives.assign_index_keys(&cx.domain, id, &message),
         };
-        let (_, _, put) = self.archive(cx, message.clone(), None, index_keys);
+        let feed = (!message.handling.is_transient).then(|| FeedInfo {
+            is_offline: none_is_connected(&recipients),
+            caller: caller.cloned(),
+        });
+        let (_, _, put) = self.archive(cx, message.clone(), None, index_keys, feed);
         if message.handling.is_private {
             copied.clear();
         }
@@ -137,6 +146,10 @@ impl Messages {
         }
         output
     }
+}
+
+fn none_is_connected(sessions: &[Arc<Session>]) -> bool {
+    sessions.iter().all(|session| session.detached.is_some())
 }
 
 /// Sends messages from the archive to clients.

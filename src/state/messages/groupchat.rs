@@ -3,9 +3,9 @@
 
 use std::sync::Arc;
 
-use hearth_base::jid::{BareJid, Jid};
+use hearth_base::jid::{BareJid, Jid, Resource};
 
-use super::{Handling, Message, Messages, NewMessage, RoomMessageKind, Sent};
+use super::{FeedInfo, Handling, Message, Messages, NewMessage, RoomMessageKind, Sent};
 use crate::rooms::{Address, BODY_MAX, GroupchatMessage, Occupant, Room};
 use crate::sessions::Session;
 use crate::{Context, Effect, Event, IndexKey, Output, ReadSet, Refusal};
@@ -40,6 +40,20 @@ pub(super) fn index_keys(room: &Room, message: &Message, speaker: &BareJid) -> V
     by.map(index_key).to_vec()
 }
 
+/// A message to all occupants of a room, or a new subject.
+pub(super) struct Groupchat<'a> {
+    pub nick: Resource,
+    /// The sender's real JID.
+    pub from: Jid,
+    pub stanza: &'a Arc<str>,
+    pub handling: Handling,
+    pub text: &'a str,
+    pub is_subject: bool,
+    pub history_limit: u32,
+    /// See [`FeedInfo::caller`].
+    pub caller: Option<&'a Arc<str>>,
+}
+
 impl Messages {
     /// Sends a message to a room, or to one of its occupants.
     pub(super) fn send_to_room(
@@ -58,60 +72,55 @@ impl Messages {
         {
             return Err(Refusal::TooMany("bytes in one message".into()));
         }
-        match &new.room {
+        let (speaker, text, is_subject) = match &new.room {
             Some(RoomMessageKind::Subject(text)) => {
-                let speaker = room.subject_setter(sender.serial)?;
-                Ok(self.send_groupchat(
-                    cx,
-                    &address,
-                    room,
-                    speaker,
-                    new,
-                    (text, true, history_limit),
-                ))
+                (room.subject_setter(sender.serial)?, text, true)
             }
-            Some(RoomMessageKind::Body(text)) => {
-                let speaker = room.speaker(sender.serial)?;
-                Ok(self.send_groupchat(
-                    cx,
-                    &address,
-                    room,
-                    speaker,
-                    new,
-                    (text, false, history_limit),
-                ))
-            }
-            _ if cx.format < 2 => send_unarchived(&address, room, sender, new),
-            _ => self.send_privately(cx, &address, room, sender, new),
-        }
+            Some(RoomMessageKind::Body(text)) => (room.speaker(sender.serial)?, text, false),
+            _ if cx.format < 2 => return send_unarchived(&address, room, sender, new),
+            _ => return self.send_privately(cx, &address, room, sender, new),
+        };
+        let groupchat = Groupchat {
+            nick: speaker.nick.clone(),
+            from: speaker.session.clone(),
+            stanza: &new.stanza,
+            handling: new.handling,
+            text,
+            is_subject,
+            history_limit,
+            caller: None,
+        };
+        Ok(self.send_groupchat(cx, &address, room, groupchat))
     }
 
-    fn send_groupchat(
+    pub(super) fn send_groupchat(
         &mut self,
         cx: &Context,
         address: &Address,
         room: &Room,
-        speaker: &Occupant,
-        new: &NewMessage,
-        (text, is_subject, history_limit): (&str, bool, u32),
+        new: Groupchat,
     ) -> Output {
         let message = Message {
-            from: occupant_jid(address, speaker),
+            from: Jid::new(address.jid(), Some(new.nick.clone())),
             to: address.jid().into(),
-            stanza: Arc::clone(&new.stanza),
+            stanza: Arc::clone(new.stanza),
             handling: new.handling,
         };
-        let index_keys = match room.settings.log_enabled && !new.handling.is_transient {
-            true => index_keys(room, &message, &speaker.session.bare),
+        let is_logged = room.settings.log_enabled && !new.handling.is_transient;
+        let index_keys = match is_logged {
+            true => index_keys(room, &message, &new.from.bare),
             false => Vec::new(),
         };
-        let publisher = Some(speaker.session.clone());
-        let (id, at, put) = self.archive(cx, message, publisher, index_keys);
+        let feed = is_logged.then(|| FeedInfo {
+            is_offline: false,
+            caller: new.caller.cloned(),
+        });
+        let (id, at, put) = self.archive(cx, message, Some(new.from.clone()), index_keys, feed);
         let message = GroupchatMessage {
             id,
-            nick: speaker.nick.clone(),
-            from: speaker.session.clone(),
-            body: text.into(),
+            nick: new.nick,
+            from: new.from,
+            body: new.text.into(),
             at,
         };
         Output {
@@ -119,10 +128,10 @@ impl Messages {
             ..Output::with_effect(Effect::RoomMessageSent {
                 address: address.clone(),
                 message: Arc::new(message),
-                stanza: Arc::clone(&new.stanza),
-                is_subject,
+                stanza: Arc::clone(new.stanza),
+                is_subject: new.is_subject,
                 is_transient: new.handling.is_transient,
-                history_size: history_limit,
+                history_size: new.history_limit,
             })
         }
     }
@@ -187,7 +196,7 @@ impl Messages {
                 .archives
                 .assign_index_keys(&cx.domain, self.last + 1, &message),
         };
-        let (id, _, put) = self.archive(cx, message.clone(), None, index_keys);
+        let (id, _, put) = self.archive(cx, message.clone(), None, index_keys, None);
         let sent = Sent {
             id,
             message,

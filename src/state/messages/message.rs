@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use hearth_base::clock::Timestamp;
+use hearth_base::formats::Since;
 use hearth_base::jid::Jid;
 use serde::{Deserialize, Serialize};
 
@@ -38,6 +39,19 @@ pub struct Archived {
     pub message: Message,
     /// The real JID of the sender of a groupchat message.
     pub publisher: Option<Jid>,
+    /// Present if the message feed has the message: it was neither imported nor kept out of the
+    /// archives.
+    #[serde(with = "Since::<3>")]
+    pub feed: Option<FeedInfo>,
+}
+
+/// What the message feed reports about the sending of a message.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct FeedInfo {
+    /// No connected client of the recipient got it. Always false in a room.
+    pub is_offline: bool,
+    /// See [`Post::caller`](super::Post::caller). `None` for a client's message.
+    pub caller: Option<Arc<str>>,
 }
 
 /// A message that a client sends.

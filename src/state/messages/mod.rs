@@ -13,6 +13,7 @@ mod erasure;
 mod groupchat;
 mod message;
 mod metering;
+mod post;
 mod restore;
 mod retraction;
 mod skipped;
@@ -33,10 +34,13 @@ use hearth_base::clock::Timestamp;
 use hearth_base::formats::{self, Since};
 use hearth_base::jid::{Jid, Localpart};
 use imbl::{OrdMap, Vector};
-pub use message::{Archived, Handling, Message, NewMessage, RoomMessageKind, Sent};
+pub use message::{Archived, FeedInfo, Handling, Message, NewMessage, RoomMessageKind, Sent};
+pub(crate) use post::group_lookups;
+pub use post::{MAX_GROUP_RECIPIENTS, Post, Posted, Recipient, RoomPost};
 pub use restore::{ImportedMessage, MessageImportBatch};
 pub use retraction::{
-    ModerationNotice, Retraction, RoomRetraction, TOMBSTONES_MAX, Tombstone, is_same_message,
+    ModerationNotice, Removal, Retraction, RoomRetraction, TOMBSTONES_MAX, Tombstone,
+    is_same_message,
 };
 use serde::{Deserialize, Serialize};
 pub use skipped::ArchiveOwner;
@@ -77,6 +81,12 @@ pub enum Command {
     /// Replaces messages with tombstones.
     #[serde(serialize_with = "Since::<3>::variant")]
     Retract(Box<Retraction>),
+    /// Sends a message through the API. Replies with [`Reply::Posted`](crate::Reply::Posted).
+    #[serde(serialize_with = "Since::<3>::variant")]
+    Post(Box<Post>),
+    /// Moderates messages of a room through the API.
+    #[serde(serialize_with = "Since::<3>::variant")]
+    Remove(Box<Removal>),
 }
 
 #[derive(Clone, Debug, Default)]
@@ -234,7 +244,10 @@ impl Messages {
             let allowed = reads.quotas.check(Quota::MessageBytes, sent_today, total);
             let sent = allowed.and_then(|()| match new.room {
                 Some(_) => self.send_to_room(cx, reads, sender, &new, history),
-                None => self.deliver(cx, &message, reads),
+                None => {
+                    let delivered = self.deliver(cx, &message, None, reads);
+                    delivered.map(|(output, _)| output)
+                }
             });
             match sent {
                 Ok(mut delivered) => {
@@ -268,6 +281,7 @@ impl Messages {
         message: Message,
         publisher: Option<Jid>,
         index_keys: Vec<IndexKey>,
+        feed: Option<FeedInfo>,
     ) -> (u64, Timestamp, TablePut) {
         if cx.format >= 2 {
             self.last_exposed_number.get_or_insert(self.last);
@@ -282,6 +296,7 @@ impl Messages {
             at,
             message,
             publisher,
+            feed: feed.filter(|_| cx.format >= 3),
         };
         let put = TablePut {
             table: Table::Archive,
@@ -307,10 +322,14 @@ impl Messages {
         let is_hidden = new.handling.is_transient && new.handling.has_body;
         let author = author.bare.local_user(&cx.domain);
         if let (true, Some(author)) = (cx.format >= 2 && (is_public || is_hidden), author) {
-            for put in table {
-                put.index_keys
-                    .push(self.archives.assign_author_key(&author, put.key));
-            }
+            self.add_author_key(&author, table);
+        }
+    }
+
+    fn add_author_key(&mut self, author: &Localpart, table: &mut [TablePut]) {
+        for put in table {
+            put.index_keys
+                .push(self.archives.assign_author_key(author, put.key));
         }
     }
 
@@ -342,6 +361,8 @@ impl Collection for Messages {
         let (from, messages) = match command {
             Command::Send { from, messages, .. } => (from, messages),
             Command::Retract(retraction) => return retraction.lookups(),
+            Command::Post(post) => return post.lookups(cx),
+            Command::Remove(removal) => return vec![Lookup::Room(removal.room.address.clone())],
             Command::Purge { .. } | Command::Erase(_) => return Vec::new(),
             Command::Restore(restoration) => return restore::lookups(cx, restoration),
         };
@@ -387,6 +408,8 @@ impl Collection for Messages {
                 Ok(Output::default())
             }
             Command::Retract(retraction) => self.retract(cx, *retraction, reads),
+            Command::Post(post) => self.post(cx, &post, reads),
+            Command::Remove(removal) => self.remove(cx, *removal, reads),
             Command::Erase(erasures) => self.erase(erasures),
             Command::Restore(restoration) => self.restore(cx, restoration, reads),
         }
@@ -402,7 +425,7 @@ impl Collection for Messages {
                 author,
             } if !recipients.is_empty() || self.offline(&user) < MAX_OFFLINE_MESSAGES => {
                 let clients = (recipients, copied);
-                let mut output = self.store(cx, &user, Message::clone(&message), clients);
+                let mut output = self.store(cx, &user, Message::clone(&message), None, clients);
                 let index_keys = output.table.iter_mut().map(|put| &mut put.index_keys);
                 index_keys.for_each(|index_keys| index_keys.extend(author));
                 return output;

@@ -298,7 +298,7 @@ impl Messages {
         }
         let at = backfilled.unwrap_or(at);
         let cx = Context { at, ..cx.clone() };
-        let (id, _, put) = self.archive(&cx, message, publisher, index_keys);
+        let (id, _, put) = self.archive(&cx, message, publisher, index_keys, None);
         let output = Output {
             table: vec![put],
             ..Output::default()

@@ -6,12 +6,12 @@
 
 use std::sync::Arc;
 
-use hearth_base::jid::Jid;
+use hearth_base::jid::{BareJid, Jid};
 use serde::{Deserialize, Serialize};
 
 use super::{Archived, Handling, Message, Messages, room_index_key};
 use crate::quotas::{Quota, message_cost};
-use crate::rooms::{Address, GroupchatMessage};
+use crate::rooms::{Address, GroupchatMessage, default_nick};
 use crate::{
     Context, Effect, IndexKey, Lookup, Output, ReadSet, Refusal, Table, TablePut, encoding,
 };
@@ -27,6 +27,13 @@ pub struct Retraction {
     pub tombstones: Vec<Tombstone>,
     /// Present if the messages were sent to all occupants of a room.
     pub room: Option<RoomRetraction>,
+}
+
+/// A moderation by the server.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Removal {
+    pub tombstones: Vec<Tombstone>,
+    pub room: RoomRetraction,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -80,7 +87,6 @@ pub fn is_same_message(one: &[u8], other: &[u8]) -> bool {
 }
 
 impl Messages {
-    /// A message keeps its first tombstone, and an erased or purged message gets none.
     pub(super) fn retract(
         &mut self,
         cx: &Context,
@@ -90,12 +96,34 @@ impl Messages {
         let Retraction {
             by,
             serial,
-            mut tombstones,
+            tombstones,
             room,
         } = retraction;
         if reads.session(&by).is_none_or(|one| one.serial != serial) {
             return Err(Refusal::SessionNotFound(by.to_string()));
         }
+        self.write_tombstones(cx, reads, tombstones, room, Some(serial))
+    }
+
+    pub(super) fn remove(
+        &mut self,
+        cx: &Context,
+        Removal { tombstones, room }: Removal,
+        reads: &ReadSet,
+    ) -> Result<Output, Refusal> {
+        self.write_tombstones(cx, reads, tombstones, Some(room), None)
+    }
+
+    /// A message keeps its first tombstone, and an erased or purged message gets none. `serial` is
+    /// the requesting session, or `None` for the server.
+    fn write_tombstones(
+        &mut self,
+        cx: &Context,
+        reads: &ReadSet,
+        mut tombstones: Vec<Tombstone>,
+        room: Option<RoomRetraction>,
+        serial: Option<u64>,
+    ) -> Result<Output, Refusal> {
         if tombstones.len() > TOMBSTONES_MAX {
             return Err(Refusal::TooMany("messages in one command".into()));
         }
@@ -137,13 +165,17 @@ impl Messages {
         cx: &Context,
         reads: &ReadSet,
         address: Address,
-        serial: u64,
+        serial: Option<u64>,
         notice: ModerationNotice,
     ) -> Result<Output, Refusal> {
         let jid = address.jid();
         let room = reads.room(&address);
         let room = room.ok_or_else(|| Refusal::RoomNotFound(jid.to_string()))?;
-        let moderator = room.moderator(serial)?;
+        let server = BareJid::new(None, &cx.domain);
+        let (nick, from) = match serial.map(|serial| room.moderator(serial)).transpose()? {
+            Some(moderator) => (moderator.nick.clone(), moderator.session.clone()),
+            None => (default_nick(&server)?, server.into()),
+        };
         let message = Message {
             from: jid.clone().into(),
             to: jid.clone().into(),
@@ -154,7 +186,7 @@ impl Messages {
         if room.settings.log_enabled {
             index_keys.push(room_index_key(&jid, room.since, None));
         }
-        if let Some(user) = moderator.session.bare.local_user(&cx.domain) {
+        if let Some(user) = from.bare.local_user(&cx.domain) {
             let cost = message_cost(&message);
             let before = self.daily_usage(&user).bytes_at(cx.at);
             let after = before.saturating_add(cost);
@@ -162,11 +194,11 @@ impl Messages {
             index_keys.push(self.archives.assign_author_key(&user, self.last + 1));
             self.charge(cx, user, cost);
         }
-        let (id, at, put) = self.archive(cx, message, None, index_keys);
+        let (id, at, put) = self.archive(cx, message, None, index_keys, None);
         let entry = GroupchatMessage {
             id,
-            nick: moderator.nick.clone(),
-            from: moderator.session.clone(),
+            nick,
+            from,
             body: notice.text,
             at,
         };

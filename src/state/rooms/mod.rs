@@ -22,6 +22,7 @@ mod registration;
 mod retraction;
 mod room;
 mod settings;
+mod speaker;
 #[cfg(test)]
 #[allow(clippy::unwrap_used, clippy::panic)]
 mod tests;
@@ -39,12 +40,13 @@ use hearth_base::formats::Since;
 use hearth_base::jid::{BareJid, Domain, Jid, Localpart, Resource};
 use imbl::{OrdMap, OrdSet};
 pub use moderation::{Change, ModerationAction};
-pub use occupants::JoinRequest;
-pub(crate) use occupants::{BODY_MAX, PRESENCE_MAX};
+pub use occupants::{BODY_MAX, JoinRequest};
+pub(crate) use occupants::{PRESENCE_MAX, affiliation_of};
 pub use registration::Registration;
 pub use room::{Address, GroupchatMessage, Occupant, Room};
 use serde::{Deserialize, Serialize};
 pub use settings::{AllowPm, Password, Role, Settings};
+pub(crate) use speaker::default_nick;
 
 use super::affiliations::{Affiliate, Affiliation};
 use super::changes::TrackedMap;

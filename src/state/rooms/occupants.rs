@@ -22,7 +22,7 @@ pub(crate) const ROOMS_PER_SESSION_MAX: usize = 1_000;
 /// The maximum number of messages in a room's history.
 pub(crate) const HISTORY_MAX: usize = 100;
 /// The maximum size of a message body, in bytes.
-pub(crate) const BODY_MAX: usize = 32 * 1024;
+pub const BODY_MAX: usize = 32 * 1024;
 /// The maximum size of an occupant's presence, in bytes.
 pub(crate) const PRESENCE_MAX: usize = 4096;
 
@@ -36,6 +36,14 @@ fn default_role(affiliation: Option<Affiliation>, room: &Room) -> Option<Role> {
         None if room.settings.moderated => Some(Role::Visitor),
         None => Some(Role::Participant),
     }
+}
+
+/// Like [`default_role`], with the reason why the user may not be in the room.
+pub(super) fn entry_role(affiliation: Option<Affiliation>, room: &Room) -> Result<Role, Refusal> {
+    default_role(affiliation, room).ok_or(match affiliation {
+        Some(_) => Refusal::Banned,
+        None => Refusal::MembersOnly,
+    })
 }
 
 /// Applies new affiliations and settings to the occupants.
@@ -222,11 +230,7 @@ impl Rooms {
     ) -> Result<Occupant, Refusal> {
         let user = &request.session.bare;
         let affiliation = room.affiliations.effective(user, &*groups);
-        let by_affiliation = default_role(affiliation, room).ok_or(if affiliation.is_some() {
-            Refusal::Banned
-        } else {
-            Refusal::MembersOnly
-        })?;
+        let by_affiliation = entry_role(affiliation, room)?;
         let existing = room.occupants.get(&request.serial);
         if existing.is_none() {
             self.check_entry(room, &request, affiliation)?;
@@ -425,7 +429,7 @@ pub(super) fn push_history(
 }
 
 /// A user's effective affiliation, including those of their groups.
-pub(super) fn affiliation_of(room: &Room, user: &BareJid, reads: &ReadSet) -> Option<Affiliation> {
+pub(crate) fn affiliation_of(room: &Room, user: &BareJid, reads: &ReadSet) -> Option<Affiliation> {
     let groups = reads.groups_of(user).iter();
     let groups: Vec<Arc<str>> = groups.map(|(name, _)| Arc::clone(name)).collect();
     room.affiliations.effective(user, &groups)

@@ -56,6 +56,7 @@ fn new_session() -> impl Strategy<Value = NewSession> {
                 limit,
                 carbons,
                 device,
+                login_token: None,
             }
         },
     )

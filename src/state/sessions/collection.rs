@@ -236,6 +236,13 @@ impl Sessions {
                 self.on_group_changed(name, &joined, &left)
             }
             Effect::DevicesRevoked { user, sessions } => self.end_by_serial(&user, &sessions),
+            Effect::LoginTokensRevoked { user, id } => {
+                let is_revoked = |token: u64| id.is_none_or(|id| id == token);
+                let sessions = self.of(&user);
+                let sessions = sessions.filter(|one| one.login_token.is_some_and(is_revoked));
+                let serials: Vec<u64> = sessions.map(|one| one.serial).collect();
+                self.end_by_serial(&user, &serials)
+            }
             Effect::NodeGone { node, incarnation } => self.end_slice_on(node, incarnation),
             _ => Output::default(),
         }

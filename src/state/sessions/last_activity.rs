@@ -20,6 +20,18 @@ impl Sessions {
         self.last_seen_at.get(username).copied()
     }
 
+    /// Whether a client of the user is connected and available.
+    pub fn is_online(&self, user: &Localpart) -> bool {
+        let mut sessions = self.of(user);
+        sessions.any(|one| one.presence.available && one.detached.is_none())
+    }
+
+    /// Like [`Sessions::last_seen`], but includes the activity of open sessions.
+    pub fn last_active(&self, user: &Localpart) -> Option<Timestamp> {
+        let active = self.of(user).map(|one| one.active).max();
+        active.max(self.last_seen(user))
+    }
+
     pub(super) fn record_login(&mut self, cx: &Context, user: &Localpart) {
         if cx.format >= 2 {
             self.last_seen_at.insert(user.clone(), cx.at);

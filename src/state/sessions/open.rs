@@ -44,6 +44,9 @@ pub struct NewSession {
     /// The device that logged in, if the client identified it.
     #[serde(with = "Since::<2>")]
     pub device: Option<Box<DeviceLogin>>,
+    /// See [`Session::login_token`].
+    #[serde(with = "Since::<3>")]
+    pub login_token: Option<u64>,
 }
 
 impl NewSession {
@@ -58,7 +61,11 @@ impl NewSession {
 
     /// The lookup that validates the token that the client presented instead of a password.
     fn token_lookup(&self, cx: &Context) -> Option<Lookup> {
-        let (name, login) = (self.jid.bare.local_user(&cx.domain)?, self.device.as_ref()?);
+        let name = self.jid.bare.local_user(&cx.domain)?;
+        if let Some(id) = self.login_token {
+            return Some(Lookup::HasLoginToken(name, id));
+        }
+        let login = self.device.as_ref()?;
         let presented = login.presented.clone()?;
         Some(Lookup::IsTokenValid(name, login.id, presented))
     }
@@ -153,6 +160,7 @@ impl Sessions {
             last_message: 0,
             deliveries: Deliveries::default(),
             privacy_list: None,
+            login_token: new.login_token,
         });
         self.put(Arc::clone(&session));
         if !new.anonymous {

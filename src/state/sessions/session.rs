@@ -91,6 +91,9 @@ pub struct Session {
     /// The name of the active privacy list (XEP-0016).
     #[serde(with = "Since::<3>")]
     pub privacy_list: Option<Arc<str>>,
+    /// The id of the login token that the client used instead of the account's password.
+    #[serde(with = "Since::<3>")]
+    pub login_token: Option<u64>,
 }
 
 impl Session {

@@ -36,6 +36,7 @@ fn new_session(world: &World, text: &str) -> NewSession {
         limit: 10,
         carbons: false,
         device: None,
+        login_token: None,
     }
 }
 

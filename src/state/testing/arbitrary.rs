@@ -73,6 +73,7 @@ pub(crate) fn any_command() -> BoxedStrategy<Command> {
         1 => changes::arbitrary::command().prop_map(Command::Changes),
         1 => webhooks::arbitrary::command().prop_map(Command::Webhooks),
         1 => devices::arbitrary::command().prop_map(Command::Devices),
+        1 => crate::login_tokens::arbitrary::command().prop_map(Command::LoginTokens),
         2 => job().prop_map(Command::Jobs),
         1 => names().prop_map(|name| Command::Cleanups(cleanups::Command::Continue(name))),
         1 => files::arbitrary::command().prop_map(Command::Files),
@@ -101,6 +102,7 @@ pub fn effect() -> impl Strategy<Value = Effect> {
                 presence: sessions::Presence::default(),
                 carbons: false,
                 privacy_list: None,
+                login_token: None,
                 last_message: 0,
                 deliveries: sessions::Deliveries::default(),
             })
@@ -237,6 +239,8 @@ pub fn effect() -> impl Strategy<Value = Effect> {
                 session,
             }
         }),
+        (names(), prop::option::of(1..20_u64))
+            .prop_map(|(user, id)| Effect::LoginTokensRevoked { user, id }),
         (names(), 1..20_u64).prop_map(|(user, serial)| Effect::DevicesRevoked {
             user,
             sessions: vec![serial],

@@ -136,6 +136,7 @@ fn first_commands() -> Vec<Command> {
             limit: 10,
             carbons: false,
             device: None,
+            login_token: None,
             address: None,
             secure: true,
             anonymous: true,

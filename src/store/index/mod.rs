@@ -14,6 +14,7 @@ mod store;
 #[cfg(test)]
 mod tests;
 
+use std::collections::BTreeSet;
 use std::io;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
@@ -50,6 +51,13 @@ pub trait FindByIndexKey: Send + Sync {
         order: Order,
         limit: usize,
     ) -> io::Result<Vec<u64>>;
+
+    /// Up to `limit` index keys in a range that messages have. Keys of purged messages may be among
+    /// them. Blocks on the disk.
+    ///
+    /// # Errors
+    /// As [`FindByIndexKey::find`].
+    fn keys(&self, range: Range<IndexKey>, limit: usize) -> io::Result<BTreeSet<IndexKey>>;
 
     /// A stored message with all its index keys.
     ///
@@ -238,6 +246,22 @@ impl ArchiveIndex {
 }
 
 impl FindByIndexKey for ArchiveIndex {
+    fn keys(&self, range: Range<IndexKey>, limit: usize) -> io::Result<BTreeSet<IndexKey>> {
+        let archived = self.inner.archived.borrow().clone();
+        let boundary = self.indexed().next.max(archived.start);
+        let mut found = match boundary > archived.start {
+            true => self.with_store(|store| store.keys(range.clone(), limit))?,
+            false => BTreeSet::new(),
+        };
+        let (tables, unindexed) = (&self.inner.tables, boundary..u64::MAX);
+        let most = 2 * UNINDEXED_MAX as usize;
+        for (_, stored) in tables.range(Keyspace::Archive, unindexed, Order::Ascending, most)? {
+            let (_, index_keys) = index_keys::split(stored)?;
+            found.extend(index_keys.into_iter().filter(|key| range.contains(key)));
+        }
+        Ok(found.into_iter().take(limit).collect())
+    }
+
     fn read(&self, id: u64) -> io::Result<Option<(Bytes, Vec<IndexKey>)>> {
         let stored = self.inner.tables.get(Keyspace::Archive, id)?;
         stored.map(index_keys::split).transpose()

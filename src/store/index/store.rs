@@ -3,6 +3,7 @@
 //! Index keys arrive in random order, for which sled would need many times the memory. They are
 //! therefore kept in a separate LSM tree, fjall.
 
+use std::collections::BTreeSet;
 use std::error::Error;
 use std::fs::{self, OpenOptions};
 use std::io::{self, Write};
@@ -174,6 +175,29 @@ impl IndexStore {
             Order::Ascending => found.take(limit).map(id).collect(),
             Order::Descending => found.rev().take(limit).map(id).collect(),
         }
+    }
+
+    /// The first `limit` distinct index keys in a range. It costs one seek for each.
+    ///
+    /// # Errors
+    /// The disk failed, or the index is corrupt.
+    pub(crate) fn keys(
+        &self,
+        range: Range<IndexKey>,
+        limit: usize,
+    ) -> io::Result<BTreeSet<IndexKey>> {
+        let (mut found, mut start) = (BTreeSet::new(), key(range.start, 0));
+        while found.len() < limit
+            && let Some(entry) = self.entries_by_key.range(start..key(range.end, 0)).next()
+        {
+            let entry = entry.key().map_err(to_io_error)?;
+            let index_key = entry.first_chunk().copied().map(IndexKey);
+            let index_key =
+                index_key.ok_or_else(|| damaged("the archive index has a malformed key"))?;
+            found.insert(index_key);
+            start = key(index_key, u64::MAX);
+        }
+        Ok(found)
     }
 
     /// Lets compaction drop the entries of all messages before `first`.

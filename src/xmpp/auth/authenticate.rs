@@ -60,6 +60,7 @@ impl Negotiation<'_> {
                 next = step;
             }
             if let SaslAction::Done(user, success) = next {
+                self.login_token = login.login_token;
                 match self
                     .complete_login(user, success, login.request.take())
                     .await?
@@ -154,8 +155,8 @@ impl Negotiation<'_> {
             SaslAction::Locked(user) => {
                 Some(login.locked(self.server.service.auth.is_locked(user)))
             }
-            SaslAction::Salt => Some(match ids::random_bytes() {
-                Ok(salt) => login.salt(salt, self.server.service.auth.scram_iterations()),
+            SaslAction::Salt(user) => Some(match self.server.service.auth.upgrade_salt(user) {
+                Ok((salt, iterations)) => login.salt(salt, iterations),
                 Err(_) => login.unavailable(),
             }),
             SaslAction::Upgrade(upgrade) => {
@@ -179,9 +180,9 @@ impl Negotiation<'_> {
         if self.is_throttled(name) {
             return login.throttled();
         }
-        let credential = self.server.service.auth.credential(name, hash).await;
+        let credential = self.server.service.auth.credentials(name, hash).await;
         match (credential, ids::random_bytes()) {
-            (Ok(credential), Ok(nonce)) => login.credential(credential, nonce),
+            (Ok(credentials), Ok(nonce)) => login.credential(credentials, nonce),
             _ => login.unavailable(),
         }
     }
@@ -190,12 +191,16 @@ impl Negotiation<'_> {
         if self.is_throttled(name) {
             return login.throttled();
         }
-        match self.server.service.auth.verify_user(name, password).await {
-            Ok(Verdict::Accepted) => login.password(true),
-            Ok(Verdict::Rejected) => login.password(false),
-            Ok(Verdict::PasswordExpired) => login.password_expired(),
-            Ok(Verdict::AccountDisabled) => login.account_disabled(),
-            Err(_) => login.unavailable(),
+        let Ok((verdict, token)) = self.server.service.auth.verify_user(name, password).await
+        else {
+            return login.unavailable();
+        };
+        login.login_token = token;
+        match verdict {
+            Verdict::Accepted => login.password(true),
+            Verdict::Rejected => login.password(false),
+            Verdict::PasswordExpired => login.password_expired(),
+            Verdict::AccountDisabled => login.account_disabled(),
         }
     }
 

@@ -87,6 +87,7 @@ pub(crate) async fn open(
         is_secure: negotiation.is_secure,
         carbons: options.carbons,
         device: options.device,
+        login_token: negotiation.login_token,
     };
     match server
         .service
@@ -117,7 +118,7 @@ pub(crate) async fn open(
 /// locked or deleted gets a stream error instead.
 fn bind_error(error: &ServiceError, session_limit: usize) -> Result<StanzaError, StreamError> {
     Ok(match error {
-        ServiceError::Refused(Refusal::UserLocked(_) | Refusal::UserNotFound(_)) => {
+        ServiceError::Refused(Refusal::UserLocked(_) | Refusal::UserNotFound(_) | Refusal::TokenEnded) => {
             return Err(StreamCondition::NotAuthorized.into());
         }
         ServiceError::Refused(Refusal::SessionExists(_)) => {

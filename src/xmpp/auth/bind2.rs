@@ -170,9 +170,11 @@ impl Negotiation<'_> {
         Resource::parse(&text).ok()
     }
 
-    /// Issues a new FAST token and adds it to the device login that will be replicated.
+    /// Issues a new FAST token and adds it to the device login that will be replicated. A login token
+    /// cannot be traded for one.
     fn new_token(&self, user: &Localpart, request: &mut InlineRequest) -> Option<KnownToken> {
-        let login = request.device.as_mut()?;
+        let login = request.device.as_mut();
+        let login = login.filter(|_| self.login_token.is_none())?;
         let service = &self.server.service;
         let token = service.devices.new_token(
             user,

@@ -37,6 +37,7 @@ use base64::engine::general_purpose::STANDARD;
 use hearth_base::jid::{BareJid, Domain, Jid, Localpart};
 use hearth_base::secrets::{Credential, ScramHash, Secret};
 use hearth_base::userref;
+use hearth_service::auth::ScramCredentials;
 use hearth_xml::{Element, StreamCondition, StreamError};
 pub(crate) use offer::SaslOffer;
 pub(crate) use request::{BindRequest, InlineRequest};
@@ -77,7 +78,7 @@ pub(crate) enum SaslAction {
     /// Check whether the account is locked, and call [`Login::locked`].
     Locked(Localpart),
     /// Generate a salt for new SCRAM credentials, and call [`Login::salt`].
-    Salt,
+    Salt(Localpart),
     /// Store the upgraded SCRAM credentials, and call [`Login::upgraded`].
     Upgrade(Box<HashUpgrade>),
     /// The client has authenticated as this user. Send the element and restart the stream. If there
@@ -99,6 +100,8 @@ pub(crate) struct Login {
     profile: Profile,
     /// The client's inline requests. SASL2 only.
     pub request: Option<Box<InlineRequest>>,
+    /// The login token that the client has used instead of the account's password.
+    pub login_token: Option<u64>,
     step: SaslState,
 }
 
@@ -135,6 +138,7 @@ impl Login {
             failures: 0,
             profile: Profile::Core,
             request: None,
+            login_token: None,
             step: SaslState::Auth,
         }
     }
@@ -149,7 +153,7 @@ impl Login {
     pub(crate) fn receive(&mut self, element: &Element) -> SaslAction {
         let (step, profile) = (std::mem::take(&mut self.step), Profile::of(element));
         if matches!(step, SaslState::Auth) {
-            (self.profile, self.request) = (profile, None);
+            (self.profile, self.request, self.login_token) = (profile, None, None);
         }
         let is_same = profile == self.profile;
         let next = match (element.name(), step) {
@@ -172,14 +176,17 @@ impl Login {
         next.unwrap_or_else(|failure| self.fail(failure))
     }
 
-    /// Supplies the requested credential, or [`Credential::decoy`] if there is none. `nonce`
-    /// must be random.
-    pub(crate) fn credential(&mut self, credential: Credential, nonce: [u8; 18]) -> SaslAction {
+    /// Supplies the requested credentials. `nonce` must be random.
+    pub(crate) fn credential(
+        &mut self,
+        credentials: ScramCredentials,
+        nonce: [u8; 18],
+    ) -> SaslAction {
         let SaslState::Credential(first, account) = std::mem::take(&mut self.step) else {
             return self.unavailable();
         };
         let (exchange, challenge) =
-            ScramExchange::begin(first, credential, &STANDARD.encode(nonce));
+            ScramExchange::begin(first, credentials, &STANDARD.encode(nonce));
         self.step = SaslState::Proof(exchange, account);
         SaslAction::Send(self.profile.challenge(&challenge))
     }
@@ -323,14 +330,16 @@ impl Login {
         account: ClaimedAccount,
         element: &Element,
     ) -> Result<SaslAction, SaslFailure> {
-        let signature = exchange.finish(&sasl::text(self.profile.payload(element)?)?)?;
+        let (signature, token) = exchange.finish(&sasl::text(self.profile.payload(element)?)?)?;
         let user = account.ok_or(SaslFailure::NotAuthorized)?;
         let supports_upgrade = self
             .request
             .as_ref()
             .is_some_and(|one| one.supports_upgrade);
-        let wants_upgrade = supports_upgrade && self.offer.offers_upgrade;
-        let weak = wants_upgrade.then(|| exchange.credential.clone());
+        self.login_token = token;
+        // An upgrade would make a login token the account's password.
+        let wants_upgrade = supports_upgrade && self.offer.offers_upgrade && token.is_none();
+        let weak = wants_upgrade.then(|| exchange.credentials.account.clone());
         Ok(self.authenticated(user, signature.into_bytes(), weak))
     }
 

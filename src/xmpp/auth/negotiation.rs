@@ -63,6 +63,8 @@ pub(crate) struct Negotiation<'c> {
     pub accepted_at: Instant,
     /// The client's device, if it has identified one and has yet to bind a resource.
     pub device: Option<DeviceLogin>,
+    /// The login token that the client has authenticated with.
+    pub login_token: Option<u64>,
 }
 
 impl Negotiation<'_> {

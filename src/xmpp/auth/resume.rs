@@ -50,6 +50,10 @@ impl Negotiation<'_> {
             let Some(session) = sessions.find(|session| session.serial == id.serial) else {
                 break;
             };
+            // A session has the restrictions of the login that opened it.
+            if self.login_token.is_some() && self.login_token != session.login_token {
+                break;
+            }
             let client = self.server.clients.get(session.stream);
             if let Some(client) = client.filter(|client| client.has(session)) {
                 return Ok(Ok((client, received)));

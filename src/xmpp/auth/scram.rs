@@ -3,6 +3,7 @@
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use hearth_base::secrets::Credential;
+use hearth_service::auth::ScramCredentials;
 use subtle::ConstantTimeEq;
 
 use super::SaslFailure;
@@ -56,7 +57,7 @@ impl ClientFirst {
 /// A SCRAM exchange that is waiting for the client's proof.
 #[derive(Debug)]
 pub(super) struct ScramExchange {
-    pub(super) credential: Credential,
+    pub(super) credentials: ScramCredentials,
     /// The combined client and server nonce.
     nonce: String,
     channel: Vec<u8>,
@@ -67,14 +68,19 @@ pub(super) struct ScramExchange {
 impl ScramExchange {
     /// Starts the exchange, and returns it with the `server-first-message`. `nonce` is the server's
     /// part of the nonce.
-    pub(super) fn begin(first: ClientFirst, credential: Credential, nonce: &str) -> (Self, String) {
+    pub(super) fn begin(
+        first: ClientFirst,
+        credentials: ScramCredentials,
+        nonce: &str,
+    ) -> (Self, String) {
+        let credential = &credentials.account;
         let nonce = first.nonce + nonce;
         let salt = STANDARD.encode(credential.salt());
         let challenge = format!("r={nonce},s={salt},i={}", credential.iterations());
         let auth_message = format!("{},{challenge}", first.bare);
         (
             Self {
-                credential,
+                credentials,
                 nonce,
                 channel: first.channel,
                 auth_message,
@@ -84,8 +90,8 @@ impl ScramExchange {
     }
 
     /// Verifies the client's proof, and returns the `server-final-message` with the server's
-    /// signature.
-    pub(super) fn finish(&self, message: &str) -> Result<String, SaslFailure> {
+    /// signature, and the id of the login token if the client has used one.
+    pub(super) fn finish(&self, message: &str) -> Result<(String, Option<u64>), SaslFailure> {
         let (rest, proof) = message
             .rsplit_once(",p=")
             .ok_or(SaslFailure::MalformedRequest)?;
@@ -96,25 +102,26 @@ impl ScramExchange {
             .decode(proof)
             .map_err(|_| SaslFailure::MalformedRequest)?;
         let auth_message = format!("{},{rest}", self.auth_message);
-        if nonce != self.nonce || !self.is_valid_proof(&proof, &auth_message) {
-            return Err(SaslFailure::NotAuthorized);
-        }
+        let mut all = self.credentials.iter();
+        let matching = all.find(|(one, _)| is_valid_proof(one, &proof, &auth_message));
+        let matching = matching.filter(|_| nonce == self.nonce);
+        let (credential, token) = matching.ok_or(SaslFailure::NotAuthorized)?;
         if channel != STANDARD.encode(&self.channel) {
             return Err(SaslFailure::OtherChannel);
         }
-        let hash = self.credential.hash();
-        let signature = hash.hmac(self.credential.server_key(), auth_message.as_bytes());
-        Ok(format!("v={}", STANDARD.encode(signature)))
+        let hash = credential.hash();
+        let signature = hash.hmac(credential.server_key(), auth_message.as_bytes());
+        Ok((format!("v={}", STANDARD.encode(signature)), token))
     }
+}
 
-    /// Whether the proof was made with the `ClientKey` whose hash is the `StoredKey`.
-    fn is_valid_proof(&self, proof: &[u8], auth_message: &str) -> bool {
-        let (hash, stored_key) = (self.credential.hash(), self.credential.stored_key());
-        let signature = hash.hmac(stored_key, auth_message.as_bytes());
-        let client_key: Vec<u8> = signature.iter().zip(proof).map(|(a, b)| a ^ b).collect();
-        let key_matches = hash.digest(&client_key).ct_eq(stored_key);
-        proof.len() == signature.len() && key_matches.into()
-    }
+/// Whether the proof was made with the `ClientKey` whose hash is the `StoredKey`.
+fn is_valid_proof(credential: &Credential, proof: &[u8], auth_message: &str) -> bool {
+    let (hash, stored_key) = (credential.hash(), credential.stored_key());
+    let signature = hash.hmac(stored_key, auth_message.as_bytes());
+    let client_key: Vec<u8> = signature.iter().zip(proof).map(|(a, b)| a ^ b).collect();
+    let key_matches = hash.digest(&client_key).ct_eq(stored_key);
+    proof.len() == signature.len() && key_matches.into()
 }
 
 fn value<'m>(attribute: Option<&'m str>, name: &str) -> Result<&'m str, SaslFailure> {

@@ -53,8 +53,9 @@ impl Login {
         if next.attr("task") != Some(TASK) {
             return Err(SaslFailure::MalformedRequest);
         }
+        let action = SaslAction::Salt(weak.user.clone());
         self.step = SaslState::Salt(weak);
-        Ok(SaslAction::Salt)
+        Ok(action)
     }
 
     /// Supplies a random salt and the iteration count for the new credentials.

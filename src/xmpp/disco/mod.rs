@@ -39,6 +39,7 @@ const ACCOUNT_FEATURES: &[&str] = &[
     ns::PRIVATE,
     ns::MAM,
     ns::MAM_EXTENDED,
+    ns::FULL_TEXT,
     ns::RSM,
     ns::STANZA_ID,
 ];
@@ -197,10 +198,8 @@ impl IqRequest<'_> {
     }
 
     pub(crate) fn is_by_admin(&self) -> bool {
-        self.session
-            .service()
-            .local()
-            .properties
-            .is_admin(&self.session.user, self.session.service().domain())
+        let (session, service) = (self.session, self.session.service());
+        let state = service.local();
+        state.properties.is_admin(&session.user, service.domain()) && session.has_full_credentials()
     }
 }

@@ -172,6 +172,7 @@ impl Server {
             bindings: Vec::new(),
             accepted_at: meta.accepted_at,
             device: None,
+            login_token: None,
         };
         let bound = async {
             match meta.transport_kind {

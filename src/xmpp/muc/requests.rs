@@ -253,7 +253,7 @@ fn features(room: &Room) -> Vec<&'static str> {
     let one_of = |is_set: bool, yes: &'static str, no: &'static str| if is_set { yes } else { no };
     // Clients that see these features fetch the history from the archive.
     let archive: &[&str] = match settings.log_enabled {
-        true => &[ns::MAM, ns::MAM_EXTENDED, ns::RSM],
+        true => &[ns::MAM, ns::MAM_EXTENDED, ns::FULL_TEXT, ns::RSM],
         false => &[],
     };
     let mut features = vec![

@@ -1,22 +1,17 @@
 //! Retraction in rooms: by the author (XEP-0424), and by a moderator (XEP-0425) in the current form or
-//! in version 0.2, which uses fastening. Notices and tombstones have the elements of both versions.
+//! in version 0.2, which uses fastening.
 
-use hearth_base::clock::Timestamp;
 use hearth_base::jid::Jid;
 use hearth_service::ServiceError;
-use hearth_service::messages::retraction::{Conversation, Request, has_tombstones};
+use hearth_service::messages::retraction::{Conversation, Moderation, Moderator, has_tombstones};
 use hearth_state::State;
+use hearth_xml::Element;
 use hearth_xml::ns;
-use hearth_xml::{Element, StanzaText};
-use uuid::Uuid;
 
 use super::address;
 use crate::retraction::{self, is_retraction};
 use crate::session::Session;
 use crate::stanza_error::{StanzaCondition, StanzaError};
-
-/// The longest reason for a moderation, in bytes.
-const REASON_MAX: usize = 1024;
 
 pub(crate) fn features(state: &State) -> impl Iterator<Item = &'static str> + use<> {
     let moderation = has_tombstones(state).then_some([ns::MODERATE, ns::MODERATE_0]);
@@ -81,23 +76,16 @@ pub(crate) async fn moderate(
     let room = room.ok_or(StanzaCondition::ItemNotFound)?;
     let moderator = room.moderator(session.serial);
     let moderator = moderator.map_err(ServiceError::Refused)?;
-    let moderation = Moderation {
-        by: Jid::new(address.jid(), Some(moderator.nick.clone())),
-        occupant_id: session.occupant_id(&to.bare, &session.jid.bare),
-        reason,
-        notice_id: Uuid::new_v4().to_string(),
-    };
-    let request = Request {
-        by: session.jid.clone(),
+    let moderation = Moderation::new(address, stanza_id, reason).map_err(|invalid| {
+        StanzaError::new(StanzaCondition::NotAcceptable).with_text(invalid.to_string())
+    })?;
+    let moderator = Moderator {
+        session: session.jid.clone(),
         serial: session.serial,
-        conversation: Conversation::Room(address),
-        markers: moderation.markers(),
+        nick: moderator.nick.clone(),
+        occupant_id: session.occupant_id(&to.bare, &session.jid.bare),
     };
-    let notice = StanzaText::new(moderation.notice(&stanza_id));
-    let moderated = service
-        .messages
-        .moderate_message(request, stanza_id, notice.as_str().into());
-    Ok(Box::pin(moderated).await?)
+    Ok(Box::pin(service.messages.moderate_message(moderator, moderation)).await?)
 }
 
 /// The stanza id and the reason of a request.
@@ -115,64 +103,5 @@ fn parse(payload: &Element) -> Result<(String, Option<String>), StanzaError> {
     };
     let reason = moderate.child("reason", moderate.namespace());
     let reason = reason.map(|reason| reason.text().into_owned());
-    if reason.as_ref().is_some_and(|text| text.len() > REASON_MAX) {
-        let error = StanzaError::new(StanzaCondition::NotAcceptable);
-        return Err(error.with_text(format!("the reason is longer than {REASON_MAX} bytes")));
-    }
-    Ok((id.trim().to_owned(), reason.filter(|text| !text.is_empty())))
-}
-
-struct Moderation {
-    /// The moderator's occupant JID.
-    by: Jid,
-    occupant_id: Element,
-    reason: Option<String>,
-    notice_id: String,
-}
-
-impl Moderation {
-    fn moderated(&self, namespace: &'static str) -> Element {
-        Element::new("moderated", namespace)
-            .with_attr("by", self.by.to_string())
-            .with_child(self.occupant_id.clone())
-    }
-
-    fn reason(&self, namespace: &'static str) -> Option<Element> {
-        let reason = self.reason.as_deref()?;
-        Some(Element::new("reason", namespace).with_text(reason))
-    }
-
-    /// The current version puts `<moderated/>` into `<retract/>` or `<retracted/>`.
-    fn current(&self, action: Element) -> Element {
-        let action = action.with_child(self.moderated(ns::MODERATE));
-        action.with_children(self.reason(ns::RETRACT))
-    }
-
-    /// Version 0.2 nests them the other way round.
-    fn legacy(&self, action: Element) -> Element {
-        let moderated = self.moderated(ns::MODERATE_0).with_child(action);
-        moderated.with_children(self.reason(ns::MODERATE_0))
-    }
-
-    fn notice(&self, stanza_id: &str) -> Element {
-        let retract = Element::new("retract", ns::RETRACT).with_attr("id", stanza_id);
-        let fastened = Element::new("apply-to", ns::FASTEN)
-            .with_attr("id", stanza_id)
-            .with_child(self.legacy(Element::new("retract", ns::RETRACT_0)));
-        Element::new("message", ns::CLIENT)
-            .with_attr("type", "groupchat")
-            .with_attr("id", &*self.notice_id)
-            .with_child(self.current(retract))
-            .with_child(fastened)
-    }
-
-    fn markers(&self) -> Vec<Element> {
-        let stamp = Timestamp::now().to_stamp();
-        let retracted =
-            |namespace| Element::new("retracted", namespace).with_attr("stamp", &*stamp);
-        vec![
-            self.current(retracted(ns::RETRACT).with_attr("id", &*self.notice_id)),
-            self.legacy(retracted(ns::RETRACT_0)),
-        ]
-    }
+    Ok((id.trim().to_owned(), reason))
 }

@@ -65,6 +65,13 @@ impl Session {
         Caller::new(&self.user, self.address, VIA)
     }
 
+    /// Whether the client logged in as the account's owner, and not with a login token.
+    pub(crate) fn has_full_credentials(&self) -> bool {
+        let state = self.service().local();
+        let session = state.sessions.get(&self.jid);
+        session.is_some_and(|one| one.serial == self.serial && one.login_token.is_none())
+    }
+
     /// The bare JID of a local account.
     pub(crate) fn account(&self, name: &Localpart) -> BareJid {
         BareJid::new(Some(name), self.service().domain())

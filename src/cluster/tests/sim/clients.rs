@@ -104,6 +104,7 @@ impl Client {
             limit: 1,
             carbons: false,
             device: None,
+            login_token: None,
             address: None,
             secure: true,
             anonymous: true,

@@ -34,7 +34,9 @@ fn row(call: &Call, number: u64, webhook: &Webhook) -> Markup {
     let name = number.to_string();
     let (settings, status) = (&webhook.settings, &webhook.status);
     let kinds: Vec<&str> = settings.kinds.iter().map(|kind| kind.name()).collect();
-    let event_types = if kinds.is_empty() {
+    let event_types = if settings.messages.is_some() {
+        "messages".to_owned()
+    } else if kinds.is_empty() {
         "all".to_owned()
     } else {
         kinds.join(", ")
@@ -106,6 +108,7 @@ pub(crate) async fn create(call: &Call) -> Result<FormOutcome> {
     };
     let kinds = call.form.all("type").map(kind);
     let settings = Settings {
+        messages: None,
         url: call.form.get("url").trim().to_owned(),
         kinds: kinds.collect::<Result<_>>()?,
         authorization: Some(Authorization(

@@ -97,6 +97,7 @@ pub(crate) async fn show(call: &Call) -> Result<PageContent> {
             (address.room) " " small { (address.service) " " (list::setting_tags(room)) }
         }
         @if let Some(subject) = subject { p { "Subject: " (subject) } }
+        @if call.may_read(Area::Archive) { p { a href=(link("messages", &[("room", &jid)])) { "Read and search the archive" } } }
         (tabs)
         (content)
     };

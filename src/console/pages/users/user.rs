@@ -81,6 +81,7 @@ pub(crate) async fn show(call: &Call) -> Result<PageContent> {
             (shown(&name)) " " small { (call.value("state", list::state(call, &name))) }
         }
         (tabs)
+        @if call.may_read(Area::Archive) && call.query.get("tab").is_empty() { p { a href=(link("messages", &[("user", &name)])) { "Read and search messages" } } }
         (content)
     };
     Ok(PageContent::new(format!("{} · Users", shown(&name)), main))

@@ -3,14 +3,14 @@
 use std::time::Duration;
 
 use clap::Args;
-use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use serde_json::Value;
 use ureq::http::Method;
 
 use crate::cli::Failure;
-use crate::cli::client::ApiRequest;
+use crate::cli::client::{ApiRequest, Client};
 use crate::cli::connect_options::ConnectOptions;
 use crate::cli::output::{Column, Output};
+use crate::cli::request::encoded;
 use crate::cli::verb::{Target, get};
 
 pub(crate) const CHANGES_TARGET: Target = get("/changes").own();
@@ -48,13 +48,35 @@ pub(crate) struct Watch {
 impl Watch {
     pub(crate) fn run(self) -> Result<(), Failure> {
         let client = self.connection.client()?;
-        let mut after = self.after.clone().unwrap_or_default();
-        let (mut has_begun, mut is_waiting) = (false, false);
-        loop {
-            let request = ApiRequest::new(Method::GET, self.path(&after, has_begun));
-            let response = match client
-                .send(&request.with_extra_time(Duration::from_secs(LONG_POLL_SECONDS)))
-            {
+        let types = encoded(self.types.as_deref().unwrap_or_default());
+        let base = CHANGES_TARGET.base.path();
+        let path = format!("{base}{}?types={types}", CHANGES_TARGET.path);
+        let print = |event: &Value| self.output.line(event, COLUMNS);
+        follow(
+            &client,
+            &path,
+            self.after.clone().unwrap_or_default(),
+            print,
+        )
+    }
+}
+
+/// Long-polls the feed at `path` from the position `after` on, and retries while no node responds.
+pub(crate) fn follow(
+    client: &Client,
+    path: &str,
+    mut after: String,
+    print: impl Fn(&Value) -> Result<(), Failure>,
+) -> Result<(), Failure> {
+    let (mut has_begun, mut is_waiting) = (false, false);
+    loop {
+        // The first request does not wait, so it returns a position immediately and no event is
+        // missed.
+        let wait = if has_begun { LONG_POLL_SECONDS } else { 0 };
+        let request = ApiRequest::new(Method::GET, path.to_owned());
+        let request = request.with(&format!("after={}&wait={wait}", encoded(&after)));
+        let response =
+            match client.send(&request.with_extra_time(Duration::from_secs(LONG_POLL_SECONDS))) {
                 Ok(response) if response.status() != 503 || !has_begun => response,
                 Err(error) if !has_begun => return Err(error),
                 _ => {
@@ -65,34 +87,19 @@ impl Watch {
                     continue;
                 }
             };
-            (has_begun, is_waiting) = (true, false);
-            if response.status() == 410 {
-                let lost: Value = response.json()?;
-                eprintln!(
-                    "hearth: changes after {after} are no longer kept; continuing from the current position"
-                );
-                after = position(&lost["now"]);
-                continue;
-            }
-            let found: Value = response.success()?.json()?;
-            for event in found["events"].as_array().into_iter().flatten() {
-                self.output.line(event, COLUMNS)?;
-            }
-            after = position(&found["next"]);
+        (has_begun, is_waiting) = (true, false);
+        if response.status() == 410 {
+            let lost: Value = response.json()?;
+            let next = position(&lost["now"]);
+            eprintln!("hearth: events after {after} are no longer kept; continuing from {next}");
+            after = next;
+            continue;
         }
-    }
-
-    /// The first request does not wait, so it returns a position immediately and no change is
-    /// missed.
-    fn path(&self, after: &str, waits: bool) -> String {
-        let wait = if waits { LONG_POLL_SECONDS } else { 0 };
-        let types = self.types.as_deref().unwrap_or_default();
-        let [after, types] = [after, types].map(|text| utf8_percent_encode(text, NON_ALPHANUMERIC));
-        let base = CHANGES_TARGET.base.path();
-        format!(
-            "{base}{}?after={after}&types={types}&wait={wait}",
-            CHANGES_TARGET.path
-        )
+        let found: Value = response.success()?.json()?;
+        for event in found["events"].as_array().into_iter().flatten() {
+            print(event)?;
+        }
+        after = position(&found["next"]);
     }
 }
 

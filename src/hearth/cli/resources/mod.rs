@@ -11,6 +11,7 @@ mod groups;
 mod history;
 mod jobs;
 mod keys;
+mod login_tokens;
 mod messages;
 mod next;
 mod permissions;
@@ -44,6 +45,7 @@ pub(crate) static RESOURCES: &[&Resource] = &[
     &services::CHAT_SERVICES,
     &sessions::SESSIONS,
     &messages::MESSAGES,
+    &login_tokens::LOGIN_TOKENS,
     &files::FILES,
     &quotas::QUOTAS,
     &properties::SYSTEM_PROPERTIES,

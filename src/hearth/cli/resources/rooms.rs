@@ -1,8 +1,8 @@
 //! `hearth room`: chat rooms and their occupants.
 
-use clap::ArgMatches;
+use clap::{Arg, ArgMatches};
 
-use super::{Resource, affiliations};
+use super::{Resource, affiliations, messages};
 use crate::cli::request::{self, build_request, current, path, text};
 use crate::cli::shell::CommandContext;
 use crate::cli::verb::{BodySource, ConfirmPolicy, Verb, delete, get, post, put, verb};
@@ -70,6 +70,39 @@ static VERBS: &[Verb] = &[
     )
     .columns(OCCUPANTS),
     verb(
+        "occupant kick",
+        "Remove an occupant from a room",
+        delete(OCCUPANT).own(),
+    ),
+    verb(
+        "occupant role",
+        "Change the role of an occupant",
+        put(OCCUPANT).own(),
+    )
+    .named(&["role"])
+    .more(reason_argument)
+    .run(set_role),
+    verb(
+        "message list",
+        "Read or search the archive of a room",
+        get("/rooms/{roomName}/messages").own(),
+    )
+    .columns(&[
+        ("ID", "id"),
+        ("TIME", "time"),
+        ("FROM", "from"),
+        ("NICKNAME", "nick"),
+        ("TEXT", "body"),
+    ])
+    .run(messages::list),
+    verb(
+        "message remove",
+        "Remove a message from a room",
+        delete("/rooms/{roomName}/messages/{message}").own(),
+    )
+    .care(ConfirmPolicy::AskOnTerminal)
+    .for_each(),
+    verb(
         "participants",
         "List the occupants with the participant role",
         get("/chatrooms/{roomName}/participants"),
@@ -101,6 +134,23 @@ static VERBS: &[Verb] = &[
     affiliations::ADD,
     affiliations::REMOVE,
 ];
+
+const OCCUPANT: &str = "/rooms/{roomName}/occupants/{nick}";
+
+fn reason_argument() -> Vec<Arg> {
+    let reason = Arg::new("reason").long("reason").value_name("TEXT");
+    vec![reason.help("The reason, which the occupants see")]
+}
+
+fn set_role(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
+    let body = request::string_fields(matches, &["role", "reason"]);
+    request::send_json(shell, verb, matches, body)?;
+    shell.done(
+        verb.name,
+        &request::text(matches, "{nick}").unwrap_or_default(),
+    );
+    Ok(())
+}
 
 const OCCUPANTS: &[(&str, &str)] = &[
     ("NICKNAME", "jid"),

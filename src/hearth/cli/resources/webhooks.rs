@@ -20,7 +20,7 @@ const ONE: &str = "/webhooks/{webhook}";
 pub(crate) static WEBHOOKS: Resource = Resource {
     name: "webhook",
     aliases: &[],
-    about: "Manage webhooks, which push change events to a URL",
+    about: "Manage webhooks, which push changes or messages to a URL",
     verbs: VERBS,
 };
 
@@ -71,6 +71,8 @@ const TYPES: &str = "types";
 const AFTER: &str = "after";
 const AUTHORIZATION_FILE: &str = "authorization-file";
 const NO_AUTHORIZATION: &str = "no-authorization";
+const MESSAGES: &str = "messages";
+const OFFLINE: &str = "offline";
 const OVERLAP: &str = "overlap";
 
 fn create_arguments() -> Vec<Arg> {
@@ -97,7 +99,31 @@ fn delivery_arguments(default_types: &str, default_position: &str) -> Vec<Arg> {
         .value_name("FILE")
         .value_parser(value_parser!(PathBuf))
         .help("Send the first line of this file as the Authorization header; - for standard input");
-    vec![types, after, authorization]
+    [types, after, authorization]
+        .into_iter()
+        .chain(message_arguments())
+        .collect()
+}
+
+/// `--messages`, and the filters of the message feed.
+fn message_arguments() -> [Arg; 4] {
+    let flag = |name: &'static str| Arg::new(name).long(name).action(ArgAction::SetTrue);
+    let list = |name: &'static str, value: &'static str| {
+        let list = Arg::new(name).long(name).value_name(value);
+        list.value_delimiter(',')
+            .action(ArgAction::Append)
+            .requires(MESSAGES)
+    };
+    [
+        flag(MESSAGES)
+            .conflicts_with(TYPES)
+            .help("Deliver messages instead of changes"),
+        list("to", "USER,…").help("Only messages to these users"),
+        list("room", "ROOM,…").help("Only messages in these rooms"),
+        flag(OFFLINE)
+            .requires(MESSAGES)
+            .help("Only messages with a recipient who is offline, or absent from the room"),
+    ]
 }
 
 fn edit_arguments() -> Vec<Arg> {
@@ -136,6 +162,13 @@ fn apply_options(body: &mut Map<String, Value>, matches: &ArgMatches) -> Result<
     let types = texts(matches, TYPES);
     if !types.is_empty() {
         body.insert(TYPES.to_owned(), types.into());
+        body.remove(MESSAGES);
+    }
+    if matches.get_flag(MESSAGES) {
+        let (to, room) = (texts(matches, "to"), texts(matches, "room"));
+        let filter = json!({ "to": to, "room": room, OFFLINE: matches.get_flag(OFFLINE) });
+        body.insert(MESSAGES.to_owned(), filter);
+        body.remove(TYPES);
     }
     if let Some(file) = matches.get_one::<PathBuf>(AUTHORIZATION_FILE) {
         body.insert(
@@ -189,7 +222,7 @@ fn edit(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(),
     }
     let mut body: Map<String, Value> =
         serde_json::from_value(current(shell, verb, matches)?.value)?;
-    body.retain(|field, _| [URL, TYPES].contains(&field.as_str()));
+    body.retain(|field, _| [URL, TYPES, MESSAGES].contains(&field.as_str()));
     apply_options(&mut body, matches)?;
     let path = path(verb.target, |id| text(matches, id))?;
     send(shell, (verb.target, &path), body.into())?;

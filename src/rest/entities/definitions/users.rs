@@ -3,6 +3,7 @@
 use std::borrow::Cow;
 
 use super::properties::Property;
+use crate::entities::codec::date::Date;
 use crate::entities::codec::describe::{entity, list, readable};
 use crate::entities::codec::entity::{Readable, read_document, read_root, read_top, read_value};
 use crate::entities::codec::json::{Json, JsonWriter, Node};
@@ -80,6 +81,12 @@ entity! {
         properties: Option<Vec<Property<'a>>> => wrapped("properties", "property"),
         /// Whether the user is locked out.
         locked: bool => element("locked"),
+        /// Whether a client of the user is connected and available. Only callers with the scope
+        /// `chat:read` or `sessions:read` see it.
+        online: Option<bool> => element("online"),
+        /// When a client of the user was last active; absent if the user has never logged in. It needs
+        /// the same scope.
+        last_seen: Option<Date> => element("lastSeen"),
     }
 }
 

@@ -1,4 +1,4 @@
-//! The change feed: `/hearth/v1/changes`, as a long poll or as server-sent events.
+//! The change feed and the message feed, each as a long poll or as server-sent events.
 
 mod stream;
 mod types;
@@ -7,17 +7,21 @@ use std::time::Duration;
 
 use actix_web::http::StatusCode;
 use hearth_base::position::Position;
-use hearth_service::feed::{Batch, ChangeEvent, Filter, FollowError, Reader};
+use hearth_service::feed::{Batch, FeedEvent, FollowError, Subscription, Topic};
 use tokio::time::{Instant, sleep_until};
 pub(crate) use types::kinds;
-use types::requested_filter;
+use types::requested_kinds;
 
+use super::chat::chat_error;
 use crate::bodies::changes::{ChangeBatch, ChangesLostError};
+use crate::bodies::chat::MessageBatch;
 use crate::request::error::{ApiError, Result};
 use crate::request::{Call, Response};
 
 /// The default and the maximum number of events in a response.
 const LIMIT: (usize, usize) = (100, 1000);
+/// The size at which a response takes no further event.
+const RESPONSE_BYTES: usize = 4 << 20;
 /// The longest wait, in seconds.
 const WAIT_MAX: usize = 25;
 /// How often a long poll extends its request deadline.
@@ -28,29 +32,49 @@ const EXAMINED_MAX: usize = 10_000;
 
 /// `GET /hearth/v1/changes`
 pub(crate) async fn read(call: Call) -> Result<Response> {
+    let topic = Topic::Changes(requested_kinds(&call)?);
+    follow(call, topic).await
+}
+
+/// `GET /hearth/v1/messages`
+pub(crate) async fn read_messages(call: Call) -> Result<Response> {
+    call.query
+        .allow_only(&["after", "to", "room", "offline", "limit", "wait"])?;
+    let (state, feed) = (call.state().await?, &call.service.feed);
+    let (users, rooms) = (call.query.list("to"), call.query.list("room"));
+    let offline = call.query.boolean("offline")?;
+    let filter = feed.message_filter(&state, &users, &rooms, offline);
+    let filter = filter.map_err(chat_error)?;
+    drop(state);
+    feed.audit_reader(&call.caller, &filter).await?;
+    follow(call, Topic::Messages(filter)).await
+}
+
+async fn follow(call: Call, topic: Topic) -> Result<Response> {
     match &call.live {
-        Some(_) => stream::open(call).await,
-        None => poll(call).await,
+        Some(_) => stream::open(call, topic).await,
+        None => poll(call, topic).await,
     }
 }
 
-async fn poll(call: Call) -> Result<Response> {
-    let filter = requested_filter(&call)?;
-    let limit = number(&call, "limit", LIMIT.0, 1..=LIMIT.1)?;
-    let wait = number(&call, "wait", 0, 0..=WAIT_MAX)?;
+async fn poll(call: Call, topic: Topic) -> Result<Response> {
+    let limit = call.query.number("limit", LIMIT.0, 1..=LIMIT.1)?;
+    let wait = call.query.number("wait", 0, 0..=WAIT_MAX)?;
     let until = Instant::now() + Duration::from_secs(wait as u64);
     let after = call.query.get("after").unwrap_or_default().to_owned();
-    let found = match call.service.feed.follow(position(&after)?).await {
-        Ok(reader) => collect(&call, reader, &filter, limit, until).await,
+    let found = match call.service.feed.subscribe(&topic, position(&after)?).await {
+        Ok(reader) => collect(&call, reader, limit, until).await,
         Err(error) => Err(error),
     };
     match found {
         Ok((events, next)) => {
-            let found = ChangeBatch {
-                events,
-                next: next.to_string(),
-            };
-            Ok(Response::json(StatusCode::OK, &found))
+            let next = next.to_string();
+            Ok(match topic {
+                Topic::Changes(_) => Response::json(StatusCode::OK, &ChangeBatch { events, next }),
+                Topic::Messages(_) => {
+                    Response::json(StatusCode::OK, &MessageBatch { events, next })
+                }
+            })
         }
         Err(FollowError::PositionExpired(lost)) => Ok(Response::json(
             StatusCode::GONE,
@@ -63,17 +87,16 @@ async fn poll(call: Call) -> Result<Response> {
 /// Waits for events until `until`. Also returns the position at which the client continues.
 async fn collect(
     call: &Call,
-    mut reader: Reader,
-    filter: &Filter,
+    mut reader: Subscription,
     limit: usize,
     until: Instant,
-) -> std::result::Result<(Vec<ChangeEvent>, Position), FollowError> {
+) -> std::result::Result<(Vec<FeedEvent>, Position), FollowError> {
     let service = &call.service;
     let auth = service.feed.auth_snapshot(&call.caller, &service.local());
-    let (mut batch, mut examined) = (Batch::new(limit, usize::MAX), 0);
+    let (mut batch, mut examined) = (Batch::new(limit, RESPONSE_BYTES), 0);
     while examined < EXAMINED_MAX && !batch.is_full() {
         call.deadline.extend();
-        let found = batch.fill(&mut reader, filter).await?;
+        let found = reader.fill(&mut batch, &call.caller).await?;
         examined += found;
         if found > 0 {
             continue;
@@ -102,22 +125,4 @@ pub(crate) fn position(text: &str) -> Result<Option<Position>> {
     }
     let bad = |_| ApiError::illegal("This is no position in the changes", text);
     text.parse().map(Some).map_err(bad)
-}
-
-/// Parses an integer query parameter within a range.
-fn number(
-    call: &Call,
-    name: &str,
-    default: usize,
-    range: std::ops::RangeInclusive<usize>,
-) -> Result<usize> {
-    let text = call.query.get(name).unwrap_or_default();
-    if text.is_empty() {
-        return Ok(default);
-    }
-    let number = text.parse().ok().filter(|number| range.contains(number));
-    number.ok_or_else(|| {
-        let (min, max) = (range.start(), range.end());
-        ApiError::illegal(format!("{name} is a number from {min} to {max}"), text)
-    })
 }

@@ -1,8 +1,9 @@
-//! The feed as server-sent events (HTML Living Standard §9.2).
+//! A feed as server-sent events (HTML Living Standard §9.2).
 //!
 //! The first position and the heartbeat are named events with data, because some clients drop frames
-//! without data and would then reconnect without `Last-Event-ID`. `onmessage` receives changes only.
+//! without data and would then reconnect without `Last-Event-ID`. `onmessage` receives the feed's events only.
 
+use std::fmt::Display;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -10,15 +11,15 @@ use bytes::Bytes;
 use futures_util::{StreamExt, stream};
 use hearth_base::position::Position;
 use hearth_service::feed::{
-    AuthSnapshot, ChangesLostEvent, Filter, FollowError, PositionExpired, Reader,
+    AuthSnapshot, Batch, ChangesLostEvent, FollowError, PositionExpired, Subscription, Topic,
 };
 use hearth_service::{Caller, Service, ServiceError};
+use serde::Serialize;
 use serde_json::json;
 use tokio::sync::OwnedSemaphorePermit;
 use tokio::time::{Instant, sleep_until};
 
 use super::position;
-use super::types::requested_filter;
 use crate::bodies::changes::{StreamData, StreamPosition};
 use crate::request::error::{ApiError, Result};
 use crate::request::{Call, Response};
@@ -33,16 +34,15 @@ struct EventStream {
     service: Arc<Service>,
     caller: Caller,
     auth: AuthSnapshot,
-    filter: Filter,
-    reader: Reader,
+    topic: Topic,
+    reader: Subscription,
     next_heartbeat: Instant,
     _permit: OwnedSemaphorePermit,
 }
 
-/// Streams the changes after `Last-Event-ID`, or else after `after`: a reconnecting browser sends
+/// Streams the events after `Last-Event-ID`, or else after `after`: a reconnecting browser sends
 /// both, and `after` is stale.
-pub(crate) async fn open(call: Call) -> Result<Response> {
-    let filter = requested_filter(&call)?;
+pub(crate) async fn open(call: Call, topic: Topic) -> Result<Response> {
     let live = call.live.as_ref();
     let last = live.and_then(|live| live.last_event.as_deref());
     let after = call.query.get("after").unwrap_or_default();
@@ -54,13 +54,18 @@ pub(crate) async fn open(call: Call) -> Result<Response> {
         FollowError::PositionExpired(_) => ServiceError::Overloaded.into(), // it has just restarted at the current position
     };
     let mut first = "retry: 1000\n".to_owned();
-    let reader = match call.service.feed.follow(position(requested)?).await {
+    let reader = match call
+        .service
+        .feed
+        .subscribe(&topic, position(requested)?)
+        .await
+    {
         Err(FollowError::PositionExpired(lost)) => {
             first += &frame(
                 &lost.now,
                 &StreamData::Lost(ChangesLostEvent::new(&lost, requested)),
             );
-            call.service.feed.follow(Some(lost.now)).await
+            call.service.feed.subscribe(&topic, Some(lost.now)).await
         }
         found => found,
     };
@@ -73,7 +78,7 @@ pub(crate) async fn open(call: Call) -> Result<Response> {
             .auth_snapshot(&call.caller, &call.service.local()),
         service: call.service,
         caller: call.caller,
-        filter,
+        topic,
         reader,
         next_heartbeat: Instant::now() + HEARTBEAT_INTERVAL,
         _permit: permit,
@@ -88,7 +93,7 @@ pub(crate) async fn open(call: Call) -> Result<Response> {
     ))
 }
 
-fn frame(id: &Position, data: &StreamData) -> String {
+fn frame(id: &impl Display, data: &impl Serialize) -> String {
     format!("id: {id}\ndata: {}\n\n", json!(data))
 }
 
@@ -106,8 +111,9 @@ impl EventStream {
             if !self.may_continue() {
                 return None;
             }
-            let text = match self.reader.next().await {
-                Ok(found) if found.is_empty() => {
+            let mut batch = Batch::new(usize::MAX, CHUNK_BYTES);
+            let text = match self.reader.fill(&mut batch, &self.caller).await {
+                Ok(0) => {
                     tokio::select! {
                         () = self.reader.changed() => {}
                         () = sleep_until(self.next_heartbeat) => {}
@@ -116,23 +122,14 @@ impl EventStream {
                     }
                     String::new()
                 }
-                Ok(found) => {
-                    let mut text = String::new();
-                    for news in found {
-                        if text.len() >= CHUNK_BYTES {
-                            break;
-                        }
-                        let epoch = self.reader.position().epoch;
-                        for (_, id, event) in self.filter.events(epoch, &news) {
-                            text += &frame(&id, &StreamData::Change(event));
-                        }
-                        self.reader.advance(&news.entry, news.entry.touches.len());
-                    }
-                    text
-                }
+                Ok(_) => batch
+                    .events
+                    .iter()
+                    .map(|one| frame(&one.id(), one))
+                    .collect(),
                 Err(FollowError::PositionExpired(lost)) => self.skip(&lost).await?,
                 Err(FollowError::Service(error)) => {
-                    tracing::warn!(%error, "cannot read the change feed");
+                    tracing::warn!(%error, "cannot read a feed");
                     return None;
                 }
             };
@@ -158,10 +155,15 @@ impl EventStream {
                 == self.auth
     }
 
-    /// Skips to the current position for a client that fell too far behind.
+    /// Skips the expired events for a client that fell too far behind.
     async fn skip(&mut self, lost: &PositionExpired) -> Option<String> {
         let requested = self.reader.position().to_string();
-        self.reader = self.service.feed.follow(Some(lost.now)).await.ok()?;
+        self.reader = self
+            .service
+            .feed
+            .subscribe(&self.topic, Some(lost.now))
+            .await
+            .ok()?;
         Some(frame(
             &lost.now,
             &StreamData::Lost(ChangesLostEvent::new(lost, &requested)),

@@ -3,18 +3,17 @@
 use actix_web::http::StatusCode;
 use hearth_base::scopes::Scope;
 use hearth_service::ServiceError;
-use hearth_service::feed::Filter;
 use hearth_state::changes::Kind;
 
 use crate::request::Call;
 use crate::request::error::{ApiError, Result};
 
-/// The filter of a request. Without `types`, it selects all kinds that the caller may read.
+/// The kinds that a request names in `types`.
 ///
 /// # Errors
 /// 400 for an unknown type, 403 if the caller may not read it, 503 if the cluster's storage
 /// format does not support it yet.
-pub(crate) fn requested_filter(call: &Call) -> Result<Filter> {
+pub(crate) fn requested_kinds(call: &Call) -> Result<Vec<Kind>> {
     let (query, caller) = (&call.query, &call.caller);
     let types = query.get("types").filter(|types| !types.is_empty());
     let kinds = types.map_or_else(|| Ok(Vec::new()), kinds)?;
@@ -36,7 +35,7 @@ pub(crate) fn requested_filter(call: &Call) -> Result<Filter> {
         );
         return Err(ServiceError::Temporary(reason).into());
     }
-    Ok(Filter::permitted(&kinds, caller))
+    Ok(kinds)
 }
 
 /// Parses a comma-separated list of item kinds.

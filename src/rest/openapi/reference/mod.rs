@@ -36,6 +36,7 @@ pub(crate) fn blocks(base: Base) -> impl Iterator<Item = (&'static str, Text)> {
         ][..],
         Base::Hearth => &[
             include_str!("hearth.md"),
+            include_str!("chat.md"),
             include_str!("quotas.md"),
             include_str!("diagnostics.md"),
             include_str!("certificate.md"),

@@ -3,30 +3,31 @@
 //! The node that takes the request searches its archive and proposes the tombstones, so applying a log
 //! entry needs no search. The author's retraction stanza is then routed like any other message.
 
+mod moderation;
 mod scan;
 mod search;
 mod version;
 
 use std::io;
-use std::sync::Arc;
 
 use hearth_base::jid::{BareJid, Jid};
 use hearth_base::telemetry::trace;
 use hearth_state::messages::{
-    self, ModerationNotice, Retraction, RoomRetraction, TOMBSTONES_MAX, Tombstone,
+    self, ModerationNotice, Removal, Retraction, RoomRetraction, TOMBSTONES_MAX, Tombstone,
 };
 use hearth_state::rooms::Address;
 use hearth_state::{Command, State};
-use hearth_xml::Element;
+use hearth_xml::{Element, StanzaText};
 use tokio::sync::Semaphore;
 
+pub use self::moderation::{Moderation, Moderator};
 use self::search::RetractionSearch;
 use self::version::Version;
 pub use self::version::repeatable;
 use super::MessageManager;
-use crate::ServiceError;
 use crate::rooms::HISTORY_LENGTH;
 use crate::rooms::occupant_id_secret;
+use crate::{AuditText, Caller, ServiceError};
 
 /// Placeholders for removed text in a room's history, as shown by the API and the console.
 const RETRACTED_TEXT: &str = "[retracted by the author]";
@@ -49,7 +50,7 @@ pub enum Conversation {
     Private(BareJid),
 }
 
-/// A retraction or moderation request: its sender, its conversation and the content of its
+/// A retraction request: its sender, its conversation and the content of its
 /// tombstones.
 pub struct Request {
     pub by: Jid,
@@ -102,55 +103,122 @@ impl MessageManager {
             }
             Ok(versions)
         };
-        let tombstones = self.prepare_tombstones(&request, find).await?;
-        let written = self.write_tombstones(&request, &tombstones, RETRACTED_TEXT, None);
-        Ok(written.await?)
+        let Request {
+            by,
+            serial,
+            conversation,
+            markers,
+        } = request;
+        let tombstones = self.prepare_tombstones(&by.bare, &conversation, markers, find);
+        for batch in tombstones.await?.chunks(TOMBSTONES_MAX) {
+            let room = match &conversation {
+                Conversation::Room(address) => Some(RoomRetraction {
+                    address: address.clone(),
+                    placeholder: RETRACTED_TEXT.into(),
+                    notice: None,
+                }),
+                Conversation::Chat(_) | Conversation::Private(_) => None,
+            };
+            self.retract(&by, serial, batch.to_vec(), room).await?;
+        }
+        Ok(())
     }
 
-    /// Replaces a message of a room and its corrections with tombstones, and has the room send
-    /// `notice`. If the message has been removed already, nothing happens.
+    /// A moderator replaces a message of a room and its corrections with tombstones, and the room
+    /// announces that. If the message has been removed already, nothing happens.
     ///
     /// # Errors
     /// See [`RetractionError`].
     pub async fn moderate_message(
         &self,
-        request: Request,
-        stanza_id: String,
-        notice: Arc<str>,
+        moderator: Moderator,
+        mut moderation: Moderation,
     ) -> Result<(), RetractionError> {
+        moderation.by = Some((moderator.nick, moderator.occupant_id));
+        for Removal { tombstones, room } in self.prepare_removals(&moderation).await? {
+            self.retract(&moderator.session, moderator.serial, tombstones, Some(room))
+                .await?;
+        }
+        Ok(())
+    }
+
+    /// Like [`Self::moderate_message`], for an API caller. Occupants see the room as the moderator.
+    ///
+    /// # Errors
+    /// See [`RetractionError`].
+    pub async fn remove_message(
+        &self,
+        caller: &Caller,
+        moderation: Moderation,
+    ) -> Result<(), RetractionError> {
+        let summary = format!("removed a message of MUC room {}", moderation.room.room);
+        let details = [
+            format!("id = {}", moderation.stanza_id),
+            format!(
+                "reason = {}",
+                moderation.reason.as_deref().unwrap_or_default()
+            ),
+        ];
+        let text = AuditText::with_details(summary, details);
+        let removals = self.prepare_removals(&moderation).await?;
+        for (n, removal) in removals.into_iter().enumerate() {
+            let command = Command::Messages(messages::Command::Remove(Box::new(removal)));
+            self.backend
+                .execute_audited(&caller.nth(n), text.clone(), command)
+                .await?;
+        }
+        Ok(())
+    }
+
+    /// The log entries of a moderation. The notice is part of the first, so nothing is written if the
+    /// room rejects the moderator.
+    async fn prepare_removals(
+        &self,
+        moderation: &Moderation,
+    ) -> Result<Vec<Removal>, RetractionError> {
+        let stanza_id = moderation.stanza_id.clone();
         let find = move |search: &RetractionSearch| search.any_message(&stanza_id);
-        let tombstones = self.prepare_tombstones(&request, find).await?;
+        let server = BareJid::new(None, self.backend.domain());
+        let conversation = Conversation::Room(moderation.room.clone());
+        let tombstones =
+            self.prepare_tombstones(&server, &conversation, moderation.markers(), find);
+        let tombstones = tombstones.await?;
         let retracted = self.backend.local().messages.retracted.clone();
         if tombstones.iter().all(|one| retracted.contains(one.message)) {
-            return Ok(());
+            return Ok(Vec::new());
         }
-        let notice = Some(ModerationNotice {
-            stanza: notice,
+        let mut notice = Some(ModerationNotice {
+            stanza: StanzaText::new(moderation.notice()).as_str().into(),
             text: MODERATION_TEXT.into(),
             history: HISTORY_LENGTH,
         });
-        let written = self.write_tombstones(&request, &tombstones, MODERATED_TEXT, notice);
-        Ok(written.await?)
+        let removal = |batch: &[Tombstone]| Removal {
+            tombstones: batch.to_vec(),
+            room: RoomRetraction {
+                address: moderation.room.clone(),
+                placeholder: MODERATED_TEXT.into(),
+                notice: notice.take(),
+            },
+        };
+        Ok(tombstones.chunks(TOMBSTONES_MAX).map(removal).collect())
     }
 
     async fn prepare_tombstones(
         &self,
-        request: &Request,
+        by: &BareJid,
+        conversation: &Conversation,
+        markers: Vec<Element>,
         find: impl FnOnce(&RetractionSearch) -> Result<Vec<Version>, RetractionError> + Send + 'static,
     ) -> Result<Vec<Tombstone>, RetractionError> {
         let _permit = SEARCHES.acquire().await.map_err(ServiceError::internal)?;
         let archive = self.archive.open(self.backend.read().await?).await?;
-        let jid = request.by.bare.clone();
         let search = RetractionSearch {
             secret: occupant_id_secret(&archive.state),
             archive,
-            conversation: request.conversation.clone(),
-            user: jid
-                .local_user(self.backend.domain())
-                .ok_or(RetractionError::NotAuthor)?,
-            jid,
+            conversation: conversation.clone(),
+            user: by.local_user(self.backend.domain()),
+            jid: by.clone(),
         };
-        let markers = request.markers.clone();
         let prepare = move || -> Result<Vec<Tombstone>, RetractionError> {
             let versions = find(&search)?.into_iter();
             Ok(versions.map(|one| one.into_tombstone(&markers)).collect())
@@ -159,34 +227,20 @@ impl MessageManager {
         prepared.map_err(ServiceError::internal)?
     }
 
-    /// The notice is part of the first entry, so nothing is written if the room rejects the moderator.
-    async fn write_tombstones(
+    async fn retract(
         &self,
-        request: &Request,
-        tombstones: &[Tombstone],
-        placeholder: &str,
-        mut notice: Option<ModerationNotice>,
+        by: &Jid,
+        serial: u64,
+        tombstones: Vec<Tombstone>,
+        room: Option<RoomRetraction>,
     ) -> Result<(), ServiceError> {
-        for batch in tombstones.chunks(TOMBSTONES_MAX) {
-            let room = match &request.conversation {
-                Conversation::Room(address) => Some(RoomRetraction {
-                    address: address.clone(),
-                    placeholder: placeholder.into(),
-                    notice: notice.take(),
-                }),
-                Conversation::Chat(_) | Conversation::Private(_) => None,
-            };
-            let retraction = Retraction {
-                by: request.by.clone(),
-                serial: request.serial,
-                tombstones: batch.to_vec(),
-                room,
-            };
-            let command = messages::Command::Retract(Box::new(retraction));
-            self.backend
-                .execute_as_node(Command::Messages(command))
-                .await?;
-        }
-        Ok(())
+        let retraction = Retraction {
+            by: by.clone(),
+            serial,
+            tombstones,
+            room,
+        };
+        let command = Command::Messages(messages::Command::Retract(Box::new(retraction)));
+        self.backend.execute_as_node(command).await.map(drop)
     }
 }

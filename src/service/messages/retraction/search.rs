@@ -28,8 +28,8 @@ pub(crate) struct RetractionSearch {
     /// The secret from which stanza ids are derived.
     pub secret: String,
     pub conversation: Conversation,
-    /// The requesting user.
-    pub user: Localpart,
+    /// The requesting user, or `None` for the server.
+    pub user: Option<Localpart>,
     pub jid: BareJid,
 }
 
@@ -97,16 +97,17 @@ impl RetractionSearch {
     /// The index keys of the user's messages in the conversation.
     fn own_index_keys(&self) -> Vec<IndexKey> {
         let archives = &self.archive.state.messages.archives;
-        let mut index_keys = vec![archives.author_key(&self.user)];
+        let Some(user) = &self.user else {
+            return Vec::new();
+        };
+        let mut index_keys = vec![archives.author_key(user)];
         match &self.conversation {
             Conversation::Room(_) => {}
-            Conversation::Private(room) => {
-                index_keys.push(archives.index_key(&self.user, Some(room)))
-            }
+            Conversation::Private(room) => index_keys.push(archives.index_key(user, Some(room))),
             // An index key has the JID that the other party had at the time, and either may be
             // renamed.
             Conversation::Chat(contact) => {
-                index_keys.push(archives.index_key(&self.user, Some(contact)));
+                index_keys.push(archives.index_key(user, Some(contact)));
                 index_keys.extend(self.contact_index_key(contact, &self.jid));
             }
         }
@@ -127,8 +128,10 @@ impl RetractionSearch {
 
     fn is_own(&self, found: &IndexedMessage) -> bool {
         let archives = &self.archive.state.messages.archives;
-        found.index_keys.contains(&archives.author_key(&self.user))
-            || archives.is_author(&self.user, &found.archived.message, &found.index_keys)
+        self.user.as_ref().is_some_and(|user| {
+            found.index_keys.contains(&archives.author_key(user))
+                || archives.is_author(user, &found.archived.message, &found.index_keys)
+        })
     }
 
     /// In a chat this includes what an earlier account with the user's name has sent.
@@ -273,6 +276,7 @@ fn from_history(address: &Address, room: &Room, number: u64) -> Option<IndexedMe
         at: entry.at,
         message,
         publisher: Some(entry.from.clone()),
+        feed: None,
     };
     Some(IndexedMessage {
         id: number,

@@ -3,7 +3,7 @@
 use hearth_state::messages::Tombstone;
 use hearth_xml::{Element, StanzaText, ns};
 
-use crate::archive::IndexedMessage;
+use crate::archive::{Content, IndexedMessage};
 
 /// The longest id that a tombstone repeats, in bytes. Clients choose ids, so a longer one could carry
 /// the text that is being removed.
@@ -23,9 +23,7 @@ pub(crate) struct Version {
 impl Version {
     /// A stanza that cannot be parsed has no ids, but can still be removed by its stanza id.
     pub(crate) fn new(found: IndexedMessage) -> Self {
-        let text =
-            StanzaText::from_serialized(found.archived.message.stanza.to_string()).to_document();
-        let stanza = Element::stored(&text).unwrap_or_else(|_| Element::new("message", ns::CLIENT));
+        let Content(stanza) = Content::of(&found.archived);
         Self { found, stanza }
     }
 

@@ -102,6 +102,7 @@ impl LargeState {
                 limit: 10,
                 carbons: false,
                 device: None,
+                login_token: None,
                 address: None,
                 secure: true,
                 anonymous: false,

@@ -38,6 +38,7 @@ fn open(world: &mut World, text: &str) -> u64 {
         limit: 10,
         carbons: false,
         device: None,
+        login_token: None,
     };
     match world.apply(Session::Open(new)).outcome {
         Ok(Reply::Number(serial)) => serial,

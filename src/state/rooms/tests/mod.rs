@@ -38,6 +38,7 @@ impl Fixture {
                 limit: 10,
                 carbons: false,
                 device: None,
+                login_token: None,
                 address: None,
                 secure: true,
                 anonymous: true,

@@ -49,7 +49,7 @@ fn login_with_binding(mechanism: &str, header: &str, data: &[u8]) -> SaslAction 
     let SaslAction::Credential { hash, .. } = next else {
         return next;
     };
-    let challenge = reply_text(&login.credential(credential(hash), [9; 18]));
+    let challenge = reply_text(&login.credential(credential(hash).into(), [9; 18]));
     let channel = STANDARD.encode([header.as_bytes(), data].concat());
     let last = format!("c={channel},r={}", value(&challenge, "r="));
     login.receive(&response(&prove(hash, "pencil", bare, &challenge, &last)))

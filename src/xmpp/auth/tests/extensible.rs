@@ -45,7 +45,7 @@ fn scram(login: &mut Login, more: Option<Element>) -> SaslAction {
         login.receive(&first),
         SaslAction::Credential { .. }
     ));
-    let challenge = sent(login.credential(credential(hash), [9; 18]));
+    let challenge = sent(login.credential(credential(hash).into(), [9; 18]));
     assert!(challenge.is("challenge", ns::SASL2));
     let challenge = data(&challenge);
     let last = last("n,,", &challenge);
@@ -71,7 +71,7 @@ fn scram_works_over_sasl2() {
 fn the_profile_cannot_change_during_an_exchange() {
     let mut login = login();
     login.receive(&auth("SCRAM-SHA-1", "n,,n=ann,r=abc"));
-    login.credential(credential(ScramHash::Sha1), [9; 18]);
+    login.credential(credential(ScramHash::Sha1).into(), [9; 18]);
     let other = Element::new("response", ns::SASL2).with_text("bg==");
     assert_eq!(reply_text(&login.receive(&other)), "malformed-request");
     let core = Element::new("authenticate", ns::SASL).with_attr("mechanism", "PLAIN");
@@ -133,7 +133,7 @@ fn a_client_upgrades_a_weak_hash() {
     assert!(continuation.is("continue", ns::SASL2));
     assert!(continuation.child("additional-data", ns::SASL2).is_some());
     let next = Element::new("next", ns::SASL2).with_attr("task", "UPGR-SCRAM-SHA-256");
-    assert!(matches!(login.receive(&next), SaslAction::Salt));
+    assert!(matches!(login.receive(&next), SaslAction::Salt(_)));
     let salt = sent(login.salt([2; 16], DEFAULT_ITERATIONS));
     let salt = salt.child("salt", ns::SCRAM_UPGRADE).unwrap();
     assert_eq!(salt.attr("iterations"), Some("4096"));

@@ -122,7 +122,7 @@ fn scram(
         matches!(&next, SaslAction::Credential { hash: requested, .. } if *requested == hash),
         "{next:?}"
     );
-    let challenge = reply_text(&login.credential(stored, [9; 18]));
+    let challenge = reply_text(&login.credential(stored.into(), [9; 18]));
     let last = last(header, &challenge);
     login.receive(&response(&prove(hash, password, &bare, &challenge, &last)))
 }
@@ -136,10 +136,10 @@ fn rfc(hash: ScramHash, salt: &str, nonces: [&str; 2], proof: &str, signature: &
     let credential = Credential::new(&bytes, 4096, &stored_key, &server_key).unwrap();
     let [client, server] = nonces;
     let first = ClientFirst::parse(&format!("n,,n=user,r={client}")).unwrap();
-    let (exchange, challenge) = ScramExchange::begin(first, credential, server);
+    let (exchange, challenge) = ScramExchange::begin(first, credential.into(), server);
     assert_eq!(challenge, format!("r={client}{server},s={salt},i=4096"));
     let last = format!("c=biws,r={client}{server},p={proof}");
-    assert_eq!(exchange.finish(&last), Ok(format!("v={signature}")));
+    assert_eq!(exchange.finish(&last), Ok((format!("v={signature}"), None)));
 }
 
 #[test]
@@ -322,7 +322,7 @@ fn tampered(before: impl Fn(&str) -> String, after: impl Fn(&str) -> String) -> 
     let (hash, bare) = (ScramHash::Sha256, "n=ann,r=abc");
     let mut login = login();
     login.receive(&auth("SCRAM-SHA-256", &format!("n,,{bare}")));
-    let challenge = reply_text(&login.credential(credential(hash), [9; 18]));
+    let challenge = reply_text(&login.credential(credential(hash).into(), [9; 18]));
     let last = before(&last("n,,", &challenge));
     login.receive(&response(&after(&prove(
         hash, "pencil", bare, &challenge, &last,
@@ -414,7 +414,7 @@ fn malformed_messages_are_refused() {
     ] {
         let mut login = login();
         login.receive(&auth("SCRAM-SHA-1", "n,,n=ann,r=abc"));
-        login.credential(credential(ScramHash::Sha1), [9; 18]);
+        login.credential(credential(ScramHash::Sha1).into(), [9; 18]);
         assert_eq!(
             reply_text(&login.receive(&response(last))),
             "malformed-request",
@@ -468,7 +468,7 @@ fn the_third_failure_ends_the_stream() {
 fn a_login_can_be_aborted_and_restarted() {
     let mut login = login();
     login.receive(&auth("SCRAM-SHA-1", "n,,n=ann,r=abc"));
-    login.credential(credential(ScramHash::Sha1), [9; 18]);
+    login.credential(credential(ScramHash::Sha1).into(), [9; 18]);
     assert_eq!(
         reply_text(&login.receive(&Element::new("abort", ns::SASL))),
         "aborted"

@@ -55,10 +55,11 @@ fn restore(input: Input, before: u64) -> Command {
     }))
 }
 
-fn retract(input: Input) -> Command {
+fn removal(input: Input) -> messages::Removal {
     let tombstone = |number| messages::Tombstone {
         message: number as u64 + 1,
         archived: messages::Archived {
+            feed: None,
             at: Timestamp(1),
             message: archived(input),
             publisher: None,
@@ -71,21 +72,50 @@ fn retract(input: Input) -> Command {
         text: input.text(),
         history: 25,
     };
-    Command::from(messages::Command::Retract(Box::new(messages::Retraction {
-        by: client(0),
-        serial: input.serial,
+    messages::Removal {
         tombstones: input.list(tombstone),
-        room: Some(messages::RoomRetraction {
+        room: messages::RoomRetraction {
             address: room("big"),
             placeholder: input.share(),
             notice: Some(notice),
-        }),
+        },
+    }
+}
+
+fn retract(input: Input) -> Command {
+    let messages::Removal { tombstones, room } = removal(input);
+    Command::from(messages::Command::Retract(Box::new(messages::Retraction {
+        by: client(0),
+        serial: input.serial,
+        tombstones,
+        room: Some(room),
+    })))
+}
+
+fn post(input: Input, to: messages::Recipient) -> Command {
+    Command::from(messages::Command::Post(Box::new(messages::Post {
+        from: user(0),
+        to,
+        stanza: input.text(),
+        caller: "API key portal".into(),
     })))
 }
 
 fn message_builders() -> Vec<Builder> {
     vec![
         retract,
+        |input| messages::Command::Remove(Box::new(removal(input))).into(),
+        |input| post(input, messages::Recipient::User(name("u1"))),
+        |input| post(input, messages::Recipient::Group("all".into())),
+        |input| {
+            let to = messages::RoomPost {
+                address: room("big"),
+                nick: None,
+                body: input.text(),
+                history: 25,
+            };
+            post(input, messages::Recipient::Room(to))
+        },
         |input| send(input, false),
         |input| send(input, true),
         |input| restore(input, SETUP_COUNT as u64),

@@ -32,7 +32,8 @@ const CROWD_ENTRIES: u64 = 5 + 3 * ONLINE as u64;
 const FIXED_SIZE: &str = "Audit::Note Audit::Expire Audit::BeginImport Audit::EndImport \
     Blocks::UnblockAll Certificates::Delete Changes::Expire Cleanups::Continue Devices::End \
     Jobs::Begin Jobs::Start Jobs::GoOn Jobs::Stop Jobs::Forget Keys::Rotate Keys::Delete Keys::Touch \
-    Lockouts::Unlock Logins::Begin Logins::Touch Logins::End Messages::Purge \
+    Lockouts::Unlock Logins::Begin Logins::Touch Logins::End LoginTokens::Issue LoginTokens::Revoke \
+    Messages::Purge \
     Nodes::Mark Nodes::Raise Nodes::BackedUp Properties::Appoint PubSub::Unsubscribe \
     Rooms::Revoke Rooms::Expire Rooms::GiveUp Rosters::Remove \
     Sessions::Open Sessions::Detach Sessions::Resume Sessions::Carbons Sessions::Replace \

@@ -64,6 +64,7 @@ fn position() -> Position {
 
 fn webhook(input: Input) -> webhooks::Settings {
     webhooks::Settings {
+        messages: None,
         url: input.text(),
         kinds: input.list(|_| crate::changes::Kind::Users),
         authorization: Some(webhooks::Authorization(input.text())),

@@ -1,0 +1,105 @@
+//! JSON bodies for sending, reading and moderating messages.
+
+use hearth_service::archive::{ChatMessage, Conversation};
+use hearth_service::feed::{ChangesLostEvent, FeedEvent, MessageEvent};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::changes::StreamPosition;
+
+/// A message to send. It has either `to` or `group`.
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct MessageRequest {
+    /// The recipient: a username, or the bare JID of a user or a room.
+    pub to: Option<String>,
+    /// A group, each of whose members gets the message.
+    pub group: Option<String>,
+    /// The text, up to 32 KiB.
+    pub body: String,
+    /// The user who sends it. Without one, it comes from the server.
+    pub from: Option<String>,
+    /// The sender's nickname in the room.
+    pub nick: Option<String>,
+}
+
+/// A message that the cluster has stored.
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct SentMessage {
+    /// The archive id. For a group, that of the first member's copy.
+    pub id: String,
+    /// How many users have accepted the message; 1 for a room.
+    pub accepted: u64,
+    /// How many of those users are offline, and get it at their next login.
+    pub offline: u64,
+    /// How many members of the group have rejected it.
+    pub rejected: u64,
+    /// The first 20 of those members.
+    pub rejections: Vec<Rejection>,
+}
+
+/// A member of a group who did not get a message.
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct Rejection {
+    /// The member.
+    pub username: String,
+    /// Why, such as a blocklist or a full offline queue.
+    pub reason: String,
+}
+
+/// One page of an archive.
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct ArchivedMessages {
+    /// The messages, in the requested order.
+    pub messages: Vec<ChatMessage>,
+    /// The `after` of the next page; null on the last one. A page of a search can be empty and still
+    /// have a next one.
+    pub next: Option<String>,
+}
+
+/// One page of a user's conversations.
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct Conversations {
+    /// The conversations, the most recent first.
+    pub conversations: Vec<Conversation>,
+    /// The `after` of the next page; null on the last one.
+    pub next: Option<String>,
+}
+
+/// Consecutive events of the message feed.
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct MessageBatch {
+    /// The events, oldest first.
+    #[schemars(with = "Vec<MessageEvent>")]
+    pub events: Vec<FeedEvent>,
+    /// The position to pass as `after` in the next request.
+    pub next: String,
+}
+
+/// The data of a server-sent event of the message feed.
+#[derive(JsonSchema)]
+#[serde(untagged)]
+#[expect(dead_code, reason = "the type only contributes its schema")]
+pub(crate) enum MessageStreamData {
+    Message(Box<MessageEvent>),
+    Lost(ChangesLostEvent),
+    Position(StreamPosition),
+}
+
+/// A new role for an occupant.
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct RoleChange {
+    pub role: OccupantRole,
+    /// The reason, which the occupants see.
+    pub reason: Option<String>,
+}
+
+/// A role in a room. A `visitor` cannot write in a moderated room.
+#[derive(Deserialize, JsonSchema)]
+#[serde(rename_all = "lowercase")]
+pub(crate) enum OccupantRole {
+    Moderator,
+    Participant,
+    Visitor,
+}

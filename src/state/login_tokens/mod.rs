@@ -1,0 +1,231 @@
+//! Login tokens and app passwords: additional, expiring passwords that open only XMPP sessions.
+//!
+//! A token is stored like a password, as SCRAM credentials. They have the salts of the account's own
+//! credentials, because SCRAM sends the salt before the server knows which password the client has.
+
+#[cfg(any(test, feature = "testing"))]
+pub mod arbitrary;
+#[cfg(test)]
+#[allow(clippy::unwrap_used, clippy::panic)]
+mod tests;
+
+use std::sync::Arc;
+
+use hearth_base::clock::Timestamp;
+use hearth_base::formats::Since;
+use hearth_base::jid::Localpart;
+use hearth_base::secrets::Verifier;
+use imbl::{OrdMap, OrdSet};
+use serde::{Deserialize, Serialize};
+
+use super::encoding::{self, DecodeError};
+use super::keys::Digest;
+use super::{
+    Collection, Context, Effect, Lookup, LookupResult, Output, ReadSet, Records, Refusal, Reply,
+};
+
+/// The maximum number of unnamed tokens per account, and of app passwords. A further unnamed token
+/// replaces the oldest one; a further app password is refused.
+pub const MAX_PER_USER: usize = if cfg!(test) { 3 } else { 32 };
+/// How many expired tokens of other users each new token removes.
+const SWEEP: usize = 4;
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct LoginToken {
+    /// The log index at which it was issued.
+    pub id: u64,
+    /// A token with a name is an app password.
+    pub name: Option<Arc<str>>,
+    pub created: Timestamp,
+    pub expires: Timestamp,
+    /// For SCRAM.
+    pub verifier: Verifier,
+    /// For PLAIN. The token is random, so a fast hash is enough.
+    pub digest: Digest,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Command {
+    /// Replies with the token's id ([`Reply::Number`]).
+    #[serde(serialize_with = "Since::<3>::variant")]
+    Issue(Box<NewToken>),
+    /// Also ends the sessions that logged in with the tokens.
+    #[serde(serialize_with = "Since::<3>::variant")]
+    Revoke(Revocation),
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct NewToken {
+    pub user: Localpart,
+    /// The credentials of the account that the token's salts were taken from.
+    pub account: Verifier,
+    pub name: Option<Arc<str>>,
+    pub lifetime_ms: u64,
+    pub verifier: Verifier,
+    pub digest: Digest,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Revocation {
+    pub user: Localpart,
+    /// `None` for all of them.
+    pub id: Option<u64>,
+}
+
+impl Command {
+    pub(crate) fn user(&self) -> &Localpart {
+        match self {
+            Self::Issue(new) => &new.user,
+            Self::Revoke(revocation) => &revocation.user,
+        }
+    }
+}
+
+#[derive(Clone, Debug, Default)]
+pub struct LoginTokens {
+    /// Oldest first.
+    by_user: OrdMap<Localpart, Arc<Vec<LoginToken>>>,
+    /// When each user's first token expires. Derived from `by_user`.
+    by_expiry: OrdSet<(Timestamp, Localpart)>,
+}
+
+impl LoginTokens {
+    /// The tokens of a user that are valid at this time, oldest first.
+    pub fn of(&self, user: &Localpart, at: Timestamp) -> impl Iterator<Item = &LoginToken> {
+        let tokens = self.stored(user).iter();
+        tokens.filter(move |token| at < token.expires)
+    }
+
+    fn stored(&self, user: &Localpart) -> &[LoginToken] {
+        self.by_user.get(user).map_or(&[], |tokens| &tokens[..])
+    }
+
+    fn replace(&mut self, user: &Localpart, tokens: Vec<LoginToken>) {
+        let first_expiry = |tokens: &[LoginToken]| tokens.iter().map(|token| token.expires).min();
+        if let Some(expiry) = first_expiry(self.stored(user)) {
+            self.by_expiry.remove(&(expiry, user.clone()));
+            self.by_user.remove(user);
+        }
+        if let Some(expiry) = first_expiry(&tokens) {
+            self.by_expiry.insert((expiry, user.clone()));
+            self.by_user.insert(user.clone(), Arc::new(tokens));
+        }
+    }
+
+    fn issue(&mut self, cx: &Context, new: NewToken) -> Result<Output, Refusal> {
+        let mut tokens: Vec<LoginToken> = self.of(&new.user, cx.at).cloned().collect();
+        let is_alike = |token: &LoginToken| token.name.is_some() == new.name.is_some();
+        let is_full = tokens.iter().filter(|token| is_alike(token)).count() >= MAX_PER_USER;
+        if is_full && new.name.is_some() {
+            return Err(Refusal::TooMany("app passwords".into()));
+        }
+        if let Some(oldest) = tokens.iter().position(is_alike).filter(|_| is_full) {
+            tokens.remove(oldest);
+        }
+        tokens.push(LoginToken {
+            id: cx.index,
+            name: new.name,
+            created: cx.at,
+            expires: Timestamp(cx.at.0.saturating_add_unsigned(new.lifetime_ms)),
+            verifier: new.verifier,
+            digest: new.digest,
+        });
+        self.replace(&new.user, tokens);
+        self.sweep(cx.at);
+        Ok(Output {
+            reply: Some(Reply::Number(cx.index)),
+            ..Output::default()
+        })
+    }
+
+    fn sweep(&mut self, at: Timestamp) {
+        let due = self.by_expiry.iter().take(SWEEP);
+        let due: Vec<_> = due.filter(|(expiry, _)| *expiry <= at).cloned().collect();
+        for (_, user) in due {
+            self.replace(&user, self.of(&user, at).cloned().collect());
+        }
+    }
+
+    /// A session outlives its token, so the effect is needed even if the token is gone.
+    fn revoke(&mut self, Revocation { user, id }: Revocation) -> Output {
+        let is_kept = |token: &&LoginToken| id.is_some_and(|id| token.id != id);
+        let kept = self.stored(&user).iter().filter(is_kept).cloned().collect();
+        self.replace(&user, kept);
+        Output::with_effect(Effect::LoginTokensRevoked { user, id })
+    }
+}
+
+impl Collection for LoginTokens {
+    type Command = Command;
+
+    fn lookups(_: &Context, command: &Command) -> Vec<Lookup> {
+        let user = command.user();
+        vec![
+            Lookup::User(user.clone()),
+            Lookup::IsLocked(user.clone()),
+            Lookup::SessionsOf(user.clone()),
+        ]
+    }
+
+    fn lookup(&self, lookup: &Lookup) -> LookupResult {
+        match lookup {
+            Lookup::HasLoginToken(user, id) => {
+                LookupResult::Is(self.stored(user).iter().any(|token| token.id == *id))
+            }
+            _ => LookupResult::Unknown,
+        }
+    }
+
+    fn execute(
+        &mut self,
+        cx: &Context,
+        command: Command,
+        reads: &ReadSet,
+    ) -> Result<Output, Refusal> {
+        let user = command.user().clone();
+        let account = reads.user(&user);
+        let account = account.ok_or_else(|| Refusal::UserNotFound(user.to_string()))?;
+        let is_known = |id: u64| {
+            let mut sessions = reads.sessions_of(&user).iter();
+            self.stored(&user).iter().any(|token| token.id == id)
+                || sessions.any(|session| session.login_token == Some(id))
+        };
+        match command {
+            Command::Issue(_) if reads.is_locked(&user) => {
+                Err(Refusal::UserLocked(user.to_string()))
+            }
+            Command::Issue(new) if new.account != account.verifier => {
+                Err(Refusal::CredentialsChanged)
+            }
+            Command::Issue(new) => self.issue(cx, *new),
+            Command::Revoke(Revocation { id: Some(id), .. }) if !is_known(id) => {
+                Err(Refusal::LoginTokenNotFound(id))
+            }
+            Command::Revoke(revocation) => Ok(self.revoke(revocation)),
+        }
+    }
+
+    fn on_effect(&mut self, cx: &Context, effect: Effect) -> Output {
+        match effect {
+            Effect::UserLocked(user)
+            | Effect::PasswordChanged(user)
+            | Effect::UserDeleted(user)
+            | Effect::UserRenamed { from: user, .. }
+                if cx.format >= 3 =>
+            {
+                self.revoke(Revocation { user, id: None })
+            }
+            _ => Output::default(),
+        }
+    }
+
+    fn records(&self) -> Records<'_> {
+        Box::new(self.by_user.iter().map(|entry| encoding::record(&entry)))
+    }
+
+    fn restore(&mut self, record: &[u8]) -> Result<(), DecodeError> {
+        let (user, tokens): (Localpart, Vec<LoginToken>) = encoding::decode(record)?;
+        self.replace(&user, tokens);
+        Ok(())
+    }
+}

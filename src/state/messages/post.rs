@@ -1,0 +1,260 @@
+//! Messages that are sent through the API. They have no session, and are otherwise delivered like a
+//! client's.
+
+use std::sync::Arc;
+
+use hearth_base::jid::{BareJid, Localpart, Resource};
+use serde::{Deserialize, Serialize};
+
+use super::groupchat::Groupchat;
+use super::{Handling, Message, Messages};
+use crate::blocks::StanzaKind;
+use crate::groups::Group;
+use crate::quotas::{Quota, message_cost};
+use crate::rooms::{Address, affiliation_of};
+use crate::{Context, Lookup, Output, ReadSet, Refusal, Reply};
+
+/// The maximum size of a group that one message can be sent to.
+pub const MAX_GROUP_RECIPIENTS: usize = 10_000;
+/// How many rejections a reply names. Replies are remembered for retries.
+const MAX_NAMED_REJECTIONS: usize = 20;
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Post {
+    /// A local user, or the server's domain.
+    pub from: BareJid,
+    pub to: Recipient,
+    /// See [`Message::stanza`].
+    pub stanza: Arc<str>,
+    /// The API caller, as the audit log would name it.
+    pub caller: Arc<str>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Recipient {
+    User(Localpart),
+    /// Every local member except the sender gets a message of their own.
+    Group(String),
+    Room(RoomPost),
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RoomPost {
+    pub address: Address,
+    /// `None` for the sender's current or reserved nickname, or else their name.
+    pub nick: Option<Resource>,
+    pub body: Box<str>,
+    /// The number of messages that the room's history keeps.
+    pub history: u32,
+}
+
+/// The reply to a [`Post`].
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Posted {
+    /// The number of the message in the archive. For a group, that of the first copy.
+    pub id: u64,
+    /// How many users or rooms accepted the message.
+    pub accepted: u64,
+    /// How many of those users have no connected client that gets it.
+    pub offline: u64,
+    /// How many members of the group rejected it.
+    pub rejected: u64,
+    /// The first of those, with the reason.
+    pub rejections: Vec<(Localpart, Refusal)>,
+}
+
+impl Post {
+    /// The sender, unless it is the server.
+    pub(crate) fn sender(&self, cx: &Context) -> Option<Localpart> {
+        self.from.local_user(&cx.domain)
+    }
+
+    pub(super) fn lookups(&self, cx: &Context) -> Vec<Lookup> {
+        let mut lookups = match &self.to {
+            Recipient::User(user) => recipient_lookups(&self.from, user.clone()).into(),
+            Recipient::Group(group) => vec![Lookup::GroupRecipients {
+                group: group.clone(),
+                from: self.from.clone(),
+            }],
+            Recipient::Room(post) => vec![
+                Lookup::Room(post.address.clone()),
+                Lookup::GroupsOf(self.from.clone()),
+            ],
+        };
+        if let Some(sender) = self.sender(cx) {
+            lookups.extend([Lookup::User(sender.clone()), Lookup::IsLocked(sender)]);
+        }
+        lookups
+    }
+
+    fn message_to(&self, to: BareJid) -> Message {
+        Message {
+            from: self.from.clone().into(),
+            to: to.into(),
+            stanza: Arc::clone(&self.stanza),
+            handling: Handling {
+                is_chat: !matches!(self.to, Recipient::Room(_)),
+                has_body: true,
+                ..Handling::default()
+            },
+        }
+    }
+}
+
+fn recipient_lookups(from: &BareJid, user: Localpart) -> [Lookup; 4] {
+    let to = BareJid::new(Some(&user), &from.to_domain());
+    [
+        Lookup::User(user.clone()),
+        Lookup::SessionsOf(user),
+        Lookup::privacy(&to, from),
+        Lookup::privacy(from, &to),
+    ]
+}
+
+/// The members that a message to a group is for: those in the domain of the sender, who is local.
+/// `None` if the group is too large.
+fn group_recipients(group: &Group, from: &BareJid) -> Option<Vec<Localpart>> {
+    let domain = from.to_domain();
+    let others = group.members().filter(|member| *member != from);
+    let local = others.filter_map(|member| member.local_user(&domain));
+    (group.len() <= MAX_GROUP_RECIPIENTS).then(|| local.collect())
+}
+
+/// What a message to a group needs to know about the members.
+pub(crate) fn group_lookups(group: &Group, from: &BareJid) -> Vec<Lookup> {
+    let users = group_recipients(group, from).unwrap_or_default();
+    let about = |user| recipient_lookups(from, user);
+    users.into_iter().flat_map(about).collect()
+}
+
+impl Messages {
+    pub(super) fn post(
+        &mut self,
+        cx: &Context,
+        post: &Post,
+        reads: &ReadSet,
+    ) -> Result<Output, Refusal> {
+        match post.sender(cx) {
+            Some(name) if reads.user(&name).is_none() => {
+                return Err(Refusal::UserNotFound(post.from.to_string()));
+            }
+            Some(name) if reads.is_locked(&name) => {
+                return Err(Refusal::UserLocked(name.to_string()));
+            }
+            _ => {}
+        }
+        let users = match &post.to {
+            Recipient::Room(room) => return self.post_to_room(cx, post, room, reads),
+            Recipient::User(user) => vec![user.clone()],
+            Recipient::Group(name) => {
+                let group = reads.group_recipients(name, &post.from);
+                let group = group.ok_or_else(|| Refusal::GroupNotFound(name.clone()))?;
+                let users = group_recipients(group, &post.from);
+                users.ok_or_else(|| Refusal::TooMany("members in the group".into()))?
+            }
+        };
+        self.post_to_users(cx, post, users, reads)
+    }
+
+    /// Fails only if nobody accepts the message.
+    fn post_to_users(
+        &mut self,
+        cx: &Context,
+        post: &Post,
+        users: Vec<Localpart>,
+        reads: &ReadSet,
+    ) -> Result<Output, Refusal> {
+        let mut output = Output::default();
+        let mut posted = Posted {
+            id: self.last + 1,
+            ..Posted::default()
+        };
+        for user in users {
+            let message = post.message_to(BareJid::new(Some(&user), &post.from.to_domain()));
+            let delivered = self.metered(cx, post, &message, reads, |messages| {
+                let own_filter = reads.privacy_filter(&post.from, &message.to);
+                if !own_filter.allows(None, StanzaKind::Other) {
+                    return Err(Refusal::RecipientBlocked);
+                }
+                messages.deliver(cx, &message, Some(&post.caller), reads)
+            });
+            match delivered {
+                Ok((delivered, is_offline)) => {
+                    posted.accepted += 1;
+                    posted.offline += u64::from(is_offline);
+                    output.append(delivered);
+                }
+                Err(refusal) => {
+                    posted.rejected += 1;
+                    if posted.rejections.len() < MAX_NAMED_REJECTIONS {
+                        posted.rejections.push((user, refusal));
+                    }
+                }
+            }
+        }
+        if posted.accepted == 0 {
+            let first = posted.rejections.into_iter().next();
+            return Err(first.map_or(Refusal::NoRecipients, |(_, refusal)| refusal));
+        }
+        output.reply = Some(Reply::Posted(Box::new(posted)));
+        Ok(output)
+    }
+
+    fn post_to_room(
+        &mut self,
+        cx: &Context,
+        post: &Post,
+        to: &RoomPost,
+        reads: &ReadSet,
+    ) -> Result<Output, Refusal> {
+        let room = reads.room(&to.address).filter(|room| !room.is_locked);
+        let room = room.ok_or_else(|| Refusal::RoomNotFound(to.address.jid().to_string()))?;
+        if post.sender(cx).is_some() {
+            room.check_voice(&post.from, affiliation_of(room, &post.from, reads))?;
+        }
+        let message = post.message_to(to.address.jid());
+        let groupchat = Groupchat {
+            nick: room.nick_for(&post.from, to.nick.as_ref())?,
+            from: message.from.clone(),
+            stanza: &post.stanza,
+            handling: message.handling,
+            text: &to.body,
+            is_subject: false,
+            history_limit: to.history,
+            caller: Some(&post.caller),
+        };
+        let mut output = self.metered(cx, post, &message, reads, |messages| {
+            Ok(messages.send_groupchat(cx, &to.address, room, groupchat))
+        })?;
+        if let Some(author) = post.sender(cx) {
+            self.add_author_key(&author, &mut output.table);
+        }
+        output.reply = Some(Reply::Posted(Box::new(Posted {
+            id: self.last,
+            accepted: 1,
+            ..Posted::default()
+        })));
+        Ok(output)
+    }
+
+    /// Runs `send` within the sender's daily quota. The server has none.
+    fn metered<T>(
+        &mut self,
+        cx: &Context,
+        post: &Post,
+        message: &Message,
+        reads: &ReadSet,
+        send: impl FnOnce(&mut Self) -> Result<T, Refusal>,
+    ) -> Result<T, Refusal> {
+        let Some(sender) = post.sender(cx) else {
+            return send(self);
+        };
+        let cost = message_cost(message);
+        let before = self.daily_usage(&sender).bytes_at(cx.at);
+        let after = before.saturating_add(cost);
+        reads.quotas.check(Quota::MessageBytes, before, after)?;
+        let sent = send(self)?;
+        self.charge(cx, sender, cost);
+        Ok(sent)
+    }
+}
