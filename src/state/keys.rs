@@ -1,6 +1,7 @@
 //! API keys: expiring secrets with a subset of an administrator's permissions.
 //!
-//! Only the digest of a secret is stored. Secrets are random, so a fast hash is enough.
+//! Only the digest of a secret is stored. Secrets are random, so a fast hash is enough. Instead of
+//! a secret, a key can name the JWTs that stand for it; the service layer verifies those.
 
 use std::sync::Arc;
 
@@ -37,6 +38,14 @@ impl std::fmt::Debug for Digest {
     }
 }
 
+/// The claims of the JSON Web Tokens (JWTs) that stand for an API key.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct JwtBinding {
+    pub issuer: String,
+    pub subject: String,
+    pub audience: String,
+}
+
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Key {
     pub permissions: Permissions,
@@ -54,6 +63,9 @@ pub struct Key {
     /// Whether that account is locked, in which case the key cannot be used.
     #[serde(with = "Since::<2>")]
     pub is_paused: bool,
+    /// Set if the key is used with JWTs. It then accepts no secret.
+    #[serde(with = "Since::<3>")]
+    pub jwt: Option<JwtBinding>,
 }
 
 impl Key {
@@ -61,7 +73,8 @@ impl Key {
     pub fn accepts(&self, secret: &Digest, at: Timestamp) -> bool {
         let is = |own: &Digest| bool::from(own.0.ct_eq(&secret.0));
         let previous = self.previous.as_ref().filter(|(_, end)| at < *end);
-        is(&self.secret) || previous.is_some_and(|(previous, _)| is(previous))
+        let is_known = is(&self.secret) || previous.is_some_and(|(previous, _)| is(previous));
+        is_known && self.jwt.is_none()
     }
 
     /// Transfers the key to this delegated administrator, or with `None` to the administrators.
@@ -82,6 +95,13 @@ impl Key {
         let (_, end) = self.previous.as_ref()?;
         (at < *end).then_some(*end)
     }
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct NewJwtKey {
+    pub name: String,
+    pub permissions: Permissions,
+    pub jwt: JwtBinding,
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -112,6 +132,8 @@ pub enum Command {
     /// Records a use of the key. Does nothing if it does not exist.
     #[serde(serialize_with = "Since::<2>::variant")]
     Touch(String),
+    #[serde(serialize_with = "Since::<3>::variant")]
+    CreateForJwt(NewJwtKey),
 }
 
 #[derive(Clone, Debug, Default)]
@@ -127,6 +149,12 @@ impl Keys {
     /// All keys, by name.
     pub fn iter(&self) -> impl Iterator<Item = (&String, &Arc<Key>)> {
         self.by_name.iter()
+    }
+
+    /// The keys that are used with JWTs, by name.
+    pub fn with_jwt(&self) -> impl Iterator<Item = (&String, &Arc<Key>, &JwtBinding)> {
+        self.iter()
+            .filter_map(|(name, key)| Some((name, key, key.jwt.as_ref()?)))
     }
 
     fn change(&mut self, name: String, change: impl FnOnce(&mut Key)) -> Result<(), Refusal> {
@@ -179,10 +207,12 @@ impl Collection for Keys {
 
     fn execute(&mut self, cx: &Context, command: Command, _: &ReadSet) -> Result<Output, Refusal> {
         match command {
-            Command::Create { name, .. } if self.by_name.contains_key(&name) => {
+            Command::Create { name, .. } | Command::CreateForJwt(NewJwtKey { name, .. })
+                if self.by_name.contains_key(&name) =>
+            {
                 return Err(Refusal::KeyExists(name));
             }
-            Command::Create { .. } if self.by_name.len() >= MAX_KEYS => {
+            Command::Create { .. } | Command::CreateForJwt(_) if self.by_name.len() >= MAX_KEYS => {
                 return Err(Refusal::TooMany("keys".into()));
             }
             Command::Create {
@@ -199,8 +229,30 @@ impl Collection for Keys {
                     last_used: None,
                     by,
                     is_paused: false,
+                    jwt: None,
                 };
                 self.by_name.insert(name, Arc::new(key));
+            }
+            Command::CreateForJwt(new) => {
+                if let Some((name, ..)) = self.with_jwt().find(|(.., jwt)| **jwt == new.jwt) {
+                    return Err(Refusal::JwtBoundToKey(name.clone()));
+                }
+                let key = Key {
+                    permissions: new.permissions,
+                    created: cx.at,
+                    secret: Digest([0; 32]),
+                    previous: None,
+                    last_used: None,
+                    by: None,
+                    is_paused: false,
+                    jwt: Some(new.jwt),
+                };
+                self.by_name.insert(new.name, Arc::new(key));
+            }
+            Command::Rotate { name, .. }
+                if self.get(&name).is_some_and(|key| key.jwt.is_some()) =>
+            {
+                return Err(Refusal::KeyHasNoSecret(name));
             }
             Command::Update {
                 name,
@@ -295,6 +347,14 @@ pub mod arbitrary {
     use crate::permissions::arbitrary::permissions;
     use crate::testing::name;
 
+    pub fn jwt(subject: &str) -> JwtBinding {
+        JwtBinding {
+            issuer: "https://id.example.org".into(),
+            subject: subject.into(),
+            audience: "hearth".into(),
+        }
+    }
+
     pub fn command() -> BoxedStrategy<Command> {
         let key = || prop::sample::select(vec!["portal", "backup"]).prop_map(str::to_owned);
         let secret = || "[a-c]".prop_map(|text| Digest::of(&text));
@@ -307,6 +367,8 @@ pub mod arbitrary {
                 .prop_map(|(name, secret, until, by)| Command::Rotate { name, secret, until, by }),
             1 => key().prop_map(Command::Delete),
             1 => key().prop_map(Command::Touch),
+            1 => (key(), permissions(), "[12]")
+                .prop_map(|(name, permissions, subject)| Command::CreateForJwt(NewJwtKey { name, permissions, jwt: jwt(&subject) })),
         ]
         .boxed()
     }

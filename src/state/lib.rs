@@ -29,7 +29,7 @@
 //! contacts         groups, rosters, blocks (privacy lists and blocklists)
 //! messaging        sessions, messages, services (MUC), rooms, pubsub, files
 //! administration   properties, keys (API keys), logins (console), audit, nodes (of the cluster),
-//!                  certificates (TLS)
+//!                  certificates (TLS), identities (single sign-on)
 //! automation       changes (the change feed), webhooks, jobs
 //! ```
 
@@ -67,6 +67,7 @@ macro_rules! collections {
             cleanups: Cleanups = 23,
             certificates: Certificates = 24,
             login_tokens: LoginTokens = 25,
+            identities: Identities = 26,
         }
     };
 }
@@ -81,6 +82,7 @@ pub mod devices;
 mod diff;
 pub mod files;
 pub mod groups;
+pub mod identities;
 pub mod jobs;
 pub mod keys;
 pub mod lockouts;

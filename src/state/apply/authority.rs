@@ -11,8 +11,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::permissions::Permissions;
 use crate::{
-    Command, Context, Lookup, ReadSet, Refusal, groups, keys, lockouts, messages, properties,
-    rooms, sessions, users,
+    Command, Context, Lookup, ReadSet, Refusal, groups, identities, keys, lockouts, messages,
+    properties, rooms, sessions, users,
 };
 
 /// Properties that control API access or protect passwords, including all keys below them. Only
@@ -31,7 +31,8 @@ const GUARDED_SINCE_2: [&str; 2] = ["ldap", properties::ADMIN_GROUP];
 
 /// Also guarded from format 3 on: authentication, self-registration, audit log retention, and the
 /// lists that grant administrative permissions in a service.
-const GUARDED_SINCE_3: [&str; 7] = [
+const GUARDED_SINCE_3: [&str; 8] = [
+    properties::OIDC,
     "sasl",
     "user.credentials",
     "register.inband",
@@ -167,6 +168,7 @@ fn scopes(command: &Command) -> Vec<Scope> {
         Command::LoginTokens(_) => Area::Logins,
         Command::Users(users::Command::Entrust(_)) | Command::Keys(_) => Area::Keys,
         Command::Users(_)
+        | Command::Identities(_)
         | Command::Cleanups(_)
         | Command::Vcards(_)
         | Command::Private(_)
@@ -188,8 +190,8 @@ fn scopes(command: &Command) -> Vec<Scope> {
     vec![write(area)]
 }
 
-/// The accounts whose password, name, lockout or permissions the command changes, or in whose name it
-/// writes.
+/// The accounts whose password, name, lockout, identity or permissions the command changes, or in
+/// whose name it writes.
 fn accounts(cx: &Context, command: &Command) -> Vec<Localpart> {
     match command {
         Command::Users(users::Command::Create(new)) => {
@@ -204,6 +206,7 @@ fn accounts(cx: &Context, command: &Command) -> Vec<Localpart> {
             | users::Command::Delete(name)
             | users::Command::Strengthen(users::HashUpgrade { username: name, .. }),
         )
+        | Command::Identities(identities::Command::Unbind(name))
         | Command::Lockouts(lockouts::Command::Lock(name) | lockouts::Command::Unlock(name)) => {
             vec![name.clone()]
         }
@@ -233,6 +236,9 @@ fn is_guarded(command: &Command, format: u8) -> bool {
     let command = match command {
         Command::Properties(command) => command,
         Command::Certificates(_) => return true,
+        // Nodes fetch the signing keys from the issuer that such a key names.
+        Command::Keys(keys::Command::CreateForJwt(_)) => return true,
+        Command::Identities(command) => return !matches!(command, identities::Command::Unbind(_)),
         // `Put` can set any account's password.
         command => return matches!(command, Command::Users(users::Command::Put(_))),
     };

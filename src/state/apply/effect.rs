@@ -3,6 +3,7 @@
 //! Collections do not call each other. They report what happened, and the transaction delivers it
 //! to every collection that must react.
 
+use std::net::IpAddr;
 use std::sync::Arc;
 
 use hearth_base::clock::Timestamp;
@@ -10,9 +11,9 @@ use hearth_base::jid::{BareJid, Domain, Jid, Localpart};
 use uuid::Uuid;
 
 use crate::CollectionId::{
-    self, Audit, Blocks, Changes, Cleanups, Devices, Files, Groups, Jobs, Keys, Lockouts,
-    LoginTokens, Logins, Messages, Private, Properties, PubSub, Rooms, Rosters, Services, Sessions,
-    Users, Vcards,
+    self, Audit, Blocks, Changes, Cleanups, Devices, Files, Groups, Identities, Jobs, Keys,
+    Lockouts, LoginTokens, Logins, Messages, Private, Properties, PubSub, Rooms, Rosters, Services,
+    Sessions, Users, Vcards,
 };
 use crate::IndexKey;
 use crate::audit::NewEntry;
@@ -20,6 +21,7 @@ use crate::blocks::Filtering;
 use crate::changes::{AffectedRosters, ChangeSet};
 use crate::devices::DeviceLogin;
 use crate::jobs::Progress;
+use crate::logins::TokenHash;
 use crate::messages::{Message, MessageLocation};
 use crate::permissions::Permissions;
 use crate::pubsub::{Host, Revision, Split};
@@ -49,6 +51,14 @@ pub enum Effect {
     },
     /// A user is no longer a delegated administrator.
     DelegationRevoked(Localpart),
+    /// An administrator or a delegated administrator has logged in by single sign-on.
+    ConsoleLoginBegun {
+        token: TokenHash,
+        user: Localpart,
+        address: IpAddr,
+    },
+    /// An account is no longer bound to an identity at the identity provider.
+    IdentityUnbound(Localpart),
     /// A delegated administrator has these permissions from now on.
     PermissionsGranted {
         user: Localpart,
@@ -293,16 +303,18 @@ impl Effect {
                 Keys,
                 Jobs,
                 LoginTokens,
+                Identities,
             ],
             Self::CleanupPending(_) => &[Cleanups],
             Self::CleanupContinued(_) => &[Rosters, Rooms, PubSub],
-            Self::UserLocked(_) => &[Sessions, Logins, Devices, Keys, LoginTokens],
+            Self::UserLocked(_) => &[Sessions, Logins, Devices, Keys, LoginTokens, Identities],
             Self::UserUnlocked(_) | Self::PermissionsGranted { .. } => &[Keys],
-            Self::UserLoggedOut(_) => &[Sessions, Logins],
+            Self::UserLoggedOut(_) => &[Sessions, Logins, Identities],
             Self::DirectoryLockChanged { .. } => &[Lockouts],
-            Self::PasswordChanged(_) => &[Logins, Devices, LoginTokens],
+            Self::PasswordChanged(_) => &[Logins, Devices, LoginTokens, Identities],
             Self::DelegationRevoked(_) => &[Logins, Keys],
             Self::AdminsChanged { .. } => &[Users, Logins, Keys],
+            Self::ConsoleLoginBegun { .. } | Self::IdentityUnbound(_) => &[Logins],
             Self::NodeGone { .. }
             | Self::DevicesRevoked { .. }
             | Self::LoginTokensRevoked { .. } => &[Sessions],

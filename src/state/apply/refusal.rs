@@ -195,4 +195,13 @@ pub enum Refusal {
     #[error("the user's password has just changed; repeat the request")]
     #[serde(serialize_with = "Since::<3>::unit")]
     CredentialsChanged,
+    #[error("the account {0} is not bound to this identity at the identity provider")]
+    #[serde(serialize_with = "Since::<3>::variant")]
+    IdentityMismatch(String),
+    #[error("the API key {0} is already bound to this issuer, subject and audience")]
+    #[serde(serialize_with = "Since::<3>::variant")]
+    JwtBoundToKey(String),
+    #[error("the API key {0} is bound to JWTs and has no secret")]
+    #[serde(serialize_with = "Since::<3>::variant")]
+    KeyHasNoSecret(String),
 }

@@ -58,6 +58,7 @@ fn amplification(proposal: &Proposal, size: usize, state: &State) -> Cost {
         | Command::Audit(_)
         | Command::Logins(_)
         | Command::Keys(_)
+        | Command::Identities(_)
         | Command::Certificates(_)
         | Command::Changes(_)
         | Command::Webhooks(_)

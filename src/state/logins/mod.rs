@@ -150,7 +150,13 @@ impl Collection for Logins {
             | Effect::UserLoggedOut(name)
             | Effect::UserRenamed { from: name, .. }
             | Effect::PasswordChanged(name)
+            | Effect::IdentityUnbound(name)
             | Effect::DelegationRevoked(name) => self.retain(|login| login.username != name),
+            Effect::ConsoleLoginBegun {
+                token,
+                user,
+                address,
+            } => self.begin(cx, token, user, address),
             Effect::AdminsChanged { before, after } => {
                 let is_in = |admins: &[BareJid], name: &Localpart| {
                     let mut users = admins.iter().map(|jid| jid.local_user(&cx.domain));

@@ -52,6 +52,8 @@ pub const CLUSTER_KEY: &str = "sasl.scram-sha-1.server-secret.nonexistent-users"
 
 /// Openfire's property for the LDAP servers. If it is unset, there is no directory.
 pub const DIRECTORY: &str = "ldap.host";
+/// The settings of single sign-on are below this key.
+pub const OIDC: &str = "oidc";
 
 /// Openfire's properties for the welcome message to new accounts: whether it is sent, and its text.
 pub const WELCOME_ENABLED: &str = "registration.welcome.enabled";
@@ -524,6 +526,12 @@ impl Collection for Properties {
             Effect::FormatRaised(format) => {
                 if format >= 3 {
                     self.normalize_welcome();
+                }
+                // Until now, any caller who could change properties could have stored these.
+                if format == 3 {
+                    for key in self.subtree(OIDC) {
+                        self.stored.remove(&key);
+                    }
                 }
                 if let Some(stored) = self.stored.remove(CLUSTER_KEY) {
                     self.adopt_cluster_key(CLUSTER_KEY, &stored.value);

@@ -14,8 +14,8 @@ use crate::permissions::arbitrary::permissions;
 use crate::quotas::{Quota, QuotaLimits};
 use crate::{
     Authority, Command, Effect, Item, Precondition, Proposal, RequestId, TagKey, Tags, audit,
-    blocks, certificates, changes, cleanups, devices, encoding, files, groups, jobs, keys,
-    lockouts, logins, messages, nodes, private, properties, pubsub, rooms, rosters, services,
+    blocks, certificates, changes, cleanups, devices, encoding, files, groups, identities, jobs,
+    keys, lockouts, logins, messages, nodes, private, properties, pubsub, rooms, rosters, services,
     sessions, users, vcards, webhooks,
 };
 
@@ -66,6 +66,7 @@ pub(crate) fn any_command() -> BoxedStrategy<Command> {
         1 => private::arbitrary::command().prop_map(Command::Private),
         1 => blocks::arbitrary::command().prop_map(Command::Blocks),
         1 => keys::arbitrary::command().prop_map(Command::Keys),
+        1 => identities::arbitrary::command().prop_map(Command::Identities),
         1 => logins::arbitrary::command().prop_map(Command::Logins),
         1 => audit::arbitrary::command().prop_map(Command::Audit),
         1 => import().prop_map(Command::Audit),
@@ -141,6 +142,12 @@ pub fn effect() -> impl Strategy<Value = Effect> {
         names().prop_map(Effect::PasswordChanged),
         names().prop_map(Effect::UserUnlocked),
         names().prop_map(Effect::DelegationRevoked),
+        names().prop_map(Effect::IdentityUnbound),
+        names().prop_map(|user| Effect::ConsoleLoginBegun {
+            token: [0; 32],
+            user,
+            address: std::net::Ipv4Addr::LOCALHOST.into(),
+        }),
         (names(), permissions()).prop_map(|(user, permissions)| Effect::PermissionsGranted {
             user,
             permissions: Arc::new(permissions),

@@ -31,6 +31,7 @@ const CROWD_ENTRIES: u64 = 5 + 3 * ONLINE as u64;
 /// Commands without a list or free text, which change one small record. Random commands cover them.
 const FIXED_SIZE: &str = "Audit::Note Audit::Expire Audit::BeginImport Audit::EndImport \
     Blocks::UnblockAll Certificates::Delete Changes::Expire Cleanups::Continue Devices::End \
+    Identities::LogOut Identities::Unbind \
     Jobs::Begin Jobs::Start Jobs::GoOn Jobs::Stop Jobs::Forget Keys::Rotate Keys::Delete Keys::Touch \
     Lockouts::Unlock Logins::Begin Logins::Touch Logins::End LoginTokens::Issue LoginTokens::Revoke \
     Messages::Purge \

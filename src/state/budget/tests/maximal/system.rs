@@ -5,7 +5,9 @@ use hearth_base::clock::Timestamp;
 use hearth_base::position::{Epoch, Position};
 
 use super::*;
-use crate::{Authority, certificates, devices, files, keys, properties, services, webhooks};
+use crate::{
+    Authority, certificates, devices, files, identities, keys, properties, services, webhooks,
+};
 
 /// The ID of a job or webhook is the index of the log entry that creates it.
 const JOB: u64 = CROWD_ENTRIES + 1;
@@ -171,6 +173,17 @@ pub(super) fn builders() -> Vec<Builder> {
             services::Command::Seed { domain, service }.into()
         },
         |input| create_key("new", input),
+        |input| {
+            Command::from(keys::Command::CreateForJwt(keys::NewJwtKey {
+                name: "new".into(),
+                permissions: accounts::permissions(input),
+                jwt: keys::arbitrary::jwt(&input.text::<String>()),
+            }))
+        },
+        |input| {
+            let login = identities::arbitrary::login(name("u0"), &input.text::<String>());
+            identities::Command::LogIn(login).into()
+        },
         |input| {
             Command::from(keys::Command::Update {
                 name: "portal".into(),
