@@ -23,6 +23,7 @@
 //! files, stun_turn             HTTP file upload; STUN/TURN servers
 //! search                       user and room search
 //! ldap                         directory sync and logins
+//! oidc, https                  single sign-on and JWTs; the client for outgoing HTTPS requests
 //! feed, webhooks               the change feed and the message feed; webhooks and their delivery
 //! jobs                         bulk jobs
 //! import, csv_import, export   import from other servers, CSV user import, XEP-0227 export
@@ -52,12 +53,14 @@ pub mod export;
 pub mod feed;
 pub mod files;
 pub mod groups;
+mod https;
 pub mod import;
 pub mod jobs;
 pub mod ldap;
 mod login_throttle;
 pub mod login_tokens;
 pub mod messages;
+pub mod oidc;
 pub mod pagination;
 pub mod privacy;
 pub mod profiles;

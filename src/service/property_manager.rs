@@ -6,14 +6,16 @@ use std::sync::Arc;
 
 use hearth_base::ids;
 use hearth_base::jid::BareJid;
-use hearth_state::properties::{Command as Change, MAX_KEY_CHARS, MAX_VALUE_CHARS, canonical_key};
+use hearth_state::properties::{
+    Command as Change, MAX_KEY_CHARS, MAX_VALUE_CHARS, OIDC, canonical_key,
+};
 use hearth_state::{Command, Refusal, State};
 
-use crate::Backend;
 use crate::properties::{
     ADMINS, API_SECRET, DOMAIN, MASK, exists, is_listed, is_masked, validation,
 };
 use crate::{AuditText, Caller, Invalid, ServiceError};
+use crate::{Backend, oidc};
 
 /// Whether a comma-separated list contains this JID.
 fn contains_jid(list: &str, jid: &BareJid) -> bool {
@@ -122,6 +124,10 @@ impl PropertyManager {
         Invalid::check_length(&value, MAX_VALUE_CHARS, "The property value", key)?;
         if value == MASK && is_masked(&self.backend.local(), key) {
             return Err(Invalid::Masked(key.into()).into());
+        }
+        // An older format does not guard these properties, so the upgrade drops them.
+        if key.split('.').next() == Some(OIDC) {
+            oidc::check_format(&self.backend.local())?;
         }
         validation::validate(key, &value, self.backend.domain())?;
         if key == API_SECRET.key && value.trim().is_empty() {

@@ -31,6 +31,7 @@ use crate::ldap::LdapManager;
 use crate::login_throttle::LoginThrottle;
 use crate::login_tokens::LoginTokenManager;
 use crate::messages::MessageManager;
+use crate::oidc::OidcManager;
 use crate::pagination::Paginator;
 use crate::privacy::PrivacyManager;
 use crate::profiles::ProfileManager;
@@ -73,6 +74,7 @@ pub struct Service {
     pub login_throttle: Arc<LoginThrottle>,
     pub login_tokens: Arc<LoginTokenManager>,
     pub messages: Arc<MessageManager>,
+    pub oidc: Arc<OidcManager>,
     pub pagination: Arc<Paginator>,
     pub privacy: Arc<PrivacyManager>,
     pub profiles: Arc<ProfileManager>,
@@ -117,6 +119,7 @@ impl Service {
         let users = UserManager::new(&backend, &archive);
         let ldap = LdapManager::new(&backend, &login_throttle, &groups, &profiles, &users);
         let auth = AuthManager::new(&backend, &ldap)?;
+        let oidc = OidcManager::new(&backend, &auth, &login_throttle);
         let webhooks = WebhookManager::new(&backend, &feed);
         let jobs = JobManager::new(&backend, &api_keys);
         let backup = BackupManager::new(&backend, &files);
@@ -155,6 +158,7 @@ impl Service {
             login_throttle,
             login_tokens,
             messages,
+            oidc,
             pagination,
             privacy,
             profiles,

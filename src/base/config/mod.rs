@@ -12,6 +12,7 @@ mod limits;
 mod load;
 mod log;
 mod metrics;
+mod oidc;
 mod proxies;
 mod rest;
 mod store;
@@ -36,6 +37,7 @@ pub use load::ConfigError;
 pub use log::Log;
 pub(crate) use log::LogFormat;
 pub use metrics::Metrics;
+pub use oidc::Oidc;
 pub(crate) use proxies::Proxies;
 pub(crate) use rest::Rest;
 use serde::{Deserialize, Deserializer, Serialize};
@@ -74,6 +76,7 @@ pub struct Config {
     pub store: Store,
     pub hashing: Hashing,
     pub directory: Directory,
+    pub oidc: Oidc,
     pub log: Log,
     pub metrics: Metrics,
     pub telemetry: Telemetry,
@@ -97,6 +100,7 @@ impl Default for Config {
             store: Store::default(),
             hashing: Hashing::default(),
             directory: Directory::default(),
+            oidc: Oidc::default(),
             log: Log::default(),
             metrics: Metrics::default(),
             telemetry: Telemetry::default(),

@@ -30,6 +30,7 @@ const PUBLIC_KEYS: &[&str] = &[
     "domain",
     "log.filter",
     "log.format",
+    "oidc.ca",
     "proxies.trusted",
     "rest.cert",
     "rest.key",

@@ -11,18 +11,22 @@ use hearth_base::clock::Timestamp;
 use hearth_base::jid::Localpart;
 use hearth_base::secrets::Secret;
 use hearth_cluster::Quota;
-use hearth_state::keys::{Command as Change, Digest, Key};
+use hearth_state::keys::{Command as Change, Digest, JwtBinding, Key, NewJwtKey};
 use hearth_state::permissions::Permissions;
 use hearth_state::{Authority, Command, State};
 
 use crate::Backend;
 use crate::NamedKey;
 use crate::auth::permissions::{check, describe};
+use crate::oidc;
+use crate::properties::checks;
 use crate::{AuditText, Caller, Invalid, ServiceError};
 
 /// The prefix of every key, so that secret scanners can find leaked keys.
 const PREFIX: &str = "hearth_";
 const NAME_MAX: usize = 32;
+/// The maximum length of the issuer, subject and audience of a JWT binding, in bytes.
+const MAX_CLAIM_BYTES: usize = 255;
 /// The maximum time for which the old secret stays valid after a rotation.
 const OVERLAP_MAX: Duration = Duration::from_secs(30 * 86_400);
 
@@ -65,6 +69,38 @@ impl ApiKeyManager {
             .execute_audited(caller, text, Command::Keys(create))
             .await?;
         Ok(secret)
+    }
+
+    /// Creates a key that has no secret, and is used with JWTs of this issuer, subject and audience.
+    ///
+    /// # Errors
+    /// As [`Self::create_key`], or the caller is not an administrator, or another key has this binding.
+    pub async fn create_jwt_key(
+        &self,
+        caller: &Caller,
+        name: &str,
+        permissions: Permissions,
+        jwt: JwtBinding,
+    ) -> Result<(), ServiceError> {
+        check_name(name)?;
+        check(&permissions)?;
+        check_jwt(&jwt)?;
+        oidc::check_format(&self.backend.local())?;
+        let mut details = describe(&permissions).to_vec();
+        details.extend([
+            format!("issuer = {}", jwt.issuer),
+            format!("subject = {}", jwt.subject),
+            format!("audience = {}", jwt.audience),
+        ]);
+        let text = AuditText::with_details(format!("created API key {name}"), details);
+        let create = Change::CreateForJwt(NewJwtKey {
+            name: name.to_owned(),
+            permissions,
+            jwt,
+        });
+        self.backend
+            .execute_audited(caller, text, Command::Keys(create))
+            .await
     }
 
     /// Replaces the permissions of a key.
@@ -170,4 +206,20 @@ fn check_name(name: &str) -> Result<(), Invalid> {
         return Err(Invalid::Key(rule));
     }
     Ok(())
+}
+
+fn check_jwt(jwt: &JwtBinding) -> Result<(), Invalid> {
+    let is_claim = |text: &String| {
+        (1..=MAX_CLAIM_BYTES).contains(&text.len()) && !text.chars().any(char::is_control)
+    };
+    if ![&jwt.issuer, &jwt.subject, &jwt.audience]
+        .into_iter()
+        .all(is_claim)
+    {
+        let rule =
+            "issuer, subject and audience each have 1 to 255 bytes, without control characters";
+        return Err(Invalid::Key(rule));
+    }
+    checks::issuer(&jwt.issuer)
+        .map_err(|_| Invalid::Key("the issuer is an https:// URL without credentials or a query"))
 }

@@ -6,6 +6,7 @@ use std::net::IpAddr;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use hearth_base::clock::Timestamp;
 use hearth_base::jid::Localpart;
 use hearth_base::scopes::Scope;
 use hearth_state::keys::Key;
@@ -30,6 +31,8 @@ pub struct Caller {
     pub condition: Option<Arc<Condition>>,
     /// The API key that the caller uses.
     pub api_key: Option<NamedKey>,
+    /// When the JWT that authenticated the caller expires. It ends the caller's event streams.
+    pub token_expires: Option<Timestamp>,
     /// The permissions of a delegated administrator. These and an API key's are checked again when
     /// the log entry is applied.
     pub delegated_permissions: Option<Arc<Permissions>>,
@@ -97,6 +100,7 @@ impl Caller {
             idempotency_key: None,
             condition: None,
             api_key: None,
+            token_expires: None,
             delegated_permissions: None,
             authority: Authority::Full,
             dry_run: None,

@@ -85,6 +85,15 @@ pub(crate) fn write(account: &Account, xml: &mut XmlWriter) -> io::Result<()> {
         ];
         xml.empty("device", &attributes)?;
     }
+    if let Some(binding) = state.identities.of(account.username) {
+        let attributes = [
+            ("issuer", &*binding.identity.issuer),
+            ("subject", &*binding.identity.subject),
+            ("since", &*binding.since.to_stamp()),
+            ("last-login", &*binding.last_login.to_stamp()),
+        ];
+        xml.empty("single-sign-on", &attributes)?;
+    }
     for login in state.logins.of(account.username) {
         let attributes = [
             ("address", &*login.address.to_string()),

@@ -42,11 +42,12 @@ impl Feed {
         }
     }
 
-    /// Whether the caller's permissions have not expired.
+    /// Whether neither the caller's permissions nor their JWT have expired.
     pub fn has_unexpired_permissions(&self, caller: &Caller) -> bool {
         let now = Timestamp::now();
         let key = caller.api_key.as_ref().map(|(_, key)| &key.permissions);
         let permissions = key.or(caller.delegated_permissions.as_deref());
         permissions.is_none_or(|permissions| !permissions.is_expired(now))
+            && caller.token_expires.is_none_or(|expires| now < expires)
     }
 }

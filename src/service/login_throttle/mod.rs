@@ -19,6 +19,8 @@ use crate::{AuditText, Caller, ServiceError};
 
 /// The name of callers with the shared secret in the audit log.
 pub const SECRET_HOLDER: &str = "REST API";
+/// The name in the audit log if a login was refused before it named a user. It is no valid username.
+const UNIDENTIFIED: &str = "unknown user";
 
 /// The maximum length of the name in the audit entry, in characters.
 const NAME_MAX: usize = 64;
@@ -112,14 +114,35 @@ impl LoginThrottle {
         name: Option<&str>,
         via: &'static str,
     ) -> Option<u32> {
+        self.record(address, name, via, None).await
+    }
+
+    /// Like [`Self::record_failure`], for a login without a password. The audit entry has the reason.
+    pub(crate) async fn record_refusal(
+        &self,
+        address: IpAddr,
+        name: Option<&str>,
+        via: &'static str,
+        reason: &str,
+    ) {
+        self.record(address, name, via, Some(reason)).await;
+    }
+
+    async fn record(
+        &self,
+        address: IpAddr,
+        name: Option<&str>,
+        via: &'static str,
+        reason: Option<&str>,
+    ) -> Option<u32> {
         if let Some(seconds) = self.retry_after(address, name) {
             Bound::Logins.hit();
             return Some(seconds);
         }
-        tracing::warn!(%address, via, "a login failed");
+        tracing::warn!(%address, via, reason, "a login failed");
         if let Some(omitted) = self.failed_logins.count(address, name) {
-            let name = name.unwrap_or(SECRET_HOLDER);
-            let audited = self.audit_failed_login(name, address, via, omitted).await;
+            let name = name.unwrap_or(reason.map_or(SECRET_HOLDER, |_| UNIDENTIFIED));
+            let audited = self.audit(name, address, via, omitted, reason).await;
             // Without a quorum, the warning above is the only record.
             if let Err(error) = audited {
                 tracing::warn!(%error, "a failed login is not in the audit log");
@@ -139,14 +162,29 @@ impl LoginThrottle {
         via: &'static str,
         omitted: u32,
     ) -> Result<(), ServiceError> {
+        self.audit(name, address, via, omitted, None).await
+    }
+
+    async fn audit(
+        &self,
+        name: &str,
+        address: IpAddr,
+        via: &'static str,
+        omitted: u32,
+        reason: Option<&str>,
+    ) -> Result<(), ServiceError> {
         let name = one_line(name.chars().take(NAME_MAX).collect());
         let caller = Caller::new(&name, address, via);
         let summary = format!("Failed {via} login attempt");
-        let text = match omitted {
-            0 => AuditText::new(summary),
-            more => {
-                AuditText::with_details(summary, format!("{more} more before it are not listed"))
-            }
+        let omitted = (omitted > 0).then(|| format!("{omitted} more before it are not listed"));
+        let details: Vec<String> = reason
+            .map(str::to_owned)
+            .into_iter()
+            .chain(omitted)
+            .collect();
+        let text = match details.is_empty() {
+            true => AuditText::new(summary),
+            false => AuditText::with_details(summary, details),
         };
         self.backend
             .execute_audited(&caller, text, Command::Audit(Audit::Note))

@@ -132,6 +132,28 @@ properties! {
     /// The text of the message of the day.
     MOTD_MESSAGE: Text = "plugin.motd.message", Text::OPTIONAL;
 
+    // Single sign-on
+
+    /// The issuer URL of the OpenID Connect provider, exactly as its tokens name it; if empty, single
+    /// sign-on is off.
+    OIDC_ISSUER: Text = "oidc.issuer", Text::OPTIONAL.checked(checks::issuer), trimmed;
+    /// The client id that Hearth has at the provider.
+    OIDC_CLIENT_ID: Text = "oidc.clientId", Text::OPTIONAL, trimmed;
+    /// The client secret; if empty, Hearth is a public client.
+    OIDC_CLIENT_SECRET: Text = "oidc.clientSecret", Text::OPTIONAL, trimmed;
+    /// The URL at which browsers reach the console. Register it at the provider, with /oidc-callback
+    /// appended, as the redirect URI.
+    OIDC_CONSOLE_URL: Text = "oidc.consoleUrl", Text::OPTIONAL.checked(checks::console_url), trimmed;
+    /// The scopes to request, separated by spaces.
+    OIDC_SCOPES: Text = "oidc.scopes", Text::new("openid profile email"), trimmed;
+    /// The claim that names the account at its first login. Users must not be able to change it at
+    /// the provider.
+    OIDC_USERNAME_CLAIM: Text = "oidc.usernameClaim", Text::new("preferred_username"), trimmed;
+    /// A suffix that the claim must have and that usernames lack, such as @example.org.
+    OIDC_USERNAME_SUFFIX: Text = "oidc.usernameSuffix", Text::OPTIONAL, trimmed;
+    /// The usernames that cannot use single sign-on, such as that of the emergency administrator.
+    OIDC_EXCLUDED_USERS: List = "oidc.excludedUsers", List::new("admin", checks::username);
+
     // Client sessions
 
     /// Milliseconds of silence after which a client is disconnected; -1 or 0 is never.

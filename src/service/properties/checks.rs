@@ -1,7 +1,7 @@
 //! Syntax checks for text and list properties. Each error says what a valid value looks like.
 
 use hearth_base::addresses::AddressList;
-use hearth_base::jid::{BareJid, Domain};
+use hearth_base::jid::{BareJid, Domain, Localpart};
 use hearth_base::userref::{Reference, reference};
 
 use super::ice_server;
@@ -58,6 +58,34 @@ pub(crate) fn https_url(text: &str) -> Checked {
     )
 }
 
+pub(crate) fn issuer(text: &str) -> Checked {
+    require(
+        is_valid_base_url(text) && !text.contains('@'),
+        "an https:// URL without credentials or a query, such as https://id.example.org/realms/staff",
+    )
+}
+
+/// Authorization codes and login cookies may travel without TLS only on the loopback interface.
+pub(crate) fn console_url(text: &str) -> Checked {
+    let is_loopback = |rest: &str| {
+        let hosts = ["localhost", "127.0.0.1", "[::1]"].into_iter();
+        let mut after_host = hosts.filter_map(|host| rest.strip_prefix(host));
+        after_host.any(|rest| rest.starts_with([':', '/']))
+    };
+    let as_https = match text.strip_prefix("http://") {
+        Some(rest) if is_loopback(rest) => format!("https://{rest}"),
+        _ => text.to_owned(),
+    };
+    require(
+        issuer(&as_https).is_ok() && text.trim_end_matches('/').ends_with("/console"),
+        "an https:// URL that ends with /console, such as https://chat.example.org/console",
+    )
+}
+
+pub(crate) fn username(text: &str) -> Checked {
+    require(Localpart::parse(text).is_ok(), "a username")
+}
+
 pub(crate) fn uri(text: &str) -> Checked {
     let (scheme, rest) = text.split_once(':').unwrap_or_default();
     let is_scheme = scheme.starts_with(|c: char| c.is_ascii_alphabetic())
@@ -81,6 +109,20 @@ pub(crate) fn relay_uri(text: &str) -> Checked {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_console_url_needs_tls_except_on_loopback() {
+        for (url, expected) in [
+            ("https://chat.example.org/console/", true),
+            ("http://127.0.0.1:9090/console", true),
+            ("https://chat.example.org", false),
+            ("http://chat.example.org/console", false),
+            ("http://localhost.example.org/console", false),
+            ("http://localhost:1@example.org/console", false),
+        ] {
+            assert_eq!(console_url(url).is_ok(), expected, "{url}");
+        }
+    }
 
     #[test]
     fn base_urls_are_validated() {

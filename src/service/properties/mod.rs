@@ -1,7 +1,7 @@
 //! System properties: settings that administrators change while the server runs.
 
 pub mod catalog;
-mod checks;
+pub(crate) mod checks;
 pub(crate) mod ice_server;
 pub(crate) mod ldap;
 pub mod property;

@@ -177,6 +177,21 @@ pub static TOPICS: &[Topic] = &[
         ],
     },
     Topic {
+        id: "sso",
+        title: "Single sign-on",
+        summary: "The OpenID Connect provider for the console and for app passwords. Test the settings with the command hearth oidc check.",
+        settings: &[
+            setting(&OIDC_ISSUER, "Issuer", NewLogins),
+            setting(&OIDC_CLIENT_ID, "Client id", NewLogins),
+            setting(&OIDC_CLIENT_SECRET, "Client secret", NewLogins),
+            setting(&OIDC_CONSOLE_URL, "Console URL", NewLogins),
+            setting(&OIDC_SCOPES, "Scopes", NewLogins),
+            setting(&OIDC_USERNAME_CLAIM, "Username claim", NewLogins),
+            setting(&OIDC_USERNAME_SUFFIX, "Username suffix", NewLogins),
+            setting(&OIDC_EXCLUDED_USERS, "Excluded users", NewLogins),
+        ],
+    },
+    Topic {
         id: "sessions",
         title: "Client sessions",
         summary: "Idle clients, resource conflicts, stream resumption and inactive mobile clients.",

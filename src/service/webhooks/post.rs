@@ -12,7 +12,6 @@ use base64::engine::general_purpose::STANDARD;
 use hearth_base::addresses::{AddressList, is_public};
 use hearth_base::clock::Timestamp;
 use hearth_base::config::Webhooks;
-use hearth_http::trust;
 use hearth_state::webhooks::Webhook;
 use hmac::{Hmac, Mac};
 use sha2::Sha256;
@@ -20,7 +19,9 @@ use ureq::Agent;
 use ureq::config::Config;
 use ureq::http::{Uri, header};
 use ureq::unversioned::resolver::{DefaultResolver, ResolvedSocketAddrs, Resolver};
-use ureq::unversioned::transport::{Connector, NextTimeout, RustlsConnector, TcpConnector};
+use ureq::unversioned::transport::NextTimeout;
+
+use crate::https;
 
 /// Timeout of one delivery attempt.
 const DELIVERY_TIMEOUT: Duration = Duration::from_secs(15);
@@ -76,19 +77,7 @@ pub(crate) fn agent(config: &Webhooks) -> Result<Agent, String> {
         allowed: config.allowed(),
         resolver: DefaultResolver::default(),
     };
-    let settings = Agent::config_builder()
-        .https_only(true)
-        .http_status_as_error(false)
-        .max_redirects(0)
-        .max_redirects_will_error(false)
-        .proxy(None)
-        .max_idle_connections(0) // a pooled connection would skip the address check
-        .timeout_global(Some(DELIVERY_TIMEOUT))
-        .user_agent(hearth_base::version::user_agent())
-        .tls_config(trust::certificates(config.ca.as_deref())?)
-        .build();
-    let connector = ().chain(TcpConnector::default()).chain(RustlsConnector::default());
-    Ok(Agent::with_parts(settings, connector, resolver))
+    https::agent(config.ca.as_deref(), DELIVERY_TIMEOUT, resolver)
 }
 
 /// Posts the body and blocks until the response arrives.

@@ -53,6 +53,9 @@ fn check_trusted_certificates(config: &Config) -> Result<(), String> {
     if let Some(file) = &config.webhooks.ca {
         trust::certificates(Some(file)).map_err(|error| format!("webhooks.ca: {error}"))?;
     }
+    if let Some(file) = &config.oidc.ca {
+        trust::certificates(Some(file)).map_err(|error| format!("oidc.ca: {error}"))?;
+    }
     if let Some(file) = &config.telemetry.otlp_ca {
         trust::certificates(Some(file)).map_err(|error| format!("telemetry.otlp_ca: {error}"))?;
     }

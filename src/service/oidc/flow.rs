@@ -1,0 +1,152 @@
+//! The secrets of a login that is under way at the provider.
+//!
+//! The browser keeps them in a cookie, encrypted and authenticated with the cluster key. Any node can
+//! therefore take the callback, and an unauthenticated visitor stores nothing in the cluster.
+
+use std::time::Duration;
+
+use data_encoding::BASE64URL_NOPAD;
+use hearth_base::clock::Timestamp;
+use hearth_base::ids;
+use hearth_base::secrets::ScramHash;
+use ring::aead::{Aad, CHACHA20_POLY1305, LessSafeKey, NONCE_LEN, Nonce, UnboundKey};
+use serde::{Deserialize, Serialize};
+use sha2::{Digest, Sha256};
+
+use super::settings::Settings;
+use crate::ServiceError;
+use crate::auth::console_logins::new_token;
+
+/// How long a user can take at the provider.
+pub const FLOW_LIFETIME: Duration = Duration::from_secs(10 * 60);
+/// A longer return path is dropped, so that the cookie stays within the limit of browsers.
+const MAX_RETURN_PATH_BYTES: usize = 1024;
+
+#[derive(Serialize, Deserialize)]
+pub(super) struct Flow {
+    pub state: String,
+    pub nonce: String,
+    /// The PKCE code verifier (RFC 7636).
+    pub verifier: String,
+    /// The console page to show after the login.
+    pub return_to: String,
+    expires: Timestamp,
+}
+
+impl Flow {
+    pub(super) fn new(return_to: &str) -> Result<Self, ServiceError> {
+        let fits = return_to.len() <= MAX_RETURN_PATH_BYTES;
+        Ok(Self {
+            state: new_token()?,
+            nonce: new_token()?,
+            verifier: new_token()?,
+            return_to: if fits { return_to } else { "" }.to_owned(),
+            expires: Timestamp::now().later(FLOW_LIFETIME),
+        })
+    }
+
+    /// The authentication request (OpenID Connect Core §3.1.2.1).
+    pub(super) fn authorization_url(&self, endpoint: &str, settings: &Settings) -> String {
+        let challenge = BASE64URL_NOPAD.encode(&Sha256::digest(&self.verifier));
+        let query = form_urlencoded::Serializer::new(String::new())
+            .append_pair("response_type", "code")
+            .append_pair("client_id", &settings.client_id)
+            .append_pair("redirect_uri", &settings.redirect_uri())
+            .append_pair("scope", &settings.scopes)
+            .append_pair("state", &self.state)
+            .append_pair("nonce", &self.nonce)
+            .append_pair("code_challenge", &challenge)
+            .append_pair("code_challenge_method", "S256")
+            .finish();
+        let separator = if endpoint.contains('?') { '&' } else { '?' };
+        format!("{endpoint}{separator}{query}")
+    }
+
+    pub(super) fn seal(
+        &self,
+        cluster_key: &str,
+        settings: &Settings,
+    ) -> Result<String, ServiceError> {
+        let failed = || ServiceError::internal("cannot seal the login cookie");
+        let nonce: [u8; NONCE_LEN] = ids::random_bytes().map_err(ServiceError::internal)?;
+        let mut bytes = serde_json::to_vec(self).map_err(ServiceError::internal)?;
+        key(cluster_key, settings)
+            .ok_or_else(failed)?
+            .seal_in_place_append_tag(
+                Nonce::assume_unique_for_key(nonce),
+                Aad::empty(),
+                &mut bytes,
+            )
+            .map_err(|_| failed())?;
+        Ok(BASE64URL_NOPAD.encode(&[&nonce[..], &bytes].concat()))
+    }
+
+    /// `None` if the text was not sealed by this cluster for this provider, or has expired.
+    pub(super) fn open(
+        sealed: &str,
+        cluster_key: &str,
+        settings: &Settings,
+        now: Timestamp,
+    ) -> Option<Self> {
+        let mut bytes = BASE64URL_NOPAD.decode(sealed.as_bytes()).ok()?;
+        let (nonce, rest) = bytes.split_first_chunk_mut::<NONCE_LEN>()?;
+        let nonce = Nonce::assume_unique_for_key(*nonce);
+        let json = key(cluster_key, settings)?
+            .open_in_place(nonce, Aad::empty(), rest)
+            .ok()?;
+        let flow: Self = serde_json::from_slice(json).ok()?;
+        (now < flow.expires).then_some(flow)
+    }
+}
+
+/// The key depends on the issuer, so that a code of one provider is never sent to its successor.
+fn key(cluster_key: &str, settings: &Settings) -> Option<LessSafeKey> {
+    if cluster_key.is_empty() {
+        return None;
+    }
+    let purpose = format!("OpenID Connect flow {}", settings.issuer);
+    let bytes = ScramHash::Sha256.hmac(cluster_key.as_bytes(), purpose.as_bytes());
+    let key = UnboundKey::new(&CHACHA20_POLY1305, &bytes).ok()?;
+    Some(LessSafeKey::new(key))
+}
+
+#[cfg(test)]
+#[allow(clippy::unwrap_used)]
+mod tests {
+    use super::*;
+    use crate::oidc::settings::tests::settings;
+
+    #[test]
+    fn a_cookie_opens_only_unchanged_in_time_and_for_its_cluster_and_issuer() {
+        let (own, other) = (
+            settings(&[]),
+            settings(&[("oidc.issuer", "https://other.example")]),
+        );
+        let flow = Flow::new("users").unwrap();
+        let (sealed, now) = (flow.seal("key", &own).unwrap(), Timestamp::now());
+        let opened = Flow::open(&sealed, "key", &own, now).unwrap();
+        assert_eq!(
+            (&opened.verifier, opened.return_to.as_str()),
+            (&flow.verifier, "users")
+        );
+        assert!(Flow::open(&sealed, "key", &own, flow.expires).is_none());
+        assert!(Flow::open(&sealed, "other key", &own, now).is_none());
+        assert!(Flow::open(&sealed, "key", &other, now).is_none());
+        for text in ["", "AAAA", &sealed[4..], &format!("AAAA{sealed}")] {
+            assert!(Flow::open(text, "key", &own, now).is_none());
+        }
+    }
+
+    /// The example of RFC 7636 Appendix B.
+    #[test]
+    fn the_request_has_the_challenge_but_not_the_verifier() {
+        let flow = Flow {
+            verifier: "dBjftJeZ4CVP-mB92K27uhbUJU1p1r_wW1gFWFOEjXk".into(),
+            ..Flow::new("").unwrap()
+        };
+        let url = flow.authorization_url("https://id.example.org/auth?p=1", &settings(&[]));
+        assert!(url.starts_with("https://id.example.org/auth?p=1&response_type=code&"));
+        assert!(url.contains("&code_challenge=E9Melhoa2OwvFrEMTJguCHaoeK1t8URWbuGJSstw-cM&"));
+        assert!(!url.contains(&flow.verifier));
+    }
+}

@@ -1,0 +1,293 @@
+//! Console logins by the authorization code flow with PKCE (OpenID Connect Core §3.1).
+
+use std::net::IpAddr;
+
+use hearth_base::clock::Timestamp;
+use hearth_base::secrets::Secret;
+use hearth_base::telemetry::LogRateLimit;
+use hearth_state::identities::{Access, Command as Change, Identity, Login};
+use hearth_state::{Command, State};
+
+use super::accounts::{VIA, account_to_bind};
+use super::flow::Flow;
+use super::jwt::{Claims, Token, TokenError, quoted};
+use super::provider::Metadata;
+use super::settings::Settings;
+use super::{OidcManager, SELF_SERVICE_PAGE, SelfService, VerifyError};
+use crate::auth::console_logins::{hash, new_token};
+use crate::{AuditText, Caller, ServiceError};
+
+/// The start of a login.
+pub struct Redirect {
+    /// The provider's login page.
+    pub url: String,
+    /// What the browser must present with the callback.
+    pub cookie: String,
+}
+
+/// The provider's response, as the browser delivers it.
+pub struct Callback<'c> {
+    pub cookie: &'c str,
+    pub state: &'c str,
+    pub code: &'c str,
+    pub error: Option<&'c str>,
+    /// The parameter `iss` (RFC 9207).
+    pub issuer: Option<&'c str>,
+}
+
+/// A completed login.
+pub enum SignedIn {
+    Console { token: String, return_to: String },
+    SelfService(SelfService),
+}
+
+#[derive(Debug, thiserror::Error)]
+pub enum LoginError {
+    #[error("single sign-on is not configured")]
+    NotConfigured,
+    /// The callback has no valid cookie.
+    #[error("this login has expired, or was started in another browser")]
+    Expired,
+    #[error("too many logins have failed; try again in {0} s")]
+    Throttled(u32),
+    #[error("{reason}")]
+    Refused {
+        /// Who the provider says that the user is, once that is verified.
+        name: Option<String>,
+        reason: String,
+    },
+    /// The string is for the log, because it describes the internal network.
+    #[error("the identity provider cannot be reached, or its response is invalid")]
+    Provider(String),
+    #[error(transparent)]
+    Service(#[from] ServiceError),
+}
+
+impl LoginError {
+    fn refused(reason: impl Into<String>) -> Self {
+        let (name, reason) = (None, reason.into());
+        Self::Refused { name, reason }
+    }
+
+    pub(super) fn refused_user(name: &str, reason: impl ToString) -> Self {
+        let (name, reason) = (Some(name.to_owned()), reason.to_string());
+        Self::Refused { name, reason }
+    }
+}
+
+impl From<TokenError> for LoginError {
+    fn from(error: TokenError) -> Self {
+        Self::refused(format!("the provider's ID token was refused: {error}"))
+    }
+}
+
+impl From<VerifyError> for LoginError {
+    fn from(error: VerifyError) -> Self {
+        match error {
+            VerifyError::Token(error) => error.into(),
+            VerifyError::Provider(error) => Self::Provider(error),
+        }
+    }
+}
+
+impl OidcManager {
+    /// Starts a login that ends at the console page `return_to`.
+    ///
+    /// # Errors
+    /// Single sign-on is not configured, or the provider or the cluster is unavailable.
+    pub async fn begin_login(&self, return_to: &str) -> Result<Redirect, LoginError> {
+        self.redirect(return_to)
+            .await
+            .inspect_err(log_provider_error)
+    }
+
+    async fn redirect(&self, return_to: &str) -> Result<Redirect, LoginError> {
+        let state = self.backend.read().await?;
+        let settings = Settings::of(&state).ok_or(LoginError::NotConfigured)?;
+        let cached = self.providers.of(&state, &settings.issuer);
+        let provider = cached.get().await.map_err(LoginError::Provider)?;
+        let endpoint = provider.metadata.authorization_endpoint();
+        let flow = Flow::new(return_to)?;
+        Ok(Redirect {
+            url: flow.authorization_url(endpoint.map_err(LoginError::Provider)?, &settings),
+            cookie: flow.seal(state.properties.cluster_key(), &settings)?,
+        })
+    }
+
+    /// Completes a login that any node has started. A refusal counts as a failed login.
+    ///
+    /// A callback without a valid cookie does not count. It costs nothing, and any web page could
+    /// send it from a visitor's address.
+    ///
+    /// # Errors
+    /// See [`LoginError`].
+    pub async fn finish_login(
+        &self,
+        callback: &Callback<'_>,
+        from: IpAddr,
+    ) -> Result<SignedIn, LoginError> {
+        if let Some(seconds) = self.login_throttle.retry_after(from, None) {
+            return Err(LoginError::Throttled(seconds));
+        }
+        let result = self.sign_in(callback, from).await;
+        if let Err(LoginError::Refused { name, reason }) = &result {
+            let throttle = &self.login_throttle;
+            throttle
+                .record_refusal(from, name.as_deref(), VIA, reason)
+                .await;
+        }
+        result.inspect_err(log_provider_error)
+    }
+
+    async fn sign_in(&self, callback: &Callback<'_>, from: IpAddr) -> Result<SignedIn, LoginError> {
+        let state = self.backend.read().await?;
+        let settings = Settings::of(&state).ok_or(LoginError::NotConfigured)?;
+        let key = state.properties.cluster_key();
+        let flow = Flow::open(callback.cookie, key, &settings, Timestamp::now());
+        let flow = flow.ok_or(LoginError::Expired)?;
+        check_response(callback, &flow, &settings)?;
+        let (identity, claims) = self
+            .identify(&state, &settings, &flow, callback.code)
+            .await?;
+        let (username, may_bind) = match state.identities.user(&identity) {
+            Some(username) => (username.clone(), false),
+            None => (account_to_bind(&settings, &identity, &claims)?, true),
+        };
+        if settings.is_excluded(&username) {
+            let reason = format!("the account {username} can log in only with its password");
+            return Err(LoginError::refused_user(&username, reason));
+        }
+        let is_operator = self.auth.operator(&state, &username, from).is_some();
+        let (access, opened) = match is_operator && flow.return_to != SELF_SERVICE_PAGE {
+            true => (Access::Console, "admin console"),
+            false => (Access::SelfService, "app password page"),
+        };
+        let text = AuditText::with_details(
+            format!("logged in to the {opened}"),
+            [
+                format!("issuer = {}", identity.issuer),
+                format!("subject = {}", identity.subject),
+            ],
+        );
+        let token = new_token()?;
+        let login = Command::Identities(Change::LogIn(Login {
+            username: username.clone(),
+            identity,
+            may_bind,
+            access,
+            token: hash(&token),
+            address: from,
+        }));
+        let caller = Caller::new(&username, from, VIA);
+        match self.backend.execute_audited(&caller, text, login).await {
+            Err(ServiceError::Refused(refusal)) => {
+                Err(LoginError::refused_user(&username, refusal))
+            }
+            Err(error) => Err(error.into()),
+            Ok(()) if access == Access::Console => Ok(SignedIn::Console {
+                token,
+                return_to: flow.return_to,
+            }),
+            Ok(()) => Ok(SignedIn::SelfService(SelfService { username, token })),
+        }
+    }
+
+    /// Redeems the code, and returns who the provider says that the user is.
+    async fn identify(
+        &self,
+        state: &State,
+        settings: &Settings,
+        flow: &Flow,
+        code: &str,
+    ) -> Result<(Identity, Claims), LoginError> {
+        let cached = self.providers.of(state, &settings.issuer);
+        let provider = cached.get().await.map_err(LoginError::Provider)?;
+        let redeemed = self
+            .client
+            .redeem(&provider.metadata, settings, code, &flow.verifier);
+        let tokens = redeemed
+            .await
+            .map_err(LoginError::Provider)?
+            .map_err(|refusal| {
+                LoginError::refused(format!(
+                    "the provider refused the authorization code with {refusal}"
+                ))
+            })?;
+        let token = Token::parse(&tokens.id_token)?;
+        let claims = self
+            .verify(state, &token, &settings.issuer, &settings.client_id)
+            .await?;
+        claims.check_id_token(&settings.client_id, &flow.nonce)?;
+        let identity = Identity {
+            issuer: settings.issuer.as_str().into(),
+            subject: claims.subject()?.into(),
+        };
+        // Some providers keep profile claims out of the ID token (OpenID Connect Core §5.4).
+        if state.identities.user(&identity).is_none()
+            && claims.text(&settings.username_claim).is_none()
+            && let Some(access_token) = &tokens.access_token
+            && let Some(userinfo) = self
+                .userinfo(&provider.metadata, access_token, &identity)
+                .await?
+        {
+            return Ok((identity, userinfo));
+        }
+        Ok((identity, claims))
+    }
+
+    /// `None` if the provider has no UserInfo endpoint.
+    async fn userinfo(
+        &self,
+        metadata: &Metadata,
+        access_token: &str,
+        identity: &Identity,
+    ) -> Result<Option<Claims>, LoginError> {
+        let Some(url) = &metadata.userinfo_endpoint else {
+            return Ok(None);
+        };
+        let claims = self.client.userinfo(url, access_token).await;
+        let claims = claims.map_err(LoginError::Provider)?;
+        match claims.text("sub") == Some(&*identity.subject) {
+            true => Ok(Some(claims)),
+            false => Err(LoginError::refused(
+                "the provider's UserInfo is about another user",
+            )),
+        }
+    }
+}
+
+/// Checks that the callback answers this browser's request, and is a success.
+fn check_response(
+    callback: &Callback<'_>,
+    flow: &Flow,
+    settings: &Settings,
+) -> Result<(), LoginError> {
+    let reason = if !Secret::new(flow.state.as_str()).matches(callback.state) {
+        "the response belongs to another login, perhaps in another tab".to_owned()
+    } else if callback
+        .issuer
+        .is_some_and(|issuer| issuer != settings.issuer)
+    {
+        "the response comes from another issuer".to_owned()
+    } else if let Some(error) = callback.error {
+        format!("the provider refused the login with {}", quoted(error))
+    } else if callback.code.is_empty() {
+        "the response has no authorization code".to_owned()
+    } else {
+        return Ok(());
+    };
+    Err(LoginError::refused(reason))
+}
+
+fn log_provider_error(error: &LoginError) {
+    static LIMIT: LogRateLimit = LogRateLimit::new();
+    if let LoginError::Provider(error) = error
+        && let Some(left_out) = LIMIT.due()
+    {
+        tracing::warn!(
+            error,
+            left_out,
+            "single sign-on failed; run `hearth oidc check`"
+        );
+    }
+}

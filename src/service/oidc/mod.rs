@@ -1,0 +1,119 @@
+//! OpenID Connect: single sign-on to the console, and JSON Web Tokens (JWTs) as API credentials.
+//!
+//! A node contacts only issuers that an administrator has configured, in `oidc.issuer` or in an API
+//! key, and the endpoints that their discovery documents name. Tokens are verified here; the state
+//! sees only issuers and subjects.
+//!
+//! ```text
+//! settings        the oidc.* properties
+//! login, flow     the authorization code flow; its secrets, sealed for a cookie
+//! accounts        which account an identity logs in to; bindings and self-service logins
+//! bearer          API keys that are bound to JWTs
+//! check           tests the settings step by step
+//! jwt             signing keys, signatures and claims
+//! provider        requests to a provider
+//! cache           this node's copy of each provider's metadata and keys
+//! ```
+
+mod accounts;
+mod bearer;
+mod cache;
+mod check;
+mod flow;
+mod jwt;
+mod login;
+mod provider;
+mod settings;
+
+use std::sync::Arc;
+
+use hearth_base::clock::Timestamp;
+use hearth_state::State;
+use hearth_state::identities::FORMAT;
+
+pub use self::accounts::SelfService;
+pub use self::bearer::JwtKey;
+use self::cache::ProviderCache;
+pub use self::check::Check;
+pub use self::flow::FLOW_LIFETIME;
+use self::jwt::{Claims, Token, TokenError};
+pub use self::login::{Callback, LoginError, Redirect, SignedIn};
+use self::provider::Client;
+pub use self::settings::{CALLBACK_PAGE, LOGIN_PAGE, Settings};
+use crate::auth::AuthManager;
+use crate::login_throttle::LoginThrottle;
+use crate::{Backend, ServiceError};
+
+/// The console page on which users manage their own app passwords.
+pub const SELF_SERVICE_PAGE: &str = "app-passwords";
+
+/// Logs users in through an identity provider, and verifies the JWTs of API callers.
+pub struct OidcManager {
+    backend: Arc<Backend>,
+    auth: Arc<AuthManager>,
+    login_throttle: Arc<LoginThrottle>,
+    client: Client,
+    providers: ProviderCache,
+}
+
+/// Why a token was not accepted.
+#[derive(Debug, thiserror::Error)]
+enum VerifyError {
+    #[error(transparent)]
+    Token(#[from] TokenError),
+    /// The signing keys cannot be fetched. The string says why.
+    #[error("{0}")]
+    Provider(String),
+}
+
+impl OidcManager {
+    pub(crate) fn new(
+        backend: &Arc<Backend>,
+        auth: &Arc<AuthManager>,
+        login_throttle: &Arc<LoginThrottle>,
+    ) -> Arc<Self> {
+        let client = Client::new(backend.config.oidc.ca.clone());
+        Arc::new(Self {
+            backend: Arc::clone(backend),
+            auth: Arc::clone(auth),
+            login_throttle: Arc::clone(login_throttle),
+            providers: ProviderCache::new(client.clone()),
+            client,
+        })
+    }
+
+    /// Verifies a token's signature and claims. `issuer` must come from the configuration, never
+    /// from the token.
+    async fn verify(
+        &self,
+        state: &State,
+        token: &Token<'_>,
+        issuer: &str,
+        audience: &str,
+    ) -> Result<Claims, VerifyError> {
+        // First, so that a token that is invalid anyway causes no request.
+        token
+            .unverified()
+            .check(issuer, audience, Timestamp::now())?;
+        let cached = self.providers.of(state, issuer);
+        let provider = cached.get().await.map_err(VerifyError::Provider)?;
+        match token.verify(&provider.keys) {
+            Err(TokenError::UnknownKey) => {
+                let newer = cached.after_unknown_key().await;
+                Ok(token.verify(&newer.unwrap_or(provider).keys)?)
+            }
+            verified => Ok(verified?),
+        }
+    }
+}
+
+/// # Errors
+/// The cluster writes a format that cannot store bindings and does not guard the settings.
+pub(crate) fn check_format(state: &State) -> Result<(), ServiceError> {
+    match state.nodes.format() >= FORMAT {
+        true => Ok(()),
+        false => Err(ServiceError::Temporary(format!(
+            "OpenID Connect needs store format {FORMAT}, which is written once all nodes run a release that knows it"
+        ))),
+    }
+}
