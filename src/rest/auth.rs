@@ -9,6 +9,7 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use hearth_base::telemetry::LogRateLimit;
 use hearth_http::LocalUser;
+use hearth_service::oidc::JwtKey;
 use hearth_service::properties::API_AUTH;
 pub(crate) use hearth_service::properties::AuthKinds as Kinds;
 use hearth_service::{Caller, NamedKey, Operator, SECRET_HOLDER, Service};
@@ -103,11 +104,29 @@ impl<'r> Credentials<'r> {
         Some(Self { header, basic })
     }
 
+    /// The token after `Bearer`.
+    fn bearer(&self) -> Option<&str> {
+        let (scheme, token) = self.header.split_at_checked(7)?;
+        scheme.eq_ignore_ascii_case("bearer ").then_some(token)
+    }
+
+    /// The API key that a JWT after `Bearer` stands for.
+    async fn jwt_key(
+        &self,
+        service: &Service,
+        state: &State,
+        address: IpAddr,
+    ) -> Result<Option<JwtKey>> {
+        let Some(token) = self.bearer() else {
+            return Ok(None);
+        };
+        // Boxed, because this future is large and most requests do not need it.
+        Ok(Box::pin(service.oidc.verify_bearer(state, token.trim(), address)).await?)
+    }
+
     /// The API key, sent in place of the shared secret or a password, or after `Bearer`.
     fn key(&self, service: &Service, state: &State, address: IpAddr) -> Option<NamedKey> {
-        let bearer = self.header.split_at_checked(7);
-        let bearer = bearer.filter(|(scheme, _)| scheme.eq_ignore_ascii_case("bearer "));
-        let secret = bearer.map_or(&*self.header, |(_, secret)| secret);
+        let secret = self.bearer().unwrap_or(&self.header);
         let password = self.basic.as_ref().map(|(_, password)| password.as_str());
         let mut offered = [Some(secret.trim()), password].into_iter().flatten();
         offered.find_map(|offered| service.api_keys.verify_key(state, offered, address))
@@ -123,6 +142,7 @@ pub(crate) enum Identity {
     SecretHolder,
     Operator(Operator),
     Key(NamedKey),
+    Jwt(JwtKey),
 }
 
 impl Identity {
@@ -131,6 +151,10 @@ impl Identity {
             Self::SecretHolder => Caller::new(SECRET_HOLDER, address, VIA),
             Self::Operator(operator) => Caller::operator(&operator, address, VIA),
             Self::Key(key) => Caller::with_api_key(key, address, VIA),
+            Self::Jwt(JwtKey { key, valid_until }) => Caller {
+                token_expires: Some(valid_until),
+                ..Caller::with_api_key(key, address, VIA)
+            },
         }
     }
 }
@@ -138,7 +162,7 @@ impl Identity {
 /// Authenticates the caller of a request.
 ///
 /// # Errors
-/// 401, or 429 after many failures.
+/// 401, 429 after many failures, or 503 if the keys to verify a JWT cannot be fetched.
 pub(crate) async fn authenticate(
     service: &Service,
     state: &State,
@@ -205,8 +229,8 @@ async fn retry_or_refuse(
     )
 }
 
-/// Checks the shared secret, or a username and password. While the caller is throttled, only a
-/// recently verified password is accepted, because checking any other would cost a slow hash.
+/// Checks the shared secret, a JWT, or a username and password. While the caller is throttled, only
+/// a recently verified password is accepted, because checking any other would cost a slow hash.
 async fn verify(
     service: &Service,
     state: &State,
@@ -219,6 +243,10 @@ async fn verify(
         && service.auth.verify_secret(state, &credentials.header)
     {
         return Ok(Some(Identity::SecretHolder));
+    }
+    // Like other API keys, these work whichever kinds of credentials are accepted.
+    if let Some(key) = credentials.jwt_key(service, state, address).await? {
+        return Ok(Some(Identity::Jwt(key)));
     }
     let basic = credentials.basic.as_ref();
     let Some((name, password)) =

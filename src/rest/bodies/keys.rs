@@ -24,6 +24,21 @@ pub(crate) struct ApiKeyRequest {
     pub addresses: Vec<String>,
     /// The rate limit across all nodes.
     pub rate: Option<RateLimit>,
+    /// Binds a new key to JWTs instead of a secret. It cannot be changed.
+    pub jwt: Option<JwtClaims>,
+}
+
+/// The claims of the JSON Web Tokens that stand for a key.
+#[derive(PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+#[schemars(inline)]
+pub(crate) struct JwtClaims {
+    /// The claim `iss`: an https:// URL with an OpenID Connect discovery document.
+    pub issuer: String,
+    /// The claim `sub`.
+    pub subject: String,
+    /// A value of the claim `aud`.
+    pub audience: String,
 }
 
 #[derive(Serialize, Deserialize, JsonSchema)]
@@ -70,6 +85,9 @@ pub(crate) struct ApiKey {
     pub paused: bool,
     /// Until when the secret from before the last rotation is still accepted.
     pub old_secret_until: Option<DateTime>,
+    /// The JWTs that stand for the key; absent if it has a secret.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub jwt: Option<JwtClaims>,
 }
 
 /// The secret of an API key. It is shown only once.
@@ -77,6 +95,6 @@ pub(crate) struct ApiKey {
 pub(crate) struct ApiKeySecret {
     /// The name of the key.
     pub name: String,
-    /// The token for `Authorization: Bearer`.
+    /// The token for `Authorization: Bearer`. It is empty for a key that is bound to JWTs.
     pub key: String,
 }

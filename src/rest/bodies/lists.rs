@@ -8,6 +8,7 @@ use super::devices::{Device, Devices};
 use super::jobs::{Job, JobFailure, JobFailures, Jobs};
 use super::keys::{ApiKey, ApiKeys};
 use super::login_tokens::{LoginToken, LoginTokens};
+use super::oidc::{OidcBinding, OidcBindings};
 use super::permissions::{PermissionsList, UserPermissions};
 use super::webhooks::{Webhook, Webhooks};
 
@@ -37,6 +38,7 @@ json_list!(Devices, devices, Device);
 json_list!(JobFailures, failures, JobFailure);
 json_list!(Jobs, jobs, Job);
 json_list!(LoginTokens, logins, LoginToken);
+json_list!(OidcBindings, bindings, OidcBinding);
 json_list!(PermissionsList, rights, UserPermissions);
 json_list!(Webhooks, webhooks, Webhook);
 

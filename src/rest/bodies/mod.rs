@@ -18,6 +18,7 @@ pub(crate) mod jobs;
 pub(crate) mod keys;
 mod lists;
 pub(crate) mod login_tokens;
+pub(crate) mod oidc;
 pub(crate) mod permissions;
 pub(crate) mod privacy;
 pub(crate) mod webhooks;

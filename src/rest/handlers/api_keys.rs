@@ -7,13 +7,13 @@ use hearth_base::clock::Timestamp;
 use hearth_base::secrets::Secret;
 use hearth_service::{Invalid, ServiceError};
 use hearth_state::Refusal;
-use hearth_state::keys::Key;
+use hearth_state::keys::{JwtBinding, Key};
 use hearth_state::permissions::{Permissions, Rate};
 
 use super::permissions;
 use crate::bodies::DateTime;
 use crate::bodies::keys::{
-    ApiKey, ApiKeyRequest, ApiKeySecret, ApiKeys, RateLimit, SecretRotation,
+    ApiKey, ApiKeyRequest, ApiKeySecret, ApiKeys, JwtClaims, RateLimit, SecretRotation,
 };
 use crate::bodies::permissions::Grant;
 use crate::request::error::{ApiError, Result, map};
@@ -50,14 +50,27 @@ pub(crate) async fn get_self(call: Call) -> Result<Response> {
 
 /// `POST /hearth/v1/keys`
 pub(crate) async fn create(call: Call) -> Result<Response> {
-    let body: ApiKeyRequest = call.read_json()?;
-    let name = body.name.clone().unwrap_or_default();
+    let mut body: ApiKeyRequest = call.read_json()?;
+    let (name, jwt) = (body.name.clone().unwrap_or_default(), body.jwt.take());
     let permissions = requested_permissions(body, &name)?;
-    let created = call
-        .service
-        .api_keys
-        .create_key(&call.caller, &name, permissions);
-    let secret = created.await.map_err(|error| api_error(error, &name))?;
+    let (keys, caller) = (&call.service.api_keys, &call.caller);
+    let created = match jwt {
+        None => keys.create_key(caller, &name, permissions).await,
+        Some(JwtClaims {
+            issuer,
+            subject,
+            audience,
+        }) => {
+            let jwt = JwtBinding {
+                issuer,
+                subject,
+                audience,
+            };
+            let created = keys.create_jwt_key(caller, &name, permissions, jwt).await;
+            created.map(|()| Secret::default())
+        }
+    };
+    let secret = created.map_err(|error| api_error(error, &name))?;
     Ok(Response::json(
         StatusCode::CREATED,
         &secret_entity(&name, &secret),
@@ -69,6 +82,15 @@ pub(crate) async fn update(call: Call) -> Result<Response> {
     let (body, name): (ApiKeyRequest, _) = (call.read_json()?, call.param(0));
     if body.name.as_deref().is_some_and(|other| other != name) {
         return Err(ApiError::illegal("A key keeps its name", name));
+    }
+    if body.jwt.is_some()
+        && let Some(key) = call.state().await?.keys.get(name)
+        && body.jwt != jwt_claims(key)
+    {
+        return Err(ApiError::illegal(
+            "A key keeps its issuer, subject and audience",
+            name,
+        ));
     }
     // Concurrent updates by two administrators could leave the key with permissions that neither
     // intended.
@@ -134,7 +156,21 @@ fn entity(name: &str, key: &Key) -> ApiKey {
         assistant: key.by.as_ref().map(|name| name.as_str().to_owned()),
         paused: key.is_paused,
         old_secret_until: key.overlap(Timestamp::now()).map(DateTime),
+        jwt: jwt_claims(key),
     }
+}
+
+fn jwt_claims(key: &Key) -> Option<JwtClaims> {
+    let JwtBinding {
+        issuer,
+        subject,
+        audience,
+    } = key.jwt.clone()?;
+    Some(JwtClaims {
+        issuer,
+        subject,
+        audience,
+    })
 }
 
 /// The response of creation and rotation, the only ones that contain the secret.
@@ -159,6 +195,14 @@ fn api_error(error: ServiceError, name: &str) -> ApiError {
                 message,
                 name,
             ))
+        }
+        ServiceError::Refused(refusal @ Refusal::JwtBoundToKey(_)) => Some(ApiError::conflict(
+            "KeyAlreadyExistsException",
+            refusal.to_string(),
+            name,
+        )),
+        ServiceError::Refused(refusal @ Refusal::KeyHasNoSecret(_)) => {
+            Some(ApiError::illegal(refusal.to_string(), name))
         }
         ServiceError::Invalid(Invalid::Key(reason)) => Some(ApiError::illegal(*reason, name)),
         _ => None,

@@ -1,17 +1,10 @@
 //! LDAP directory check and sync, in JSON: `/hearth/v1/directory`.
 
-use std::pin::pin;
-use std::time::Duration;
-
 use actix_web::http::StatusCode;
-use tokio::time::timeout;
 
 use crate::bodies::directory::{DirectoryCheck, DirectoryLogin};
 use crate::request::error::Result;
 use crate::request::{Call, Response};
-
-/// How often a running sync extends the request's deadline.
-const DEADLINE_EXTENSION_INTERVAL: Duration = Duration::from_secs(5);
 
 /// `POST /hearth/v1/directory/check`
 pub(crate) async fn check(call: Call) -> Result<Response> {
@@ -32,11 +25,6 @@ pub(crate) async fn check(call: Call) -> Result<Response> {
 pub(crate) async fn sync(call: Call) -> Result<Response> {
     let is_confirmed = call.query.flag("confirm");
     let running = call.service.ldap.sync(Some(&call.caller), is_confirmed);
-    let mut running = pin!(running);
-    loop {
-        match timeout(DEADLINE_EXTENSION_INTERVAL, &mut running).await {
-            Ok(summary) => return Ok(Response::json(StatusCode::OK, &summary?)),
-            Err(_) => call.deadline.extend(),
-        }
-    }
+    let summary = call.deadline.extend_during(running).await?;
+    Ok(Response::json(StatusCode::OK, &summary))
 }

@@ -25,6 +25,7 @@ pub(crate) mod login_tokens;
 pub(crate) mod messages;
 pub(crate) mod nodes;
 pub(crate) mod occupants;
+pub(crate) mod oidc;
 pub(crate) mod permissions;
 pub(crate) mod privacy;
 pub(crate) mod properties;

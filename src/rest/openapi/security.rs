@@ -23,7 +23,7 @@ pub(crate) fn schemes(kinds: Kinds) -> Value {
             "type": "apiKey",
             "in": "header",
             "name": "Authorization",
-            "description": "The shared secret, or an API key",
+            "description": "The shared secret, an API key, or `Bearer` and a JWT that an API key is bound to",
         });
     }
     schemes

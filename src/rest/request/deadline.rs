@@ -5,7 +5,10 @@ use std::pin::pin;
 use std::rc::Rc;
 use std::time::Duration;
 
-use tokio::time::{Instant, timeout_at};
+use tokio::time::{Instant, timeout, timeout_at};
+
+/// How often [`Deadline::extend_during`] extends the deadline.
+const EXTENSION_INTERVAL: Duration = Duration::from_secs(5);
 
 /// The time at which a request times out. A long-running handler extends it whenever it makes
 /// progress, so only a stuck request reaches it.
@@ -24,6 +27,17 @@ impl Deadline {
     /// Restarts the timeout.
     pub fn extend(&self) {
         self.at.set(Instant::now() + self.idle_timeout);
+    }
+
+    /// Keeps restarting the timeout during `work`, which must have timeouts of its own.
+    pub(crate) async fn extend_during<F: Future>(&self, work: F) -> F::Output {
+        let mut work = pin!(work);
+        loop {
+            match timeout(EXTENSION_INTERVAL, &mut work).await {
+                Ok(done) => return done,
+                Err(_) => self.extend(),
+            }
+        }
     }
 
     /// Runs `work` to completion; `None` if the deadline passes first.

@@ -16,6 +16,7 @@ mod endpoint;
 mod feed;
 pub(crate) mod find;
 mod jobs;
+mod oidc;
 mod pubsub;
 mod quotas;
 mod rooms;
@@ -85,6 +86,7 @@ impl Base {
                 sessions::OWN_ROUTES,
                 api_keys::OWN_ROUTES,
                 directory::OWN_ROUTES,
+                oidc::OWN_ROUTES,
                 certificate::OWN_ROUTES,
             ],
         };

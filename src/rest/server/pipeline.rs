@@ -15,6 +15,7 @@ use hearth_base::telemetry::trace::http::HttpSpan;
 use hearth_base::telemetry::trace::{self, Phase};
 use hearth_http::HttpService;
 use hearth_http::reading::{self, BodyError};
+use hearth_service::oidc::JwtKey;
 use hearth_service::{Caller, IdempotencyKey, Service};
 
 use super::conditions::Conditions;
@@ -144,7 +145,7 @@ impl Api {
         }
         let _authentication = trace::phase(Phase::Authentication);
         let identity = authenticate(&self.service, &state, request, address).await?;
-        if let Identity::Key(key) = &identity {
+        if let Identity::Key(key) | Identity::Jwt(JwtKey { key, .. }) = &identity {
             self.service.api_keys.record_key_use(key);
         }
         Ok(identity.caller(address))

@@ -68,7 +68,11 @@ fn check(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<()
         login = json!({ "username": username, "password": password });
     }
     let request = request.json(&login);
-    let report: Value = shell.client.execute(&request)?.json()?;
+    print_check(shell, &shell.client.execute(&request)?.json()?)
+}
+
+/// Prints the steps of a check, and fails unless all have succeeded.
+pub(super) fn print_check(shell: &CommandContext, report: &Value) -> Result<(), Failure> {
     match shell.output.is_human_readable() {
         true => shell
             .output

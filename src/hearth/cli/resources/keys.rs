@@ -31,11 +31,11 @@ static VERBS: &[Verb] = &[
     ),
     verb(
         "create",
-        "Create a key, and print its secret once",
+        "Create a key and print its secret once, or bind a new key to JWTs",
         post(KEYS).own(),
     )
     .named(&[NAME])
-    .more(arguments)
+    .more(creation_arguments)
     .run(create),
     verb(
         "edit",
@@ -68,6 +68,9 @@ const NAME: &str = "name";
 const REQUESTS: &str = "requests";
 const SECONDS: &str = "seconds";
 const OVERLAP: &str = "overlap";
+const ISSUER: &str = "issuer";
+const SUBJECT: &str = "subject";
+const AUDIENCE: &str = "audience";
 
 fn arguments() -> Vec<Arg> {
     let rate = [
@@ -85,6 +88,28 @@ fn arguments() -> Vec<Arg> {
             .help("Length of the rate limit window, in seconds"),
     ];
     permissions::options().into_iter().chain(rate).collect()
+}
+
+fn creation_arguments() -> Vec<Arg> {
+    let jwt = [
+        Arg::new(ISSUER)
+            .long(ISSUER)
+            .value_name("URL")
+            .requires(SUBJECT)
+            .requires(AUDIENCE)
+            .help("Accept JWTs of this OpenID Connect issuer instead of a secret"),
+        Arg::new(SUBJECT)
+            .long(SUBJECT)
+            .value_name("SUB")
+            .requires(ISSUER)
+            .help("The subject that the JWTs must have"),
+        Arg::new(AUDIENCE)
+            .long(AUDIENCE)
+            .value_name("AUD")
+            .requires(ISSUER)
+            .help("An audience that the JWTs must have"),
+    ];
+    arguments().into_iter().chain(jwt).collect()
 }
 
 fn overlap() -> Vec<Arg> {
@@ -140,8 +165,19 @@ fn create(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(
     if !body.contains_key(permissions::EXPIRES) {
         return Err("an expiry is required: use --expires TIME, or --expires never".into());
     }
+    let issuer = text(matches, ISSUER);
+    if let Some(issuer) = &issuer {
+        let (subject, audience) = (text(matches, SUBJECT), text(matches, AUDIENCE));
+        let jwt = json!({ ISSUER: issuer, SUBJECT: subject, AUDIENCE: audience });
+        body.insert("jwt".to_owned(), jwt);
+    }
     let path = path(verb.target, |_| None)?;
-    print(shell, send(shell, (verb.target, &path), body.into(), None)?)
+    let response = send(shell, (verb.target, &path), body.into(), None)?;
+    if issuer.is_some() && shell.output.is_human_readable() {
+        shell.done(verb.name, &text(matches, NAME).unwrap_or_default());
+        return Ok(());
+    }
+    print(shell, response)
 }
 
 fn edit(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {

@@ -14,6 +14,7 @@ mod keys;
 mod login_tokens;
 mod messages;
 mod next;
+mod oidc;
 mod permissions;
 mod personal;
 mod properties;
@@ -54,6 +55,7 @@ pub(crate) static RESOURCES: &[&Resource] = &[
     &webhooks::WEBHOOKS,
     &audit::AUDIT,
     &directory::DIRECTORY,
+    &oidc::OIDC,
     &certificate::CERTIFICATE,
     &cluster::CLUSTER,
 ];
