@@ -50,19 +50,8 @@ impl Call {
     /// The caller, with an idempotency key derived from the form's id, so that a resubmission acts
     /// once.
     pub(crate) fn caller(&self) -> Caller {
-        let digest = |text: &str| {
-            let hash: [u8; 32] = Sha256::digest(text).into();
-            *hash.first_chunk::<16>().unwrap_or(&[0; 16])
-        };
-        let idempotency_key = self.form.find("id").map(|id| IdempotencyKey {
-            id: Uuid::new_v5(
-                &Uuid::NAMESPACE_OID,
-                format!("{} {id}", self.viewer.operator.name).as_bytes(),
-            ),
-            fingerprint: digest(&format!("{:?}", self.form)),
-        });
         Caller {
-            idempotency_key,
+            idempotency_key: idempotency_key(&self.viewer.operator.name, &self.form),
             ..Caller::operator(&self.viewer.operator, self.viewer.address, VIA)
         }
     }
@@ -76,4 +65,14 @@ impl Call {
         });
         matches!(outcome, Some(Ok(_)))
     }
+}
+
+/// The idempotency key for a form that this user has submitted.
+pub(crate) fn idempotency_key(username: &str, form: &Fields) -> Option<IdempotencyKey> {
+    let id = format!("{username} {}", form.find("id")?);
+    let digest: [u8; 32] = Sha256::digest(format!("{form:?}")).into();
+    Some(IdempotencyKey {
+        id: Uuid::new_v5(&Uuid::NAMESPACE_OID, id.as_bytes()),
+        fingerprint: *digest.first_chunk::<16>().unwrap_or(&[0; 16]),
+    })
 }

@@ -83,6 +83,7 @@ fn form_permission(page: &str, action: &str) -> RequiredPermission {
         ("user", "join") => write(Area::Groups),
         ("user", "unpublish") | ("room", "remove-picture") => write(Area::PubSub),
         ("user", "end-device" | "end-devices") => write(Area::Sessions),
+        ("user", "revoke-login" | "revoke-logins") => write(Area::Logins),
         ("user", "add-contact" | "remove-contact") => write(Area::Rosters),
         ("backup", _) => read(Area::Backup),
         // These change nothing.

@@ -1,4 +1,4 @@
-//! The console's cookies: login session, flash message and theme.
+//! The console's cookies: login sessions, single sign-on, flash message and theme.
 
 use std::fmt::Write;
 
@@ -11,6 +11,10 @@ use subtle::ConstantTimeEq;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Cookie {
     Login,
+    /// The login to the app password page.
+    SelfService,
+    /// A single sign-on that is under way at the provider.
+    Flow,
     /// A flash message for the next page.
     Flash,
     Theme,
@@ -22,6 +26,10 @@ impl Cookie {
         match (self, is_secure) {
             (Self::Login, true) => "__Host-hearth",
             (Self::Login, false) => "hearth",
+            (Self::SelfService, true) => "__Host-hearth-self",
+            (Self::SelfService, false) => "hearth-self",
+            (Self::Flow, true) => "__Host-hearth-oidc",
+            (Self::Flow, false) => "hearth-oidc",
             (Self::Flash, true) => "__Host-hearth-said",
             (Self::Flash, false) => "hearth-said",
             (Self::Theme, true) => "__Host-hearth-theme",
@@ -44,7 +52,9 @@ impl Cookie {
     /// without it, it is a session cookie.
     pub(crate) fn set(self, value: &str, is_secure: bool, seconds: Option<u32>) -> String {
         let name = self.name(is_secure);
-        let mut cookie = format!("{name}={value}; Path=/; HttpOnly; SameSite=Strict");
+        // The provider's redirect is a cross-site navigation, which carries no strict cookies.
+        let same_site = if self == Self::Flow { "Lax" } else { "Strict" };
+        let mut cookie = format!("{name}={value}; Path=/; HttpOnly; SameSite={same_site}");
         if is_secure {
             cookie.push_str("; Secure");
         }

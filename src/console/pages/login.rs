@@ -8,6 +8,7 @@ use std::sync::Arc;
 use actix_web::http::{StatusCode, header};
 use actix_web::web::Payload;
 use actix_web::{HttpRequest, HttpResponse};
+use hearth_service::oidc::{SELF_SERVICE_PAGE, Settings};
 use hearth_service::{Caller, Operator, Service, ServiceError};
 use maud::{Markup, html};
 
@@ -57,7 +58,7 @@ fn reload_page() -> HttpResponse {
     html(response(StatusCode::OK), page.to_owned())
 }
 
-pub(crate) fn show(request: &HttpRequest, client: &Client) -> HttpResponse {
+pub(crate) fn show(service: &Service, request: &HttpRequest, client: &Client) -> HttpResponse {
     let query = Fields::parse(request.query_string().as_bytes());
     let message = match query.get("why") {
         "ended" if query.get("to").starts_with("import") => Some(
@@ -67,38 +68,81 @@ pub(crate) fn show(request: &HttpRequest, client: &Client) -> HttpResponse {
         "out" => Some("You have been logged out on all nodes."),
         _ => None,
     };
-    let theme = Cookie::Theme
-        .of(request, client.is_secure)
-        .unwrap_or_default();
     let message = html! { @if let Some(text) = message { p.notice { (text) } } };
-    page(StatusCode::OK, &theme, query.get("to"), "", message)
+    LoginPage::new(service, request, client, query.get("to")).render(StatusCode::OK, "", message)
 }
 
-fn page(status: StatusCode, theme: &str, to: &str, name: &str, message: Markup) -> HttpResponse {
-    let theme = if matches!(theme, "light" | "dark") {
-        theme
-    } else {
-        ""
-    };
-    let body = html! {
-        body.alone {
-            main {
-                (layout::brand())
-                h1 { "Log in" }
-                div role="status" { (message) }
-                form method="post" action="login" {
-                    input type="hidden" name="to" value=(to);
-                    label for="name" { "Username" }
-                    input id="name" name="name" value=(name) required autocomplete="username" autocapitalize="none" spellcheck="false" autofocus[name.is_empty()];
-                    label for="password" { "Password" }
-                    input id="password" name="password" type="password" required autocomplete="current-password" autofocus[!name.is_empty()];
-                    button.main { "Log in" }
-                }
-                p.quiet { "For administrators of this server." }
-            }
+/// The visitor's theme: `light`, `dark`, or empty for the system's choice.
+pub(super) fn theme(request: &HttpRequest, client: &Client) -> String {
+    let theme = Cookie::Theme.of(request, client.is_secure);
+    theme
+        .filter(|theme| matches!(theme.as_str(), "light" | "dark"))
+        .unwrap_or_default()
+}
+
+/// The login page. It needs neither a quorum nor the identity provider.
+pub(super) struct LoginPage<'p> {
+    theme: String,
+    /// The page to show after the login.
+    to: &'p str,
+    /// Where single sign-on starts, if it is configured.
+    sso_url: Option<String>,
+}
+
+impl<'p> LoginPage<'p> {
+    pub(super) fn new(
+        service: &Service,
+        request: &HttpRequest,
+        client: &Client,
+        to: &'p str,
+    ) -> Self {
+        let settings = Settings::of(&service.local());
+        Self {
+            theme: theme(request, client),
+            to,
+            sso_url: settings.map(|settings| link(&settings.login_url(), &[("to", to)])),
         }
-    };
-    html(response(status), layout::document("Log in", theme, body))
+    }
+
+    pub(super) fn failed(&self, fault: &PageError, name: &str) -> HttpResponse {
+        self.render(
+            fault.status,
+            name,
+            html! { p.notice.failed { (fault.text) } },
+        )
+    }
+
+    fn render(&self, status: StatusCode, name: &str, message: Markup) -> HttpResponse {
+        let has_sso = self.sso_url.is_some();
+        let body = html! {
+            body.alone {
+                main {
+                    (layout::brand("./"))
+                    h1 { "Log in" }
+                    div role="status" { (message) }
+                    @if let Some(url) = &self.sso_url {
+                        p { a.button id="sso" href=(url) { "Log in with single sign-on" } }
+                    }
+                    // A password does not open the app password page.
+                    @if !has_sso || self.to != SELF_SERVICE_PAGE {
+                        form method="post" action="login" {
+                            input type="hidden" name="to" value=(self.to);
+                            label for="name" { "Username" }
+                            input id="name" name="name" value=(name) required autocomplete="username" autocapitalize="none" spellcheck="false" autofocus[name.is_empty() && !has_sso];
+                            label for="password" { "Password" }
+                            input id="password" name="password" type="password" required autocomplete="current-password" autofocus[!name.is_empty()];
+                            button.main { "Log in" }
+                        }
+                        p.quiet { @if has_sso { "Only administrators can log in with a password." } @else { "For administrators of this server." } }
+                    }
+                }
+            }
+        };
+        html(
+            response(status),
+            layout::document("Log in", &self.theme, body),
+        )
+    }
 }
 
 /// Handles the login form.
@@ -115,9 +159,6 @@ pub(crate) async fn submit(
     let Some(form) = Fields::read(payload, MAX_FORM_SIZE, timeout).await else {
         return error_page(StatusCode::BAD_REQUEST, "This form cannot be read.");
     };
-    let theme = Cookie::Theme
-        .of(request, client.is_secure)
-        .unwrap_or_default();
     match console.log_in(&form, client).await {
         // Always issue a new token, to prevent session fixation.
         Ok(token) => redirect(safe_redirect_path(form.get("to")))
@@ -126,21 +167,13 @@ pub(crate) async fn submit(
                 Cookie::Login.set(&token, client.is_secure, None),
             ))
             .finish(),
-        Err(fault) => {
-            let message = html! { p.notice.failed { (fault.text) } };
-            page(
-                fault.status,
-                &theme,
-                form.get("to"),
-                form.get("name"),
-                message,
-            )
-        }
+        Err(fault) => LoginPage::new(&console.service, request, client, form.get("to"))
+            .failed(&fault, form.get("name")),
     }
 }
 
 /// Restricts the redirect after login to console pages, to prevent an open redirect.
-fn safe_redirect_path(to: &str) -> &str {
+pub(super) fn safe_redirect_path(to: &str) -> &str {
     let name = to.split('?').next().unwrap_or_default();
     match page_permission(name) {
         Some(_) if !to.is_empty() && !to.contains(['\r', '\n']) => to,

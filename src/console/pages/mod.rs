@@ -14,8 +14,11 @@
 //! settings        system properties and the LDAP directory
 //! integrations    API keys and webhooks
 //! login, avatar   login and logout; avatar images
+//! sso             single sign-on with OpenID Connect
+//! app_passwords   the self-service page for users without administrative permissions
 //! ```
 
+pub(crate) mod app_passwords;
 pub(crate) mod audit;
 pub(crate) mod avatar;
 pub(crate) mod cluster;
@@ -27,4 +30,5 @@ pub(crate) mod messages;
 pub(crate) mod rooms;
 pub(crate) mod sessions;
 pub(crate) mod settings;
+pub(crate) mod sso;
 pub(crate) mod users;

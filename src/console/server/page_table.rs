@@ -1,7 +1,7 @@
 //! The table of all pages, with their handlers.
 //!
-//! Authorization never depends on matching path patterns. No page exists outside this table, every
-//! page requires a login, and a delegated administrator also needs the scope that
+//! Authorization never depends on matching path patterns. No administrative page exists outside this
+//! table, every page requires a login, and a delegated administrator also needs the scope that
 //! `context::permission` lists for it.
 
 use actix_web::HttpRequest;

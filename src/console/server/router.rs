@@ -12,6 +12,7 @@ use hearth_base::system;
 use hearth_base::telemetry::trace::http::HttpSpan;
 use hearth_base::telemetry::trace::{self, Phase};
 use hearth_http::{Connections, HttpService, Settings};
+use hearth_service::oidc::{CALLBACK_PAGE, LOGIN_PAGE, SELF_SERVICE_PAGE};
 
 use super::page_table::{self, Page};
 use super::{dispatch, live};
@@ -22,7 +23,7 @@ use crate::http::cookies::Cookie;
 use crate::http::headers::{redirect, response};
 use crate::http::origin::{self, Client};
 use crate::pages::cluster::{backup, import};
-use crate::pages::{avatar, login};
+use crate::pages::{app_passwords, avatar, login, sso};
 use crate::state::Console;
 use crate::ui::layout::error_page;
 
@@ -30,12 +31,16 @@ const BASE: &str = "/console/";
 /// The connection limit of the console's dedicated port.
 const MAX_CONNECTIONS: usize = 1000;
 
-/// The route that a path maps to. Only assets and the login page are public.
+/// The route that a path maps to. Only assets and the pages for logging in are public.
 enum Route {
     /// Redirects to the console's home page.
     Root,
     Asset(&'static Asset),
     Login,
+    SsoLogin,
+    SsoCallback,
+    /// It has a login of its own.
+    AppPasswords,
     Logout,
     Theme,
     Live,
@@ -53,6 +58,9 @@ impl Route {
         };
         match name {
             "login" => Self::Login,
+            LOGIN_PAGE => Self::SsoLogin,
+            CALLBACK_PAGE => Self::SsoCallback,
+            SELF_SERVICE_PAGE => Self::AppPasswords,
             "logout" => Self::Logout,
             "theme" => Self::Theme,
             "live" => Self::Live,
@@ -73,6 +81,9 @@ impl Route {
             Self::Root | Self::NotFound => return None,
             Self::Asset(_) => "{asset}",
             Self::Login => "login",
+            Self::SsoLogin => LOGIN_PAGE,
+            Self::SsoCallback => CALLBACK_PAGE,
+            Self::AppPasswords => SELF_SERVICE_PAGE,
             Self::Logout => "logout",
             Self::Theme => "theme",
             Self::Live => "live",
@@ -164,7 +175,20 @@ impl Console {
                 let _authentication = trace::phase(Phase::Authentication);
                 login::submit(self, &request, payload, &client).await
             }
-            Route::Login => login::show(&request, &client),
+            Route::Login => login::show(&self.service, &request, &client),
+            Route::SsoLogin | Route::SsoCallback if *request.method() != Method::GET => {
+                response(StatusCode::METHOD_NOT_ALLOWED)
+                    .insert_header((header::ALLOW, "GET"))
+                    .finish()
+            }
+            Route::SsoLogin => sso::begin(&self.service, &request, &client).await,
+            Route::SsoCallback => {
+                let _authentication = trace::phase(Phase::Authentication);
+                sso::callback(&self.service, &request, &client).await
+            }
+            Route::AppPasswords => {
+                app_passwords::handle(&self.service, &request, payload, &client).await
+            }
             Route::NotFound => error_page(StatusCode::NOT_FOUND, "There is no such page."),
             target => {
                 self.dispatch_authenticated(target, request, payload, client)

@@ -8,20 +8,28 @@ use maud::{Markup, html};
 use crate::context::call::{CSRF_PURPOSE, Call};
 use crate::http::cookies::sign;
 
+/// A random id, which makes a resubmission of the form idempotent.
+pub(crate) fn new_form_id() -> String {
+    ids::random_bytes::<16>().map_or_else(|_| String::new(), |id| HEXLOWER.encode(&id))
+}
+
+/// The hidden fields of every form: the CSRF token for this login, the idempotency id and the action.
+pub(crate) fn hidden_fields(login_token: &str, id: &str, action: &str) -> Markup {
+    html! {
+        input type="hidden" name="token" value=(sign(login_token, CSRF_PURPOSE, ""));
+        input type="hidden" name="id" value=(id);
+        input type="hidden" name="do" value=(action);
+    }
+}
+
 impl Call {
-    /// The hidden fields of every form: the CSRF token, the idempotency id and the action.
+    /// See [`hidden_fields`]. After an uncertain outcome, the form keeps its id.
     pub(crate) fn hidden_fields(&self, action: &str) -> Markup {
         let id = match self.is_uncertain.get() {
             true => self.form.get("id").to_owned(),
-            false => {
-                ids::random_bytes::<16>().map_or_else(|_| String::new(), |id| HEXLOWER.encode(&id))
-            }
+            false => new_form_id(),
         };
-        html! {
-            input type="hidden" name="token" value=(sign(&self.viewer.token, CSRF_PURPOSE, ""));
-            input type="hidden" name="id" value=(id);
-            input type="hidden" name="do" value=(action);
-        }
+        hidden_fields(&self.viewer.token, &id, action)
     }
 
     /// A submit button, disabled while the login is read-only.

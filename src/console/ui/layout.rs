@@ -2,6 +2,7 @@
 
 use actix_web::HttpResponse;
 use actix_web::http::StatusCode;
+use hearth_service::oidc::SELF_SERVICE_PAGE;
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 
 use super::content::{PageContent, Undo};
@@ -42,8 +43,9 @@ pub(crate) fn document(title: &str, theme: &str, body: Markup) -> String {
     page.into_string()
 }
 
-pub(crate) fn brand() -> Markup {
-    html! { a.brand href="./" { (PreEscaped(FLAME)) "Hearth" } }
+/// The logo, which links to the page `home`.
+pub(crate) fn brand(home: &str) -> Markup {
+    html! { a.brand href=(home) { (PreEscaped(FLAME)) "Hearth" } }
 }
 
 /// Renders a page in the layout. `path` is its URL, and `tab` the navigation entry that it belongs
@@ -74,7 +76,7 @@ pub(crate) fn page(
 fn bar(call: &Call, tab: &str) -> Markup {
     html! {
         header.bar {
-            (brand())
+            (brand("./"))
             nav aria-label="Pages" {
                 ul.pages {
                     @for (name, title) in SECTIONS.iter().filter(|(name, _)| call.may_open(name)) {
@@ -132,6 +134,7 @@ fn page_footer(call: &Call) -> Markup {
             span.quiet { "Time zone: " span data-zone { "UTC" } }
             span.choices {
                 a href="about" { "About" }
+                @if call.state.identities.of(&operator.name).is_some() { a href=(SELF_SERVICE_PAGE) { "App passwords" } }
                 button type="button" id="pause" hidden aria-pressed="false" { "Pause updates" }
                 button type="button" id="help" hidden { "Shortcuts" }
             }
@@ -152,7 +155,7 @@ fn page_footer(call: &Call) -> Markup {
 /// A minimal error page that needs no login.
 pub(crate) fn error_page(status: StatusCode, text: &str) -> HttpResponse {
     let body = html! {
-        body.alone { main { (brand()) h1 { (text) } p { a href="./" { "Go to the overview" } } } }
+        body.alone { main { (brand("./")) h1 { (text) } p { a href="./" { "Go to the overview" } } } }
     };
     html(response(status), document(text, "", body))
 }

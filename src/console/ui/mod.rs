@@ -18,7 +18,7 @@ pub(crate) mod confirm;
 pub(crate) mod content;
 pub(crate) mod edit_conflict;
 pub(crate) mod format;
-mod forms;
+pub(crate) mod forms;
 pub(crate) mod layout;
 pub(crate) mod ldap_managed;
 pub(crate) mod listing;

@@ -49,7 +49,7 @@ pub(crate) fn status_page(
     }
     let body = html! {
         body { main {
-            (layout::brand())
+            (layout::brand("./"))
             h1 { "Import" }
             p.notice { span {
                 "Your session has ended. If the import has replaced your password, use the one from the old server. "

@@ -1,7 +1,7 @@
 //! The API keys page, which also lists administrators.
 
 use hearth_base::clock::{DAY_MS, Timestamp};
-use hearth_state::keys::Key;
+use hearth_state::keys::{JwtBinding, Key};
 use hearth_state::permissions::Permissions;
 use maud::{Markup, html};
 
@@ -43,7 +43,11 @@ fn row(call: &Call, name: &str, key: &Key) -> Markup {
     html! {
         tr id=(call.row(id("key", name))) {
             td.keep { b { (name) } @if let Some(by) = &key.by { br; span.quiet { "by " (shown(by)) } } }
-            td { (scope_list(permissions)) @if !permissions.addresses.is_empty() { br; span.quiet { "from " (permissions.addresses) } } }
+            td {
+                (scope_list(permissions))
+                @if !permissions.addresses.is_empty() { br; span.quiet { "from " (permissions.addresses) } }
+                @if let Some(jwt) = &key.jwt { br; span.quiet.sample { "JWTs of " (jwt.issuer) " for " (jwt.subject) ", audience " (jwt.audience) } }
+            }
             td {
                 @match permissions.expires {
                     _ if key.is_paused => span.bad { "paused: the user is locked" },
@@ -93,19 +97,54 @@ pub(crate) async fn new(call: &Call) -> Result<PageContent> {
             input id="name" name="name" value=(call.field_value("name", "")) required autofocus maxlength="32" pattern="[a-z0-9\\-]+" autocomplete="off" autocapitalize="none" spellcheck="false" aria-describedby="name-hint";
             p.hint id="name-hint" { "Lowercase letters, digits and hyphens. The name appears in the audit log." }
             (fields(call, &in_a_year))
+            @if call.viewer.operator.permissions.is_none() { (jwt_fields(call)) }
             (call.button("main", "Create the key"))
         }
     };
     Ok(PageContent::new("New API key", main))
 }
 
-/// Creates a key and shows its secret, which is never shown again.
+/// Only administrators can choose an issuer.
+fn jwt_fields(call: &Call) -> Markup {
+    html! {
+        details open[requested_jwt(call).is_some()] {
+            summary { "Accept JWTs instead of a secret" }
+            p.hint { "Clients then send a token of your OpenID Connect provider. Its claims must match all three values exactly." }
+            @for (name, label) in [("issuer", "Issuer (iss)"), ("subject", "Subject (sub)"), ("audience", "Audience (aud)")] {
+                label for=(name) { (label) }
+                input id=(name) name=(name) value=(call.field_value(name, "")) maxlength="255" autocomplete="off" autocapitalize="none" spellcheck="false";
+            }
+        }
+    }
+}
+
+/// `None` if the form leaves all of its fields empty.
+fn requested_jwt(call: &Call) -> Option<JwtBinding> {
+    let values = ["issuer", "subject", "audience"].map(|name| call.form.get(name).trim());
+    let [issuer, subject, audience] = values.map(str::to_owned);
+    let is_requested = values.iter().any(|value| !value.is_empty());
+    is_requested.then_some(JwtBinding {
+        issuer,
+        subject,
+        audience,
+    })
+}
+
+/// Creates a key and shows its secret, if it has one. The secret is never shown again.
 pub(crate) async fn create(call: &Call) -> Result<FormOutcome> {
     let (name, permissions, caller) = (
         call.form.get("name").trim(),
         parse_form(call)?,
         call.caller(),
     );
+    if let Some(jwt) = requested_jwt(call) {
+        let keys = &call.service().api_keys;
+        keys.create_jwt_key(&caller, name, permissions, jwt).await?;
+        return Ok(FormOutcome::flash(
+            "keys",
+            format!("The API key {name} was created."),
+        ));
+    }
     let secret = call
         .service()
         .api_keys

@@ -3,6 +3,7 @@
 //! ```text
 //! list, user                     the user list, and one account
 //! roster, devices, permissions   tabs of a user's page
+//! login_tokens                   the tab with a user's app passwords and login tokens
 //! files, quotas                  uploaded files and quotas, of all users or of one
 //! csv_import, csv_report         CSV user import
 //! ```
@@ -12,6 +13,7 @@ mod csv_report;
 mod devices;
 pub(crate) mod files;
 pub(crate) mod list;
+mod login_tokens;
 mod permissions;
 pub(crate) mod quotas;
 mod roster;

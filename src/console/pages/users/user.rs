@@ -13,7 +13,7 @@ use hearth_state::rooms::Address;
 use hearth_state::users::User;
 use maud::{Markup, html};
 
-use super::{devices, files, list, permissions, quotas, roster};
+use super::{devices, files, list, login_tokens, permissions, quotas, roster};
 use crate::context::call::Call;
 use crate::context::errors::{PageError, Result};
 use crate::http::fields::link;
@@ -32,6 +32,7 @@ const TABS: &[Tab] = &[
     ("", "Profile", Area::Users),
     ("sessions", "Sessions", Area::Sessions),
     (devices::TAB, "Devices", Area::Sessions),
+    (login_tokens::TAB, "App passwords", Area::Logins),
     ("groups", "Groups", Area::Groups),
     ("contacts", "Roster", Area::Rosters),
     ("rooms", "Rooms", Area::Rooms),
@@ -64,6 +65,7 @@ pub(crate) async fn show(call: &Call) -> Result<PageContent> {
     let content = match call.query.get("tab") {
         "sessions" => sessions::list::of_user(call, &name).await,
         devices::TAB => devices::of_user(call, &name),
+        login_tokens::TAB => login_tokens::of_user(call, &name, user),
         "groups" => groups(call, &name),
         "contacts" => roster::list(call, &name).await,
         "rooms" => rooms(call, &name),
@@ -102,6 +104,7 @@ fn profile(call: &Call, name: &Localpart, user: &User) -> Markup {
         call.state.pubsub.avatar(name).is_some() && entry.is_none_or(|entry| entry.photo.is_none());
     let about = [("name", name.as_str())];
     let is_locked = call.state.lockouts.contains(name);
+    let binding = call.state.identities.of(name);
     html! {
         dl.facts {
             div { dt { "JID" } dd.mono { (call.service().jid(name)) } }
@@ -115,6 +118,10 @@ fn profile(call: &Call, name: &Localpart, user: &User) -> Markup {
             @if let Some(since) = call.state.lockouts.since(name) {
                 div { dt { "Locked" } dd { (time(since)) ", " (ldap_managed::lock_reason(call, name)) } }
             }
+            @if let Some(binding) = binding {
+                div { dt { "Single sign-on identity" } dd.mono { (&*binding.identity.subject) " at " (&*binding.identity.issuer) } }
+                div { dt { "Last single sign-on" } dd { (time(binding.last_login)) } }
+            }
             @if let Some(entry) = &user.entry {
                 div { dt { "Directory entry" } dd.mono { (entry.dn) } }
                 @if let Some(gone) = entry.missing_since { div { dt { "Removed from the directory" } dd { (time(gone)) } } }
@@ -125,6 +132,7 @@ fn profile(call: &Call, name: &Localpart, user: &User) -> Markup {
             @if may_change && !is_locked { (call.button_for_others(name, "lock", &about, "Lock")) }
             (call.action_button("sessions", "end-all", &about, "Close all sessions"))
             @if may_change && has_own_avatar { (call.action_button("user", "remove-avatar", &about, "Remove the avatar")) }
+            @if may_change && binding.is_some() { (call.action_button("user", "unbind", &about, "Remove the identity")) }
             (call.action_button("export", "export", &about, "Export personal data"))
             @if may_change && may_delete(call, name) && *name != call.viewer.operator.name { a.button.end href=(link("user", &[("name", name), ("do", "delete")])) { "Delete…" } }
         }
@@ -337,6 +345,16 @@ pub(crate) async fn act(call: &Call) -> Result<FormOutcome> {
         "unpublish" => pubsub::remove_of_user(call, &name).await,
         "end-device" => devices::revoke(call, &name, false).await,
         "end-devices" => devices::revoke(call, &name, true).await,
+        "revoke-login" => login_tokens::revoke(call, &name, false).await,
+        "revoke-logins" => login_tokens::revoke(call, &name, true).await,
+        "unbind" => {
+            call.service().oidc.unbind(&caller, name.clone()).await?;
+            let text = format!(
+                "The identity of {} was removed. The next single sign-on binds the account again.",
+                shown(&name)
+            );
+            Ok(FormOutcome::flash(page, text))
+        }
         "remove-file" => files::remove(call, Some(&name)).await,
         "rename" => {
             let to = names::username(&call.state, call.form.get("to"));
