@@ -121,7 +121,7 @@ def main() -> Tour:
         tour, api, own = begin(nodes[0])
         eventually(lambda: own("GET /cluster").body["nextFormat"] is None, "the newest storage format")
         start = own("GET /changes").body["next"]
-        for part in (users, groups, rooms, clients, system, keys, jobs, imports, personal_data, conditions, certificate):
+        for part in (users, groups, rooms, clients, system, keys, oidc, jobs, imports, personal_data, conditions, certificate):
             part(api, own)
         changes(own, start)
         webhooks(own, receiver)
@@ -287,6 +287,17 @@ def keys(api, own):
     own("PUT /users/{username}/rights", "bob", json={"scopes": ["users:read"], "expires": FUTURE, "addresses": ["127.0.0.0/8"]})
     own("GET /rights")
     own("DELETE /users/{username}/rights", "bob")
+
+
+def oidc(_, own):
+    """No provider is configured yet when the check runs, so it contacts none."""
+    assert not own("POST /oidc/check", json={"token": "e30.e30."}).body["good"]
+    jwt = {"issuer": "https://id.example.org", "subject": "reports", "audience": "hearth"}
+    own("POST /keys", json={"name": "reports", "scopes": ["users:read"], "expires": None, "jwt": jwt})
+    assert own("GET /keys/{name}", "reports").body["jwt"] == jwt
+    own("DELETE /keys/{name}", "reports")
+    own("GET /oidc/bindings")
+    own("DELETE /oidc/bindings/{username}", "bob")
 
 
 def jobs(_, own):

@@ -35,9 +35,9 @@ class Issued:
 
 
 class Authority:
-    def __init__(self, folder: pathlib.Path, environment: dict[str, str] | None = None):
+    def __init__(self, folder: pathlib.Path, environment: dict[str, str] | None = None, name: str = "Test CA"):
         self.folder, self.serials = folder, itertools.count()
-        self.root = self._request("Test CA", P256, ["-days", "365", "-addext", "keyUsage=keyCertSign"], environment or {})
+        self.root = self._request(name, P256, ["-days", "365", "-addext", "keyUsage=keyCertSign"], environment or {})
 
     def issue(self, name: str = DOMAIN, key=P256, environment: dict[str, str] | None = None, usage: str = "serverAuth") -> Issued:
         """A certificate for a name and for 127.0.0.1, valid for 90 days, followed by that of its issuer."""

@@ -15,7 +15,7 @@ PAGES = [
     *("", "cluster", "node?id=1", "sessions", "rooms", ROOM, f"{ROOM}&tab=settings", f"{ROOM}&do=destroy", "users", "new-user"),
     *("user?name=ann", "user?name=ann&tab=rights", "user?name=ann&tab=published", "user?name=ann&do=delete", "pubsub", "keys", "new-key"),
     *("groups", "audit", "settings", "setting?key=xmpp.domain", "announce", "about", "find?q=a"),
-    *("user?name=ann&tab=devices", "files", "user-list", "directory", "jobs", "import", "webhooks", "new-webhook"),
+    *("user?name=ann&tab=devices", "user?name=ann&tab=logins", "files", "user-list", "directory", "jobs", "import", "webhooks", "new-webhook"),
     *("import-report", "quotas", "user?name=ann&tab=contacts", "user?name=ann&tab=history", f"{ROOM}&tab=people"),
 ]
 ENTER = "\ue007"

@@ -47,6 +47,7 @@ NOT_RUN = {
     r"HEARTH_API_SECRET=\S+ hearth serve .*--restore-access": ("listens on the default ports", "tests/rest/requests.rs"),
     "hearth certificate (set|delete)|certbot|lego": ("needs a certificate for the domain", "clients/test_tls.py"),
     "hearth directory check": ("needs an LDAP server", "clients/test_directory_identity.py"),
+    "hearth oidc check": ("needs an OpenID Connect provider", "clients/test_oidc.py"),
     "hearth cluster next": ("needs several nodes", "tests/storage/commands.rs"),
     "hearth cluster (drain|remove)": ("needs several nodes", "tests/cluster/operations.rs"),
     "hearth (log|recover)": ("needs a node that a log entry crashes", "clients/test_crash_loop.py"),
@@ -173,11 +174,12 @@ SETUP = {
     "docs/operating/files.md": [prepare_backup],
     "docs/operating/migration.md": [prepare_dump],
     "docs/operating/quotas.md": [prepare_mira],
+    "docs/operating/sso.md": [prepare_mira],
     "docs/operating/troubleshooting.md": [prepare_lockout],
     "docs/operating/users.md": [prepare_mira, prepare_users],
 }
 # These pages change accounts or access, so each gets its own node. The others share one.
-ISOLATED = {"docs/command-line.md", *(f"docs/operating/{name}.md" for name in ("ldap", "migration", "troubleshooting", "users"))}
+ISOLATED = {"docs/command-line.md", *(f"docs/operating/{name}.md" for name in ("ldap", "migration", "sso", "troubleshooting", "users"))}
 
 
 def serve():

@@ -32,7 +32,7 @@ def chromium() -> tuple[str, str]:
 class WebBrowser:
     """A browser without a window."""
 
-    def __init__(self, width: int = 1280, height: int = 860, dark: bool = False):
+    def __init__(self, width: int = 1280, height: int = 860, dark: bool = False, accepts_any_certificate: bool = False):
         browser, driver = chromium()
         with socket.create_server(("127.0.0.1", 0)) as free:
             port = free.getsockname()[1]
@@ -46,6 +46,7 @@ class WebBrowser:
             arguments.append("--no-sandbox")  # Chromium has no sandbox for root
         options = {"binary": browser, "args": arguments}
         wanted = {"browserName": "chrome", "goog:chromeOptions": options, "goog:loggingPrefs": {"browser": "ALL"}}
+        wanted["acceptInsecureCerts"] = accepts_any_certificate
         try:
             self.url += "/" + self._started({"capabilities": {"alwaysMatch": wanted}})
         except BaseException:
