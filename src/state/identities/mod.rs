@@ -161,7 +161,7 @@ impl Identities {
 impl Collection for Identities {
     type Command = Command;
 
-    fn lookups(command: &Command) -> Vec<Lookup> {
+    fn lookups(_: &Context, command: &Command) -> Vec<Lookup> {
         match command {
             Command::LogIn(Login { username, .. }) => vec![
                 Lookup::User(username.clone()),
