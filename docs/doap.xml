@@ -352,6 +352,13 @@
     </implements>
     <implements>
       <xmpp:SupportedXep>
+        <xmpp:xep rdf:resource="https://xmpp.org/extensions/xep-0431.html"/>
+        <xmpp:status>complete</xmpp:status>
+        <xmpp:note xml:lang="en">For users and rooms, without an index.</xmpp:note>
+      </xmpp:SupportedXep>
+    </implements>
+    <implements>
+      <xmpp:SupportedXep>
         <xmpp:xep rdf:resource="https://xmpp.org/extensions/xep-0433.html"/>
         <xmpp:status>partial</xmpp:status>
         <xmpp:note xml:lang="en">Searches the public rooms of one chat service. anonymity-mode has Openfire's values none and semi instead of those in the XEP.</xmpp:note>

@@ -121,7 +121,7 @@ def main() -> Tour:
         tour, api, own = begin(nodes[0])
         eventually(lambda: own("GET /cluster").body["nextFormat"] is None, "the newest storage format")
         start = own("GET /changes").body["next"]
-        for part in (users, groups, rooms, clients, system, keys, oidc, jobs, imports, personal_data, conditions, certificate):
+        for part in (users, groups, rooms, clients, chat, system, keys, oidc, jobs, imports, personal_data, conditions, certificate):
             part(api, own)
         changes(own, start)
         webhooks(own, receiver)
@@ -251,6 +251,30 @@ def clients(api, own):
     own("DELETE /users/{username}/devices/{id}", "ann", device["id"])
     own("DELETE /users/{username}/devices", "ann")
     own("DELETE /sessions/{jid}", f"ann@{DOMAIN}/phone")
+    api("DELETE /sessions/{username}", "ann")
+
+
+def chat(api, own):
+    room, start = f"lobby@conference.{DOMAIN}", own("GET /messages").body["next"]
+    api("POST /chatrooms", json={"roomName": "lobby", "naturalName": "Lobby", "description": "Lobby", "persistent": True, "logEnabled": True})
+    token = own("POST /users/{username}/logins", "ann", json={"seconds": 600, "name": "phone"}).body
+    ann = Raw(api.node).start_tls().login("ann", "phone")
+    ann.send(f"<presence to='{room}/Ann'><x xmlns='http://jabber.org/protocol/muc'/></presence>").collect("message", child="subject")
+    own("POST /messages", json={"to": "ann", "from": "bob", "body": "Hello"})
+    sent = own("POST /messages", json={"to": room, "nick": "Portal", "body": "Welcome"}).body["id"]
+    page = {"start": "2020-01-01T00:00:00Z", "end": FUTURE, "order": "newest", "limit": 5}
+    assert own("GET /users/{username}/messages", "ann", params={**page, "with": "bob", "text": "hello"}).body["messages"]
+    assert own("GET /rooms/{roomName}/messages", "lobby", params=page).body["messages"]
+    assert own("GET /users/{username}/conversations", "ann").body["conversations"]
+    assert own("GET /messages", params={"after": start, "to": "ann", "offline": "true"}).body["events"]
+    own("GET /messages", params={"room": "lobby"}, headers={"Accept": EVENTS, "Last-Event-ID": start}, until="messages.created")
+    own("GET /messages", params={"after": own("GET /changes").body["next"]}, status=[410])
+    own("DELETE /rooms/{roomName}/messages/{message}", "lobby", sent, params={"reason": "Spam"})
+    own("PUT /rooms/{roomName}/occupants/{nick}", "lobby", "Ann", json={"role": "visitor", "reason": "Quiet"})
+    own("DELETE /rooms/{roomName}/occupants/{nick}", "lobby", "Ann")
+    assert own("GET /users/{username}/logins", "ann").body["logins"]
+    own("DELETE /users/{username}/logins/{login}", "ann", token["id"])
+    own("DELETE /users/{username}/logins", "ann")
     api("DELETE /sessions/{username}", "ann")
 
 

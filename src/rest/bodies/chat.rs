@@ -98,6 +98,7 @@ pub(crate) struct RoleChange {
 /// A role in a room. A `visitor` cannot write in a moderated room.
 #[derive(Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
+#[schemars(inline)]
 pub(crate) enum OccupantRole {
     Moderator,
     Participant,

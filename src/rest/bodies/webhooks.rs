@@ -27,6 +27,7 @@ pub(crate) struct WebhookRequest {
 /// The messages that a webhook delivers, with the filters of `GET /messages`.
 #[derive(Deserialize, Serialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
+#[schemars(inline)]
 pub(crate) struct WebhookMessages {
     /// Messages to these users.
     #[serde(default)]

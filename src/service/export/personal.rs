@@ -85,6 +85,14 @@ pub(crate) fn write(account: &Account, xml: &mut XmlWriter) -> io::Result<()> {
         ];
         xml.empty("device", &attributes)?;
     }
+    for token in state.login_tokens.of(account.username, Timestamp::now()) {
+        let attributes = [
+            ("name", token.name.as_deref().unwrap_or_default()),
+            ("created", &*token.created.to_stamp()),
+            ("expires", &*token.expires.to_stamp()),
+        ];
+        xml.empty("login-token", &attributes)?;
+    }
     if let Some(binding) = state.identities.of(account.username) {
         let attributes = [
             ("issuer", &*binding.identity.issuer),

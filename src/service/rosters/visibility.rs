@@ -55,7 +55,7 @@ pub fn is_blocked(state: &State, domain: &Domain, one: &BareJid, other: &BareJid
 fn grants(state: &State, (name, user): (&str, &BareJid), watcher: &BareJid) -> bool {
     let entry = state.rosters.contact(name, watcher);
     entry.is_some_and(|entry| entry.subscription.has_from())
-        || state.groups.sees(Viewer::user(watcher), user)
+        || state.groups.sees(Viewer::of(watcher, user), user)
 }
 
 /// The distinct subscribers to a user's presence; `None` if there could be more than `max`.

@@ -48,6 +48,12 @@ impl<'v> Viewer<'v> {
     pub fn user(jid: &'v BareJid) -> Self {
         Self { jid, is_user: true }
     }
+
+    /// Any address, which may be on another server than `user`.
+    pub fn of(jid: &'v BareJid, user: &BareJid) -> Self {
+        let is_user = jid.has_node() && jid.domain() == user.domain();
+        Self { jid, is_user }
+    }
 }
 
 /// How shared groups connect a local user with a contact.
@@ -108,10 +114,7 @@ impl Groups {
     }
 
     pub fn links(&self, user: &BareJid, other: &BareJid) -> SharedGroupLinks {
-        let viewer = Viewer {
-            jid: other,
-            is_user: other.has_node() && other.domain() == user.domain(),
-        };
+        let viewer = Viewer::of(other, user);
         SharedGroupLinks {
             group_names: self.roster_group_names(Viewer::user(user), other),
             is_seen: self.sees(viewer, user),

@@ -26,7 +26,7 @@ impl Messages {
             .bare
             .local_user(&cx.domain)
             .ok_or_else(not_found)?;
-        reads.user(&user).ok_or_else(not_found)?;
+        let account = reads.user(&user).ok_or_else(not_found)?;
         let sessions = reads.sessions_of(&user);
         let recipients = recipients(sessions, &message.to, message.handling.is_chat);
         let recipients = recipients.ok_or_else(not_found)?;
@@ -34,32 +34,42 @@ impl Messages {
         let filter = reads.privacy_filter(&message.to.bare, &message.from);
         let (recipients, copied) =
             permitted(&filter, recipients, copied).ok_or(Refusal::Blocked)?;
-        if recipients.is_empty() && self.offline(&user) >= MAX_OFFLINE_MESSAGES {
-            return Err(Refusal::TooMany("messages that wait for the user".into()));
+        if recipients.is_empty() {
+            match cx.format < 3 || account.has_offline_queue() {
+                true if self.offline(&user) >= MAX_OFFLINE_MESSAGES => {
+                    return Err(Refusal::TooMany("messages that wait for the user".into()));
+                }
+                true => self.enqueue(&user, message),
+                // Neither the archive nor the feed would have it.
+                false if message.handling.is_transient => return Err(not_found()),
+                false => {}
+            }
         }
         let is_offline = none_is_connected(&recipients);
-        let output = self.store(cx, &user, message.clone(), caller, (recipients, copied));
+        let output = self.store(cx, message.clone(), caller, (recipients, copied));
         Ok((output, is_offline))
     }
 
+    /// Adds the message that is archived next to a user's offline messages.
+    pub(super) fn enqueue(&mut self, user: &Localpart, message: &Message) {
+        let offline = self.offline.entry(user.clone()).or_default();
+        offline.push_back(self.last + 1);
+        if let Some(unread) = self.unread.get_mut(user)
+            && message.handling.has_body
+        {
+            *unread += 1;
+        }
+    }
+
+    /// Archives a message and sends it to these sessions.
     pub(super) fn store(
         &mut self,
         cx: &Context,
-        user: &Localpart,
         message: Message,
         caller: Option<&Arc<str>>,
         (recipients, mut copied): (Vec<Arc<Session>>, Vec<Arc<Session>>),
     ) -> Output {
         let id = self.last + 1;
-        if recipients.is_empty() {
-            let offline = self.offline.entry(user.clone()).or_default();
-            offline.push_back(id);
-            if let Some(unread) = self.unread.get_mut(user)
-                && message.handling.has_body
-            {
-                *unread += 1;
-            }
-        }
         let index_keys = match message.handling.is_transient {
             true => Vec::new(),
             false => self.archives.assign_index_keys(&cx.domain, id, &message),

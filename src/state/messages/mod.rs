@@ -424,8 +424,11 @@ impl Collection for Messages {
                 copied,
                 author,
             } if !recipients.is_empty() || self.offline(&user) < MAX_OFFLINE_MESSAGES => {
+                if recipients.is_empty() {
+                    self.enqueue(&user, &message);
+                }
                 let clients = (recipients, copied);
-                let mut output = self.store(cx, &user, Message::clone(&message), None, clients);
+                let mut output = self.store(cx, Message::clone(&message), None, clients);
                 let index_keys = output.table.iter_mut().map(|put| &mut put.index_keys);
                 index_keys.for_each(|index_keys| index_keys.extend(author));
                 return output;

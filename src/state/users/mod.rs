@@ -65,6 +65,13 @@ impl User {
         !self.verifier.has(ScramHash::Sha256)
     }
 
+    /// Whether messages wait for the user's next login. A bot that only reads the message feed turns
+    /// that off, because a full queue would reject further messages.
+    pub(crate) fn has_offline_queue(&self) -> bool {
+        let mut properties = self.properties.iter();
+        !properties.any(|(key, value)| key == "hearth.offlineQueue" && value == "false")
+    }
+
     /// For the audit log.
     fn values(&self) -> Values {
         let text = |text: &Option<Box<str>>| text.as_deref().unwrap_or_default().to_owned();
