@@ -101,7 +101,7 @@ test: ## Run the format check, lints, third-party client tests and Rust tests
 	@MAKE='$(MAKE)' .ci/suites $(TARGET)/test-output
 
 lint: $(CLIENTS)/.installed ## Check the Python files with ruff and the shell scripts with shellcheck
-	$(CLIENTS)/bin/ruff check --no-cache --quiet cluster-tests deploy
+	$(CLIENTS)/bin/ruff check --no-cache --quiet cluster-tests deploy docs/tutorial
 	@if command -v shellcheck >/dev/null; then \
 	    grep -rIlE --exclude-dir={node_modules,target} --exclude='*.'{md,py,rs} '^#!.*[/ ](ba)?sh$$' .ci cluster-tests deploy | xargs shellcheck; \
 	else \

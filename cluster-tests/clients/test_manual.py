@@ -43,6 +43,7 @@ NOT_RUN = {
     "rsync": ("needs the disk of a lost node", None),
     "HEARTH_BIN=|HEARTH_FORMAT=": ("rewrites the stores of a release", "clients/test_released.py"),
     "HEARTH_ARCHIVE_MESSAGES=": ("is a benchmark", None),
+    r"HEARTH_KEY=\S+ python3 docs/tutorial/": ("runs until it is stopped", "clients/test_tutorial.py"),
     "hearth serve": ("listens on the default ports", "tests/deploy/service.rs"),
     r"HEARTH_API_SECRET=\S+ hearth serve .*--restore-access": ("listens on the default ports", "tests/rest/requests.rs"),
     "hearth certificate (set|delete)|certbot|lego": ("needs a certificate for the domain", "clients/test_tls.py"),
@@ -179,7 +180,10 @@ SETUP = {
     "docs/operating/users.md": [prepare_mira, prepare_users],
 }
 # These pages change accounts or access, so each gets its own node. The others share one.
-ISOLATED = {"docs/command-line.md", *(f"docs/operating/{name}.md" for name in ("ldap", "migration", "sso", "troubleshooting", "users"))}
+ISOLATED = {
+    *(f"docs/{name}.md" for name in ("chat", "command-line", "tutorial")),
+    *(f"docs/operating/{name}.md" for name in ("ldap", "migration", "sso", "troubleshooting", "users")),
+}
 
 
 def serve():

@@ -1,0 +1,98 @@
+"""A web shop with chat: it logs its visitor in to Hearth and sends them notifications. See ../tutorial.md."""
+
+import argparse
+import contextlib
+import json
+import pathlib
+import secrets
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from typing import Any
+
+import hearth_api
+
+# A real application takes the user from its own login session.
+VISITOR = "mira"
+BOT = "helpbot"
+PAGE = pathlib.Path(__file__).with_name("index.html")
+STROPHE_CDN = "https://cdn.jsdelivr.net/npm/strophe.js@5.0.0/dist/strophe.umd.min.js"
+
+
+def create_user(username: str, properties: list[dict[str, str]]) -> None:
+    """Creates the account unless it exists. Nobody needs its password, so it is random."""
+    account = {"username": username, "password": secrets.token_urlsafe(), "properties": properties}
+    try:
+        hearth_api.post("/plugins/restapi/v1/users", account)
+    except hearth_api.ApiError as error:
+        if error.status != 409:
+            raise
+
+
+def chat_login(username: str) -> dict[str, str]:
+    """What the page needs to connect."""
+    token = hearth_api.post(f"/hearth/v1/users/{username}/logins", {"seconds": 600})
+    return {
+        "jid": token["jid"],
+        "password": token["password"],
+        "websocket": hearth_api.URL.replace("http", "ws", 1) + "/ws/",
+        "bot": f"{BOT}@{token['jid'].partition('@')[2]}",
+    }
+
+
+def place_order(username: str) -> dict[str, str]:
+    order = secrets.token_hex(4)
+    message = {"from": BOT, "to": username, "body": f"Thank you! Order {order} is on its way."}
+    hearth_api.post("/hearth/v1/messages", message, idempotency_key=f"order-{order}")
+    return {"order": order}
+
+
+class Portal(BaseHTTPRequestHandler):
+    strophe = STROPHE_CDN
+
+    def do_GET(self) -> None:
+        if self.path == "/":
+            self.respond("text/html; charset=utf-8", PAGE.read_bytes())
+        elif self.path != "/strophe.js":
+            self.send_error(404)
+        elif "://" in self.strophe:
+            self.send_response(302)
+            self.send_header("Location", self.strophe)
+            self.end_headers()
+        else:
+            self.respond("text/javascript", pathlib.Path(self.strophe).read_bytes())
+
+    def do_POST(self) -> None:
+        if self.path == "/chat-login":
+            self.respond_json(chat_login(VISITOR))
+        elif self.path == "/orders":
+            self.respond_json(place_order(VISITOR))
+        else:
+            self.send_error(404)
+
+    def respond_json(self, value: Any) -> None:
+        self.respond("application/json", json.dumps(value).encode())
+
+    def respond(self, content_type: str, body: bytes) -> None:
+        self.send_response(200)
+        self.send_header("Content-Type", content_type)
+        self.send_header("Cache-Control", "no-store")
+        self.end_headers()
+        self.wfile.write(body)
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--port", type=int, default=8000)
+    parser.add_argument("--strophe", default=STROPHE_CDN, help="URL or path of strophe.umd.min.js")
+    options = parser.parse_args()
+    Portal.strophe = options.strophe
+    create_user(VISITOR, [])
+    # The bot never logs in, so its offline queue would fill up.
+    create_user(BOT, [{"key": "hearth.offlineQueue", "value": "false"}])
+    with ThreadingHTTPServer(("127.0.0.1", options.port), Portal) as server:
+        print(f"Open http://127.0.0.1:{server.server_port}/", flush=True)
+        server.serve_forever()
+
+
+if __name__ == "__main__":
+    with contextlib.suppress(KeyboardInterrupt):
+        main()
