@@ -177,16 +177,17 @@ def test_a_user_gets_only_app_passwords_which_log_in_to_xmpp(nodes, provider):
     browser = Browser(nodes[0], provider)
     assert "You have no app passwords" in text(browser.log_in(employee(nodes[0], provider, "ann"), to="users"))
     assert not any(browser.is_logged_in(page) for page in ("", "users", "about", "jobs"))
-    assert browser.submit("issue", name="Phone", token="wrong").status_code == 403
-    password = re.search('id="secret">([^<]+)<', browser.submit("issue", name="Phone").text)[1]
+    assert browser.submit("issue", name="Fairphone", token="wrong").status_code == 403
+    password = re.search('id="secret">([^<]+)<', browser.submit("issue", name="Fairphone").text)[1]
     listed = browser.get("app-passwords").text
-    assert "Phone" in listed and password not in listed
-    assert "Phone" in text(Visitor(nodes[1]).get("user?name=ann&tab=logins"))
+    assert "Fairphone" in listed and password not in listed
+    assert "Fairphone" in text(Visitor(nodes[1]).get("user?name=ann&tab=logins"))
     token = re.search(r'name="login" value="(\d+)"', listed)[1]
 
     other = Browser(nodes[0], provider)
     other.log_in(employee(nodes[0], provider, "bob"))
-    assert "Phone" not in other.submit("revoke", login=token).text
+    assert "Fairphone" not in other.submit("revoke", login=token).text
+    assert "Fairphone" in browser.get("app-passwords").text
 
     async def run():
         async with logged_in(nodes[2], "ann", password=password):
