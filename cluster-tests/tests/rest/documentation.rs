@@ -199,7 +199,7 @@ fn check_examples(node: &Node, document: &str, left_out: &[&str]) {
         if let Some(dry_run_response) = dry_run_response {
             assert_eq!(dry_run_response.status, *status, "{what}");
             // Secrets differ on every request.
-            let has_secret = ["/keys", "/webhooks"]
+            let has_secret = ["/keys", "/webhooks", "/logins"]
                 .iter()
                 .any(|part| path.contains(part));
             assert!(

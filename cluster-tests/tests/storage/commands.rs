@@ -81,7 +81,7 @@ const TOUR: &[(&str, &str, &str)] = &[
     (
         "user show mira",
         "",
-        "username\tmira\nname\tMira Holt\nemail\tm@mail.example\nproperties\tfloor=2, shift=night\nlocked\tno\n",
+        "username\tmira\nname\tMira Holt\nemail\tm@mail.example\nproperties\tfloor=2, shift=night\nlocked\tno\nonline\tno\n",
     ),
     ("user password mira --password-file -", "pass-3\n", ""),
     ("user rename mira mia", "", ""),

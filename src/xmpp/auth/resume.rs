@@ -52,7 +52,7 @@ impl Negotiation<'_> {
             };
             // A session has the restrictions of the login that opened it.
             if self.login_token.is_some() && self.login_token != session.login_token {
-                break;
+                return Ok(Err(failed("item-not-found")));
             }
             let client = self.server.clients.get(session.stream);
             if let Some(client) = client.filter(|client| client.has(session)) {

@@ -87,7 +87,12 @@ impl<'de> Visitor<'de> for Items<'_, '_> {
     }
 
     fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<(), A::Error> {
-        while map.next_key::<IgnoredAny>()?.is_some() {
+        while let Some(key) = map.next_key::<String>()? {
+            // The cursor of a page.
+            if key == "next" {
+                map.next_value::<IgnoredAny>()?;
+                continue;
+            }
             map.next_value_seed(Items {
                 each: &mut *self.each,
                 failed: self.failed,
@@ -118,6 +123,7 @@ mod tests {
     fn the_items_of_every_list_are_found() {
         assert_eq!(items(r#"{"a":["x",{"b":[1]}],"c":[2]}"#).unwrap().len(), 3);
         assert_eq!(items("[1, 2]").unwrap(), ["1", "2"]);
+        assert_eq!(items(r#"{"a":[1],"next":"p2"}"#).unwrap(), ["1"]);
         assert_eq!(items("[]").unwrap(), [""; 0]);
     }
 

@@ -106,7 +106,7 @@ fn message_builders() -> Vec<Builder> {
         retract,
         |input| messages::Command::Remove(Box::new(removal(input))).into(),
         |input| post(input, messages::Recipient::User(name("u1"))),
-        |input| post(input, messages::Recipient::Group("all".into())),
+        |input| post(input, messages::Recipient::Group("synced0".into())),
         |input| {
             let to = messages::RoomPost {
                 address: room("big"),
