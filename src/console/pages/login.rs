@@ -54,8 +54,7 @@ pub(crate) fn redirect_to_login(
 /// Reloads the page. A cross-site link does not send the `SameSite=Strict` cookie, but the reload
 /// does.
 fn reload_page() -> HttpResponse {
-    let page = "<!doctype html><meta http-equiv=refresh content=0><title>Hearth</title>";
-    html(response(StatusCode::OK), page.to_owned())
+    html(response(StatusCode::OK), layout::forward(""))
 }
 
 pub(crate) fn show(service: &Service, request: &HttpRequest, client: &Client) -> HttpResponse {

@@ -4,7 +4,6 @@ use actix_web::http::{StatusCode, header};
 use actix_web::{HttpRequest, HttpResponse};
 use hearth_service::Service;
 use hearth_service::oidc::{Callback, FLOW_LIFETIME, LoginError, SELF_SERVICE_PAGE, SignedIn};
-use maud::{DOCTYPE, html};
 
 use super::login::{LoginPage, safe_redirect_path};
 use crate::context::errors::PageError;
@@ -12,6 +11,7 @@ use crate::http::cookies::Cookie;
 use crate::http::fields::Fields;
 use crate::http::headers::{html, redirect, response};
 use crate::http::origin::Client;
+use crate::ui::layout;
 
 /// Redirects to the provider. This is a link and not a form, because the content security policy's
 /// `form-action` also forbids a form to be redirected to another site.
@@ -65,17 +65,7 @@ pub(crate) async fn callback(
     };
     // A redirect would continue the provider's cross-site navigation, in which browsers withhold the
     // new `SameSite=Strict` cookie. A page of our own starts a same-site navigation.
-    let page = html! {
-        (DOCTYPE)
-        html lang="en" {
-            head {
-                meta charset="utf-8";
-                meta http-equiv="refresh" content=(format!("0;url={to}"));
-                title { "Hearth" }
-            }
-            body { a href=(to) { "Continue" } }
-        }
-    };
+    let page = layout::forward(&to);
     let mut response = response(StatusCode::OK);
     for (cookie, value) in [(cookie, value.as_str()), (Cookie::Flow, "")] {
         response.append_header((
@@ -83,7 +73,7 @@ pub(crate) async fn callback(
             cookie.set(value, client.is_secure, None),
         ));
     }
-    html(response, page.into_string())
+    html(response, page)
 }
 
 /// Shows the login page with the reason, so that the user can try again or use a password.

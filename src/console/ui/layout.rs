@@ -43,6 +43,28 @@ pub(crate) fn document(title: &str, theme: &str, body: Markup) -> String {
     page.into_string()
 }
 
+/// A page that at once starts a same-site navigation, in which browsers send `SameSite=Strict`
+/// cookies. An empty `to` reloads it.
+pub(crate) fn forward(to: &str) -> String {
+    let refresh = match to {
+        "" => "0".to_owned(),
+        to => format!("0;url={to}"),
+    };
+    let page = html! {
+        (DOCTYPE)
+        html lang="en" {
+            head {
+                meta charset="utf-8";
+                meta http-equiv="refresh" content=(refresh);
+                title { "Hearth" }
+                link rel="icon" href=(ICON.name);
+            }
+            body { a href=(to) { "Continue" } }
+        }
+    };
+    page.into_string()
+}
+
 /// The logo, which links to the page `home`.
 pub(crate) fn brand(home: &str) -> Markup {
     html! { a.brand href=(home) { (PreEscaped(FLAME)) "Hearth" } }
