@@ -98,20 +98,20 @@ def test_presence_needs_chat_read_or_sessions_read(nodes, scope):
     client, may_see = online(nodes[1]), scope != "archive:read"
     _, key = create_key(nodes[0], "users:read", scope)
     (in_list,) = listed(nodes[0], f"username={client.user}", key)
-    alone = call(nodes[0], "GET", f"/users/{client.user}", headers={"Authorization": key}).json()
+    alone = call(nodes[0], "GET", f"/users/{client.user}", headers={"Authorization": f"Bearer {key}"}).json()
     for one in (in_list, alone):
         assert (one.get("online"), "lastSeen" in one) == (may_see or None, may_see)
     answer = call(nodes[0], "GET", "/users?filter=online=true", key)
     assert (client.user in answer.text) == may_see
 
 
-def test_a_response_with_an_entity_tag_has_no_presence_or_changes_with_it(nodes):
+def test_presence_changes_the_entity_tag_of_the_list_but_not_that_of_the_user(nodes):
     name = account(nodes[0])
     untagged = {"If-None-Match": '""'}
     tag, list_tag = (call(nodes[0], "GET", path, headers=untagged).headers.get("ETag", '""') for path in (f"/users/{name}", "/users"))
     client = online(nodes[1], name)
     answer = call(nodes[0], "GET", f"/users/{name}", headers=untagged)
-    assert answer.headers["ETag"] == tag and not {"online", "lastSeen"} & set(answer.json())
+    assert answer.headers["ETag"] == tag and answer.json()["online"]
     assert call(nodes[0], "GET", "/users", headers={"If-None-Match": list_tag}).status_code == 200
     # A client can write back what it has read, including the presence.
     assert nodes[0].api("PUT", f"/users/{name}", json=user(nodes[0], name) | {"name": "Ann"}, headers={"If-Match": tag}).ok

@@ -17,6 +17,7 @@ PAGES = [
     *("groups", "audit", "settings", "setting?key=xmpp.domain", "announce", "about", "find?q=a"),
     *("user?name=ann&tab=devices", "user?name=ann&tab=logins", "files", "user-list", "directory", "jobs", "import", "webhooks", "new-webhook"),
     *("import-report", "quotas", "user?name=ann&tab=contacts", "user?name=ann&tab=history", f"{ROOM}&tab=people"),
+    "messages?user=ann",
 ]
 ENTER = "\ue007"
 HOSTILE = '"><img src=x onerror=alert(1)>'

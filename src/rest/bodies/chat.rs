@@ -30,7 +30,7 @@ pub(crate) struct SentMessage {
     pub id: String,
     /// How many users have accepted the message; 1 for a room.
     pub accepted: u64,
-    /// How many of those users are offline, and get it at their next login.
+    /// How many of those users have no connected client that gets it.
     pub offline: u64,
     /// How many members of the group have rejected it.
     pub rejected: u64,

@@ -42,9 +42,7 @@ pub(crate) async fn get(call: Call) -> Result<Response> {
     let name = local_user(&call, unknown_user)?;
     let user = state.users.get(&name);
     let user = user.ok_or_else(|| unknown_user(call.param(0)))?;
-    // A user's entity tag does not cover presence, so a tagged response must not have it.
-    let shows_presence = may_see_presence(&call) && call.read.is_none();
-    Ok(call.entity(&entity(&state, &name, user, shows_presence)))
+    Ok(call.entity(&entity(&state, &name, user, may_see_presence(&call))))
 }
 
 fn may_see_presence(call: &Call) -> bool {
