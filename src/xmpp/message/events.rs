@@ -1,5 +1,6 @@
 //! Delivers committed messages, their carbons and their bounces to the clients on this node.
 
+use std::cell::LazyCell;
 use std::sync::Arc;
 
 use hearth_service::ServiceError;
@@ -29,7 +30,8 @@ impl Server {
     pub(crate) fn deliver_message(&self, state: &State, sent: &Sent) {
         let message = &sent.message;
         let ids = self.service.archive.ids(state);
-        let stanza = Arc::new(live(sent, &ids, &message.to.bare));
+        // Most nodes have none of the recipients.
+        let stanza = LazyCell::new(|| Arc::new(live(sent, &ids, &message.to.bare)));
         for client in sent
             .recipients
             .iter()
