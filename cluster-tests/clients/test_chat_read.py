@@ -361,3 +361,10 @@ def test_the_command_line_lists_conversations_without_the_control_characters_of_
         (line,) = [line for line in output.split("\n") if jid(bob) in line]
         assert "first line" in line and "second" in line and "\x9b" not in output
     assert hearth(nodes[0], "message", "conversations", ann, "--quiet").split() == [jid(bob)]
+
+
+def test_quiet_commands_print_the_message_id_and_the_password(nodes):
+    ann = account(nodes[0])
+    sent = hearth(nodes[0], "message", "send", "--to", ann, "--quiet", "hello")
+    assert sent.split() == hearth(nodes[0], "message", "list", ann, "--quiet").split()
+    assert hearth(nodes[0], "login-token", "create", ann, "--quiet").startswith("hearthlogin_")

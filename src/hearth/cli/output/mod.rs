@@ -53,6 +53,19 @@ impl Output {
         self.json.is_none() && !self.quiet
     }
 
+    /// Prints a JSON object like [`Self::record`], or only its field `key` with `--quiet`.
+    ///
+    /// # Errors
+    /// The response is not JSON, or standard output is closed.
+    pub(crate) fn record_or_field(&self, document: impl Read, key: &str) -> Result<(), Failure> {
+        if !self.quiet {
+            return self.record(document);
+        }
+        let record: serde_json::Value =
+            serde_json::from_reader(document).map_err(io::Error::from)?;
+        Ok(writeln!(io::stdout(), "{}", text(key, &record[key]))?)
+    }
+
     /// Prints a list as it is received. The first column holds the names.
     ///
     /// # Errors

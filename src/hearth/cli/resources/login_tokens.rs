@@ -67,5 +67,5 @@ fn create(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(
         body.insert(SECONDS.to_owned(), (*seconds).into());
     }
     let response = send_json(shell, verb, matches, body)?;
-    shell.output.record(response.reader())
+    shell.output.record_or_field(response.reader(), "password")
 }

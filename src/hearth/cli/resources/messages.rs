@@ -91,7 +91,7 @@ fn send_arguments() -> Vec<Arg> {
 fn send(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
     let body = string_fields(matches, &["body", "to", "group", "from", "nick"]);
     let response = send_json(shell, verb, matches, body)?;
-    shell.output.record(response.reader())
+    shell.output.record_or_field(response.reader(), "id")
 }
 
 /// Prints one page of an archive.
