@@ -252,6 +252,32 @@ def test_a_locked_account_and_the_emergency_administrator_are_refused(nodes, pro
     assert_refused(browser.log_in("impostor"), "only with its password")
 
 
+def test_a_renamed_account_stays_excluded(standalone):
+    node, provider = standalone
+    administrator(node, provider, "spare")
+    set_property(node, "oidc.excludedUsers", "admin, spare")
+    assert hearth(node, "user", "rename", "spare", "root").returncode == 0
+    provider.control("account", subject="id-root", claims={"preferred_username": "root"})
+    assert_refused(Browser(node, provider).log_in("id-root"), "only with its password")
+
+
+def test_the_check_fails_without_an_emergency_administrator(standalone):
+    node, _ = standalone
+    set_property(node, "oidc.excludedUsers", "admn")
+    check = hearth(node, "oidc", "check")
+    assert check.returncode != 0 and "names no administrator" in check.stdout
+
+
+def test_logging_out_of_the_console_also_leaves_the_app_password_page(nodes, provider):
+    browser, subject = Browser(nodes[1], provider), administrator(nodes[0], provider, "twice")
+    browser.log_in(subject)
+    assert "session has ended" not in text(browser.get("app-passwords"))
+    browser.log_in(subject, "app-passwords")
+    assert browser.is_logged_in("app-passwords")
+    browser.post("logout", browser.form("about") | {"do": "logout"})
+    assert not browser.is_logged_in() and not browser.is_logged_in("app-passwords")
+
+
 def test_only_a_verified_email_address_of_the_domain_binds(standalone):
     node, provider = standalone
     create_user(node, "ann")

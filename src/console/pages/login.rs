@@ -47,7 +47,9 @@ pub(crate) fn redirect_to_login(
     } else {
         format!("{name}?{query}")
     };
-    let reason = if had_login { "ended" } else { "" };
+    // The app password page has a login of its own.
+    let has_ended = had_login && name != SELF_SERVICE_PAGE;
+    let reason = if has_ended { "ended" } else { "" };
     redirect(&link("login", &[("to", &to), ("why", reason)])).finish()
 }
 
@@ -252,12 +254,11 @@ pub(crate) async fn log_out(call: &Call, client: &Client) -> HttpResponse {
             &PageError::from(error).text,
         );
     }
-    redirect("login?why=out")
-        .append_header((
-            header::SET_COOKIE,
-            Cookie::Login.set("", client.is_secure, None),
-        ))
-        .finish()
+    let mut response = redirect("login?why=out");
+    for cookie in [Cookie::Login, Cookie::SelfService] {
+        response.append_header((header::SET_COOKIE, cookie.set("", client.is_secure, None)));
+    }
+    response.finish()
 }
 
 #[cfg(test)]

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use hearth_base::jid::Localpart;
 use hearth_base::secrets::Secret;
 use hearth_state::{Authority, Refusal, State};
 use schemars::JsonSchema;
@@ -116,6 +117,14 @@ impl OidcManager {
             settings.client_id, settings.username_claim
         );
         check.add("settings", Ok(says));
+        let is_admin = |name: &Localpart| {
+            state.users.get(name).is_some()
+                && state.properties.is_admin(name, self.backend.domain())
+        };
+        if !settings.excluded_users().iter().any(is_admin) {
+            let says = "oidc.excludedUsers names no administrator; add the account for the emergency login";
+            check.add("emergency", Err(says.into()));
+        }
         let provider = self.check_issuer(state, &settings.issuer, check).await?;
         let metadata = &provider.metadata;
         check.add("algorithms", check_algorithms(metadata))?;

@@ -85,6 +85,10 @@ impl Settings {
         format!("{}/{CALLBACK_PAGE}", self.console_url)
     }
 
+    pub(super) fn excluded_users(&self) -> &[Localpart] {
+        &self.excluded_users
+    }
+
     pub(super) fn is_excluded(&self, username: &Localpart) -> bool {
         self.excluded_users.contains(username)
     }

@@ -136,7 +136,7 @@ properties! {
 
     /// The issuer URL of the OpenID Connect provider, exactly as its tokens name it; if empty, single
     /// sign-on is off.
-    OIDC_ISSUER: Text = "oidc.issuer", Text::OPTIONAL.checked(checks::issuer), trimmed;
+    OIDC_ISSUER: Text = stored::OIDC_ISSUER, Text::OPTIONAL.checked(checks::issuer), trimmed;
     /// The client id that Hearth has at the provider.
     OIDC_CLIENT_ID: Text = "oidc.clientId", Text::OPTIONAL, trimmed;
     /// The client secret; if empty, Hearth is a public client.
@@ -152,7 +152,7 @@ properties! {
     /// A suffix that the claim must have and that usernames lack, such as @example.org.
     OIDC_USERNAME_SUFFIX: Text = "oidc.usernameSuffix", Text::OPTIONAL, trimmed;
     /// The usernames that cannot use single sign-on, such as that of the emergency administrator.
-    OIDC_EXCLUDED_USERS: List = "oidc.excludedUsers", List::new("admin", checks::username);
+    OIDC_EXCLUDED_USERS: List = stored::OIDC_EXCLUDED, List::new(stored::OIDC_EXCLUDED_DEFAULT, checks::username);
 
     // Client sessions
 

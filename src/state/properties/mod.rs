@@ -54,6 +54,11 @@ pub const CLUSTER_KEY: &str = "sasl.scram-sha-1.server-secret.nonexistent-users"
 pub const DIRECTORY: &str = "ldap.host";
 /// The settings of single sign-on are below this key.
 pub const OIDC: &str = "oidc";
+/// The provider for single sign-on. If it is unset, single sign-on is off.
+pub const OIDC_ISSUER: &str = "oidc.issuer";
+/// The usernames that cannot use single sign-on, comma-separated, and the default list.
+pub const OIDC_EXCLUDED: &str = "oidc.excludedUsers";
+pub const OIDC_EXCLUDED_DEFAULT: &str = "admin";
 
 /// Openfire's properties for the welcome message to new accounts: whether it is sent, and its text.
 pub const WELCOME_ENABLED: &str = "registration.welcome.enabled";
@@ -340,6 +345,20 @@ impl Properties {
         Output::with_event(event)
     }
 
+    /// Keeps a renamed account excluded from single sign-on.
+    fn rename_excluded(&mut self, cx: &Context, from: &str, to: &str) -> Output {
+        let old = self.value(OIDC_EXCLUDED).unwrap_or(OIDC_EXCLUDED_DEFAULT);
+        let old: Vec<&str> = old.split(',').map(str::trim).collect();
+        let is_renamed = |name: &str| name.to_lowercase() == from;
+        let is_enabled = cx.format >= 3 && self.value(OIDC_ISSUER).is_some();
+        if !is_enabled || !old.iter().any(|name| is_renamed(name)) {
+            return Output::default();
+        }
+        let rename = |name| if is_renamed(name) { to } else { name };
+        let new = Vec::from_iter(old.into_iter().map(rename)).join(",");
+        Output::with_event(self.set(OIDC_EXCLUDED.into(), new))
+    }
+
     /// Grants or revokes the administrator role. Other administrators are unaffected, including an
     /// implied `admin`.
     fn set_admin_role(
@@ -522,7 +541,11 @@ impl Collection for Properties {
         let jid = |name| BareJid::new(Some(&name), &cx.domain);
         match effect {
             Effect::UserDeleted(name) => self.rename_admin(&jid(name), None),
-            Effect::UserRenamed { from, to } => self.rename_admin(&jid(from), Some(&jid(to))),
+            Effect::UserRenamed { from, to } => {
+                let mut output = self.rename_excluded(cx, &from, &to);
+                output.append(self.rename_admin(&jid(from), Some(&jid(to))));
+                output
+            }
             Effect::FormatRaised(format) => {
                 if format >= 3 {
                     self.normalize_welcome();
