@@ -105,13 +105,12 @@ def test_presence_needs_chat_read_or_sessions_read(nodes, scope):
     assert (client.user in answer.text) == may_see
 
 
-def test_presence_changes_the_entity_tag_of_the_list_but_not_that_of_the_user(nodes):
+def test_presence_changes_entity_tags_but_does_not_fail_a_conditional_write(nodes):
     name = account(nodes[0])
     untagged = {"If-None-Match": '""'}
     tag, list_tag = (call(nodes[0], "GET", path, headers=untagged).headers.get("ETag", '""') for path in (f"/users/{name}", "/users"))
     client = online(nodes[1], name)
-    answer = call(nodes[0], "GET", f"/users/{name}", headers=untagged)
-    assert answer.headers["ETag"] == tag and answer.json()["online"]
+    assert call(nodes[0], "GET", f"/users/{name}", headers={"If-None-Match": tag}).json()["online"]
     assert call(nodes[0], "GET", "/users", headers={"If-None-Match": list_tag}).status_code == 200
     # A client can write back what it has read, including the presence.
     assert nodes[0].api("PUT", f"/users/{name}", json=user(nodes[0], name) | {"name": "Ann"}, headers={"If-Match": tag}).ok
