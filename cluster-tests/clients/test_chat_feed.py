@@ -31,7 +31,7 @@ from chat_api import (
     ready,
     send,
 )
-from conftest import DOMAIN, PATIENCE, SECRET, Node, eventually, start_cluster
+from conftest import DOMAIN, PATIENCE, SECRET, Node, create_user, eventually, start_cluster
 from test_export import hearth
 from test_webhooks import Receiver, allowing
 from test_xmpp_failover import leader
@@ -316,6 +316,33 @@ def test_a_webhook_gets_signed_events_with_its_filter_until_it_accepts_them(node
         assert texts(found) == [f"for {away}"] and found == events(nodes[0], start, to=away, offline="true")
     finally:
         assert call(nodes[0], "DELETE", f"/webhooks/{webhook['id']}").ok
+
+
+def test_a_filter_follows_the_account_and_not_its_name(nodes, receiver):
+    node, old = nodes[0], account(nodes[0])
+    new, start = f"{old}-renamed", position(node)
+    receiver.deliveries.clear()
+    assert call(node, "POST", "/webhooks", json={"url": receiver.url, "messages": {"to": [old]}}).status_code == 201
+    (webhook,) = get(node, "/webhooks")["webhooks"]
+    try:
+        send(node, old, "before the rename")
+        assert node.api("PUT", f"/users/{old}", json={"username": new}).ok
+        create_user(node, old)
+        send(node, old, "for the next owner of the name")
+        send(node, new, "after the rename")
+        assert texts(events(nodes[1], start, to=new)) == ["before the rename", "after the rename"]
+        assert texts(events(nodes[1], start, to=old)) == ["for the next owner of the name"]
+
+        def delivered():
+            return {one for _, payload in list(receiver.deliveries) for one in texts(json.loads(payload)["events"])}
+
+        eventually(lambda: "after the rename" in delivered(), "the delivery")
+        assert delivered() == {"before the rename", "after the rename"}
+        assert node.api("DELETE", f"/users/{new}").ok
+        (webhook,) = get(node, "/webhooks")["webhooks"]
+        assert (webhook["messages"]["to"], webhook["state"]) == ([new], "off")
+    finally:
+        assert call(node, "DELETE", f"/webhooks/{webhook['id']}").ok
 
 
 def test_a_webhook_with_an_invalid_filter_is_not_created(nodes, receiver):

@@ -20,6 +20,7 @@ from conftest import DOMAIN, PASSWORD, PATIENCE, Node, create_user, eventually, 
 from console_forms import Visitor, audit
 from device import BIND, SASL2, SM, Device, coded, jid
 from test_directory import change, company, person, renew, use
+from test_export import hearth
 from test_xmpp_imported import account, weak
 from test_xmpp_login import PLUS, EndPoint, binding
 from xmpp_client import HEADER, Client, Raw, logged_in
@@ -102,7 +103,9 @@ def session(node, user, password, resource):
 
 
 def ask(client, payload, kind="set", to=DOMAIN):
-    return client.send(f"<iq type='{kind}' id='q' to='{to}'>{payload}</iq>").expect("iq", id="q")
+    """Every request has its own id, because a resumed session gets earlier replies again."""
+    name = os.urandom(4).hex()
+    return client.send(f"<iq type='{kind}' id='{name}' to='{to}'>{payload}</iq>").expect("iq", id=name)
 
 
 def is_open(client):
@@ -295,7 +298,7 @@ def test_a_token_that_is_revoked_between_authentication_and_binding_opens_no_ses
     assert not any(name.startswith(user) for name in node.sessions())
 
 
-@pytest.mark.parametrize("cause", ["request", "lockout", "password change", "rename", "deletion"])
+@pytest.mark.parametrize("cause", ["request", "lockout", "password change", "rename", "deletion", "promotion"])
 def test_all_tokens_are_revoked_and_their_sessions_closed_by_a(nodes, user, cause):
     passwords = [issue(nodes[0], user)["password"], issue(nodes[0], user, name="phone")["password"]]
     clients = [session(node, user, password, "web" + password[-4:]) for node, password in zip(nodes, passwords, strict=False)]
@@ -316,6 +319,8 @@ def test_all_tokens_are_revoked_and_their_sessions_closed_by_a(nodes, user, caus
             names.append(f"{user}-renamed")
             assert node.api("PUT", f"/users/{user}", json={"username": names[1]}).status_code == 200
             create_user(node, user)
+        case "promotion":
+            hearth(node, "user", "grant", user, "--administrator")
         case "deletion":
             assert node.api("DELETE", f"/users/{user}").status_code == 200
             create_user(node, user)

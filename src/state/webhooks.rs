@@ -15,7 +15,7 @@ use serde::{Deserialize, Serialize};
 
 use super::changes::Kind;
 use super::encoding::{self, DecodeError};
-use super::{Authority, Collection, Context, Output, ReadSet, Records, Refusal, Reply};
+use super::{Authority, Collection, Context, Effect, Output, ReadSet, Records, Refusal, Reply};
 
 /// The maximum number of webhooks.
 pub(crate) const MAX_WEBHOOKS: usize = 100;
@@ -69,7 +69,8 @@ pub struct DeliveryStatus {
     /// When the oldest change happened that should have been delivered by now.
     pub waiting_since: Option<Timestamp>,
     pub failure: Option<Failure>,
-    /// Whether the webhook is disabled because the receiver responded with 410 Gone.
+    /// Whether the webhook is disabled, because the receiver responded with 410 Gone or the only
+    /// user in its filter was deleted.
     pub is_disabled: bool,
     /// Where the batch in flight ends, so that every retry has the same events and `webhook-id`.
     #[serde(with = "Since::<3>")]
@@ -202,6 +203,34 @@ impl Webhooks {
         Ok(())
     }
 
+    /// Keeps the message filters on an account that was renamed, or without `new_name` deleted.
+    fn follow_user(&mut self, cx: &Context, name: &Localpart, new_name: Option<&Localpart>) {
+        let naming = self.by_id.iter().filter(|(_, webhook)| {
+            let filter = webhook.settings.messages.as_ref();
+            filter.is_some_and(|filter| filter.users.contains(name))
+        });
+        for id in naming.map(|(id, _)| *id).collect::<Vec<_>>() {
+            let Some(webhook) = self.by_id.get_mut(&id).map(Arc::make_mut) else {
+                continue;
+            };
+            let Some(filter) = &mut webhook.settings.messages else {
+                continue;
+            };
+            webhook.tag = cx.index;
+            match new_name {
+                Some(new_name) => {
+                    let named = filter.users.iter_mut().filter(|user| *user == name);
+                    named.for_each(|user| *user = new_name.clone());
+                }
+                // An empty filter would select everybody's messages.
+                None if filter.rooms.is_empty() && filter.users.iter().all(|user| user == name) => {
+                    webhook.status.is_disabled = true;
+                }
+                None => filter.users.retain(|user| user != name),
+            }
+        }
+    }
+
     fn advance(&mut self, mut progress: Progress) {
         let found = self.by_id.get_mut(&progress.id);
         let Some(webhook) = found.filter(|webhook| webhook.tag == progress.tag) else {
@@ -276,6 +305,15 @@ impl Collection for Webhooks {
             Command::Advance(all) => all.into_iter().for_each(|one| self.advance(one)),
         }
         Ok(Output::default())
+    }
+
+    fn on_effect(&mut self, cx: &Context, effect: Effect) -> Output {
+        match effect {
+            Effect::UserRenamed { from, to } => self.follow_user(cx, &from, Some(&to)),
+            Effect::UserDeleted(user) => self.follow_user(cx, &user, None),
+            _ => {}
+        }
+        Output::default()
     }
 
     fn records(&self) -> Records<'_> {

@@ -13,8 +13,7 @@ use hearth_state::affiliations::{Affiliate, Affiliation};
 use hearth_state::messages::Archived;
 use hearth_state::rooms::{Address, Room};
 use hearth_state::webhooks::MessageFilter;
-use hearth_state::{State, encoding};
-use hearth_store::{Keyspace, Order};
+use hearth_state::{IndexKey, State, encoding};
 use schemars::JsonSchema;
 use serde::Serialize;
 use uuid::Uuid;
@@ -137,8 +136,8 @@ impl MessageReader {
         if numbers.is_empty() {
             return Ok(0);
         }
-        let (tables, range) = (Arc::clone(&backend.tables), numbers.clone());
-        let read = move || tables.range(Keyspace::Archive, range, Order::Ascending, READ_MAX);
+        let (index, range) = (backend.archive_index.clone(), numbers.clone());
+        let read = move || index.read_range(range, READ_MAX);
         let found = trace::spawn_blocking(read).await;
         let found = found.map_err(ServiceError::internal)?;
         let found = found.map_err(ServiceError::internal)?;
@@ -151,9 +150,9 @@ impl MessageReader {
             absent: BTreeMap::new(),
         };
         let epoch = self.position().epoch;
-        for (number, stored) in &found {
+        for (number, stored, index_keys) in &found {
             let archived = encoding::decode(stored).map_err(ServiceError::internal)?;
-            let event = selector.event(epoch, *number, &archived);
+            let event = selector.event(epoch, *number, &archived, index_keys);
             if event.is_none_or(|(event, at)| batch.add(event, at)) {
                 self.last = *number;
             }
@@ -200,6 +199,7 @@ impl Selector<'_> {
         epoch: Epoch,
         number: u64,
         archived: &Archived,
+        index_keys: &[IndexKey],
     ) -> Option<(FeedEvent, Timestamp)> {
         let info = archived.feed.as_ref();
         let info = info.filter(|_| !self.state.messages.erased.contains(number))?;
@@ -210,7 +210,13 @@ impl Selector<'_> {
             let user: Option<Localpart> = jid.local_user(domain);
             user.is_some_and(|user| filter.users.contains(&user))
         };
-        let is_selected = is_for_all || is_named(to) || filter.rooms.contains(to);
+        let archives = &self.state.messages.archives;
+        let has_received = |user| archives.is_recipient(user, &archived.message, index_keys);
+        let is_selected = is_for_all
+            || match archived.publisher {
+                Some(_) => filter.rooms.contains(to),
+                None => filter.users.iter().any(has_received),
+            };
         let offline: Vec<String> = match &archived.publisher {
             _ if !filter.offline => Vec::new(),
             None if is_selected && info.is_offline => vec![to.to_string()],

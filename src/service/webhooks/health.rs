@@ -14,7 +14,9 @@ pub(crate) fn problems(manager: &WebhookManager, state: &State) -> Option<String
     let now = Timestamp::now();
     let problems = state.webhooks.iter().filter_map(|(id, webhook)| {
         let problem = match manager.status(webhook, state) {
-            WebhookStatus::Disabled => "is disabled because its receiver answered 410 Gone",
+            WebhookStatus::Disabled => {
+                "is disabled because its receiver answered 410 Gone, or its only user was deleted"
+            }
             WebhookStatus::StaleEpoch => "is disabled since the cluster was restored or recovered",
             WebhookStatus::Suspended => "is suspended because its owner has lost access",
             WebhookStatus::Active if webhook.status.lag_seconds(now) > MAX_DELAY => {

@@ -37,7 +37,7 @@ const OVERLAP_MAX: Duration = Duration::from_secs(30 * 86_400);
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum WebhookStatus {
     Active,
-    /// The receiver has responded that it is gone.
+    /// The receiver has responded that it is gone, or the only user in its filter was deleted.
     Disabled,
     /// Its cursor is from an earlier epoch, before a restore or recovery. An administrator has to
     /// choose where it resumes.
@@ -267,7 +267,8 @@ fn check(caller: &Caller, settings: &Settings) -> Result<(), ServiceError> {
     // Anyone who can view the webhook would see a password in its URL.
     let is_plain = host.is_some_and(|host| !host.as_str().contains('@') && !host.host().is_empty());
     if !is_plain {
-        let rule = "url begins with https://, names a host, and has neither a user nor a password";
+        let rule =
+            "url must begin with https://, name a host, and have neither a user nor a password";
         return Err(Invalid::Webhook(rule).into());
     }
     if settings.messages.is_some() && !settings.kinds.is_empty() {

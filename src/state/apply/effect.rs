@@ -13,7 +13,7 @@ use uuid::Uuid;
 use crate::CollectionId::{
     self, Audit, Blocks, Changes, Cleanups, Devices, Files, Groups, Identities, Jobs, Keys,
     Lockouts, LoginTokens, Logins, Messages, Private, Properties, PubSub, Rooms, Rosters, Services,
-    Sessions, Users, Vcards,
+    Sessions, Users, Vcards, Webhooks,
 };
 use crate::IndexKey;
 use crate::audit::NewEntry;
@@ -304,6 +304,7 @@ impl Effect {
                 Jobs,
                 LoginTokens,
                 Identities,
+                Webhooks,
             ],
             Self::CleanupPending(_) => &[Cleanups],
             Self::CleanupContinued(_) => &[Rosters, Rooms, PubSub],
@@ -313,8 +314,9 @@ impl Effect {
             Self::DirectoryLockChanged { .. } => &[Lockouts],
             Self::PasswordChanged(_) => &[Logins, Devices, LoginTokens, Identities],
             Self::DelegationRevoked(_) => &[Logins, Keys],
-            Self::AdminsChanged { .. } => &[Users, Logins, Keys],
-            Self::ConsoleLoginBegun { .. } | Self::IdentityUnbound(_) => &[Logins],
+            Self::AdminsChanged { .. } => &[Users, Logins, Keys, LoginTokens],
+            Self::ConsoleLoginBegun { .. } => &[Logins],
+            Self::IdentityUnbound(_) => &[Logins, LoginTokens],
             Self::NodeGone { .. }
             | Self::DevicesRevoked { .. }
             | Self::LoginTokensRevoked { .. } => &[Sessions],

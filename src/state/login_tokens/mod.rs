@@ -117,7 +117,7 @@ impl LoginTokens {
         let is_alike = |token: &LoginToken| token.name.is_some() == new.name.is_some();
         let is_full = tokens.iter().filter(|token| is_alike(token)).count() >= MAX_PER_USER;
         if is_full && new.name.is_some() {
-            return Err(Refusal::TooMany("app passwords".into()));
+            return Err(Refusal::TooMany("app passwords; revoke one first".into()));
         }
         if let Some(oldest) = tokens.iter().position(is_alike).filter(|_| is_full) {
             tokens.remove(oldest);
@@ -209,11 +209,21 @@ impl Collection for LoginTokens {
         match effect {
             Effect::UserLocked(user)
             | Effect::PasswordChanged(user)
+            | Effect::IdentityUnbound(user)
             | Effect::UserDeleted(user)
             | Effect::UserRenamed { from: user, .. }
                 if cx.format >= 3 =>
             {
                 self.revoke(Revocation { user, id: None })
+            }
+            // Whoever could issue tokens for a user must not become an administrator with them.
+            Effect::AdminsChanged { before, after } if cx.format >= 3 => {
+                let promoted = after.iter().filter(|jid| !before.contains(jid));
+                let mut output = Output::default();
+                for user in promoted.filter_map(|jid| jid.local_user(&cx.domain)) {
+                    output.append(self.revoke(Revocation { user, id: None }));
+                }
+                output
             }
             _ => Output::default(),
         }

@@ -44,6 +44,18 @@ impl Archives {
         index_keys.contains(&self.index_key(username, Some(&message.to.bare)))
     }
 
+    /// Whether the user received a message, under this name or an earlier one.
+    pub fn is_recipient(
+        &self,
+        user: &Localpart,
+        message: &Message,
+        index_keys: &[IndexKey],
+    ) -> bool {
+        // The first test saves a hash for all other users.
+        index_keys.contains(&self.index_key(user, None))
+            && index_keys.contains(&self.index_key(user, Some(&message.from.bare)))
+    }
+
     /// See [`Archives::author_key`]. `id` is the number of the message.
     pub(super) fn assign_author_key(&mut self, author: &Localpart, id: u64) -> IndexKey {
         let number = *self.0.entry(author.clone()).or_insert(2 * id);

@@ -98,6 +98,21 @@ enum Slot {
 }
 
 impl ArchiveIndex {
+    /// The first `limit` archived messages in a range, each with its number and index keys. Blocks.
+    ///
+    /// # Errors
+    /// The disk failed, or a message is corrupt.
+    pub fn read_range(
+        &self,
+        ids: Range<u64>,
+        limit: usize,
+    ) -> io::Result<Vec<(u64, Bytes, Vec<IndexKey>)>> {
+        let tables = &self.inner.tables;
+        let stored = tables.range(Keyspace::Archive, ids, Order::Ascending, limit)?;
+        let split = |(id, stored)| index_keys::split(stored).map(|(value, keys)| (id, value, keys));
+        stored.into_iter().map(split).collect()
+    }
+
     /// An index in `dir`.
     pub fn new(dir: &Path, tables: Tables) -> Self {
         let inner = Inner {

@@ -60,7 +60,7 @@ fn row(call: &Call, number: u64, webhook: &Webhook) -> Markup {
                 span.bad aria-hidden="true" { "■" } " failing: " (failure.reason) br;
                 span.quiet { "next attempt: " (time(failure.retry_at)) }
             },
-            (WebhookStatus::Disabled, _) => "○ disabled: the receiver responded with 410 Gone",
+            (WebhookStatus::Disabled, _) => "○ disabled: the receiver responded with 410 Gone, or its only user was deleted",
             (WebhookStatus::StaleEpoch, _) => "○ paused since a backup was restored",
             (WebhookStatus::Suspended, _) => { "○ paused: " (webhook.owner.name) " no longer has the required permissions" },
         }
