@@ -40,6 +40,7 @@ SEARCHES = {
     "order": [0, 1, 4],
     "SHIPPED  order": [0],
     "KÖLN grüße": [2],
+    "ko\u0308ln GRUSSE": [2],
     "<b> & 'c'": [3],
     "order tea": [],
     # These occur only in the XML around the text.
@@ -223,6 +224,22 @@ def test_conversations_are_chats_and_logged_rooms_with_the_most_recent_first(nod
     assert bodies(archived(nodes[1], ann.user, **{"with": DOMAIN})) == ["notice"]
 
 
+def test_a_correction_is_not_unread(nodes):
+    ann, bob = account(nodes[0]), online(nodes[0])
+    bob.message(jid(ann), body("helo")).message(jid(ann), body("hello") + "<replace xmlns='urn:xmpp:message-correct:0' id='x'/>").settle()
+    assert unread(nodes[1], ann) == [(bob.jid, "hello", 1)]
+
+
+def test_a_search_finds_its_matches_in_a_long_archive(nodes):
+    ann, bob = account(nodes[0]), online(nodes[0])
+    texts = [f"needle {number}" if number % 97 == 0 else "hay" for number in range(600)]
+    for one in texts:
+        bob.message(jid(ann), body(one))
+    bob.settle()
+    found = pages(nodes, f"/users/{ann}/messages", text="needle", limit=3)
+    assert [one["body"] for page in found for one in page] == [one for one in texts if one != "hay"]
+
+
 @pytest.mark.parametrize("kind", ["chat", "room"])
 def test_markers_and_own_messages_lower_the_unread_count(nodes, kind):
     ann, bob = online(nodes[0]), account(nodes[0])
@@ -238,6 +255,10 @@ def test_markers_and_own_messages_lower_the_unread_count(nodes, kind):
     marked = stanza_id(messages[1]) if kind == "room" else messages[1].get("id")
     ann.message(peer, f"<displayed xmlns='urn:xmpp:chat-markers:0' id='{marked}'/>").settle()
     assert unread(nodes[1], ann.user) == [(peer, "number 4", 3)]
+
+    earlier = stanza_id(messages[0]) if kind == "room" else messages[0].get("id")
+    ann.message(peer, f"<displayed xmlns='urn:xmpp:chat-markers:0' id='{earlier}'/>").settle()
+    assert unread(nodes[1], ann.user) == [(peer, "number 4", 3)], "a device that is behind changes nothing"
 
     sync = "urn:xmpp:mds:displayed:0"
     by = peer if kind == "room" else ann.jid

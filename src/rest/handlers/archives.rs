@@ -65,7 +65,7 @@ async fn page(call: &Call, owner: Owner) -> Result<Response> {
         from_end: match value(call, "order") {
             None | Some("oldest") => false,
             Some("newest") => true,
-            Some(other) => return Err(ApiError::illegal("order is oldest or newest", other)),
+            Some(other) => return Err(ApiError::illegal("order must be oldest or newest", other)),
         },
         limit: call.query.number("limit", DEFAULT_LIMIT, 1..=PAGE_MAX)?,
         ..Query::default()

@@ -195,7 +195,9 @@ pub(super) async fn dispatch<R: Request>(
         None if route.path.starts_with("/keys") => Some(Conditions::default()),
         conditions => conditions,
     };
-    let reports_position = target.base == Base::Hearth || conditions.is_some() || has_pages;
+    // A feed has its position in the body.
+    let reports_position = !matches!(endpoint.gives, ResponseKind::Feed { .. })
+        && (target.base == Base::Hearth || conditions.is_some() || has_pages);
     let handled = handle(endpoint, route, call, conditions);
     let response = deadline.limit(handled).await.ok_or_else(|| {
         Bound::RequestTime.hit();

@@ -38,6 +38,13 @@ impl Content {
         self.is_written() || self.is_tombstone()
     }
 
+    /// Whether it replaces the text of an earlier message (XEP-0308).
+    pub(crate) fn is_correction(&self) -> bool {
+        self.0
+            .child("replace", "urn:xmpp:message-correct:0")
+            .is_some()
+    }
+
     fn is_tombstone(&self) -> bool {
         self.0.child("retracted", ns::RETRACT).is_some()
     }

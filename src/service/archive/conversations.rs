@@ -211,10 +211,10 @@ impl Inbox {
         }
     }
 
-    /// Counts back to the user's own last message, to the one that their last chat marker names
+    /// Counts back to the user's own last message, to the newest one that a chat marker names
     /// (XEP-0333), or to `synced`.
     fn unread(&self, ids: &ArchiveIds, key: IndexKey, synced: Option<u64>) -> io::Result<u32> {
-        let (mut unread, mut displayed) = (0, None::<String>);
+        let (mut unread, mut displayed) = (0, Vec::<String>::new());
         for id in self.newest(key, EXAMINED_MAX)? {
             if unread == UNREAD_MAX || synced.is_some_and(|read| self.rank(id) <= self.rank(read)) {
                 break;
@@ -225,15 +225,15 @@ impl Inbox {
             let content = Content::of(&found.archived);
             // A marker in a room has the stanza id, and one in a chat has the client's id.
             let is_named = |name: &str| content.0.attr("id") == Some(name) || ids.of(id) == name;
-            if displayed.as_deref().is_some_and(is_named) {
+            if displayed.iter().any(|name| is_named(name)) {
                 break;
             }
             if !self.is_own(&found) {
-                unread += u32::from(content.is_written());
+                unread += u32::from(content.is_written() && !content.is_correction());
             } else if content.is_listed() {
                 break;
             } else if let Some(marker) = content.0.child("displayed", ns::MARKERS) {
-                displayed = displayed.or(marker.attr("id").map(str::to_owned));
+                displayed.extend(marker.attr("id").map(str::to_owned));
             }
         }
         Ok(unread)

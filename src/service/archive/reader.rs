@@ -3,6 +3,7 @@
 use std::io;
 use std::ops::Range;
 use std::sync::Arc;
+use std::thread;
 
 use hearth_base::jid::Jid;
 use hearth_state::IndexKey;
@@ -23,6 +24,8 @@ const READ_MAX: usize = 5_000;
 const SCAN_MAX: (usize, usize) = (100_000, 128 << 20);
 /// How many message numbers such a query fetches from the index at a time.
 const SCAN_BATCH_SIZE: usize = 2048;
+/// How many threads read a full batch. The messages of one user are scattered over the disk.
+const SCAN_THREADS: usize = 8;
 /// Counting stops at this many messages.
 const COUNTED_MAX: usize = 10_000;
 
@@ -103,7 +106,8 @@ impl Reader {
                 false => limit + 1 - page.messages.len(),
             };
             let ids = self.find(index_key, segments.clone(), order, wanted)?;
-            for id in &ids {
+            let mismatches = self.mismatches(query, &ids);
+            for (at, id) in ids.iter().enumerate() {
                 if page.messages.len() == limit || bytes >= PAGE_BYTES {
                     return Ok(page);
                 }
@@ -111,7 +115,9 @@ impl Reader {
                 if read > READ_MAX && !is_scan {
                     return Err(ArchiveError::TooMany);
                 }
-                if let Some(message) = self.message(*id)? {
+                if let Some(Some(size)) = mismatches.get(at) {
+                    read_bytes += size;
+                } else if let Some(message) = self.message(*id)? {
                     let size = message.message.stanza.len();
                     read_bytes += size;
                     if query.wants(&message) {
@@ -135,6 +141,37 @@ impl Reader {
                 }
             }
         }
+    }
+
+    /// Reads a large batch of a text search in parallel. Has the size of each message that is known
+    /// not to match. The caller reads the others, and so finds their errors.
+    fn mismatches(&self, query: &Query, ids: &[u64]) -> Vec<Option<usize>> {
+        if query.text.is_none() || ids.len() <= PAGE_MAX + 1 {
+            return Vec::new();
+        }
+        let mut sizes = vec![None; ids.len()];
+        let share = ids.len().div_ceil(SCAN_THREADS);
+        thread::scope(|scope| {
+            for (ids, sizes) in ids.chunks(share).zip(sizes.chunks_mut(share)) {
+                let read = move || {
+                    let mut bytes = 0;
+                    for (id, size) in ids.iter().zip(sizes) {
+                        let Ok(Some(found)) = self.message(*id) else {
+                            continue;
+                        };
+                        let length = found.message.stanza.len();
+                        *size = (!query.wants(&found)).then_some(length);
+                        bytes += length;
+                        if bytes > SCAN_MAX.1 / SCAN_THREADS {
+                            break;
+                        }
+                    }
+                };
+                // Without a thread, the caller reads these messages itself.
+                drop(thread::Builder::new().spawn_scoped(scope, read));
+            }
+        });
+        sizes
     }
 
     /// The messages whose ids the query lists, subject to its other filters.

@@ -1,6 +1,7 @@
 //! Text search in archived messages. There is no index: a search reads one archive through.
 
 use hearth_state::messages::Archived;
+use unicode_normalization::UnicodeNormalization;
 
 use super::Content;
 use crate::Invalid;
@@ -8,7 +9,8 @@ use crate::Invalid;
 /// The longest search text, in characters.
 const TEXT_MAX: usize = 200;
 
-/// Matches the messages whose body contains all of some words, in any order and ignoring case.
+/// Matches the messages whose body contains all of some words, in any order and ignoring case
+/// and accents.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct TextFilter {
     words: Vec<String>,
@@ -21,7 +23,7 @@ impl TextFilter {
     /// The text is too long.
     pub fn parse(text: &str) -> Result<Option<Self>, Invalid> {
         Invalid::check_length(text, TEXT_MAX, "the search text", "")?;
-        let words: Vec<String> = text.split_whitespace().map(fold).collect();
+        let words: Vec<String> = fold(text).split_whitespace().map(str::to_owned).collect();
         Ok((!words.is_empty()).then_some(Self { words }))
     }
 
@@ -38,10 +40,12 @@ impl TextFilter {
     }
 }
 
-/// Lower case, independent of the neighbouring characters.
+/// Lower case and without accents, independent of the neighbouring characters.
 fn fold(text: &str) -> String {
-    match text.is_ascii() {
-        true => text.to_ascii_lowercase(),
-        false => text.to_lowercase().replace('ς', "σ"),
+    if text.is_ascii() {
+        return text.to_ascii_lowercase();
     }
+    let is_accent = |letter: &char| ('\u{300}'..='\u{36f}').contains(letter);
+    let plain: String = text.nfd().filter(|one| !is_accent(one)).nfc().collect();
+    plain.to_lowercase().replace('ς', "σ").replace('ß', "ss")
 }
