@@ -17,6 +17,7 @@ from certificates import Authority
 from conftest import PATIENCE, Node, create_user, eventually, start_cluster
 from console_forms import Fields, Visitor, audit, stored, text
 from identity_provider import AUDIENCE, CLIENT_SECRET, Provider
+from test_health import expect
 from web_browser import WebBrowser
 from xmpp_client import Client, logged_in
 
@@ -225,8 +226,10 @@ def test_a_reused_or_changed_name_at_the_provider_inherits_nothing(nodes, provid
     assert "Logged in as finn" in text(Browser(node, provider).log_in(other))
 
     assert owner in hearth(node, "oidc", "bindings").stdout
+    assert node.api("POST", "/users/eve/logins", own=True, json={"name": "phone"}).status_code == 201
     assert hearth(node, "oidc", "unbind", "eve").returncode == 0
     assert not browser.is_logged_in()
+    assert "phone" not in node.api("GET", "/users/eve/logins", own=True).text
     assert "Logged in as eve" in text(Browser(node, provider).log_in("newcomer"))
 
 
@@ -274,7 +277,8 @@ def test_logging_out_of_the_console_also_leaves_the_app_password_page(nodes, pro
     assert "session has ended" not in text(browser.get("app-passwords"))
     browser.log_in(subject, "app-passwords")
     assert browser.is_logged_in("app-passwords")
-    browser.post("logout", browser.form("about") | {"do": "logout"})
+    logout = re.search('action="logout">.*?</form>', browser.get("about").text)[0]
+    browser.post("logout", dict(re.findall(r'name="(\w+)" value="([^"]*)"', logout)))
     assert not browser.is_logged_in() and not browser.is_logged_in("app-passwords")
 
 
@@ -289,7 +293,7 @@ def test_only_a_verified_email_address_of_the_domain_binds(standalone):
         return Browser(node, provider).log_in("1")
 
     assert_refused(log_in("ann@corp.example", False), "has not verified")
-    assert_refused(log_in("ann@elsewhere.example", True), "is not a username")
+    assert_refused(log_in("ann@elsewhere.example", True), "does not end with oidc.usernameSuffix")
     assert "Logged in as ann" in text(log_in("ann@corp.example", True))
 
 
@@ -417,6 +421,7 @@ def test_the_password_login_works_while_the_provider_is_down(standalone):
     assert 'name="password"' in failed.text
     assert "Logged in as admin" in text(Visitor(node).get("about"))
     assert re.search(r"^FAIL discovery", hearth(node, "oidc", "check").stdout, re.MULTILINE)
+    expect(node, "identity_provider", "warning", "cannot fetch the keys")
 
 
 def test_refused_logins_are_throttled(standalone):

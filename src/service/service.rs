@@ -218,6 +218,7 @@ impl Service {
         profiles::vcard4::start_migration(&self.profiles);
         ldap::start_sync(&self.ldap);
         webhooks::start_delivery(&self.webhooks);
+        self.oidc.start_health_check();
     }
 
     /// This node's local state, which may be stale.

@@ -57,6 +57,7 @@ checks! {
     Clock = "clock",
     Certificate = "certificate",
     LdapSync = "ldap_sync",
+    IdentityProvider = "identity_provider",
     Webhooks = "webhooks",
     Workers = "workers",
     Drained = "drained",

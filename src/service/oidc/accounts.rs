@@ -70,7 +70,10 @@ pub(super) fn account_to_bind(
     settings.username(value).ok_or_else(|| {
         LoginError::refused_user(
             value,
-            format!("{} is not a username of this server", quoted(value)),
+            format!(
+                "{} is not a valid username, or does not end with oidc.usernameSuffix",
+                quoted(value)
+            ),
         )
     })
 }

@@ -43,17 +43,11 @@ impl ProviderCache {
 
     /// The entry for an issuer that is configured in `state`.
     pub(super) fn of(&self, state: &State, issuer: &str) -> Arc<CachedProvider> {
-        let mut all = self
-            .by_issuer
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner);
+        let mut all = self.entries();
         if let Some(cached) = all.get(issuer) {
             return Arc::clone(cached);
         }
-        all.retain(|issuer, _| {
-            OIDC_ISSUER.get(state) == Some(issuer.as_str())
-                || state.keys.with_jwt().any(|(.., jwt)| jwt.issuer == *issuer)
-        });
+        all.retain(|issuer, _| is_configured(state, issuer));
         let cached = Arc::new(CachedProvider {
             issuer: issuer.to_owned(),
             client: self.client.clone(),
@@ -63,6 +57,32 @@ impl ProviderCache {
         all.insert(issuer.to_owned(), Arc::clone(&cached));
         cached
     }
+
+    /// Describes a configured provider whose last fetch has failed, and retries all such fetches.
+    pub(super) fn retry_failures(&self, state: &State) -> Option<String> {
+        let mut problem = None;
+        for (issuer, cached) in self.entries().iter() {
+            let failure = cached.fetches().failure.clone();
+            if let Some((_, error)) = failure.filter(|_| is_configured(state, issuer)) {
+                problem = Some(format!("cannot fetch the keys of {issuer}: {error}"));
+                if let Ok(turn) = Arc::clone(&cached.fetching).try_lock_owned() {
+                    drop(cached.start_fetch(turn));
+                }
+            }
+        }
+        problem
+    }
+
+    fn entries(&self) -> MutexGuard<'_, HashMap<String, Arc<CachedProvider>>> {
+        self.by_issuer
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+fn is_configured(state: &State, issuer: &str) -> bool {
+    OIDC_ISSUER.get(state) == Some(issuer)
+        || state.keys.with_jwt().any(|(.., jwt)| jwt.issuer == issuer)
 }
 
 /// The results of the latest fetches.

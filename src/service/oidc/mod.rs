@@ -28,6 +28,8 @@ mod settings;
 use std::sync::Arc;
 
 use hearth_base::clock::Timestamp;
+use hearth_base::telemetry::health;
+use hearth_base::worker::{Next, Worker};
 use hearth_state::State;
 use hearth_state::identities::FORMAT;
 
@@ -80,6 +82,18 @@ impl OidcManager {
             providers: ProviderCache::new(client.clone()),
             client,
         })
+    }
+
+    /// Starts the worker that reports the providers which this node cannot use.
+    pub(crate) fn start_health_check(self: &Arc<Self>) {
+        let (manager, interval) = (Arc::clone(self), std::time::Duration::from_secs(10));
+        let worker = Worker::per_node("identity-providers").every(interval);
+        self.backend.workers().spawn(worker, move || {
+            let problem = manager.providers.retry_failures(&manager.backend.local());
+            let findings = manager.backend.findings();
+            findings.set_warning(health::Check::IdentityProvider, problem);
+            std::future::ready(Ok(Next::Idle))
+        });
     }
 
     /// Verifies a token's signature and claims. `issuer` must come from the configuration, never
