@@ -78,6 +78,10 @@ class Node:
                 self.ports[way] = int(address.rsplit(":", 1)[1])
             if found := re.search(r"serving files on \S+:(\d+)", line):
                 self.ports["files"] = int(found[1])
+            if found := re.search(r"serving XMPP components on \S+:(\d+)", line):
+                self.ports["components"] = int(found[1])
+            if found := re.search(r"serving BOSH and WebSocket on \S+:(\d+) \((https?)\)", line):
+                self.ports[found[2]] = int(found[1])
             if not self.url and "serving http://" in line:
                 self.url = "http://" + line.split("serving http://")[1].split("/")[0]
                 self.told.set()

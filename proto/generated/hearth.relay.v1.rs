@@ -12,6 +12,11 @@ pub struct Parcels {
 }
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct Delivered {}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct Content {
+    #[prost(bytes = "bytes", tag = "1")]
+    pub content: ::prost::bytes::Bytes,
+}
 /// Generated client implementations.
 pub mod relay_client {
     #![allow(
@@ -125,6 +130,28 @@ pub mod relay_client {
                 .insert(GrpcMethod::new("hearth.relay.v1.Relay", "Deliver"));
             self.inner.client_streaming(req, path, codec).await
         }
+        /// A request that the node's XMPP server answers, possibly after a long wait.
+        pub async fn call(
+            &mut self,
+            request: impl tonic::IntoRequest<super::Content>,
+        ) -> std::result::Result<tonic::Response<super::Content>, tonic::Status> {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = tonic_prost::ProstCodec::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/hearth.relay.v1.Relay/Call",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(GrpcMethod::new("hearth.relay.v1.Relay", "Call"));
+            self.inner.unary(req, path, codec).await
+        }
     }
 }
 /// Generated server implementations.
@@ -145,6 +172,11 @@ pub mod relay_server {
             &self,
             request: tonic::Request<tonic::Streaming<super::Parcels>>,
         ) -> std::result::Result<tonic::Response<super::Delivered>, tonic::Status>;
+        /// A request that the node's XMPP server answers, possibly after a long wait.
+        async fn call(
+            &self,
+            request: tonic::Request<super::Content>,
+        ) -> std::result::Result<tonic::Response<super::Content>, tonic::Status>;
     }
     #[derive(Debug)]
     pub struct RelayServer<T> {
@@ -261,6 +293,49 @@ pub mod relay_server {
                                 max_encoding_message_size,
                             );
                         let res = grpc.client_streaming(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/hearth.relay.v1.Relay/Call" => {
+                    #[allow(non_camel_case_types)]
+                    struct CallSvc<T: Relay>(pub Arc<T>);
+                    impl<T: Relay> tonic::server::UnaryService<super::Content>
+                    for CallSvc<T> {
+                        type Response = super::Content;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::Content>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as Relay>::call(&inner, request).await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = CallSvc(inner);
+                        let codec = tonic_prost::ProstCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
                     Box::pin(fut)

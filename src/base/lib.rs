@@ -6,6 +6,7 @@
 //! worker, system          background tasks; TCP listeners, uptime and threads
 //! jid, escape             JIDs (RFC 7622) and JID escaping (XEP-0106)
 //! groupjid, userref       references to groups and users
+//! guests                  the usernames of anonymous clients
 //! secrets, ids            password hashes and secrets; random ids and salts
 //! scopes                  what an API key can do
 //! addresses               IP address lists, and client addresses behind proxies
@@ -24,6 +25,7 @@ pub mod config;
 pub mod escape;
 pub mod formats;
 pub mod groupjid;
+pub mod guests;
 pub mod ids;
 pub mod iso_date;
 pub mod jid;

@@ -38,10 +38,13 @@ pub enum Area {
     /// Login tokens and app passwords.
     #[serde(serialize_with = "Since::<3>::unit")]
     Logins,
+    /// External components (XEP-0114).
+    #[serde(serialize_with = "Since::<3>::unit")]
+    Components,
 }
 
 impl Area {
-    pub const ALL: [(Self, &'static str); 16] = [
+    pub const ALL: [(Self, &'static str); 17] = [
         (Self::Users, "users"),
         (Self::Groups, "groups"),
         (Self::Rosters, "rosters"),
@@ -58,6 +61,7 @@ impl Area {
         (Self::Chat, "chat"),
         (Self::Archive, "archive"),
         (Self::Logins, "logins"),
+        (Self::Components, "components"),
     ];
 
     /// Whether the area has a write scope.

@@ -25,6 +25,7 @@ use tonic::Code;
 use uuid::Uuid;
 
 use super::PeerClient;
+use super::calls::{CallHandler, Calls};
 use super::diagnostics::DiagnosticsSource;
 use super::files::{
     ChunkStream, FetchError, FileGauges, FileReplicator, Inventory, StoreFileError,
@@ -64,6 +65,7 @@ pub struct Cluster {
     pub(super) history: Arc<History>,
     pub(super) diagnostics: DiagnosticsSource,
     pub(super) relay: Relay,
+    pub(super) calls: Arc<Calls>,
     pub(super) replicator: FileReplicator,
     file_guard: FileGuard,
     file_gauges: Arc<FileGauges>,
@@ -111,6 +113,7 @@ impl Cluster {
             history: Arc::new(history),
             file_guard: FileGuard::new(group.clone(), views.clone()),
             replicator: FileReplicator::new(group.clone()),
+            calls: Calls::new(group.clone()),
             relay: Relay::new(group.clone(), views.clone()),
             rate_limiter: RateLimiter::new(group.clone()),
             group,
@@ -442,6 +445,19 @@ impl Cluster {
     /// See [`RelayError`].
     pub fn send(&self, node: Uuid, content: Bytes) -> Result<(), RelayError> {
         self.relay.send(node, content)
+    }
+
+    /// Sends a request to another node's [`CallHandler`], and waits for the response.
+    ///
+    /// # Errors
+    /// The node is unreachable. It may have received the request.
+    pub async fn call(&self, node: Uuid, content: Bytes) -> Result<Bytes, RelayError> {
+        self.calls.call(node, content).await
+    }
+
+    /// Sets the handler for calls from other nodes. Only the first one counts.
+    pub fn answer_calls(&self, handler: CallHandler) {
+        let _ = self.calls.handler.set(handler);
     }
 
     /// Receives the next parcels from other nodes.

@@ -10,6 +10,7 @@
 //! local_node       this node's identity as announced to its peers
 //! rpc, server      RPCs to and from other nodes
 //! relay            best-effort messages between nodes, outside the log
+//! calls            requests to the XMPP server of another node
 //! files            receipt and replication of uploaded files, which are not in the log either
 //! rate_limit       cluster-wide rate limits
 //! raft_group       traits for what the cluster logic needs from Raft, peers and time
@@ -27,6 +28,7 @@
 //!
 //! A standalone node is a Raft group with one voter, and runs the same code.
 
+mod calls;
 pub mod checksums;
 mod client;
 mod diagnostics;
@@ -53,6 +55,7 @@ mod status;
 #[cfg(test)]
 mod tests;
 
+pub use calls::CallHandler;
 pub use client::propose::Proposer;
 pub use client::read::Reads;
 pub use diagnostics::{DiagnosticsError, NodeDiagnostics};

@@ -37,6 +37,7 @@ pub use encryption::{CertificateSource, is_encrypted, is_secure};
 use futures_util::future::LocalBoxFuture;
 pub use local::LocalUser;
 pub use server::{Listener, Server, Settings};
+pub use stream::disconnected;
 
 /// A service that handles some paths of a [`Server`].
 ///

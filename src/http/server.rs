@@ -242,6 +242,7 @@ impl Http {
                 connections.accept(&stream.io, data);
                 LocalUser::attach(&stream.io, data);
                 encryption::mark(&stream.io, data);
+                data.insert(stream.end_of_input.clone());
             })
             .graceful_shutdown_signal(move || {
                 let stopping = stopping.clone();

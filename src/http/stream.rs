@@ -3,10 +3,13 @@
 use std::io;
 use std::net::SocketAddr;
 use std::pin::Pin;
+use std::sync::Arc;
 use std::task::{Context, Poll, ready};
 
+use actix_web::HttpRequest;
 use bytes::{Buf, Bytes};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
+use tokio::sync::Notify;
 
 use super::refusal;
 use super::target::TargetEscaper;
@@ -22,6 +25,20 @@ pub(crate) struct Stream<T> {
     peer: Option<SocketAddr>,
     /// The unwritten rest of an error response.
     refusal: Bytes,
+    pub end_of_input: EndOfInput,
+}
+
+/// Notified when the client has closed its side of a connection.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct EndOfInput(Arc<Notify>);
+
+/// Waits until the client closes the connection of a request. actix-http does not cancel the handler
+/// then.
+pub async fn disconnected(request: &HttpRequest) {
+    match request.conn_data::<EndOfInput>() {
+        Some(end) => end.0.notified().await,
+        None => std::future::pending().await,
+    }
 }
 
 impl<T> Stream<T> {
@@ -32,6 +49,7 @@ impl<T> Stream<T> {
             pending: Bytes::new(),
             peer,
             refusal: Bytes::new(),
+            end_of_input: EndOfInput::default(),
         }
     }
 }
@@ -45,7 +63,11 @@ impl<T: AsyncRead + Unpin> AsyncRead for Stream<T> {
         let this = self.get_mut();
         if this.pending.is_empty() {
             let before = buffer.filled().len();
-            ready!(Pin::new(&mut this.io).poll_read(cx, buffer))?;
+            let result = ready!(Pin::new(&mut this.io).poll_read(cx, buffer));
+            if buffer.filled().len() == before && buffer.remaining() > 0 {
+                this.end_of_input.0.notify_one();
+            }
+            result?;
             let read = buffer.filled().get(before..).unwrap_or_default();
             let Some(escaped) = this.targets.escape(read) else {
                 return Poll::Ready(Ok(()));

@@ -18,6 +18,7 @@
 //! privacy                      privacy lists and blocklists
 //! sessions                     client sessions and greetings
 //! messages, archive            sending and retracting messages; the archive (MAM)
+//! domains, components          who owns a domain; external components (XEP-0114)
 //! rooms                        multi-user chat (MUC)
 //! pubsub, profiles             PubSub and PEP; vCards, avatars and bookmarks
 //! files, stun_turn             HTTP file upload; STUN/TURN servers
@@ -45,9 +46,11 @@ pub mod backup;
 mod caller;
 pub mod certificates;
 pub mod cluster;
+pub mod components;
 pub mod csv_import;
 mod date_time;
 pub mod devices;
+pub mod domains;
 mod error;
 pub mod export;
 pub mod feed;

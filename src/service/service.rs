@@ -19,6 +19,7 @@ use crate::auth::AuthManager;
 use crate::backup::BackupManager;
 use crate::certificates::{CertificateManager, start_upkeep};
 use crate::cluster::ClusterManager;
+use crate::components::ComponentManager;
 use crate::csv_import::CsvImporter;
 use crate::devices::DeviceManager;
 use crate::export::Exporter;
@@ -62,6 +63,7 @@ pub struct Service {
     pub backup: Arc<BackupManager>,
     pub certificates: Arc<CertificateManager>,
     pub cluster: Arc<ClusterManager>,
+    pub components: Arc<ComponentManager>,
     pub csv_import: Arc<CsvImporter>,
     pub devices: Arc<DeviceManager>,
     pub export: Arc<Exporter>,
@@ -99,6 +101,7 @@ impl Service {
         let login_throttle = LoginThrottle::new(&backend);
         let api_keys = ApiKeyManager::new(&backend);
         let certificates = CertificateManager::new(&backend, certificates);
+        let components = ComponentManager::new(&backend);
         let devices = DeviceManager::new(&backend);
         let login_tokens = LoginTokenManager::new(&backend);
         let properties = PropertyManager::new(&backend);
@@ -146,6 +149,7 @@ impl Service {
             backup,
             certificates,
             cluster,
+            components,
             csv_import,
             devices,
             export,
@@ -219,6 +223,11 @@ impl Service {
         ldap::start_sync(&self.ldap);
         webhooks::start_delivery(&self.webhooks);
         self.oidc.start_health_check();
+    }
+
+    /// Who handles the stanzas to a domain.
+    pub fn owner_of(&self, state: &State, domain: &str) -> crate::domains::DomainOwner {
+        crate::domains::owner(state, self.domain(), domain)
     }
 
     /// This node's local state, which may be stale.

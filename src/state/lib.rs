@@ -27,7 +27,7 @@
 //! accounts         users, lockouts, devices, login_tokens, vcards, private (XML storage), cleanups
 //!                  (of deleted accounts)
 //! contacts         groups, rosters, blocks (privacy lists and blocklists)
-//! messaging        sessions, messages, services (MUC), rooms, pubsub, files
+//! messaging        sessions, messages, services (MUC), rooms, pubsub, files, components
 //! administration   properties, keys (API keys), logins (console), audit, nodes (of the cluster),
 //!                  certificates (TLS), identities (single sign-on)
 //! automation       changes (the change feed), webhooks, jobs
@@ -68,6 +68,7 @@ macro_rules! collections {
             certificates: Certificates = 24,
             login_tokens: LoginTokens = 25,
             identities: Identities = 26,
+            components: Components = 27,
         }
     };
 }
@@ -78,6 +79,7 @@ pub mod blocks;
 pub mod certificates;
 pub mod changes;
 pub mod cleanups;
+pub mod components;
 pub mod devices;
 mod diff;
 pub mod files;

@@ -105,6 +105,17 @@ impl ServerHeader<'_> {
             "/>"
         });
     }
+
+    /// Appends the header for an external component, which has no version and is followed by no
+    /// features.
+    pub fn write_for_component(&self, out: &mut String) {
+        out.push_str("<?xml version='1.0'?><stream:stream");
+        attribute(out, "", "xmlns", ns::COMPONENT);
+        attribute(out, "xmlns:", "stream", ns::STREAMS);
+        attribute(out, "", "from", self.from);
+        attribute(out, "", "id", self.id);
+        out.push('>');
+    }
 }
 
 impl Transport {

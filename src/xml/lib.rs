@@ -6,6 +6,7 @@
 //!
 //! ```text
 //! reader, websocket        parse a stream over TCP or WebSocket (RFC 7395)
+//! bosh                     the `<body/>` wrapper of BOSH (XEP-0124, XEP-0206)
 //! document, tree, limits   incremental parsing, namespace resolution and limits
 //! large_document           reads documents that are larger than memory
 //! document_writer          writes such documents
@@ -17,6 +18,7 @@
 //! ns, names                namespace constants; a macro for enums with protocol names
 //! ```
 
+pub mod bosh;
 mod document;
 mod document_writer;
 mod element;

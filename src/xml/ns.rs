@@ -2,6 +2,12 @@
 
 /// Stanzas between client and server.
 pub const CLIENT: &str = "jabber:client";
+/// Stanzas between an external component and the server (XEP-0114).
+pub(crate) const COMPONENT: &str = "jabber:component:accept";
+/// The wrapper of BOSH (XEP-0124).
+pub(crate) const BOSH: &str = "http://jabber.org/protocol/httpbind";
+/// Its attributes for XMPP (XEP-0206).
+pub(crate) const XBOSH: &str = "urn:xmpp:xbosh";
 /// The stream itself, its features and its errors.
 pub(crate) const STREAMS: &str = "http://etherx.jabber.org/streams";
 /// The stream itself over WebSocket (RFC 7395).

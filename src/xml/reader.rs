@@ -29,6 +29,7 @@ pub struct Reader {
     state: ReaderState,
     /// How many more bytes the stream may have.
     remaining_bytes: u64,
+    is_component: bool,
 }
 
 /// The reader's position in the stream.
@@ -49,6 +50,18 @@ impl Reader {
             document,
             state: ReaderState::BeforeHeader,
             remaining_bytes: limits.stream_bytes,
+            is_component: false,
+        }
+    }
+
+    /// For the stream of an external component (XEP-0114). Its elements are reported in the namespace
+    /// `jabber:client`.
+    pub fn for_component(limits: &Limits) -> Self {
+        Self {
+            document: Document::new(Tree::for_component(*limits), limits),
+            state: ReaderState::BeforeHeader,
+            remaining_bytes: limits.stream_bytes,
+            is_component: true,
         }
     }
 
@@ -111,7 +124,7 @@ impl Reader {
         }
         self.document
             .read(input)?
-            .map(Received::from_part)
+            .map(|part| Received::from_part(part, self.is_component))
             .transpose()
     }
 }
@@ -127,9 +140,13 @@ fn skip_whitespace(input: &mut &[u8]) -> bool {
 }
 
 impl Received {
-    fn from_part(part: Part) -> Result<Self, StreamError> {
+    fn from_part(part: Part, is_component: bool) -> Result<Self, StreamError> {
         match part {
-            Part::Root(root, default) => {
+            Part::Root(mut root, default) => {
+                if is_component {
+                    // The protocol is older than stream versions.
+                    root.set_attr("version", "1.0");
+                }
                 ClientHeader::from_stream_root(&root, &default).map(Self::Header)
             }
             Part::Element(element) => Ok(Self::Stanza(element)),

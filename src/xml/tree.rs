@@ -37,6 +37,8 @@ pub(super) struct Tree {
     /// The prefixes in scope, outermost first.
     prefixes: Vec<(CompactString, Namespace<'static>)>,
     nodes: usize,
+    /// A namespace that is read as `jabber:client`.
+    alias: Option<&'static str>,
 }
 
 #[derive(Debug)]
@@ -82,6 +84,15 @@ impl Tree {
             tag: StartTag::default(),
             prefixes: Vec::new(),
             nodes: 0,
+            alias: None,
+        }
+    }
+
+    /// For the stream of an external component, whose stanzas then look like those of a client.
+    pub(super) fn for_component(limits: Limits) -> Self {
+        Self {
+            alias: Some(ns::COMPONENT),
+            ..Self::for_stream(limits)
         }
     }
 
@@ -137,7 +148,11 @@ impl Tree {
     }
 
     fn declare_default(&mut self, value: String) -> Result<(), StreamError> {
-        match self.tag.default.replace(declared(value)?) {
+        let namespace = match self.alias == Some(&value) {
+            true => Namespace::from_str(ns::CLIENT),
+            false => declared(value)?,
+        };
+        match self.tag.default.replace(namespace) {
             None => Ok(()),
             Some(_) => Err(StreamCondition::NotWellFormed.into()),
         }

@@ -51,6 +51,7 @@ pub(crate) async fn run(server: Arc<Server>, mut updates: Updates) {
                     ),
                 );
                 server.interests.lock().clear();
+                server.links.wake_all();
                 server.set_dispatched(state.index);
                 before = state;
             }
@@ -63,6 +64,7 @@ impl Server {
         for (at, (index, event)) in events.iter().enumerate() {
             let id = PushId { index: *index, at };
             self.dispatch_event(state, event, id, &events[at + 1..]);
+            self.notify_components(state, event);
             self.apply_privacy_lists(
                 Transition {
                     before,

@@ -11,7 +11,6 @@ use hearth_xml::ns;
 use super::iq::{IqRequest, IqResult, IqTarget};
 use crate::disco_info::{identity, info};
 use crate::server::Server;
-use crate::session::Session;
 use crate::stanza_error::{StanzaCondition, StanzaError};
 
 /// The service's name in service discovery.
@@ -40,12 +39,6 @@ pub(crate) fn service_info(state: &State) -> Element {
     let largest = vec![max_file_size(state).to_string()];
     let form = result_form(ns::UPLOAD, [("max-file-size", "text-single", largest)]);
     info([identity], &features).with_child(form)
-}
-
-/// COMPAT(openfire): the address of Openfire's upload plugin, which Spark uses without discovery.
-pub(crate) fn openfire_alias(session: &Session) -> Option<BareJid> {
-    session.server.file_service()?;
-    BareJid::parse(&format!("httpfileupload.{}", session.service().domain())).ok()
 }
 
 impl IqRequest<'_> {

@@ -4,7 +4,9 @@
 //! Entry points, which call the protocol modules:
 //!
 //! ```text
-//! listeners           the TCP and WebSocket listeners; startup and shutdown
+//! listeners           the TCP and HTTP listeners; startup and shutdown
+//! bosh                the sessions of BOSH (XEP-0124, XEP-0206)
+//! components          the connections of external components (XEP-0114)
 //! auth                stream negotiation, SASL, SASL2, FAST and resource binding
 //! c2s                 the task of a session, which dispatches its stanzas
 //! dispatcher          dispatches state machine events to clients, in log order
@@ -28,6 +30,7 @@
 //! last_activity       last activity (XEP-0012)
 //! private_storage     private XML storage (XEP-0049)
 //! register            in-band registration (XEP-0077)
+//! guests              what anonymous clients may do (XEP-0175)
 //! search, vcard       user search (XEP-0055); vCards (XEP-0054)
 //! ```
 //!
@@ -60,9 +63,11 @@
 mod adhoc;
 mod auth;
 mod blocking;
+mod bosh;
 mod c2s;
 mod caps;
 mod carbons;
+mod components;
 pub mod connection;
 mod csi;
 mod delivery;
@@ -70,6 +75,7 @@ mod disco;
 mod disco_info;
 mod dispatcher;
 mod extdisco;
+mod guests;
 mod http_upload;
 mod iq;
 mod last_activity;

@@ -7,6 +7,8 @@ use hearth_state::sessions::Activity;
 use tokio::runtime::Handle;
 use tokio::sync::watch;
 
+use super::bosh::BoshSessions;
+use super::components::Links;
 use super::connection::admission::Admission;
 use super::delivery::directed::DirectedPresence;
 use super::pubsub::Interests;
@@ -17,12 +19,16 @@ use super::sm::handover::Handovers;
 pub(crate) struct Server {
     pub service: Arc<Service>,
     pub clients: Arc<Clients>,
+    pub bosh: BoshSessions,
+    /// The components that are connected to this node.
+    pub links: Links,
     pub directed: DirectedPresence,
     pub interests: Interests,
     pub handovers: Handovers,
     /// The port for HTTP file upload, if this node has one.
     pub files_port: Option<u16>,
     pub admission: Admission,
+    pub component_admission: Admission,
     pub runtime: Handle,
     /// Schedules the clients that are being sent long lists.
     pub turns: ListScheduler,
@@ -37,9 +43,12 @@ impl Server {
     pub(crate) fn new(service: Arc<Service>, files_port: Option<u16>, runtime: Handle) -> Self {
         Self {
             admission: Admission::new(&service.config().xmpp),
+            component_admission: Admission::new(&service.config().xmpp),
             turns: ListScheduler::new(service.config().xmpp.worker_threads()),
             service,
             clients: Arc::default(),
+            bosh: BoshSessions::default(),
+            links: Links::default(),
             directed: DirectedPresence::default(),
             interests: Interests::default(),
             handovers: Handovers::default(),
@@ -92,6 +101,20 @@ impl Server {
     pub(crate) async fn stopped(&self) {
         // The sender lives as long as `self`.
         let _ = self.is_stopping.subscribe().wait_for(|stops| *stops).await;
+    }
+
+    /// Waits until this node has been without quorum for so long that the others will soon declare it
+    /// down.
+    pub(crate) async fn quorum_lost(&self) {
+        let (lease, cluster) = (self.service.lease(), &self.service.config().cluster);
+        let grace_ms = cluster.down_after_ms.saturating_sub(cluster.fence_after_ms) / 2;
+        let grace = std::time::Duration::from_millis(grace_ms);
+        loop {
+            lease.lost().await;
+            if tokio::time::timeout(grace, lease.acquired()).await.is_err() {
+                return;
+            }
+        }
     }
 
     pub(crate) fn set_stopping(&self) {

@@ -4,6 +4,7 @@
 //! Settings that all nodes share are system properties in the replicated state instead.
 
 mod cluster;
+mod components;
 mod console;
 mod directory;
 mod files;
@@ -22,12 +23,14 @@ mod tests;
 mod throttle;
 mod userservice;
 mod validate;
+mod web;
 mod webhooks;
 mod xmpp;
 
 use std::path::PathBuf;
 
 pub use cluster::Cluster;
+pub use components::Components;
 pub use console::Console;
 pub use directory::Directory;
 pub use files::Files;
@@ -45,6 +48,7 @@ pub use store::Store;
 pub use telemetry::Telemetry;
 pub use throttle::Throttle;
 pub use userservice::UserService;
+pub use web::Web;
 pub use webhooks::Webhooks;
 pub use xmpp::Xmpp;
 
@@ -66,6 +70,8 @@ pub struct Config {
     pub domain: Option<Domain>,
     pub rest: Rest,
     pub xmpp: Xmpp,
+    pub web: Web,
+    pub components: Components,
     pub files: Files,
     pub limits: Limits,
     pub throttle: Throttle,
@@ -90,6 +96,8 @@ impl Default for Config {
             domain: None,
             rest: Rest::default(),
             xmpp: Xmpp::default(),
+            web: Web::default(),
+            components: Components::default(),
             files: Files::default(),
             limits: Limits::default(),
             throttle: Throttle::default(),

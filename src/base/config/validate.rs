@@ -41,6 +41,7 @@ impl Config {
             ("xmpp.stanzas_per_s", self.xmpp.stanzas_per_s, COUNT_OR_NONE),
             ("xmpp.bytes_per_s", self.xmpp.bytes_per_s, 0..=*BYTES.end()),
             ("xmpp.workers", to_u64(self.xmpp.workers), THREADS),
+            ("web.connections", to_u64(self.web.connections), COUNT),
             ("files.scrub_interval_s", self.files.scrub_interval_s, SECONDS),
             ("limits.body_bytes", to_u64(limits.body_bytes), BYTES),
             ("limits.bulk_body_bytes", to_u64(limits.bulk_body_bytes), BYTES),

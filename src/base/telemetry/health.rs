@@ -59,6 +59,8 @@ checks! {
     LdapSync = "ldap_sync",
     IdentityProvider = "identity_provider",
     Webhooks = "webhooks",
+    Listeners = "listeners",
+    Components = "components",
     Workers = "workers",
     Drained = "drained",
     Versions = "versions",

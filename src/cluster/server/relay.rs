@@ -1,9 +1,9 @@
-//! The gRPC server for relayed messages.
+//! The gRPC server for relayed messages and calls.
 
 use std::sync::{Arc, OnceLock};
 
 use hearth_transport::relay::relay_server::{Relay as Receives, RelayServer};
-use hearth_transport::relay::{Delivered, Parcels};
+use hearth_transport::relay::{Content, Delivered, Parcels};
 use tonic::{Request, Response, Status, Streaming};
 
 use super::for_member;
@@ -37,5 +37,15 @@ impl Receives for RelayService {
             }
         }
         Ok(Response::new(Delivered {}))
+    }
+
+    async fn call(&self, request: Request<Content>) -> Result<Response<Content>, Status> {
+        let (cluster, _) = for_member(&self.cluster, &request)?;
+        let unavailable = || Status::unavailable("the XMPP server is not running");
+        let handler = cluster.calls.handler.get().ok_or_else(unavailable)?;
+        let content = handler(request.into_inner().content).await;
+        Ok(Response::new(Content {
+            content: content.ok_or_else(unavailable)?,
+        }))
     }
 }

@@ -221,7 +221,7 @@ impl Node {
         let console_router = console.clone().filter(|_| console_server.is_none());
         let console_router =
             console_router.map(|console| Arc::new(ConsoleRouter(console)) as Arc<dyn HttpService>);
-        let over_http = xmpp.as_ref().map(Xmpp::websocket_service);
+        let over_http = xmpp.as_ref().map(Xmpp::web_service);
         let others = over_http.into_iter().chain(console_router).collect();
         let socket = socket(&service.config().data_dir);
         let certificate = service.certificates.source(Purpose::Https);

@@ -3,18 +3,19 @@
 
 use actix_web::http::StatusCode;
 use hearth_service::cluster::health::Readiness;
+use hearth_service::cluster::listeners::ListenerKind;
 
 use crate::request::error::{ApiError, Result};
 use crate::request::{Call, DONE, Response};
 
 /// The kinds of listener that Openfire knows.
-const CONNECTION_TYPES: [&str; 6] = [
-    "SOCKET_S2S",
-    "SOCKET_C2S",
-    "BOSH_C2S",
-    "WEBADMIN",
-    "COMPONENT",
-    "CONNECTION_MANAGER",
+const CONNECTION_TYPES: [(&str, Option<ListenerKind>); 6] = [
+    ("SOCKET_S2S", None),
+    ("SOCKET_C2S", Some(ListenerKind::Clients)),
+    ("BOSH_C2S", Some(ListenerKind::Web)),
+    ("WEBADMIN", None),
+    ("COMPONENT", Some(ListenerKind::Components)),
+    ("CONNECTION_MANAGER", None),
 ];
 
 /// `GET /system/liveness`
@@ -61,19 +62,26 @@ pub(crate) async fn plugins(call: Call) -> Result<Response> {
 
 /// `GET /system/readiness/connections`
 ///
-/// Every listener type passes, encrypted or not: the XMPP client listeners open before this one,
-/// and the others are not enabled. So `encrypted` (and `encypted`, as upstream's documentation
-/// spells it) makes no difference.
+/// A listener that is not configured passes. COMPAT(openfire): its documentation spells the
+/// parameter `encypted`.
 pub(crate) async fn connections(call: Call) -> Result<Response> {
-    let kind = call.query.get("connectionType").unwrap_or_default();
-    if !kind.is_empty()
-        && !CONNECTION_TYPES
-            .iter()
-            .any(|known| known.eq_ignore_ascii_case(kind))
-    {
-        return Err(ApiError::illegal("Unknown connectionType", kind));
+    let listeners = call.service.cluster.listeners();
+    let problem = match call.query.get("connectionType").unwrap_or_default() {
+        "" => listeners.problem(None, None),
+        name => {
+            let mut known = CONNECTION_TYPES.iter();
+            let found = known.find(|(known, _)| known.eq_ignore_ascii_case(name));
+            let (_, kind) =
+                found.ok_or_else(|| ApiError::illegal("Unknown connectionType", name))?;
+            let encrypted = call.query.get("encrypted").or(call.query.get("encypted"));
+            let encrypted = encrypted.map(|text| text.eq_ignore_ascii_case("true"));
+            kind.and_then(|kind| listeners.problem(Some(kind), encrypted))
+        }
+    };
+    match problem {
+        Some((key, _)) => Err(failed(&call, format!("Not ready: connections to {key}"))),
+        None => Ok(DONE),
     }
-    ready(&call, Readiness::Connections).await
 }
 
 fn check_not_deadlocked(call: &Call) -> Result<()> {

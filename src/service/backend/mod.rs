@@ -210,6 +210,13 @@ impl Backend {
         Ok(self.proposer.propose(proposal).await??)
     }
 
+    /// The log index at which this run of the node was announced.
+    pub(crate) async fn incarnation(&self) -> Result<u64, ServiceError> {
+        let not_up =
+            || ServiceError::Temporary("this node is not an active member of the cluster".into());
+        self.cluster.incarnation().await.ok_or_else(not_up)
+    }
+
     /// Like [`Self::execute_as_node`], provided that the precondition holds when the command is
     /// executed.
     ///

@@ -10,6 +10,7 @@ use hearth_state::State;
 use tokio::runtime::Handle;
 
 use super::ClusterManager;
+use super::listeners::{ListenerStatus, WatchedListeners};
 use crate::properties;
 
 /// How often a watched component is checked.
@@ -107,6 +108,7 @@ fn millis(span: Duration) -> u64 {
 #[derive(Debug, Default)]
 pub struct Health {
     watchdog: Watchdog,
+    listeners: WatchedListeners,
     started: AtomicBool,
     /// The last result of the health checks, for the metrics page. The probes do not depend on it.
     pub(crate) last_verdict: Mutex<Verdict>,
@@ -121,7 +123,7 @@ pub enum Readiness {
     Cluster,
     /// In Openfire: all plugins have started. Hearth has none, so this holds once it has started.
     Plugins,
-    /// All listeners accept connections.
+    /// No listener has failed.
     Connections,
 }
 
@@ -137,6 +139,10 @@ impl Readiness {
 impl ClusterManager {
     pub fn watchdog(&self) -> &Watchdog {
         &self.health.watchdog
+    }
+
+    pub fn listeners(&self) -> &WatchedListeners {
+        &self.health.listeners
     }
 
     /// The state at the time when this node started.
@@ -166,8 +172,11 @@ impl ClusterManager {
 
     pub async fn is_ready(&self, what: Readiness) -> bool {
         match what {
-            // The API listener opens last, and this request arrived through it.
-            Readiness::Connections => true,
+            // Anybody could fill a public port, which must not take the node's API out of service.
+            Readiness::Connections => !matches!(
+                self.listeners().problem(None, None),
+                Some((_, ListenerStatus::Failed))
+            ),
             Readiness::Server => {
                 self.health.started.load(Ordering::Acquire) && !self.backend.cluster.is_draining()
             }

@@ -12,6 +12,7 @@
 pub mod diagnostics;
 pub mod health;
 mod health_checks;
+pub mod listeners;
 mod metrics;
 pub mod nodes;
 

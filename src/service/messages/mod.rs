@@ -151,6 +151,19 @@ impl MessageManager {
         self.backend.cluster.send(node, content)
     }
 
+    /// Sends a request to another node, and waits for the response.
+    ///
+    /// # Errors
+    /// The node is unreachable. It may have received the request.
+    pub async fn call_node(&self, node: Uuid, content: Bytes) -> Result<Bytes, RelayError> {
+        self.backend.cluster.call(node, content).await
+    }
+
+    /// Sets the handler for such requests from other nodes.
+    pub fn answer_calls(&self, handler: hearth_cluster::CallHandler) {
+        self.backend.cluster.answer_calls(handler);
+    }
+
     /// Waits until another node is unreachable.
     pub async fn wait_unreachable(&self, node: Uuid) {
         self.backend.cluster.wait_unreachable(node).await;

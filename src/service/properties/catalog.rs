@@ -194,6 +194,27 @@ properties! {
     /// The fields that user search neither matches nor returns: Username, Name, Email.
     SEARCH_EXCLUDED: List = "plugin.search.excludedFields", List::new("Email", checks::search_field);
 
+    // Web clients, guests and components
+
+    /// Whether BOSH responses have CORS headers, which pages of other origins need.
+    CORS_ENABLED: Flag = "httpbind.CORS.enabled", Flag::new(true), listed;
+    /// The origins whose pages can use BOSH, such as https://portal.example.org; * allows all.
+    CORS_ORIGINS: List = "httpbind.CORS.domains", List::new("*", checks::header_value), listed;
+    /// The request headers that those pages can send.
+    CORS_HEADERS: List = "httpbind.CORS.headers", List::new("Overwrite,Destination,Content-Type,Depth,User-Agent,X-File-Size,X-Requested-With,If-Modified-Since,X-File-Name,Cache-Control", checks::header_value), listed;
+    /// The methods that a preflight response allows; BOSH needs only POST.
+    CORS_METHODS: List = "httpbind.CORS.methods", List::new("PROPFIND,PROPPATCH,COPY,MOVE,DELETE,MKCOL,LOCK,UNLOCK,PUT,GETLIB,VERSION-CONTROL,CHECKIN,CHECKOUT,UNCHECKOUT,REPORT,UPDATE,CANCELUPLOAD,HEAD,OPTIONS,GET,POST", checks::header_value), listed;
+    /// Seconds for which browsers can cache a preflight response.
+    CORS_MAX_AGE: Integer<u32> = "httpbind.CORS.max_age", max_count(86_400), listed;
+    /// Whether guests can log in without an account (SASL ANONYMOUS).
+    GUESTS_ENABLED: Flag = stored::GUESTS_ENABLED, Flag::new(false), listed;
+    /// The maximum number of guests in the cluster.
+    GUESTS_MAX: Integer<u32> = "xmpp.guests.max", max_count(1000);
+    /// The maximum number of guests from one IPv4 address or IPv6 /64 network.
+    GUESTS_PER_ADDRESS: Integer<u32> = "xmpp.guests.maxPerAddress", max_count(20);
+    /// Seconds for which a message waits for an external component before it is returned to its sender.
+    COMPONENT_QUEUE_SECONDS: Integer<u32> = "xmpp.component.queue.seconds", Integer::new(3600, 1..=604_800).clamped();
+
     // Publish-subscribe
 
     /// Whether to offer the personal eventing protocol (PEP, XEP-0163).

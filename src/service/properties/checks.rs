@@ -23,6 +23,11 @@ pub(crate) fn subdomain(text: &str) -> Checked {
     require(is_valid, "a subdomain label, such as search")
 }
 
+pub(crate) fn header_value(text: &str) -> Checked {
+    let is_valid = text.bytes().all(|byte| byte.is_ascii_graphic());
+    require(is_valid, "printable ASCII text without spaces")
+}
+
 pub(crate) fn user_jid(text: &str) -> Checked {
     let is_valid = BareJid::parse(text).is_ok_and(|jid| jid.has_node());
     require(is_valid, "the JID of a user, such as ann@example.org")

@@ -212,6 +212,26 @@ pub static TOPICS: &[Topic] = &[
         ],
     },
     Topic {
+        id: "web",
+        title: "Web clients, guests and components",
+        summary: "The origins that can use BOSH, anonymous login, and the queues of external components.",
+        settings: &[
+            setting(&CORS_ENABLED, "Send CORS headers", Immediately),
+            setting(&CORS_ORIGINS, "Allowed origins", Immediately),
+            setting(&CORS_HEADERS, "Allowed request headers", Immediately),
+            setting(&CORS_METHODS, "Allowed methods", Immediately),
+            setting(&CORS_MAX_AGE, "Preflight cache time", Immediately),
+            setting(&GUESTS_ENABLED, "Allow guests", NewLogins),
+            setting(&GUESTS_MAX, "Guests in total", NewLogins),
+            setting(&GUESTS_PER_ADDRESS, "Guests per address", NewLogins),
+            setting(
+                &COMPONENT_QUEUE_SECONDS,
+                "Component queue timeout",
+                Immediately,
+            ),
+        ],
+    },
+    Topic {
         id: "messages",
         title: "Offline messages and the archive",
         summary: "How much users can send, and how long it is kept. Messages for offline users are always stored, and expire with the archive, whose retention is set by archive_days and archive_messages in the [xmpp] section of the configuration file. Openfire's xmpp.offline.* properties have no effect.",

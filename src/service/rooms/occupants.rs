@@ -82,7 +82,12 @@ impl RoomManager {
         } else {
             let owner = UserOrGroup::Jid(entrant.session.clone());
             let may_create = permissions::may_create(&state, self.backend.domain(), Some(&owner));
-            entrant.create = may_create.then(|| Box::new(default_room_settings(&address)));
+            let is_guest = entrant
+                .session
+                .node()
+                .is_some_and(hearth_base::guests::is_guest);
+            entrant.create =
+                (may_create && !is_guest).then(|| Box::new(default_room_settings(&address)));
         }
         entrant.is_update &= self.writes_format(2);
         self.change_room(Chat::Enter { address, entrant }).await

@@ -44,6 +44,10 @@ impl RoomManager {
         let name = name.ok_or(Invalid::Missing("serviceName"))?;
         let domain = domain_of(&name, self.backend.domain());
         let domain = domain.ok_or_else(|| Invalid::ServiceName(name.clone()))?;
+        let state = self.backend.local_for(caller);
+        if state.components.get(&domain).is_some() {
+            return Err(hearth_state::Refusal::ServiceExists(name).into());
+        }
         let description = description.filter(|text| !text.trim().is_empty());
         let shown = description.as_deref().unwrap_or_default();
         Invalid::check_length(shown, DESCRIPTION_MAX, "description", &name)?;

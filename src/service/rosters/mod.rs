@@ -356,6 +356,18 @@ impl RosterManager {
             .await
             .map(drop)
     }
+
+    /// Applies a subscription stanza from another domain to its recipient's roster.
+    ///
+    /// # Errors
+    /// The recipient is unknown or has too many requests, or the cluster is unavailable.
+    pub async fn receive_subscription(
+        &self,
+        inbound: hearth_state::rosters::InboundSubscription,
+    ) -> Result<(), ServiceError> {
+        let command = Command::Rosters(Roster::Receive(Box::new(inbound)));
+        self.backend.execute_as_node(command).await.map(drop)
+    }
 }
 
 fn is_contact(

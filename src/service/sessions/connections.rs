@@ -9,9 +9,9 @@ use hearth_base::jid::{Jid, Localpart};
 use hearth_cluster::Unavailable;
 use hearth_state::devices::DeviceLogin;
 use hearth_state::sessions::{
-    self, Activity, Command as Session, Move, NewSession, Presence, Received, SessionRef,
+    self, Activity, Command as Session, Move, NewGuest, NewSession, Presence, Received, SessionRef,
 };
-use hearth_state::{Command, Reply};
+use hearth_state::{Command, Refusal, Reply, State};
 use tokio::time::{Instant, sleep};
 
 use super::SessionManager;
@@ -39,6 +39,11 @@ pub struct Connection {
 }
 
 impl SessionManager {
+    /// Whether clients can log in without an account.
+    pub fn admits_guests(&self, state: &State) -> bool {
+        state.nodes.format() >= 3 && properties::GUESTS_ENABLED.get(state)
+    }
+
     /// Opens a session and returns its serial.
     ///
     /// # Errors
@@ -54,14 +59,8 @@ impl SessionManager {
         if let Some(old) = state.sessions.get(&jid).filter(|_| !keeps_old) {
             self.replace_session(old).await;
         }
-        let not_up =
-            || ServiceError::Temporary("this node is not an active member of the cluster".into());
-        let incarnation = self
-            .backend
-            .cluster
-            .incarnation()
-            .await
-            .ok_or_else(not_up)?;
+        let incarnation = self.backend.incarnation().await?;
+        let anonymous = jid.node().is_some_and(hearth_base::guests::is_guest);
         let session = NewSession {
             jid,
             node: self.backend.node,
@@ -69,16 +68,27 @@ impl SessionManager {
             stream: connection.stream,
             address: Some(connection.address),
             secure: connection.is_secure,
-            anonymous: false,
+            anonymous,
             replace: !keeps_old,
             limit: u32::try_from(self.backend.config().xmpp.sessions_per_user).unwrap_or(u32::MAX),
             carbons: connection.carbons,
             device: connection.device.clone().map(Box::new),
             login_token: connection.login_token,
         };
+        let open = match anonymous {
+            true if !self.admits_guests(&state) => {
+                return Err(Refusal::UserNotFound(session.jid.to_string()).into());
+            }
+            true => Session::OpenGuest(Box::new(NewGuest {
+                session,
+                max_total: properties::GUESTS_MAX.get(&state),
+                max_per_address: properties::GUESTS_PER_ADDRESS.get(&state),
+            })),
+            false => Session::Open(session),
+        };
         match self
             .backend
-            .execute_as_node(Command::Sessions(Session::Open(session)))
+            .execute_as_node(Command::Sessions(open))
             .await?
         {
             Reply::Number(serial) => Ok(serial),
@@ -91,14 +101,7 @@ impl SessionManager {
     /// # Errors
     /// The session has ended or moved, or the cluster is unavailable.
     pub async fn move_session(&self, session: &sessions::Session) -> Result<(), ServiceError> {
-        let not_up =
-            || ServiceError::Temporary("this node is not an active member of the cluster".into());
-        let incarnation = self
-            .backend
-            .cluster
-            .incarnation()
-            .await
-            .ok_or_else(not_up)?;
+        let incarnation = self.backend.incarnation().await?;
         let to = Move {
             session: SessionRef {
                 jid: session.jid.clone(),

@@ -181,6 +181,7 @@ fn scopes(command: &Command) -> Vec<Scope> {
         Command::Properties(_) => Area::Properties,
         Command::Nodes(_) | Command::Changes(_) | Command::Certificates(_) => Area::Cluster,
         Command::PubSub(_) => Area::PubSub,
+        Command::Components(_) => Area::Components,
         // An audit note records something done outside the Raft log. A login or a webhook belongs
         // to the caller. The lines of a job are checked one by one.
         Command::Audit(_) | Command::Logins(_) | Command::Webhooks(_) | Command::Jobs(_) => {

@@ -29,6 +29,11 @@ pub struct Context {
 }
 
 impl Context {
+    /// Whether this name is reserved for guests.
+    pub(crate) fn is_guest(&self, name: &str) -> bool {
+        self.format >= 3 && hearth_base::guests::is_guest(name)
+    }
+
     /// The name of the local user with this JID. Before format 3, the rules that call this ignored
     /// the domain.
     pub(crate) fn username(&self, jid: &BareJid) -> Option<Localpart> {

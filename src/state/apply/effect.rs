@@ -11,9 +11,9 @@ use hearth_base::jid::{BareJid, Domain, Jid, Localpart};
 use uuid::Uuid;
 
 use crate::CollectionId::{
-    self, Audit, Blocks, Changes, Cleanups, Devices, Files, Groups, Identities, Jobs, Keys,
-    Lockouts, LoginTokens, Logins, Messages, Private, Properties, PubSub, Rooms, Rosters, Services,
-    Sessions, Users, Vcards, Webhooks,
+    self, Audit, Blocks, Changes, Cleanups, Components, Devices, Files, Groups, Identities, Jobs,
+    Keys, Lockouts, LoginTokens, Logins, Messages, Private, Properties, PubSub, Rooms, Rosters,
+    Services, Sessions, Users, Vcards, Webhooks,
 };
 use crate::IndexKey;
 use crate::audit::NewEntry;
@@ -199,6 +199,16 @@ pub enum Effect {
         from: Jid,
         last: u64,
     },
+    /// This message of the archive is for an external component.
+    MessageForComponent {
+        domain: Domain,
+        message: u64,
+    },
+    /// The messages of a component's connection are in the log, up to this number.
+    ComponentMessagesAccepted {
+        domain: Domain,
+        last: u64,
+    },
     /// A room or node has sent messages on behalf of a user, which count towards the daily quota.
     MessagesCharged {
         user: Localpart,
@@ -354,6 +364,9 @@ impl Effect {
             | Self::SessionAvailable(_)
             | Self::MessagesCharged { .. }
             | Self::MessagesReceived { .. } => &[Messages],
+            Self::MessageForComponent { .. } | Self::ComponentMessagesAccepted { .. } => {
+                &[Components]
+            }
             Self::Audited(_) => &[Audit],
             Self::UsersCreated(_) | Self::FullNamesChanged(_) => &[Groups],
             Self::PublicGroupsSeen(_) => &[Rosters],
@@ -382,6 +395,8 @@ impl Effect {
             | Self::MessagesAccepted { .. }
             | Self::MessagesDelivered { .. }
             | Self::MessagesCharged { .. }
+            | Self::MessageForComponent { .. }
+            | Self::ComponentMessagesAccepted { .. }
             | Self::MessagesReceived { .. } => true,
             _ => false,
         }

@@ -5,7 +5,7 @@
 
 use std::sync::Arc;
 
-use hearth_base::jid::{BareJid, Jid, Localpart};
+use hearth_base::jid::{BareJid, Domain, Jid, Localpart};
 use uuid::Uuid;
 
 use crate::Refusal;
@@ -38,6 +38,13 @@ pub enum Event {
         to: Localpart,
         stanza: SubscriptionStanza,
         /// Its child elements, as canonical XML.
+        children: Option<Arc<str>>,
+    },
+    /// A user has sent a presence subscription stanza to another domain.
+    SubscriptionSent {
+        from: BareJid,
+        to: BareJid,
+        stanza: SubscriptionStanza,
         children: Option<Arc<str>>,
     },
     /// Entries were added to or removed from a block list.
@@ -85,6 +92,13 @@ pub enum Event {
     /// A message of this session cannot be delivered.
     MessageRefused {
         session: Arc<Session>,
+        message: Arc<Message>,
+        refusal: Refusal,
+    },
+    /// A component has a new message or a new connection, or has lost its connection.
+    ComponentChanged(Domain),
+    /// A message from a component cannot be delivered.
+    ComponentMessageRefused {
         message: Arc<Message>,
         refusal: Refusal,
     },

@@ -10,6 +10,7 @@ use hearth_base::jid::{BareJid, Domain, Jid, Localpart};
 use uuid::Uuid;
 
 use crate::blocks::{self, Lists};
+use crate::components::Component;
 use crate::devices::PresentedToken;
 use crate::groups::{Group, SharedGroupLinks};
 use crate::keys::Key;
@@ -73,6 +74,8 @@ pub enum Lookup {
     HasLoginToken(Localpart, u64),
     /// A group, and whatever is needed to deliver a message to its members.
     GroupRecipients { group: String, from: BareJid },
+    /// The external component of this domain.
+    Component(Domain),
 }
 
 impl Lookup {
@@ -116,6 +119,7 @@ impl Lookup {
             }
             Self::PendingCleanups => CollectionId::Cleanups,
             Self::DailyUsage(_) => CollectionId::Messages,
+            Self::Component(_) => CollectionId::Components,
             Self::Key(_) => CollectionId::Keys,
             Self::IsTokenValid(..) => CollectionId::Devices,
             Self::HasLoginToken(..) => CollectionId::LoginTokens,
@@ -141,6 +145,7 @@ pub enum LookupResult {
     Session(Option<Arc<Session>>),
     Sessions(Vec<Arc<Session>>),
     Key(Option<Arc<Key>>),
+    Component(Option<Arc<Component>>),
     Content(Option<Vec<u8>>),
     Text(Option<String>),
     DailyUsage(DailyUsage),
@@ -186,6 +191,13 @@ impl ReadSet {
     pub fn user(&self, name: &Localpart) -> Option<&Arc<User>> {
         match self.get(&Lookup::User(name.clone())) {
             LookupResult::User(user) => user.as_ref(),
+            _ => None,
+        }
+    }
+
+    pub(crate) fn component(&self, domain: &Domain) -> Option<&Arc<Component>> {
+        match self.get(&Lookup::Component(domain.clone())) {
+            LookupResult::Component(component) => component.as_ref(),
             _ => None,
         }
     }

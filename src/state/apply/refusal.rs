@@ -204,4 +204,10 @@ pub enum Refusal {
     #[error("the API key {0} is bound to JWTs and has no secret")]
     #[serde(serialize_with = "Since::<3>::variant")]
     KeyHasNoSecret(String),
+    #[error("no such component: {0}")]
+    #[serde(serialize_with = "Since::<3>::variant")]
+    ComponentNotFound(String),
+    #[error("the domain {0} already belongs to a component or to a service of this server")]
+    #[serde(serialize_with = "Since::<3>::variant")]
+    DomainInUse(String),
 }

@@ -68,7 +68,9 @@ pub(super) fn rosters(command: &rosters::Command, size: usize, state: &State) ->
                 .map(|list| state.rosters.of(&list.owner).count());
             Cost::bulk(size) + Cost::work(PER_MEMBER * old.sum::<usize>())
         }
-        Add { .. } | Update { .. } | Remove { .. } | Set { .. } | Send { .. } => Cost::default(),
+        Add { .. } | Update { .. } | Remove { .. } | Set { .. } | Send { .. } | Receive(_) => {
+            Cost::default()
+        }
     }
 }
 

@@ -65,6 +65,7 @@ fn amplification(proposal: &Proposal, size: usize, state: &State) -> Cost {
         | Command::Devices(_)
         | Command::LoginTokens(_)
         | Command::Files(_)
+        | Command::Components(_)
         // These do their work in slices. The lines of a job are checked when they are submitted.
         | Command::Nodes(_)
         | Command::Cleanups(_)
@@ -84,6 +85,7 @@ fn sessions(command: &sessions::Command, state: &State) -> Cost {
         // A session must always be able to start, move and end. The limits on its presence, its rooms
         // and its unconfirmed messages bound what that costs.
         Open(_)
+        | OpenGuest(_)
         | Presence { .. }
         | Detach { .. }
         | Resume { .. }

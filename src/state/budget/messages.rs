@@ -27,6 +27,10 @@ pub(super) fn cost(command: &Command, size: usize, state: &State) -> Cost {
         Command::Send { from, messages, .. } => {
             messages.iter().map(|new| send(from, new, state)).sum()
         }
+        Command::Receive(inbound) => {
+            let messages = inbound.messages.iter();
+            messages.map(|(from, new)| send(from, new, state)).sum()
+        }
         Command::Post(new) => post(new, state),
         Command::Retract(one) => retract(one.room.as_ref(), one.tombstones.len(), size, state),
         Command::Remove(one) => retract(Some(&one.room), one.tombstones.len(), size, state),
@@ -44,17 +48,35 @@ pub fn affordable_messages(
     messages: &[NewMessage],
     state: &State,
 ) -> Result<usize, OverBudget> {
-    let mut total = Cost::entry(MAX_PROPOSAL_OVERHEAD);
-    for (count, new) in messages.iter().enumerate() {
+    let cost = |new| Cost::entry(encoded_len(new)) + send(from, new, state);
+    affordable(messages.iter().map(cost))
+}
+
+/// Like [`affordable_messages`], for those of a component.
+///
+/// # Errors
+/// Not even the first message fits.
+pub fn affordable_inbound(
+    messages: &[(Jid, NewMessage)],
+    state: &State,
+) -> Result<usize, OverBudget> {
+    let cost =
+        |one: &(Jid, NewMessage)| Cost::entry(encoded_len(one)) + send(&one.0, &one.1, state);
+    affordable(messages.iter().map(cost))
+}
+
+fn affordable(costs: impl ExactSizeIterator<Item = Cost>) -> Result<usize, OverBudget> {
+    let (mut total, all) = (Cost::entry(MAX_PROPOSAL_OVERHEAD), costs.len());
+    for (count, cost) in costs.enumerate() {
         // One more, so that rounding cannot make the sum less than the estimate of the whole entry.
-        total = total + Cost::entry(encoded_len(new)) + Cost::work(1) + send(from, new, state);
+        total = total + cost + Cost::work(1);
         match Budget::CLIENT.check(total) {
             Ok(()) => {}
             Err(over) if count == 0 => return Err(over),
             Err(_) => return Ok(count),
         }
     }
-    Ok(messages.len())
+    Ok(all)
 }
 
 fn send(from: &Jid, new: &NewMessage, state: &State) -> Cost {

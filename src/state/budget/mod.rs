@@ -21,7 +21,7 @@ mod tests;
 use std::iter::Sum;
 use std::ops::{Add, Mul};
 
-pub use messages::affordable_messages;
+pub use messages::{affordable_inbound, affordable_messages};
 
 const KIB: usize = 1 << 10;
 const MIB: usize = 1 << 20;

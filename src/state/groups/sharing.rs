@@ -54,6 +54,10 @@ impl<'v> Viewer<'v> {
         let is_user = jid.has_node() && jid.domain() == user.domain();
         Self { jid, is_user }
     }
+
+    fn sees_public_groups(self) -> bool {
+        self.is_user && !self.jid.node().is_some_and(hearth_base::guests::is_guest)
+    }
 }
 
 /// How shared groups connect a local user with a contact.
@@ -85,7 +89,7 @@ impl Groups {
     pub fn seen_by<'a>(&'a self, viewer: Viewer<'a>) -> Vec<(&'a Arc<str>, &'a Arc<Group>)> {
         let own = || self.of(viewer.jid);
         let shown = own().flat_map(|name| self.index.shown_to(name));
-        let public = self.index.public().filter(|_| viewer.is_user);
+        let public = self.index.public().filter(|_| viewer.sees_public_groups());
         let mut names: Vec<_> = own().chain(shown).chain(public).collect();
         names.sort_unstable();
         names.dedup();
@@ -142,7 +146,7 @@ impl Groups {
     pub(super) fn is_visible(&self, group: &Group, viewer: Viewer<'_>) -> bool {
         let named = &group.sharing.with_groups;
         let is_named = || !named.is_empty() && self.of(viewer.jid).any(|own| named.contains(own));
-        let is_public = viewer.is_user && group.sharing.with_everybody;
+        let is_public = group.sharing.with_everybody && viewer.sees_public_groups();
         group.shared && (is_public || group.role(viewer.jid).is_some() || is_named())
     }
 

@@ -26,7 +26,10 @@ impl Messages {
             .bare
             .local_user(&cx.domain)
             .ok_or_else(not_found)?;
-        let account = reads.user(&user).ok_or_else(not_found)?;
+        let account = reads.user(&user);
+        if account.is_none() && !cx.is_guest(&user) {
+            return Err(not_found());
+        }
         let sessions = reads.sessions_of(&user);
         let recipients = recipients(sessions, &message.to, message.handling.is_chat);
         let recipients = recipients.ok_or_else(not_found)?;
@@ -35,6 +38,8 @@ impl Messages {
         let (recipients, copied) =
             permitted(&filter, recipients, copied).ok_or(Refusal::Blocked)?;
         if recipients.is_empty() {
+            // Nothing waits for a guest.
+            let account = account.ok_or_else(not_found)?;
             match cx.format < 3 || account.has_offline_queue() {
                 true if self.offline(&user) >= MAX_OFFLINE_MESSAGES => {
                     return Err(Refusal::TooMany("messages that wait for the user".into()));
@@ -75,7 +80,7 @@ impl Messages {
             false => self.archives.assign_index_keys(&cx.domain, id, &message),
         };
         let feed = (!message.handling.is_transient).then(|| FeedInfo {
-            is_offline: none_is_connected(&recipients),
+            is_offline: none_is_connected(&recipients) && message.to.domain() == cx.domain.as_str(),
             caller: caller.cloned(),
         });
         let (_, _, put) = self.archive(cx, message.clone(), None, index_keys, feed);
@@ -132,6 +137,10 @@ impl Messages {
             available,
         } in departures
         {
+            if cx.is_guest(&user) {
+                self.delete(&user);
+                continue;
+            }
             if is_offline {
                 self.unread.insert(user.clone(), 0);
             }

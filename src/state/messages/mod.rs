@@ -7,6 +7,7 @@
 pub mod arbitrary;
 mod archives;
 mod backfill;
+mod components;
 mod delivery;
 mod erased;
 mod erasure;
@@ -27,12 +28,13 @@ use std::sync::Arc;
 
 pub use archives::{Archives, archives_with, find_author_key};
 pub use backfill::{Backfill, Segment};
+pub use components::Inbound;
 pub use erased::Erased;
 pub use erasure::{Erasure, MAX_ERASURES_PER_COMMAND, MessageLocation};
 pub use groupchat::room_index_key;
 use hearth_base::clock::Timestamp;
 use hearth_base::formats::{self, Since};
-use hearth_base::jid::{Jid, Localpart};
+use hearth_base::jid::{Domain, Jid, Localpart};
 use imbl::{OrdMap, Vector};
 pub use message::{Archived, FeedInfo, Handling, Message, NewMessage, RoomMessageKind, Sent};
 pub(crate) use post::group_lookups;
@@ -87,6 +89,9 @@ pub enum Command {
     /// Moderates messages of a room through the API.
     #[serde(serialize_with = "Since::<3>::variant")]
     Remove(Box<Removal>),
+    /// Delivers the messages of an external component.
+    #[serde(serialize_with = "Since::<3>::variant")]
+    Receive(Box<Inbound>),
 }
 
 #[derive(Clone, Debug, Default)]
@@ -244,10 +249,7 @@ impl Messages {
             let allowed = reads.quotas.check(Quota::MessageBytes, sent_today, total);
             let sent = allowed.and_then(|()| match new.room {
                 Some(_) => self.send_to_room(cx, reads, sender, &new, history),
-                None => {
-                    let delivered = self.deliver(cx, &message, None, reads);
-                    delivered.map(|(output, _)| output)
-                }
+                None => self.route(cx, &message, reads),
             });
             match sent {
                 Ok(mut delivered) => {
@@ -272,6 +274,20 @@ impl Messages {
             });
         }
         Ok(output)
+    }
+
+    /// Sends a client's message to whoever has its recipient's domain.
+    fn route(
+        &mut self,
+        cx: &Context,
+        message: &Message,
+        reads: &ReadSet,
+    ) -> Result<Output, Refusal> {
+        let domain = other_domain(cx, &message.to);
+        match domain.and_then(|domain| reads.component(&domain)) {
+            Some(component) => self.enqueue_for_component(cx, message, component),
+            None => Ok(self.deliver(cx, message, None, reads)?.0),
+        }
     }
 
     /// Appends a message to the archive. Returns its number, its timestamp and the write.
@@ -354,6 +370,19 @@ impl Messages {
     }
 }
 
+/// The domain of a JID, unless it is that of the accounts.
+fn other_domain(cx: &Context, jid: &Jid) -> Option<Domain> {
+    (jid.domain() != cx.domain.as_str()).then(|| jid.bare.to_domain())
+}
+
+/// What the delivery of a message to a user or a component needs to know.
+fn recipient_lookups(cx: &Context, from: &Jid, to: &Jid) -> impl Iterator<Item = Lookup> + use<> {
+    let user = to.bare.local_user(&cx.domain).into_iter();
+    user.flat_map(|user| [Lookup::User(user.clone()), Lookup::SessionsOf(user)])
+        .chain([Lookup::privacy(&to.bare, &from.bare)])
+        .chain(other_domain(cx, to).map(Lookup::Component))
+}
+
 impl Collection for Messages {
     type Command = Command;
 
@@ -362,6 +391,7 @@ impl Collection for Messages {
             Command::Send { from, messages, .. } => (from, messages),
             Command::Retract(retraction) => return retraction.lookups(),
             Command::Post(post) => return post.lookups(cx),
+            Command::Receive(inbound) => return inbound.lookups(cx),
             Command::Remove(removal) => return vec![Lookup::Room(removal.room.address.clone())],
             Command::Purge { .. } | Command::Erase(_) => return Vec::new(),
             Command::Restore(restoration) => return restore::lookups(cx, restoration),
@@ -371,14 +401,9 @@ impl Collection for Messages {
         let rooms = to_rooms
             .iter()
             .filter_map(|new| crate::rooms::Address::of(&new.to.bare));
-        let users = to_users
+        let lookups = to_users
             .iter()
-            .filter_map(|new| new.to.bare.local_user(&cx.domain));
-        let about = |user: Localpart| [Lookup::User(user.clone()), Lookup::SessionsOf(user)];
-        let blocks = to_users
-            .iter()
-            .map(|new| Lookup::privacy(&new.to.bare, &from.bare));
-        let lookups = users.flat_map(about).chain(blocks);
+            .flat_map(|new| recipient_lookups(cx, from, &new.to));
         let lookups = lookups.chain(rooms.map(Lookup::Room));
         lookups.chain([Lookup::Session(from.clone())]).collect()
     }
@@ -410,6 +435,7 @@ impl Collection for Messages {
             Command::Retract(retraction) => self.retract(cx, *retraction, reads),
             Command::Post(post) => self.post(cx, &post, reads),
             Command::Remove(removal) => self.remove(cx, *removal, reads),
+            Command::Receive(inbound) => self.receive(cx, *inbound, reads),
             Command::Erase(erasures) => self.erase(erasures),
             Command::Restore(restoration) => self.restore(cx, restoration, reads),
         }
@@ -423,7 +449,9 @@ impl Collection for Messages {
                 recipients,
                 copied,
                 author,
-            } if !recipients.is_empty() || self.offline(&user) < MAX_OFFLINE_MESSAGES => {
+            } if !recipients.is_empty()
+                || self.offline(&user) < MAX_OFFLINE_MESSAGES && !cx.is_guest(&user) =>
+            {
                 if recipients.is_empty() {
                     self.enqueue(&user, &message);
                 }

@@ -60,6 +60,9 @@ pub const OIDC_ISSUER: &str = "oidc.issuer";
 pub const OIDC_EXCLUDED: &str = "oidc.excludedUsers";
 pub const OIDC_EXCLUDED_DEFAULT: &str = "admin";
 
+/// Whether clients can log in without an account.
+pub const GUESTS_ENABLED: &str = "xmpp.auth.anonymous";
+
 /// Openfire's properties for the welcome message to new accounts: whether it is sent, and its text.
 pub const WELCOME_ENABLED: &str = "registration.welcome.enabled";
 pub const WELCOME: &str = "registration.welcome.message";
@@ -555,6 +558,8 @@ impl Collection for Properties {
                     for key in self.subtree(OIDC) {
                         self.stored.remove(&key);
                     }
+                    // Until now it had no effect.
+                    self.stored.remove(GUESTS_ENABLED);
                 }
                 if let Some(stored) = self.stored.remove(CLUSTER_KEY) {
                     self.adopt_cluster_key(CLUSTER_KEY, &stored.value);

@@ -129,17 +129,19 @@ impl Rosters {
             return Err(Refusal::ContactNotFound(contact));
         };
         let mut output = Output::default();
-        if let Some(name) = &context.user {
-            let recipient = Party {
-                name,
-                jid: &contact,
-            };
-            let unsubscribe = (entry.subscription.has_to() || entry.pending_out)
-                .then_some(SubscriptionStanza::Unsubscribe);
-            let unsubscribed = entry.subscription.has_from();
-            let unsubscribed = unsubscribed.then_some(SubscriptionStanza::Unsubscribed);
-            for stanza in unsubscribe.into_iter().chain(unsubscribed) {
-                output.append(self.deliver(owner_jid, recipient, stanza, None));
+        let unsubscribe = (entry.subscription.has_to() || entry.pending_out)
+            .then_some(SubscriptionStanza::Unsubscribe);
+        let unsubscribed = entry.subscription.has_from();
+        let unsubscribed = unsubscribed.then_some(SubscriptionStanza::Unsubscribed);
+        for stanza in unsubscribe.into_iter().chain(unsubscribed) {
+            let jid = &contact;
+            match &context.user {
+                Some(name) => {
+                    output.append(self.deliver(owner_jid, Party { name, jid }, stanza, None))
+                }
+                None => output
+                    .events
+                    .extend(super::exchange::outbound(owner_jid, jid, stanza, None)),
             }
         }
         output.append(roster_changed(owner, contact, entry.subscription));

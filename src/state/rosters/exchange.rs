@@ -1,13 +1,16 @@
 //! The presence subscription handshake (RFC 6121 §3), applied to both rosters atomically.
 //!
-//! Both users are local, so their rosters cannot get out of sync.
+//! The rosters of two local users therefore cannot get out of sync. With a contact at another domain,
+//! only the user's side is here.
 
 use std::sync::Arc;
 
 use hearth_base::jid::{BareJid, Localpart};
 
 use super::subscription::{SubscriptionStanza, SubscriptionState};
-use super::{Contact, ContactContext, REQUEST_SIZE_MAX, REQUESTS_MAX, Rosters};
+use super::{
+    Contact, ContactContext, InboundSubscription, REQUEST_SIZE_MAX, REQUESTS_MAX, Rosters,
+};
 use crate::{Event, Output, Refusal};
 
 /// One side of an exchange.
@@ -27,12 +30,7 @@ impl Rosters {
         children: Option<Arc<str>>,
         context: &ContactContext,
     ) -> Result<Output, Refusal> {
-        if children
-            .as_ref()
-            .is_some_and(|text| text.len() > REQUEST_SIZE_MAX)
-        {
-            return Err(Refusal::TooMany("bytes in one presence".into()));
-        }
+        check_size(children.as_deref())?;
         let is_set_by_group = match stanza {
             SubscriptionStanza::Subscribe | SubscriptionStanza::Unsubscribe => {
                 !context.shared_groups.is_empty()
@@ -61,10 +59,43 @@ impl Rosters {
         let mut output = Output::default();
         if let Some(recipient) = recipient {
             output.append(self.deliver(sender.jid, recipient, stanza, children));
+        } else if is_routed {
+            output
+                .events
+                .extend(outbound(sender.jid, contact, stanza, children));
         }
         output.append(self.set_state(sender.name, contact, state, None));
         if let Some(recipient) = recipient.filter(|_| is_request) {
             output.append(self.auto_approve(sender, recipient));
+        }
+        Ok(output)
+    }
+
+    /// Processes a subscription stanza from another domain.
+    pub(super) fn receive(
+        &mut self,
+        name: &Localpart,
+        inbound: InboundSubscription,
+        context: &ContactContext,
+    ) -> Result<Output, Refusal> {
+        let InboundSubscription {
+            owner,
+            contact,
+            stanza,
+            children,
+        } = inbound;
+        check_size(children.as_deref())?;
+        if stanza == SubscriptionStanza::Subscribe {
+            self.check_requests(name, &contact)?;
+        }
+        let mut output = Output::default();
+        if !context.is_seen || stanza != SubscriptionStanza::Subscribe {
+            output = self.deliver(&contact, Party { name, jid: &owner }, stanza, children);
+        }
+        let is_approved = context.is_seen || self.state(name, &contact).subscription.has_from();
+        if stanza == SubscriptionStanza::Subscribe && is_approved {
+            let approval = outbound(&owner, &contact, SubscriptionStanza::Subscribed, None);
+            output.events.splice(..0, approval);
         }
         Ok(output)
     }
@@ -154,5 +185,27 @@ impl Rosters {
             return Err(Refusal::TooMany("subscription requests".into()));
         }
         Ok(())
+    }
+}
+
+/// The event for a subscription stanza, if its recipient is at another domain.
+pub(super) fn outbound(
+    from: &BareJid,
+    to: &BareJid,
+    stanza: SubscriptionStanza,
+    children: Option<Arc<str>>,
+) -> Option<Event> {
+    (from.domain() != to.domain()).then(|| Event::SubscriptionSent {
+        from: from.clone(),
+        to: to.clone(),
+        stanza,
+        children,
+    })
+}
+
+fn check_size(children: Option<&str>) -> Result<(), Refusal> {
+    match children.is_some_and(|text| text.len() > REQUEST_SIZE_MAX) {
+        true => Err(Refusal::TooMany("bytes in one presence".into())),
+        false => Ok(()),
     }
 }

@@ -25,7 +25,11 @@ impl Command {
     pub(crate) fn payer(&self) -> Option<&BareJid> {
         match self {
             Self::Set { owner, .. } | Self::Send { owner, .. } => Some(owner),
-            Self::Add { .. } | Self::Update { .. } | Self::Remove { .. } | Self::Replace(_) => None,
+            Self::Add { .. }
+            | Self::Update { .. }
+            | Self::Remove { .. }
+            | Self::Replace(_)
+            | Self::Receive(_) => None,
         }
     }
 }

@@ -97,6 +97,18 @@ pub enum Command {
     /// Replaces whole rosters with those from another server. Each may be refused individually.
     #[serde(serialize_with = "Since::<2>::variant")]
     Replace(Vec<ImportedRoster>),
+    /// A contact at another domain sends a subscription-related presence stanza.
+    #[serde(serialize_with = "Since::<3>::variant")]
+    Receive(Box<InboundSubscription>),
+}
+
+/// The fields are those of [`Command::Send`], but the contact is the sender.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct InboundSubscription {
+    pub owner: BareJid,
+    pub contact: BareJid,
+    pub stanza: SubscriptionStanza,
+    pub children: Option<Arc<str>>,
 }
 
 /// The complete roster of a user. It is stored as given, without updating the rosters of its
@@ -118,6 +130,7 @@ impl Command {
             | Self::Remove { owner, contact }
             | Self::Set { owner, contact, .. }
             | Self::Send { owner, contact, .. } => Some((owner, contact)),
+            Self::Receive(inbound) => Some((&inbound.owner, &inbound.contact)),
             Self::Replace(_) => None,
         }
     }
@@ -127,7 +140,7 @@ impl Command {
             Self::Add { entry, .. } => &entry.groups,
             Self::Update { groups, .. } => groups.as_deref().unwrap_or_default(),
             Self::Set { groups, .. } => groups,
-            Self::Remove { .. } | Self::Send { .. } | Self::Replace(_) => &[],
+            Self::Remove { .. } | Self::Send { .. } | Self::Replace(_) | Self::Receive(_) => &[],
         }
     }
 }
@@ -277,6 +290,7 @@ impl Rosters {
                 let (name, jid) = (&name, &owner);
                 self.exchange(Party { name, jid }, &contact, stanza, children, &context)
             }
+            Command::Receive(inbound) => self.receive(&name, *inbound, &context),
             Command::Replace(_) => Ok(Output::default()),
         }
     }

@@ -109,6 +109,11 @@ fn seen() -> impl Strategy<Value = LastSeen> {
 pub fn command() -> BoxedStrategy<Command> {
     prop_oneof![
         6 => new_session().prop_map(Command::Open),
+        1 => (new_session(), 0..3_u32).prop_map(|(session, max)| Command::OpenGuest(Box::new(super::NewGuest {
+            session,
+            max_total: max + 1,
+            max_per_address: max,
+        }))),
         2 => (jid(), serial(), presence()).prop_map(|(jid, serial, presence)| Command::Presence { jid, serial, presence }),
         1 => (jid(), serial()).prop_map(|(jid, serial)| Command::Detach { jid, serial }),
         1 => (jid(), serial(), any::<bool>()).prop_map(|(jid, serial, secure)| Command::Resume { jid, serial, address: None, secure }),

@@ -32,6 +32,7 @@ impl Collection for Sessions {
     fn lookups(cx: &Context, command: &Command) -> Vec<Lookup> {
         match command {
             Command::Open(new) => new.lookups(cx),
+            Command::OpenGuest(new) => new.session.lookups(cx),
             Command::Move(to) => vec![Lookup::IsUp(to.node, to.incarnation)],
             Command::TakeOver(others) => {
                 let user = |one: &LastSeen| Lookup::User(one.user.clone());
@@ -126,6 +127,7 @@ impl Sessions {
     ) -> Result<Output, Refusal> {
         match command {
             Command::Open(new) => return self.open(cx, new, reads),
+            Command::OpenGuest(new) => return self.open_guest(cx, *new, reads),
             Command::Presence {
                 jid,
                 serial,

@@ -8,7 +8,7 @@ use hearth_base::formats::Since;
 use hearth_base::jid::{Jid, Localpart, Resource};
 use serde::{Deserialize, Serialize};
 
-use super::{LastSeen, Move, NewSession, Presence, SessionRef};
+use super::{LastSeen, Move, NewGuest, NewSession, Presence, SessionRef};
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub enum Command {
@@ -70,6 +70,9 @@ pub enum Command {
     /// Imports last-seen times from another server.
     #[serde(serialize_with = "Since::<2>::variant")]
     TakeOver(Vec<LastSeen>),
+    /// Like [`Command::Open`], within the limits on guests.
+    #[serde(serialize_with = "Since::<3>::variant")]
+    OpenGuest(Box<NewGuest>),
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -10,6 +10,7 @@ mod close;
 mod collection;
 mod command;
 mod deliveries;
+mod guests;
 mod handover;
 mod last_activity;
 mod lookup;
@@ -25,6 +26,7 @@ use std::sync::Arc;
 pub(crate) use close::Departure;
 pub use command::{Activity, Announcement, Command, Received};
 pub use deliveries::Deliveries;
+pub use guests::NewGuest;
 pub use handover::Move;
 use hearth_base::clock::Timestamp;
 use hearth_base::jid::{BareJid, Jid, Localpart, Resource};
@@ -51,6 +53,8 @@ pub struct Sessions {
     by_user: TrackedMap<Localpart, OrdMap<Resource, Arc<Session>>>,
     /// Derived from `by_user`.
     by_incarnation: OrdMap<u64, IncarnationSessions>,
+    /// Derived from `by_user`.
+    guests: guests::GuestCounts,
     /// Ended incarnations that still have sessions. Those sessions are hidden from readers.
     dead_incarnations: OrdSet<u64>,
     /// The serial and the last message number of recently ended sessions, oldest first.
@@ -88,7 +92,10 @@ impl Sessions {
             jids: OrdMap::new(),
         };
         let sessions = self.by_user.get_or_insert_with(name, OrdMap::new);
-        if sessions.insert(resource, Arc::clone(&session)).is_none() {
+        self.guests.add(&session);
+        if let Some(old) = sessions.insert(resource, Arc::clone(&session)) {
+            self.guests.remove(&old);
+        } else {
             let on_node = self.by_incarnation.entry(session.incarnation);
             let jids = &mut on_node.or_insert_with(new).jids;
             jids.insert(session.serial, jid.clone());
@@ -101,7 +108,9 @@ impl Sessions {
             return;
         };
         if let Some(sessions) = self.by_user.get_mut(&name) {
-            sessions.remove(resource);
+            if let Some(old) = sessions.remove(resource) {
+                self.guests.remove(&old);
+            }
             if sessions.is_empty() {
                 self.by_user.remove(&name);
             }

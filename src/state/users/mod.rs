@@ -230,13 +230,18 @@ impl Users {
         prefix_scan(&self.by_name, prefix, after)
     }
 
+    /// Whether this is the name of an account, or one for guests.
+    fn is_taken(&self, cx: &Context, name: &str) -> bool {
+        self.contains(name) || cx.is_guest(name)
+    }
+
     fn create(
         &mut self,
         cx: &Context,
         new: Vec<NewUser>,
         reads: &ReadSet,
     ) -> Result<Output, Refusal> {
-        if let Some(taken) = new.iter().find(|user| self.contains(&user.username)) {
+        if let Some(taken) = new.iter().find(|user| self.is_taken(cx, &user.username)) {
             return Err(Refusal::UserExists(taken.raw_username.clone()));
         }
         let welcome = reads.welcome().filter(|_| cx.format >= 2);
@@ -263,11 +268,15 @@ impl Users {
         Ok(output)
     }
 
-    fn import(&mut self, AccountImport { accounts, replaces }: AccountImport) -> Output {
+    fn import(
+        &mut self,
+        cx: &Context,
+        AccountImport { accounts, replaces }: AccountImport,
+    ) -> Output {
         let mut output = Output::default();
         let mut put = |(name, user): (Localpart, User)| {
             let old = self.by_name.get(&name);
-            if old.is_some() && !replaces {
+            if old.is_some() && !replaces || cx.is_guest(&name) {
                 return Some(Refusal::UserExists(name.to_string()));
             }
             if let Some(entry) = old.and_then(|old| old.entry.as_ref()) {
@@ -325,7 +334,7 @@ impl Users {
         changes: Changes,
     ) -> Result<Output, Refusal> {
         let user = self.changed(cx, &from, changes)?;
-        if self.contains(&to) {
+        if self.is_taken(cx, &to) {
             return Err(Refusal::UserExists(raw_username));
         }
         self.by_name.remove(&from);
@@ -435,7 +444,7 @@ impl Collection for Users {
                 self.upgrade_hash(upgrade);
                 Ok(Output::default())
             }
-            Command::Put(import) => Ok(self.import(import)),
+            Command::Put(import) => Ok(self.import(cx, import)),
             Command::Entrust(trust) => self.delegate(cx, trust, reads),
             Command::Renew(user_sync) => Ok(self.sync(cx, user_sync)),
             Command::Miss(usernames) => Ok(self.mark_missing(cx, usernames)),
@@ -455,7 +464,7 @@ impl Collection for Users {
             Effect::MessageSent(message)
                 if cx
                     .username(&message.to.bare)
-                    .is_some_and(|name| self.contains(&name)) =>
+                    .is_some_and(|name| self.is_taken(cx, &name)) =>
             {
                 Output::with_effect(Effect::MessageArrived(message))
             }

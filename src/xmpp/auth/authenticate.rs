@@ -107,13 +107,22 @@ impl Negotiation<'_> {
             true => std::mem::take(&mut self.bindings),
             false => Vec::new(),
         };
-        let offer = SaslOffer::new(&hashes, bindings, self.is_secure);
+        let mut offer = SaslOffer::new(&hashes, bindings, self.is_secure);
+        offer.has_guests = service.sessions.admits_guests(&service.local());
+        if self.allows_plain {
+            offer.allow_plain();
+        }
         // Nodes before format 2 cannot apply the commands that SASL2 logins propose.
         let offer = match service.local().nodes.format() {
             ..2 => offer,
             _ => offer.with_sasl2(name.is_some(), service.devices.token_lifetime().is_some()),
         };
-        let features = before_login(offer.mechanisms(), offer.bindings());
+        let features = before_login(
+            offer
+                .mechanisms()
+                .chain(offer.has_guests.then_some(super::offer::ANONYMOUS)),
+            offer.bindings(),
+        );
         let mut bind_features = vec![ns::CARBONS, ns::SM];
         bind_features.extend(csi::feature(&service.local()).map(|_| ns::CLIENT_STATE));
         let features = features.with_children(offer.feature(&bind_features));
@@ -152,6 +161,10 @@ impl Negotiation<'_> {
                 name.clone_from(username);
                 Some(self.tokens(login, name, *device).await)
             }
+            SaslAction::Guest => Some(match hearth_base::guests::new_name() {
+                Ok(name) => login.guest(name),
+                Err(_) => login.unavailable(),
+            }),
             SaslAction::Locked(user) => {
                 Some(login.locked(self.server.service.auth.is_locked(user)))
             }

@@ -32,7 +32,7 @@ impl Negotiation<'_> {
                 .reply_to(request)
                 .unwrap_or_else(|| result(request))))
         };
-        let resource = match resource(payload) {
+        let resource = match resource(user, payload) {
             Ok(resource) => resource,
             Err(error) => return refuse(error),
         };
@@ -56,9 +56,12 @@ impl Negotiation<'_> {
     }
 }
 
-/// The requested resource, or a random one.
-fn resource(payload: &Element) -> Result<Resource, StanzaError> {
-    let text = payload.child("resource", ns::BIND).map(Element::text);
+/// The requested resource, or a random one. COMPAT(openfire): that of a guest is the username.
+fn resource(user: &Localpart, payload: &Element) -> Result<Resource, StanzaError> {
+    let text = match hearth_base::guests::is_guest(user) {
+        true => Some(user.as_str().into()),
+        false => payload.child("resource", ns::BIND).map(Element::text),
+    };
     let text = match text.filter(|text| !text.is_empty()) {
         Some(text) => text.into_owned(),
         None => ids::random_secret().map_err(|_| StanzaCondition::InternalServerError)?,
@@ -129,6 +132,9 @@ fn bind_error(error: &ServiceError, session_limit: usize) -> Result<StanzaError,
             StanzaError::new(StanzaCondition::ResourceConstraint).with_text(format!(
                 "too many sessions: the limit is {session_limit} per user (xmpp.sessions_per_user), so disconnect another client first"
             ))
+        }
+        ServiceError::Refused(refusal @ Refusal::TooMany(_)) => {
+            StanzaError::new(StanzaCondition::ResourceConstraint).with_text(refusal.to_string())
         }
         _ => StanzaCondition::ResourceConstraint.into(),
     })

@@ -75,6 +75,8 @@ pub(crate) enum SaslAction {
         name: String,
         device: Uuid,
     },
+    /// Generate a name for a guest, and call [`Login::guest`].
+    Guest,
     /// Check whether the account is locked, and call [`Login::locked`].
     Locked(Localpart),
     /// Generate a salt for new SCRAM credentials, and call [`Login::salt`].
@@ -214,6 +216,11 @@ impl Login {
         }
     }
 
+    /// Supplies the name of a guest.
+    pub(crate) fn guest(&self, name: Localpart) -> SaslAction {
+        SaslAction::Done(name, self.profile.success(&[]))
+    }
+
     /// The password is correct, but the directory requires a new one.
     pub(crate) fn password_expired(&mut self) -> SaslAction {
         self.fail(SaslFailure::CredentialsExpired)
@@ -236,6 +243,13 @@ impl Login {
 
     fn auth(&mut self, element: &Element) -> Result<SaslAction, SaslFailure> {
         let mechanism = element.attr("mechanism");
+        // Its optional trace data is ignored (XEP-0175 §3).
+        if mechanism == Some(offer::ANONYMOUS)
+            && self.offer.has_guests
+            && self.profile == Profile::Core
+        {
+            return Ok(SaslAction::Guest);
+        }
         let mechanism = mechanism.and_then(|name| self.offer.mechanism(name));
         let mechanism = mechanism.ok_or(SaslFailure::InvalidMechanism)?;
         let Some(first) = self.profile.initial_response(element) else {

@@ -58,6 +58,8 @@ pub(crate) struct Negotiation<'c> {
     pub channel: &'c mut Channel,
     pub address: IpAddr,
     pub is_secure: bool,
+    /// Whether the operator accepts passwords on this connection even without encryption.
+    pub allows_plain: bool,
     /// The channel bindings of the TLS connection, if TLS terminates at this node.
     pub bindings: Vec<ChannelBinding>,
     pub accepted_at: Instant,
@@ -161,10 +163,7 @@ impl Negotiation<'_> {
     fn put_header(&mut self, to: Option<&BareJid>) {
         let id = ids::random_uuid().unwrap_or_default().to_string();
         let from = self.server.service.domain();
-        let header = ServerHeader { from, to, id: &id };
-        self.channel
-            .put_with(|transport, text| header.write(transport, text));
-        self.channel.is_header_sent = true;
+        self.channel.put_header(&ServerHeader { from, to, id: &id });
     }
 
     async fn check(&self, header: &ClientHeader) -> Result<(), StreamError> {

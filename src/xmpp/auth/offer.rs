@@ -7,6 +7,10 @@ use hearth_xml::ns;
 use super::{Mechanism, scram_upgrade};
 use crate::connection::channel_binding::ChannelBinding;
 
+/// The mechanism of guests (RFC 4505). It is not offered with SASL2, whose inline features need an
+/// account.
+pub(super) const ANONYMOUS: &str = "ANONYMOUS";
+
 #[derive(Clone, Debug)]
 pub(crate) struct SaslOffer {
     mechanisms: Vec<Mechanism>,
@@ -19,6 +23,8 @@ pub(crate) struct SaslOffer {
     pub(super) has_tokens: bool,
     /// Whether the account only has weak SCRAM credentials, so that a hash upgrade is offered.
     pub(super) offers_upgrade: bool,
+    /// Whether [`ANONYMOUS`] is offered.
+    pub(super) has_guests: bool,
 }
 
 impl SaslOffer {
@@ -41,6 +47,14 @@ impl SaslOffer {
             has_sasl2: false,
             has_tokens: false,
             offers_upgrade: false,
+            has_guests: false,
+        }
+    }
+
+    /// Offers PLAIN even if the connection is not encrypted.
+    pub(super) fn allow_plain(&mut self) {
+        if !self.is_secure {
+            self.mechanisms.push(Mechanism::Plain);
         }
     }
 

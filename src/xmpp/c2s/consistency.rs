@@ -6,12 +6,12 @@
 
 use hearth_base::jid::Jid;
 use hearth_service::ServiceError;
+use hearth_service::domains::DomainOwner;
 use hearth_state::blocks::StanzaKind;
 use hearth_xml::Element;
 use hearth_xml::ns;
 
 use crate::delivery::handling::{is_chat_state, is_logged};
-use crate::muc;
 use crate::session::Session;
 
 impl Session {
@@ -52,9 +52,12 @@ impl Session {
     /// neither may be rejected or dropped on the basis of stale state.
     fn is_plain_message(&self, stanza: &Element, to: &Jid) -> bool {
         let state = self.service().local();
-        if to.domain() != self.service().domain().as_str() {
-            let is_groupchat = stanza.attr("type") == Some("groupchat") && muc::is_room(&state, to);
-            return is_groupchat && (is_logged(stanza) || is_chat_state(stanza));
+        match self.service().owner_of(&state, to.domain()) {
+            DomainOwner::Accounts => {}
+            DomainOwner::Rooms if stanza.attr("type") == Some("groupchat") => {
+                return is_logged(stanza) || is_chat_state(stanza);
+            }
+            _ => return false,
         }
         let is_form = stanza.child("x", ns::DATA).is_some();
         if is_form

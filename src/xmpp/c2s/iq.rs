@@ -3,18 +3,17 @@
 //! Every request gets a prompt response, which is an error if no handler exists, because clients
 //! may block until it arrives.
 
-use hearth_base::jid::{BareJid, Jid};
-use hearth_service::pubsub::access::service as pubsub_service;
+use hearth_base::jid::Jid;
+use hearth_service::domains::DomainOwner;
 use hearth_service::rosters::visibility::may_see_account;
-use hearth_service::search::user_search_service;
 use hearth_state::blocks::StanzaKind;
 use hearth_xml::{Element, ns};
 
 use crate::blocking::check_recipient;
 use crate::iq::{IqRequest, IqResult, IqTarget, result_response};
+use crate::pubsub;
 use crate::session::Session;
 use crate::stanza_error::{StanzaCondition, StanzaError};
-use crate::{http_upload, pubsub};
 
 /// The requests that the PubSub service handles.
 const PUBSUB_REQUESTS: [(&str, &str); 5] = [
@@ -39,21 +38,22 @@ const SEARCH_REQUESTS: [(&str, &str); 4] = [
     ("query", ns::SEARCH),
 ];
 
-/// Handles an IQ stanza, or forwards it to another client. Results and errors get no response. The
+/// Handles an IQ stanza, or forwards it. Results and errors get no response. The
 /// only results that the server reads are those of its capability queries.
 pub(crate) async fn handle_iq(
     session: &Session,
     stanza: &Element,
     to: Option<Jid>,
+    owner: DomainOwner,
 ) -> Option<Element> {
-    if let Some(to) = to.as_ref().filter(|to| is_client(session, to)) {
-        return forward(session, stanza, to);
+    if let Some(to) = to.as_ref().filter(|to| is_forwarded(to, owner)) {
+        return forward(session, stanza, to, owner);
     }
     if matches!(stanza.attr("type"), Some("result" | "error")) {
         session.handle_caps_result(stanza);
         return None;
     }
-    let outcome = respond(session, stanza, to).await;
+    let outcome = respond(session, stanza, to, owner).await;
     if stanza.attr("type") == Some("set") {
         session.server.wait_until_dispatched().await;
     }
@@ -63,12 +63,16 @@ pub(crate) async fn handle_iq(
     }
 }
 
-/// Whether this is the full JID of a client of this server.
-fn is_client(session: &Session, to: &Jid) -> bool {
-    to.resource.is_some() && to.bare.local_user(session.service().domain()).is_some()
+/// Whether somebody other than this server answers the requests to a JID.
+fn is_forwarded(to: &Jid, owner: DomainOwner) -> bool {
+    match owner {
+        DomainOwner::Accounts => to.resource.is_some() && to.bare.has_node(),
+        DomainOwner::Component | DomainOwner::Remote => true,
+        _ => false,
+    }
 }
 
-fn forward(session: &Session, stanza: &Element, to: &Jid) -> Option<Element> {
+fn forward(session: &Session, stanza: &Element, to: &Jid, owner: DomainOwner) -> Option<Element> {
     let from = session.jid.to_string();
     let forwarded = stanza.clone().with_attr("from", from);
     let state = session.service().local();
@@ -76,6 +80,7 @@ fn forward(session: &Session, stanza: &Element, to: &Jid) -> Option<Element> {
     // Last activity is only available to those who may see the user's presence (XEP-0012 §4).
     let is_about_activity = is_request && stanza.child("query", ns::LAST_ACTIVITY).is_some();
     if is_about_activity
+        && owner == DomainOwner::Accounts
         && !may_see_account(
             &state,
             session.service().domain(),
@@ -90,13 +95,19 @@ fn forward(session: &Session, stanza: &Element, to: &Jid) -> Option<Element> {
     }
     let is_allowed =
         state.privacy_allows(session.service().domain(), to, &session.jid, StanzaKind::Iq);
-    if is_allowed && session.server.deliver_to(&state, to, &forwarded) {
-        return None;
-    }
-    StanzaError::new(StanzaCondition::ServiceUnavailable).reply_to(stanza)
+    let routed = match is_allowed {
+        true => session.server.route(&state, to, &forwarded),
+        false => Err(StanzaCondition::ServiceUnavailable.into()),
+    };
+    routed.err()?.reply_to(stanza)
 }
 
-async fn respond(session: &Session, stanza: &Element, to: Option<Jid>) -> IqResult {
+async fn respond(
+    session: &Session,
+    stanza: &Element,
+    to: Option<Jid>,
+    owner: DomainOwner,
+) -> IqResult {
     let is_set = match stanza.attr("type") {
         Some("set") => true,
         Some("get") => false,
@@ -111,7 +122,7 @@ async fn respond(session: &Session, stanza: &Element, to: Option<Jid>) -> IqResu
         session,
         is_set,
         payload,
-        to: addressee(session, stanza, to)?,
+        to: addressee(session, stanza, to, owner)?,
     };
     request.dispatch().await
 }
@@ -120,17 +131,21 @@ fn addressee(
     session: &Session,
     stanza: &Element,
     to: Option<Jid>,
+    owner: DomainOwner,
 ) -> Result<IqTarget, StanzaError> {
     if stanza.attr("to").is_none() {
         return Ok(IqTarget::Account);
     }
     let to = to.ok_or(StanzaCondition::JidMalformed)?;
-    if to.domain() != session.service().domain().as_str() {
-        let service = service_at(session, &to);
-        return service.ok_or_else(|| StanzaCondition::RemoteServerNotFound.into());
-    }
     match (to.bare.has_node(), &to.resource) {
-        (false, None) => Ok(IqTarget::Server),
+        (false, None) => match owner {
+            DomainOwner::Accounts => Ok(IqTarget::Server),
+            DomainOwner::PubSub => Ok(IqTarget::PubSub),
+            DomainOwner::Upload if session.server.file_service().is_some() => Ok(IqTarget::Upload),
+            DomainOwner::Search => Ok(IqTarget::Search),
+            _ => Err(StanzaCondition::ServiceUnavailable.into()),
+        },
+        _ if owner != DomainOwner::Accounts => Err(StanzaCondition::ServiceUnavailable.into()),
         (true, None) if to.bare == session.jid.bare => Ok(IqTarget::Account),
         (true, None) => {
             // The server answers on behalf of the account, so its default list applies.
@@ -147,20 +162,6 @@ fn addressee(
         }
         (_, Some(_)) => Err(StanzaCondition::ServiceUnavailable.into()),
     }
-}
-
-/// The service at this JID.
-fn service_at(session: &Session, to: &Jid) -> Option<IqTarget> {
-    let (state, domain) = (session.service().local(), session.service().domain());
-    let services = [
-        (pubsub_service(&state, domain), IqTarget::PubSub),
-        (session.server.file_service(), IqTarget::Upload),
-        (http_upload::openfire_alias(session), IqTarget::Upload),
-        (user_search_service(&state, domain), IqTarget::Search),
-    ];
-    let is_match = |service: Option<BareJid>| service.map(Jid::from).as_ref() == Some(to);
-    let mut services = services.into_iter();
-    services.find_map(|(service, to)| is_match(service).then_some(to))
 }
 
 impl IqRequest<'_> {

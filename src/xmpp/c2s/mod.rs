@@ -157,7 +157,10 @@ impl Session {
                 stop = outbox.ended() => return Err(stop),
                 written = channel.flush() => written?,
             }
-            self.client.confirm(std::mem::take(&mut progress.written));
+            if let written @ 1.. = std::mem::take(&mut progress.written) {
+                let client = std::sync::Arc::clone(&self.client);
+                channel.when_received(move || client.confirm(written));
+            }
             let due = progress.deferred.as_ref().and_then(|held| held.due());
             let has_room = progress.messages.has_room();
             let is_idle = progress.backlog.is_empty();

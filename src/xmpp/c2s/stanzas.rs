@@ -2,6 +2,7 @@
 
 use hearth_base::jid::Jid;
 use hearth_service::ServiceError;
+use hearth_service::domains::DomainOwner;
 use hearth_xml::ns;
 use hearth_xml::{Element, StreamCondition, StreamError};
 
@@ -71,8 +72,16 @@ impl Session {
             return Err(StreamCondition::UnsupportedStanzaType.into());
         }
         self.check_sender(&stanza)?;
+        let owner = to
+            .as_ref()
+            .map_or(DomainOwner::Accounts, |to| self.owner_of(to));
+        if self.is_guest()
+            && let Err(error) = self.check_guest(&stanza, to.as_ref(), owner)
+        {
+            return Ok(MessageOutcome::Done(error.reply_to(&stanza)));
+        }
         let to = match to {
-            Some(to) if self.is_muc_address(&to) => {
+            Some(to) if owner == DomainOwner::Rooms => {
                 return self.handle_muc_stanza(to, stanza, number).await;
             }
             to => to,
@@ -81,20 +90,14 @@ impl Session {
             "message" => match pubsub::handle_authorization_message(self, &stanza).await {
                 Some(outcome) => outcome,
                 None => match self.retract_in_chat(&mut stanza, to.as_ref()).await {
-                    Ok(()) => self.message(stanza, to, number),
+                    Ok(()) => self.message(stanza, to, owner, number),
                     Err(error) => MessageOutcome::Done(error.reply_to(&stanza)),
                 },
             },
-            "iq" => MessageOutcome::Done(iq::handle_iq(self, &stanza, to).await),
+            "iq" => MessageOutcome::Done(iq::handle_iq(self, &stanza, to, owner).await),
             "presence" => MessageOutcome::Done(presence::handle_presence(self, &stanza).await),
             _ => return Err(StreamCondition::UnsupportedStanzaType.into()),
         })
-    }
-
-    /// Whether this is the JID of a MUC service, a room or an occupant.
-    fn is_muc_address(&self, to: &Jid) -> bool {
-        let service = self.service();
-        to.domain() != service.domain().as_str() && muc::is_room(&service.local(), to)
     }
 
     async fn handle_muc_stanza(
@@ -105,7 +108,7 @@ impl Session {
     ) -> Result<MessageOutcome, StreamError> {
         Ok(match stanza.name() {
             "message" => {
-                remove_forged(&mut stanza, &self.jid);
+                remove_forged(&mut stanza, &self.jid, self.service().domain());
                 muc::send(self, to, stanza, number).await
             }
             "iq" => MessageOutcome::Done(muc::handle_iq(self, &to, &stanza).await),

@@ -63,6 +63,11 @@ impl Admission {
         is_admitted.then_some((permit, pre_auth_permit))
     }
 
+    /// Whether the limit on all connections, or on those without a session, is reached.
+    pub(crate) fn is_full(&self) -> bool {
+        self.connections.available_permits() == 0 || self.pre_auth.available_permits() == 0
+    }
+
     /// Waits until no client is logging in. No new connection is admitted while it waits.
     pub(crate) async fn wait_for_logins(&self) {
         let all = self.pre_auth.acquire_many(self.max_pre_auth);

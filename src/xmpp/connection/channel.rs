@@ -8,8 +8,8 @@ use std::time::Duration;
 
 use bytes::{Buf, Bytes};
 use hearth_xml::{
-    Element, Limits, Reader, Received, StanzaText, StreamCondition, StreamError, Transport,
-    websocket,
+    Element, Limits, Reader, Received, ServerHeader, StanzaText, StreamCondition, StreamError,
+    Transport, websocket,
 };
 use tokio::io::AsyncReadExt;
 use tokio::time::timeout;
@@ -57,7 +57,7 @@ pub struct Channel {
     /// The incremental parser. `None` for WebSocket, where each message is its own document.
     reader: Option<Box<Reader>>,
     unread: Bytes,
-    /// Pending output: one string per element for WebSocket, a single string for TCP.
+    /// Pending output: one string per element for WebSocket, otherwise a single string.
     pending: VecDeque<String>,
     /// How many bytes of the first pending string have been written.
     written: usize,
@@ -87,14 +87,20 @@ impl Channel {
         channel
     }
 
+    /// The stream of an external component, which has no rate limit.
+    pub(crate) fn for_component(wire: ClientSocket) -> Self {
+        let mut channel = Self::new(wire, ClientRateLimiter::unlimited());
+        channel.reader = Some(Box::new(Reader::for_component(channel.limits)));
+        channel
+    }
+
     pub fn transport(&self) -> Transport {
         self.wire.transport()
     }
 
     /// Restarts the stream on the same connection.
     pub fn restart(&mut self, limits: &'static Limits) {
-        let is_tcp = self.transport() == Transport::Tcp;
-        self.reader = is_tcp.then(|| Box::new(Reader::new(limits)));
+        self.reader = (!self.wire.is_framed()).then(|| Box::new(Reader::new(limits)));
         self.limits = limits;
         self.is_header_sent = false;
     }
@@ -160,12 +166,29 @@ impl Channel {
     pub(crate) fn put_with(&mut self, write: impl FnOnce(Transport, &mut String)) {
         let transport = self.transport();
         match self.pending.back_mut() {
-            Some(last) if transport == Transport::Tcp => write(transport, last),
+            Some(last) if !self.wire.is_framed() => write(transport, last),
             _ => {
                 let mut text = String::with_capacity(OUTPUT_CAPACITY);
                 write(transport, &mut text);
                 self.pending.push_back(text);
             }
+        }
+    }
+
+    /// BOSH has no stream header.
+    pub(crate) fn put_header(&mut self, header: &ServerHeader) {
+        if !matches!(self.wire, ClientSocket::Bosh(_)) {
+            self.put_with(|transport, text| header.write(transport, text));
+        }
+        self.is_header_sent = true;
+    }
+
+    /// Calls `receipt` once the client has everything that was flushed, as far as the transport can
+    /// tell.
+    pub(crate) fn when_received(&self, receipt: impl FnOnce() + Send + 'static) {
+        match &self.wire {
+            ClientSocket::Bosh(session) => session.when_received(Box::new(receipt)),
+            _ => receipt(),
         }
     }
 
@@ -274,10 +297,22 @@ impl Channel {
             return false;
         }
         self.wrapper = None;
-        match reason {
-            StreamEnd::Error(error) => self.put(&error.to_element()),
-            StreamEnd::Moved => self.put(&StreamError::new(StreamCondition::Conflict).to_element()),
-            _ => {}
+        let error = match reason {
+            StreamEnd::Error(error) => Some(error.clone()),
+            StreamEnd::Moved => Some(StreamCondition::Conflict.into()),
+            _ => None,
+        };
+        if matches!(self.wire, ClientSocket::Bosh(_)) {
+            let _ = timeout(CLOSE_TIMEOUT, self.write()).await; // the client may have stopped polling
+            let is_stopping = matches!(reason, StreamEnd::ShuttingDown);
+            let error = error.or(is_stopping.then(|| StreamCondition::SystemShutdown.into()));
+            if let ClientSocket::Bosh(session) = &self.wire {
+                let _ = timeout(CLOSE_TIMEOUT, session.end(error)).await;
+            }
+            return false;
+        }
+        if let Some(error) = error {
+            self.put(&error.to_element());
         }
         // A cleanly closed stream cannot be resumed (XEP-0198 §7).
         if !matches!(reason, StreamEnd::ShuttingDown) {

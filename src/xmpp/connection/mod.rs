@@ -5,10 +5,12 @@
 //! proxy_protocol          the PROXY protocol, versions 1 and 2
 //! tls, tls_stream         the TLS handshake; a TLS connection without idle buffers
 //! channel_binding         TLS channel binding data for SASL
-//! transport, channel      TCP, TLS or WebSocket, and the XML stream on top of it
+//! transport, channel      TCP, TLS, WebSocket or BOSH, and the XML stream on top of it
+//! bosh                    the stream's end of a BOSH session
 //! ```
 
 pub(crate) mod admission;
+pub(crate) mod bosh;
 pub(crate) mod channel;
 pub(crate) mod channel_binding;
 pub mod proxy_protocol;

@@ -40,6 +40,14 @@ impl ClientRateLimiter {
         }
     }
 
+    pub(crate) fn unlimited() -> Self {
+        Self::new(&Xmpp {
+            stanzas_per_s: 0,
+            bytes_per_s: 0,
+            ..Xmpp::default()
+        })
+    }
+
     pub(crate) fn count_stanza(&mut self) {
         self.pay(self.nanos_per_stanza.into());
     }

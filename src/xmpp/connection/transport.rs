@@ -1,4 +1,4 @@
-//! The transport of a client connection: TCP, TLS or WebSocket.
+//! The transport of a client connection: TCP, TLS, WebSocket or BOSH.
 //!
 //! Buffers exist only during a read or write, so that an idle client uses little memory.
 
@@ -13,6 +13,7 @@ use tokio::io::{AsyncRead, AsyncWrite, AsyncWriteExt, ReadBuf};
 use tokio::net::TcpStream;
 use tokio::sync::mpsc;
 
+use super::bosh::BoshChannels;
 use super::tls_stream::TlsStream;
 
 /// The size of the read buffer, in bytes.
@@ -29,16 +30,23 @@ pub enum ClientSocket {
     Tcp(TcpStream),
     Tls(Box<TlsStream<TcpStream>>),
     WebSocket(WebSocketChannels),
+    Bosh(Box<BoshChannels>),
     /// TLS has failed, or is being negotiated.
     Closed,
 }
 
 impl ClientSocket {
+    /// How elements are serialised. BOSH needs the same namespace declarations as WebSocket.
     pub fn transport(&self) -> Transport {
         match self {
             Self::Tcp(_) | Self::Tls(_) | Self::Closed => Transport::Tcp,
-            Self::WebSocket(_) => Transport::WebSocket,
+            Self::WebSocket(_) | Self::Bosh(_) => Transport::WebSocket,
         }
+    }
+
+    /// Whether each element is a message of its own, in both directions.
+    pub(super) fn is_framed(&self) -> bool {
+        matches!(self, Self::WebSocket(_))
     }
 
     /// The next bytes or WebSocket message, or `None` at the end of input. Cancel safe.
@@ -47,6 +55,7 @@ impl ClientSocket {
             Self::Tcp(socket) => read(socket).await,
             Self::Tls(socket) => read(socket.as_mut()).await,
             Self::WebSocket(messages) => Ok(messages.incoming.recv().await),
+            Self::Bosh(session) => Ok(session.incoming.recv().await),
             Self::Closed => Ok(None),
         }
     }
@@ -63,6 +72,7 @@ impl ClientSocket {
                 permit.send(std::mem::take(text));
                 Ok(())
             }
+            Self::Bosh(session) => session.write(text).await,
             Self::Closed => Err(io::ErrorKind::BrokenPipe.into()),
         }
     }
@@ -72,7 +82,7 @@ impl ClientSocket {
         let _ = match self {
             Self::Tcp(socket) => socket.shutdown().await,
             Self::Tls(socket) => socket.shutdown().await,
-            Self::WebSocket(_) | Self::Closed => Ok(()),
+            Self::WebSocket(_) | Self::Bosh(_) | Self::Closed => Ok(()),
         };
     }
 }

@@ -1,4 +1,4 @@
-//! Routes stanzas to sessions on this or another node, bypassing the Raft log.
+//! Routes stanzas to sessions and components on this or another node, bypassing the Raft log.
 //!
 //! Client-to-client IQs and other ephemeral stanzas need not survive a node failure.
 
@@ -7,6 +7,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use hearth_base::jid::Jid;
+use hearth_service::domains::DomainOwner;
 use hearth_state::State;
 use hearth_state::sessions::Session;
 use hearth_xml::{Element, Limits, StanzaText};
@@ -21,7 +22,7 @@ use crate::stanza_error::{StanzaCondition, StanzaError};
 /// A stanza that is forwarded to another node.
 #[derive(Debug, Serialize, Deserialize)]
 struct RoutedStanza {
-    /// The stream ids of the recipient sessions. Never empty: an empty list would encode as
+    /// The stream ids of the recipient sessions, or of a component. Never empty: an empty list would encode as
     /// [`handover::HANDOVER_PREFIX`].
     streams: Vec<u64>,
     stanza: String,
@@ -101,6 +102,8 @@ impl Server {
             if !may_get_it || client.outbox.try_push(outgoing.clone()) {
                 return true;
             }
+        } else if let Some(link) = self.links.by_stream(stream) {
+            return link.send_from_user(&self.service, &outgoing.stanza, directed);
         }
         let moved = self.clients.moved_to(stream);
         if let Some(node) = moved {
@@ -174,18 +177,53 @@ impl Server {
         let error = StanzaError::new(StanzaCondition::ServiceUnavailable);
         let sender = stanza.attr("from").and_then(|from| Jid::parse(from).ok());
         if let (Some(response), Some(sender)) = (error.reply_to(&stanza), sender) {
-            self.deliver_to(&self.service.local(), &sender, &response);
+            let _ = self.route(&self.service.local(), &sender, &response); // errors are not answered
         }
     }
 
-    /// Sends a fully addressed stanza to the session of a full JID. Returns whether that session
-    /// exists.
-    pub(crate) fn deliver_to(&self, state: &State, to: &Jid, stanza: &Element) -> bool {
-        let session = state.sessions.get(to);
-        if let Some(session) = session {
-            let outgoing = Outgoing::new(StanzaText::addressed(stanza).into());
-            self.deliver(std::slice::from_ref(session), &outgoing);
+    /// The way out for a fully addressed stanza to any JID: a client's full JID, or an address of a
+    /// component. The error is the one for its sender.
+    pub(crate) fn route(
+        &self,
+        state: &State,
+        to: &Jid,
+        stanza: &Element,
+    ) -> Result<(), StanzaError> {
+        self.route_directed(state, to, stanza, None)
+    }
+
+    /// Like [`Server::route`], but also tracks the stanza if it is directed presence.
+    pub(crate) fn route_directed(
+        &self,
+        state: &State,
+        to: &Jid,
+        stanza: &Element,
+        directed: Option<&DirectedSender>,
+    ) -> Result<(), StanzaError> {
+        let owner = self.service.owner_of(state, to.domain());
+        let endpoint = match owner {
+            DomainOwner::Accounts => state.sessions.get(to).map(|one| (one.node, one.stream)),
+            DomainOwner::Component => {
+                let connection = state.component_connection(to.domain());
+                connection.map(|one| (one.endpoint.node, one.endpoint.stream))
+            }
+            _ => None,
+        };
+        let (node, stream) = endpoint.ok_or_else(|| unreachable(owner))?;
+        let outgoing = Outgoing::new(StanzaText::addressed(stanza).into());
+        if node != self.service.own_node() {
+            self.forward_to_node(node, vec![stream], &outgoing, directed);
+        } else if !self.enqueue_or_forward(stream, &outgoing, directed) {
+            return Err(unreachable(owner));
         }
-        session.is_some()
+        Ok(())
+    }
+}
+
+/// The error for a stanza that the owner of its recipient's domain does not take.
+pub(crate) fn unreachable(owner: DomainOwner) -> StanzaError {
+    match owner {
+        DomainOwner::Remote => StanzaCondition::RemoteServerNotFound.into(),
+        _ => StanzaCondition::ServiceUnavailable.into(),
     }
 }

@@ -21,8 +21,8 @@ use hearth_state::pubsub::Address;
 use hearth_state::services::MucService;
 use hearth_xml::Element;
 use hearth_xml::ns;
-pub(crate) use server::server_caps;
-use server::{CAPS_NODE, server_info};
+use server::CAPS_NODE;
+pub(crate) use server::{server_caps, server_info};
 
 use super::iq::{IqRequest, IqResult, IqTarget};
 use super::{http_upload, search};
@@ -76,6 +76,13 @@ fn item(jid: &BareJid, name: &'static str) -> Element {
         .with_attr("name", name)
 }
 
+/// The items of the components that are connected. Clients wait for each item to describe itself.
+fn components(state: &State) -> impl Iterator<Item = Element> {
+    let domains = state.components.iter().map(|(domain, _)| domain);
+    let connected = domains.filter(|domain| state.component_connection(domain).is_some());
+    connected.map(|domain| Element::new("item", ns::DISCO_ITEMS).with_attr("jid", domain.as_str()))
+}
+
 impl IqRequest<'_> {
     pub(crate) fn disco_info(&self) -> IqResult {
         self.require_get()?;
@@ -83,6 +90,9 @@ impl IqRequest<'_> {
         let Some(node) = self.payload.attr("node") else {
             return match &self.to {
                 IqTarget::Server => Ok(Some(server_info(&state))),
+                IqTarget::Account if self.session.is_guest() => {
+                    Ok(Some(crate::guests::account_info()))
+                }
                 IqTarget::Account => Ok(Some(account_info(&state))),
                 IqTarget::PubSub => {
                     let features = [PUBSUB_SERVICE_FEATURES, pubsub::FEATURES].concat();
@@ -138,12 +148,16 @@ impl IqRequest<'_> {
         let state = self.session.service().local();
         let query = Element::new("query", ns::DISCO_ITEMS);
         match (&self.to, self.payload.attr("node")) {
+            (IqTarget::Server, None) if self.session.is_guest() => {
+                Ok(Some(query.with_children(self.chat_services(&state))))
+            }
             (IqTarget::Server, None) => {
                 let services = self.chat_services(&state).into_iter();
                 let services = services
                     .chain(self.pubsub_service(&state))
                     .chain(self.upload_service())
-                    .chain(self.search_service(&state));
+                    .chain(self.search_service(&state))
+                    .chain(components(&state));
                 Ok(Some(query.with_children(services)))
             }
             (IqTarget::Server | IqTarget::Account, Some(ns::COMMANDS)) => {

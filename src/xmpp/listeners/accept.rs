@@ -1,4 +1,4 @@
-//! Accepts XMPP client connections and serves each in its own task.
+//! Accepts the connections of clients and components, and serves each in its own task.
 
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -27,18 +27,28 @@ const ACCEPT_RETRY_DELAY: Duration = Duration::from_millis(100);
 /// How long to wait for the first bytes, which may be a PROXY protocol header.
 const FIRST_BYTE_TIMEOUT: Duration = Duration::from_secs(10);
 
+/// Who connects to a TCP port.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Port {
+    Clients(ClientTransport),
+    Components,
+}
+
 impl Server {
     /// Runs the accept loop. Never returns.
-    pub(crate) async fn accept(
-        self: Arc<Self>,
-        listener: TcpListener,
-        transport_kind: ClientTransport,
-    ) {
+    pub(super) async fn accept(self: Arc<Self>, listener: TcpListener, port: Port) {
         static LIMIT: LogRateLimit = LogRateLimit::new();
         loop {
             match listener.accept().await {
                 Ok((socket, peer)) => {
-                    self.serve_tcp(socket, peer.ip().to_canonical(), transport_kind)
+                    let _ = socket.set_nodelay(true); // only affects latency
+                    let address = peer.ip().to_canonical();
+                    match port {
+                        Port::Clients(transport_kind) => {
+                            self.serve_tcp(socket, address, transport_kind)
+                        }
+                        Port::Components => self.admit_component(socket, address),
+                    }
                 }
                 Err(error) => {
                     if let Some(suppressed) = LIMIT.due() {
@@ -56,27 +66,41 @@ impl Server {
         address: IpAddr,
         transport_kind: ClientTransport,
     ) {
-        let _ = socket.set_nodelay(true); // only affects latency
         let client = IncomingConnection {
             wire: ClientSocket::Tcp(socket),
             is_proxy: self.service.forwarding.trusts(address),
             address,
             transport_kind,
             is_secure: false,
+            allows_plain: false,
         };
         self.serve(client);
     }
 
-    /// Serves a client, unless a connection limit is reached.
-    pub(crate) fn serve(self: &Arc<Self>, client: IncomingConnection) {
+    /// Components have their own limit on unfinished logins, so that clients cannot lock them out.
+    fn admit_component(self: &Arc<Self>, socket: TcpStream, address: IpAddr) {
+        let Some((permit, pre_auth)) = self.component_admission.admit(Some(address)) else {
+            return record_rejection(address);
+        };
+        let server = Arc::clone(self);
+        self.runtime.spawn(async move {
+            server.serve_component(socket, address, pre_auth).await;
+            drop(permit);
+        });
+    }
+
+    /// Serves a client. Returns false if a connection limit is reached.
+    pub(crate) fn serve(self: &Arc<Self>, client: IncomingConnection) -> bool {
         let address = (!client.is_proxy).then_some(client.address);
         let Some((permit, pre_auth)) = self.admission.admit(address) else {
-            return record_rejection(client.address);
+            record_rejection(client.address);
+            return false;
         };
         let server = Arc::clone(self);
         self.runtime.spawn(async move {
             server.handle_connection(client, permit, pre_auth).await;
         });
+        true
     }
 
     async fn handle_connection(
@@ -108,7 +132,10 @@ impl Server {
         let connection = Connection {
             channel,
             address: meta.address,
-            is_secure: meta.transport_kind != ClientTransport::WebSocket || meta.is_secure,
+            is_secure: matches!(
+                meta.transport_kind,
+                ClientTransport::StartTls | ClientTransport::Tls
+            ) || meta.is_secure,
             _permit: permit,
             _counted: meta.transport_kind.count(),
         };
@@ -169,6 +196,7 @@ impl Server {
             channel,
             address: meta.address,
             is_secure: meta.is_secure,
+            allows_plain: meta.allows_plain,
             bindings: Vec::new(),
             accepted_at: meta.accepted_at,
             device: None,
@@ -178,7 +206,7 @@ impl Server {
             match meta.transport_kind {
                 ClientTransport::StartTls => negotiation.start_tls().await?,
                 ClientTransport::Tls => negotiation.accept_tls().await?,
-                ClientTransport::WebSocket => {}
+                ClientTransport::WebSocket | ClientTransport::Bosh => {}
             }
             negotiation.log_in().await
         };
@@ -212,6 +240,8 @@ pub(crate) struct IncomingConnection {
     pub transport_kind: ClientTransport,
     /// Whether the connection is already encrypted.
     pub is_secure: bool,
+    /// Whether SASL PLAIN is offered even without encryption.
+    pub allows_plain: bool,
 }
 
 /// An [`IncomingConnection`] without its transport.
@@ -220,6 +250,7 @@ struct ConnectionMeta {
     address: IpAddr,
     transport_kind: ClientTransport,
     is_secure: bool,
+    allows_plain: bool,
 }
 
 impl IncomingConnection {
@@ -233,6 +264,7 @@ impl IncomingConnection {
             address,
             transport_kind,
             is_secure,
+            allows_plain,
             is_proxy: _,
         } = self;
         let meta = ConnectionMeta {
@@ -240,6 +272,7 @@ impl IncomingConnection {
             address,
             transport_kind,
             is_secure,
+            allows_plain,
         };
         (Channel::new(wire, pace), meta)
     }

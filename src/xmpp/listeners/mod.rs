@@ -2,10 +2,18 @@
 //!
 //! ```text
 //! accept      accepts connections, and serves each in its own task
+//! web         the HTTP service for browsers, and host-meta
 //! websocket   XMPP over WebSocket (RFC 7395)
+//! bosh        the HTTP side of BOSH
+//! origin      a request's client address and scheme, behind trusted proxies
+//! status      whether the listeners accept connections
 //! ```
 
 mod accept;
+mod bosh;
+mod origin;
+mod status;
+mod web;
 mod websocket;
 
 use std::io;
@@ -16,12 +24,15 @@ use std::time::Duration;
 use hearth_base::config::{self, Config};
 use hearth_base::system;
 use hearth_base::telemetry::metrics::xmpp::ClientTransport;
-use hearth_http::HttpService;
+use hearth_http::tls::Purpose;
+use hearth_http::{Connections, HttpService, Listener, Settings};
+use hearth_service::cluster::listeners::ListenerKind;
 use hearth_service::{Service, Updates};
 use tokio::runtime::{Builder, Handle, Runtime};
 use tokio::time::timeout;
-use websocket::WebSocketService;
 
+use self::accept::Port;
+use self::web::WebService;
 use crate::delivery::routing;
 use crate::dispatcher;
 use crate::server::Server;
@@ -44,10 +55,12 @@ pub enum XmppError {
     System(#[from] io::Error),
 }
 
-/// The ports for XMPP clients, bound before anything else starts.
+/// The ports for XMPP clients and components, bound before anything else starts.
 #[derive(Debug, Default)]
 pub struct Listeners {
-    clients: Vec<(TcpListener, ClientTransport)>,
+    streams: Vec<(TcpListener, Port)>,
+    /// The ports of `[web]`, and whether each has TLS.
+    web: Vec<(TcpListener, bool)>,
 }
 
 impl Listeners {
@@ -72,19 +85,29 @@ impl Listeners {
                 ClientTransport::Tls,
             ),
         ];
-        let mut clients = Vec::new();
+        let mut streams = Vec::new();
         for (configured, default, transport_kind) in ports {
             let listener = system::listen_optional(configured, default, "serve XMPP clients");
             let listener = listener.map_err(ListenError)?;
-            clients.extend(listener.map(|listener| (listener, transport_kind)));
+            streams.extend(listener.map(|listener| (listener, Port::Clients(transport_kind))));
         }
-        Ok(Self { clients })
+        let listen =
+            |address: Option<_>| address.map(system::listen).transpose().map_err(ListenError);
+        streams
+            .extend(listen(config.components.listen)?.map(|listener| (listener, Port::Components)));
+        let mut web = Vec::new();
+        for (address, has_tls) in [(config.web.listen, false), (config.web.tls_listen, true)] {
+            web.extend(listen(address)?.map(|listener| (listener, has_tls)));
+        }
+        Ok(Self { streams, web })
     }
 }
 
 /// The running XMPP server.
 pub struct Xmpp {
     server: Arc<Server>,
+    /// Serves the ports of `[web]`.
+    web: Option<hearth_http::Server>,
     _threads: ClientRuntime,
 }
 
@@ -139,26 +162,27 @@ impl Xmpp {
         runtime.spawn(maintenance::end_sessions_on_quorum_loss(Arc::clone(
             &server,
         )));
-        for (listener, transport_kind) in listeners.clients {
-            listener.set_nonblocking(true)?;
-            let address = listener.local_addr()?;
-            let _inside = runtime.enter();
-            let listener = tokio::net::TcpListener::from_std(listener)?;
-            runtime.spawn(Arc::clone(&server).accept(listener, transport_kind));
-            tracing::info!(
-                "serving XMPP clients on {address} ({})",
-                transport_kind.name()
-            );
+        crate::bosh::answer_calls(&server);
+        let inside = runtime.enter();
+        crate::components::expiry::start(&server);
+        status::start_health_check(&server);
+        for (listener, port) in listeners.streams {
+            serve_streams(&server, listener, port)?;
         }
+        drop(inside);
         Ok(Self {
+            web: serve_web(&server, listeners.web)?,
             server,
             _threads: threads,
         })
     }
 
-    /// The HTTP service for XMPP over WebSocket, on the API port.
-    pub fn websocket_service(&self) -> Arc<dyn HttpService> {
-        Arc::new(WebSocketService(Arc::clone(&self.server)))
+    /// The HTTP service for WebSocket and BOSH on the API port.
+    pub fn web_service(&self) -> Arc<dyn HttpService> {
+        Arc::new(WebService {
+            server: Arc::clone(&self.server),
+            is_dedicated: false,
+        })
     }
 
     /// Closes all client streams and stops. Resumable sessions are handed over to other nodes.
@@ -174,7 +198,13 @@ impl Xmpp {
             false => SHUTDOWN_TIMEOUT + HANDOVER_TIMEOUT,
         };
         let (clients, admission) = (&self.server.clients, &self.server.admission);
-        let gone = async { tokio::join!(clients.wait_until_empty(), admission.wait_for_logins()) };
+        let gone = async {
+            tokio::join!(
+                clients.wait_until_empty(),
+                admission.wait_for_logins(),
+                self.server.links.wait_until_empty()
+            )
+        };
         let (gone, ()) = tokio::join!(timeout(time, gone), meanwhile);
         if gone.is_err() {
             // The remaining clients are not reading, or no node has taken them over.
@@ -189,7 +219,83 @@ impl Xmpp {
             maintenance::report_activity(&self.server, self.server.final_activity()),
         )
         .await;
+        if let Some(web) = self.web {
+            web.stop().await;
+        }
     }
+}
+
+fn serve_streams(server: &Arc<Server>, listener: TcpListener, port: Port) -> io::Result<()> {
+    listener.set_nonblocking(true)?;
+    let address = listener.local_addr()?;
+    let listener = tokio::net::TcpListener::from_std(listener)?;
+    server
+        .runtime
+        .spawn(Arc::clone(server).accept(listener, port));
+    match port {
+        Port::Clients(transport) => {
+            let has_tls = transport == ClientTransport::Tls;
+            let key = if has_tls {
+                "xmpp.tls_listen"
+            } else {
+                "xmpp.listen"
+            };
+            status::watch(server, (key, ListenerKind::Clients, has_tls), |server| {
+                server.admission.is_full()
+            });
+            tracing::info!("serving XMPP clients on {address} ({})", transport.name());
+        }
+        Port::Components => {
+            let listener = ("components.listen", ListenerKind::Components, false);
+            status::watch(server, listener, |server| {
+                server.component_admission.is_full()
+            });
+            tracing::info!("serving XMPP components on {address}");
+        }
+    }
+    Ok(())
+}
+
+fn serve_web(
+    server: &Arc<Server>,
+    ports: Vec<(TcpListener, bool)>,
+) -> io::Result<Option<hearth_http::Server>> {
+    if ports.is_empty() {
+        return Ok(None);
+    }
+    let config = server.service.config();
+    let connections = Connections::new(config.web.connections);
+    let mut listeners = Vec::new();
+    for (port, has_tls) in ports {
+        let (key, scheme) = if has_tls {
+            ("web.tls_listen", "https")
+        } else {
+            ("web.listen", "http")
+        };
+        tracing::info!(
+            "serving BOSH and WebSocket on {} ({scheme})",
+            port.local_addr()?
+        );
+        let connections = connections.clone();
+        let is_full = move |server: &Server| connections.is_full() || server.admission.is_full();
+        status::watch(server, (key, ListenerKind::Web, has_tls), is_full);
+        listeners.push(match has_tls {
+            true => Listener::Encrypted(port, server.service.certificates.source(Purpose::Xmpp)),
+            false => Listener::Port(port),
+        });
+    }
+    let settings = Settings {
+        workers: config.xmpp.worker_threads(),
+        connections,
+        idle: config.limits.idle(),
+        request_timeout: SHUTDOWN_TIMEOUT,
+    };
+    let service = Arc::new(WebService {
+        server: Arc::clone(server),
+        is_dedicated: true,
+    });
+    hearth_http::Server::start("web", Listener::Several(listeners), vec![service], settings)
+        .map(Some)
 }
 
 #[cfg(test)]
@@ -204,7 +310,10 @@ mod tests {
         let mut config = Config::default();
         config.xmpp.tls_listen = Some("127.0.0.1:0".parse().unwrap());
         let bound = Listeners::bind(&config).unwrap();
-        assert!(matches!(bound.clients[..], [(_, ClientTransport::Tls)]));
+        assert!(matches!(
+            bound.streams[..],
+            [(_, Port::Clients(ClientTransport::Tls))]
+        ));
         config.xmpp.listen = Some(config::Xmpp::DEFAULT_LISTEN);
         let error = Listeners::bind(&config).unwrap_err();
         assert!(error.to_string().contains("127.0.0.1:5222"), "{error}");

@@ -7,7 +7,7 @@ use hearth_service::ServiceError;
 use hearth_state::messages::{Message, Sent};
 use hearth_state::sessions::Session;
 use hearth_state::{Refusal, State};
-use hearth_xml::{Element, Limits, StanzaText};
+use hearth_xml::{Element, StanzaText};
 
 use crate::carbons::{Direction, copy};
 use crate::delivery::outbox::Outgoing;
@@ -70,18 +70,22 @@ impl Server {
         let Some(client) = self.local_client(session) else {
             return;
         };
-        let stanza = message_text(message, &[]).to_document();
-        let error = match refusal {
-            Refusal::UserNotFound(_) | Refusal::Blocked => {
-                StanzaCondition::ServiceUnavailable.into()
-            }
-            refusal => StanzaError::from(ServiceError::Refused(refusal.clone())),
-        };
-        let response = Element::parse(stanza.as_bytes(), &Limits::AFTER_LOGIN).ok();
-        let response = response.and_then(|stanza| error.reply_to(&stanza));
-        if let Some(response) = response {
+        if let Some(response) = error_reply(message, &refusal_error(refusal)) {
             let response = Arc::new(StanzaText::addressed(&response));
             client.outbox.push(Outgoing::new(response));
         }
     }
+}
+
+/// The error for a message that the state machine has refused.
+pub(crate) fn refusal_error(refusal: &Refusal) -> StanzaError {
+    match refusal {
+        Refusal::UserNotFound(_) | Refusal::Blocked => StanzaCondition::ServiceUnavailable.into(),
+        refusal => StanzaError::from(ServiceError::Refused(refusal.clone())),
+    }
+}
+
+/// The error stanza that returns a logged message to its sender.
+pub(crate) fn error_reply(message: &Message, error: &StanzaError) -> Option<Element> {
+    error.reply_to(&Element::stored(&message_text(message, &[]).to_document()).ok()?)
 }

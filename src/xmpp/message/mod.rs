@@ -9,7 +9,9 @@
 
 mod events;
 
-use hearth_base::jid::Jid;
+pub(crate) use events::{error_reply, refusal_error};
+use hearth_base::jid::{Domain, Jid};
+use hearth_service::domains::DomainOwner;
 use hearth_state::messages::NewMessage;
 use hearth_state::sessions::{carbon_recipients, permitted, recipients};
 use hearth_xml::ns;
@@ -17,9 +19,12 @@ use hearth_xml::{Element, StanzaText};
 
 use crate::blocking::check_recipient;
 use crate::carbons::{Direction, copy};
-use crate::delivery::handling::{handling, is_conversational, is_private, must_be_stored};
+use crate::delivery::handling::{
+    handling, is_chat_state, is_conversational, is_logged, is_private, must_be_stored,
+};
 use crate::delivery::outbox::Outgoing;
 use crate::delivery::submission::MessageOutcome;
+use crate::server::Server;
 use crate::session::Session;
 use crate::stanza_error::{StanzaCondition, StanzaError};
 
@@ -29,6 +34,7 @@ impl Session {
         &self,
         mut stanza: Element,
         to: Option<Jid>,
+        owner: DomainOwner,
         number: u64,
     ) -> MessageOutcome {
         let to = match to {
@@ -36,28 +42,22 @@ impl Session {
             None if stanza.attr("to").is_none() => Jid::from(self.jid.bare.clone()),
             None => return refuse(&stanza, StanzaCondition::JidMalformed),
         };
-        if to.domain() != self.service().domain().as_str() {
-            return refuse(&stanza, StanzaCondition::RemoteServerNotFound);
-        }
         if stanza.attr("type") != Some("error")
             && let Err(error) = check_recipient(self, &to)
         {
             return MessageOutcome::Done(error.reply_to(&stanza));
         }
-        remove_forged(&mut stanza, &self.jid);
-        if must_be_stored(&stanza) {
-            let handling = handling(&stanza);
-            stanza.remove_attr("from");
-            let stanza = StanzaText::new(stanza);
-            return MessageOutcome::Logged(NewMessage {
-                number,
-                to,
-                stanza: stanza.as_str().into(),
-                handling,
-                room: None,
-            });
+        remove_forged(&mut stanza, &self.jid, self.service().domain());
+        let is_stored = match owner {
+            DomainOwner::Accounts => must_be_stored(&stanza),
+            DomainOwner::Component => is_logged(&stanza),
+            _ => false,
+        };
+        if is_stored {
+            return MessageOutcome::Logged(new_message(stanza, to, number));
         }
-        self.send_directly(&stanza, to)
+        let sent = self.server.send_unlogged(&self.jid, &to, &stanza);
+        MessageOutcome::Done(sent.err().and_then(|error| error.reply_to(&stanza)))
     }
 
     /// Turns a message that exceeds the budget of a log entry into an error for its sender.
@@ -73,47 +73,76 @@ impl Session {
         let stanza = Element::stored(&text).ok();
         MessageOutcome::Done(stanza.and_then(|stanza| StanzaError::from(error).reply_to(&stanza)))
     }
+}
 
-    /// Sends a message to the recipient's current sessions, bypassing the log.
-    fn send_directly(&self, stanza: &Element, addressee: Jid) -> MessageOutcome {
-        let (state, to) = (self.service().local(), &addressee);
+impl Server {
+    /// Sends a message that bypasses the log, to whoever can receive it now.
+    pub(crate) fn send_unlogged(
+        &self,
+        from: &Jid,
+        to: &Jid,
+        stanza: &Element,
+    ) -> Result<(), StanzaError> {
+        let state = self.service.local();
+        let stanza = stanza
+            .clone()
+            .with_attr("from", from.to_string())
+            .with_attr("to", to.to_string());
+        match self.service.owner_of(&state, to.domain()) {
+            DomainOwner::Accounts => {}
+            DomainOwner::Component if is_chat_state(&stanza) => {
+                return self.route(&state, to, &stanza).or(Ok(()));
+            }
+            _ => return self.route(&state, to, &stanza),
+        }
         let sessions: Vec<_> = state.sessions.of_jid(&to.bare).cloned().collect();
         let kind = stanza.attr("type").unwrap_or_default();
-        let found = recipients(&sessions, to, is_conversational(stanza));
+        let found = recipients(&sessions, to, is_conversational(&stanza));
         let found =
             found.filter(|_| kind != "groupchat" && kind != "error" || to.resource.is_some());
-        let filter = state.privacy_filter(self.service().domain(), &to.bare, &self.jid);
+        let filter = state.privacy_filter(self.service.domain(), &to.bare, from);
         let targets = found.filter(|found| !found.is_empty()).and_then(|found| {
-            let copied = carbon_recipients(&sessions, &self.jid, &found);
+            let copied = carbon_recipients(&sessions, from, &found);
             permitted(&filter, found, copied)
         });
         let Some((found, copied)) = targets else {
             // These messages can be dropped if the recipient is offline, but a `groupchat` message
             // must be bounced.
             return match kind {
-                "groupchat" => refuse(stanza, StanzaCondition::ServiceUnavailable),
-                _ => MessageOutcome::Done(None),
+                "groupchat" => Err(StanzaCondition::ServiceUnavailable.into()),
+                _ => Ok(()),
             };
         };
-        let stanza = stanza
-            .clone()
-            .with_attr("from", self.jid.to_string())
-            .with_attr("to", to.to_string());
         let outgoing = Outgoing::new(StanzaText::addressed(&stanza).into());
-        self.server.deliver(&found, &outgoing);
+        self.deliver(&found, &outgoing);
         if is_conversational(&stanza) && !is_private(&stanza) {
-            let sender_sessions = self
-                .server
-                .sender_carbon_sessions(&state, &self.jid, &addressee);
-            let direction = Direction::to_recipient(&self.jid, &addressee);
+            let sender_sessions = self.sender_carbon_sessions(&state, from, to);
+            let direction = Direction::to_recipient(from, to);
             let kind = stanza.attr("type");
             for (direction, sessions) in [(direction, copied), (Direction::Sent, sender_sessions)] {
                 if let Some(copy) = copy(direction, &sessions, kind, &outgoing.stanza) {
-                    self.server.deliver(&sessions, &copy);
+                    self.deliver(&sessions, &copy);
                 }
             }
         }
-        MessageOutcome::Done(None)
+        Ok(())
+    }
+}
+
+/// A message as it enters the log. A groupchat message to a component is in no archive and is not
+/// copied, because the component's room reflects it.
+pub(crate) fn new_message(mut stanza: Element, to: Jid, number: u64) -> NewMessage {
+    let mut handling = handling(&stanza);
+    if stanza.attr("type") == Some("groupchat") {
+        (handling.is_transient, handling.is_private) = (true, true);
+    }
+    stanza.remove_attr("from");
+    NewMessage {
+        number,
+        to,
+        stanza: StanzaText::new(stanza).as_str().into(),
+        handling,
+        room: None,
     }
 }
 
@@ -121,12 +150,17 @@ fn refuse(stanza: &Element, condition: StanzaCondition) -> MessageOutcome {
     MessageOutcome::Done(StanzaError::new(condition).reply_to(stanza))
 }
 
-/// Removes elements that only the server may add. A client may add a `<delay/>` in its own name.
-pub(crate) fn remove_forged(stanza: &mut Element, sender: &Jid) {
-    let domain = sender.domain();
+/// Removes elements that only the server for `domain` may add. A client may add a `<delay/>` in its own
+/// name. A component may add all of them for its own domain, apart from carbons.
+pub(crate) fn remove_forged(stanza: &mut Element, sender: &Jid, domain: &Domain) {
+    let component = Some(sender.domain()).filter(|own| *own != domain.as_str());
     let is_of_server = |by: Option<&str>| {
         let by = by.and_then(|by| Jid::parse(by).ok());
-        by.is_none_or(|by| by.domain() == domain || by.domain().ends_with(&format!(".{domain}")))
+        by.is_none_or(|by| {
+            let is_ours =
+                by.domain() == domain.as_str() || by.domain().ends_with(&format!(".{domain}"));
+            is_ours && Some(by.domain()) != component
+        })
     };
     let is_own = |by: Option<&str>| {
         by.is_none_or(|by| Jid::parse(by).is_ok_and(|by| by.bare == sender.bare))
@@ -135,7 +169,7 @@ pub(crate) fn remove_forged(stanza: &mut Element, sender: &Jid) {
         ns::STANZA_ID if child.name() == "stanza-id" => !is_of_server(child.attr("by")),
         ns::DELAY => is_own(child.attr("from")) || !is_of_server(child.attr("from")),
         ns::CARBONS => child.name() == "private",
-        ns::MAM | ns::OCCUPANT_ID => false,
+        ns::MAM | ns::OCCUPANT_ID => component.is_some(),
         _ => true,
     });
 }

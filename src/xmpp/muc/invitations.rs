@@ -8,6 +8,7 @@ use hearth_xml::ns;
 
 use super::address;
 use crate::delivery::outbox::Outgoing;
+use crate::delivery::routing::unreachable;
 use crate::session::Session;
 use crate::stanza_error::{StanzaCondition, StanzaError};
 
@@ -59,7 +60,7 @@ fn decline_invitation(
         return Err(StanzaCondition::ItemNotFound.into());
     }
     let inviter = to.bare.local_user(service.domain());
-    let inviter = inviter.ok_or(StanzaCondition::RemoteServerNotFound)?;
+    let inviter = inviter.ok_or_else(|| unreachable(session.owner_of(to)))?;
     let reason = reason.map(|text| Element::new("reason", ns::MUC_USER).with_text(text));
     let decline = Element::new("decline", ns::MUC_USER)
         .with_attr("from", session.jid.bare.to_string())

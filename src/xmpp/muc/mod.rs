@@ -37,11 +37,6 @@ use super::blocking::check_recipient;
 use super::session::Session;
 use crate::stanza_error::{StanzaCondition, StanzaError};
 
-/// Whether a JID belongs to a MUC service.
-pub(crate) fn is_room(state: &State, to: &Jid) -> bool {
-    state.services.get(to.domain()).is_some()
-}
-
 /// Whether another of the sender's sessions receives a carbon of a message. For a MUC private
 /// message, only sessions that are in the room under the same nickname do (XEP-0280 §6.1).
 pub(crate) fn receives_carbon(

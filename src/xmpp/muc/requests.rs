@@ -189,7 +189,8 @@ async fn to_occupant(session: &Session, to: &Jid, stanza: &Element, is_request: 
         .with_attr("to", occupant.session.to_string());
     match session
         .server
-        .deliver_to(&state, &occupant.session, &forwarded)
+        .route(&state, &occupant.session, &forwarded)
+        .is_ok()
     {
         true => Ok(None),
         false => Err(StanzaCondition::ServiceUnavailable.into()),

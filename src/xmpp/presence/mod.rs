@@ -8,11 +8,12 @@ mod contacts;
 mod groups;
 mod privacy;
 mod stanza;
-mod subscriptions;
+pub(crate) mod subscriptions;
 
 use std::sync::Arc;
 
 use hearth_base::jid::Jid;
+use hearth_service::domains::DomainOwner;
 use hearth_service::rosters::visibility::{is_blocked, is_granted, lists_allow_presence, may_see};
 use hearth_service::sessions::greetings::{self, Greeting};
 use hearth_state::blocks::StanzaKind;
@@ -20,14 +21,14 @@ use hearth_state::rosters::SubscriptionStanza;
 use hearth_state::sessions;
 use hearth_xml::{Element, StanzaText};
 pub(crate) use privacy::Transition;
-pub(crate) use stanza::write;
+pub(crate) use stanza::{serialize_children, write};
 
 use crate::delivery::outbox::Outgoing;
 use crate::delivery::routing::DirectedSender;
 use crate::delivery::stanzas::unavailable;
 use crate::session::Session;
 use crate::stanza_error::{StanzaCondition, StanzaError};
-use crate::{blocking, muc, pubsub};
+use crate::{blocking, muc};
 
 /// Handles a presence stanza. Returns the response to the client, if any.
 pub(crate) async fn handle_presence(session: &Session, stanza: &Element) -> Option<Element> {
@@ -80,7 +81,7 @@ async fn send(session: &Session, to: Jid, stanza: &Element) -> Result<(), Stanza
         return subscriptions::send(session, to, kind, stanza).await;
     }
     match kind {
-        Some("probe") => probe(session, &to),
+        Some("probe") => probe(session, &to, stanza),
         None => send_directed(session, &to, stanza, true),
         Some("unavailable") => send_directed(session, &to, stanza, false),
         Some("error") => Ok(()),
@@ -97,11 +98,9 @@ fn send_directed(
     is_available: bool,
 ) -> Result<(), StanzaError> {
     let service = session.service();
-    if to.domain() != service.domain().as_str() {
-        if pubsub::is_service(session, to) {
-            return Ok(()); // the PubSub service already knows all presence
-        }
-        return Err(StanzaCondition::RemoteServerNotFound.into());
+    let owner = session.owner_of(to);
+    if owner == DomainOwner::PubSub {
+        return Ok(()); // it already knows all presence
     }
     let state = service.local();
     let own = &session.jid;
@@ -113,20 +112,19 @@ fn send_directed(
     let Some(sender) = state.sessions.get(own) else {
         return Ok(());
     };
-    let is_target = |one: &&Arc<sessions::Session>| match &to.resource {
-        Some(_) => one.jid == *to,
-        None => one.presence.available,
-    };
-    let recipients = state.sessions.of_jid(&to.bare);
-    let recipients = recipients.filter(is_target);
-    let recipients = recipients.filter(|one| lists_allow_presence(&state, one, sender));
-    let recipients: Vec<_> = recipients.cloned().collect();
     let stanza = session.with_avatar(stanza, &to.bare);
     let stanza = stanza.with_attr("from", own.to_string());
     let directed = DirectedSender {
         sender: own.clone(),
         is_available,
     };
+    if owner != DomainOwner::Accounts {
+        return session
+            .server
+            .route_directed(&state, to, &stanza, Some(&directed));
+    }
+    let recipients = recipients(&state, to).filter(|one| lists_allow_presence(&state, one, sender));
+    let recipients: Vec<_> = recipients.cloned().collect();
     let outgoing = Outgoing::new(StanzaText::addressed(&stanza).into());
     session
         .server
@@ -134,14 +132,33 @@ fn send_directed(
     Ok(())
 }
 
+/// The sessions that presence to a local JID is for.
+pub(crate) fn recipients<'s>(
+    state: &'s hearth_state::State,
+    to: &'s Jid,
+) -> impl Iterator<Item = &'s Arc<sessions::Session>> {
+    state
+        .sessions
+        .of_jid(&to.bare)
+        .filter(move |one| match &to.resource {
+            Some(_) => one.jid == *to,
+            None => one.presence.available,
+        })
+}
+
 /// Responds to a presence probe (§4.3.2). An unauthorized client cannot tell whether the user
 /// exists.
-fn probe(session: &Session, to: &Jid) -> Result<(), StanzaError> {
+fn probe(session: &Session, to: &Jid, stanza: &Element) -> Result<(), StanzaError> {
     let (service, own) = (session.service(), &session.jid);
-    if to.domain() != service.domain().as_str() {
-        return Err(StanzaCondition::RemoteServerNotFound.into());
-    }
     let state = service.local();
+    if session.owner_of(to) != DomainOwner::Accounts {
+        blocking::check_recipient(session, to)?;
+        return session.server.route(
+            &state,
+            to,
+            &stanza.clone().with_attr("from", own.to_string()),
+        );
+    }
     let is_known = to.bare == own.bare || is_granted(&state, service.domain(), &own.bare, &to.bare);
     if !is_known || is_blocked(&state, service.domain(), &own.bare, &to.bare) {
         let no = SubscriptionStanza::Unsubscribed;

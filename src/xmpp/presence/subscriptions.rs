@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use hearth_base::jid::{BareJid, Jid};
+use hearth_service::domains::DomainOwner;
 use hearth_state::rosters::SubscriptionStanza;
 use hearth_xml::ns;
 use hearth_xml::{Element, StanzaText};
@@ -10,8 +11,9 @@ use hearth_xml::{Element, StanzaText};
 use super::stanza::{parse_children, serialize_children};
 use crate::blocking;
 use crate::delivery::outbox::Outgoing;
+use crate::delivery::routing::unreachable;
 use crate::session::Session;
-use crate::stanza_error::{StanzaCondition, StanzaError};
+use crate::stanza_error::StanzaError;
 
 /// The subscription stanza for a presence `type`, if it is one.
 pub(crate) fn stanza(kind: &str) -> Option<SubscriptionStanza> {
@@ -60,8 +62,15 @@ pub(crate) async fn send(
         return Ok(()); // users always see their own presence
     }
     let is_request = kind == SubscriptionStanza::Subscribe;
-    if is_request && to.domain() != service.domain().as_str() {
-        return Err(StanzaCondition::RemoteServerNotFound.into());
+    let owner = session.owner_of(&to);
+    let is_reachable = match owner {
+        DomainOwner::Accounts => true,
+        DomainOwner::Component => service.local().component_connection(to.domain()).is_some(),
+        _ => false,
+    };
+    // A subscription can be ended even if the contact does not learn of it.
+    if is_request && !is_reachable {
+        return Err(unreachable(owner));
     }
     blocking::check_recipient(session, &to)?;
     let children: Option<Arc<str>> = serialize_children(stanza.children());

@@ -22,8 +22,9 @@ use std::sync::Arc;
 pub(crate) use disco::{FEATURES, PEP_FEATURES, items, node_info};
 use hearth_base::ids;
 use hearth_base::jid::Jid;
+use hearth_service::domains::DomainOwner;
 use hearth_service::profiles::vcard4::shown_node;
-use hearth_service::pubsub::access::{admit, is_administrator, service};
+use hearth_service::pubsub::access::{admit, is_administrator};
 use hearth_state::State;
 use hearth_state::pubsub::config::{AVATAR_DATA, AVATAR_METADATA, BOOKMARKS};
 use hearth_state::pubsub::{Actor, Address, Affiliation, Fault, Host, Node};
@@ -41,13 +42,6 @@ use crate::stanza_error::{StanzaCondition, StanzaError};
 /// The maximum length of a node name or item id, in bytes.
 const NAME_MAX: usize = 1023;
 
-/// Whether a JID is that of the PubSub service.
-pub(crate) fn is_service(session: &Session, to: &Jid) -> bool {
-    let own = session.service();
-    let service = service(&own.local(), own.domain());
-    service.is_some_and(|service| Jid::from(service) == *to)
-}
-
 /// Handles a message in which an owner approves or denies a subscription. `None` for any other
 /// message.
 pub(crate) async fn handle_authorization_message(
@@ -59,7 +53,9 @@ pub(crate) async fn handle_authorization_message(
     let host = match message.attr("to").map(Jid::parse) {
         None => Host::Account(session.user.clone()),
         Some(Ok(to)) if to == own => Host::Account(session.user.clone()),
-        Some(Ok(to)) if is_service(session, &to) => Host::Service,
+        Some(Ok(to)) if !to.bare.has_node() && session.owner_of(&to) == DomainOwner::PubSub => {
+            Host::Service
+        }
         _ => return None,
     };
     let decided = subscribers::handle_authorization(session, host, message).await;

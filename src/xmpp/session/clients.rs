@@ -157,8 +157,12 @@ impl Clients {
     /// Registers a new client. This precedes opening its session, so that every event about the
     /// session finds the client.
     pub(crate) fn add(self: &Arc<Self>) -> RegisteredClient {
-        let stream = self.next.fetch_add(1, Ordering::Relaxed) + 1;
-        self.register(&mut self.lock(), Client::new(stream))
+        self.register(&mut self.lock(), Client::new(self.new_stream_id()))
+    }
+
+    /// An id for the stream of a client or a component.
+    pub(crate) fn new_stream_id(&self) -> u64 {
+        self.next.fetch_add(1, Ordering::Relaxed) + 1
     }
 
     /// Registers the client of a session that is moving here from another node. `None` if it is

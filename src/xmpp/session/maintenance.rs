@@ -10,7 +10,6 @@ use hearth_state::sessions::Activity;
 use hearth_xml::ns;
 use hearth_xml::{Element, StanzaText, StreamCondition, StreamError};
 use tokio::runtime::Handle;
-use tokio::time::timeout;
 
 use super::clients::Client;
 use crate::delivery::outbox::Outgoing;
@@ -91,23 +90,17 @@ fn ping(service: &Service) -> StanzaText {
 /// Ends all sessions when this node has been without quorum for too long. That happens before the
 /// other nodes declare it down, so that no session appears to exist twice.
 pub(crate) async fn end_sessions_on_quorum_loss(server: Arc<Server>) {
-    let lease = server.service.lease();
-    let cluster = &server.service.config().cluster;
-    let grace_ms = cluster.down_after_ms.saturating_sub(cluster.fence_after_ms) / 2;
     loop {
-        lease.lost().await;
-        let regained = timeout(Duration::from_millis(grace_ms), lease.acquired()).await;
-        if regained.is_err() {
-            let clients = server.clients.all().len();
-            tracing::warn!(
-                clients,
-                "lost quorum: XMPP clients must connect to another node"
-            );
-            let error = StreamError::new(StreamCondition::SystemShutdown);
-            server
-                .clients
-                .end_all(&error.with_text("this node has lost quorum; connect to another node"));
-            lease.acquired().await;
-        }
+        server.quorum_lost().await;
+        let clients = server.clients.all().len();
+        tracing::warn!(
+            clients,
+            "lost quorum: XMPP clients must connect to another node"
+        );
+        let error = StreamError::new(StreamCondition::SystemShutdown);
+        server
+            .clients
+            .end_all(&error.with_text("this node has lost quorum; connect to another node"));
+        server.service.lease().acquired().await;
     }
 }

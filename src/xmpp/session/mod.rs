@@ -61,6 +61,12 @@ impl Session {
         &self.server.service
     }
 
+    /// Who handles the stanzas to this JID.
+    pub(crate) fn owner_of(&self, to: &Jid) -> hearth_service::domains::DomainOwner {
+        self.service()
+            .owner_of(&self.service().local(), to.domain())
+    }
+
     pub(crate) fn caller(&self) -> Caller {
         Caller::new(&self.user, self.address, VIA)
     }

@@ -31,7 +31,11 @@ impl Session {
     ) -> Result<(), StreamError> {
         match (request.name(), &mut progress.management) {
             ("enable", None) => {
-                let sleep = detach_timeout(&self.service().local());
+                // A guest gets a new name at each login, and so could not resume.
+                let sleep = match self.is_guest() {
+                    true => Duration::ZERO,
+                    false => detach_timeout(&self.service().local()),
+                };
                 channel.put(&progress.enable(request, self.serial, sleep));
             }
             ("r", Some(_)) => self.acknowledge(channel, progress),

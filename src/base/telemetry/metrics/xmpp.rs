@@ -13,6 +13,9 @@ pub static STANZAS_OUT: Counter = Counter::new();
 pub static OUTBOXES_DROPPED: Counter = Counter::new();
 /// Connections that were closed at once because of a limit.
 pub static REFUSED: Counter = Counter::new();
+/// BOSH requests that this node received for its own sessions, and for those of other nodes.
+pub static BOSH_LOCAL: Counter = Counter::new();
+pub static BOSH_FORWARDED: Counter = Counter::new();
 /// Bytes of files uploaded by clients.
 pub static FILES_RECEIVED: Counter = Counter::new();
 /// Bytes of files downloaded by clients.
@@ -62,16 +65,18 @@ pub enum ClientTransport {
     StartTls,
     Tls,
     WebSocket,
+    Bosh,
 }
 
 impl ClientTransport {
-    const ALL: [Self; 3] = [Self::StartTls, Self::Tls, Self::WebSocket];
+    const ALL: [Self; 4] = [Self::StartTls, Self::Tls, Self::WebSocket, Self::Bosh];
 
     pub fn name(self) -> &'static str {
         match self {
             Self::StartTls => "starttls",
             Self::Tls => "tls",
             Self::WebSocket => "websocket",
+            Self::Bosh => "bosh",
         }
     }
 
@@ -102,6 +107,10 @@ pub(super) fn write(page: &mut Page) {
             &[("transport", transport.name())],
             sessions,
         );
+    }
+    for (session, count) in [("local", &BOSH_LOCAL), ("remote", &BOSH_FORWARDED)] {
+        let labels = [("session", session)];
+        page.count("hearth_xmpp_bosh_requests_total", &labels, count.get());
     }
     for (result, count) in RESULTS.iter().zip(&LOGINS.0) {
         page.count(

@@ -5,6 +5,7 @@
 
 mod accounts;
 mod chat;
+mod components;
 mod pubsub_nodes;
 mod system;
 
@@ -31,6 +32,8 @@ const CROWD_ENTRIES: u64 = 5 + 3 * ONLINE as u64;
 /// Commands without a list or free text, which change one small record. Random commands cover them.
 const FIXED_SIZE: &str = "Audit::Note Audit::Expire Audit::BeginImport Audit::EndImport \
     Blocks::UnblockAll Certificates::Delete Changes::Expire Cleanups::Continue Devices::End \
+    Components::Create Components::SetSecret Components::Delete Components::Connect \
+    Components::Disconnect Components::Dequeue Sessions::OpenGuest \
     Identities::LogOut Identities::Unbind \
     Jobs::Begin Jobs::Start Jobs::GoOn Jobs::Stop Jobs::Forget Keys::Rotate Keys::Delete Keys::Touch \
     Lockouts::Unlock Logins::Begin Logins::Touch Logins::End LoginTokens::Issue LoginTokens::Revoke \
@@ -87,6 +90,7 @@ fn builders() -> Vec<Builder> {
     let areas = [
         accounts::builders(),
         chat::builders(),
+        components::builders(),
         pubsub_nodes::builders(),
         system::builders(),
     ];
@@ -151,6 +155,7 @@ fn populated() -> LargeState {
         let outcome = fixture.world.apply(command).outcome;
         assert!(outcome.is_ok(), "{kind}: {outcome:?}");
     }
+    components::connect(&mut fixture.world);
     fixture
 }
 

@@ -1,0 +1,204 @@
+//! External components (XEP-0114): their registration, and what their connections write to the log.
+
+use std::sync::Arc;
+
+use hearth_base::jid::{Domain, Jid};
+use hearth_base::secrets::Secret;
+use hearth_cluster::Unavailable;
+use hearth_state::budget::affordable_inbound;
+use hearth_state::components::{Command as Change, Credentials, Endpoint, SharedSecret};
+use hearth_state::messages::{self, Inbound, NewMessage};
+use hearth_state::{Command, Refusal, Reply};
+
+use crate::domains::{self, DomainOwner};
+use crate::{AuditText, Backend, Caller, Invalid, ServiceError};
+
+/// The longest secret, in characters.
+const SECRET_MAX: usize = 256;
+
+pub struct ComponentManager {
+    backend: Arc<Backend>,
+}
+
+impl ComponentManager {
+    pub(crate) fn new(backend: &Arc<Backend>) -> Arc<Self> {
+        Arc::new(Self {
+            backend: Arc::clone(backend),
+        })
+    }
+
+    /// The domain of a component. Its name is a label such as `irc`, or that subdomain in full.
+    pub fn domain_of(&self, name: &str) -> Option<Domain> {
+        let own = self.backend.domain();
+        let full = match name.contains('.') {
+            true => Domain::parse(name),
+            false => Domain::parse(&format!("{name}.{own}")),
+        };
+        let is_below = |full: &Domain| {
+            let labels = full
+                .strip_suffix(own.as_str())
+                .and_then(|rest| rest.strip_suffix('.'));
+            labels.is_some_and(|labels| !labels.is_empty())
+        };
+        full.ok().filter(is_below)
+    }
+
+    /// Registers a component, and returns its domain.
+    ///
+    /// # Errors
+    /// The name or the secret is invalid, the domain is in use, there are too many components, or the
+    /// cluster is unavailable.
+    pub async fn create(
+        &self,
+        caller: &Caller,
+        name: &str,
+        secret: &Secret,
+    ) -> Result<Domain, ServiceError> {
+        let own = self.backend.domain();
+        let domain = self.domain_of(name).ok_or_else(|| {
+            Invalid::Request(format!(
+                "name must be a label such as irc, or a subdomain of {own}"
+            ))
+        })?;
+        let credentials = credentials(domain.clone(), secret)?;
+        let state = self.backend.read_for(caller).await?;
+        // The state machine refuses a second component, unless the request is a retry.
+        let owner = domains::owner(&state, own, &domain);
+        if !matches!(owner, DomainOwner::Remote | DomainOwner::Component) {
+            return Err(Refusal::DomainInUse(domain.to_string()).into());
+        }
+        let text = AuditText::new(format!("created component {domain}"));
+        let command = Command::Components(Change::Create(credentials));
+        self.backend.execute_audited(caller, text, command).await?;
+        Ok(domain)
+    }
+
+    /// Replaces a component's secret, and closes its connection if the secret differs.
+    ///
+    /// # Errors
+    /// The secret is invalid, the component is unknown, or the cluster is unavailable.
+    pub async fn set_secret(
+        &self,
+        caller: &Caller,
+        name: &str,
+        secret: &Secret,
+    ) -> Result<(), ServiceError> {
+        let domain = self.named(name)?;
+        let text = AuditText::new(format!("changed the secret of component {domain}"));
+        let command = Command::Components(Change::SetSecret(credentials(domain, secret)?));
+        self.backend.execute_audited(caller, text, command).await
+    }
+
+    /// Deletes a component, with the messages that wait for it.
+    ///
+    /// # Errors
+    /// The component is unknown, or the cluster is unavailable.
+    pub async fn delete(&self, caller: &Caller, name: &str) -> Result<(), ServiceError> {
+        let domain = self.named(name)?;
+        let text = AuditText::new(format!("deleted component {domain}"));
+        let command = Command::Components(Change::Delete(domain));
+        self.backend.execute_audited(caller, text, command).await
+    }
+
+    fn named(&self, name: &str) -> Result<Domain, Refusal> {
+        let domain = self.domain_of(name);
+        domain.ok_or_else(|| Refusal::ComponentNotFound(name.to_owned()))
+    }
+
+    /// Makes a stream on this node the component's connection, and returns its serial.
+    ///
+    /// # Errors
+    /// The credentials are no longer valid, or the cluster is unavailable.
+    pub async fn connect(
+        &self,
+        credentials: Credentials,
+        stream: u64,
+    ) -> Result<u64, ServiceError> {
+        let endpoint = Endpoint {
+            node: self.backend.node,
+            incarnation: self.backend.incarnation().await?,
+            stream,
+        };
+        let command = Command::Components(Change::Connect((credentials, endpoint)));
+        match self.backend.execute_as_node(command).await? {
+            Reply::Number(serial) => Ok(serial),
+            other => Err(ServiceError::Internal(format!("{other:?} is no serial"))),
+        }
+    }
+
+    /// Records the end of a connection. Retries until the cluster has applied it.
+    pub async fn disconnect(&self, domain: Domain, serial: u64) {
+        let command = Command::Components(Change::Disconnect((domain, serial)));
+        let _ = self.execute_until_applied(command).await; // the node is stopping
+    }
+
+    /// Removes the messages up to `last` from a component's queue.
+    ///
+    /// # Errors
+    /// This node has stopped.
+    pub async fn dequeue(&self, domain: Domain, last: u64) -> Result<(), ServiceError> {
+        let command = Command::Components(Change::Dequeue((domain, last)));
+        self.execute_until_applied(command).await
+    }
+
+    /// Checks that a component's message fits into a log entry.
+    ///
+    /// # Errors
+    /// [`ServiceError::OverBudget`]
+    pub fn check_message(&self, message: &(Jid, NewMessage)) -> Result<(), ServiceError> {
+        affordable_inbound(std::slice::from_ref(message), &self.backend.local())?;
+        Ok(())
+    }
+
+    /// Writes the messages of a connection to the log, in order and in as many entries as the budget
+    /// requires.
+    ///
+    /// # Errors
+    /// The messages are rejected permanently, or this node has stopped.
+    pub async fn receive(
+        &self,
+        component: &Domain,
+        serial: u64,
+        mut messages: &[(Jid, NewMessage)],
+    ) -> Result<(), ServiceError> {
+        while !messages.is_empty() {
+            let count = affordable_inbound(messages, &self.backend.local())?;
+            let (next, later) = messages.split_at(count);
+            let inbound = Inbound {
+                component: component.clone(),
+                serial,
+                messages: next.to_vec(),
+            };
+            let command = Command::Messages(messages::Command::Receive(Box::new(inbound)));
+            match self.execute_until_applied(command).await {
+                Ok(()) => messages = later,
+                // A recipient has logged in since the cost was estimated.
+                Err(ServiceError::OverBudget(_)) => tokio::task::yield_now().await,
+                Err(error) => return Err(error),
+            }
+        }
+        Ok(())
+    }
+
+    /// The command must be idempotent.
+    async fn execute_until_applied(&self, command: Command) -> Result<(), ServiceError> {
+        loop {
+            match self.backend.execute_untracked(command.clone()).await {
+                Err(ServiceError::Unavailable(Unavailable::NoQuorum | Unavailable::TimedOut)) => {
+                    self.backend.lease().acquired().await;
+                }
+                done => return done,
+            }
+        }
+    }
+}
+
+fn credentials(domain: Domain, secret: &Secret) -> Result<Credentials, Invalid> {
+    let secret = secret.expose();
+    if secret.is_empty() {
+        return Err(Invalid::Missing("secret"));
+    }
+    Invalid::check_length(secret, SECRET_MAX, "secret", &domain)?;
+    let secret = SharedSecret(secret.into());
+    Ok(Credentials { domain, secret })
+}

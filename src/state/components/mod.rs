@@ -1,0 +1,288 @@
+//! External components (XEP-0114): their secrets, their connections, and the messages that wait for
+//! them.
+//!
+//! A message to a component is in the archive, and its number stays in the component's queue until
+//! the component has confirmed it. So it survives the loss of the connection and of its node.
+
+#[cfg(any(test, feature = "testing"))]
+pub mod arbitrary;
+#[cfg(test)]
+#[allow(clippy::unwrap_used)]
+mod tests;
+
+use std::fmt;
+use std::sync::Arc;
+
+use hearth_base::clock::Timestamp;
+use hearth_base::formats::Since;
+use hearth_base::jid::Domain;
+use imbl::{OrdMap, Vector};
+use serde::{Deserialize, Serialize};
+use uuid::Uuid;
+
+use super::encoding::{self, DecodeError};
+use super::{
+    Collection, Context, Effect, Event, Lookup, LookupResult, Output, ReadSet, Records, Refusal,
+    Reply, State,
+};
+
+pub const MAX_COMPONENTS: usize = 100;
+/// The maximum number of queued messages per component. One command may exceed it by its own size.
+pub const MAX_QUEUED: usize = if cfg!(test) { 3 } else { 10_000 };
+
+/// The handshake needs the secret itself, so it cannot be hashed.
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SharedSecret(pub Arc<str>);
+
+impl fmt::Debug for SharedSecret {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("SharedSecret(***)")
+    }
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Component {
+    pub secret: SharedSecret,
+    pub created: Timestamp,
+    /// The newest connection, whose node may be down; see [`State::component_connection`].
+    connection: Option<Connection>,
+    /// The unconfirmed messages to it, oldest first.
+    pub queue: Vector<Queued>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Queued {
+    /// Its number in the archive.
+    pub message: u64,
+    pub since: Timestamp,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Connection {
+    pub endpoint: Endpoint,
+    /// The log index at which it was opened.
+    pub serial: u64,
+    pub opened: Timestamp,
+    /// The sequence number of the last message that it has sent through the log.
+    pub last_message: u64,
+}
+
+/// Where a connection is.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Endpoint {
+    pub node: Uuid,
+    pub incarnation: u64,
+    /// The stream's id on that node.
+    pub stream: u64,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Credentials {
+    pub domain: Domain,
+    pub secret: SharedSecret,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Command {
+    #[serde(serialize_with = "Since::<3>::variant")]
+    Create(Credentials),
+    /// A different secret also ends the connection.
+    #[serde(serialize_with = "Since::<3>::variant")]
+    SetSecret(Credentials),
+    /// Also discards the queue.
+    #[serde(serialize_with = "Since::<3>::variant")]
+    Delete(Domain),
+    /// Replaces the connection, if the secret is still current. Replies with its serial.
+    #[serde(serialize_with = "Since::<3>::variant")]
+    Connect((Credentials, Endpoint)),
+    /// Ends the connection with this serial, unless it has been replaced.
+    #[serde(serialize_with = "Since::<3>::variant")]
+    Disconnect((Domain, u64)),
+    /// Removes the messages up to this number from the queue.
+    #[serde(serialize_with = "Since::<3>::variant")]
+    Dequeue((Domain, u64)),
+}
+
+#[derive(Clone, Debug, Default)]
+pub struct Components {
+    by_domain: OrdMap<Domain, Arc<Component>>,
+}
+
+type Record = (
+    Domain,
+    SharedSecret,
+    Timestamp,
+    Option<Connection>,
+    Vec<Queued>,
+);
+
+impl Component {
+    /// The connection with this serial, unless it has ended.
+    pub fn connection(&self, serial: u64) -> Option<&Connection> {
+        self.connection.as_ref().filter(|one| one.serial == serial)
+    }
+}
+
+impl State {
+    /// The connection of a component, if it has one on a node that is up.
+    pub fn component_connection(&self, domain: &str) -> Option<&Connection> {
+        let connection = self.components.get(domain)?.connection.as_ref()?;
+        let Endpoint {
+            node, incarnation, ..
+        } = connection.endpoint;
+        self.nodes.is_up(node, incarnation).then_some(connection)
+    }
+}
+
+impl Components {
+    pub fn get(&self, domain: &str) -> Option<&Arc<Component>> {
+        self.by_domain.get(domain)
+    }
+
+    /// All components, sorted by domain.
+    pub fn iter(&self) -> impl Iterator<Item = (&Domain, &Arc<Component>)> {
+        self.by_domain.iter()
+    }
+
+    fn edit(&mut self, domain: &Domain) -> Result<&mut Component, Refusal> {
+        let found = self.by_domain.get_mut(domain).map(Arc::make_mut);
+        found.ok_or_else(|| Refusal::ComponentNotFound(domain.to_string()))
+    }
+
+    fn create(&mut self, cx: &Context, new: Credentials) -> Result<Output, Refusal> {
+        if self.get(&new.domain).is_some() {
+            return Err(Refusal::DomainInUse(new.domain.to_string()));
+        }
+        if self.by_domain.len() >= MAX_COMPONENTS {
+            return Err(Refusal::TooMany("components".into()));
+        }
+        let component = Component {
+            secret: new.secret,
+            created: cx.at,
+            connection: None,
+            queue: Vector::new(),
+        };
+        self.by_domain.insert(new.domain, Arc::new(component));
+        Ok(Output::default())
+    }
+
+    fn connect(
+        &mut self,
+        cx: &Context,
+        Credentials { domain, secret }: Credentials,
+        endpoint: Endpoint,
+    ) -> Result<Output, Refusal> {
+        if self.get(&domain).is_some_and(|one| one.secret != secret) {
+            return Err(Refusal::CredentialsChanged);
+        }
+        self.edit(&domain)?.connection = Some(Connection {
+            endpoint,
+            serial: cx.index,
+            opened: cx.at,
+            last_message: 0,
+        });
+        Ok(Output {
+            reply: Some(Reply::Number(cx.index)),
+            ..changed(domain)
+        })
+    }
+}
+
+fn changed(domain: Domain) -> Output {
+    Output::with_event(Event::ComponentChanged(domain))
+}
+
+impl Collection for Components {
+    type Command = Command;
+
+    fn lookups(_: &Context, command: &Command) -> Vec<Lookup> {
+        match command {
+            Command::Connect((_, at)) => vec![Lookup::IsUp(at.node, at.incarnation)],
+            _ => Vec::new(),
+        }
+    }
+
+    fn lookup(&self, lookup: &Lookup) -> LookupResult {
+        match lookup {
+            Lookup::Component(domain) => LookupResult::Component(self.get(domain).cloned()),
+            _ => LookupResult::Unknown,
+        }
+    }
+
+    fn execute(
+        &mut self,
+        cx: &Context,
+        command: Command,
+        reads: &ReadSet,
+    ) -> Result<Output, Refusal> {
+        match command {
+            Command::Create(new) => self.create(cx, new),
+            Command::SetSecret(Credentials { domain, secret }) => {
+                let component = self.edit(&domain)?;
+                component.connection.take_if(|_| component.secret != secret);
+                component.secret = secret;
+                Ok(changed(domain))
+            }
+            Command::Delete(domain) => match self.by_domain.remove(&domain) {
+                Some(_) => Ok(changed(domain)),
+                None => Err(Refusal::ComponentNotFound(domain.to_string())),
+            },
+            Command::Connect((_, at)) if !reads.is_up(at.node, at.incarnation) => {
+                Err(Refusal::NodeNotUp(at.node.to_string()))
+            }
+            Command::Connect((credentials, at)) => self.connect(cx, credentials, at),
+            Command::Disconnect((domain, serial)) => {
+                let connection = &mut self.edit(&domain)?.connection;
+                connection.take_if(|one| one.serial == serial);
+                Ok(Output::default())
+            }
+            Command::Dequeue((domain, last)) => {
+                let queue = &mut self.edit(&domain)?.queue;
+                while queue.front().is_some_and(|one| one.message <= last) {
+                    queue.pop_front();
+                }
+                Ok(Output::default())
+            }
+        }
+    }
+
+    fn on_effect(&mut self, cx: &Context, effect: Effect) -> Output {
+        match effect {
+            Effect::MessageForComponent { domain, message } => {
+                if let Ok(component) = self.edit(&domain) {
+                    let since = cx.at;
+                    component.queue.push_back(Queued { message, since });
+                    return changed(domain);
+                }
+            }
+            Effect::ComponentMessagesAccepted { domain, last } => {
+                let component = self.edit(&domain).ok();
+                if let Some(connection) = component.and_then(|one| one.connection.as_mut()) {
+                    connection.last_message = last;
+                }
+            }
+            _ => {}
+        }
+        Output::default()
+    }
+
+    fn records(&self) -> Records<'_> {
+        Box::new(self.iter().map(|(domain, one)| {
+            let (secret, queue) = (one.secret.clone(), one.queue.iter().copied().collect());
+            let record: Record = (domain.clone(), secret, one.created, one.connection, queue);
+            encoding::record(&record)
+        }))
+    }
+
+    fn restore(&mut self, record: &[u8]) -> Result<(), DecodeError> {
+        let (domain, secret, created, connection, queue): Record = encoding::decode(record)?;
+        let component = Component {
+            secret,
+            created,
+            connection,
+            queue: queue.into(),
+        };
+        self.by_domain.insert(domain, Arc::new(component));
+        Ok(())
+    }
+}

@@ -1,0 +1,95 @@
+//! Messages to and from external components.
+
+use std::sync::Arc;
+
+use hearth_base::jid::{Domain, Jid};
+use serde::{Deserialize, Serialize};
+
+use super::{MAX_MESSAGES_PER_COMMAND, Message, Messages, NewMessage, recipient_lookups};
+use crate::components::{Component, MAX_QUEUED};
+use crate::{Context, Effect, Event, Lookup, Output, ReadSet, Refusal};
+
+/// Messages from a component to local users. Those that its connection has already sent are skipped.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Inbound {
+    pub component: Domain,
+    /// The serial of its connection.
+    pub serial: u64,
+    /// Each with its sender, in the order of arrival.
+    pub messages: Vec<(Jid, NewMessage)>,
+}
+
+impl Inbound {
+    pub(super) fn lookups(&self, cx: &Context) -> Vec<Lookup> {
+        let messages = self.messages.iter();
+        let recipients = messages.flat_map(|(from, new)| recipient_lookups(cx, from, &new.to));
+        recipients
+            .chain([Lookup::Component(self.component.clone())])
+            .collect()
+    }
+}
+
+impl Messages {
+    /// Archives a message and adds it to a component's queue.
+    pub(super) fn enqueue_for_component(
+        &mut self,
+        cx: &Context,
+        message: &Message,
+        component: &Component,
+    ) -> Result<Output, Refusal> {
+        if component.queue.len() >= MAX_QUEUED {
+            return Err(Refusal::TooMany(
+                "messages that wait for the component".into(),
+            ));
+        }
+        let mut output = self.store(cx, message.clone(), None, (Vec::new(), Vec::new()));
+        output.effects.push(Effect::MessageForComponent {
+            domain: message.to.bare.to_domain(),
+            message: self.last,
+        });
+        Ok(output)
+    }
+
+    pub(super) fn receive(
+        &mut self,
+        cx: &Context,
+        inbound: Inbound,
+        reads: &ReadSet,
+    ) -> Result<Output, Refusal> {
+        let domain = inbound.component;
+        let connection = reads.component(&domain);
+        let connection = connection.and_then(|component| component.connection(inbound.serial));
+        let connection = connection.ok_or_else(|| Refusal::SessionNotFound(domain.to_string()))?;
+        if inbound.messages.len() > MAX_MESSAGES_PER_COMMAND {
+            return Err(Refusal::TooMany("messages in one command".into()));
+        }
+        let (mut output, mut last) = (Output::default(), connection.last_message);
+        for (from, new) in inbound.messages {
+            if new.number <= last {
+                continue;
+            }
+            last = new.number;
+            let message = Message {
+                from,
+                to: new.to,
+                stanza: new.stanza,
+                handling: new.handling,
+            };
+            let delivered = match message.from.domain() == domain.as_str() {
+                true => self.deliver(cx, &message, None, reads),
+                false => Err(Refusal::NotPrivileged),
+            };
+            match delivered {
+                Ok((delivered, _)) => output.append(delivered),
+                Err(refusal) => output.events.push(Event::ComponentMessageRefused {
+                    message: Arc::new(message),
+                    refusal,
+                }),
+            }
+        }
+        output
+            .effects
+            .push(Effect::ComponentMessagesAccepted { domain, last });
+        Ok(output)
+    }
+}

@@ -1,0 +1,135 @@
+//! Tells the components on this node of committed changes: new messages, presence and subscriptions.
+//!
+//! Presence comes from the log, so a component learns of the end of a session even if the session's
+//! node has failed.
+
+use hearth_base::jid::{BareJid, Jid};
+use hearth_service::rosters::visibility::is_granted;
+use hearth_state::blocks::StanzaKind;
+use hearth_state::sessions::Session;
+use hearth_state::{Event, State};
+use hearth_xml::{Element, ns};
+
+use super::link::Link;
+use crate::delivery::stanzas::unavailable;
+use crate::message::{error_reply, refusal_error};
+use crate::presence::{self, subscriptions};
+use crate::server::Server;
+
+impl Server {
+    pub(crate) fn notify_components(&self, state: &State, event: &Event) {
+        for link in self.links.all() {
+            let owns = |jid: &BareJid| jid.domain() == link.domain.as_str();
+            match event {
+                Event::ComponentChanged(domain) if *domain == link.domain => {
+                    link.changed.notify_one()
+                }
+                Event::ComponentMessageRefused { message, refusal } if owns(&message.from.bare) => {
+                    error_reply(message, &refusal_error(refusal)).inspect(|reply| link.send(reply));
+                }
+                Event::SubscriptionSent {
+                    from,
+                    to,
+                    stanza,
+                    children,
+                } if owns(to) => {
+                    link.push(subscriptions::write(from, to, *stanza, children.as_deref()).stanza);
+                }
+                Event::RosterChanged {
+                    owner,
+                    contact,
+                    previous,
+                } if owns(contact) => {
+                    let entry = state.rosters.contact(owner, contact);
+                    let is_seen = entry.is_some_and(|entry| entry.subscription.has_from());
+                    if is_seen != previous.has_from() {
+                        link.send_all_presence(
+                            state,
+                            &self.service.jid(owner),
+                            &contact.clone().into(),
+                            is_seen,
+                        );
+                    }
+                }
+                Event::PresenceChanged { before, session } => {
+                    link.broadcast(
+                        state,
+                        session,
+                        before.presence.available,
+                        session.presence.available,
+                    );
+                }
+                Event::SessionEnded { session, .. } => {
+                    link.broadcast(state, session, session.presence.available, false);
+                }
+                _ => {}
+            }
+        }
+    }
+}
+
+impl Link {
+    /// Sends a session's new presence to its user's subscribers at this component. Initial presence
+    /// also probes the contacts there (RFC 6121 §4.2.2).
+    fn broadcast(&self, state: &State, session: &Session, was_available: bool, is_available: bool) {
+        let mut recipients = match is_available {
+            true => Default::default(),
+            false => self.take_directed(&session.jid),
+        };
+        let contacts = state.rosters.of(session.username());
+        let contacts = contacts.filter(|(jid, _)| jid.domain() == self.domain.as_str());
+        for (contact, entry) in contacts.filter(|_| was_available || is_available) {
+            let contact = Jid::from(contact.clone());
+            let allows = |kind| state.session_allows(session, &contact, kind);
+            if !was_available && entry.subscription.has_to() && allows(StanzaKind::PresenceIn) {
+                let probe = Element::new("presence", ns::CLIENT)
+                    .with_attr("type", "probe")
+                    .with_attr("from", session.jid.bare.as_str());
+                self.send(&probe.with_attr("to", contact.to_string()));
+            }
+            if entry.subscription.has_from() && allows(StanzaKind::PresenceOut) {
+                recipients.insert(contact);
+            }
+        }
+        for recipient in &recipients {
+            self.send_presence(state, session, recipient, is_available);
+        }
+    }
+
+    fn send_presence(&self, state: &State, session: &Session, to: &Jid, is_available: bool) {
+        let stanza = match is_available {
+            true => presence::write(state, session),
+            false => unavailable(&session.jid),
+        };
+        self.send(&stanza.with_attr("to", to.to_string()));
+    }
+
+    /// Sends the presence of each available session of a user, or else that it is unavailable. Returns
+    /// the number of sessions.
+    fn send_all_presence(
+        &self,
+        state: &State,
+        user: &BareJid,
+        to: &Jid,
+        is_available: bool,
+    ) -> usize {
+        let sessions = state
+            .sessions
+            .of_jid(user)
+            .filter(|one| one.presence.available);
+        let sessions =
+            sessions.filter(|one| state.session_allows(one, to, StanzaKind::PresenceOut));
+        sessions
+            .map(|session| self.send_presence(state, session, to, is_available))
+            .count()
+    }
+
+    /// RFC 6121 §4.3.2. A probe without a subscription gets no response.
+    pub(super) fn answer_probe(&self, state: &State, user: &BareJid, from: &Jid) {
+        if is_granted(state, &user.to_domain(), &from.bare, user)
+            && self.send_all_presence(state, user, from, true) == 0
+        {
+            self.send(&unavailable(&user.clone().into()).with_attr("to", from.to_string()));
+        }
+    }
+}

@@ -1,0 +1,102 @@
+//! Returns the messages that have waited too long for a component to their senders.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use hearth_base::clock::Timestamp;
+use hearth_base::jid::Domain;
+use hearth_base::telemetry::health::Check;
+use hearth_base::worker::{Next, RunResult, Task, Worker};
+use hearth_service::{ServiceError, properties};
+use hearth_xml::StanzaText;
+
+use crate::delivery::outbox::Outgoing;
+use crate::message::error_reply;
+use crate::server::Server;
+use crate::stanza_error::{StanzaCondition, StanzaError};
+
+const INTERVAL: Duration = Duration::from_secs(10);
+/// A message that has waited this long raises the health check.
+const WARNING_AGE: Duration = Duration::from_secs(60);
+/// How many messages of one component a run returns.
+const BATCH_SIZE: usize = 100;
+
+pub(crate) fn start(server: &Arc<Server>) {
+    let worker = Worker::leader_only("component-queues").every(INTERVAL);
+    server
+        .service
+        .workers()
+        .spawn(worker, Expiry(Arc::clone(server)));
+}
+
+struct Expiry(Arc<Server>);
+
+impl Task for Expiry {
+    async fn run(&mut self) -> RunResult {
+        let service = &self.0.service;
+        let (state, now) = (service.local(), Timestamp::now());
+        let timeout = Duration::from_secs(properties::COMPONENT_QUEUE_SECONDS.get(&state).into());
+        let (mut next, mut late) = (Next::Idle, Vec::new());
+        for (domain, component) in state.components.iter() {
+            let older_than = |age| {
+                component
+                    .queue
+                    .iter()
+                    .take_while(move |one| one.since < now.earlier(age))
+            };
+            if older_than(WARNING_AGE).next().is_some() {
+                late.push(format!(
+                    "{} messages wait for the component {domain}",
+                    component.queue.len()
+                ));
+            }
+            let expired: Vec<u64> = older_than(timeout)
+                .take(BATCH_SIZE)
+                .map(|one| one.message)
+                .collect();
+            if let Some(&last) = expired.last() {
+                self.expire(domain, expired, last).await?;
+                next = Next::Continue;
+            }
+        }
+        let warning = (!late.is_empty()).then(|| late.join("; "));
+        service.findings().set_warning(Check::Components, warning);
+        Ok(next)
+    }
+
+    fn step_down(&mut self) {
+        self.0.service.findings().clear(Check::Components);
+    }
+}
+
+impl Expiry {
+    /// The error goes to the session that sent the message, or else to the user's other sessions.
+    async fn expire(
+        &self,
+        domain: &Domain,
+        messages: Vec<u64>,
+        last: u64,
+    ) -> Result<(), ServiceError> {
+        let (server, service) = (&self.0, &self.0.service);
+        let messages = service.messages.archived(messages).await?;
+        service.components.dequeue(domain.clone(), last).await?;
+        tracing::warn!(component = %domain, count = messages.len(), "messages to a component have expired");
+        let (state, error) = (
+            service.local(),
+            StanzaError::new(StanzaCondition::RemoteServerTimeout),
+        );
+        for (_, archived) in messages {
+            let sender = &archived.message.from;
+            if let Some(reply) = error_reply(&archived.message, &error)
+                && server.route(&state, sender, &reply).is_err()
+            {
+                let sessions: Vec<_> = state.sessions.of_jid(&sender.bare).cloned().collect();
+                server.deliver(
+                    &sessions,
+                    &Outgoing::to_client(StanzaText::new(reply).into()),
+                );
+            }
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,169 @@
+//! Authenticates the connection of a component (XEP-0114 §3).
+
+use std::net::IpAddr;
+use std::sync::Arc;
+
+use data_encoding::HEXLOWER_PERMISSIVE;
+use hearth_base::ids;
+use hearth_base::jid::Domain;
+use hearth_state::components::Credentials;
+use hearth_xml::{Element, Limits, Received, ServerHeader, StreamCondition, StreamError, ns};
+use sha1::{Digest, Sha1};
+use subtle::ConstantTimeEq;
+use tokio::net::TcpStream;
+use tokio::time::Instant;
+
+use super::stream::ComponentStream;
+use crate::auth::negotiation::{LOGIN_TIMEOUT, no_quorum_error, with_deadline};
+use crate::connection::admission::PreAuthPermit;
+use crate::connection::channel::{Channel, StreamEnd};
+use crate::connection::transport::ClientSocket;
+use crate::server::Server;
+
+/// The protocol, for the audit log.
+const VIA: &str = "XMPP component port";
+
+impl Server {
+    /// Serves a connection to the component port until it ends.
+    pub(crate) async fn serve_component(
+        self: Arc<Self>,
+        socket: TcpStream,
+        address: IpAddr,
+        pre_auth: PreAuthPermit,
+    ) {
+        let mut channel = Channel::for_component(ClientSocket::Tcp(socket));
+        let handshake = self.handshake(&mut channel, address);
+        let credentials = tokio::select! {
+            () = self.stopped() => Err(StreamCondition::SystemShutdown.into()),
+            done = with_deadline(Instant::now() + LOGIN_TIMEOUT, handshake) => done,
+        };
+        drop(pre_auth);
+        match credentials {
+            Ok(credentials) => self.connect(channel, credentials, address).await,
+            Err(end) => {
+                if !channel.is_header_sent {
+                    put_header(&mut channel, self.service.domain(), "");
+                }
+                channel.close(&end).await;
+            }
+        }
+    }
+
+    async fn handshake(
+        &self,
+        channel: &mut Channel,
+        address: IpAddr,
+    ) -> Result<Credentials, StreamEnd> {
+        let Received::Header(header) = receive(channel).await? else {
+            return Err(StreamCondition::InvalidXml.into());
+        };
+        let service = &self.service;
+        let domain = header
+            .to
+            .and_then(|name| service.components.domain_of(&name));
+        let id = ids::random_uuid()
+            .map_err(|_| StreamCondition::InternalServerError)?
+            .to_string();
+        put_header(channel, domain.as_ref().unwrap_or(service.domain()), &id);
+        let state = service.read().await.map_err(|_| no_quorum_error())?;
+        let known =
+            domain.and_then(|domain| Some((state.components.get(&domain)?.secret.clone(), domain)));
+        let unknown = || {
+            StreamError::new(StreamCondition::HostUnknown)
+                .with_text("no component with this name is registered")
+        };
+        let (secret, domain) = known.ok_or_else(unknown)?;
+        drop(state);
+        channel.flush().await?;
+        let proof = match receive(channel).await? {
+            Received::Stanza(element) if element.is("handshake", ns::CLIENT) => element,
+            _ => return Err(not_authorized("the handshake must come first")),
+        };
+        if service
+            .login_throttle
+            .retry_after(address, Some(&domain))
+            .is_some()
+        {
+            let error = StreamError::new(StreamCondition::PolicyViolation);
+            return Err(error
+                .with_text("too many failed handshakes; try again in a minute")
+                .into());
+        }
+        let expected = Sha1::new()
+            .chain_update(&id)
+            .chain_update(&*secret.0)
+            .finalize();
+        let proof = HEXLOWER_PERMISSIVE
+            .decode(proof.text().trim().as_bytes())
+            .unwrap_or_default();
+        if !bool::from(proof.ct_eq(&expected)) {
+            service
+                .login_throttle
+                .record_failure(address, Some(&domain), VIA)
+                .await;
+            return Err(not_authorized("wrong secret"));
+        }
+        Ok(Credentials { domain, secret })
+    }
+
+    async fn connect(&self, mut channel: Channel, credentials: Credentials, address: IpAddr) {
+        let domain = credentials.domain.clone();
+        // Registered first, so that it misses no event.
+        let link = self.links.add(domain.clone(), self.clients.new_stream_id());
+        match self
+            .service
+            .components
+            .connect(credentials, link.stream)
+            .await
+        {
+            Ok(serial) => {
+                tracing::info!(component = %domain, %address, "a component has connected");
+                channel.set_limits(&Limits::AFTER_LOGIN);
+                channel.put(&Element::new("handshake", ns::CLIENT));
+                let end = ComponentStream::new(self, &link, serial, &mut channel)
+                    .run()
+                    .await;
+                tracing::info!(component = %domain, reason = ?end, "a component has disconnected");
+                let is_ended = channel.end(&end).await;
+                self.links.remove(link.stream);
+                link.take(usize::MAX)
+                    .iter()
+                    .for_each(|stanza| self.bounce(stanza));
+                self.service.components.disconnect(domain, serial).await;
+                if is_ended {
+                    channel.drain().await;
+                }
+            }
+            Err(error) => {
+                self.links.remove(link.stream);
+                let end = StreamError::new(StreamCondition::ResourceConstraint);
+                channel
+                    .close(&end.with_text(error.to_string()).into())
+                    .await;
+            }
+        }
+    }
+}
+
+fn put_header(channel: &mut Channel, from: &Domain, id: &str) {
+    let header = ServerHeader { from, to: None, id };
+    channel.put_with(|_, text| header.write_for_component(text));
+    channel.is_header_sent = true;
+}
+
+/// The next part of the stream, other than whitespace.
+async fn receive(channel: &mut Channel) -> Result<Received, StreamEnd> {
+    loop {
+        match channel.receive().await? {
+            Received::KeepAlive => {}
+            Received::End => return Err(StreamEnd::ClosedByClient),
+            other => return Ok(other),
+        }
+    }
+}
+
+fn not_authorized(text: &'static str) -> StreamEnd {
+    StreamError::new(StreamCondition::NotAuthorized)
+        .with_text(text)
+        .into()
+}

@@ -1,0 +1,245 @@
+//! The task of a component's connection.
+//!
+//! XEP-0114 has no acknowledgements. Each batch of queued messages is therefore followed by a ping, and
+//! any response to it confirms the batch. The next batch waits for that, so a component that answers
+//! every message cannot block on writing while the server does.
+
+use std::time::Duration;
+
+use futures_util::FutureExt;
+use hearth_base::jid::Jid;
+use hearth_service::ServiceError;
+use hearth_state::messages::NewMessage;
+use hearth_xml::{Element, Received, StreamCondition, StreamError, ns};
+use tokio::time::{Instant, sleep_until};
+
+use super::link::Link;
+use crate::auth::negotiation::no_quorum_error;
+use crate::connection::channel::{Channel, StreamEnd};
+use crate::delivery::stanzas::message_text;
+use crate::server::Server;
+
+/// How many messages are written before a ping.
+const BATCH_SIZE: usize = 100;
+/// The time between pings on a connection without messages.
+const PING_INTERVAL: Duration = Duration::from_secs(60);
+const PING_TIMEOUT: Duration = Duration::from_secs(30);
+
+pub(super) struct ComponentStream<'s> {
+    pub server: &'s Server,
+    pub link: &'s Link,
+    pub channel: &'s mut Channel,
+    serial: u64,
+    /// How many stanzas the component has sent.
+    pub received: u64,
+    /// Its messages that have not been proposed yet.
+    pub pending: Vec<(Jid, NewMessage)>,
+    /// The newest message of the queue that was written, and the newest that was confirmed.
+    written: u64,
+    confirmed: u64,
+    /// The id of the unanswered ping.
+    ping: Option<String>,
+    pings: u64,
+    /// When that ping times out, or else when the next one is due.
+    deadline: Instant,
+}
+
+impl<'s> ComponentStream<'s> {
+    pub(super) fn new(
+        server: &'s Server,
+        link: &'s Link,
+        serial: u64,
+        channel: &'s mut Channel,
+    ) -> Self {
+        Self {
+            server,
+            link,
+            channel,
+            serial,
+            received: 0,
+            pending: Vec::new(),
+            written: 0,
+            confirmed: 0,
+            ping: None,
+            pings: 0,
+            deadline: Instant::now() + PING_INTERVAL,
+        }
+    }
+
+    /// Serves the connection, and returns why it ends.
+    pub(super) async fn run(mut self) -> StreamEnd {
+        let server = self.server;
+        let serve = async {
+            let Err(end) = self.serve().await;
+            // A component may send a message and disconnect at once.
+            self.commit().await.err().unwrap_or(end)
+        };
+        tokio::select! {
+            end = serve => end,
+            () = server.quorum_lost() => no_quorum_error().into(),
+        }
+    }
+
+    async fn serve(&mut self) -> Result<std::convert::Infallible, StreamEnd> {
+        loop {
+            self.write().await?;
+            tokio::select! {
+                () = self.server.stopped() => return Err(StreamCondition::SystemShutdown.into()),
+                () = self.link.changed.notified() => {}
+                () = sleep_until(self.deadline) => match self.ping {
+                    Some(_) => return Err(error(StreamCondition::ConnectionTimeout, "the component did not answer a ping")),
+                    None => self.put_ping(),
+                },
+                received = self.channel.receive() => self.read(received?).await?,
+            }
+        }
+    }
+
+    /// Handles what has arrived, so that its messages share a log entry.
+    async fn read(&mut self, mut received: Received) -> Result<(), StreamEnd> {
+        for count in 1.. {
+            match received {
+                Received::Stanza(stanza) if self.is_ping_response(&stanza) => {
+                    self.confirm().await?
+                }
+                Received::Stanza(stanza) => self.handle(stanza).await?,
+                Received::KeepAlive => {}
+                Received::End => return Err(StreamEnd::ClosedByClient),
+                Received::Header(_) => return Err(StreamCondition::InvalidXml.into()),
+            }
+            match (count < BATCH_SIZE)
+                .then(|| self.channel.receive().now_or_never())
+                .flatten()
+            {
+                Some(next) => received = next?,
+                None => break,
+            }
+        }
+        self.commit().await
+    }
+
+    /// Writes the pending messages to the log, and waits until they have been dispatched.
+    pub(super) async fn commit(&mut self) -> Result<(), StreamEnd> {
+        if !self.pending.is_empty() {
+            let (components, messages) = (
+                &self.server.service.components,
+                std::mem::take(&mut self.pending),
+            );
+            components
+                .receive(&self.link.domain, self.serial, &messages)
+                .await
+                .map_err(failed)?;
+            self.server.wait_until_dispatched().await;
+        }
+        Ok(())
+    }
+
+    /// Writes queued messages, and then the other stanzas, which must not overtake them.
+    async fn write(&mut self) -> Result<(), StreamEnd> {
+        if self.link.is_overflowing() {
+            return Err(error(
+                StreamCondition::PolicyViolation,
+                "the component reads too slowly",
+            ));
+        }
+        let others = self.link.len();
+        let unwritten = self.unwritten()?;
+        let count = if self.ping.is_none() {
+            unwritten.len().min(BATCH_SIZE)
+        } else {
+            0
+        };
+        if let Some(last) = unwritten[..count].last() {
+            let messages = self
+                .server
+                .service
+                .messages
+                .archived(unwritten[..count].to_vec());
+            for (_, archived) in messages.await.map_err(failed)? {
+                self.channel
+                    .put_stanza(&message_text(&archived.message, &[]), None);
+            }
+            self.written = *last;
+            self.put_ping();
+        }
+        if count == unwritten.len() {
+            for stanza in self.link.take(others) {
+                self.channel.put_stanza(&stanza, None);
+            }
+        }
+        self.channel.flush().await
+    }
+
+    /// The next messages of the queue: a batch, and one more if there is one. Fails if this is no longer
+    /// the component's connection.
+    fn unwritten(&self) -> Result<Vec<u64>, StreamEnd> {
+        let state = self.server.service.local();
+        let component = state.components.get(&self.link.domain);
+        let component = component
+            .ok_or_else(|| error(StreamCondition::HostGone, "the component was deleted"))?;
+        if component.connection(self.serial).is_none()
+            || state.component_connection(&self.link.domain).is_none()
+        {
+            return Err(match state.component_connection(&self.link.domain) {
+                Some(_) => error(
+                    StreamCondition::Conflict,
+                    "a newer connection has replaced this one",
+                ),
+                None => error(
+                    StreamCondition::Reset,
+                    "the secret has changed, or this node was declared down",
+                ),
+            });
+        }
+        let queue = component.queue.iter().map(|queued| queued.message);
+        let unwritten = queue.skip_while(|message| *message <= self.written);
+        Ok(unwritten.take(BATCH_SIZE + 1).collect())
+    }
+
+    fn put_ping(&mut self) {
+        self.pings += 1;
+        let id = format!("ping-{}-{}", self.serial, self.pings);
+        let ping = Element::new("iq", ns::CLIENT)
+            .with_attr("type", "get")
+            .with_attr("id", id.as_str())
+            .with_attr("from", self.server.service.domain().as_str())
+            .with_attr("to", self.link.domain.as_str());
+        self.channel
+            .put(&ping.with_child(Element::new("ping", ns::PING)));
+        (self.ping, self.deadline) = (Some(id), Instant::now() + PING_TIMEOUT);
+    }
+
+    fn is_ping_response(&self, stanza: &Element) -> bool {
+        stanza.name() == "iq"
+            && matches!(stanza.attr("type"), Some("result" | "error"))
+            && self
+                .ping
+                .as_deref()
+                .is_some_and(|id| stanza.attr("id") == Some(id))
+    }
+
+    /// The component's replies to the batch are committed first. Otherwise a failure between the two
+    /// would lose them.
+    async fn confirm(&mut self) -> Result<(), StreamEnd> {
+        self.commit().await?;
+        if self.confirmed < self.written {
+            let components = &self.server.service.components;
+            components
+                .dequeue(self.link.domain.clone(), self.written)
+                .await
+                .map_err(failed)?;
+            self.confirmed = self.written;
+        }
+        (self.ping, self.deadline) = (None, Instant::now() + PING_INTERVAL);
+        Ok(())
+    }
+}
+
+fn error(condition: StreamCondition, text: &'static str) -> StreamEnd {
+    StreamError::new(condition).with_text(text).into()
+}
+
+fn failed(error: ServiceError) -> StreamError {
+    tracing::error!(%error, "cannot serve a component");
+    StreamCondition::InternalServerError.into()
+}
