@@ -34,18 +34,28 @@ class Balancer:
 
 
 @contextlib.contextmanager
-def balanced(nodes):
-    """Clients connect to what this gives as to a node. There are three places, so one node may be given three times."""
-    listen, stats, files, starttls, tls = free_ports(5)
-    at = {"LISTEN": listen, "STATS": stats, "FILES": files, "XMPP": starttls, "XMPPS": tls}
+def balanced(nodes, certificate=None):
+    """Clients connect to what this gives as to a node. There are three places, so one node may be given three times.
+
+    It has the ports "http" and "components" if the nodes do. `certificate`, a PEM file with its key, adds "https" in front of "http".
+    """
+    names = ("rest", "stats", "files", "starttls", "tls", "http", "components", "https", "api_https")
+    free = dict(zip(names, free_ports(len(names)), strict=True))
+    variables = {"rest": "LISTEN", "stats": "STATS", "files": "FILES", "starttls": "XMPP", "tls": "XMPPS"}
+    variables |= {name: variable for name, variable in (("http", "WEB"), ("components", "COMPONENTS")) if name in nodes[0].ports}
+    at = {}
     for number, node in enumerate(nodes, 1):
-        at |= {f"NODE_{number}": node.url.rsplit(":", 1)[1], f"XMPP_{number}": node.ports["starttls"], f"XMPPS_{number}": node.ports["tls"]}
-        if "files" in node.ports:
-            at[f"FILES_{number}"] = node.ports["files"]
-    environment = {**os.environ, **{f"HEARTH_{name}": f"127.0.0.1:{port}" for name, port in at.items()}}
+        at[f"NODE_{number}"] = node.url.rsplit(":", 1)[1]
+        at |= {f"{variable}_{number}": node.ports[name] for name, variable in variables.items() if name in node.ports}
+    environment = dict(os.environ)
+    if certificate:
+        variables |= {"https": "WEBS", "api_https": "HTTPS"}
+        environment["HEARTH_CERT"] = str(certificate)
+    at |= {variable: free[name] for name, variable in variables.items()}
+    environment |= {f"HEARTH_{name}": f"127.0.0.1:{port}" for name, port in at.items()}
     balancer = subprocess.Popen([shutil.which("haproxy"), "-f", CONFIG], env=environment, stdout=subprocess.DEVNULL)
     try:
-        yield Balancer({"starttls": starttls, "tls": tls, "rest": listen, "files": files, "stats": stats})
+        yield Balancer({name: free[name] for name in variables})
     finally:
         balancer.terminate()
         balancer.wait(60)
