@@ -6,7 +6,10 @@ imagePullSecrets: [{name: pull}]
 existingSecret: credentials
 tls: {secretName: xmpp-certificate}
 https: {enabled: true, secretName: api-certificate}
+web: {https: true, http: true}
+components: {enabled: true}
 config:
+  web: {connections: 5000}
   console: {hosts: [admin.example.org]}
   proxies: {trusted: [10.244.0.0/16]}
   cluster: {down_after_ms: 6000}
@@ -29,6 +32,7 @@ networkPolicy:
   enabled: true
   apiFrom: [{namespaceSelector: {matchLabels: {role: ingress}}}]
   metricsFrom: [{namespaceSelector: {matchLabels: {role: monitoring}}}]
+  componentsFrom: [{podSelector: {matchLabels: {role: gateway}}}]
 metrics:
   serviceMonitor: {enabled: true, labels: {release: prometheus}, relabelings: [{action: labeldrop, regex: container}]}
   prometheusRule: {enabled: true, labels: {release: prometheus}, alertLabels: {team: chat}, disabled: [HearthDiskSlow]}

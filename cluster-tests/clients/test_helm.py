@@ -173,12 +173,42 @@ def test_real_nodes_scale_from_one_to_three_and_back_as_documented():
             node.kill()
 
 
-def test_xmpp_and_files_are_published_without_the_api():
-    def ports(values: dict, name: str) -> list[int]:
-        return [port["port"] for port in render(values)["Service", name]["spec"]["ports"]]
+def service_ports(values: dict, name: str) -> list[int]:
+    return [port["port"] for port in render(values)["Service", name]["spec"]["ports"]]
 
-    assert ports(COMBINATIONS["shared-certificate"], "hearth-xmpp") == [5222, 5223, 5443]
-    assert (ports(EVERYTHING, "hearth-xmpp"), ports(EVERYTHING, "hearth-files")) == ([5222, 5223], [5443])
+
+def test_xmpp_and_files_are_published_without_the_api():
+    assert service_ports(COMBINATIONS["shared-certificate"], "hearth-xmpp") == [5222, 5223, 5443]
+    assert (service_ports(EVERYTHING, "hearth-xmpp"), service_ports(EVERYTHING, "hearth-files")) == ([5222, 5223, 7443], [5443])
+
+
+def test_the_ports_for_browsers_and_components_are_closed_by_default():
+    assert not {"web", "components"} & tomllib.loads(config_text({})).keys()
+    assert service_ports({}, "hearth") == [9090, 5222, 5223, 5443]
+    assert ("Service", "hearth-components") not in render({})
+
+
+def test_each_port_for_browsers_is_opened_separately():
+    assert tomllib.loads(config_text({"web": {"http": True}}))["web"] == {"listen": "0.0.0.0:7070"}
+    assert tomllib.loads(config_text({"web": {"https": True}}))["web"] == {"tls_listen": "0.0.0.0:7443"}
+    assert tomllib.loads(config_text(EVERYTHING))["web"] == {"listen": "0.0.0.0:7070", "tls_listen": "0.0.0.0:7443", "connections": 5000}
+    assert service_ports(EVERYTHING, "hearth")[-2:] == [7070, 7443]
+
+
+def test_the_component_port_stays_inside_kubernetes():
+    services = {name: part["spec"] for (kind, name), part in render(EVERYTHING).items() if kind == "Service"}
+    assert [name for name in services if 5347 in service_ports(EVERYTHING, name)] == ["hearth-components"]
+    assert services["hearth-components"]["type"] == "ClusterIP"
+
+
+@pytest.mark.parametrize("name", ["everything", "shared-port"])
+def test_the_network_policy_has_one_rule_for_each_port(name):
+    values = COMBINATIONS[name]
+    rules = render(values)["NetworkPolicy", "hearth"]["spec"]["ingress"]
+    peers = [(port["port"], rule.get("from")) for rule in rules for port in rule["ports"]]
+    assert sorted(port for port, _ in peers) == sorted(port["name"] for port in node_pod(values)["spec"]["containers"][0]["ports"])
+    assert dict(peers).get("components") == values["networkPolicy"].get("componentsFrom")
+    assert not any(sources for port, sources in peers if port in ("web", "webs"))
 
 
 @pytest.mark.parametrize("name", ["everything", "shared-port"])
@@ -223,6 +253,9 @@ def test_two_releases_in_a_namespace_share_no_name_and_no_pod():
         ({"config": {"data_dir": "/tmp"}}, "data_dir"),
         ({"config": {"cluster": {"seeds": []}}}, "config.cluster.seeds is managed by the chart"),
         ({"config": {"rest": {"listen": "0.0.0.0:1"}}}, "config.rest.listen is managed by the chart"),
+        ({"config": {"web": {"listen": "0.0.0.0:1"}}}, "config.web.listen is managed by the chart"),
+        ({"config": {"components": {"listen": "0.0.0.0:1"}}}, "config.components.listen is managed by the chart"),
+        ({"networkPolicy": {"enabled": True, "componentsFrom": [{"podSelector": {}}]}}, "unless components.enabled"),
         ({"https": {"secretName": "tls"}}, "unless https.enabled"),
         ({"ingress": {"enabled": True}}, "ingress.hosts is empty"),
         ({"xmppService": {"enabled": True, "nodePorts": {"rest": 30000}}}, "has only the ports xmpp, xmpps, files"),

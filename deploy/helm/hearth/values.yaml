@@ -31,6 +31,17 @@ https:
   # A Secret of type kubernetes.io/tls. Default: the XMPP certificate.
   secretName: ""
 
+# Ports with BOSH and WebSocket and without the API. They are added to `service`.
+web:
+  # Port 7443, with the XMPP certificate. It is also added to xmppService.
+  https: false
+  # Port 7070, for a proxy that terminates TLS. List the proxy's addresses in config.proxies.trusted.
+  http: false
+
+# Port 5347 for external components (XEP-0114). It has no encryption, so it gets a Service of the type ClusterIP.
+components:
+  enabled: false
+
 # More keys for hearth.toml, by section; `hearth config example` lists them. Keys that the chart sets are rejected.
 # They are stored in a ConfigMap, so put no secrets here.
 config: {}
@@ -62,7 +73,7 @@ service:
   externalTrafficPolicy: Local
   loadBalancerClass: ""
   loadBalancerSourceRanges: []
-  # Fixed node ports by port name: rest, https, xmpp, xmpps, files.
+  # Fixed node ports by port name: rest, https, xmpp, xmpps, files, web, webs.
   nodePorts: {}
 
 # Publishes XMPP without the API. It also has the file port, unless filesService is enabled.
@@ -85,25 +96,27 @@ filesService:
   loadBalancerSourceRanges: []
   nodePorts: {}
 
-# Publishes the API, the console and XMPP over WebSocket. Also list the controller's addresses in config.proxies.trusted.
+# Publishes the API, the console, WebSocket and BOSH. Also list the controller's addresses in config.proxies.trusted.
 ingress:
   enabled: false
   className: ""
   annotations: {}
   # Host names. They are added to console.hosts.
   hosts: []
-  # Path prefixes. For WebSocket clients only: [/ws].
+  # Path prefixes. For web clients only: [/ws, /http-bind]. For BOSH, raise the controller's read timeout to more than 60 s.
   paths: [/]
   # As in an Ingress: [{secretName: hearth-ingress-tls, hosts: [hearth.example.org]}].
   tls: []
 
-# Accepts cluster traffic only from the nodes, and optionally restricts the API and the metrics. XMPP and files stay open.
+# Accepts cluster traffic only from the nodes, and optionally restricts the API, metrics and components. Client ports stay open.
 networkPolicy:
   enabled: false
   # NetworkPolicy peers that may reach the API, besides the pods of this release. Default: everyone.
   apiFrom: []
   # NetworkPolicy peers that may reach the separate metrics port. Default: everyone.
   metricsFrom: []
+  # NetworkPolicy peers that may reach the component port. Default: everyone.
+  componentsFrom: []
 
 metrics:
   # Serve /metrics on port 9092 instead of the API port, so that an Ingress or load balancer does not publish it.

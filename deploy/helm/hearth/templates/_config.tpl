@@ -27,11 +27,20 @@ need them, and a restart during a scale-down could cost the quorum.
 {{- if .Values.metrics.separatePort }}
 {{- $_ := set $settings "metrics" (dict "listen" $listen.metrics) }}
 {{- end }}
+{{- with $listen.web }}
+{{- $_ := merge $settings (dict "web" (dict "listen" .)) }}
+{{- end }}
+{{- with $listen.webs }}
+{{- $_ := merge $settings (dict "web" (dict "tls_listen" .)) }}
+{{- end }}
+{{- with $listen.components }}
+{{- $_ := set $settings "components" (dict "listen" .) }}
+{{- end }}
 {{- with .Values.telemetry.otlpEndpoint }}
 {{- $_ := set $settings "telemetry" (dict "otlp_endpoint" .) }}
 {{- end }}
 
-{{- $reserved := list "rest.tls_listen" "metrics.listen" "cluster.listen" "cluster.advertise" "cluster.seeds" "cluster.bootstrap_expect" "cluster.secret_file" }}
+{{- $reserved := list "rest.tls_listen" "metrics.listen" "web.listen" "web.tls_listen" "components.listen" "cluster.listen" "cluster.advertise" "cluster.seeds" "cluster.bootstrap_expect" "cluster.secret_file" }}
 {{- range $section, $keys := .Values.config }}
 {{- $merged := get $settings $section | default dict }}
 {{- range $key, $value := $keys }}

@@ -101,6 +101,15 @@ https: 9443
 {{- if .Values.metrics.separatePort }}
 metrics: 9092
 {{- end }}
+{{- if .Values.web.http }}
+web: 7070
+{{- end }}
+{{- if .Values.web.https }}
+webs: 7443
+{{- end }}
+{{- if .Values.components.enabled }}
+components: 5347
+{{- end }}
 {{- end }}
 
 {{- define "hearth.metricsPort" -}}

@@ -3,6 +3,9 @@
 {{- if and .metricsFrom (not $.Values.metrics.separatePort) }}
 {{- fail "networkPolicy.metricsFrom has no effect unless metrics.separatePort is true" }}
 {{- end }}
+{{- if and .componentsFrom (not $.Values.components.enabled) }}
+{{- fail "networkPolicy.componentsFrom has no effect unless components.enabled is true" }}
+{{- end }}
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
@@ -18,7 +21,7 @@ spec:
         - podSelector:
             matchLabels:
               {{- include "hearth.selector" $ | nindent 14 }}
-    - ports: [{port: xmpp}, {port: xmpps}, {port: files}]
+    - ports: [{port: xmpp}, {port: xmpps}, {port: files}{{ if $.Values.web.http }}, {port: web}{{ end }}{{ if $.Values.web.https }}, {port: webs}{{ end }}]
     - ports: [{port: rest}{{ if $.Values.https.enabled }}, {port: https}{{ end }}]
       {{- with .apiFrom }}
       from:
@@ -32,6 +35,10 @@ spec:
     {{- if $.Values.metrics.separatePort }}
     - ports: [{port: metrics}]
       {{- include "hearth.optional" (list 6 (dict "from" .metricsFrom)) }}
+    {{- end }}
+    {{- if $.Values.components.enabled }}
+    - ports: [{port: components}]
+      {{- include "hearth.optional" (list 6 (dict "from" .componentsFrom)) }}
     {{- end }}
 {{- end }}
 {{- end }}

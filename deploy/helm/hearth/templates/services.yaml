@@ -26,8 +26,10 @@ spec:
 {{- end }}
 {{- $ports := include "hearth.ports" . | fromYaml }}
 {{- $api := .Values.https.enabled | ternary (list "rest" "https") (list "rest") }}
+{{- $web := .Values.web.http | ternary (list "web") list }}
+{{- $webs := .Values.web.https | ternary (list "webs") list }}
 # For clients: routes to any ready node.
-{{ include "hearth.service" (dict "root" . "suffix" "" "values" .Values.service "ports" (concat $api (list "xmpp" "xmpps" "files"))) }}
+{{ include "hearth.service" (dict "root" . "suffix" "" "values" .Values.service "ports" (concat $api (list "xmpp" "xmpps" "files") $web $webs)) }}
 ---
 # Headless service for peer discovery. It includes pods that are not ready, because otherwise the cluster could never bootstrap.
 apiVersion: v1
@@ -49,9 +51,13 @@ spec:
 {{- if .Values.xmppService.enabled }}
 {{- $names := .Values.filesService.enabled | ternary (list "xmpp" "xmpps") (list "xmpp" "xmpps" "files") }}
 ---
-{{ include "hearth.service" (dict "root" . "suffix" "-xmpp" "values" .Values.xmppService "ports" $names) }}
+{{ include "hearth.service" (dict "root" . "suffix" "-xmpp" "values" .Values.xmppService "ports" (concat $names $webs)) }}
 {{- end }}
 {{- if .Values.filesService.enabled }}
 ---
 {{ include "hearth.service" (dict "root" . "suffix" "-files" "values" .Values.filesService "ports" (list "files")) }}
+{{- end }}
+{{- if .Values.components.enabled }}
+---
+{{ include "hearth.service" (dict "root" . "suffix" "-components" "values" (dict "type" "ClusterIP" "nodePorts" dict) "ports" (list "components")) }}
 {{- end }}
