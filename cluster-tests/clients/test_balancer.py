@@ -1,4 +1,4 @@
-"""The shipped HAProxy configuration closes the connections to a frozen node, and keeps them in every other case."""
+"""The shipped HAProxy configuration spreads clients over the nodes, and closes connections only to a frozen node."""
 
 import select
 import socket
@@ -9,7 +9,9 @@ import pytest
 import requests
 
 from balancer import TRUSTING, balanced, needs_haproxy
-from conftest import PATIENCE, SECRET, create_user, eventually, start_cluster
+from bosh_client import Session, body
+from certificates import Authority
+from conftest import DOMAIN, PATIENCE, SECRET, create_user, eventually, start_cluster
 from stanzas import PING, ask
 from test_xmpp_failover import leader
 from test_xmpp_majority import frozen
@@ -19,8 +21,9 @@ from xmpp_client import Raw, WebSocket
 pytestmark = needs_haproxy
 
 # The nodes never end a session in these tests, so only the balancer can.
-CONFIG = TRUSTING + LISTENER + "[cluster]\ndown_after_ms = 200000\ntransfer_after_ms = 600000\n"
-BACKENDS = ("xmpp", "xmpps", "files", "streams")
+PORTS = '[web]\nlisten = "127.0.0.1:0"\n[components]\nlisten = "127.0.0.1:0"\n'
+CONFIG = TRUSTING + LISTENER + PORTS + "[cluster]\ndown_after_ms = 200000\ntransfer_after_ms = 600000\n"
+BACKENDS = ("xmpp", "xmpps", "files", "streams", "bosh", "web", "components")
 # Longer than the balancer needs to give up a node that does not answer.
 DRAIN_S = 18
 
@@ -45,6 +48,10 @@ def balancer(nodes):
 
 def wait_for_status(balancer, number, status):
     eventually(lambda: all(balancer.server(backend, number).get("status") == status for backend in BACKENDS), f"status {status}")
+
+
+def sessions_per_node(balancer, backend):
+    return [int(balancer.server(backend, number)["stot"]) for number in range(3)]
 
 
 def connect_to(balancer, backend, number, connect):
@@ -171,15 +178,59 @@ def test_a_drained_node_keeps_its_connections_and_gets_no_new_ones(nodes, balanc
 
 
 def test_a_browser_stays_on_one_node_while_api_requests_are_spread(balancer):
-    def requests_per_node():
-        return [int(balancer.server("nodes", number)["stot"]) for number in range(3)]
-
     def nodes_used(path):
-        before = requests_per_node()
+        before = sessions_per_node(balancer, "nodes")
         for _ in range(9):
             assert requests.get(balancer.url + path, timeout=PATIENCE).ok
-        return sum(now > then for now, then in zip(requests_per_node(), before, strict=True))
+        return sum(now > then for now, then in zip(sessions_per_node(balancer, "nodes"), before, strict=True))
 
     eventually(lambda: all(balancer.server("nodes", number)["status"] == "UP" for number in range(3)), "all nodes")
     assert nodes_used("/console/login") == 1
     assert nodes_used("/plugins/restapi/v1/system/readiness") == 3
+
+
+@pytest.mark.parametrize(("listener", "backend"), [("api", "bosh"), ("http", "web")])
+def test_the_requests_of_a_bosh_session_are_spread_over_the_nodes(balancer, listener, backend):
+    session = Session([balancer], listener=listener)
+    session.create(wait=0)
+    assert [session.post().terminal for _ in range(5)] == [None] * 5
+    assert sessions_per_node(balancer, backend) == [2, 2, 2]
+
+
+@pytest.mark.parametrize(("listener", "backend"), [("api", "bosh"), ("http", "web")])
+def test_an_aborted_bosh_request_reaches_its_node_and_swallows_no_message(nodes, balancer, listener, backend):
+    def open_requests():
+        return sum(int(balancer.server(backend, number)["scur"]) for number in range(3))
+
+    sender = Raw(nodes[0], "tls").login(new_user(nodes[0]))
+    session = Session([balancer], listener=listener, headers={"X-Forwarded-Proto": "https"}).login(new_user(nodes[0]), wait=5)
+    for number in range(3):
+        session.hold().connection.close()
+        start = time.monotonic()
+        eventually(lambda: open_requests() == 0, "the end of the request")
+        assert time.monotonic() - start < 3
+        ask(sender.send(f"<message to='{session.jid}' type='chat'><body>{number}</body></message>"), PING)
+        assert [stanza.body for stanza in session.post().stanzas] == [str(number)]
+        session.post(pause=60)  # a fourth request, so that the next round begins at the next node
+
+
+def test_the_https_port_for_browsers_counts_as_encrypted_and_has_no_api(nodes, tmp_path):
+    authority = Authority(tmp_path)
+    issued, both = authority.issue(), tmp_path / "balancer.pem"
+    both.write_text(issued.cert.read_text() + issued.key.read_text())
+    with balanced(nodes, both) as balancer:
+        wait_for_status(balancer, 0, "UP")
+        secure = f"https://127.0.0.1:{balancer.ports['https']}"
+        trust = {"verify": str(authority.root.cert), "timeout": PATIENCE}
+        assert ">PLAIN<" in requests.post(f"{secure}/http-bind/", body(rid=1, to=DOMAIN), **trust).text
+        assert "PLAIN" not in Session([balancer]).mechanisms()
+        assert f"{secure}/http-bind/" in requests.get(f"{secure}/.well-known/host-meta", **trust).text
+        assert requests.get(f"{secure}/plugins/restapi/v1/users", headers={"Authorization": SECRET}, **trust).status_code == 404
+
+
+def test_components_reach_every_node_without_a_proxy_header(balancer):
+    for _ in range(3):
+        with socket.create_connection(("127.0.0.1", balancer.ports["components"]), PATIENCE) as stream:
+            stream.sendall(f"<stream:stream xmlns='jabber:component:accept' xmlns:stream='http://etherx.jabber.org/streams' to='x.{DOMAIN}'>".encode())
+            read_until(stream, b"host-unknown")
+    assert sessions_per_node(balancer, "components") == [1, 1, 1]
