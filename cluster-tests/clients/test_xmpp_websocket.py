@@ -38,6 +38,7 @@ def test_browsers_find_the_way_by_host_meta(node):
     for name, link in (("host-meta", f"href='wss://{DOMAIN}/ws/'"), ("host-meta.json", f'"href":"wss://{DOMAIN}/ws/"')):
         answer = requests.get(f"{node.url}/.well-known/{name}", headers={"Host": DOMAIN, "X-Forwarded-Proto": "https"}, timeout=PATIENCE)
         assert link in answer.text and "urn:xmpp:alt-connections:websocket" in answer.text
+        assert f"https://{DOMAIN}/http-bind/" in answer.text and "urn:xmpp:alt-connections:xbosh" in answer.text
         assert answer.headers["Access-Control-Allow-Origin"] == "*"
 
 
