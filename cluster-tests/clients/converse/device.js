@@ -25,7 +25,7 @@ converse.plugins.add("device", {
 });
 
 window.device = {
-  async logIn(jid, password, websocket_url) {
+  async logIn(jid, password, websocket_url, settings = {}) {
     await converse.initialize({
       jid,
       password,
@@ -42,6 +42,7 @@ window.device = {
       send_chat_markers: [], // or both devices begin to encrypt at the same moment
       send_chat_state_notifications: false,
       whitelisted_plugins: ["device"],
+      ...settings,
     });
     Promise.all(["bookmarksInitialized", "VCardsInitialized", "OMEMOInitialized"].map(api.waitUntil)).then(() => (hasStarted = true));
   },
@@ -74,6 +75,11 @@ window.device = {
     await (await api.chats.get(jid)).sendMessage({ body });
   },
   decrypted: (jid) => state.chatboxes.get(jid)?.messages?.where({ is_encrypted: true }).map((one) => one.get("plaintext")),
+  async say(jid, body) {
+    await (await api.chats.open(jid)).sendMessage({ body });
+  },
+  texts: (jid) => state.chatboxes.get(jid)?.messages?.where({ sender: "them" }).map((one) => one.get("body")),
+  sid: () => api.connection.get()._proto.sid,
 
   stanzas: () => stanzas,
   foreign: () => foreign,
