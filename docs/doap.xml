@@ -18,6 +18,7 @@
     <implements rdf:resource="https://www.rfc-editor.org/rfc/rfc7622"/>
     <implements rdf:resource="https://www.rfc-editor.org/rfc/rfc7395"/>
     <implements rdf:resource="https://www.rfc-editor.org/rfc/rfc4616"/>
+    <implements rdf:resource="https://www.rfc-editor.org/rfc/rfc4505"/>
     <implements rdf:resource="https://www.rfc-editor.org/rfc/rfc5802"/>
     <implements rdf:resource="https://www.rfc-editor.org/rfc/rfc7677"/>
     <implements rdf:resource="https://www.rfc-editor.org/rfc/rfc5929"/>
@@ -132,8 +133,22 @@
     </implements>
     <implements>
       <xmpp:SupportedXep>
+        <xmpp:xep rdf:resource="https://xmpp.org/extensions/xep-0114.html"/>
+        <xmpp:status>complete</xmpp:status>
+        <xmpp:note xml:lang="en">The accept method. Components reach users and each other, but not rooms or PubSub.</xmpp:note>
+      </xmpp:SupportedXep>
+    </implements>
+    <implements>
+      <xmpp:SupportedXep>
         <xmpp:xep rdf:resource="https://xmpp.org/extensions/xep-0115.html"/>
         <xmpp:status>complete</xmpp:status>
+      </xmpp:SupportedXep>
+    </implements>
+    <implements>
+      <xmpp:SupportedXep>
+        <xmpp:xep rdf:resource="https://xmpp.org/extensions/xep-0124.html"/>
+        <xmpp:status>partial</xmpp:status>
+        <xmpp:note xml:lang="en">Any node accepts any request. No key sequences, multiple streams or acknowledgements of requests.</xmpp:note>
       </xmpp:SupportedXep>
     </implements>
     <implements>
@@ -160,7 +175,7 @@
       <xmpp:SupportedXep>
         <xmpp:xep rdf:resource="https://xmpp.org/extensions/xep-0156.html"/>
         <xmpp:status>complete</xmpp:status>
-        <xmpp:note xml:lang="en">host-meta and host-meta.json announce the WebSocket endpoint.</xmpp:note>
+        <xmpp:note xml:lang="en">host-meta and host-meta.json announce the WebSocket and BOSH endpoints.</xmpp:note>
       </xmpp:SupportedXep>
     </implements>
     <implements>
@@ -182,6 +197,13 @@
         <xmpp:xep rdf:resource="https://xmpp.org/extensions/xep-0163.html"/>
         <xmpp:status>complete</xmpp:status>
         <xmpp:note xml:lang="en">A node that the requester may not access gives item-not-found, as if it did not exist.</xmpp:note>
+      </xmpp:SupportedXep>
+    </implements>
+    <implements>
+      <xmpp:SupportedXep>
+        <xmpp:xep rdf:resource="https://xmpp.org/extensions/xep-0175.html"/>
+        <xmpp:status>complete</xmpp:status>
+        <xmpp:note xml:lang="en">Off by default, and not offered with SASL2.</xmpp:note>
       </xmpp:SupportedXep>
     </implements>
     <implements>
@@ -214,6 +236,12 @@
     <implements>
       <xmpp:SupportedXep>
         <xmpp:xep rdf:resource="https://xmpp.org/extensions/xep-0203.html"/>
+        <xmpp:status>complete</xmpp:status>
+      </xmpp:SupportedXep>
+    </implements>
+    <implements>
+      <xmpp:SupportedXep>
+        <xmpp:xep rdf:resource="https://xmpp.org/extensions/xep-0206.html"/>
         <xmpp:status>complete</xmpp:status>
       </xmpp:SupportedXep>
     </implements>
