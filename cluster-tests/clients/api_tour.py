@@ -123,6 +123,7 @@ def main() -> Tour:
         start = own("GET /changes").body["next"]
         for part in (users, groups, rooms, clients, chat, system, keys, oidc, jobs, imports, personal_data, conditions, certificate):
             part(api, own)
+        components(own)
         changes(own, start)
         webhooks(own, receiver)
         cluster(api, own, nodes)
@@ -395,6 +396,15 @@ def changes(own, start):
     other_cluster = ("b" if start[0] == "a" else "a") + start[1:]
     own("GET /changes", params={"after": other_cluster}, status=[410])
     own("GET /changes", headers={"Accept": EVENTS, "Last-Event-ID": other_cluster}, until="changes.lost")
+
+
+def components(own):
+    own("POST /components", json={"name": "irc", "secret": "first"})
+    own("POST /components", json={"name": "irc", "secret": "first"}, status=[409])
+    own("PUT /components/{component}", "irc", json={"secret": "second"})
+    assert own("GET /components").body["components"] == [own("GET /components/{component}", "irc").body]
+    own("DELETE /components/{component}", "irc")
+    own("GET /components/{component}", "irc", status=[404])
 
 
 def webhooks(own, receiver):

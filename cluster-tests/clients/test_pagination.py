@@ -57,6 +57,7 @@ def filled():
         post("/chatrooms", {"roomName": name, "persistent": True, "publicRoom": True})
         post("/users/ann/roster", {"jid": f"{name}@other.example"})
         post("/keys", {"name": name, "scopes": ["users:read"], "expires": None}, own=True)
+        post("/components", {"name": name, "secret": "secret"}, own=True)
         post("/webhooks", {"url": f"https://127.0.0.1/{name}", "types": ["vcards"]}, own=True)
         job = submit(node, [{"method": "DELETE", "path": "users/nobody"}] * 3)
         failures(node, job)

@@ -6,7 +6,7 @@ use cluster_tests::{Client, Node, PASSWORD};
 /// A name that would run a script if it were not shown as text.
 const HOSTILE: &str = "\"><img src=x onerror=alert(1)>";
 
-const PAGES: [&str; 26] = [
+const PAGES: [&str; 28] = [
     "",
     "cluster",
     "sessions",
@@ -33,6 +33,8 @@ const PAGES: [&str; 26] = [
     "import-report",
     "webhooks",
     "new-webhook",
+    "components",
+    "new-component",
 ];
 
 fn node() -> Node {

@@ -4,6 +4,7 @@
 
 mod affiliations;
 mod changes;
+mod components;
 mod conditional_requests;
 mod console;
 mod csv_import;

@@ -10,8 +10,13 @@ use hearth_base::telemetry::metrics::DESCRIPTIONS;
 
 use super::users;
 
-/// Metrics that only a leader with other nodes has, or a cluster with webhooks.
-const CONDITIONAL_METRICS: [&str; 2] = ["hearth_raft_lag_entries", "hearth_webhook_delay_seconds"];
+/// Metrics that only a leader with other nodes has, or a cluster with webhooks or components.
+const CONDITIONAL_METRICS: [&str; 4] = [
+    "hearth_raft_lag_entries",
+    "hearth_webhook_delay_seconds",
+    "hearth_component_connected",
+    "hearth_component_queued_messages",
+];
 
 fn requests(page: &Scrape, endpoint: &str, method: &str, status: &str) -> f64 {
     let series = format!(

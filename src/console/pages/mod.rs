@@ -12,7 +12,7 @@
 //! groups          groups and shared rosters
 //! audit           the audit log, and the history of one object
 //! settings        system properties and the LDAP directory
-//! integrations    API keys and webhooks
+//! integrations    API keys, webhooks and external components
 //! login, avatar   login and logout; avatar images
 //! sso             single sign-on with OpenID Connect
 //! app_passwords   the self-service page for users without administrative permissions

@@ -14,7 +14,7 @@ use crate::pages::audit;
 use crate::pages::cluster::{history, import, import_report, jobs, node, nodes};
 use crate::pages::groups::{self, group};
 use crate::pages::home::{about, overview, search};
-use crate::pages::integrations::{api_keys, webhooks};
+use crate::pages::integrations::{api_keys, components, webhooks};
 use crate::pages::messages;
 use crate::pages::rooms::{self, pubsub, room};
 use crate::pages::sessions::{self, announce};
@@ -96,6 +96,9 @@ const PAGES: &[Page] = &[
     page!("new-key" in "keys"; api_keys::new, api_keys::create),
     page!("webhooks" in "keys"; webhooks::show, webhooks::act),
     page!("new-webhook" in "keys"; webhooks::new, webhooks::create),
+    page!("components" in "keys"; components::show, components::act),
+    page!("new-component" in "keys"; components::new, components::create),
+    page!("component-secret" in "keys"; components::show_secret_form, components::set_secret),
     page!("announce" in "about"; announce::show, announce::act),
     page!("about" in "about"; about::show),
     page!("find" in "find"; search::show),

@@ -204,6 +204,7 @@ fn path_parameter_help(id: &str) -> Option<&'static str> {
         "{file}" => "File id, as shown by `hearth file list`",
         "{job}" => "Job id, as shown by `hearth job list`",
         "{webhook}" => "Webhook id, as shown by `hearth webhook list`",
+        "{component}" => "Component name or domain, as shown by `hearth component list`",
         "{name}" => "API key name",
         "{quota}" => "Quota name, as shown by `hearth quota list`",
         "{owner}" => "Owner of the PubSub nodes",

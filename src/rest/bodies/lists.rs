@@ -4,6 +4,7 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::cluster::{ClusterMember, ClusterMembers};
+use super::components::{Component, Components};
 use super::devices::{Device, Devices};
 use super::jobs::{Job, JobFailure, JobFailures, Jobs};
 use super::keys::{ApiKey, ApiKeys};
@@ -34,6 +35,7 @@ macro_rules! json_list {
 }
 
 json_list!(ApiKeys, keys, ApiKey);
+json_list!(Components, components, Component);
 json_list!(Devices, devices, Device);
 json_list!(JobFailures, failures, JobFailure);
 json_list!(Jobs, jobs, Job);

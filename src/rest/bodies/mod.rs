@@ -9,6 +9,7 @@ pub(crate) mod certificate;
 pub(crate) mod changes;
 pub(crate) mod chat;
 pub(crate) mod cluster;
+pub(crate) mod components;
 pub(crate) mod devices;
 pub(crate) mod diagnostics;
 pub(crate) mod directory;

@@ -8,6 +8,7 @@ pub(crate) mod backup;
 pub(crate) mod certificate;
 pub(crate) mod chat;
 pub(crate) mod cluster;
+pub(crate) mod components;
 pub(crate) mod csv_import;
 pub(crate) mod devices;
 pub(crate) mod diagnostics;

@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 use crate::routes::Parameter;
 
 /// The description and an example of each path parameter.
-const PATH_PARAMETERS: [(&str, &str, &str); 18] = [
+const PATH_PARAMETERS: [(&str, &str, &str); 19] = [
     ("username", "A user, by name or by JID", "mira"),
     ("groupName", "A group; letter case matters", "Night Shift"),
     ("groupname", "A group; letter case matters", "Night Shift"),
@@ -32,6 +32,11 @@ const PATH_PARAMETERS: [(&str, &str, &str); 18] = [
     ("file", "The `id` of an uploaded file", "4711"),
     ("name", "An API key", "portal"),
     ("webhook", "The `id` of a webhook", "1048640"),
+    (
+        "component",
+        "An external component, by name or by domain",
+        "irc",
+    ),
     ("quota", "A quota, as `GET /quotas` lists it", "rooms"),
     ("job", "The `id` of a job", "1048777"),
     (

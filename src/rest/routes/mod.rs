@@ -9,6 +9,7 @@ mod backup;
 mod certificate;
 mod chat;
 mod cluster;
+mod components;
 mod diagnostics;
 mod directory;
 mod documents;
@@ -85,6 +86,7 @@ impl Base {
                 cluster::REMOVAL_ROUTES,
                 sessions::OWN_ROUTES,
                 api_keys::OWN_ROUTES,
+                components::OWN_ROUTES,
                 directory::OWN_ROUTES,
                 oidc::OWN_ROUTES,
                 certificate::OWN_ROUTES,

@@ -83,6 +83,15 @@ impl ClusterManager {
             let (id, behind) = (id.to_string(), webhook.status.lag_seconds(Timestamp::now()));
             page.count("hearth_webhook_delay_seconds", &[("webhook", &id)], behind);
         }
+        for (domain, _) in state.components.iter() {
+            let labels = [("component", domain.as_str())];
+            let is_connected = state.component_connection(domain).is_some();
+            page.count("hearth_component_connected", &labels, is_connected.into());
+        }
+        for (domain, component) in state.components.iter() {
+            let (labels, queued) = ([("component", domain.as_str())], component.queue.len());
+            page.count("hearth_component_queued_messages", &labels, queued as u64);
+        }
         page.number("hearth_users", state.users.len());
         page.number("hearth_groups", state.groups.len());
         page.number("hearth_rooms", state.rooms.len());
@@ -105,6 +114,7 @@ impl ClusterManager {
         );
         page.number("hearth_sessions", state.sessions.len());
         page.number("hearth_node_sessions", state.sessions.len_on(me));
+        page.count("hearth_xmpp_guests", &[], state.sessions.guests().into());
     }
 }
 

@@ -24,6 +24,7 @@ pub(crate) async fn show(call: &Call) -> Result<PageContent> {
         div.tools {
             span { "API clients use a key instead of a password. Each key is limited to its scopes." }
             @if call.may_open("webhooks") { a.button href="webhooks" { "Webhooks" } }
+            @if call.may_open("components") { a.button href="components" { "External components" } }
             @if call.may_open("new-key") { a.button.end href="new-key" { "New key" } }
         }
         @if keys.is_empty() { p.empty { "There are no keys. Without one, API clients need the shared secret, which grants full access." } } @else {

@@ -4,6 +4,7 @@ mod affiliations;
 mod audit;
 mod certificate;
 mod cluster;
+mod components;
 mod csv_import;
 mod directory;
 mod files;
@@ -53,6 +54,7 @@ pub(crate) static RESOURCES: &[&Resource] = &[
     &jobs::JOBS,
     &keys::API_KEYS,
     &webhooks::WEBHOOKS,
+    &components::COMPONENTS,
     &audit::AUDIT,
     &directory::DIRECTORY,
     &oidc::OIDC,

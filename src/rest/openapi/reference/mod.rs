@@ -41,6 +41,7 @@ pub(crate) fn blocks(base: Base) -> impl Iterator<Item = (&'static str, Text)> {
             include_str!("diagnostics.md"),
             include_str!("certificate.md"),
             include_str!("oidc.md"),
+            include_str!("components.md"),
         ],
     };
     files.iter().copied().flat_map(read)
