@@ -163,9 +163,9 @@ def test_a_bind_password_that_is_set_in_hearth_needs_no_decision(slapd, trusting
     assert status == 1 and "ldap.adminPassword" in out and "add --yes" in error, out + error
     set_property(trusting, "ldap.adminPassword", password)
     (tmp_path / "other").mkdir()
-    other = write_dump(tmp_path / "other", {**properties, "xmpp.auth.anonymous": "true"})
+    other = write_dump(tmp_path / "other", {**properties, "xmpp.auth.iqauth": "true"})
     status, out, error = hearth(other, url=trusting.url)
-    assert status == 1 and "xmpp.auth.anonymous" in out and "ldap.adminPassword" not in out, out + error
+    assert status == 1 and "xmpp.auth.iqauth" in out and "ldap.adminPassword" not in out, out + error
     run(trusting, dump)
     assert can_log_in(trusting, "ann", "secret")
 
@@ -218,7 +218,8 @@ def test_rows_about_users_and_groups_of_the_directory_are_applied(slapd, trustin
     ("key", "value", "harmless"),
     [
         ("sasl.mechs", "GSSAPI", ""),
-        ("xmpp.auth.anonymous", "true", "false"),
+        ("httpbind.enabled", "true", "false"),
+        ("xmpp.component.socket.active", "true", "false"),
         ("xmpp.client.login.allowed", "10.0.0.*", ""),
         ("xmpp.client.cert.policy", "needed", "disabled"),
         ("xmpp.socket.plain.port", "15222", "5222"),

@@ -151,7 +151,11 @@ impl Report {
     pub(crate) fn count_line(&mut self, line: &Line) {
         if matches!(
             line,
-            Line::Service(_) | Line::Roster(_) | Line::Seen(_) | Line::Retired(_)
+            Line::Service(_)
+                | Line::Roster(_)
+                | Line::Seen(_)
+                | Line::Retired(_)
+                | Line::Component(_)
         ) {
             self.count(kind_label(line.kind()), 1);
         }

@@ -4,6 +4,7 @@
 //! second pass converts the large tables, using what the first has found.
 
 mod accounts;
+mod components;
 mod documents;
 mod groups;
 mod messages;

@@ -6,7 +6,8 @@ use hearth_service::import::line::{Directory, Line, Property};
 use hearth_service::properties::{LDAP_ADMIN_PASSWORD, LDAP_GROUP_NAME, LDAP_VCARD};
 use hearth_state::properties::{ADMIN_GROUP, ADMINS, MAX_KEY_CHARS, MAX_VALUE_CHARS};
 
-use super::Openfire;
+use super::unsupported::WEB_LISTENERS;
+use super::{Openfire, components};
 use crate::Part;
 use crate::api_access::API_ACCESS_PROPERTIES;
 use crate::passwords::SecretDecryptor;
@@ -14,7 +15,7 @@ use crate::report::Remedy;
 use crate::row::Row;
 
 /// Prefixes of properties that only concern Openfire's internals.
-const INTERNAL_PREFIXES: [&str; 26] = [
+const INTERNAL_PREFIXES: [&str; 27] = [
     "passwordKey",
     "adminConsole",
     "admin",
@@ -41,21 +42,18 @@ const INTERNAL_PREFIXES: [&str; 26] = [
     "xmpp.fqdn",
     "xmpp.muc.masterkey",
     "sasl.scram-sha-1.server-secret",
+    components::DEFAULT_SECRET,
 ];
 /// The prefix of the LDAP properties.
 const DIRECTORY: &str = "ldap.";
-/// Client features that Hearth lacks: the property prefix, the feature, and the consequence.
+/// Client features that Hearth lacks or configures differently: the property prefix, the feature, and the consequence.
 const MISSING_CLIENT_FEATURES: [(&str, &str, &str); 5] = [
     (
         "xmpp.httpbind.",
-        "BOSH",
-        "browser clients that use it (ports 7070 and 7443) must switch to WebSocket",
+        "xmpp.httpbind.*",
+        "have no effect: Hearth's BOSH has its own timeouts and request limits",
     ),
-    (
-        "httpbind.",
-        "BOSH",
-        "browser clients that use it (ports 7070 and 7443) must switch to WebSocket",
-    ),
+    ("httpbind.", "BOSH", WEB_LISTENERS),
     (
         "plugin.httpfileupload.",
         "files of the HTTP File Upload plugin",
@@ -89,7 +87,9 @@ impl Openfire {
         self.find_admins(domain);
         self.report_unsupported();
         self.apply_registration_defaults();
+        self.report_guests();
         let opener = SecretDecryptor::for_properties(self.options.security.as_ref());
+        self.convert_components(domain, &opener);
         let (mut has_secret, mut count) = (false, 0);
         let mut directory = Directory::default();
         let is_in_directory = self.is_in_directory();
@@ -238,13 +238,6 @@ impl Openfire {
     /// Reports features that Openfire used and Hearth lacks, as far as the dump shows them.
     fn report_missing_features(&mut self, domain: &Domain) {
         self.report_unsupported_providers(domain);
-        for row in self.take("ofextcomponentconf") {
-            let name = format!("{}.{domain}", row.name("subdomain"));
-            self.report.record_loss(
-                name,
-                "an external component; Hearth does not support components",
-            );
-        }
         for row in self.take("ofremoteserverconf") {
             let reason = "a remote server; Hearth does not federate";
             self.report.record_loss(row.name("xmppdomain"), reason);

@@ -4,9 +4,9 @@
 use std::net::IpAddr;
 
 use hearth_service::import::line::{Line, Property};
-use hearth_service::properties::{ALL, PASSWORD_CHANGE, REGISTRATION};
+use hearth_service::properties::{ALL, GUESTS_ENABLED, PASSWORD_CHANGE, REGISTRATION};
 
-use super::Openfire;
+use super::{Openfire, components};
 use crate::report::Remedy;
 
 /// The values of a setting that make a difference.
@@ -25,6 +25,7 @@ const OFF: When = Is("false");
 const MECHANISMS: &str = "Hearth offers PLAIN and SCRAM regardless of this setting, and has no Kerberos (GSSAPI) single sign-on: every user needs a password";
 const ADDRESSES: &str = "Hearth does not restrict logins by IP address: use a firewall";
 const LISTENERS: &str = "Hearth's listeners are configured in the [xmpp] section of hearth.toml";
+pub(super) const WEB_LISTENERS: &str = "Hearth opens ports for BOSH, such as 7070 and 7443, only if [web] listen or tls_listen is set in hearth.toml; of the httpbind properties, only httpbind.CORS.* take effect";
 const OFFLINE: &str = "Hearth always stores messages for offline users";
 const FILTERS: &str = "Hearth does not filter messages";
 
@@ -32,11 +33,6 @@ const FILTERS: &str = "Hearth does not filter messages";
 const UNSUPPORTED: &[(&str, When, &str)] = &[
     ("sasl.mechs", Set, MECHANISMS),
     ("sasl.gssapi.config", Set, MECHANISMS),
-    (
-        "xmpp.auth.anonymous",
-        ON,
-        "Hearth has no anonymous login: guests need accounts",
-    ),
     (
         "xmpp.auth.iqauth",
         ON,
@@ -68,21 +64,13 @@ const UNSUPPORTED: &[(&str, When, &str)] = &[
     ("xmpp.socket.plain.port", IsNot("5222"), LISTENERS),
     ("xmpp.socket.ssl.active", OFF, LISTENERS),
     ("xmpp.socket.ssl.port", IsNot("5223"), LISTENERS),
-    (
-        "httpbind.enabled",
-        ON,
-        "Hearth has no BOSH: browser clients must use the WebSocket",
-    ),
+    ("httpbind.enabled", ON, WEB_LISTENERS),
     (
         "xmpp.server.socket.active",
         ON,
         "Hearth does not federate with other servers",
     ),
-    (
-        "xmpp.component.socket.active",
-        ON,
-        "Hearth accepts no external components",
-    ),
+    ("xmpp.component.socket.active", ON, components::LISTENER),
     (
         "xmpp.proxy.enabled",
         ON,
@@ -192,6 +180,14 @@ impl Openfire {
             if was_used && self.has_setting(key, *when) {
                 self.report.require_decision(*key, *reason);
             }
+        }
+    }
+
+    /// Anonymous login is imported, but guests can do less than in Openfire.
+    pub(super) fn report_guests(&mut self) {
+        if self.has_setting(GUESTS_ENABLED.key, ON) {
+            let reason = "takes effect: anybody can log in as a guest, message users and join open rooms, within xmpp.guests.max and xmpp.guests.maxPerAddress; set it to false after the import if you need no guests";
+            self.report.record_loss(GUESTS_ENABLED.key, reason);
         }
     }
 

@@ -10,6 +10,7 @@ use hearth_base::jid::{BareJid, Domain, Jid, Localpart, Resource};
 use hearth_base::secrets::{DEFAULT_ITERATIONS, Verifier};
 use hearth_base::userref::user_reference;
 use hearth_base::xml::is_allowed;
+use hearth_state::components::Credentials;
 use hearth_state::groups::Definition as GroupDefinition;
 use hearth_state::messages::{Handling, ImportedMessage, Message as Sent};
 use hearth_state::pubsub::{self, Host, Limits, NodeImport, Setting};
@@ -21,7 +22,8 @@ use hearth_state::users::User;
 use hearth_xml::{Element, StanzaText, ns};
 
 use super::line::{
-    Account, ChatService, Document, Group, Message, Node, Room, RoomName, RoomVcard, Roster,
+    Account, ChatService, Document, ExternalComponent, Group, Message, Node, Room, RoomName,
+    RoomVcard, Roster,
 };
 use crate::profiles::VCARD_MAX;
 use crate::rooms::services;
@@ -33,6 +35,8 @@ use crate::{Invalid, groups};
 pub(crate) const PRIVATE_MAX: usize = 256 << 10;
 /// The largest payload of an item, in bytes.
 pub(crate) const PAYLOAD_MAX: usize = 1 << 20;
+/// The longest secret of a component, in characters.
+const COMPONENT_SECRET_MAX: usize = 256;
 /// The longest name of a node or an item, in bytes.
 const NODE_NAME_MAX: usize = 1023;
 /// The maximum length of a room's title, description, subject or password.
@@ -101,6 +105,20 @@ pub fn service(service: ChatService, server: &Domain) -> Checked<(Domain, MucSer
         hidden,
     };
     Ok((domain, service))
+}
+
+/// # Errors
+/// The name is not a subdomain, or the secret is empty or too long.
+pub fn component(component: ExternalComponent, server: &Domain) -> Checked<Credentials> {
+    let ExternalComponent { name, secret } = component;
+    let domain = domain_of(&name, server);
+    let domain =
+        domain.ok_or_else(|| invalid("the name of the component is not a valid subdomain"))?;
+    if secret.0.is_empty() {
+        return Err(Invalid::Missing("secret"));
+    }
+    Invalid::check_length(&secret.0, COMPONENT_SECRET_MAX, "secret", &domain)?;
+    Ok(Credentials { domain, secret })
 }
 
 /// Parses one XML element of at most `max_bytes` bytes.

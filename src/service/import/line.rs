@@ -5,6 +5,7 @@
 use hearth_base::clock::Timestamp;
 use hearth_base::secrets::Credential;
 use hearth_state::affiliations::Affiliation;
+use hearth_state::components::SharedSecret;
 use hearth_state::groups::Sharing;
 use hearth_state::pubsub::{self, Setting};
 use hearth_state::rooms::Settings;
@@ -13,7 +14,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 /// One object to import. Dependencies come first: the directory, services, accounts, nodes, other
-/// account data, groups, rooms, messages in chronological order, properties.
+/// account data, groups, rooms, components, messages in chronological order, properties.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub enum Line {
@@ -43,6 +44,17 @@ pub enum Line {
     Seen(Seen),
     AccountExtras(AccountExtras),
     GroupSharing(GroupSharing),
+    Component(ExternalComponent),
+}
+
+/// An external component (XEP-0114).
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct ExternalComponent {
+    /// The subdomain of the component.
+    pub name: String,
+    /// The secret of its handshake.
+    #[schemars(with = "String")]
+    pub secret: SharedSecret,
 }
 
 /// What the other server stored about an account that it did not own, such as an LDAP user.

@@ -7,6 +7,7 @@
 
 mod accounts;
 pub mod check;
+mod components;
 mod directory;
 mod groups_and_rooms;
 mod history;
@@ -204,6 +205,7 @@ impl Importer {
             Line::Directory(_) => run.directory(only!(lines, Directory), done).await?,
             Line::AccountExtras(_) => run.account_extras(only!(lines, AccountExtras)).await?,
             Line::GroupSharing(_) => run.group_sharing(only!(lines, GroupSharing), done).await?,
+            Line::Component(_) => run.components(only!(lines, Component)).await?,
             Line::Begin(_) | Line::End(_) => Vec::new(),
         };
         done.add(kind, outcomes);

@@ -204,6 +204,7 @@ impl Line {
             Self::Seen(_) => "last seen",
             Self::AccountExtras(_) => "external accounts",
             Self::GroupSharing(_) => "external groups",
+            Self::Component(_) => "components",
         }
     }
 
