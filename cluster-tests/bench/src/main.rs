@@ -13,7 +13,7 @@
 //! - Migration and bulk loading: `import`, `directory`, `jobs`.
 //! - Cluster: `cluster`, `kills`, `freezes`, `steady`, `catch-up`.
 //! - Capacity by cluster size and by data size: `capacity-nodes`, `capacity-data`.
-//! - XMPP clients of a cluster: `talk`, `talk-rooms`, `phones`, `leaving`, `crowd`.
+//! - XMPP clients of a cluster: `talk`, `talk-rooms`, `phones`, `leaving`, `crowd`, `bosh`.
 //! - The chat API of a cluster: `chat`, `chat-search`.
 //! - Comparison with the release in `HEARTH_BEFORE`: `releases`.
 //! - The cost of request tracing and the metrics history: `tracing`.
@@ -128,6 +128,9 @@ fn run(plan: &Plan) {
     }
     if plan.selects_explicitly("talk") {
         xmpp::messaging::measure_latency(&mut table);
+    }
+    if plan.selects_explicitly("bosh") {
+        xmpp::bosh::measure(plan, &mut table);
     }
     if plan.selects_explicitly("phones") {
         xmpp::mobile::measure(&mut table);

@@ -64,11 +64,16 @@ impl BenchCluster {
 
     /// Starts `size` nodes with their data in `dir`. Leadership moves to the senior member quickly.
     pub(crate) fn with_size(dir: &Path, size: usize) -> Self {
+        Self::with_config(dir, size, "")
+    }
+
+    /// Like [`BenchCluster::with_size`], with further sections in the configuration file.
+    pub(crate) fn with_config(dir: &Path, size: usize, sections: &str) -> Self {
         let addresses = free_addresses(size);
         let config = dir.join("cluster.toml");
         std::fs::write(
             &config,
-            "[cluster]\ntransfer_after_ms = 500\n[xmpp]\nstanzas_per_s = 0\nbytes_per_s = 0\n",
+            format!("[cluster]\ntransfer_after_ms = 500\n[xmpp]\nstanzas_per_s = 0\nbytes_per_s = 0\n{sections}"),
         )
         .expect("a configuration file");
         let data = (0..size).map(|n| dir.join(format!("node{n}"))).collect();

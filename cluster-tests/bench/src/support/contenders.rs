@@ -51,6 +51,41 @@ fn free_address() -> String {
 /// Starts Prosody with the benchmark accounts, or returns `None` if it is not installed. It uses the
 /// certificate in `node`, a Hearth data directory.
 pub(crate) fn prosody(room: &Path, node: &Path, accounts: usize) -> Option<(Contender, Server)> {
+    write_prosody_accounts(room, accounts);
+    // Prosody hashes a password at its first login, which must not count as the cost of a login.
+    let (first, server) = start_prosody(room, node)?;
+    drop(runtime().block_on(log_in(&server, 0..accounts)));
+    drop(first);
+    start_prosody(room, node)
+}
+
+/// Like [`prosody`], but it serves only BOSH, over plain HTTP.
+pub(crate) fn prosody_with_bosh(room: &Path, accounts: usize) -> Option<Contender> {
+    write_prosody_accounts(room, accounts);
+    let address: SocketAddr = free_address().parse().expect("an address");
+    let (room, port) = (room.display().to_string(), address.port());
+    let config = format!(
+        r#"run_as_root = true
+data_path = "{room}"
+certificates = "{room}"
+c2s_ports = {{}}
+http_interfaces = {{ "127.0.0.1" }}
+http_ports = {{ {port} }}
+https_ports = {{}}
+http_default_host = "example.org"
+consider_bosh_secure = true
+modules_enabled = {{ "roster", "saslauth", "disco", "offline", "mam", "bosh" }}
+modules_disabled = {{ "s2s" }}
+authentication = "internal_hashed"
+storage = "internal"
+log = {{ error = "*console" }}
+VirtualHost "example.org"
+"#
+    );
+    spawn_prosody(&room, &config, address)
+}
+
+fn write_prosody_accounts(room: &Path, accounts: usize) {
     let data = room.join("example%2eorg/accounts");
     fs::create_dir_all(&data).expect("a directory");
     for number in 0..accounts {
@@ -58,11 +93,6 @@ pub(crate) fn prosody(room: &Path, node: &Path, accounts: usize) -> Option<(Cont
         let account = format!("return {{ [\"password\"] = \"{PASSWORD}\"; }};\n");
         fs::write(file, account).expect("an account");
     }
-    // Prosody hashes a password at its first login, which must not count as the cost of a login.
-    let (first, server) = start_prosody(room, node)?;
-    drop(runtime().block_on(log_in(&server, 0..accounts)));
-    drop(first);
-    start_prosody(room, node)
 }
 
 fn start_prosody(room: &Path, node: &Path) -> Option<(Contender, Server)> {
@@ -87,6 +117,12 @@ Component "conference.example.org" "muc"
 modules_enabled = {{ "muc_mam" }}
 "#
     );
+    let contender = spawn_prosody(&room.to_string(), &config, address)?;
+    Some((contender, Server::new(address, &certificate)))
+}
+
+/// Returns once it listens at `address`.
+fn spawn_prosody(room: &str, config: &str, address: SocketAddr) -> Option<Contender> {
     let file = format!("{room}/prosody.cfg.lua");
     fs::write(&file, config).expect("a configuration");
     let mut command = Command::new("prosody");
@@ -101,7 +137,7 @@ modules_enabled = {{ "muc_mam" }}
         assert!(begin.elapsed() < START_TIMEOUT, "Prosody does not listen");
         std::thread::sleep(Duration::from_millis(50));
     }
-    Some((contender, Server::new(address, &certificate)))
+    Some(contender)
 }
 
 /// The flag that makes this program the bare server.

@@ -1,5 +1,6 @@
 //! Benchmarks with XMPP clients.
 
+pub(crate) mod bosh;
 pub(crate) mod entry_budget;
 pub(crate) mod file_transfer;
 pub(crate) mod logins;
