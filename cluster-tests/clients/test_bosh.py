@@ -476,7 +476,10 @@ def test_sessions_that_have_not_logged_in_are_limited_per_address_and_in_total()
 def test_a_request_above_the_connection_limit_is_refused_and_not_left_waiting():
     with one_node(f"{WEB}allow_plain = true\nconnections = 4\n") as node:
         sessions = [Session([node]).login("ann", f"tab{number}") for number in range(4)]
-        held = [session.start() for session in sessions]
+        desk, held = over_tcp(node), []
+        for session in sessions:
+            held.append(session.start(to_ann("held")))
+            desk.expect("message", child="body")  # so the server has the request
         with quickly(), contextlib.suppress(ConnectionError):
             extra = Session([node]).start(to=DOMAIN)
             extra.socket.settimeout(4)
