@@ -150,7 +150,7 @@ HAS_RELEASE := $(or $(filter-out file,$(origin OLD)),$(wildcard $(OLD)),$(shell 
 
 upgrade-test: $(if $(HAS_RELEASE),build $(OLD) $(CLIENTS)/.installed) ## Test a rolling upgrade from the last release under load (OLD names its binary)
 ifneq ($(HAS_RELEASE),)
-	OLD=$(abspath $(OLD)) HEARTH_BIN=$(TARGET)/debug/hearth $(PYTEST) -q -s cluster-tests/clients/test_{upgrade,divergence,file_durability,report}.py -k 'test_upgrade or last or old_leader or older_nodes_contribute'
+	OLD=$(abspath $(OLD)) HEARTH_BIN=$(TARGET)/debug/hearth $(PYTEST) -q -s cluster-tests/clients/test_{upgrade,guests,divergence,file_durability,report}.py -k 'test_upgrade or last or old_leader or older_nodes_contribute'
 else
 	@mkdir -p $(TARGET) && echo 'make upgrade-test: skipped, because this checkout lacks commit $(RELEASE); run `git fetch --unshallow`' | tee -a $(SKIPPED)
 endif
@@ -191,7 +191,7 @@ damage: build ## Test recovery from corrupted data files
 fuzz: ## Fuzz every parser of untrusted input (SECONDS_EACH, TARGETS)
 	cluster-tests/fuzz/run
 
-conformance: ## Run the published XMPP conformance suite (Java, Maven, port 5222; ONLY=Class.method)
+conformance: ## Run the published XMPP conformance suite (Java, Maven, port 5222; ONLY=Class.method, OVER=bosh)
 	$(CARGO) build --profile test --locked --bin hearth
 	cluster-tests/conformance/run $(TARGET)/debug/hearth
 

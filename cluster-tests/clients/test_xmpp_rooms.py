@@ -198,6 +198,8 @@ def test_people_are_invited_refuse_and_are_sent_elsewhere(cluster, room):
     assert "<reason>Tea?</reason>" in invited and f"<invite from='ann@{DOMAIN}/r'>" in invited
     cid.send(mediated.format(f"<decline to='ann@{DOMAIN}/r'><reason>Too late</reason></decline>"))
     assert f"<decline from='cid@{DOMAIN}'><reason>Too late</reason>" in ann.expect("message", child="decline")
+    ann.send(mediated.format("<invite to='cid@elsewhere.example'/>"))
+    assert refusal(ann, "message") == "remote-server-not-found"
     cid.send(mediated.format("<decline to='ann@elsewhere.example'/>"))
     assert refusal(cid, "message") == "remote-server-not-found"
     ann.send(f"<message to='bob@{DOMAIN}'><x xmlns='jabber:x:conference' jid='{room}' reason='Come'/></message>")

@@ -94,11 +94,6 @@ impl Connections {
         self.open.load(Ordering::Relaxed)
     }
 
-    /// Whether further connections have to wait.
-    pub fn is_full(&self) -> bool {
-        self.open() >= self.max
-    }
-
     /// Adds a new connection; its requests find it in `data`.
     pub(super) fn accept(&self, io: &dyn Any, data: &mut Extensions) {
         let encrypted = io.downcast_ref::<TlsStream<Socket>>();

@@ -6,7 +6,7 @@ use hearth_base::jid::{Domain, Jid};
 use hearth_base::secrets::Secret;
 use hearth_cluster::Unavailable;
 use hearth_state::budget::affordable_inbound;
-use hearth_state::components::{Command as Change, Credentials, Endpoint, SharedSecret};
+use hearth_state::components::{Command as Change, Credentials, Directed, Endpoint, SharedSecret};
 use hearth_state::messages::{self, Inbound, NewMessage};
 use hearth_state::{Command, Refusal, Reply};
 
@@ -60,7 +60,7 @@ impl ComponentManager {
                 "name must be a label such as irc, or a subdomain of {own}"
             ))
         })?;
-        let credentials = credentials(domain.clone(), secret)?;
+        let credentials = credentials(domain.clone(), secret.expose())?;
         let state = self.backend.read_for(caller).await?;
         // The state machine refuses a second component, unless the request is a retry.
         let owner = domains::owner(&state, own, &domain);
@@ -85,7 +85,7 @@ impl ComponentManager {
     ) -> Result<(), ServiceError> {
         let domain = self.named(name)?;
         let text = AuditText::new(format!("changed the secret of component {domain}"));
-        let command = Command::Components(Change::SetSecret(credentials(domain, secret)?));
+        let command = Command::Components(Change::SetSecret(credentials(domain, secret.expose())?));
         self.backend.execute_audited(caller, text, command).await
     }
 
@@ -141,6 +141,41 @@ impl ComponentManager {
         self.execute_until_applied(command).await
     }
 
+    /// Records that an address of a component has a session's directed presence, or no longer has it.
+    ///
+    /// # Errors
+    /// There are too many such addresses, or the cluster is unavailable.
+    pub async fn set_directed(
+        &self,
+        directed: Directed,
+        is_available: bool,
+    ) -> Result<(), ServiceError> {
+        let state = self.backend.local();
+        let component = state.components.get(directed.to.domain());
+        let recipients = component.and_then(|one| one.directed.of(directed.session.serial));
+        let change = match (
+            recipients.is_some_and(|(_, all)| all.contains(&directed.to)),
+            is_available,
+        ) {
+            (false, true) => Change::AddDirected(Box::new(directed)),
+            (true, false) => Change::RemoveDirected(Box::new(directed)),
+            _ => return Ok(()),
+        };
+        self.backend
+            .execute_as_node(Command::Components(change))
+            .await
+            .map(drop)
+    }
+
+    /// Forgets the directed presence of a session that has ended.
+    ///
+    /// # Errors
+    /// This node has stopped.
+    pub async fn end_directed(&self, domain: Domain, serial: u64) -> Result<(), ServiceError> {
+        self.execute_until_applied(Command::Components(Change::EndDirected((domain, serial))))
+            .await
+    }
+
     /// Checks that a component's message fits into a log entry.
     ///
     /// # Errors
@@ -193,8 +228,7 @@ impl ComponentManager {
     }
 }
 
-fn credentials(domain: Domain, secret: &Secret) -> Result<Credentials, Invalid> {
-    let secret = secret.expose();
+pub(crate) fn credentials(domain: Domain, secret: &str) -> Result<Credentials, Invalid> {
     if secret.is_empty() {
         return Err(Invalid::Missing("secret"));
     }

@@ -36,9 +36,9 @@ pub(super) struct Tree {
     tag: StartTag,
     /// The prefixes in scope, outermost first.
     prefixes: Vec<(CompactString, Namespace<'static>)>,
-    nodes: usize,
-    /// A namespace that is read as `jabber:client`.
-    alias: Option<&'static str>,
+    nodes: u32,
+    /// Whether the namespace of components is read as `jabber:client`.
+    is_component: bool,
 }
 
 #[derive(Debug)]
@@ -84,14 +84,14 @@ impl Tree {
             tag: StartTag::default(),
             prefixes: Vec::new(),
             nodes: 0,
-            alias: None,
+            is_component: false,
         }
     }
 
     /// For the stream of an external component, whose stanzas then look like those of a client.
     pub(super) fn for_component(limits: Limits) -> Self {
         Self {
-            alias: Some(ns::COMPONENT),
+            is_component: true,
             ..Self::for_stream(limits)
         }
     }
@@ -148,7 +148,7 @@ impl Tree {
     }
 
     fn declare_default(&mut self, value: String) -> Result<(), StreamError> {
-        let namespace = match self.alias == Some(&value) {
+        let namespace = match self.is_component && value == ns::COMPONENT {
             true => Namespace::from_str(ns::CLIENT),
             false => declared(value)?,
         };
@@ -260,9 +260,9 @@ impl Tree {
     }
 
     fn count(&mut self) -> Result<(), StreamError> {
-        self.nodes += 1;
+        self.nodes = self.nodes.saturating_add(1);
         check_limit(
-            self.nodes,
+            self.nodes as usize,
             self.limits.nodes,
             "there are too many elements and attributes",
         )

@@ -64,7 +64,7 @@ impl Server {
         for (at, (index, event)) in events.iter().enumerate() {
             let id = PushId { index: *index, at };
             self.dispatch_event(state, event, id, &events[at + 1..]);
-            self.notify_components(state, event);
+            self.notify_components(before, state, event);
             self.apply_privacy_lists(
                 Transition {
                     before,

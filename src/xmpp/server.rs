@@ -10,6 +10,7 @@ use tokio::sync::watch;
 use super::bosh::BoshSessions;
 use super::components::Links;
 use super::connection::admission::Admission;
+use super::delivery::barrier::Barriers;
 use super::delivery::directed::DirectedPresence;
 use super::pubsub::Interests;
 use super::session::clients::Clients;
@@ -22,6 +23,7 @@ pub(crate) struct Server {
     pub bosh: BoshSessions,
     /// The components that are connected to this node.
     pub links: Links,
+    pub barriers: Barriers,
     pub directed: DirectedPresence,
     pub interests: Interests,
     pub handovers: Handovers,
@@ -49,6 +51,7 @@ impl Server {
             clients: Arc::default(),
             bosh: BoshSessions::default(),
             links: Links::default(),
+            barriers: Barriers::default(),
             directed: DirectedPresence::default(),
             interests: Interests::default(),
             handovers: Handovers::default(),

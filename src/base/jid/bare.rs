@@ -68,6 +68,12 @@ impl BareJid {
         Domain::trusted(self.domain())
     }
 
+    /// Whether its localpart is one for guests. It says nothing about the domain.
+    pub fn is_guest(&self) -> bool {
+        self.split_once('@')
+            .is_some_and(|(name, _)| crate::guests::is_guest(name))
+    }
+
     /// The name of the user, if this is a user of `domain`.
     pub fn local_user(&self, domain: &Domain) -> Option<Localpart> {
         let (node, own) = self.0.split_once('@')?;

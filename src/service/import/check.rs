@@ -35,8 +35,6 @@ use crate::{Invalid, groups};
 pub(crate) const PRIVATE_MAX: usize = 256 << 10;
 /// The largest payload of an item, in bytes.
 pub(crate) const PAYLOAD_MAX: usize = 1 << 20;
-/// The longest secret of a component, in characters.
-const COMPONENT_SECRET_MAX: usize = 256;
 /// The longest name of a node or an item, in bytes.
 const NODE_NAME_MAX: usize = 1023;
 /// The maximum length of a room's title, description, subject or password.
@@ -114,11 +112,7 @@ pub fn component(component: ExternalComponent, server: &Domain) -> Checked<Crede
     let domain = domain_of(&name, server);
     let domain =
         domain.ok_or_else(|| invalid("the name of the component is not a valid subdomain"))?;
-    if secret.0.is_empty() {
-        return Err(Invalid::Missing("secret"));
-    }
-    Invalid::check_length(&secret.0, COMPONENT_SECRET_MAX, "secret", &domain)?;
-    Ok(Credentials { domain, secret })
+    crate::components::credentials(domain, &secret.0)
 }
 
 /// Parses one XML element of at most `max_bytes` bytes.

@@ -82,10 +82,7 @@ impl RoomManager {
         } else {
             let owner = UserOrGroup::Jid(entrant.session.clone());
             let may_create = permissions::may_create(&state, self.backend.domain(), Some(&owner));
-            let is_guest = entrant
-                .session
-                .node()
-                .is_some_and(hearth_base::guests::is_guest);
+            let is_guest = entrant.session.bare.is_guest();
             entrant.create =
                 (may_create && !is_guest).then(|| Box::new(default_room_settings(&address)));
         }

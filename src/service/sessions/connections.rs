@@ -60,7 +60,7 @@ impl SessionManager {
             self.replace_session(old).await;
         }
         let incarnation = self.backend.incarnation().await?;
-        let anonymous = jid.node().is_some_and(hearth_base::guests::is_guest);
+        let anonymous = jid.bare.is_guest();
         let session = NewSession {
             jid,
             node: self.backend.node,

@@ -31,8 +31,9 @@ const GUARDED_SINCE_2: [&str; 2] = ["ldap", properties::ADMIN_GROUP];
 
 /// Also guarded from format 3 on: authentication, self-registration, audit log retention, and the
 /// lists that grant administrative permissions in a service.
-const GUARDED_SINCE_3: [&str; 8] = [
+const GUARDED_SINCE_3: [&str; 9] = [
     properties::OIDC,
+    properties::GUESTS_ENABLED,
     "sasl",
     "user.credentials",
     "register.inband",

@@ -35,7 +35,22 @@ pub fn command() -> BoxedStrategy<crate::Command> {
         incarnation,
         stream: 7,
     });
+    let directed = || {
+        (1..40_u64).prop_map(|serial| {
+            let session = crate::sessions::SessionRef {
+                jid: jid("ann@example.org/phone"),
+                serial,
+            };
+            Box::new(Directed {
+                session,
+                to: jid("room@irc.example.org/Ann"),
+            })
+        })
+    };
     let own = prop_oneof![
+        1 => directed().prop_map(Command::AddDirected),
+        1 => directed().prop_map(Command::RemoveDirected),
+        1 => (1..40_u64).prop_map(|serial| Command::EndDirected((domain(), serial))),
         3 => credentials().prop_map(Command::Create),
         1 => credentials().prop_map(Command::SetSecret),
         1 => Just(Command::Delete(domain())),

@@ -6,6 +6,7 @@
 
 #[cfg(any(test, feature = "testing"))]
 pub mod arbitrary;
+mod directed;
 #[cfg(test)]
 #[allow(clippy::unwrap_used)]
 mod tests;
@@ -20,6 +21,7 @@ use imbl::{OrdMap, Vector};
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
+pub use self::directed::{Directed, DirectedPresence};
 use super::encoding::{self, DecodeError};
 use super::{
     Collection, Context, Effect, Event, Lookup, LookupResult, Output, ReadSet, Records, Refusal,
@@ -48,6 +50,7 @@ pub struct Component {
     connection: Option<Connection>,
     /// The unconfirmed messages to it, oldest first.
     pub queue: Vector<Queued>,
+    pub directed: DirectedPresence,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -101,6 +104,14 @@ pub enum Command {
     /// Removes the messages up to this number from the queue.
     #[serde(serialize_with = "Since::<3>::variant")]
     Dequeue((Domain, u64)),
+    /// Records a recipient of directed presence.
+    #[serde(serialize_with = "Since::<3>::variant")]
+    AddDirected(Box<Directed>),
+    #[serde(serialize_with = "Since::<3>::variant")]
+    RemoveDirected(Box<Directed>),
+    /// Forgets all recipients of the session with this serial.
+    #[serde(serialize_with = "Since::<3>::variant")]
+    EndDirected((Domain, u64)),
 }
 
 #[derive(Clone, Debug, Default)]
@@ -114,6 +125,7 @@ type Record = (
     Timestamp,
     Option<Connection>,
     Vec<Queued>,
+    Vec<Directed>,
 );
 
 impl Component {
@@ -161,6 +173,7 @@ impl Components {
             created: cx.at,
             connection: None,
             queue: Vector::new(),
+            directed: DirectedPresence::default(),
         };
         self.by_domain.insert(new.domain, Arc::new(component));
         Ok(Output::default())
@@ -198,6 +211,7 @@ impl Collection for Components {
     fn lookups(_: &Context, command: &Command) -> Vec<Lookup> {
         match command {
             Command::Connect((_, at)) => vec![Lookup::IsUp(at.node, at.incarnation)],
+            Command::AddDirected(new) => vec![Lookup::Session(new.session.jid.clone())],
             _ => Vec::new(),
         }
     }
@@ -236,6 +250,26 @@ impl Collection for Components {
                 connection.take_if(|one| one.serial == serial);
                 Ok(Output::default())
             }
+            Command::AddDirected(new) => {
+                let session = reads.session(&new.session.jid);
+                if session.is_none_or(|one| one.serial != new.session.serial) {
+                    return Err(Refusal::SessionNotFound(new.session.jid.to_string()));
+                }
+                let directed = &mut self.edit(&new.domain())?.directed;
+                directed.check_room(new.session.serial)?;
+                directed.add(*new);
+                Ok(Output::default())
+            }
+            Command::RemoveDirected(old) => {
+                self.edit(&old.domain())?
+                    .directed
+                    .remove(old.session.serial, Some(&old.to));
+                Ok(Output::default())
+            }
+            Command::EndDirected((domain, serial)) => {
+                self.edit(&domain)?.directed.remove(serial, None);
+                Ok(Output::default())
+            }
             Command::Dequeue((domain, last)) => {
                 let queue = &mut self.edit(&domain)?.queue;
                 while queue.front().is_some_and(|one| one.message <= last) {
@@ -269,18 +303,29 @@ impl Collection for Components {
     fn records(&self) -> Records<'_> {
         Box::new(self.iter().map(|(domain, one)| {
             let (secret, queue) = (one.secret.clone(), one.queue.iter().copied().collect());
-            let record: Record = (domain.clone(), secret, one.created, one.connection, queue);
+            let record: Record = (
+                domain.clone(),
+                secret,
+                one.created,
+                one.connection,
+                queue,
+                one.directed.iter().collect(),
+            );
             encoding::record(&record)
         }))
     }
 
     fn restore(&mut self, record: &[u8]) -> Result<(), DecodeError> {
-        let (domain, secret, created, connection, queue): Record = encoding::decode(record)?;
+        let (domain, secret, created, connection, queue, recipients): Record =
+            encoding::decode(record)?;
+        let mut directed = DirectedPresence::default();
+        recipients.into_iter().for_each(|one| directed.add(one));
         let component = Component {
             secret,
             created,
             connection,
             queue: queue.into(),
+            directed,
         };
         self.by_domain.insert(domain, Arc::new(component));
         Ok(())

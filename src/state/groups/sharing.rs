@@ -56,7 +56,7 @@ impl<'v> Viewer<'v> {
     }
 
     fn sees_public_groups(self) -> bool {
-        self.is_user && !self.jid.node().is_some_and(hearth_base::guests::is_guest)
+        self.is_user && !self.jid.is_guest()
     }
 }
 

@@ -1,6 +1,6 @@
 //! The sessions of guests, and the limits on their number.
 
-use std::net::{IpAddr, Ipv6Addr};
+use std::net::IpAddr;
 
 use imbl::OrdMap;
 use serde::{Deserialize, Serialize};
@@ -27,7 +27,7 @@ pub(super) struct GuestCounts {
 fn network(address: Option<IpAddr>) -> Option<IpAddr> {
     address.map(|address| match address {
         IpAddr::V4(_) => address,
-        IpAddr::V6(address) => Ipv6Addr::from_bits(address.to_bits() >> 64 << 64).into(),
+        IpAddr::V6(address) => (address.to_bits() >> 64 << 64).to_be_bytes().into(),
     })
 }
 

@@ -89,11 +89,9 @@ impl Server {
         connect: impl FnOnce(BoshChannels) -> bool,
         gone: impl Future<Output = ()>,
     ) -> Option<Bytes> {
-        if self.is_stopping() {
-            return None;
-        }
         let (id, request) = match Request::parse(body, security) {
             Ok((Ok(id), request)) => (Ok(id), request),
+            Ok((Err(_), _)) if self.is_stopping() => return None,
             Ok((Err(creation), request)) => (self.create(&creation, &request, connect), request),
             Err(terminal) => return Some(terminal.response()),
         };
@@ -101,17 +99,19 @@ impl Server {
             Ok(id) => id,
             Err(terminal) => return Some(terminal.response()),
         };
-        match id.node == self.service.own_node() {
+        let is_local = id.node == self.service.own_node();
+        match is_local {
             true => metrics::BOSH_LOCAL.add(1),
+            false if self.is_stopping() => return None,
             false => metrics::BOSH_FORWARDED.add(1),
         }
         let rid = request.rid;
-        // The call is never cancelled: a page that unloads may have sent a last message with it.
+        // The call is not cancelled when `gone` completes: a page that unloads may have sent a last message with it.
         let response = pin!(timeout(CALL_TIMEOUT, self.call(id, Call::Request(request))));
         let release = async {
             tokio::select! {
                 () = gone => {}
-                () = self.stopped() => {}
+                () = self.stopped(), if !is_local => {}
             }
             loop {
                 self.call(id, Call::Release(rid)).await;

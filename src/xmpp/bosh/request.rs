@@ -13,6 +13,8 @@ use uuid::Uuid;
 pub(crate) const MAX_BODY_BYTES: usize = 2 * Limits::AFTER_LOGIN.stanza_bytes;
 /// The longest time for which a request is held, in seconds.
 const MAX_WAIT: u64 = 60;
+/// This server implements XEP-0124 1.11.
+const MINOR_VERSION: u32 = 11;
 /// XEP-0124 §14.1.
 const MAX_RID: u64 = (1 << 53) - 1;
 
@@ -45,6 +47,8 @@ pub(super) struct Creation {
     pub wait: Duration,
     /// How many requests are held: 1, or 0 for a client that polls.
     pub hold: usize,
+    /// The minor protocol version: the lower of the client's and this server's.
+    pub version: u32,
 }
 
 /// What has protected a request on its way.
@@ -103,7 +107,10 @@ impl Request {
                     .filter(|to| !to.is_empty())
                     .ok_or(Terminal::ImproperAddressing)?;
                 let wait = number("wait")?.unwrap_or(MAX_WAIT).min(MAX_WAIT);
+                let version =
+                    attribute("ver").and_then(|text| text.strip_prefix("1.")?.parse().ok());
                 Err(Creation {
+                    version: version.unwrap_or(MINOR_VERSION).min(MINOR_VERSION),
                     stream_header: bosh::stream_header(to, attribute("from")),
                     wait: Duration::from_secs(wait),
                     hold: usize::from(wait > 0 && number("hold")? != Some(0)),

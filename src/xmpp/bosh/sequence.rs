@@ -77,7 +77,7 @@ impl Sequence {
                 ("inactivity", seconds(INACTIVITY)),
                 ("maxpause", seconds(MAX_PAUSE)),
                 ("polling", "1".into()),
-                ("ver", "1.11".into()),
+                ("ver", format!("1.{}", creation.version)),
                 ("from", domain.into()),
                 ("xmpp:version", "1.0".into()),
                 ("xmpp:restartlogic", "true".into()),

@@ -27,6 +27,7 @@ impl Client {
             stream_header: String::new(),
             wait: WAIT,
             hold: 1,
+            version: 6,
         };
         let now = Instant::now();
         let sequence = Sequence::new(id, &creation, 1, "example.org", now);

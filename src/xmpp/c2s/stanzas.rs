@@ -25,6 +25,7 @@ impl Session {
         progress: &mut InFlight,
         stanza: &Element,
     ) -> Result<(), StreamEnd> {
+        self.follow_routed_stanzas(progress, stanza).await;
         if !progress.messages.has_undispatched || !self.can_overtake(stanza) {
             return Ok(());
         }
@@ -44,6 +45,28 @@ impl Session {
             self.acknowledge(channel, progress);
         }
         Ok(())
+    }
+
+    /// Keeps a message to a component behind the client's earlier stanzas to it, such as the presence
+    /// that joins one of its rooms.
+    async fn follow_routed_stanzas(&self, progress: &mut InFlight, stanza: &Element) {
+        let Some(node) = self.component_node(stanza) else {
+            return;
+        };
+        let routed_to = (stanza.name() != "message" || !is_logged(stanza)).then_some(node);
+        let earlier = std::mem::replace(&mut progress.messages.routed_to, routed_to);
+        if let Some(earlier) = earlier.filter(|earlier| Some(*earlier) != routed_to) {
+            self.server.wait_until_routed(earlier).await;
+        }
+    }
+
+    /// The other node to which the stanza's recipient is connected, if that is a component.
+    fn component_node(&self, stanza: &Element) -> Option<uuid::Uuid> {
+        let state = self.service().local();
+        state.components.iter().next()?;
+        let to = Jid::parse(stanza.attr("to")?).ok()?;
+        let node = state.component_connection(to.domain())?.endpoint.node;
+        (node != self.service().own_node()).then_some(node)
     }
 
     /// Whether others could observe the stanza ahead of earlier messages. An IQ `get` to the server

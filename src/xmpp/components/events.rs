@@ -6,6 +6,7 @@
 use hearth_base::jid::{BareJid, Jid};
 use hearth_service::rosters::visibility::is_granted;
 use hearth_state::blocks::StanzaKind;
+use hearth_state::rosters::Contact;
 use hearth_state::sessions::Session;
 use hearth_state::{Event, State};
 use hearth_xml::{Element, ns};
@@ -17,7 +18,7 @@ use crate::presence::{self, subscriptions};
 use crate::server::Server;
 
 impl Server {
-    pub(crate) fn notify_components(&self, state: &State, event: &Event) {
+    pub(crate) fn notify_components(&self, before: &State, state: &State, event: &Event) {
         for link in self.links.all() {
             let owns = |jid: &BareJid| jid.domain() == link.domain.as_str();
             match event {
@@ -59,7 +60,14 @@ impl Server {
                         session.presence.available,
                     );
                 }
+                Event::PrivacyChanged { owner, .. } => {
+                    link.apply_privacy_lists(before, state, owner);
+                }
                 Event::SessionEnded { session, .. } => {
+                    let component = state.components.get(&link.domain);
+                    if component.is_some_and(|one| one.directed.of(session.serial).is_some()) {
+                        link.add_departed([session.serial]);
+                    }
                     link.broadcast(state, session, session.presence.available, false);
                 }
                 _ => {}
@@ -72,14 +80,10 @@ impl Link {
     /// Sends a session's new presence to its user's subscribers at this component. Initial presence
     /// also probes the contacts there (RFC 6121 §4.2.2).
     fn broadcast(&self, state: &State, session: &Session, was_available: bool, is_available: bool) {
-        let mut recipients = match is_available {
-            true => Default::default(),
-            false => self.take_directed(&session.jid),
-        };
-        let contacts = state.rosters.of(session.username());
-        let contacts = contacts.filter(|(jid, _)| jid.domain() == self.domain.as_str());
-        for (contact, entry) in contacts.filter(|_| was_available || is_available) {
-            let contact = Jid::from(contact.clone());
+        for (contact, entry) in self
+            .contacts(state, session.username())
+            .filter(|_| was_available || is_available)
+        {
             let allows = |kind| state.session_allows(session, &contact, kind);
             if !was_available && entry.subscription.has_to() && allows(StanzaKind::PresenceIn) {
                 let probe = Element::new("presence", ns::CLIENT)
@@ -88,11 +92,37 @@ impl Link {
                 self.send(&probe.with_attr("to", contact.to_string()));
             }
             if entry.subscription.has_from() && allows(StanzaKind::PresenceOut) {
-                recipients.insert(contact);
+                self.send_presence(state, session, &contact, is_available);
             }
         }
-        for recipient in &recipients {
-            self.send_presence(state, session, recipient, is_available);
+    }
+
+    /// A user's contacts at this component.
+    fn contacts<'s>(
+        &'s self,
+        state: &'s State,
+        user: &'s str,
+    ) -> impl Iterator<Item = (Jid, &'s Contact)> {
+        let contacts = state
+            .rosters
+            .of(user)
+            .filter(|(jid, _)| jid.domain() == self.domain.as_str());
+        contacts.map(|(jid, entry)| (jid.clone().into(), &**entry))
+    }
+
+    /// Hides a user from newly blocked subscribers, and shows them to unblocked ones (XEP-0191 §3.3).
+    fn apply_privacy_lists(&self, before: &State, after: &State, user: &str) {
+        for (contact, _) in self
+            .contacts(after, user)
+            .filter(|(_, entry)| entry.subscription.has_from())
+        {
+            for session in after.sessions.of(user).filter(|one| one.presence.available) {
+                let earlier = before.sessions.latest(session).unwrap_or(session);
+                let is_shown = after.session_allows(session, &contact, StanzaKind::PresenceOut);
+                if is_shown != before.session_allows(earlier, &contact, StanzaKind::PresenceOut) {
+                    self.send_presence(after, session, &contact, is_shown);
+                }
+            }
         }
     }
 

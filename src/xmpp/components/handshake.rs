@@ -109,7 +109,9 @@ impl Server {
     async fn connect(&self, mut channel: Channel, credentials: Credentials, address: IpAddr) {
         let domain = credentials.domain.clone();
         // Registered first, so that it misses no event.
-        let link = self.links.add(domain.clone(), self.clients.new_stream_id());
+        let link = self
+            .links
+            .add(&self.service, domain.clone(), self.clients.new_stream_id());
         match self
             .service
             .components
@@ -118,6 +120,10 @@ impl Server {
         {
             Ok(serial) => {
                 tracing::info!(component = %domain, %address, "a component has connected");
+                // Sessions may have ended while it had no connection.
+                if let Some(component) = self.service.local().components.get(&domain) {
+                    link.add_departed(component.directed.sessions());
+                }
                 channel.set_limits(&Limits::AFTER_LOGIN);
                 channel.put(&Element::new("handshake", ns::CLIENT));
                 let end = ComponentStream::new(self, &link, serial, &mut channel)
@@ -126,7 +132,7 @@ impl Server {
                 tracing::info!(component = %domain, reason = ?end, "a component has disconnected");
                 let is_ended = channel.end(&end).await;
                 self.links.remove(link.stream);
-                link.take(usize::MAX)
+                link.take_before(u64::MAX)
                     .iter()
                     .for_each(|stanza| self.bounce(stanza));
                 self.service.components.disconnect(domain, serial).await;

@@ -118,7 +118,10 @@ impl ComponentStream<'_> {
         let service = &self.server.service;
         let (state, kind) = (service.local(), stanza.attr("type"));
         if let Some(kind) = kind.and_then(subscriptions::stanza) {
-            let exists = to.node().is_some_and(|name| state.users.contains(name));
+            let exists = to
+                .bare
+                .local_user(service.domain())
+                .is_some_and(|name| state.users.contains(&name));
             if exists && state.privacy_allows(service.domain(), to, from, StanzaKind::Other) {
                 let inbound = InboundSubscription {
                     owner: to.bare.clone(),

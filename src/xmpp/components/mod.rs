@@ -5,13 +5,15 @@
 //!
 //! ```text
 //! handshake   authenticates a new connection
-//! link        what this node holds for a connection: queued stanzas and directed presence
+//! link        what this node holds for a connection: the stanzas that bypass the log
 //! stream      the task of a connection: writes the queue, and has it confirmed
 //! inbound     the stanzas that a component sends
 //! events      tells components of presence, subscriptions and refused messages
+//! directed    the directed presence that sessions send to components
 //! expiry      returns the messages that have waited too long
 //! ```
 
+mod directed;
 mod events;
 pub(crate) mod expiry;
 mod handshake;

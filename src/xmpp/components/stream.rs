@@ -9,6 +9,7 @@ use std::time::Duration;
 use futures_util::FutureExt;
 use hearth_base::jid::Jid;
 use hearth_service::ServiceError;
+use hearth_state::State;
 use hearth_state::messages::NewMessage;
 use hearth_xml::{Element, Received, StreamCondition, StreamError, ns};
 use tokio::time::{Instant, sleep_until};
@@ -134,7 +135,7 @@ impl<'s> ComponentStream<'s> {
         Ok(())
     }
 
-    /// Writes queued messages, and then the other stanzas, which must not overtake them.
+    /// Writes queued messages and the other stanzas, in the order in which they were sent.
     async fn write(&mut self) -> Result<(), StreamEnd> {
         if self.link.is_overflowing() {
             return Err(error(
@@ -142,38 +143,46 @@ impl<'s> ComponentStream<'s> {
                 "the component reads too slowly",
             ));
         }
-        let others = self.link.len();
-        let unwritten = self.unwritten()?;
+        self.end_directed_presence().await.map_err(failed)?;
+        let state = self.server.service.local();
+        let unwritten = self.unwritten(&state)?;
         let count = if self.ping.is_none() {
             unwritten.len().min(BATCH_SIZE)
         } else {
             0
         };
+        let next = unwritten
+            .get(count)
+            .copied()
+            .unwrap_or(state.messages.archived().end);
+        drop(state);
         if let Some(last) = unwritten[..count].last() {
             let messages = self
                 .server
                 .service
                 .messages
                 .archived(unwritten[..count].to_vec());
-            for (_, archived) in messages.await.map_err(failed)? {
+            for (number, archived) in messages.await.map_err(failed)? {
+                self.put_stanzas_before(number);
                 self.channel
                     .put_stanza(&message_text(&archived.message, &[]), None);
             }
             self.written = *last;
             self.put_ping();
         }
-        if count == unwritten.len() {
-            for stanza in self.link.take(others) {
-                self.channel.put_stanza(&stanza, None);
-            }
-        }
+        self.put_stanzas_before(next);
         self.channel.flush().await
+    }
+
+    fn put_stanzas_before(&mut self, message: u64) {
+        for stanza in self.link.take_before(message) {
+            self.channel.put_stanza(&stanza, None);
+        }
     }
 
     /// The next messages of the queue: a batch, and one more if there is one. Fails if this is no longer
     /// the component's connection.
-    fn unwritten(&self) -> Result<Vec<u64>, StreamEnd> {
-        let state = self.server.service.local();
+    fn unwritten(&self, state: &State) -> Result<Vec<u64>, StreamEnd> {
         let component = state.components.get(&self.link.domain);
         let component = component
             .ok_or_else(|| error(StreamCondition::HostGone, "the component was deleted"))?;

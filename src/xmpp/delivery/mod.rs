@@ -12,10 +12,12 @@
 //! outbox       the bounded outgoing queue of one client
 //! backlog      the ordered items that are waiting to be written to a client
 //! routing      routes stanzas that bypass the Raft log
+//! barrier      waits until routed stanzas have arrived
 //! directed     tracks the directed presence that local clients have received
 //! ```
 
 pub(crate) mod backlog;
+pub(crate) mod barrier;
 pub(crate) mod directed;
 pub(crate) mod handling;
 pub(crate) mod outbox;

@@ -14,6 +14,7 @@ use hearth_xml::{Element, Limits, StanzaText};
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
+use super::barrier::BARRIER_PREFIX;
 use super::outbox::Outgoing;
 use crate::server::Server;
 use crate::sm::handover;
@@ -47,6 +48,10 @@ pub(crate) async fn receive(server: Arc<Server>) {
         for content in &delivery.contents {
             if let Some(message) = content.strip_prefix(&[handover::HANDOVER_PREFIX]) {
                 server.handle_handover_message(delivery.from, message);
+                continue;
+            }
+            if let Some(parcel) = content.strip_prefix(&BARRIER_PREFIX) {
+                server.handle_barrier(delivery.from, parcel);
                 continue;
             }
             match postcard::from_bytes(content) {
@@ -103,7 +108,7 @@ impl Server {
                 return true;
             }
         } else if let Some(link) = self.links.by_stream(stream) {
-            return link.send_from_user(&self.service, &outgoing.stanza, directed);
+            return link.push(Arc::clone(&outgoing.stanza));
         }
         let moved = self.clients.moved_to(stream);
         if let Some(node) = moved {
@@ -189,17 +194,6 @@ impl Server {
         to: &Jid,
         stanza: &Element,
     ) -> Result<(), StanzaError> {
-        self.route_directed(state, to, stanza, None)
-    }
-
-    /// Like [`Server::route`], but also tracks the stanza if it is directed presence.
-    pub(crate) fn route_directed(
-        &self,
-        state: &State,
-        to: &Jid,
-        stanza: &Element,
-        directed: Option<&DirectedSender>,
-    ) -> Result<(), StanzaError> {
         let owner = self.service.owner_of(state, to.domain());
         let endpoint = match owner {
             DomainOwner::Accounts => state.sessions.get(to).map(|one| (one.node, one.stream)),
@@ -212,8 +206,8 @@ impl Server {
         let (node, stream) = endpoint.ok_or_else(|| unreachable(owner))?;
         let outgoing = Outgoing::new(StanzaText::addressed(stanza).into());
         if node != self.service.own_node() {
-            self.forward_to_node(node, vec![stream], &outgoing, directed);
-        } else if !self.enqueue_or_forward(stream, &outgoing, directed) {
+            self.forward_to_node(node, vec![stream], &outgoing, None);
+        } else if !self.enqueue_or_forward(stream, &outgoing, None) {
             return Err(unreachable(owner));
         }
         Ok(())

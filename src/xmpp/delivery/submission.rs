@@ -34,6 +34,8 @@ pub(crate) struct Submission {
     in_flight: Option<(u64, PendingProposal)>,
     /// Whether the last message may not have been dispatched to its recipients yet.
     pub has_undispatched: bool,
+    /// The node of a component to which a stanza may still be on its way.
+    pub routed_to: Option<uuid::Uuid>,
 }
 
 impl Submission {

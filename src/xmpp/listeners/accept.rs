@@ -34,6 +34,17 @@ pub(super) enum Port {
     Components,
 }
 
+impl Port {
+    /// The configuration key of its address.
+    pub(super) fn key(self) -> &'static str {
+        match self {
+            Self::Clients(ClientTransport::Tls) => "xmpp.tls_listen",
+            Self::Clients(_) => "xmpp.listen",
+            Self::Components => "components.listen",
+        }
+    }
+}
+
 impl Server {
     /// Runs the accept loop. Never returns.
     pub(super) async fn accept(self: Arc<Self>, listener: TcpListener, port: Port) {

@@ -29,10 +29,11 @@ use hearth_http::{Connections, HttpService, Listener, Settings};
 use hearth_service::cluster::listeners::ListenerKind;
 use hearth_service::{Service, Updates};
 use tokio::runtime::{Builder, Handle, Runtime};
+use tokio::sync::Semaphore;
 use tokio::time::timeout;
 
 use self::accept::Port;
-use self::web::WebService;
+use self::web::{WebPort, WebService};
 use crate::delivery::routing;
 use crate::dispatcher;
 use crate::server::Server;
@@ -43,10 +44,16 @@ const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(3);
 /// How much longer shutdown waits for other nodes to take over resumable sessions.
 const HANDOVER_TIMEOUT: Duration = Duration::from_secs(5);
 
+/// How many connections beyond `web.connections` are accepted, only to be refused with 503.
+const REFUSED_CONNECTIONS: usize = 256;
+
 /// An explicitly configured address cannot be bound.
 #[derive(Debug, thiserror::Error)]
-#[error("cannot listen for XMPP clients: {0}")]
-pub struct ListenError(io::Error);
+#[error("{error} ({key})")]
+pub struct ListenError {
+    key: &'static str,
+    error: io::Error,
+}
 
 /// Why the XMPP server cannot start.
 #[derive(Debug, thiserror::Error)]
@@ -73,6 +80,7 @@ impl Listeners {
         if !xmpp.enabled {
             return Ok(Self::default());
         }
+        let failed = |key| move |error| ListenError { key, error };
         let ports = [
             (
                 xmpp.listen,
@@ -87,17 +95,21 @@ impl Listeners {
         ];
         let mut streams = Vec::new();
         for (configured, default, transport_kind) in ports {
+            let port = Port::Clients(transport_kind);
             let listener = system::listen_optional(configured, default, "serve XMPP clients");
-            let listener = listener.map_err(ListenError)?;
-            streams.extend(listener.map(|listener| (listener, Port::Clients(transport_kind))));
+            streams.extend(
+                listener
+                    .map_err(failed(port.key()))?
+                    .map(|listener| (listener, port)),
+            );
         }
         let listen =
-            |address: Option<_>| address.map(system::listen).transpose().map_err(ListenError);
-        streams
-            .extend(listen(config.components.listen)?.map(|listener| (listener, Port::Components)));
+            |address: Option<_>, key| address.map(system::listen).transpose().map_err(failed(key));
+        let components = listen(config.components.listen, Port::Components.key())?;
+        streams.extend(components.map(|listener| (listener, Port::Components)));
         let mut web = Vec::new();
         for (address, has_tls) in [(config.web.listen, false), (config.web.tls_listen, true)] {
-            web.extend(listen(address)?.map(|listener| (listener, has_tls)));
+            web.extend(listen(address, web_key(has_tls))?.map(|listener| (listener, has_tls)));
         }
         Ok(Self { streams, web })
     }
@@ -179,9 +191,10 @@ impl Xmpp {
 
     /// The HTTP service for WebSocket and BOSH on the API port.
     pub fn web_service(&self) -> Arc<dyn HttpService> {
+        let requests = self.server.service.config().limits.connections.div_ceil(2);
         Arc::new(WebService {
             server: Arc::clone(&self.server),
-            is_dedicated: false,
+            port: WebPort::Shared(Semaphore::new(requests)),
         })
     }
 
@@ -235,18 +248,15 @@ fn serve_streams(server: &Arc<Server>, listener: TcpListener, port: Port) -> io:
     match port {
         Port::Clients(transport) => {
             let has_tls = transport == ClientTransport::Tls;
-            let key = if has_tls {
-                "xmpp.tls_listen"
-            } else {
-                "xmpp.listen"
-            };
-            status::watch(server, (key, ListenerKind::Clients, has_tls), |server| {
-                server.admission.is_full()
-            });
+            status::watch(
+                server,
+                (port.key(), ListenerKind::Clients, has_tls),
+                |server| server.admission.is_full(),
+            );
             tracing::info!("serving XMPP clients on {address} ({})", transport.name());
         }
         Port::Components => {
-            let listener = ("components.listen", ListenerKind::Components, false);
+            let listener = (port.key(), ListenerKind::Components, false);
             status::watch(server, listener, |server| {
                 server.component_admission.is_full()
             });
@@ -254,6 +264,14 @@ fn serve_streams(server: &Arc<Server>, listener: TcpListener, port: Port) -> io:
         }
     }
     Ok(())
+}
+
+fn web_key(has_tls: bool) -> &'static str {
+    if has_tls {
+        "web.tls_listen"
+    } else {
+        "web.listen"
+    }
 }
 
 fn serve_web(
@@ -264,20 +282,18 @@ fn serve_web(
         return Ok(None);
     }
     let config = server.service.config();
-    let connections = Connections::new(config.web.connections);
+    let limit = config.web.connections;
+    let connections = Connections::new(limit + REFUSED_CONNECTIONS);
     let mut listeners = Vec::new();
     for (port, has_tls) in ports {
-        let (key, scheme) = if has_tls {
-            ("web.tls_listen", "https")
-        } else {
-            ("web.listen", "http")
-        };
+        let (key, scheme) = (web_key(has_tls), if has_tls { "https" } else { "http" });
         tracing::info!(
             "serving BOSH and WebSocket on {} ({scheme})",
             port.local_addr()?
         );
         let connections = connections.clone();
-        let is_full = move |server: &Server| connections.is_full() || server.admission.is_full();
+        let is_full =
+            move |server: &Server| connections.open() >= limit || server.admission.is_full();
         status::watch(server, (key, ListenerKind::Web, has_tls), is_full);
         listeners.push(match has_tls {
             true => Listener::Encrypted(port, server.service.certificates.source(Purpose::Xmpp)),
@@ -286,13 +302,13 @@ fn serve_web(
     }
     let settings = Settings {
         workers: config.xmpp.worker_threads(),
-        connections,
+        connections: connections.clone(),
         idle: config.limits.idle(),
         request_timeout: SHUTDOWN_TIMEOUT,
     };
     let service = Arc::new(WebService {
         server: Arc::clone(server),
-        is_dedicated: true,
+        port: WebPort::Dedicated(connections),
     });
     hearth_http::Server::start("web", Listener::Several(listeners), vec![service], settings)
         .map(Some)

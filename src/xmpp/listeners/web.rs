@@ -7,8 +7,10 @@ use actix_web::http::{Method, header};
 use actix_web::web::Payload;
 use actix_web::{HttpRequest, HttpResponse};
 use futures_util::future::LocalBoxFuture;
-use hearth_http::HttpService;
+use hearth_base::telemetry::metrics::Bound;
+use hearth_http::{Connections, HttpService};
 use hearth_xml::Element;
+use tokio::sync::Semaphore;
 
 use super::origin::{Origin, requested_origin};
 use super::{bosh, websocket};
@@ -22,8 +24,15 @@ const XRD: &str = "http://docs.oasis-open.org/ns/xri/xrd-1.0";
 
 pub(super) struct WebService {
     pub server: Arc<Server>,
-    /// Whether this is a port of `[web]`. Only there has the operator asked for plain HTTP.
-    pub is_dedicated: bool,
+    pub port: WebPort,
+}
+
+pub(super) enum WebPort {
+    /// The API port. It has a permit for each open BOSH request, so that those cannot take all of its
+    /// connections.
+    Shared(Semaphore),
+    /// A port of `[web]`, with its connections. Only here has the operator asked for plain HTTP.
+    Dedicated(Connections),
 }
 
 impl HttpService for WebService {
@@ -37,9 +46,20 @@ impl HttpService for WebService {
     fn handle(&self, request: HttpRequest, payload: Payload) -> LocalBoxFuture<'_, HttpResponse> {
         Box::pin(async move {
             let service = &self.server.service;
-            let allows_plain = self.is_dedicated && service.config().web.allow_plain;
+            let is_dedicated = matches!(self.port, WebPort::Dedicated(_));
+            let _permit = match &self.port {
+                WebPort::Dedicated(all) if all.open() > service.config().web.connections => {
+                    return overloaded();
+                }
+                WebPort::Dedicated(_) => None,
+                WebPort::Shared(requests) => match requests.try_acquire() {
+                    Ok(permit) => Some(permit),
+                    Err(_) => return overloaded(),
+                },
+            };
+            let allows_plain = is_dedicated && service.config().web.allow_plain;
             let origin = Origin::of(&service.forwarding, &request, allows_plain);
-            let is_allowed = self.is_dedicated || origin.is_private();
+            let is_allowed = is_dedicated || origin.is_private();
             match request.path() {
                 HOST_META => self.host_meta(&request, "application/xrd+xml", xml),
                 HOST_META_JSON => self.host_meta(&request, "application/json", json),
@@ -54,6 +74,14 @@ impl HttpService for WebService {
             }
         })
     }
+}
+
+fn overloaded() -> HttpResponse {
+    Bound::Connections.hit();
+    HttpResponse::ServiceUnavailable()
+        .insert_header((header::RETRY_AFTER, "1"))
+        .force_close()
+        .body("This node has too many connections.")
 }
 
 /// The relation and the URL of each link.

@@ -1,6 +1,7 @@
 //! Mediated invitations and declines (XEP-0045 §7.8.2).
 
 use hearth_base::jid::Jid;
+use hearth_service::domains::DomainOwner;
 use hearth_state::blocks::StanzaKind;
 use hearth_state::rooms::{Address, UserOrGroup};
 use hearth_xml::Element;
@@ -34,7 +35,11 @@ pub(crate) async fn send(session: &Session, to: &Jid, stanza: &Element) -> Resul
     let mut reasons = None;
     let mut names = Vec::new();
     for invite in invites {
-        names.push(UserOrGroup::Jid(jid(invite)?));
+        let invitee = jid(invite)?;
+        match session.owner_of(&invitee) {
+            DomainOwner::Accounts => names.push(UserOrGroup::Jid(invitee)),
+            owner => return Err(unreachable(owner)),
+        }
         reasons = reasons.or(reason(invite));
     }
     if names.is_empty() {

@@ -47,6 +47,11 @@ pub(crate) async fn set(session: &Session, to: &Jid, stanza: &Element) -> Result
                     session.client.outbox.push(not_an_occupant(to).into());
                     Ok(())
                 }
+                // §10.1.1. A locked room stays hidden (§7.2.10).
+                Err(ServiceError::Refused(Refusal::RoomNotFound(_))) if !exists(session, to) => {
+                    Err(StanzaError::new(StanzaCondition::NotAllowed)
+                        .with_text("the room does not exist, and you cannot create rooms"))
+                }
                 entered => Ok(entered?),
             }
         }
@@ -60,6 +65,11 @@ pub(crate) async fn set(session: &Session, to: &Jid, stanza: &Element) -> Result
         Some("error") => Ok(()),
         Some(_) => Err(StanzaCondition::BadRequest.into()),
     }
+}
+
+fn exists(session: &Session, room: &Jid) -> bool {
+    let state = session.service().local();
+    address(room).is_ok_and(|at| state.rooms.get(&at.service, &at.room).is_some())
 }
 
 /// Leaves all rooms when the client broadcasts unavailable presence (RFC 6121 §4.5.2).

@@ -60,6 +60,7 @@ async fn set(session: &Session, stanza: &Element) -> Result<(), StanzaError> {
     set.await?;
     if is_unavailable {
         muc::leave_all(session, stanza).await?;
+        session.leave_components().await;
     }
     if is_initial {
         let greeting = contacts::initial_presence_stanzas(service, jid);
@@ -82,8 +83,8 @@ async fn send(session: &Session, to: Jid, stanza: &Element) -> Result<(), Stanza
     }
     match kind {
         Some("probe") => probe(session, &to, stanza),
-        None => send_directed(session, &to, stanza, true),
-        Some("unavailable") => send_directed(session, &to, stanza, false),
+        None => send_directed(session, &to, stanza, true).await,
+        Some("unavailable") => send_directed(session, &to, stanza, false).await,
         Some("error") => Ok(()),
         Some(_) => Err(StanzaCondition::BadRequest.into()),
     }
@@ -91,7 +92,7 @@ async fn send(session: &Session, to: Jid, stanza: &Element) -> Result<(), Stanza
 
 /// Sends available or unavailable directed presence (§4.6). The sender cannot tell whether the
 /// recipient exists (§8.5).
-fn send_directed(
+async fn send_directed(
     session: &Session,
     to: &Jid,
     stanza: &Element,
@@ -118,10 +119,12 @@ fn send_directed(
         sender: own.clone(),
         is_available,
     };
-    if owner != DomainOwner::Accounts {
-        return session
-            .server
-            .route_directed(&state, to, &stanza, Some(&directed));
+    match owner {
+        DomainOwner::Accounts => {}
+        DomainOwner::Component => {
+            return session.direct_to_component(to, &stanza, is_available).await;
+        }
+        _ => return session.server.route(&state, to, &stanza),
     }
     let recipients = recipients(&state, to).filter(|one| lists_allow_presence(&state, one, sender));
     let recipients: Vec<_> = recipients.cloned().collect();

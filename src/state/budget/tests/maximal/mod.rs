@@ -33,7 +33,8 @@ const CROWD_ENTRIES: u64 = 5 + 3 * ONLINE as u64;
 const FIXED_SIZE: &str = "Audit::Note Audit::Expire Audit::BeginImport Audit::EndImport \
     Blocks::UnblockAll Certificates::Delete Changes::Expire Cleanups::Continue Devices::End \
     Components::Create Components::SetSecret Components::Delete Components::Connect \
-    Components::Disconnect Components::Dequeue Sessions::OpenGuest \
+    Components::Disconnect Components::Dequeue Components::AddDirected \
+    Components::RemoveDirected Components::EndDirected Sessions::OpenGuest \
     Identities::LogOut Identities::Unbind \
     Jobs::Begin Jobs::Start Jobs::GoOn Jobs::Stop Jobs::Forget Keys::Rotate Keys::Delete Keys::Touch \
     Lockouts::Unlock Logins::Begin Logins::Touch Logins::End LoginTokens::Issue LoginTokens::Revoke \

@@ -1,0 +1,100 @@
+//! The addresses of a component that have a session's directed presence, such as the rooms that it has
+//! joined there. They are owed unavailable presence when the session ends (RFC 6121 §4.6.3), even if
+//! the component has reconnected since.
+
+use hearth_base::jid::{Domain, Jid};
+use imbl::{OrdMap, OrdSet};
+use serde::{Deserialize, Serialize};
+
+use crate::Refusal;
+use crate::sessions::SessionRef;
+
+const MAX_PER_SESSION: usize = 256;
+/// The limit on the size of all recipients of one component, in bytes.
+const MAX_BYTES: usize = 16 << 20;
+/// What a recipient costs besides the text of the two JIDs.
+const OVERHEAD_BYTES: usize = 32;
+
+/// One recipient of one session.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Directed {
+    pub session: SessionRef,
+    pub to: Jid,
+}
+
+impl Directed {
+    pub(super) fn domain(&self) -> Domain {
+        self.to.bare.to_domain()
+    }
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct DirectedPresence {
+    /// The JID and the recipients of each session, by serial.
+    by_session: OrdMap<u64, (Jid, OrdSet<Jid>)>,
+    bytes: usize,
+}
+
+fn size(from: &Jid, to: &Jid) -> usize {
+    let len = |jid: &Jid| jid.bare.len() + jid.resource.as_ref().map_or(0, |one| one.len());
+    OVERHEAD_BYTES + len(from) + len(to)
+}
+
+impl DirectedPresence {
+    /// The JID and the recipients of a session.
+    pub fn of(&self, serial: u64) -> Option<&(Jid, OrdSet<Jid>)> {
+        self.by_session.get(&serial)
+    }
+
+    pub fn sessions(&self) -> impl Iterator<Item = u64> {
+        self.by_session.keys().copied()
+    }
+
+    pub(super) fn iter(&self) -> impl Iterator<Item = Directed> {
+        self.by_session
+            .iter()
+            .flat_map(|(serial, (jid, recipients))| {
+                recipients.iter().map(|to| Directed {
+                    session: SessionRef {
+                        jid: jid.clone(),
+                        serial: *serial,
+                    },
+                    to: to.clone(),
+                })
+            })
+    }
+
+    pub(super) fn check_room(&self, serial: u64) -> Result<(), Refusal> {
+        let count = self
+            .of(serial)
+            .map_or(0, |(_, recipients)| recipients.len());
+        match count < MAX_PER_SESSION && self.bytes < MAX_BYTES {
+            true => Ok(()),
+            false => Err(Refusal::TooMany("recipients of directed presence".into())),
+        }
+    }
+
+    pub(super) fn add(&mut self, Directed { session, to }: Directed) {
+        let entry = self.by_session.entry(session.serial);
+        let (jid, recipients) = entry.or_insert_with(|| (session.jid, OrdSet::new()));
+        let size = size(jid, &to);
+        if recipients.insert(to).is_none() {
+            self.bytes += size;
+        }
+    }
+
+    /// Removes one recipient of a session, or all of them.
+    pub(super) fn remove(&mut self, serial: u64, only: Option<&Jid>) {
+        let Some((jid, mut recipients)) = self.by_session.remove(&serial) else {
+            return;
+        };
+        let removed: Vec<Jid> = match only {
+            Some(to) => recipients.remove(to).into_iter().collect(),
+            None => std::mem::take(&mut recipients).into_iter().collect(),
+        };
+        self.bytes -= removed.iter().map(|to| size(&jid, to)).sum::<usize>();
+        if !recipients.is_empty() {
+            self.by_session.insert(serial, (jid, recipients));
+        }
+    }
+}

@@ -1,0 +1,58 @@
+//! Waits until another node has received what this node has routed to it.
+//!
+//! A routed stanza and a later message take different paths, and the log can be the faster one.
+
+use std::collections::HashMap;
+use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use tokio::sync::oneshot;
+use tokio::time::timeout;
+use uuid::Uuid;
+
+use crate::server::Server;
+
+/// Starts the parcels of barriers. As the start of a routed stanza, it would be stream id 0, which no
+/// stream has.
+pub(super) const BARRIER_PREFIX: [u8; 2] = [1, 0];
+/// The relay may lose a parcel.
+const TIMEOUT: Duration = Duration::from_secs(2);
+
+/// The barriers that wait for their echo, by id.
+#[derive(Default)]
+pub(crate) struct Barriers(Mutex<HashMap<u64, oneshot::Sender<()>>>);
+
+impl Barriers {
+    fn lock(&self) -> MutexGuard<'_, HashMap<u64, oneshot::Sender<()>>> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl Server {
+    pub(crate) async fn wait_until_routed(&self, node: Uuid) {
+        let (id, (sender, echo)) = (self.clients.new_stream_id(), oneshot::channel());
+        {
+            let mut waiting = self.barriers.lock();
+            waiting.retain(|_, sender| !sender.is_closed());
+            waiting.insert(id, sender);
+        }
+        if self.send_barrier(node, id, false) {
+            let _ = timeout(TIMEOUT, echo).await;
+        }
+    }
+
+    pub(super) fn handle_barrier(&self, from: Uuid, parcel: &[u8]) {
+        match postcard::from_bytes(parcel) {
+            Ok((id, false)) => {
+ self.send_barrier(from, id, true);
+}
+            Ok((id, true)) => drop(self.barriers.lock().remove(&id)),
+            Err(error) => tracing::warn!(%from, %error, "cannot decode a barrier from another node"),
+        }
+    }
+
+    fn send_barrier(&self, node: Uuid, id: u64, is_echo: bool) -> bool {
+        let parcel = postcard::to_extend(&(id, is_echo), BARRIER_PREFIX.to_vec());
+        parcel.is_ok_and(|parcel| self.service.messages.send_to_node(node, parcel.into()).is_ok())
+    }
+}
