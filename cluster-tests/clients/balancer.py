@@ -43,7 +43,9 @@ def balanced(nodes, certificate=None):
     free = dict(zip(names, free_ports(len(names)), strict=True))
     variables = {"rest": "LISTEN", "stats": "STATS", "files": "FILES", "starttls": "XMPP", "tls": "XMPPS"}
     variables |= {name: variable for name, variable in (("http", "WEB"), ("components", "COMPONENTS")) if name in nodes[0].ports}
-    at = {}
+    # Ports that the nodes lack get an unused local one, so that HAProxy does not resolve its default host names.
+    (unused,) = free_ports(1)
+    at = {f"{variable}_{number}": unused for variable in ("FILES", "WEB", "COMPONENTS") for number in (1, 2, 3)}
     for number, node in enumerate(nodes, 1):
         at[f"NODE_{number}"] = node.url.rsplit(":", 1)[1]
         at |= {f"{variable}_{number}": node.ports[name] for name, variable in variables.items() if name in node.ports}

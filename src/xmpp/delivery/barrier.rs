@@ -44,15 +44,22 @@ impl Server {
     pub(super) fn handle_barrier(&self, from: Uuid, parcel: &[u8]) {
         match postcard::from_bytes(parcel) {
             Ok((id, false)) => {
- self.send_barrier(from, id, true);
-}
+                self.send_barrier(from, id, true);
+            }
             Ok((id, true)) => drop(self.barriers.lock().remove(&id)),
-            Err(error) => tracing::warn!(%from, %error, "cannot decode a barrier from another node"),
+            Err(error) => {
+                tracing::warn!(%from, %error, "cannot decode a barrier from another node")
+            }
         }
     }
 
     fn send_barrier(&self, node: Uuid, id: u64, is_echo: bool) -> bool {
         let parcel = postcard::to_extend(&(id, is_echo), BARRIER_PREFIX.to_vec());
-        parcel.is_ok_and(|parcel| self.service.messages.send_to_node(node, parcel.into()).is_ok())
+        parcel.is_ok_and(|parcel| {
+            self.service
+                .messages
+                .send_to_node(node, parcel.into())
+                .is_ok()
+        })
     }
 }
