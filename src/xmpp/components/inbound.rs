@@ -84,6 +84,9 @@ impl ComponentStream<'_> {
             self.channel.is_caught_up = true;
         }
         let state = service.local();
+        let nodes = state.sessions.of_jid(&to.bare).map(|session| session.node);
+        self.routed_to
+            .extend(nodes.filter(|node| *node != service.own_node()));
         match (stanza.name(), service.owner_of(&state, to.domain())) {
             ("message", _) => server.send_unlogged(from, to, stanza),
             ("presence", DomainOwner::Accounts) => self.send_presence(from, to, stanza).await,

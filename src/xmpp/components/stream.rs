@@ -4,6 +4,7 @@
 //! any response to it confirms the batch. The next batch waits for that, so a component that answers
 //! every message cannot block on writing while the server does.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use futures_util::FutureExt;
@@ -13,6 +14,7 @@ use hearth_state::State;
 use hearth_state::messages::NewMessage;
 use hearth_xml::{Element, Received, StreamCondition, StreamError, ns};
 use tokio::time::{Instant, sleep_until};
+use uuid::Uuid;
 
 use super::link::Link;
 use crate::auth::negotiation::no_quorum_error;
@@ -35,6 +37,8 @@ pub(super) struct ComponentStream<'s> {
     pub received: u64,
     /// Its messages that have not been proposed yet.
     pub pending: Vec<(Jid, NewMessage)>,
+    /// The other nodes to which its earlier stanzas may still be on their way.
+    pub routed_to: BTreeSet<Uuid>,
     /// The newest message of the queue that was written, and the newest that was confirmed.
     written: u64,
     confirmed: u64,
@@ -59,6 +63,7 @@ impl<'s> ComponentStream<'s> {
             serial,
             received: 0,
             pending: Vec::new(),
+            routed_to: BTreeSet::new(),
             written: 0,
             confirmed: 0,
             ping: None,
@@ -122,6 +127,9 @@ impl<'s> ComponentStream<'s> {
     /// Writes the pending messages to the log, and waits until they have been dispatched.
     pub(super) async fn commit(&mut self) -> Result<(), StreamEnd> {
         if !self.pending.is_empty() {
+            while let Some(node) = self.routed_to.pop_first() {
+                self.server.wait_until_routed(node).await;
+            }
             let (components, messages) = (
                 &self.server.service.components,
                 std::mem::take(&mut self.pending),
