@@ -56,8 +56,7 @@ impl ApplyContext {
     }
 
     async fn apply(&self, entries: Vec<(u64, Bytes)>) -> Result<Box<PendingBatch>, FatalError> {
-        let requests = self.views.load().requests.clone();
-        let mut batch = Box::new(PendingBatch::new(entries, requests));
+        let mut batch = Box::new(PendingBatch::new(entries, self.views.load_full()));
         let mut next = batch.advance();
         loop {
             match next {

@@ -1,15 +1,17 @@
 //! A batch of log entries that is being applied.
 //!
 //! The batch is sent to the actor that has the next step, and stays there for as long as the steps
-//! are for that actor. The appends to the audit log and the feed are made for many entries at once.
-//! A run of entries that involve only one collection therefore takes three messages.
+//! are for that actor. Lookups in a collection that the batch has not changed read the published
+//! state. The appends to the audit log and the feed are made for many entries at once. A run of
+//! entries that change only one collection therefore takes three messages.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
 use bytes::Bytes;
 use hearth_state::requests::Requests;
 use hearth_state::{
-    Applied, Collection, CollectionId, Event, Executed, LogEntry, Step, Task, Transaction,
+    Applied, Collection, CollectionId, Event, Executed, LogEntry, State, Step, Task, Transaction,
 };
 
 use super::replica::FatalError;
@@ -32,6 +34,8 @@ pub(crate) enum Next {
 pub(crate) struct PendingBatch {
     entries: std::vec::IntoIter<(u64, Bytes)>,
     transaction: Option<Transaction>,
+    /// The state before the batch.
+    published: Arc<State>,
     /// The entries whose appends are outstanding. They come after those in `applied`.
     pub executed: Vec<Executed>,
     pub applied: Vec<Applied>,
@@ -42,14 +46,15 @@ pub(crate) struct PendingBatch {
 }
 
 impl PendingBatch {
-    pub(crate) fn new(entries: Vec<(u64, Bytes)>, requests: Requests) -> Self {
+    pub(crate) fn new(entries: Vec<(u64, Bytes)>, published: Arc<State>) -> Self {
         let count = entries.len();
         Self {
             entries: entries.into_iter(),
             transaction: None,
             executed: Vec::with_capacity(count),
             applied: Vec::with_capacity(count),
-            requests,
+            requests: published.requests.clone(),
+            published,
             changed: BTreeSet::new(),
             events: Vec::with_capacity(count),
         }
@@ -71,12 +76,20 @@ impl PendingBatch {
     /// Finishes and begins entries until the batch needs an actor.
     pub(crate) fn advance(&mut self) -> Next {
         loop {
-            if let Some(step) = self.transaction.as_mut().and_then(Transaction::next_step) {
+            while let Some(transaction) = &mut self.transaction
+                && let Some(step) = transaction.next_step()
+            {
                 self.changed.extend(step.changes());
-                return match Executed::must_precede(&step) && !self.executed.is_empty() {
-                    true => Next::AppendBefore(step),
-                    false => Next::Perform(step),
-                };
+                if Executed::must_precede(&step) && !self.executed.is_empty() {
+                    return Next::AppendBefore(step);
+                }
+                if self.changed.contains(&step.collection()) {
+                    return Next::Perform(step);
+                }
+                match self.published.resolve(&transaction.cx, step) {
+                    Ok(report) => transaction.record(report),
+                    Err(step) => return Next::Perform(step),
+                }
             }
             if let Some(transaction) = self.transaction.take() {
                 let mut executed = transaction.finish(&mut self.requests);

@@ -10,7 +10,8 @@ use sha2::{Digest, Sha256};
 use super::encoding::DecodeError;
 use super::requests::Requests;
 use super::{
-    Applied, Collection, CollectionId, Context, Item, LogEntry, Report, Step, Table, Transaction,
+    Applied, Collection, CollectionId, Context, Item, LogEntry, Report, Step, Table, Task,
+    Transaction,
 };
 
 /// The collection number of [`Requests`] in snapshot records.
@@ -58,6 +59,18 @@ macro_rules! state {
             pub(super) fn content(&self, item: &Item) -> Option<Vec<u8>> {
                 match item.collection() {
                     $(CollectionId::$Collection => self.$module.content(item),)*
+                }
+            }
+
+            /// Performs a step that consists of lookups.
+            ///
+            /// # Errors
+            /// Any other step is returned.
+            #[allow(clippy::result_large_err, reason = "the step is only passed through")]
+            pub fn resolve(&self, cx: &Context, step: Step) -> Result<Report, Step> {
+                match step {
+                    $(Step::$Collection(Task::Lookup(lookups)) => Ok(self.$module.resolve(cx, lookups)),)*
+                    step => Err(step),
                 }
             }
 

@@ -142,22 +142,27 @@ pub trait Collection: Clone + Default + Send + Sync + 'static {
     /// The bytes are not such a record.
     fn restore(&mut self, record: &[u8]) -> Result<(), DecodeError>;
 
+    /// Resolves the lookups of a transaction.
+    fn resolve(&self, cx: &Context, lookups: Vec<Lookup>) -> Report {
+        let resolve = |lookup| {
+            let result = match &lookup {
+                Lookup::Content(item) => LookupResult::Content(self.content(item)),
+                Lookup::Privacy { owner: jid, .. }
+                | Lookup::Contact { owner: jid, .. }
+                | Lookup::IsAdmin(jid) => self.lookup_for_user(cx.username(jid), &lookup),
+                lookup => self.lookup(lookup),
+            };
+            (lookup, result)
+        };
+        let results =
+            formats::with_format(cx.format, || lookups.into_iter().map(resolve).collect());
+        Report::LookupResults(results)
+    }
+
     /// Executes a task of a transaction. Table writes use the format of the entry.
     fn perform(&mut self, cx: &Context, task: Task<Self::Command>) -> Report {
         formats::with_format(cx.format, || match task {
-            Task::Lookup(lookups) => {
-                let resolve = |lookup| {
-                    let result = match &lookup {
-                        Lookup::Content(item) => LookupResult::Content(self.content(item)),
-                        Lookup::Privacy { owner: jid, .. }
-                        | Lookup::Contact { owner: jid, .. }
-                        | Lookup::IsAdmin(jid) => self.lookup_for_user(cx.username(jid), &lookup),
-                        lookup => self.lookup(lookup),
-                    };
-                    (lookup, result)
-                };
-                Report::LookupResults(lookups.into_iter().map(resolve).collect())
-            }
+            Task::Lookup(lookups) => self.resolve(cx, lookups),
             Task::Execute(command, read_set) => {
                 Report::Output(self.with_tracking(cx, |own| own.execute(cx, command, &read_set)))
             }

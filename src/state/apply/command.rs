@@ -68,6 +68,13 @@ macro_rules! commands {
                 }
             }
 
+            /// The collection that performs the step.
+            pub fn collection(&self) -> CollectionId {
+                match self {
+                    $(Self::$Collection(_) => CollectionId::$Collection,)*
+                }
+            }
+
             /// The collection that the step may change.
             pub fn changes(&self) -> Option<CollectionId> {
                 match self {

@@ -58,8 +58,16 @@ impl Archives {
 
     /// See [`Archives::author_key`]. `id` is the number of the message.
     pub(super) fn assign_author_key(&mut self, author: &Localpart, id: u64) -> IndexKey {
-        let number = *self.0.entry(author.clone()).or_insert(2 * id);
-        compose_key(number, AUTHOR_SUFFIX)
+        compose_key(self.assign_number(author, 2 * id), AUTHOR_SUFFIX)
+    }
+
+    /// The user's archive number, which becomes `new` if there is none. `OrdMap::entry` would copy
+    /// the shared nodes of the map even if nothing changes.
+    fn assign_number(&mut self, user: &Localpart, new: u64) -> u64 {
+        self.0.get(user).copied().unwrap_or_else(|| {
+            self.0.insert(user.clone(), new);
+            new
+        })
     }
 
     /// The index keys for message `id`, which put it in the archives of its sender and recipient if
@@ -86,7 +94,7 @@ impl Archives {
         // New archive numbers are derived from the message number, so they are unique.
         for (owner, contact, new) in [(from, to, 2 * id), (to, from, 2 * id + 1)] {
             if let Some(user) = owner.local_user(domain).filter(&is_wanted) {
-                let number = *self.0.entry(user).or_insert(new);
+                let number = self.assign_number(&user, new);
                 index_keys.extend([index_key(number, None), index_key(number, Some(contact))]);
             }
         }
