@@ -398,6 +398,8 @@ struct SyncInterval {
 }
 
 const SECTOR: usize = 512;
+/// sled's segment size. Each segment starts with a header.
+const SEGMENT: usize = 512 * 1024;
 
 impl SyncInterval {
     fn new(before: Vec<u8>, after: Vec<u8>) -> Self {
@@ -415,24 +417,40 @@ impl SyncInterval {
         }
     }
 
-    /// The file after a power failure: either a prefix or a random subset of the written sectors
-    /// reached the disk.
-    fn after_power_cut(&self, rng: &mut SeededRng) -> Vec<u8> {
-        let (mut left, first) = (
-            self.before.clone(),
-            rng.below(self.written.len() as u64 + 1),
-        );
+    /// The sectors that a power failure may leave: either a prefix or a random subset.
+    fn random_survivors(&self, rng: &mut SeededRng) -> Vec<usize> {
+        let mut sectors = self.written.clone();
+        let first = rng.below(sectors.len() as u64 + 1);
+        match rng.below(2) {
+            0 => sectors.truncate(usize::try_from(first).unwrap()),
+            _ => sectors.retain(|_| rng.below(8) > 0),
+        }
+        sectors
+    }
+
+    /// The worst cases, because recovery starts from the segment headers: one of several new headers
+    /// is lost, or all of them.
+    fn survivors_without_headers(&self) -> Vec<Vec<usize>> {
+        let mut headers = self.written.clone();
+        headers.retain(|sector| (sector * SECTOR).is_multiple_of(SEGMENT));
+        if headers.len() < 2 {
+            return Vec::new();
+        }
+        let without = |lost: &[usize]| {
+            let kept = self.written.iter().filter(|sector| !lost.contains(sector));
+            kept.copied().collect()
+        };
+        let losses = headers.chunks(1).chain([&headers[..]]);
+        losses.map(without).collect()
+    }
+
+    /// The file if only these of the written sectors reached the disk.
+    fn file_with(&self, sectors: &[usize]) -> Vec<u8> {
+        let mut left = self.before.clone();
         left.resize(self.after.len().max(self.before.len()), 0);
-        let in_order = rng.below(2) == 0;
-        for (n, sector) in (0..).zip(&self.written) {
-            if if in_order {
-                n < first
-            } else {
-                rng.below(8) > 0
-            } {
-                let range = sector * SECTOR..(sector * SECTOR + SECTOR).min(self.after.len());
-                left[range.clone()].copy_from_slice(&self.after[range]);
-            }
+        for sector in sectors {
+            let range = sector * SECTOR..(sector * SECTOR + SECTOR).min(self.after.len());
+            left[range.clone()].copy_from_slice(&self.after[range]);
         }
         left
     }
@@ -458,11 +476,20 @@ fn cut_power(seed: u64, rounds: u64, mut batch: impl FnMut(&mut SeededRng) -> Ve
         }
         engine.sync().unwrap();
         let mut files = std::mem::take(&mut *synced_files.lock().unwrap());
+        let interval = |pair: &[Vec<u8>]| SyncInterval::new(pair[0].clone(), pair[1].clone());
+        let intervals: Vec<SyncInterval> = files.windows(2).map(interval).collect();
+        let mut cuts = Vec::new();
         for _ in 0..3 {
-            let at = usize::try_from(rng.below(files.len() as u64 - 1)).unwrap();
-            let interval = SyncInterval::new(files[at].clone(), files[at + 1].clone());
+            let interval = &intervals[usize::try_from(rng.below(intervals.len() as u64)).unwrap()];
+            cuts.push((interval, interval.random_survivors(&mut rng)));
+        }
+        for interval in &intervals {
+            let worst = interval.survivors_without_headers();
+            cuts.extend(worst.into_iter().map(|sectors| (interval, sectors)));
+        }
+        for (interval, sectors) in cuts {
             copy(&store, &left);
-            fs::write(left.join("db"), interval.after_power_cut(&mut rng)).unwrap();
+            fs::write(left.join("db"), interval.file_with(&sectors)).unwrap();
             fs::write(left.join("synced"), &synced).unwrap();
             let found = everything(&*SledEngine::open(&left, CACHE).unwrap().reader());
             assert!(
@@ -504,6 +531,22 @@ fn a_power_cut_leaves_only_whole_batches_of_any_size() {
             }
         }
         ops
+    });
+}
+
+/// sled flushes a part of a segment before a deletion, and to read a leaf that has left its small
+/// cache. The next segment's header then counts that part as durable.
+#[test]
+fn a_power_cut_between_deletions_and_appends_leaves_the_store_intact() {
+    let mut end = 0;
+    cut_power(1, 16, |rng| {
+        if end > 0 && rng.below(2) == 0 {
+            let (space, key) = (Keyspace::Log, rng.below(end));
+            return vec![Op::Delete { space, key }];
+        }
+        let size = usize::try_from(rng.below(500_000)).unwrap();
+        end += 1;
+        vec![put(Keyspace::Log, end - 1, vec![1; size])]
     });
 }
 

@@ -101,7 +101,7 @@ impl SledEngine {
             )));
         }
         watermark.set(commit.batch)?;
-        let mut db = SyncedDb::new(Arc::new(ArcSwapOption::from_pointee(db)), file);
+        let mut db = SyncedDb::new(db, file);
         delete_uncommitted(&mut db, &commit)?;
         Ok(Self {
             db,

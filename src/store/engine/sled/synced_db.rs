@@ -1,21 +1,22 @@
 //! Writes to sled, and syncs its file before sled relies on what it wrote.
 //!
-//! sled treats whatever it has handed to the kernel as durable. It records that in the header of
-//! its next segment, and then reuses the space of older copies. After a power failure it trusts the
-//! newest header that it finds, and looks for gaps only after it. If the file was not synced in
-//! between, the pages before that header may be lost, and with them the whole store. [`SyncedDb`]
-//! therefore never lets sled write more than [`MAX_UNSYNCED`] between two syncs.
+//! sled treats whatever it has handed to the kernel as durable. It records that position in the
+//! header of its next segment, and then reuses the space of older copies. After a power failure it
+//! starts recovery at the segment that the newest header names. If that segment's own header was
+//! lost, sled discards the whole store. [`SyncedDb`] therefore syncs the header of each segment
+//! before sled can name the segment in another one.
 
 use std::fs::File;
 use std::io::{self, Seek, SeekFrom};
 use std::sync::Arc;
 
+use arc_swap::ArcSwapOption;
+
 use super::{SharedDb, to_io_error};
 use crate::engine::closed;
 
-/// The most that sled may write between two syncs: one segment of its file. With two segments, 1 of
-/// 10 emulated power failures corrupted the store; with one, 0 of 48.
-const MAX_UNSYNCED: usize = 512 * 1024;
+/// The size of a segment of sled's file, in bytes.
+const SEGMENT: i64 = 512 * 1024;
 
 /// sled's write amplification for a new record: it rewrites the neighbours, more than once while a
 /// leaf fills up. Measured: 3 to 4.7.
@@ -32,6 +33,8 @@ pub(super) struct SyncedDb {
     db: SharedDb,
     /// sled's file.
     file: File,
+    /// sled's [`written_position`] at the last sync.
+    synced: i64,
     /// An estimate of the bytes that sled has written since the last sync.
     unsynced: usize,
     /// Called after each sync, with the length of everything sled has written so far.
@@ -41,9 +44,10 @@ pub(super) struct SyncedDb {
 
 impl SyncedDb {
     /// Everything in `file` must be durable.
-    pub(crate) fn new(db: SharedDb, file: File) -> Self {
+    pub(crate) fn new(db: ::sled::Db, file: File) -> Self {
         Self {
-            db,
+            synced: written_position(&db),
+            db: Arc::new(ArcSwapOption::from_pointee(db)),
             file,
             unsynced: 0,
             #[cfg(any(test, feature = "testing"))]
@@ -62,7 +66,14 @@ impl SyncedDb {
 
     /// How many bytes of records can be inserted before the next sync.
     pub(crate) fn bytes_until_sync(&self) -> usize {
-        MAX_UNSYNCED.saturating_sub(self.unsynced) / WRITE_AMPLIFICATION
+        self.max_unsynced().saturating_sub(self.unsynced) / WRITE_AMPLIFICATION
+    }
+
+    /// The most that sled may write between two syncs: the rest of the current segment and half of
+    /// the next. The other half allows for the error of the estimate.
+    fn max_unsynced(&self) -> usize {
+        let rest = SEGMENT - 1 - self.synced.rem_euclid(SEGMENT);
+        usize::try_from(rest + SEGMENT / 2).unwrap_or(0)
     }
 
     /// The length of the file.
@@ -72,6 +83,7 @@ impl SyncedDb {
 
     /// Switches to another file, which must be fully synced.
     pub(crate) fn replace(&mut self, db: ::sled::Db, file: File) {
+        self.synced = written_position(&db);
         let db = self.db.swap(Some(Arc::new(db)));
         let file = std::mem::replace(&mut self.file, file);
         self.unsynced = 0;
@@ -98,7 +110,7 @@ impl SyncedDb {
     /// Replaces or deletes (`None`) records atomically.
     ///
     /// sled treats no part of a batch as durable until it has handed all of it to the kernel. So a
-    /// large batch needs a sync before and after, but none in between.
+    /// large batch needs a sync before it and before the next write, but none in between.
     pub(crate) fn apply(
         &mut self,
         changes: impl IntoIterator<Item = (Vec<u8>, Option<Vec<u8>>)>,
@@ -112,30 +124,34 @@ impl SyncedDb {
                 None => batch.remove(key),
             }
         }
+        // sled would flush at the start of the batch, after the check for a new segment.
+        self.db()?.flush().map_err(to_io_error)?;
         self.sync_before(cost)?;
-        self.db()?.apply_batch(batch).map_err(to_io_error)?;
-        if self.unsynced > MAX_UNSYNCED {
-            self.sync()?;
-        }
-        Ok(())
+        // The cost of merging leaves varies too much to rely on the estimate afterwards.
+        self.unsynced = self.max_unsynced();
+        self.db()?.apply_batch(batch).map_err(to_io_error)
     }
 
     /// Makes everything durable.
     pub(crate) fn sync(&mut self) -> io::Result<()> {
         let db = self.db()?;
         db.flush().map_err(to_io_error)?;
+        self.synced = written_position(&db);
         self.file.sync_data()?;
         self.unsynced = 0;
         #[cfg(any(test, feature = "testing"))]
         if let Some(hook) = &mut self.on_sync {
-            hook(db.context.pagecache.log.stable_offset());
+            hook(self.synced);
         }
         Ok(())
     }
 
-    /// Syncs if a write of this cost would exceed the bound, and counts it.
+    /// Syncs if a write of this cost would exceed the bound, and counts it. Also syncs if sled has
+    /// flushed into a new segment, as it does to read a page that it has just written and evicted.
     fn sync_before(&mut self, cost: usize) -> io::Result<()> {
-        if self.unsynced > 0 && self.unsynced + cost > MAX_UNSYNCED {
+        let written = written_position(&*self.db()?);
+        let has_new_header = written.div_euclid(SEGMENT) > self.synced.div_euclid(SEGMENT);
+        if has_new_header || self.unsynced > 0 && self.unsynced + cost > self.max_unsynced() {
             self.sync()?;
         }
         self.unsynced += cost;
@@ -146,6 +162,11 @@ impl SyncedDb {
     pub(crate) fn close(&self) -> io::Result<()> {
         release(self.db.swap(None), &self.file)
     }
+}
+
+/// The log position of the last byte that sled has handed to the kernel, or -1.
+fn written_position(db: &::sled::Db) -> i64 {
+    db.context.pagecache.log.stable_offset()
 }
 
 /// sled's threads hold its file slightly longer than we do. Taking its lock waits for them.
