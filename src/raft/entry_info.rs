@@ -3,7 +3,7 @@
 use std::fmt;
 
 use hearth_base::clock::Timestamp;
-use hearth_state::LogEntry;
+use hearth_state::{LogEntry, encoding};
 use openraft::EntryPayload;
 
 use super::types::Entry;
@@ -48,7 +48,7 @@ impl EntryInfo {
             Err(_) => named("unreadable"),
         };
         Self {
-            format: payload.first().copied(),
+            format: encoding::format_of(payload),
             bytes: payload.len(),
             ..described
         }

@@ -79,6 +79,11 @@ pub fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, DecodeError> {
     }
 }
 
+/// The format of what [`encode`] wrote.
+pub fn format_of(bytes: &[u8]) -> Option<u8> {
+    bytes.first().copied()
+}
+
 fn check(format: u8) -> Result<(), DecodeError> {
     if (OLDEST..=NEWEST).contains(&format) {
         Ok(())

@@ -1,13 +1,14 @@
 //! The record encoding: a kind, the content, and a checksum.
 //!
 //! The checksum also covers the record's key, so a misplaced record counts as corrupt.
-//! There are three kinds:
+//! There are four kinds:
 //!
 //! | kind | content |
 //! | --- | --- |
 //! | value | one value |
 //! | chunked | a large value: number, length and checksum of its chunks, which are records too |
 //! | block | the values of several consecutive keys, because sled's cost is per record |
+//! | compressed block | a block of archived messages, compressed with LZ4 |
 //!
 //! A record's key is its keyspace number followed by the first key whose value it holds. A chunk's
 //! key has the chunk number appended.
@@ -16,6 +17,7 @@ use std::io;
 use std::ops::Range;
 
 use bytes::{Buf, BufMut, Bytes};
+use hearth_state::encoding;
 
 use crate::engine::{Keyspace, damaged};
 
@@ -31,6 +33,10 @@ pub(super) const BLOCK_OVERHEAD: usize = 2;
 const KIND_VALUE: u8 = 1;
 const KIND_CHUNKED: u8 = 2;
 const KIND_BLOCK: u8 = 3;
+const KIND_COMPRESSED_BLOCK: u8 = 4;
+
+/// The first store format whose releases can read a compressed block.
+const COMPRESSION_FORMAT: u8 = 3;
 
 const CHECKSUM_LEN: usize = 4;
 
@@ -126,7 +132,21 @@ pub(super) fn encode_block(key: &[u8], values: &[Option<Bytes>]) -> io::Result<V
         record.put_u16(u16::try_from(value.len() + 1).map_err(io::Error::other)?);
         record.put_slice(value);
     }
+    let body = &record[1..];
+    if body.len() <= MAX_RECORD && is_compressible(key, values) {
+        let compressed = lz4_flex::block::compress(body);
+        if compressed.len() < body.len() {
+            return Ok(encode(key, KIND_COMPRESSED_BLOCK, &compressed));
+        }
+    }
     Ok(finish(key, record))
+}
+
+/// Only the archive is compressed: it is large, and sled reads a whole leaf for each message of a
+/// search. Messages of an older format stay as they are, so that a downgrade remains possible.
+fn is_compressible(key: &[u8], values: &[Option<Bytes>]) -> bool {
+    let is_new = |value: &Bytes| encoding::format_of(value) >= Some(COMPRESSION_FORMAT);
+    key.first() == Some(&(Keyspace::Archive as u8)) && values.iter().flatten().any(is_new)
 }
 
 fn encode(key: &[u8], kind: u8, body: &[u8]) -> Vec<u8> {
@@ -167,6 +187,10 @@ pub(super) fn decode(key: &[u8], stored: &[u8]) -> io::Result<Record> {
         Some((&KIND_VALUE, value)) => Ok(Record::Value(Bytes::copy_from_slice(value))),
         Some((&KIND_CHUNKED, chunks)) => decode_chunks(chunks),
         Some((&KIND_BLOCK, values)) => decode_block(Bytes::copy_from_slice(values)),
+        Some((&KIND_COMPRESSED_BLOCK, compressed)) => {
+            let values = lz4_flex::block::decompress(compressed, MAX_RECORD);
+            decode_block(values.map_err(damaged)?.into())
+        }
         Some((kind, _)) => Err(damaged(format_args!(
             "record kind {kind} is not known to this release"
         ))),
@@ -247,6 +271,29 @@ mod tests {
         assert!(decode(&key, &encode(&key, KIND_BLOCK, &[0, 3, 1])).is_err());
         assert!(decode(&key, &encode(&key, KIND_BLOCK, &[0])).is_err());
         assert!(encode_block(&key, &[Some(vec![0; 65_535].into())]).is_err());
+    }
+
+    #[test]
+    fn only_archived_messages_of_format_3_are_compressed() {
+        for (space, format, kind) in [
+            (Keyspace::Archive, 3, KIND_COMPRESSED_BLOCK),
+            (Keyspace::Archive, 2, KIND_BLOCK),
+            (Keyspace::Log, 3, KIND_BLOCK),
+        ] {
+            let key = record_key(space, 7);
+            let value = Some(Bytes::from(vec![format; 2000]));
+            let values = vec![value.clone(), None, value];
+            let stored = encode_block(&key, &values).unwrap();
+            assert_eq!(stored[0], kind, "{space:?}, format {format}");
+            assert_eq!(decode(&key, &stored).unwrap(), Record::Block(values));
+        }
+    }
+
+    #[test]
+    fn a_compressed_block_cannot_exceed_the_record_size() {
+        let key = record_key(Keyspace::Archive, 7);
+        let compressed = lz4_flex::block::compress(&[0; 2 * MAX_RECORD]);
+        assert!(decode(&key, &encode(&key, KIND_COMPRESSED_BLOCK, &compressed)).is_err());
     }
 
     #[test]
