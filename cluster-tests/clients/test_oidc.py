@@ -311,6 +311,18 @@ def test_a_callback_must_belong_to_the_login_of_this_browser(nodes, provider):
     assert "Logged in as ida" in text(browser.finish(callback))
 
 
+def test_two_tabs_can_log_in_at_once_and_each_callback_counts_once(nodes, provider):
+    subject, browser = administrator(nodes[0], provider, "jon"), Browser(nodes[0], provider)
+    callbacks = {page: provider.authorize(browser.begin(page), subject) for page in ("about", "users")}
+    for page, callback in callbacks.items():
+        assert urllib.parse.urlsplit(browser.finish(callback).url).path == f"/console/{page}"
+    assert "hearth-oidc" not in browser.session.cookies
+    token = browser.session.cookies["hearth"]
+    again = browser.finish(callbacks["about"])
+    assert (again.status_code, urllib.parse.urlsplit(again.url).path) == (200, "/console/")
+    assert browser.session.cookies["hearth"] == token
+
+
 INVALID_TOKENS = {
     "issuer": ({}, {"iss": "https://elsewhere.example"}),
     "audience": ({}, {"aud": "account"}),
@@ -474,6 +486,10 @@ def test_chromium_follows_the_login_across_sites(nodes, provider):
         browser.click("button")
         wait_for("Logged in as lea")
         assert browser.run("return location.pathname") == "/console/about"
+        # As after the Back button: the provider answers the completed login again.
+        browser.open(f"{provider.issuer}/.well-known/openid-configuration")
+        browser.run(f"location.href = '{nodes[0].url}/console/oidc-callback?state=old&error=temporarily_unavailable'")
+        eventually(lambda: browser.run("return location.pathname") == "/console/", "the console")
         browser.click("footer a[href='app-passwords']")
         wait_for("Log in with single sign-on")
         browser.click("#sso")

@@ -13,7 +13,7 @@ pub(crate) enum Cookie {
     Login,
     /// The login to the app password page.
     SelfService,
-    /// A single sign-on that is under way at the provider.
+    /// The single sign-ons that are under way at the provider.
     Flow,
     /// A flash message for the next page.
     Flash,

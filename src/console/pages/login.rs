@@ -55,7 +55,7 @@ pub(crate) fn redirect_to_login(
 
 /// Reloads the page. A cross-site link does not send the `SameSite=Strict` cookie, but the reload
 /// does.
-fn reload_page() -> HttpResponse {
+pub(super) fn reload_page() -> HttpResponse {
     html(response(StatusCode::OK), layout::forward(""))
 }
 

@@ -5,12 +5,12 @@ use actix_web::{HttpRequest, HttpResponse};
 use hearth_service::Service;
 use hearth_service::oidc::{Callback, FLOW_LIFETIME, LoginError, SELF_SERVICE_PAGE, SignedIn};
 
-use super::login::{LoginPage, safe_redirect_path};
+use super::login::{LoginPage, reload_page, safe_redirect_path};
 use crate::context::errors::PageError;
 use crate::http::cookies::Cookie;
 use crate::http::fields::Fields;
 use crate::http::headers::{html, redirect, response};
-use crate::http::origin::Client;
+use crate::http::origin::{Client, is_cross_site};
 use crate::ui::layout;
 
 /// Redirects to the provider. This is a link and not a form, because the content security policy's
@@ -21,14 +21,11 @@ pub(crate) async fn begin(
     client: &Client,
 ) -> HttpResponse {
     let query = Fields::parse(request.query_string().as_bytes());
-    match service.oidc.begin_login(query.get("to")).await {
-        Ok(begun) => {
-            let seconds = u32::try_from(FLOW_LIFETIME.as_secs()).ok();
-            let cookie = Cookie::Flow.set(&begun.cookie, client.is_secure, seconds);
-            redirect(&begun.url)
-                .append_header((header::SET_COOKIE, cookie))
-                .finish()
-        }
+    let flows = flows(request, client);
+    match service.oidc.begin_login(query.get("to"), &flows).await {
+        Ok(begun) => redirect(&begun.url)
+            .append_header((header::SET_COOKIE, set_flows(&begun.cookie, client)))
+            .finish(),
         Err(error) => failure(service, request, client, query.get("to"), error),
     }
 }
@@ -40,40 +37,54 @@ pub(crate) async fn callback(
     client: &Client,
 ) -> HttpResponse {
     let query = Fields::parse(request.query_string().as_bytes());
-    let flow = Cookie::Flow
-        .of(request, client.is_secure)
-        .unwrap_or_default();
     let callback = Callback {
-        cookie: &flow,
+        cookie: &flows(request, client),
         state: query.get("state"),
         code: query.get("code"),
         error: query.find("error"),
         issuer: query.find("iss"),
     };
-    let (cookie, value, to) = match service.oidc.finish_login(&callback, client.address).await {
-        Ok(SignedIn::Console { token, return_to }) => (
+    let is_logged_in = Cookie::Login.of(request, client.is_secure).is_some();
+    let completed = match service.oidc.finish_login(&callback, client.address).await {
+        Ok(completed) => completed,
+        // The Back button leads to the provider, which answers a completed login again.
+        Err(LoginError::Expired) if is_cross_site(service, request) => return reload_page(),
+        Err(LoginError::Expired) if is_logged_in => return redirect("./").finish(),
+        Err(error) => return failure(service, request, client, "", error),
+    };
+    let (cookie, value, to) = match completed.login {
+        SignedIn::Console { token, return_to } => (
             Cookie::Login,
             token,
             safe_redirect_path(&return_to).to_owned(),
         ),
-        Ok(SignedIn::SelfService(login)) => (
+        SignedIn::SelfService(login) => (
             Cookie::SelfService,
             login.to_cookie(),
             SELF_SERVICE_PAGE.to_owned(),
         ),
-        Err(error) => return failure(service, request, client, "", error),
     };
+    let mut response = response(StatusCode::OK);
+    response
+        .append_header((
+            header::SET_COOKIE,
+            cookie.set(&value, client.is_secure, None),
+        ))
+        .append_header((header::SET_COOKIE, set_flows(&completed.cookie, client)));
     // A redirect would continue the provider's cross-site navigation, in which browsers withhold the
     // new `SameSite=Strict` cookie. A page of our own starts a same-site navigation.
-    let page = layout::forward(&to);
-    let mut response = response(StatusCode::OK);
-    for (cookie, value) in [(cookie, value.as_str()), (Cookie::Flow, "")] {
-        response.append_header((
-            header::SET_COOKIE,
-            cookie.set(value, client.is_secure, None),
-        ));
-    }
-    html(response, page)
+    html(response, layout::forward(&to))
+}
+
+/// The cookie with the browser's logins that are under way.
+fn flows(request: &HttpRequest, client: &Client) -> String {
+    let flows = Cookie::Flow.of(request, client.is_secure);
+    flows.unwrap_or_default()
+}
+
+fn set_flows(flows: &str, client: &Client) -> String {
+    let seconds = u32::try_from(FLOW_LIFETIME.as_secs()).ok();
+    Cookie::Flow.set(flows, client.is_secure, seconds)
 }
 
 /// Shows the login page with the reason, so that the user can try again or use a password.

@@ -2,6 +2,7 @@
 //!
 //! The browser keeps them in a cookie, encrypted and authenticated with the cluster key. Any node can
 //! therefore take the callback, and an unauthenticated visitor stores nothing in the cluster.
+//! The cookie is a list, newest first, because each of several tabs can have a login under way.
 
 use std::time::Duration;
 
@@ -21,6 +22,29 @@ use crate::auth::console_logins::new_token;
 pub const FLOW_LIFETIME: Duration = Duration::from_secs(10 * 60);
 /// A longer return path is dropped, so that the cookie stays within the limit of browsers.
 const MAX_RETURN_PATH_BYTES: usize = 1024;
+/// The oldest flows are dropped from a longer cookie. Browsers accept 4,096 bytes.
+const MAX_COOKIE_BYTES: usize = 3072;
+const SEPARATOR: &str = ".";
+
+/// The sealed flows in a cookie.
+pub(super) fn sealed_flows(cookie: &str) -> impl Iterator<Item = &str> {
+    let cookie = if cookie.len() <= MAX_COOKIE_BYTES {
+        cookie
+    } else {
+        ""
+    };
+    cookie.split(SEPARATOR).filter(|flow| !flow.is_empty())
+}
+
+/// The cookie for as many of the first sealed flows as fit.
+pub(super) fn cookie_of<'f>(flows: impl Iterator<Item = &'f str>) -> String {
+    let mut length = 0;
+    let fitting = flows.take_while(|flow| {
+        length += flow.len() + SEPARATOR.len();
+        length <= MAX_COOKIE_BYTES
+    });
+    fitting.collect::<Vec<_>>().join(SEPARATOR)
+}
 
 #[derive(Serialize, Deserialize)]
 pub(super) struct Flow {
@@ -35,7 +59,9 @@ pub(super) struct Flow {
 
 impl Flow {
     pub(super) fn new(return_to: &str) -> Result<Self, ServiceError> {
-        let fits = return_to.len() <= MAX_RETURN_PATH_BYTES;
+        // JSON would escape the other characters, and so lengthen the cookie.
+        let is_plain = |one: char| !one.is_control() && !matches!(one, '"' | '\\');
+        let fits = return_to.len() <= MAX_RETURN_PATH_BYTES && return_to.chars().all(is_plain);
         Ok(Self {
             state: new_token()?,
             nonce: new_token()?,
@@ -135,6 +161,19 @@ mod tests {
         for text in ["", "AAAA", &sealed[4..], &format!("AAAA{sealed}")] {
             assert!(Flow::open(text, "key", &own, now).is_none());
         }
+    }
+
+    #[test]
+    fn a_full_cookie_drops_its_oldest_flows() {
+        let mut cookie = String::new();
+        for return_to in ["", "a", "\"", "\u{1}"].repeat(5) {
+            let flow = Flow::new(&return_to.repeat(MAX_RETURN_PATH_BYTES)).unwrap();
+            let sealed = flow.seal("key", &settings(&[])).unwrap();
+            cookie = cookie_of([sealed.as_str()].into_iter().chain(sealed_flows(&cookie)));
+            assert!(cookie.len() <= MAX_COOKIE_BYTES);
+            assert_eq!(sealed_flows(&cookie).next(), Some(sealed.as_str()));
+        }
+        assert!(sealed_flows(&cookie).count() > 1);
     }
 
     /// The example of RFC 7636 Appendix B.

@@ -1,5 +1,6 @@
 //! Console logins by the authorization code flow with PKCE (OpenID Connect Core §3.1).
 
+use std::iter;
 use std::net::IpAddr;
 
 use hearth_base::clock::Timestamp;
@@ -9,7 +10,7 @@ use hearth_state::identities::{Access, Command as Change, Identity, Login};
 use hearth_state::{Command, State};
 
 use super::accounts::{VIA, account_to_bind};
-use super::flow::Flow;
+use super::flow::{Flow, cookie_of, sealed_flows};
 use super::jwt::{Claims, Token, TokenError, quoted};
 use super::provider::Metadata;
 use super::settings::Settings;
@@ -36,6 +37,13 @@ pub struct Callback<'c> {
 }
 
 /// A completed login.
+pub struct Completed {
+    pub login: SignedIn,
+    /// The browser's other logins that are under way. Empty if there are none.
+    pub cookie: String,
+}
+
+/// What a login gives access to.
 pub enum SignedIn {
     Console { token: String, return_to: String },
     SelfService(SelfService),
@@ -91,26 +99,27 @@ impl From<VerifyError> for LoginError {
 }
 
 impl OidcManager {
-    /// Starts a login that ends at the console page `return_to`.
+    /// Starts a login that ends at the console page `return_to`. `cookie` is that of earlier logins.
     ///
     /// # Errors
     /// Single sign-on is not configured, or the provider or the cluster is unavailable.
-    pub async fn begin_login(&self, return_to: &str) -> Result<Redirect, LoginError> {
-        self.redirect(return_to)
+    pub async fn begin_login(&self, return_to: &str, cookie: &str) -> Result<Redirect, LoginError> {
+        self.redirect(return_to, cookie)
             .await
             .inspect_err(log_provider_error)
     }
 
-    async fn redirect(&self, return_to: &str) -> Result<Redirect, LoginError> {
+    async fn redirect(&self, return_to: &str, cookie: &str) -> Result<Redirect, LoginError> {
         let state = self.backend.read().await?;
         let settings = Settings::of(&state).ok_or(LoginError::NotConfigured)?;
         let cached = self.providers.of(&state, &settings.issuer);
         let provider = cached.get().await.map_err(LoginError::Provider)?;
         let endpoint = provider.metadata.authorization_endpoint();
         let flow = Flow::new(return_to)?;
+        let sealed = flow.seal(state.properties.cluster_key(), &settings)?;
         Ok(Redirect {
             url: flow.authorization_url(endpoint.map_err(LoginError::Provider)?, &settings),
-            cookie: flow.seal(state.properties.cluster_key(), &settings)?,
+            cookie: cookie_of(iter::once(sealed.as_str()).chain(sealed_flows(cookie))),
         })
     }
 
@@ -125,7 +134,7 @@ impl OidcManager {
         &self,
         callback: &Callback<'_>,
         from: IpAddr,
-    ) -> Result<SignedIn, LoginError> {
+    ) -> Result<Completed, LoginError> {
         if let Some(seconds) = self.login_throttle.retry_after(from, None) {
             return Err(LoginError::Throttled(seconds));
         }
@@ -139,13 +148,15 @@ impl OidcManager {
         result.inspect_err(log_provider_error)
     }
 
-    async fn sign_in(&self, callback: &Callback<'_>, from: IpAddr) -> Result<SignedIn, LoginError> {
+    async fn sign_in(
+        &self,
+        callback: &Callback<'_>,
+        from: IpAddr,
+    ) -> Result<Completed, LoginError> {
         let state = self.backend.read().await?;
         let settings = Settings::of(&state).ok_or(LoginError::NotConfigured)?;
-        let key = state.properties.cluster_key();
-        let flow = Flow::open(callback.cookie, key, &settings, Timestamp::now());
-        let flow = flow.ok_or(LoginError::Expired)?;
-        check_response(callback, &flow, &settings)?;
+        let (flow, cookie) = take_flow(callback, &state, &settings)?;
+        check_response(callback, &settings)?;
         let (identity, claims) = self
             .identify(&state, &settings, &flow, callback.code)
             .await?;
@@ -179,17 +190,18 @@ impl OidcManager {
             address: from,
         }));
         let caller = Caller::new(&username, from, VIA);
-        match self.backend.execute_audited(&caller, text, login).await {
+        let login = match self.backend.execute_audited(&caller, text, login).await {
             Err(ServiceError::Refused(refusal)) => {
-                Err(LoginError::refused_user(&username, refusal))
+                return Err(LoginError::refused_user(&username, refusal));
             }
-            Err(error) => Err(error.into()),
-            Ok(()) if access == Access::Console => Ok(SignedIn::Console {
+            Err(error) => return Err(error.into()),
+            Ok(()) if access == Access::Console => SignedIn::Console {
                 token,
                 return_to: flow.return_to,
-            }),
-            Ok(()) => Ok(SignedIn::SelfService(SelfService { username, token })),
-        }
+            },
+            Ok(()) => SignedIn::SelfService(SelfService { username, token }),
+        };
+        Ok(Completed { login, cookie })
     }
 
     /// Redeems the code, and returns who the provider says that the user is.
@@ -256,15 +268,29 @@ impl OidcManager {
     }
 }
 
-/// Checks that the callback answers this browser's request, and is a success.
-fn check_response(
+/// The browser's flow that the callback answers, and the cookie for its other flows.
+fn take_flow(
     callback: &Callback<'_>,
-    flow: &Flow,
+    state: &State,
     settings: &Settings,
-) -> Result<(), LoginError> {
-    let reason = if !Secret::new(flow.state.as_str()).matches(callback.state) {
-        "the response belongs to another login, perhaps in another tab".to_owned()
-    } else if callback
+) -> Result<(Flow, String), LoginError> {
+    let (key, now) = (state.properties.cluster_key(), Timestamp::now());
+    let open = |sealed| Some((sealed, Flow::open(sealed, key, settings, now)?));
+    let mut flows: Vec<_> = sealed_flows(callback.cookie).filter_map(open).collect();
+    if flows.is_empty() {
+        return Err(LoginError::Expired);
+    }
+    let is_answered =
+        |(_, flow): &(_, Flow)| Secret::new(flow.state.as_str()).matches(callback.state);
+    let at = flows.iter().position(is_answered);
+    let at = at.ok_or_else(|| LoginError::refused("the response belongs to another login"))?;
+    let (_, flow) = flows.remove(at);
+    Ok((flow, cookie_of(flows.iter().map(|(sealed, _)| *sealed))))
+}
+
+/// Checks that the callback is a success from the right issuer.
+fn check_response(callback: &Callback<'_>, settings: &Settings) -> Result<(), LoginError> {
+    let reason = if callback
         .issuer
         .is_some_and(|issuer| issuer != settings.issuer)
     {

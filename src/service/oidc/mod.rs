@@ -39,7 +39,7 @@ use self::cache::ProviderCache;
 pub use self::check::Check;
 pub use self::flow::FLOW_LIFETIME;
 use self::jwt::{Claims, Token, TokenError};
-pub use self::login::{Callback, LoginError, Redirect, SignedIn};
+pub use self::login::{Callback, Completed, LoginError, Redirect, SignedIn};
 use self::provider::Client;
 pub use self::settings::{CALLBACK_PAGE, LOGIN_PAGE, Settings};
 use crate::auth::AuthManager;
