@@ -302,15 +302,20 @@ impl Overview {
 /// The host, the address and the id of a node.
 pub type NodeLocation<'n> = (Option<&'n str>, Option<&'n str>, u64);
 
-/// Display names for nodes: the host name, with the port if several nodes share a host.
+/// Display names for nodes: the host name, with the port if several nodes share a host. Nodes that
+/// share both are named by their addresses.
 pub fn display_names(nodes: &[NodeLocation]) -> Vec<String> {
+    fn port(address: Option<&str>) -> Option<&str> {
+        address?.rsplit(':').next()
+    }
     let name = |&(host, address, id): &NodeLocation| {
-        let port = address.and_then(|address| address.rsplit(':').next());
-        let is_shared = nodes.iter().filter(|other| other.0 == host).count() > 1;
-        match (host, port) {
-            (Some(host), Some(port)) if is_shared => format!("{host}:{port}"),
-            (Some(host), _) => host.to_owned(),
-            (None, _) => address.map_or_else(|| format!("node {id}"), str::to_owned),
+        let on_host = || nodes.iter().filter(|other| other.0 == host);
+        let on_port = on_host().filter(|other| port(other.1) == port(address));
+        match (host, port(address)) {
+            (Some(host), _) if on_host().count() == 1 => host.to_owned(),
+            (Some(host), None) => host.to_owned(),
+            (Some(host), Some(port)) if on_port.count() == 1 => format!("{host}:{port}"),
+            _ => address.map_or_else(|| format!("node {id}"), str::to_owned),
         }
     };
     nodes.iter().map(name).collect()
@@ -330,6 +335,15 @@ mod tests {
     const NOW: Timestamp = Timestamp(1_800_000_000_000);
 
     type Change = fn(&mut Vec<MemberStatus>);
+
+    #[test]
+    fn nodes_on_one_host_have_distinct_names() {
+        let addresses = ["10.0.0.1:5275", "10.0.0.2:5275", "10.0.0.2:5276"];
+        let mut nodes = addresses.map(|one| (Some("vm"), Some(one), 1)).to_vec();
+        nodes.push((Some("other"), Some("10.0.0.3:5275"), 4));
+        let names = ["10.0.0.1:5275", "10.0.0.2:5275", "vm:5276", "other"];
+        assert_eq!(display_names(&nodes), names);
+    }
 
     fn verdict(count: u64, change: Change) -> Verdict {
         let member = |id: u64| MemberStatus {
