@@ -550,6 +550,27 @@ fn a_power_cut_between_deletions_and_appends_leaves_the_store_intact() {
     });
 }
 
+/// sled splits and merges leaves during lookups, and nothing would sync what a reader writes.
+#[test]
+fn reading_after_a_large_update_writes_nothing() {
+    let dir = tempfile::tempdir().unwrap();
+    let mut engine = SledEngine::open(dir.path(), CACHE).unwrap();
+    let position = Arc::new(Mutex::new(0));
+    let recorded = Arc::clone(&position);
+    engine.on_sync(move |length| *recorded.lock().unwrap() = length);
+    let (space, mut rng) = (Keyspace::Archive, SeededRng(5));
+    write(&mut engine, vec![put(space, 9, "last")]);
+    for round in 0..12 {
+        let size = usize::try_from(rng.below(2_000_000)).unwrap();
+        write(&mut engine, vec![put(space, rng.below(3), vec![3; size])]);
+        engine.sync().unwrap();
+        let before = *position.lock().unwrap();
+        everything(&*engine.reader());
+        engine.sync().unwrap();
+        assert_eq!(*position.lock().unwrap(), before, "round {round}");
+    }
+}
+
 /// If it wrote more, a power failure could destroy older segments too.
 #[test]
 fn sled_never_writes_two_segments_between_syncs() {

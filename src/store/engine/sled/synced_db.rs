@@ -6,6 +6,7 @@
 //! lost, sled discards the whole store. [`SyncedDb`] therefore syncs the header of each segment
 //! before sled can name the segment in another one.
 
+use std::collections::BTreeMap;
 use std::fs::File;
 use std::io::{self, Seek, SeekFrom};
 use std::sync::Arc;
@@ -109,27 +110,35 @@ impl SyncedDb {
 
     /// Replaces or deletes (`None`) records atomically.
     ///
-    /// sled treats no part of a batch as durable until it has handed all of it to the kernel. So a
-    /// large batch needs a sync before it and before the next write, but none in between.
-    pub(crate) fn apply(
-        &mut self,
-        changes: impl IntoIterator<Item = (Vec<u8>, Option<Vec<u8>>)>,
-    ) -> io::Result<()> {
+    /// sled treats no part of a batch as durable until it has handed all of it to the kernel, so a
+    /// batch needs no sync in between. The leaves that it changes are split or merged by the next
+    /// lookup. Those lookups are made here, because nothing would sync what a reader writes.
+    pub(crate) fn apply(&mut self, changes: BTreeMap<Vec<u8>, Option<Vec<u8>>>) -> io::Result<()> {
+        let db = self.db()?;
         let mut batch = ::sled::Batch::default();
-        let mut cost = 0;
+        let mut keys = Vec::with_capacity(changes.len());
         for (key, record) in changes {
-            cost += record.as_deref().map_or(DELETE_COST, insert_cost);
             match record {
-                Some(record) => batch.insert(key, record),
-                None => batch.remove(key),
+                Some(record) => batch.insert(&key[..], record),
+                None => batch.remove(&key[..]),
             }
+            keys.push(key);
         }
-        // sled would flush at the start of the batch, after the check for a new segment.
-        self.db()?.flush().map_err(to_io_error)?;
-        self.sync_before(cost)?;
-        // The cost of merging leaves varies too much to rely on the estimate afterwards.
-        self.unsynced = self.max_unsynced();
-        self.db()?.apply_batch(batch).map_err(to_io_error)
+        self.flush(&db)?;
+        db.apply_batch(batch).map_err(to_io_error)?;
+        self.flush(&db)?;
+        for key in keys {
+            db.contains_key(key).map_err(to_io_error)?;
+            self.flush(&db)?;
+        }
+        Ok(())
+    }
+
+    /// Hands everything to the kernel, and syncs if that includes a new segment header.
+    fn flush(&mut self, db: &::sled::Db) -> io::Result<()> {
+        db.flush().map_err(to_io_error)?;
+        self.unsynced = usize::try_from(written_position(db) - self.synced).unwrap_or(0);
+        self.sync_before(0)
     }
 
     /// Makes everything durable.
