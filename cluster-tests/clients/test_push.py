@@ -331,3 +331,16 @@ def test_the_phones_of_a_dead_node_are_woken_and_stay_registered(hearth, service
     service.wakes(ann)
     assert len(registrations(hearth, ann)) == 1
     hearth.start()
+
+
+def test_an_unanswered_notification_is_repeated_as_soon_as_the_links_have_a_new_owner(hearth):
+    with scripted_peers(hearth) as start_peer:
+        peer = start_peer("push")
+        ann = logged_out(hearth, peer)
+        hearth.online().say(ann.jid, "hello")
+        peer.take("iq", containing=node_of(ann))
+        timeout = time.monotonic() + 30  # of the request
+        crash(hearth.owner(peer.domain))
+        peer.answer(peer.take("iq", containing=node_of(ann)))
+        assert time.monotonic() < timeout
+    hearth.start()

@@ -40,6 +40,7 @@ pub(crate) fn start(server: &Arc<Server>) {
         devices: HashMap::new(),
         services: HashMap::new(),
         results: Vec::new(),
+        link_owner: None,
     };
     let worker = Worker::leader_only("push").every(Duration::from_secs(1));
     server.service.workers().spawn(worker, notifier);
@@ -73,6 +74,8 @@ struct Notifier {
     services: HashMap<Jid, PushService>,
     /// Not in the log yet.
     results: Vec<PushResult>,
+    /// The incarnation of the gateway that the open requests were given to.
+    link_owner: Option<u64>,
 }
 
 impl Task for Notifier {
@@ -94,6 +97,7 @@ impl Task for Notifier {
         }
         self.server.service.push.record(&self.results).await?;
         self.results.clear();
+        self.follow_link_owner();
         self.send_due();
         self.report();
         Ok(if self.open.is_empty() {
@@ -152,6 +156,18 @@ impl Notifier {
         };
         let next = Some(now + pause.max(MIN_PAUSE));
         self.devices.insert(device, Device { next, pause });
+    }
+
+    /// Requests are lost with the owner of the links, so they are repeated without waiting for a timeout.
+    fn follow_link_owner(&mut self) {
+        let state = self.server.service.local();
+        let owner = state.link_owner().map(|owner| owner.incarnation);
+        if std::mem::replace(&mut self.link_owner, owner) != owner {
+            self.open = JoinSet::new();
+            self.services.values_mut().for_each(|one| one.open = 0);
+            self.devices
+                .retain(|_, one| one.next.is_some() && one.pause.is_zero());
+        }
     }
 
     fn send_due(&mut self) {
