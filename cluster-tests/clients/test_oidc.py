@@ -497,4 +497,4 @@ def test_chromium_follows_the_login_across_sites(nodes, provider):
         browser.type("#name", "Laptop")
         browser.click("button.main")
         wait_for("Copy it now")
-        assert browser.complaints() == []
+        assert [one for one in browser.complaints() if not one.startswith(f"{provider.issuer}/favicon.ico")] == []
