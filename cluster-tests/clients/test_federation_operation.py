@@ -89,6 +89,17 @@ def test_the_command_names_the_failing_step_and_exits_with_1(hearth, start_peer)
     assert "tcp" in done.stdout.lower() and f"{peer.address}:{STARTTLS_PORT}" in done.stdout and "authentication" not in done.stdout, done
 
 
+def test_a_check_of_the_own_domain_does_not_advise_a_rule(hearth):
+    done = federation(hearth.node, "check", hearth.domain)
+    assert (done.returncode, "is served here" in done.stdout, "--policy" in done.stdout) == (1, True, False)
+
+
+def test_a_link_with_a_queue_is_connecting_until_its_first_attempt_ends(hearth, start_peer):
+    peer = start_peer(offers_acks=False, confirms=False)
+    hearth.online().say(peer.jid(), "waiting")
+    hearth.link(peer.domain, state="connecting", queued=1)
+
+
 def test_without_a_listener_the_check_fails_at_the_configuration(hearth, start_peer):
     peer, node = start_peer(), Node(start=False)
     node.command = hearth.internet.command(*node.command)
@@ -127,7 +138,7 @@ def test_the_metrics_count_links_queues_and_stanzas(hearth, start_peer):
 
     def has_counted_the_links():
         states, counted = [link["state"] for link in hearth.links()], metrics(hearth.node)
-        return all(counted[f'links{{state="{state}"}}'] == states.count(state) for state in ("connected", "failed", "idle"))
+        return all(counted[f'links{{state="{state}"}}'] == states.count(state) for state in ("connected", "connecting", "failed", "idle"))
 
     ann.say(peer.jid(), "first", "second")
     hearth.link(peer.domain, state="failed")

@@ -97,16 +97,16 @@ fn links(call: &Call) -> Markup {
 }
 
 fn link_row(link: &LinkReport) -> Markup {
-    let (class, mark, state) = match link.state {
-        LinkState::Connected { .. } => ("good", "●", "connected"),
-        LinkState::Failed(_) => ("bad", "■", "failed"),
-        LinkState::Idle => ("quiet", "○", "idle"),
+    let (class, mark) = match link.state {
+        LinkState::Connected { .. } => ("good", "●"),
+        LinkState::Failed(_) => ("bad", "■"),
+        LinkState::Idle => ("quiet", "○"),
     };
     html! {
         tr {
             td.mono { b { (link.id.remote.as_str()) } br; span.quiet { "from " (link.id.local.as_str()) } }
             td.keep {
-                span class=(class) aria-hidden="true" { (mark) } " " (state)
+                span class=(class) aria-hidden="true" { (mark) } " " (link.state_name())
                 @if let Some(since) = link.since { br; span.quiet { "since " (time(since)) } }
             }
             td.n {

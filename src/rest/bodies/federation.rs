@@ -72,11 +72,12 @@ pub(crate) struct FederationLink {
     pub error: Option<FederationLinkError>,
 }
 
-/// A link is `idle` if it has no connection and has not failed.
+/// A link that has no connection and has not failed is `connecting` if stanzas are queued, and else `idle`.
 #[derive(Serialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub(crate) enum FederationLinkState {
     Connected,
+    Connecting,
     Failed,
     Idle,
 }

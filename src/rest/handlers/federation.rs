@@ -108,6 +108,10 @@ fn link(report: LinkReport) -> FederationLink {
         error: None,
     };
     match report.state {
+        LinkState::Idle if report.is_connecting() => FederationLink {
+            state: FederationLinkState::Connecting,
+            ..idle
+        },
         LinkState::Idle => idle,
         LinkState::Connected {
             address,

@@ -7,7 +7,6 @@ use std::sync::atomic::Ordering;
 use hearth_base::clock::{self, Timestamp};
 use hearth_base::telemetry::metrics::{self, Page};
 use hearth_state::State;
-use hearth_state::federation::LinkState;
 
 use super::ClusterManager;
 use crate::federation::{LinkReport, link_reports};
@@ -63,13 +62,11 @@ impl ClusterManager {
     /// There is no label for the domain, because users choose the domains.
     fn write_federation(page: &mut Page, state: &State) {
         let links = link_reports(state);
-        let state_of = |link: &LinkReport| match link.state {
-            LinkState::Connected { .. } => "connected",
-            LinkState::Failed(_) => "failed",
-            LinkState::Idle => "idle",
-        };
-        for name in ["connected", "failed", "idle"] {
-            let count = links.iter().filter(|link| state_of(link) == name).count();
+        for name in LinkReport::STATE_NAMES {
+            let count = links
+                .iter()
+                .filter(|link| link.state_name() == name)
+                .count();
             page.count("hearth_federation_links", &[("state", name)], count as u64);
         }
         let queued = links.iter().map(|link| link.queued).sum();

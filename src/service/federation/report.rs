@@ -43,6 +43,24 @@ pub struct LinkReport {
     pub oldest: Option<Timestamp>,
 }
 
+impl LinkReport {
+    pub const STATE_NAMES: [&'static str; 4] = ["connected", "connecting", "failed", "idle"];
+
+    /// Whether stanzas wait for an attempt that has neither succeeded nor failed yet.
+    pub fn is_connecting(&self) -> bool {
+        self.state == LinkState::Idle && self.queued > 0
+    }
+
+    pub fn state_name(&self) -> &'static str {
+        match self.state {
+            LinkState::Connected { .. } => "connected",
+            LinkState::Failed(_) => "failed",
+            LinkState::Idle if self.is_connecting() => "connecting",
+            LinkState::Idle => "idle",
+        }
+    }
+}
+
 /// The links that have a status or a queue, sorted by remote domain.
 pub fn link_reports(state: &State) -> Vec<LinkReport> {
     let (federation, owner) = (&state.federation, state.link_owner());

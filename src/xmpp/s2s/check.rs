@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use hearth_base::jid::Domain;
 use hearth_http::tls::Purpose;
-use hearth_service::domains::{Unroutable, check_link, policy};
+use hearth_service::domains::{DomainOwner, Unroutable, check_link, policy};
 use hearth_service::federation::{CheckedStep, policy_name};
 use hearth_state::federation::{LinkId, Step};
 use tokio::time::timeout;
@@ -77,6 +77,10 @@ async fn try_steps(
         Step::Configuration,
         describe_own_certificate(server, connector),
     ));
+    if service.owner_of(&service.local(), remote) != DomainOwner::Remote {
+        let message = format!("{remote} is served here; name the domain of another server");
+        return Err(DialError::new(Step::Policy, message));
+    }
     let advice = format!("allow it with `hearth federation domain set {remote} --policy allow`");
     allowed.map_err(|why| DialError::new(Step::Policy, format!("{why}; {advice}")))?;
     let policy = policy_name(policy(&service.local(), remote));

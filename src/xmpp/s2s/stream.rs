@@ -294,7 +294,7 @@ pub(super) async fn round_trip(
     within(time, Step::Return, answered).await.map_err(|error| {
         let (LinkId { remote, local }, reason) = (link, error.failure.message);
         let advice =
-            format!("check the DNS records, the certificate and the federation port of {local}");
+            format!("check the DNS records, the certificate and the federation port of {local}. After a failed attempt, some servers wait minutes before they connect again");
         DialError::new(
             Step::Return,
             format!("no response from {remote} has reached us ({reason}); {advice}"),
