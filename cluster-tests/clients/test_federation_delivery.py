@@ -5,7 +5,7 @@ import time
 
 import pytest
 
-from conftest import DOMAIN
+from conftest import DOMAIN, PATIENCE
 from internet import private_internet
 from offline import assert_identical, crash
 from peers import PEERS, Hearth, federate, new_name, tidy
@@ -92,6 +92,24 @@ def test_inbound_messages_are_confirmed_only_after_they_are_committed(hearth, st
     peer.take("iq", id="after", type="result")
     crash(node)
     assert sorted(hearth.login(recipient.partition("@")[0]).archive()) == ["acknowledged", "pinged"]
+
+
+def test_what_a_peer_without_acknowledgements_has_sent_arrives_when_the_quorum_is_back(hearth, start_peer):
+    peer, node = start_peer(), hearth.nodes[0]
+    recipient, stream = hearth.account(new_name()), peer.connect(node=node)
+    stream.send(f"<iq type='get' id='ready' from='{peer.domain}' to='{DOMAIN}'>{PING}</iq>")
+    peer.take("iq", id="ready")
+    for other in hearth.nodes[1:]:
+        other.process.send_signal(signal.SIGSTOP)
+    try:
+        for text in numbers(50):
+            stream.send(chat(peer.jid(), recipient, text) + f"<presence from='{peer.jid()}' to='{recipient}'/>")
+        assert stream.ended.wait(PATIENCE), "the peer is not told to connect to another node"
+        stream.drop()
+    finally:
+        hearth.signal(signal.SIGCONT)
+    hearth.start()
+    assert hearth.online(recipient.partition("@")[0]).bodies_up_to("49") == numbers(50)
 
 
 # Failing peers

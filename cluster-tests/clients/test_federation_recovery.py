@@ -1,5 +1,6 @@
 """What users see after a peer has crashed, its rule has changed, or a node has hung or stopped; and what a peer can make the cluster keep."""
 
+import os
 import signal
 import time
 
@@ -84,18 +85,20 @@ def test_a_node_that_was_declared_down_delivers_a_peers_old_messages_but_not_its
     ann.take("message", body="before")
     frozen.process.send_signal(signal.SIGSTOP)
     try:
+        os.waitid(os.P_PID, frozen.process.pid, os.WSTOPPED)
         stream.send(f"<presence from='{peer.jid()}' to='{ann.jid}'/>" + chat(peer.jid(), ann.jid, "late"))
         eventually(lambda: sum(one["up"] for one in get(healthy, "/cluster")["nodes"]) == 2, "that the node is down")
     finally:
         frozen.process.send_signal(signal.SIGCONT)
     ann.take("message", body="late")
     assert ann.settle().pending("presence", sender=peer.jid()) == []
+    eventually(lambda: all(one["up"] for one in get(healthy, "/cluster")["nodes"]), "that the node is up again")
 
 
 def test_a_stopping_node_closes_its_port_first_and_still_reads_what_the_peer_has_sent(hearth, start_peer):
     peer, (staying, _, stopping) = start_peer(), hearth.nodes
     ann, stream = hearth.online(node=staying), peer.dial(node=stopping).secure(peer.certificate)
-    assert stream.external()
+    assert stream.external(), stream.features
     stopping.process.terminate()
     eventually(lambda: not is_listening(stopping.address, STARTTLS_PORT), "that the port is closed")
     stream.send(chat(peer.jid(), ann.jid, "crossing") + "</stream:stream>")

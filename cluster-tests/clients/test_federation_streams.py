@@ -363,3 +363,10 @@ def test_an_oversized_inbound_stanza_ends_only_its_stream(start_peer, ann):
     assert stream.ended.wait(PATIENCE)
     peer.send(chat(peer.jid(), ann.jid, "small"))
     assert ann.bodies_up_to("small") == ["small"]
+
+
+def test_a_stanza_that_escaping_has_made_six_times_as_large_does_not_end_the_stream(start_peer, ann):
+    peer = start_peer()
+    large = f"<message from='{peer.jid()}' to='{ann.jid}' type='chat' id='large'><body>{'&apos;' * 260_000}</body></message>"
+    peer.connect().send(chat(peer.jid(), ann.jid, "before") + large + chat(peer.jid(), ann.jid, "after"))
+    assert ann.bodies_up_to("after") == ["before", "'" * 260_000, "after"]

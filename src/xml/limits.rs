@@ -50,9 +50,10 @@ impl Limits {
     };
 
     /// For another server that has authenticated. It may relay stanzas above our clients' limit, which
-    /// are then refused one by one instead of ending the stream.
+    /// are then refused one by one instead of ending the stream. Its own clients usually have the same
+    /// limit, and escaping can turn each of their bytes into six.
     pub const SERVER: Self = Self {
-        stanza_bytes: 4 * Self::AFTER_LOGIN.stanza_bytes,
+        stanza_bytes: 7 * Self::AFTER_LOGIN.stanza_bytes,
         nodes: 8 * Self::AFTER_LOGIN.nodes,
         ..Self::AFTER_LOGIN
     };

@@ -8,6 +8,7 @@ use std::pin::Pin;
 use std::task::{Context, Poll, ready};
 
 use bytes::Bytes;
+use futures_util::FutureExt;
 use hearth_xml::Transport;
 use tokio::io::{AsyncRead, AsyncWrite, AsyncWriteExt, ReadBuf};
 use tokio::net::TcpStream;
@@ -56,7 +57,13 @@ impl ClientSocket {
         match self {
             Self::Tcp(socket) => read(socket).await,
             Self::Tls(socket) => read(socket.as_mut()).await,
-            Self::Server(socket) => read(socket.as_mut()).await,
+            // The library reports an alert ahead of the data that was received together with it.
+            Self::Server(socket) => read(socket.as_mut()).await.or_else(|error| {
+                match read(socket.as_mut()).now_or_never() {
+                    Some(Ok(Some(earlier))) => Ok(Some(earlier)),
+                    _ => Err(error),
+                }
+            }),
             Self::WebSocket(messages) => Ok(messages.incoming.recv().await),
             Self::Bosh(session) => Ok(session.incoming.recv().await),
             Self::Closed => Ok(None),

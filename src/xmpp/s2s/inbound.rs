@@ -2,6 +2,8 @@
 //! precede it are in the log.
 
 use std::convert::Infallible;
+use std::net::{Shutdown, TcpStream};
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use futures_util::FutureExt;
@@ -11,19 +13,23 @@ use hearth_service::ServiceError;
 use hearth_service::domains::{DomainOwner, Unroutable};
 use hearth_state::federation::LinkId;
 use hearth_xml::{Element, Received, StreamCondition, ns};
-use tokio::time::timeout;
+use tokio::time::{Instant, sleep, timeout};
 
 use super::incoming::{Incoming, error};
 use crate::auth::negotiation::no_quorum_error;
 use crate::connection::channel::StreamEnd;
 use crate::foreign::Inbox;
 use crate::message::{refusal_error, reject};
+use crate::server::Server;
 use crate::stanza_error::{StanzaCondition, StanzaError};
 
 /// How many stanzas share a log entry, at most.
 const BATCH_SIZE: usize = 100;
 /// The peer connects again when it has something to send.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(30 * 60);
+/// The total time to wait for the last stanzas of a peer. The time to handle them does not count.
+const DRAIN_TIMEOUT: Duration = Duration::from_secs(1);
+const READ_RETRY_DELAY: Duration = Duration::from_millis(100);
 
 impl Incoming<'_> {
     /// Serves an authenticated stream, and returns why it ends.
@@ -35,6 +41,7 @@ impl Incoming<'_> {
                 format!("too many connections from {peer}"),
             );
         };
+        let socket = self.unacknowledged.as_ref().map(Arc::downgrade);
         let serve = async {
             let Err(end) = self.serve().await;
             // The peer may send a message and disconnect at once.
@@ -42,7 +49,7 @@ impl Incoming<'_> {
         };
         tokio::select! {
             end = serve => end,
-            () = server.quorum_lost() => no_quorum_error().into(),
+            () = give_up(server, socket) => no_quorum_error().into(),
         }
     }
 
@@ -88,18 +95,20 @@ impl Incoming<'_> {
         self.put_ack();
         self.channel
             .put_with(|transport, text| text.push_str(transport.end()));
-        let drain = async {
-            self.channel.flush().await?;
-            loop {
-                match self.channel.receive_part().await? {
-                    Received::Stanza(stanza) if stanza.namespace() == ns::CLIENT => {
-                        self.handle(stanza).await?
-                    }
-                    _ => {}
-                }
+        let _ = timeout(DRAIN_TIMEOUT, self.channel.flush()).await; // our side may be closed already
+        let (mut left, mut since) = (DRAIN_TIMEOUT, Instant::now());
+        while !left.is_zero()
+            && let Ok(Ok(received)) = timeout(left, self.channel.receive_part()).await
+        {
+            left = left.saturating_sub(since.elapsed());
+            if let Received::Stanza(stanza) = received
+                && stanza.namespace() == ns::CLIENT
+                && self.handle(stanza).await.is_err()
+            {
+                break;
             }
-        };
-        let _: Result<Result<(), StreamEnd>, _> = timeout(Duration::from_secs(1), drain).await;
+            since = Instant::now();
+        }
         StreamEnd::ConnectionLost
     }
 
@@ -116,7 +125,7 @@ impl Incoming<'_> {
                 self.handled = self.handled.map(|count| count.wrapping_add(1));
             }
             ("enable", ns::SM) if self.handled.is_none() => {
-                self.handled = Some(0);
+                (self.handled, self.unacknowledged) = (Some(0), None);
                 self.channel.put(&Element::new("enabled", ns::SM));
             }
             ("r", ns::SM) => {
@@ -151,7 +160,7 @@ impl Incoming<'_> {
             Ok(owner) => {
                 if !Inbox::can_batch(owner, &stanza) {
                     self.commit().await?;
-                    self.server.catch_up(&mut self.channel).await?;
+                    self.catch_up().await?;
                     // A late message is better than none, but old presence would replace newer.
                     if stanza.name() != "message" && self.is_stale() {
                         return Ok(());
@@ -164,6 +173,16 @@ impl Incoming<'_> {
         };
         self.server.respond(response);
         Ok(())
+    }
+
+    /// A failed read, as during an election, must not end the stream and lose what follows on it.
+    async fn catch_up(&mut self) -> Result<(), StreamEnd> {
+        loop {
+            match self.server.catch_up(&mut self.channel).await {
+                Err(_) if !self.server.is_stopping() => sleep(READ_RETRY_DELAY).await,
+                done => return done,
+            }
+        }
     }
 
     /// The normalised addresses, whose domains must have been authenticated (RFC 6120 §8.1.2.2). `None`
@@ -264,6 +283,19 @@ impl Incoming<'_> {
             server.wait_until_dispatched().await;
         }
         Ok(())
+    }
+}
+
+/// Returns when a stream has to end for lack of a quorum.
+///
+/// A peer without acknowledgements cannot tell what is lost with a stream. For it, only our side is
+/// closed, so that it connects to another node. What it has sent is handled when the quorum is back.
+async fn give_up(server: &Server, unacknowledged: Option<Weak<TcpStream>>) {
+    server.quorum_lost().await;
+    if let Some(socket) = unacknowledged.and_then(|socket| socket.upgrade()) {
+        let _ = socket.shutdown(Shutdown::Write); // the peer may have disconnected
+        server.stopped().await;
+        server.quorum_lost().await;
     }
 }
 

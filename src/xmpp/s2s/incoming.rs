@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::net::IpAddr;
+use std::os::fd::AsFd;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -49,6 +50,8 @@ pub(super) struct Incoming<'s> {
     pub inbox: Inbox,
     /// How many stanzas it has carried since the peer enabled acknowledgements (XEP-0198).
     pub handled: Option<u32>,
+    /// A second handle of the connection, as long as the peer uses no acknowledgements.
+    pub unacknowledged: Option<Arc<std::net::TcpStream>>,
 }
 
 pub(super) fn error(condition: StreamCondition, text: impl Into<String>) -> StreamEnd {
@@ -67,6 +70,7 @@ impl Server {
         let Some(connector) = &self.federation.connector else {
             return;
         };
+        let handle = socket.as_fd().try_clone_to_owned().ok();
         let mut stream = Incoming {
             server: &self,
             connector,
@@ -78,6 +82,7 @@ impl Server {
             dialbacks: 0,
             inbox: Inbox::default(),
             handled: None,
+            unacknowledged: handle.map(|handle| Arc::new(handle.into())),
         };
         let negotiation = with_deadline(
             Instant::now() + LOGIN_TIMEOUT,
