@@ -200,7 +200,7 @@ properties! {
     BOSH_ENABLED: Flag = "httpbind.enabled", Flag::new(true), listed;
     /// Whether BOSH responses have CORS headers, which pages of other origins need.
     CORS_ENABLED: Flag = "httpbind.CORS.enabled", Flag::new(true), listed;
-    /// The origins whose pages can use BOSH, such as https://portal.example.org; * allows all.
+    /// The origins whose pages can use BOSH, each with its scheme and host; * allows all.
     CORS_ORIGINS: List = "httpbind.CORS.domains", List::new("*", checks::origin), listed;
     /// The request headers that those pages can send.
     CORS_HEADERS: List = "httpbind.CORS.headers", List::new("Overwrite,Destination,Content-Type,Depth,User-Agent,X-File-Size,X-Requested-With,If-Modified-Since,X-File-Name,Cache-Control", checks::header_value), listed;

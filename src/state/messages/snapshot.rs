@@ -37,7 +37,7 @@ enum Record {
     Offline(Localpart, Vec<u64>),
     Unread(Localpart, u64),
     Archive(Localpart, u64),
-    /// A page of [`Erased`].
+    /// A page of [`super::Erased`].
     #[serde(serialize_with = "Since::<2>::variant")]
     Erased((u64, erased::Page)),
     #[serde(serialize_with = "Since::<3>::variant")]
