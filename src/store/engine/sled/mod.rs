@@ -126,10 +126,9 @@ impl SledEngine {
         let keys = self.defragmenter.is_running().then(|| changes.keys());
         match changes {
             // Cheaper than a sled batch, and as safe: after a crash nothing reads beyond the ends
-            // in the commit record. The last key is inserted first, so that a concurrent reader
-            // finds a value only once all its chunks exist.
+            // in the commit record.
             RecordChanges::Append(records) => {
-                for (key, record) in records.into_iter().rev() {
+                for (key, record) in records {
                     self.db.insert(&key, record)?;
                 }
                 self.db.insert(commit_key, commit)?;

@@ -35,8 +35,8 @@ pub(super) struct WriteSet<'a> {
 
 /// The records that a batch changes, by their keys.
 pub(super) enum RecordChanges {
-    /// New records past the ends of their keyspaces.
-    Append(BTreeMap<Vec<u8>, Vec<u8>>),
+    /// New records past the ends of their keyspaces, in the order in which to insert them.
+    Append(Vec<(Vec<u8>, Vec<u8>)>),
     /// Any records; `None` deletes one.
     Update(BTreeMap<Vec<u8>, Option<Vec<u8>>>),
 }
@@ -44,7 +44,7 @@ pub(super) enum RecordChanges {
 impl RecordChanges {
     pub(super) fn keys(&self) -> Vec<Vec<u8>> {
         match self {
-            Self::Append(records) => records.keys().cloned().collect(),
+            Self::Append(records) => records.iter().map(|(key, _)| key.clone()).collect(),
             Self::Update(records) => records.keys().cloned().collect(),
         }
     }
@@ -200,8 +200,12 @@ impl<'a> WriteSet<'a> {
 
 /// Values of consecutive keys share a block until it is full. A value that is too large for a
 /// record is split into chunks.
-fn encode_values(values: AppendMap<Bytes>) -> io::Result<BTreeMap<Vec<u8>, Vec<u8>>> {
-    let mut records = BTreeMap::new();
+///
+/// The records are in ascending order, because sled then leaves each full leaf in one piece, which
+/// takes one disk read. Only chunks come before the record that describes them, so that a concurrent
+/// reader never finds an incomplete value.
+fn encode_values(values: AppendMap<Bytes>) -> io::Result<Vec<(Vec<u8>, Vec<u8>)>> {
+    let mut records = Vec::new();
     let mut values = values.into_entries().peekable();
     let mut block: Vec<Option<Bytes>> = Vec::new();
     while let Some(((space, first), value)) = values.next() {
@@ -224,13 +228,13 @@ fn encode_values(values: AppendMap<Bytes>) -> io::Result<BTreeMap<Vec<u8>, Vec<u
             }
             _ => record::encode_block(&key, &block)?,
         };
-        records.insert(key, record);
+        records.push((key, record));
     }
     Ok(records)
 }
 
 fn add_chunks(
-    records: &mut BTreeMap<Vec<u8>, Vec<u8>>,
+    records: &mut Vec<(Vec<u8>, Vec<u8>)>,
     space: Keyspace,
     key: u64,
     value: &Bytes,
@@ -239,8 +243,32 @@ fn add_chunks(
     for chunk in value.chunks(MAX_RECORD) {
         let chunk_key = record::chunk_key(space, key, count);
         let record = record::encode_value(&chunk_key, chunk);
-        records.insert(chunk_key, record);
+        records.push((chunk_key, record));
         count += 1;
     }
     Chunks::of(count, value)
+}
+
+#[cfg(test)]
+#[allow(clippy::unwrap_used)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn records_ascend_and_chunks_precede_the_record_that_describes_them() {
+        let space = Keyspace::Archive;
+        let mut values = AppendMap::default();
+        for (key, length) in [(1, MAX_RECORD), (2, MAX_RECORD + 1), (3, 1)] {
+            values.insert(space, key, Bytes::from(vec![0; length]));
+        }
+        let (keys, _): (Vec<_>, Vec<_>) = encode_values(values).unwrap().into_iter().unzip();
+        let expected = [
+            record::record_key(space, 1),
+            record::chunk_key(space, 2, 0),
+            record::chunk_key(space, 2, 1),
+            record::record_key(space, 2),
+            record::record_key(space, 3),
+        ];
+        assert_eq!(keys, expected);
+    }
 }
