@@ -2,7 +2,8 @@
 //!
 //! The cost of a snapshot is proportional to the size of the state, so one is due when the log has
 //! grown in proportion to the last snapshot. This keeps the amortized cost per write constant as
-//! the state grows, and keeps replay at startup short.
+//! the state grows, and keeps replay at startup short. Size alone does not bound that replay, because
+//! a small entry can do much work, such as a message to a large group. So the time counts too.
 
 use std::future::Future;
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -16,6 +17,9 @@ use super::retention::{LogPart, RetainedLog};
 
 /// The minimum time between two snapshots, unless the log grows very fast.
 const MIN_INTERVAL: Duration = Duration::from_secs(180);
+
+/// A snapshot is also due once the log since the last one has taken this long to apply.
+const MAX_APPLY_TIME: Duration = Duration::from_secs(30);
 
 /// A snapshot that was requested but not taken is requested again after this time.
 const RETRY_INTERVAL: Duration = Duration::from_millis(100);
@@ -47,9 +51,10 @@ impl CompactionPolicy {
     /// Whether a snapshot is due after the log has grown by `growth` since the last one.
     fn is_due(&self, growth: LogSize, last: &LastSnapshot, now: Instant) -> bool {
         let exceeds = |limit: u64| growth.bytes > limit.max(last.bytes / 2);
+        let is_long = exceeds(self.min_bytes) || growth.apply_time > MAX_APPLY_TIME;
         growth.entries > self.max_entries
             || exceeds(self.max_bytes)
-            || exceeds(self.min_bytes) && now.duration_since(last.at) >= self.min_interval
+            || is_long && now.duration_since(last.at) >= self.min_interval
     }
 }
 
@@ -66,6 +71,8 @@ struct LastSnapshot {
 pub struct LogSize {
     pub bytes: u64,
     pub entries: u64,
+    /// How long it took to apply.
+    pub apply_time: Duration,
 }
 
 /// Tracks log growth, requests snapshots, and determines what may be purged after them.
@@ -117,6 +124,7 @@ impl LogGrowth {
         let mut counts = self.counts();
         counts.applied.entries += size.entries;
         counts.applied.bytes += size.bytes;
+        counts.applied.apply_time += size.apply_time;
         let bytes = size.bytes;
         counts.kept.add(LogPart { last, bytes }, Instant::now());
         drop(counts);
@@ -163,9 +171,11 @@ impl LogGrowth {
 
     fn is_due(&self) -> bool {
         let counts = self.counts();
+        let (applied, covered) = (counts.applied, counts.covered);
         let growth = LogSize {
-            bytes: counts.applied.bytes - counts.covered.bytes,
-            entries: counts.applied.entries - counts.covered.entries,
+            bytes: applied.bytes - covered.bytes,
+            entries: applied.entries - covered.entries,
+            apply_time: applied.apply_time.saturating_sub(covered.apply_time),
         };
         self.policy
             .is_due(growth, &counts.last_snapshot, Instant::now())
@@ -220,7 +230,27 @@ mod tests {
     }
 
     fn size(entries: u64, bytes: u64) -> LogSize {
-        LogSize { bytes, entries }
+        LogSize {
+            bytes,
+            entries,
+            apply_time: Duration::ZERO,
+        }
+    }
+
+    #[test]
+    fn a_snapshot_is_due_when_a_short_log_was_slow_to_apply() {
+        let growth = new();
+        let slow = LogSize {
+            apply_time: MAX_APPLY_TIME,
+            ..size(1, 1)
+        };
+        growth.applied(slow, 1);
+        assert!(!growth.is_due());
+        growth.applied(slow, 2);
+        assert!(growth.is_due());
+        growth.took_snapshot(growth.total(), 2, 10);
+        growth.applied(slow, 3);
+        assert!(!growth.is_due());
     }
 
     #[test]

@@ -189,7 +189,11 @@ impl<R: Replica> StateMachine<R> {
         }
         written?;
         self.deps.note_tables();
-        self.deps.growth.applied(batch.size, last.index);
+        let size = LogSize {
+            apply_time: started.elapsed(),
+            ..batch.size
+        };
+        self.deps.growth.applied(size, last.index);
         Ok(())
     }
 }
