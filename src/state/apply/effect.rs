@@ -318,6 +318,7 @@ impl Effect {
                 LoginTokens,
                 Identities,
                 Webhooks,
+                Federation,
             ],
             Self::CleanupPending(_) => &[Cleanups],
             Self::CleanupContinued(_) => &[Rosters, Rooms, PubSub],

@@ -19,7 +19,7 @@ mod tests;
 use std::sync::Arc;
 
 use hearth_base::formats::Since;
-use hearth_base::jid::{Domain, Jid};
+use hearth_base::jid::{BareJid, Domain, Jid};
 use imbl::OrdMap;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
@@ -160,7 +160,10 @@ impl Federation {
             return Err(Refusal::TooMany("messages in one command".into()));
         }
         let removed = returned.into_iter();
-        let errors = removed.filter_map(|(id, error)| self.queues.remove(link, id).and(error));
+        let errors = removed.filter_map(|(id, error)| {
+            let queued = self.queues.remove(link, id)?;
+            error.filter(|error| error.to.bare == queued.sender)
+        });
         Ok(Output {
             effects: errors
                 .map(|error| Effect::MessageSent(Arc::new(error)))
@@ -236,6 +239,10 @@ impl Collection for Federation {
         match effect {
             Effect::ForRemoteServer(outbound) => self.enqueue(cx, *outbound),
             Effect::SessionsEnded { sessions, .. } => self.end_directed_presence(cx, &sessions),
+            Effect::UserDeleted(name) | Effect::UserRenamed { from: name, .. } => {
+                self.queues.disown(&BareJid::new(Some(&name), &cx.domain));
+                Output::default()
+            }
             _ => Output::default(),
         }
     }

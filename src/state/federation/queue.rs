@@ -76,6 +76,7 @@ pub struct Queued {
     /// The index of the log entry that queued it.
     pub index: u64,
     pub since: Timestamp,
+    /// The user or room that sent it, or their domain once the user no longer has that name.
     pub sender: BareJid,
     pub item: Item,
 }
@@ -190,6 +191,24 @@ impl Queues {
         queue.weight += queued.item.weight();
         self.weight += queued.item.weight();
         queue.items.push_back(queued);
+    }
+
+    /// Passes a user's items to their domain. They are still delivered, but a later account of that
+    /// name gets no errors about them.
+    pub(super) fn disown(&mut self, user: &BareJid) {
+        let Some(count) = self.by_sender.remove(user) else {
+            return;
+        };
+        let domain = BareJid::new(None, &user.to_domain());
+        for (link, mut queue) in self.by_link.clone() {
+            let owned = queue.iter().enumerate();
+            let owned = owned.filter_map(|(at, one)| (one.sender == *user).then_some(at));
+            for at in owned.collect::<Vec<_>>() {
+                Arc::make_mut(&mut Arc::make_mut(&mut queue).items[at]).sender = domain.clone();
+            }
+            self.by_link.insert(link, queue);
+        }
+        *self.by_sender.entry(domain).or_default() += count;
     }
 
     /// Removes the items up to this id.

@@ -4,8 +4,9 @@ use crate::components::arbitrary::{NODE, jid};
 use crate::messages::{self, NewMessage, RoomMessageKind};
 use crate::rooms::{self, Address, HistoryRequest, JoinRequest, Settings, remote_serial};
 use crate::sessions::SessionRef;
-use crate::testing::World;
-use crate::{Applied, Outcome, Reply, nodes, services};
+use crate::testing::arbitrary::create;
+use crate::testing::{World, name};
+use crate::{Applied, Outcome, Reply, nodes, services, users};
 
 const ANN: &str = "ann@example.org/phone";
 const ROOM: &str = "team@conference.example.org";
@@ -150,6 +151,32 @@ fn a_returned_message_causes_one_error_even_for_a_sender_who_is_offline() {
         (queued(&world), world.state.messages.offline("ann")),
         (vec![], 1)
     );
+}
+
+#[test]
+fn messages_of_a_deleted_user_stay_queued_and_are_not_returned_to_a_namesake() {
+    let (mut world, _, serial) = world();
+    for _ in 0..3 {
+        send(&mut world, serial, chat(REMOTE, "hi"));
+    }
+    let delete = users::Command::Delete(name("ann"));
+    world.apply(delete).outcome.unwrap();
+    world.apply(create("ann")).outcome.unwrap();
+    assert_eq!(queued(&world), [1, 2, 3].map(Item::Message));
+    let capacity = world
+        .state
+        .federation
+        .queues
+        .capacity(&link(), &jid(ANN).bare);
+    assert_eq!(capacity, Capacity::Available);
+
+    let returned = vec![(1, error(jid(ANN), "<message type='error'/>".into()))];
+    world
+        .apply(Command::Return((link(), returned)))
+        .outcome
+        .unwrap();
+    assert_eq!(queued(&world), [2, 3].map(Item::Message));
+    assert_eq!(world.state.messages.offline("ann"), 0);
 }
 
 #[test]

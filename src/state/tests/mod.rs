@@ -14,7 +14,7 @@ use uuid::Uuid;
 
 use super::{
     CollectionId, Context, LogEntry, Output, Proposal, Refusal, Report, RequestId, State, Step,
-    encoding, jobs, requests, users,
+    encoding, federation, jobs, requests, users,
 };
 use crate::testing::{World, arbitrary, empty, name};
 
@@ -109,6 +109,12 @@ proptest! {
         }
         world.apply(arbitrary::create("ann"));
         world.apply(users::Command::Delete(name("ann"))).outcome.unwrap();
+        // Stanzas for other servers name the user until they are delivered. Among them are those that
+        // end the user's subscriptions.
+        let links: Vec<_> = world.state.federation.queues.iter().map(|(link, _)| link.clone()).collect();
+        for link in links {
+            world.apply(federation::Command::Confirm((link, u64::MAX))).outcome.unwrap();
+        }
         let audit = CollectionId::Audit as u8;
         for (collection, record) in records(&world.state).into_iter().filter(|(collection, _)| *collection != audit) {
             let jid = b"ann@example.org";
