@@ -180,6 +180,20 @@ def test_after_the_queue_timeout_the_sender_gets_an_error_even_if_offline(hearth
     assert peer.bodies_up_to("new") == ["new"]
 
 
+def test_errors_follow_a_renamed_sender_and_do_not_reach_a_new_account_of_the_old_name(hearth, start_peer):
+    peer, ann, name = start_peer(listens=False), hearth.online(), new_name()
+    ann.say(peer.jid(), "waiting").presence(peer.jid(), "subscribe").settle()
+    assert hearth.node.api("PUT", f"/users/{ann.name}", json={"username": name}).ok
+    hearth.accounts.add(name)
+    hearth.register(ann.name)
+    renamed, namesake = hearth.online(name), hearth.online(ann.name)
+    with hearth.setting(QUEUE_TIMEOUT, "2"):
+        assert renamed.take("message", id="waiting").error == "remote-server-timeout"
+        assert renamed.take("presence", type="error").error == "remote-server-timeout"
+    namesake.settle()
+    assert namesake.pending("message", type="error") + namesake.pending("presence", type="error") == []
+
+
 def test_a_sender_with_a_thousand_waiting_messages_is_refused_and_others_are_not(hearth, start_peer):
     peer, ann, bob = start_peer(listens=False), hearth.online(), hearth.online()
     ann.say(peer.jid(), *numbers(1000)).settle().say(peer.jid(), "1000")

@@ -4,6 +4,7 @@
 //! ```text
 //! rules    which domains are allowed
 //! queue    the stanzas that a peer has not confirmed yet
+//! senders  whose stanzas those are
 //! status   what each link last reported
 //! ```
 
@@ -11,6 +12,7 @@
 pub mod arbitrary;
 mod queue;
 mod rules;
+mod senders;
 mod status;
 #[cfg(test)]
 #[allow(clippy::unwrap_used)]
@@ -19,7 +21,7 @@ mod tests;
 use std::sync::Arc;
 
 use hearth_base::formats::Since;
-use hearth_base::jid::{BareJid, Domain, Jid};
+use hearth_base::jid::{BareJid, Domain, Jid, Localpart};
 use imbl::OrdMap;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
@@ -106,7 +108,7 @@ enum Record {
     Rule(Domain, Rule),
     Gateway(Gateway),
     LastId(u64),
-    Queued(LinkId, Arc<Queued>),
+    Queued(LinkId, Queued<BareJid>),
     Status(LinkId, Arc<Status>),
     Directed(Directed),
 }
@@ -161,8 +163,11 @@ impl Federation {
         }
         let removed = returned.into_iter();
         let errors = removed.filter_map(|(id, error)| {
-            let queued = self.queues.remove(link, id)?;
-            error.filter(|error| error.to.bare == queued.sender)
+            let sender = self.queues.sender(link, id).cloned();
+            self.queues.remove(link, id)?;
+            let mut error = error?;
+            error.to.bare = sender?;
+            Some(error)
         });
         Ok(Output {
             effects: errors
@@ -236,15 +241,17 @@ impl Collection for Federation {
     }
 
     fn on_effect(&mut self, cx: &Context, effect: Effect) -> Output {
+        let jid = |name: &Localpart| BareJid::new(Some(name), &cx.domain);
         match effect {
-            Effect::ForRemoteServer(outbound) => self.enqueue(cx, *outbound),
-            Effect::SessionsEnded { sessions, .. } => self.end_directed_presence(cx, &sessions),
-            Effect::UserDeleted(name) | Effect::UserRenamed { from: name, .. } => {
-                self.queues.disown(&BareJid::new(Some(&name), &cx.domain));
-                Output::default()
+            Effect::ForRemoteServer(outbound) => return self.enqueue(cx, *outbound),
+            Effect::SessionsEnded { sessions, .. } => {
+                return self.end_directed_presence(cx, &sessions);
             }
-            _ => Output::default(),
+            Effect::UserDeleted(name) => self.queues.senders.delete(&jid(&name)),
+            Effect::UserRenamed { from, to } => self.queues.senders.rename(&jid(&from), jid(&to)),
+            _ => {}
         }
+        Output::default()
     }
 
     fn records(&self) -> Records<'_> {
@@ -252,11 +259,8 @@ impl Collection for Federation {
         let rules = rules.map(|(domain, rule)| Record::Rule(domain.clone(), *rule));
         let gateways = self.gateways.iter().copied().map(Record::Gateway);
         let last_id = Some(self.queues.last_id).filter(|id| *id > 0);
-        let queued = self.queues.iter().flat_map(|(link, queue)| {
-            queue
-                .iter()
-                .map(|one| Record::Queued(link.clone(), Arc::clone(one)))
-        });
+        let queued = self.queues.records();
+        let queued = queued.map(|(link, one)| Record::Queued(link, one));
         let statuses = self.statuses();
         let statuses = statuses.map(|(link, one)| Record::Status(link.clone(), Arc::clone(one)));
         let records = rules

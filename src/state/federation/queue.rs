@@ -9,6 +9,7 @@ use imbl::{OrdMap, Vector};
 use serde::{Deserialize, Serialize};
 
 use super::LinkId;
+use super::senders::{SenderId, Senders};
 use crate::Context;
 use crate::rosters::SubscriptionStanza;
 
@@ -69,16 +70,29 @@ pub struct Outbound {
     pub item: Item,
 }
 
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Queued {
+/// A queued stanza. In a snapshot, `S` is the sender's JID, or the domain of a deleted account.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Queued<S = SenderId> {
     /// Ascending, and unique among all links.
     pub id: u64,
     /// The index of the log entry that queued it.
     pub index: u64,
     pub since: Timestamp,
-    /// The user or room that sent it, or their domain once the user no longer has that name.
-    pub sender: BareJid,
+    /// See [`Queues::sender`].
+    sender: S,
     pub item: Item,
+}
+
+impl<S> Queued<S> {
+    fn with_sender<T>(self, sender: T) -> Queued<T> {
+        Queued {
+            id: self.id,
+            index: self.index,
+            since: self.since,
+            sender,
+            item: self.item,
+        }
+    }
 }
 
 /// Whether a sender can queue another stanza on a link.
@@ -138,8 +152,7 @@ impl Queue {
 pub struct Queues {
     by_link: OrdMap<LinkId, Arc<Queue>>,
     pub(super) last_id: u64,
-    /// The number of items of each sender. Derived, like `weight`.
-    by_sender: OrdMap<BareJid, usize>,
+    pub(super) senders: Senders,
     weight: usize,
 }
 
@@ -152,8 +165,27 @@ impl Queues {
         self.by_link.iter()
     }
 
+    /// The current JID of the user or room that sent a stanza of these queues. `None` if the account
+    /// has been deleted.
+    pub fn sender(&self, link: &LinkId, id: u64) -> Option<&BareJid> {
+        let queue = self.get(link)?;
+        let queued = queue.items.get(queue.position(id).ok()?)?;
+        self.senders.jid(queued.sender)
+    }
+
+    /// All stanzas, as a snapshot has them.
+    pub(super) fn records(&self) -> impl Iterator<Item = (LinkId, Queued<BareJid>)> {
+        self.iter().flat_map(move |(link, queue)| {
+            queue.iter().map(move |queued| {
+                let sender = self.senders.jid(queued.sender).cloned();
+                let sender = sender.unwrap_or_else(|| BareJid::new(None, &link.local));
+                (link.clone(), Queued::clone(queued).with_sender(sender))
+            })
+        })
+    }
+
     pub fn capacity(&self, link: &LinkId, sender: &BareJid) -> Capacity {
-        if self.by_sender.get(sender).copied().unwrap_or(0) >= MAX_PER_SENDER {
+        if self.senders.queued(sender) >= MAX_PER_SENDER {
             Capacity::SenderFull
         } else if self.is_full(link, 1) {
             Capacity::LinkFull
@@ -181,34 +213,16 @@ impl Queues {
             sender: new.sender,
             item: new.item,
         };
-        self.append(new.link, Arc::new(queued));
+        self.append(new.link, queued);
         Ok(())
     }
 
-    pub(super) fn append(&mut self, link: LinkId, queued: Arc<Queued>) {
+    pub(super) fn append(&mut self, link: LinkId, queued: Queued<BareJid>) {
         let queue = Arc::make_mut(self.by_link.entry(link).or_default());
-        *self.by_sender.entry(queued.sender.clone()).or_default() += 1;
+        let sender = self.senders.add_stanza(queued.sender.clone());
         queue.weight += queued.item.weight();
         self.weight += queued.item.weight();
-        queue.items.push_back(queued);
-    }
-
-    /// Passes a user's items to their domain. They are still delivered, but a later account of that
-    /// name gets no errors about them.
-    pub(super) fn disown(&mut self, user: &BareJid) {
-        let Some(count) = self.by_sender.remove(user) else {
-            return;
-        };
-        let domain = BareJid::new(None, &user.to_domain());
-        for (link, mut queue) in self.by_link.clone() {
-            let owned = queue.iter().enumerate();
-            let owned = owned.filter_map(|(at, one)| (one.sender == *user).then_some(at));
-            for at in owned.collect::<Vec<_>>() {
-                Arc::make_mut(&mut Arc::make_mut(&mut queue).items[at]).sender = domain.clone();
-            }
-            self.by_link.insert(link, queue);
-        }
-        *self.by_sender.entry(domain).or_default() += count;
+        queue.items.push_back(Arc::new(queued.with_sender(sender)));
     }
 
     /// Removes the items up to this id.
@@ -228,10 +242,7 @@ impl Queues {
         if queue.items.is_empty() {
             self.by_link.remove(link);
         }
-        match self.by_sender.get_mut(&removed.sender) {
-            Some(count @ 2..) => *count -= 1,
-            _ => drop(self.by_sender.remove(&removed.sender)),
-        }
+        self.senders.remove_stanza(removed.sender);
         Some(removed)
     }
 }

@@ -180,6 +180,55 @@ fn messages_of_a_deleted_user_stay_queued_and_are_not_returned_to_a_namesake() {
 }
 
 #[test]
+fn a_renamed_sender_keeps_the_limit_and_gets_the_errors() {
+    let (mut world, _, serial) = world();
+    for _ in 0..3 {
+        send(&mut world, serial, chat(REMOTE, "hi"));
+    }
+    world.rename("ann", "anna");
+    world.apply(create("ann")).outcome.unwrap();
+    let queues = &world.state.federation.queues;
+    assert_eq!(
+        [ANN, "anna@example.org"].map(|user| queues.capacity(&link(), &jid(user).bare)),
+        [Capacity::Available, Capacity::SenderFull]
+    );
+
+    let returned = vec![(1, error(jid(ANN), "<message type='error'/>".into()))];
+    world
+        .apply(Command::Return((link(), returned)))
+        .outcome
+        .unwrap();
+    assert_eq!(
+        ["ann", "anna"].map(|user| world.state.messages.offline(user)),
+        [0, 1]
+    );
+}
+
+#[test]
+fn renames_and_deletions_leave_the_queue_untouched_and_survive_a_snapshot() {
+    let (mut world, _, serial) = world();
+    send(&mut world, serial, chat(REMOTE, "hi"));
+    let queue = Arc::clone(world.state.federation.queues.get(&link()).unwrap());
+    let assert_sender = |federation: &Federation, expected: Option<&str>| {
+        assert!(Arc::ptr_eq(federation.queues.get(&link()).unwrap(), &queue));
+        let mut restored = Federation::default();
+        for record in federation.records() {
+            restored.restore(&record).unwrap();
+        }
+        for queues in [&federation.queues, &restored.queues] {
+            assert_eq!(queues.sender(&link(), 1).map(BareJid::as_str), expected);
+        }
+    };
+    world.rename("ann", "anna");
+    assert_sender(&world.state.federation, Some("anna@example.org"));
+    world
+        .apply(users::Command::Delete(name("anna")))
+        .outcome
+        .unwrap();
+    assert_sender(&world.state.federation, None);
+}
+
+#[test]
 fn a_peer_speaks_only_for_its_own_domain_and_only_to_ours() {
     let (mut world, ..) = world();
     let messages = vec![

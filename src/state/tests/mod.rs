@@ -108,7 +108,14 @@ proptest! {
             world.apply(jobs::Command::Stop(number));
         }
         world.apply(arbitrary::create("ann"));
+        let before = world.state.federation.queues.clone();
         world.apply(users::Command::Delete(name("ann"))).outcome.unwrap();
+        for (link, queue) in before.iter() {
+            for queued in queue.iter() {
+                let expected = before.sender(link, queued.id).filter(|jid| jid.as_str() != "ann@example.org");
+                prop_assert_eq!(world.state.federation.queues.sender(link, queued.id), expected);
+            }
+        }
         // Stanzas for other servers name the user until they are delivered. Among them are those that
         // end the user's subscriptions.
         let links: Vec<_> = world.state.federation.queues.iter().map(|(link, _)| link.clone()).collect();

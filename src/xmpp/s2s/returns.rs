@@ -96,19 +96,20 @@ impl Server {
             )
         };
         let returned: Vec<_> = batch.iter().map(with_error).collect();
+        // Only a state that still has the stanzas knows their senders.
+        let state = self.service.local();
         self.service
             .federation
             .return_stanzas(link, &returned)
             .await?;
         metrics::FEDERATION_RETURNED.add(batch.len() as u64);
-        let state = self.service.local();
         for one in batch {
             if let Item::Subscription {
-                from,
                 to,
                 stanza: kind @ SubscriptionStanza::Subscribe,
                 ..
             } = &one.item
+                && let Some(from) = state.federation.queues.sender(link, one.id)
                 && let Some(request) = parse(&subscriptions::write(from, to, *kind, None).stanza)
                 && let Some(reply) = error.reply_to(&request)
             {
