@@ -3,7 +3,7 @@
 
 use hearth_base::clock::Timestamp;
 use hearth_base::formats;
-use hearth_base::jid::Localpart;
+use hearth_base::jid::{Domain, Localpart};
 
 use super::*;
 
