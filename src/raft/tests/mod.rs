@@ -8,6 +8,7 @@ mod full_log;
 mod install;
 mod network;
 mod node;
+mod power_failure;
 mod recovery;
 mod refusals;
 mod sled;
