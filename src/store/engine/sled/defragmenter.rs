@@ -7,6 +7,9 @@
 //! Instead, a thread measures the live records whenever the file has grown by a third. If most of
 //! the file is unused, it copies them to a new file while the writer continues. The writer then
 //! adds its latest changes to that [`Replacement`] and switches to it.
+//!
+//! Measuring reads most of the store, so it is skipped while the bytes written and deleted show that
+//! enough of the file is in use.
 
 use std::collections::BTreeSet;
 use std::io;
@@ -19,7 +22,7 @@ use sled::{Db, IVec};
 
 use super::opening::free_bytes;
 use super::replacement::{self, Replacement};
-use super::synced_db::RECORD_OVERHEAD;
+use super::synced_db::stored_size;
 use super::to_io_error;
 
 /// A smaller file is never defragmented.
@@ -51,12 +54,16 @@ pub(super) struct Defragmenter {
     cache_bytes: u64,
     /// The length of the file at which its records are measured next.
     pub due_at: u64,
+    /// A lower bound on the size of all records.
+    min_used: u64,
     running: Option<Running>,
 }
 
 struct Running {
     task: Arc<CopyTask>,
-    thread: JoinHandle<io::Result<Option<Replacement>>>,
+    thread: JoinHandle<io::Result<(u64, Option<Replacement>)>>,
+    /// The size of the records deleted since the thread started, which it may have counted.
+    removed: u64,
 }
 
 impl Defragmenter {
@@ -65,6 +72,7 @@ impl Defragmenter {
             dir: dir.to_owned(),
             cache_bytes,
             due_at: MIN_LENGTH,
+            min_used: 0,
             running: None,
         }
     }
@@ -85,6 +93,14 @@ impl Defragmenter {
         }
     }
 
+    /// Counts the sizes of the records that a batch has written, and of those it has replaced or deleted.
+    pub(crate) fn count(&mut self, added: u64, removed: u64) {
+        self.min_used = self.min_used.saturating_sub(removed) + added;
+        if let Some(running) = &mut self.running {
+            running.removed += removed;
+        }
+    }
+
     /// Call between batches, with the length of the file. A returned replacement is durable and has
     /// all records of `db`. It must be installed before the next batch.
     ///
@@ -101,13 +117,17 @@ impl Defragmenter {
     fn advance(&mut self, db: &Arc<Db>, length: u64) -> io::Result<Option<Replacement>> {
         if self.running.is_none() && length >= self.due_at {
             self.due_at = due_after(length);
-            self.start(db, length)?;
+            if self.min_used <= length / MAX_AMPLIFICATION {
+                self.start(db, length)?;
+            }
         }
         let Some(ended) = self.running.take_if(|running| running.thread.is_finished()) else {
             return Ok(None);
         };
         let panicked = |_| io::Error::other("the defragmentation thread panicked");
-        let Some(copy) = ended.thread.join().map_err(panicked)?? else {
+        let (used, copy) = ended.thread.join().map_err(panicked)??;
+        self.min_used = self.min_used.max(used.saturating_sub(ended.removed));
+        let Some(copy) = copy else {
             return Ok(None);
         };
         ended.task.catch_up(&copy)?;
@@ -127,7 +147,11 @@ impl Defragmenter {
         let thread = thread::Builder::new()
             .name("defragmenter".into())
             .spawn(move || shared.run(length, cache_bytes))?;
-        self.running = Some(Running { task, thread });
+        self.running = Some(Running {
+            task,
+            thread,
+            removed: 0,
+        });
         Ok(())
     }
 
@@ -160,11 +184,14 @@ struct CopyTask {
 }
 
 impl CopyTask {
-    /// Copies the records if a file of this length exceeds [`MAX_AMPLIFICATION`].
-    fn run(&self, length: u64, cache_bytes: u64) -> io::Result<Option<Replacement>> {
-        let Some(used) = self.measure(length / MAX_AMPLIFICATION)? else {
-            return Ok(None);
-        };
+    /// Copies the records if a file of this length exceeds [`MAX_AMPLIFICATION`]. Also returns the
+    /// size that it has measured.
+    fn run(&self, length: u64, cache_bytes: u64) -> io::Result<(u64, Option<Replacement>)> {
+        let limit = length / MAX_AMPLIFICATION;
+        let used = self.measure(limit)?;
+        if used > limit {
+            return Ok((used, None));
+        }
         self.require_free_space(used * EXPECTED_AMPLIFICATION)?;
         let copy = Replacement::create(&self.dir, cache_bytes)?;
         let mut from = Bound::Unbounded;
@@ -182,21 +209,21 @@ impl CopyTask {
                 break;
             }
         }
-        Ok(Some(copy))
+        Ok((used, Some(copy)))
     }
 
-    /// The total size of all records, or `None` if it exceeds `limit`.
-    fn measure(&self, limit: u64) -> io::Result<Option<u64>> {
+    /// The total size of all records. Stops counting once it exceeds `limit`.
+    fn measure(&self, limit: u64) -> io::Result<u64> {
         let mut used = 0;
         for record in self.db.iter().values() {
-            used += (record.map_err(to_io_error)?.len() + RECORD_OVERHEAD) as u64;
+            used += stored_size(&record.map_err(to_io_error)?);
             if used > limit {
-                return Ok(None);
+                break;
             }
             // Nothing is copied yet.
             self.take_changed()?;
         }
-        Ok(Some(used))
+        Ok(used)
     }
 
     /// Copies the next records and returns the last key. Each step uses a new iterator, because an
@@ -238,5 +265,47 @@ impl CopyTask {
 
     fn changed(&self) -> MutexGuard<'_, Option<BTreeSet<Vec<u8>>>> {
         self.changed.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+#[cfg(test)]
+#[allow(clippy::unwrap_used)]
+mod tests {
+    use crate::engine::{Batch, Keyspace, LogEngine, Op, SledEngine};
+
+    #[test]
+    fn a_store_that_has_only_grown_is_not_measured() {
+        let dir = tempfile::tempdir().unwrap();
+        let mut engine = SledEngine::open(dir.path(), 8 << 20).unwrap();
+        let mut is_measured_after = |ops| {
+            engine.write(Batch { ops }).unwrap();
+            let db = engine.db.db().unwrap();
+            engine.defragmenter.due_at = 0;
+            engine.defragmenter.poll(&db, 600_000);
+            let is_measured = engine.defragmenter.is_running();
+            engine.defragmenter.stop();
+            is_measured
+        };
+        let space = Keyspace::Audit;
+        let put = |key| Op::Put {
+            space,
+            key,
+            value: vec![1; 1000].into(),
+        };
+        assert!(!is_measured_after((0..300).map(put).collect()));
+        assert!(!is_measured_after(vec![Op::DeleteRange {
+            space,
+            keys: 0..50
+        }]));
+        engine
+            .write(Batch {
+                ops: vec![Op::DeleteRange {
+                    space,
+                    keys: 50..201,
+                }],
+            })
+            .unwrap();
+        let min_used = engine.defragmenter.min_used;
+        assert!((90_000..=101_000).contains(&min_used), "{min_used}");
     }
 }

@@ -185,6 +185,8 @@ impl LogEngine for SledEngine {
         }
         let layout = writes.moves_values().then(|| Arc::clone(&self.layout));
         let changes = writes.into_changes()?;
+        let (added, removed) = changes.sizes(&db)?;
+        self.defragmenter.count(added, removed);
         let layout = layout.as_deref().map(RwLock::write);
         let _exclusive = layout.map(|guard| guard.unwrap_or_else(PoisonError::into_inner));
         self.commit.batch += 1;

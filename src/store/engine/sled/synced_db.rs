@@ -24,7 +24,7 @@ const SEGMENT: i64 = 512 * 1024;
 const WRITE_AMPLIFICATION: usize = 4;
 
 /// The space that a record takes besides its bytes.
-pub(super) const RECORD_OVERHEAD: usize = 32;
+const RECORD_OVERHEAD: usize = 32;
 
 /// How many bytes sled writes to delete a record. Measured: 2 to 5 KiB.
 const DELETE_COST: usize = 5 * 1024;
@@ -182,6 +182,11 @@ fn written_position(db: &::sled::Db) -> i64 {
 fn release(db: Option<Arc<::sled::Db>>, file: &File) -> io::Result<()> {
     drop(db);
     file.lock().and_then(|()| file.unlock())
+}
+
+/// The space that a record takes, without write amplification.
+pub(super) fn stored_size(record: &[u8]) -> u64 {
+    (record.len() + RECORD_OVERHEAD) as u64
 }
 
 fn insert_cost(record: &[u8]) -> usize {

@@ -12,6 +12,7 @@ use bytes::Bytes;
 use super::commit_record::KeyspaceEnds;
 use super::reader::record_before;
 use super::record::{self, BLOCK_OVERHEAD, Chunks, MAX_RECORD, Record};
+use super::synced_db::stored_size;
 use super::to_io_error;
 use crate::append_map::AppendMap;
 use crate::engine::Keyspace;
@@ -42,6 +43,22 @@ pub(super) enum RecordChanges {
 }
 
 impl RecordChanges {
+    /// The size of the records to write, and of those in `db` that they replace or delete.
+    pub(super) fn sizes(&self, db: &::sled::Db) -> io::Result<(u64, u64)> {
+        let (mut added, mut removed) = (0, 0);
+        match self {
+            Self::Append(records) => added = records.iter().map(|(_, new)| stored_size(new)).sum(),
+            Self::Update(records) => {
+                for (key, new) in records {
+                    let old = db.get(key).map_err(to_io_error)?;
+                    added += new.as_deref().map_or(0, stored_size);
+                    removed += old.as_deref().map_or(0, stored_size);
+                }
+            }
+        }
+        Ok((added, removed))
+    }
+
     pub(super) fn keys(&self) -> Vec<Vec<u8>> {
         match self {
             Self::Append(records) => records.iter().map(|(key, _)| key.clone()).collect(),
