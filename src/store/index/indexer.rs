@@ -69,7 +69,7 @@ impl ArchiveIndex {
         }
         if *durable < archived.end {
             // A crash must not lose messages that are in the index.
-            writer.barrier().await?;
+            writer.lazy_barrier().await?;
             *durable = archived.end;
         }
         let index = self.clone();
@@ -81,7 +81,7 @@ impl ArchiveIndex {
         let before = self.indexed();
         let position = self.with_store(|store| {
             store.purge_before(archived.start);
-            store.position()
+            Ok(store.position())
         })?;
         if position.next > archived.end {
             return Ok(false); // after a restart, the state catches up first
@@ -127,8 +127,6 @@ impl ArchiveIndex {
             let (_, marks) = index_keys::split(stored)?;
             entries.extend(marks.into_iter().map(|index_key| (index_key, id)));
         }
-        // Sorted keys follow the same search path, which is still in the CPU cache.
-        entries.sort_unstable();
         self.with_store(|store| store.add(&entries, position))?;
         Ok(position)
     }

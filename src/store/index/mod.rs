@@ -1,14 +1,14 @@
 //! The archive (MAM) index: maps index keys to the messages that have them.
 //!
 //! It is built from the archive off the write path, so it may lag a little; readers scan the
-//! unindexed tail themselves. It is never synced: if a crash or a disk fault loses its end or all
-//! of it, it is rebuilt.
+//! unindexed tail themselves. If a crash or a disk fault loses its end or all of it, it is rebuilt.
 //!
 //! ```text
 //! Tables (messages by number) ── indexer, in batches ──▶ IndexStore (numbers by index key)
 //!            └── the newest ──▶ find ◀── all others ────────────┘
 //! ```
 
+mod buffer;
 mod indexer;
 mod store;
 #[cfg(test)]
@@ -220,6 +220,21 @@ impl ArchiveIndex {
         done
     }
 
+    /// Reads the index of the messages before `end`. Fails if the store has just been reopened or
+    /// deleted, and no longer has them all.
+    fn read_store<T>(
+        &self,
+        end: u64,
+        read: impl Fn(&IndexStore) -> io::Result<T>,
+    ) -> io::Result<T> {
+        let found = self.with_store(|store| {
+            (store.position().next >= end)
+                .then(|| read(store))
+                .transpose()
+        })?;
+        found.ok_or_else(|| io::ErrorKind::WouldBlock.into())
+    }
+
     fn slot(&self) -> RwLockWriteGuard<'_, Slot> {
         let slot = self.inner.store.write();
         slot.unwrap_or_else(PoisonError::into_inner)
@@ -256,7 +271,11 @@ impl ArchiveIndex {
 
     /// Releases the files. Blocks until nobody uses them.
     pub fn close(&self) {
-        *self.slot() = Slot::Closed;
+        if let Slot::Open(store) = std::mem::replace(&mut *self.slot(), Slot::Closed)
+            && let Err(error) = store.flush()
+        {
+            tracing::warn!(%error, "cannot flush the archive index; the next start catches up");
+        }
     }
 }
 
@@ -265,7 +284,7 @@ impl FindByIndexKey for ArchiveIndex {
         let archived = self.inner.archived.borrow().clone();
         let boundary = self.indexed().next.max(archived.start);
         let mut found = match boundary > archived.start {
-            true => self.with_store(|store| store.keys(range.clone(), limit))?,
+            true => self.read_store(boundary, |store| store.keys(range.clone(), limit))?,
             false => BTreeSet::new(),
         };
         let (tables, unindexed) = (&self.inner.tables, boundary..u64::MAX);
@@ -300,7 +319,9 @@ impl FindByIndexKey for ArchiveIndex {
             } else if old.is_empty() {
                 Vec::new()
             } else {
-                self.with_store(|store| store.find(index_key, old.clone(), order, left))?
+                self.read_store(boundary, |store| {
+                    store.find(index_key, old.clone(), order, left)
+                })?
             });
         }
         Ok(found)

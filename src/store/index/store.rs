@@ -2,6 +2,9 @@
 //!
 //! Index keys arrive in random order, for which sled would need many times the memory. They are
 //! therefore kept in a separate LSM tree, fjall.
+//!
+//! New entries collect in a [`WriteBuffer`]. A full buffer is ingested as one table, which bypasses
+//! fjall's journal and memtable. After a crash, the indexer reads the buffered messages again.
 
 use std::collections::BTreeSet;
 use std::error::Error;
@@ -9,18 +12,21 @@ use std::fs::{self, OpenOptions};
 use std::io::{self, Write};
 use std::ops::Range;
 use std::path::Path;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::{Duration, Instant};
 
+use arc_swap::ArcSwap;
 use fjall::compaction::filter::{
     CompactionFilter, CompactionFilterResult, Context, Factory, ItemAccessor, Verdict,
 };
 use fjall::config::FilterPolicy;
-use fjall::{Database, Keyspace, KeyspaceCreateOptions};
+use fjall::{AbstractTree, Database, Keyspace, KeyspaceCreateOptions};
 use hearth_state::IndexKey;
 use rustix::io::Errno;
 
-use crate::engine::{Order, damaged};
+use super::buffer::{Entry, WriteBuffer, entry};
+use crate::engine::{Order, damaged, first_in_order};
 
 const STORE_DIR: &str = "marks";
 
@@ -32,9 +38,16 @@ const MEMTABLE_BYTES: u64 = 16 << 20;
 /// The minimum that fjall accepts, in bytes.
 const JOURNAL_BYTES_MAX: u64 = 64 << 20;
 const OPEN_FILES: usize = 100;
-/// One thread compacts while the other flushes memtables. With a single thread, memtables would
-/// grow for as long as a compaction runs.
-const WORKERS: usize = 2;
+/// With more threads, fjall's first one spins for as long as a compaction waits for the others.
+const WORKERS: usize = 1;
+
+/// The write buffer is flushed at this many entries, which is about what a memtable holds.
+const BUFFER_ENTRIES: usize = if cfg!(test) { 4_000 } else { 200_000 };
+/// It is also flushed by the first write after this time, so that a restart has little to index.
+const FLUSH_INTERVAL: Duration = Duration::from_secs(60);
+/// Ingestion has no backpressure. With this many uncompacted tables, writes go through the journal,
+/// where fjall makes them wait.
+const LEVEL_0_TABLES_MAX: usize = 30;
 
 /// The store is deleted after this many unfinished attempts to open it, because fjall may panic on
 /// a corrupt one.
@@ -53,11 +66,37 @@ pub(crate) struct IndexPosition {
     pub checksum: u32,
 }
 
+impl IndexPosition {
+    fn encode(self) -> Vec<u8> {
+        [&self.next.to_be_bytes()[..], &self.checksum.to_be_bytes()].concat()
+    }
+
+    fn decode(stored: &[u8]) -> io::Result<Self> {
+        let wrong = || damaged("the archive index has a malformed position record");
+        let (next, checksum) = stored.split_first_chunk().ok_or_else(wrong)?;
+        Ok(Self {
+            next: u64::from_be_bytes(*next),
+            checksum: u32::from_be_bytes(checksum.try_into().map_err(|_| wrong())?),
+        })
+    }
+}
+
 /// The fjall database that holds the index.
 pub(crate) struct IndexStore {
     db: Database,
     entries_by_key: Keyspace,
     first: Arc<AtomicU64>,
+    /// Readers load it before they read the database, so a concurrent flush hides no entry.
+    buffered: ArcSwap<Buffered>,
+    /// The lock also serializes writes.
+    last_flush: Mutex<Instant>,
+}
+
+#[derive(Clone)]
+struct Buffered {
+    entries: WriteBuffer,
+    /// The position including those entries.
+    position: IndexPosition,
 }
 
 impl IndexStore {
@@ -107,22 +146,11 @@ impl IndexStore {
     }
 
     /// How far the archive is indexed.
-    ///
-    /// # Errors
-    /// The disk failed, or the index is corrupt.
-    pub(crate) fn position(&self) -> io::Result<IndexPosition> {
-        let Some(stored) = self.entries_by_key.get(POSITION_KEY).map_err(to_io_error)? else {
-            return Ok(IndexPosition::default());
-        };
-        let wrong = || damaged("the archive index has a malformed position record");
-        let (next, checksum) = stored.split_first_chunk().ok_or_else(wrong)?;
-        Ok(IndexPosition {
-            next: u64::from_be_bytes(*next),
-            checksum: u32::from_be_bytes(checksum.try_into().map_err(|_| wrong())?),
-        })
+    pub(crate) fn position(&self) -> IndexPosition {
+        self.buffered.load().position
     }
 
-    /// Adds entries and stores the new position in the same batch.
+    /// Adds the entries of the messages up to a new position.
     ///
     /// # Errors
     /// The disk failed.
@@ -131,14 +159,77 @@ impl IndexStore {
         entries: &[(IndexKey, u64)],
         position: IndexPosition,
     ) -> io::Result<()> {
-        let mut batch = self.db.batch();
-        for (index_key, id) in entries {
-            batch.insert(&self.entries_by_key, key(*index_key, *id), []);
+        let last_flush = self
+            .last_flush
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner);
+        let mut buffered = Buffered::clone(&self.buffered.load());
+        buffered.entries.add(entries);
+        buffered.position = position;
+        let is_due =
+            buffered.entries.len() >= BUFFER_ENTRIES || last_flush.elapsed() >= FLUSH_INTERVAL;
+        self.buffered.store(Arc::new(buffered));
+        drop(last_flush);
+        if is_due { self.flush() } else { Ok(()) }
+    }
+
+    /// Writes the buffered entries and their position atomically.
+    ///
+    /// # Errors
+    /// The disk failed.
+    pub(crate) fn flush(&self) -> io::Result<()> {
+        let mut last_flush = self
+            .last_flush
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner);
+        let buffered = self.buffered.load_full();
+        let (entries, position) = (buffered.entries.sorted(), buffered.position);
+        // Small tables would make compactions more frequent.
+        let is_large = entries.len() >= BUFFER_ENTRIES / 2;
+        let written = match is_large && self.entries_by_key.l0_table_count() < LEVEL_0_TABLES_MAX {
+            true => self.ingest(&entries, position),
+            false => self.write_batch(&entries, position),
+        };
+        written.map_err(to_io_error)?;
+        let entries = WriteBuffer::default();
+        self.buffered
+            .store(Arc::new(Buffered { entries, position }));
+        *last_flush = Instant::now();
+        Ok(())
+    }
+
+    /// fjall requires strictly ascending keys.
+    fn ingest(&self, sorted: &[Entry], position: IndexPosition) -> fjall::Result<()> {
+        let at = sorted.partition_point(|entry| encode(*entry)[..] < POSITION_KEY[..]);
+        // Ingestion would flush the memtable too, but without ever starting a new journal.
+        self.entries_by_key.rotate_memtable()?;
+        let mut table = self.entries_by_key.start_ingestion()?;
+        for entry in &sorted[..at] {
+            table.write(encode(*entry), [])?;
         }
-        let mut value = position.next.to_be_bytes().to_vec();
-        value.extend(position.checksum.to_be_bytes());
-        batch.insert(&self.entries_by_key, POSITION_KEY, value);
-        batch.commit().map_err(to_io_error)
+        table.write(POSITION_KEY, position.encode())?;
+        for entry in &sorted[at..] {
+            table.write(encode(*entry), [])?;
+        }
+        table.finish()
+    }
+
+    fn write_batch(&self, entries: &[Entry], position: IndexPosition) -> fjall::Result<()> {
+        let mut batch = self.db.batch();
+        for entry in entries {
+            batch.insert(&self.entries_by_key, encode(*entry), []);
+        }
+        batch.insert(&self.entries_by_key, POSITION_KEY, position.encode());
+        self.commit(batch)
+    }
+
+    /// Seals a full memtable at once. Left to the worker, it would grow throughout a compaction.
+    fn commit(&self, batch: fjall::OwnedWriteBatch) -> fjall::Result<()> {
+        batch.commit()?;
+        if self.entries_by_key.tree.active_memtable().size() > MEMTABLE_BYTES {
+            self.entries_by_key.rotate_memtable()?;
+        }
+        Ok(())
     }
 
     /// Removes messages.
@@ -146,11 +237,12 @@ impl IndexStore {
     /// # Errors
     /// The disk failed.
     pub(crate) fn remove(&self, entries: &[(IndexKey, u64)]) -> io::Result<()> {
+        self.flush()?;
         let mut batch = self.db.batch();
         for (index_key, id) in entries {
             batch.remove(&self.entries_by_key, key(*index_key, *id));
         }
-        batch.commit().map_err(to_io_error)
+        self.commit(batch).map_err(to_io_error)
     }
 
     /// The first `limit` messages in `ids` that have this index key, in the given order.
@@ -167,14 +259,23 @@ impl IndexStore {
         if ids.is_empty() {
             return Ok(Vec::new());
         }
-        let found = self
+        let buffered = self.buffered.load_full();
+        let stored = self
             .entries_by_key
             .range(key(index_key, ids.start)..key(index_key, ids.end));
         let id = |found: fjall::Guard| id_of(&found.key().map_err(to_io_error)?);
-        match order {
-            Order::Ascending => found.take(limit).map(id).collect(),
-            Order::Descending => found.rev().take(limit).map(id).collect(),
-        }
+        let stored: io::Result<Vec<u64>> = match order {
+            Order::Ascending => stored.take(limit).map(id).collect(),
+            Order::Descending => stored.rev().take(limit).map(id).collect(),
+        };
+        let mut found = stored?;
+        let newer = buffered
+            .entries
+            .range(entry(index_key, ids.start)..entry(index_key, ids.end));
+        found.extend(newer.map(|(_, id)| id));
+        found.sort();
+        found.dedup();
+        Ok(first_in_order(found.into_iter(), order, limit))
     }
 
     /// The first `limit` distinct index keys in a range. It costs one seek for each.
@@ -186,6 +287,7 @@ impl IndexStore {
         range: Range<IndexKey>,
         limit: usize,
     ) -> io::Result<BTreeSet<IndexKey>> {
+        let buffered = self.buffered.load_full();
         let (mut found, mut start) = (BTreeSet::new(), key(range.start, 0));
         while found.len() < limit
             && let Some(entry) = self.entries_by_key.range(start..key(range.end, 0)).next()
@@ -197,7 +299,11 @@ impl IndexStore {
             found.insert(index_key);
             start = key(index_key, u64::MAX);
         }
-        Ok(found)
+        let newer = buffered
+            .entries
+            .range(entry(range.start, 0)..entry(range.end, 0));
+        found.extend(newer.map(|(index_key, _)| IndexKey(index_key.to_be_bytes())));
+        Ok(found.into_iter().take(limit).collect())
     }
 
     /// Lets compaction drop the entries of all messages before `first`.
@@ -224,16 +330,27 @@ fn open_store(dir: &Path) -> io::Result<IndexStore> {
             .filter_policy(FilterPolicy::disabled())
     };
     let entries_by_key = db.keyspace("marks", options).map_err(to_io_error)?;
+    let position = match entries_by_key.get(POSITION_KEY).map_err(to_io_error)? {
+        Some(stored) => IndexPosition::decode(&stored)?,
+        None => IndexPosition::default(),
+    };
+    let entries = WriteBuffer::default();
     Ok(IndexStore {
         db,
         entries_by_key,
         first,
+        buffered: ArcSwap::from_pointee(Buffered { entries, position }),
+        last_flush: Mutex::new(Instant::now()),
     })
 }
 
 fn key(index_key: IndexKey, id: u64) -> [u8; INDEX_KEY_LEN + 8] {
+    encode(entry(index_key, id))
+}
+
+fn encode((index_key, id): Entry) -> [u8; INDEX_KEY_LEN + 8] {
     let mut key = [0; INDEX_KEY_LEN + 8];
-    key[..INDEX_KEY_LEN].copy_from_slice(&index_key.0);
+    key[..INDEX_KEY_LEN].copy_from_slice(&index_key.to_be_bytes());
     key[INDEX_KEY_LEN..].copy_from_slice(&id.to_be_bytes());
     key
 }

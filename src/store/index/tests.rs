@@ -304,13 +304,14 @@ async fn erased_messages_leave_the_disk_and_the_index() {
 #[test]
 fn an_index_that_never_opens_is_deleted() {
     let dir = tempfile::tempdir().unwrap();
-    let position = |dir| IndexStore::open(dir).unwrap().position().unwrap().next;
+    let position = |dir| IndexStore::open(dir).unwrap().position().next;
     let store = IndexStore::open(dir.path()).unwrap();
     let end = super::store::IndexPosition {
         next: 7,
         checksum: 1,
     };
     store.add(&[(index_key(1), 6)], end).unwrap();
+    store.flush().unwrap();
     drop(store);
     assert_eq!(position(dir.path()), 7);
     // As if the process had crashed three times while opening the store.
@@ -327,6 +328,7 @@ fn transient_errors_do_not_delete_the_index() {
         checksum: 1,
     };
     store.add(&[(index_key(1), 6)], end).unwrap();
+    store.flush().unwrap();
     drop(store);
     let (no_room, too_many_files) = (28, 24);
     for code in [no_room, too_many_files].repeat(5) {
@@ -334,5 +336,50 @@ fn transient_errors_do_not_delete_the_index() {
         assert!(IndexStore::open_with(dir.path(), fails).is_err());
     }
     let store = IndexStore::open(dir.path()).unwrap();
-    assert_eq!(store.position().unwrap(), end);
+    assert_eq!(store.position(), end);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn entries_that_were_buffered_at_a_crash_are_indexed_again() {
+    let (disk, dir) = (MemoryDisk::new(), tempfile::tempdir().unwrap());
+    let mut rng = SeededRng(3);
+    let mut archive = Archive::open(&disk, dir.path(), Vec::new());
+    archive.add(5500, &mut rng).await;
+    archive.wait_for_indexer().await;
+    let indexed = archive.index.indexed().next;
+    *archive.index.slot() = Slot::Closed;
+    let index_keys = archive.close().await;
+    let stored = IndexStore::open(dir.path()).unwrap().position().next;
+    assert!((1..indexed).contains(&stored), "{stored} of {indexed}");
+
+    let archive = Archive::open(&disk, dir.path(), index_keys);
+    archive.wait_for_indexer().await;
+    archive.check(&mut rng);
+}
+
+#[test]
+fn ingested_journaled_and_buffered_entries_read_as_one_index() {
+    let dir = tempfile::tempdir().unwrap();
+    // Key 255 sorts after the position record, and a message can have a key twice.
+    let add = |store: &IndexStore, own_key, ids: Range<u64>| {
+        let (next, checksum) = (ids.end, 1);
+        let entries = ids.flat_map(|id| [own_key, 255, 255].map(|key| (index_key(key), id)));
+        let position = super::store::IndexPosition { next, checksum };
+        store.add(&Vec::from_iter(entries), position).unwrap();
+    };
+    let check = |store: &IndexStore, next, keys: &[u64]| {
+        assert_eq!(store.position().next, next);
+        let found = store.find(index_key(255), 0..u64::MAX, Order::Descending, usize::MAX);
+        assert_eq!(found.unwrap(), Vec::from_iter((2..next).rev()));
+        let found = store.keys(index_key(0)..index_key(9), 2).unwrap();
+        assert_eq!(found, keys.iter().copied().map(index_key).collect());
+    };
+    let store = IndexStore::open(dir.path()).unwrap();
+    add(&store, 3, 1..10);
+    store.remove(&[(index_key(255), 1)]).unwrap();
+    add(&store, 2, 10..3000);
+    add(&store, 1, 3000..3010);
+    check(&store, 3010, &[1, 2]);
+    drop(store);
+    check(&IndexStore::open(dir.path()).unwrap(), 3000, &[2, 3]);
 }

@@ -263,3 +263,20 @@ async fn no_job_succeeds_after_the_first_error() {
         }
     }
 }
+
+#[tokio::test]
+async fn a_lazy_barrier_syncs_even_if_no_durable_job_follows() {
+    let (begun, has_begun) = mpsc::channel();
+    let (_, permission) = mpsc::channel();
+    let engine = MemoryDisk::new().open().unwrap();
+    let writer = Writer::start(Gated {
+        engine,
+        begun,
+        permission,
+    })
+    .unwrap();
+    writer.write_lazily(vec![put(1)]).await.unwrap();
+    assert_eq!(has_begun.try_iter().count(), 0);
+    writer.lazy_barrier().await.unwrap();
+    assert_eq!(has_begun.try_iter().count(), 1);
+}

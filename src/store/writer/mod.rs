@@ -104,6 +104,11 @@ impl Writer {
     /// # Errors
     /// The writer has failed or is stopped.
     pub async fn submit(&self, job: Job) -> io::Result<()> {
+        let is_urgent = job.durable;
+        self.enqueue(job, is_urgent).await
+    }
+
+    async fn enqueue(&self, job: Job, is_urgent: bool) -> io::Result<()> {
         let bytes = job.ops.iter().map(Op::size).sum();
         // Charging a minimum per job bounds the number of jobs.
         let permits = u32::try_from(bytes)
@@ -120,6 +125,7 @@ impl Writer {
         if self.queue.0.push(QueuedJob {
             job,
             bytes,
+            is_urgent,
             _permits: permits,
         }) {
             Ok(())
@@ -133,12 +139,12 @@ impl Writer {
     /// # Errors
     /// The disk failed, now or before.
     pub async fn write(&self, ops: Vec<Op>) -> io::Result<()> {
-        self.wait(Job {
+        let job = Job {
             ops,
             durable: true,
             ..Job::default()
-        })
-        .await
+        };
+        self.wait(job, true).await
     }
 
     /// Writes together with the next durable job, or a moment later, and waits until it is written.
@@ -146,23 +152,29 @@ impl Writer {
     /// # Errors
     /// The disk failed, now or before.
     pub(crate) async fn write_lazily(&self, ops: Vec<Op>) -> io::Result<()> {
-        self.wait(Job {
+        let job = Job {
             ops,
             ..Job::default()
-        })
-        .await
+        };
+        self.wait(job, false).await
     }
 
-    async fn wait(&self, job: Job) -> io::Result<()> {
+    /// Like [`Writer::barrier`], but lingers to share the sync of the next durable job.
+    pub(crate) async fn lazy_barrier(&self) -> io::Result<()> {
+        let job = Job {
+            durable: true,
+            ..Job::default()
+        };
+        self.wait(job, false).await
+    }
+
+    async fn wait(&self, mut job: Job, is_urgent: bool) -> io::Result<()> {
         let (sender, receiver) = oneshot::channel();
         let done: Callback = Box::new(move |result| {
             let _ = sender.send(result); // the caller may have given up
         });
-        self.submit(Job {
-            done: Some(done),
-            ..job
-        })
-        .await?;
+        job.done = Some(done);
+        self.enqueue(job, is_urgent).await?;
         receiver.await.map_err(|_| self.stopped_error())?
     }
 

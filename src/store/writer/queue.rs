@@ -25,6 +25,8 @@ const LINGER_BYTES: usize = 256 * 1024;
 pub(crate) struct QueuedJob {
     pub job: Job,
     pub bytes: usize,
+    /// Whether it ends the lingering.
+    pub is_urgent: bool,
     pub _permits: OwnedSemaphorePermit,
 }
 
@@ -44,14 +46,14 @@ enum ThreadState {
 struct State {
     jobs: VecDeque<QueuedJob>,
     bytes: usize,
-    durable_jobs: usize,
+    urgent_jobs: usize,
     closed: bool,
     thread: ThreadState,
 }
 
 impl State {
     fn is_due(&self) -> bool {
-        self.durable_jobs > 0 || self.bytes >= LINGER_BYTES || self.closed
+        self.urgent_jobs > 0 || self.bytes >= LINGER_BYTES || self.closed
     }
 
     /// The next batch: the oldest jobs with up to `max_bytes`, or a single larger one.
@@ -64,7 +66,7 @@ impl State {
         {
             left = left.saturating_sub(queued.bytes);
             self.bytes -= queued.bytes;
-            self.durable_jobs -= usize::from(queued.job.durable);
+            self.urgent_jobs -= usize::from(queued.is_urgent);
             taken.push(queued);
         }
         taken
@@ -90,7 +92,7 @@ impl Queue {
             return false;
         }
         state.bytes += queued.bytes;
-        state.durable_jobs += usize::from(queued.job.durable);
+        state.urgent_jobs += usize::from(queued.is_urgent);
         state.jobs.push_back(queued);
         let wake = match state.thread {
             ThreadState::Running => false,
@@ -185,6 +187,7 @@ mod tests {
                 ..Job::default()
             },
             bytes,
+            is_urgent: durable,
             _permits,
         }
     }
