@@ -22,9 +22,11 @@ const PAGE_BYTES: usize = 256 * 1024;
 const READ_MAX: usize = 5_000;
 /// A query that filters by content stops after this many messages, or this many bytes.
 const SCAN_MAX: (usize, usize) = (100_000, 128 << 20);
-/// How many message numbers such a query fetches from the index at a time.
-const SCAN_BATCH_SIZE: usize = 2048;
-/// How many threads read a full batch. The messages of one user are scattered over the disk.
+/// Each further batch of such a query is this many times what it has read so far, up to the maximum. A
+/// frequent word then takes few reads, and a rare one few batches.
+const SCAN_GROWTH: usize = 4;
+const SCAN_BATCH_MAX: usize = 16_384;
+/// How many threads read a large batch. The messages of one user are scattered over the disk.
 const SCAN_THREADS: usize = 8;
 /// Counting stops at this many messages.
 const COUNTED_MAX: usize = 10_000;
@@ -102,7 +104,9 @@ impl Reader {
         let is_scan = query.text.is_some() || query.only_listed;
         loop {
             let wanted = match is_scan && read > 0 {
-                true => SCAN_BATCH_SIZE,
+                true => (read * SCAN_GROWTH)
+                    .min(SCAN_BATCH_MAX)
+                    .min(SCAN_MAX.0 - read),
                 false => limit + 1 - page.messages.len(),
             };
             let ids = self.find(index_key, segments.clone(), order, wanted)?;
