@@ -7,6 +7,7 @@ use std::time::{Duration, Instant};
 
 use cluster_tests::node::{Node, serve};
 use cluster_tests::rest::Client;
+use measurement::usage::Usage;
 use serde_json::Value;
 
 /// How long the nodes may take to become a cluster.
@@ -185,6 +186,30 @@ impl BenchCluster {
 
     pub(crate) fn node(&self, index: usize) -> &Node {
         self.nodes[index].as_ref().expect("a node that runs")
+    }
+
+    /// Waits until the nodes have finished their background work, such as compaction.
+    pub(crate) fn await_idle(&self) {
+        let cpu =
+            || Duration::from_micros(self.running().map(|node| Usage::of(node.pid()).cpu).sum());
+        wait_for("idle nodes", || {
+            let (before, interval) = (cpu(), Duration::from_secs(1));
+            std::thread::sleep(interval);
+            (cpu().saturating_sub(before) < interval / 10).then_some(())
+        });
+    }
+
+    /// Evicts the nodes' files from the operating system's page cache.
+    pub(crate) fn evict_page_cache(&self) {
+        let evict = "-type f -exec dd if={} iflag=nocache count=0 status=none ;";
+        let status = Command::new("find")
+            .args(&self.data)
+            .args(evict.split(' '))
+            .status();
+        assert!(
+            status.is_ok_and(|status| status.success()),
+            "cannot evict the page cache"
+        );
     }
 
     /// Kills a node.

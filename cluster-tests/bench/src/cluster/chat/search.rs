@@ -50,7 +50,22 @@ pub(crate) fn measure(plan: &Plan, table: &mut Table) {
     table.figure(&what, since.elapsed().as_secs_f64(), " s", Target::None);
 
     let what = format!("search in {USER_MESSAGES} of {total} messages");
-    report(plan, &what, &clients, search, table);
+    report(
+        plan,
+        &format!("{what}, right after the load"),
+        &clients,
+        search,
+        table,
+    );
+    cluster.await_idle();
+    cluster.evict_page_cache();
+    report(
+        plan,
+        &format!("{what}, idle and uncached"),
+        &clients,
+        search,
+        table,
+    );
     let what = format!("list {CONTACTS} conversations of that user");
     report(plan, &what, &clients, list_conversations, table);
 }
@@ -123,8 +138,7 @@ fn await_index(client: &Client) {
     ok_json(&response);
 }
 
-/// Reports the first request at each node, which also writes an audit entry, and the median of later
-/// ones. The operating system may have the files cached even for the first.
+/// Reports the first request at each node, and the median of later ones.
 fn report(plan: &Plan, what: &str, clients: &[Client], run: fn(&Client) -> f64, table: &mut Table) {
     let target = Target::AtMost(200.0);
     for (index, client) in clients.iter().enumerate() {
