@@ -64,7 +64,7 @@ impl Server {
         from: &Jid,
         to: &Jid,
     ) -> Vec<Arc<Session>> {
-        let sender = from.bare.local_user(self.service.domain());
+        let sender = from.bare.local_name(self.service.domain());
         let sender = sender.filter(|_| from.bare != to.bare);
         let sessions = sender.iter().flat_map(|sender| state.sessions.of(sender));
         let wants = |one: &&Arc<Session>| {

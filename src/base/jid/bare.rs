@@ -76,7 +76,11 @@ impl BareJid {
 
     /// The name of the user, if this is a user of `domain`.
     pub fn local_user(&self, domain: &Domain) -> Option<Localpart> {
-        let (node, own) = self.0.split_once('@')?;
-        (own == domain.as_str()).then(|| Localpart::trusted(node))
+        self.local_name(domain).map(Localpart::trusted)
+    }
+
+    /// Like [`BareJid::local_user`], without a copy.
+    pub fn local_name(&self, domain: &Domain) -> Option<&str> {
+        self.0.strip_suffix(domain.as_str())?.strip_suffix('@')
     }
 }

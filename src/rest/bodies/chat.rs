@@ -26,11 +26,11 @@ pub(crate) struct MessageRequest {
 /// A message that the cluster has stored.
 #[derive(Serialize, JsonSchema)]
 pub(crate) struct SentMessage {
-    /// The archive id. For a group, that of the first member's copy.
-    pub id: String,
     /// How many users have accepted the message; 1 for a room.
     pub accepted: u64,
-    /// How many of those users have no connected client that gets it.
+    /// The archive id. For a group, that of the first member's copy.
+    pub id: String,
+    /// How many of the accepting users have no connected client that gets it.
     pub offline: u64,
     /// How many members of the group have rejected it.
     pub rejected: u64,
@@ -41,10 +41,10 @@ pub(crate) struct SentMessage {
 /// A member of a group who did not get a message.
 #[derive(Serialize, JsonSchema)]
 pub(crate) struct Rejection {
-    /// The member.
-    pub username: String,
     /// Why, such as a blocklist or a full offline queue.
     pub reason: String,
+    /// The member.
+    pub username: String,
 }
 
 /// One page of an archive.

@@ -42,7 +42,10 @@ pub(crate) async fn send(call: Call) -> Result<Response> {
         rejected: posted.rejected,
         rejections: rejections.collect(),
     };
-    Ok(Response::json(StatusCode::CREATED, &response))
+    Ok(Response::json_in_field_order(
+        StatusCode::CREATED,
+        &response,
+    ))
 }
 
 /// `DELETE /hearth/v1/rooms/{roomName}/messages/{message}`

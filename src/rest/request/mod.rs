@@ -190,10 +190,16 @@ pub enum Response {
 impl Response {
     /// A JSON response for Hearth's own endpoints. The keys are sorted.
     pub fn json(status: StatusCode, body: &impl Serialize) -> Self {
+        Self::json_in_field_order(status, &json!(body))
+    }
+
+    /// Like [`Response::json`], but cheaper, for a body whose fields are declared in sorted order.
+    pub(crate) fn json_in_field_order(status: StatusCode, body: &impl Serialize) -> Self {
         Self::Body {
             status,
             content_type: "application/json",
-            bytes: json!(body).to_string().into(),
+            // Serialisation fails only for a map whose keys are not strings, and no body has one.
+            bytes: serde_json::to_vec(body).unwrap_or_default().into(),
         }
     }
 }

@@ -10,7 +10,6 @@ use hmac::{Hmac, Mac};
 use sha2::Sha256;
 
 use super::ArchiveManager;
-use crate::rooms::occupant_id_secret;
 
 /// The size of a message number in bytes.
 const SIZE: usize = 8;
@@ -23,7 +22,7 @@ pub struct ArchiveIds<'s> {
 
 impl ArchiveManager {
     pub fn ids<'s>(&self, state: &'s State) -> ArchiveIds<'s> {
-        ArchiveIds::new(&occupant_id_secret(state), &state.messages)
+        ArchiveIds::new(state.properties.cluster_key(), &state.messages)
     }
 }
 

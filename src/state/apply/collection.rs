@@ -241,9 +241,9 @@ impl Output {
 
     /// Adds the result of another change, except its reply.
     pub fn append(&mut self, other: Self) {
-        self.effects.extend(other.effects);
-        self.events.extend(other.events);
-        self.table.extend(other.table);
+        vec::append(&mut self.effects, other.effects);
+        vec::append(&mut self.events, other.events);
+        vec::append(&mut self.table, other.table);
     }
 }
 

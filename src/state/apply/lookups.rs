@@ -167,6 +167,7 @@ pub enum LookupResult {
 /// The lookup results of one command.
 #[derive(Debug, Default)]
 pub struct ReadSet {
+    /// In descending order, in which a transaction resolves all but the follow-up lookups.
     results: Vec<(Lookup, LookupResult)>,
     /// The limits that the command's log entry carries.
     pub(crate) quotas: QuotaLimits,
@@ -179,17 +180,20 @@ impl From<QuotaLimits> for ReadSet {
     }
 }
 
-impl Extend<(Lookup, LookupResult)> for ReadSet {
-    fn extend<T: IntoIterator<Item = (Lookup, LookupResult)>>(&mut self, results: T) {
-        self.results.extend(results);
-        self.results
-            .sort_unstable_by(|(one, _), (other, _)| one.cmp(other));
-    }
-}
-
 impl ReadSet {
+    /// Adds results, and reserves room for `remaining` more.
+    pub(crate) fn add(&mut self, results: Vec<(Lookup, LookupResult)>, remaining: usize) {
+        let last = self.results.len().saturating_sub(1);
+        self.results.reserve(results.len() + remaining);
+        self.results.extend(results.into_iter().rev());
+        if !self.results[last..].is_sorted_by(|(one, _), (next, _)| one >= next) {
+            self.results
+                .sort_unstable_by(|(one, _), (other, _)| other.cmp(one));
+        }
+    }
+
     pub(crate) fn get(&self, lookup: &Lookup) -> &LookupResult {
-        let found = self.results.binary_search_by(|(key, _)| key.cmp(lookup));
+        let found = self.results.binary_search_by(|(key, _)| lookup.cmp(key));
         debug_assert!(found.is_ok(), "{lookup:?} is used but was not declared");
         found.map_or(&LookupResult::Unknown, |at| &self.results[at].1)
     }

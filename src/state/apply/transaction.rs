@@ -284,10 +284,13 @@ impl Transaction {
                 let follow_ups = results
                     .iter()
                     .flat_map(|(lookup, result)| lookup.follow_up(result));
+                let declared = self.lookups.len();
                 self.lookups.extend(follow_ups);
-                self.lookups.sort_unstable();
-                self.lookups.dedup();
-                self.read_set.extend(results);
+                if self.lookups.len() > declared {
+                    self.lookups.sort_unstable();
+                    self.lookups.dedup();
+                }
+                self.read_set.add(results, self.lookups.len());
             }
             Report::Output(Ok(output)) => self.collect(output),
             Report::Output(Err(refusal)) => {

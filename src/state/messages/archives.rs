@@ -90,7 +90,7 @@ impl Archives {
         is_wanted: impl Fn(&Localpart) -> bool,
     ) -> Vec<IndexKey> {
         let (from, to) = (&message.from.bare, &message.to.bare);
-        let mut index_keys = Vec::new();
+        let mut index_keys = Vec::with_capacity(4);
         // New archive numbers are derived from the message number, so they are unique.
         for (owner, contact, new) in [(from, to, 2 * id), (to, from, 2 * id + 1)] {
             if let Some(user) = owner.local_user(domain).filter(&is_wanted) {

@@ -8,6 +8,7 @@ use hearth_base::jid::Localpart;
 
 use super::{FeedInfo, MAX_OFFLINE_MESSAGES, Message, Messages, Sent};
 use crate::sessions::{Departure, Session, carbon_recipients, permitted, recipients};
+use crate::util::map::update;
 use crate::{Context, Effect, Event, Output, ReadSet, Refusal};
 
 /// Guests and users of other servers can fill only this much of an offline queue, so that they cannot
@@ -24,8 +25,8 @@ impl Messages {
         caller: Option<&Arc<str>>,
         reads: &ReadSet,
     ) -> Result<(Output, bool), Refusal> {
-        let sender = message.from.bare.local_user(&cx.domain);
-        let max_offline = match sender.is_some_and(|name| cx.is_guest(&name)) {
+        let sender = message.from.bare.local_name(&cx.domain);
+        let max_offline = match sender.is_some_and(|name| cx.is_guest(name)) {
             true => MAX_OFFLINE_FOR_OUTSIDERS,
             false => MAX_OFFLINE_MESSAGES,
         };
@@ -78,8 +79,9 @@ impl Messages {
 
     /// Adds the message that is archived next to a user's offline messages.
     pub(super) fn enqueue(&mut self, user: &Localpart, message: &Message) {
-        let offline = self.offline.entry(user.clone()).or_default();
-        offline.push_back(self.last + 1);
+        update(&mut self.offline, user, |queue| {
+            queue.push_back(self.last + 1)
+        });
         if let Some(unread) = self.unread.get_mut(user)
             && message.handling.has_body
         {

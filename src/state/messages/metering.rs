@@ -5,6 +5,7 @@ use hearth_base::jid::Localpart;
 use super::Messages;
 use crate::Context;
 use crate::quotas::{self, DailyUsage};
+use crate::util::map::update;
 
 impl Messages {
     pub(crate) fn daily_usage(&self, username: &str) -> DailyUsage {
@@ -13,7 +14,7 @@ impl Messages {
 
     pub(super) fn charge(&mut self, cx: &Context, user: Localpart, bytes: u64) {
         if cx.format >= quotas::FORMAT && bytes > 0 {
-            self.sent.entry(user).or_default().add(cx.at, bytes);
+            update(&mut self.sent, &user, |usage| usage.add(cx.at, bytes));
         }
     }
 }

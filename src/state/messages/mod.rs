@@ -62,6 +62,8 @@ use super::{
 pub const MAX_OFFLINE_MESSAGES: usize = 1_000;
 /// The maximum number of messages in one command.
 pub const MAX_MESSAGES_PER_COMMAND: usize = 256;
+/// The usual size of an archive record without its stanza, including the index keys that the store appends.
+const ENVELOPE_CAPACITY: usize = 224;
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Command {
@@ -298,7 +300,10 @@ impl Messages {
         let put = TablePut {
             table: Table::Archive,
             key: self.last,
-            value: encoding::record(&archived),
+            value: encoding::record_with_capacity(
+                &archived,
+                archived.message.stanza.len() + ENVELOPE_CAPACITY,
+            ),
             index_keys,
         };
         (self.last, at, put)

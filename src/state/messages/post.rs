@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 
-use hearth_base::jid::{BareJid, Localpart, Resource};
+use hearth_base::jid::{BareJid, Domain, Localpart, Resource};
 use serde::{Deserialize, Serialize};
 
 use super::groupchat::Groupchat;
@@ -70,17 +70,21 @@ impl Post {
     }
 
     pub(super) fn lookups(&self, cx: &Context) -> Vec<Lookup> {
-        let mut lookups = match &self.to {
-            Recipient::User(user) => recipient_lookups(&self.from, user.clone()).into(),
-            Recipient::Group(group) => vec![Lookup::GroupRecipients {
+        // With room for the lookups about the caller.
+        let mut lookups = Vec::with_capacity(10);
+        match &self.to {
+            Recipient::User(user) => {
+                lookups.extend(recipient_lookups(&self.from, user.clone(), &cx.domain))
+            }
+            Recipient::Group(group) => lookups.push(Lookup::GroupRecipients {
                 group: group.clone(),
                 from: self.from.clone(),
-            }],
-            Recipient::Room(post) => vec![
+            }),
+            Recipient::Room(post) => lookups.extend([
                 Lookup::Room(post.address.clone()),
                 Lookup::GroupsOf(self.from.clone()),
-            ],
-        };
+            ]),
+        }
         if let Some(sender) = self.sender(cx) {
             lookups.extend([Lookup::User(sender.clone()), Lookup::IsLocked(sender)]);
         }
@@ -101,8 +105,8 @@ impl Post {
     }
 }
 
-fn recipient_lookups(from: &BareJid, user: Localpart) -> [Lookup; 4] {
-    let to = BareJid::new(Some(&user), &from.to_domain());
+fn recipient_lookups(from: &BareJid, user: Localpart, domain: &Domain) -> [Lookup; 4] {
+    let to = BareJid::new(Some(&user), domain);
     [
         Lookup::User(user.clone()),
         Lookup::SessionsOf(user),
@@ -123,7 +127,8 @@ fn group_recipients(group: &Group, from: &BareJid) -> Option<Vec<Localpart>> {
 /// What a message to a group needs to know about the members.
 pub(crate) fn group_lookups(group: &Group, from: &BareJid) -> Vec<Lookup> {
     let users = group_recipients(group, from).unwrap_or_default();
-    let about = |user| recipient_lookups(from, user);
+    let domain = from.to_domain();
+    let about = |user| recipient_lookups(from, user, &domain);
     users.into_iter().flat_map(about).collect()
 }
 
@@ -170,7 +175,7 @@ impl Messages {
             ..Posted::default()
         };
         for user in users {
-            let message = post.message_to(BareJid::new(Some(&user), &post.from.to_domain()));
+            let message = post.message_to(BareJid::new(Some(&user), &cx.domain));
             let delivered = self.metered(cx, post, &message, reads, |messages| {
                 let own_filter = reads.privacy_filter(&post.from, &message.to);
                 if !own_filter.allows(None, StanzaKind::Other) {

@@ -1,5 +1,7 @@
 //! The server's administrators: those listed in [`ADMINS`], and the members of [`ADMIN_GROUP`].
 
+use std::cell::LazyCell;
+
 use hearth_base::jid::{BareJid, Domain, Localpart};
 use imbl::OrdSet;
 
@@ -24,7 +26,7 @@ impl Properties {
     /// Whether a local user is one of [`Properties::admins`]. This runs on every request, so names
     /// that are already in canonical form are not parsed.
     pub fn is_admin(&self, username: &Localpart, domain: &Domain) -> bool {
-        let jid = &BareJid::new(Some(username), domain);
+        let jid = LazyCell::new(|| BareJid::new(Some(username), domain));
         let is_same = |name: &str| {
             name == jid.as_str() || BareJid::parse(name).is_ok_and(|listed| listed == *jid)
         };
@@ -33,7 +35,7 @@ impl Properties {
             Some(_) => listed.any(is_same),
             None => *username == "admin",
         };
-        is_listed || self.group.contains(jid)
+        is_listed || !self.group.is_empty() && self.group.contains(&*jid)
     }
 
     /// The group that makes this user an administrator, if one does.

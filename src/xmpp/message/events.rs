@@ -29,8 +29,8 @@ impl Server {
     /// users.
     pub(crate) fn deliver_message(&self, state: &State, sent: &Sent) {
         let message = &sent.message;
-        let ids = self.service.archive.ids(state);
         // Most nodes have none of the recipients.
+        let ids = LazyCell::new(|| self.service.archive.ids(state));
         let stanza = LazyCell::new(|| Arc::new(live(sent, &ids, &message.to.bare)));
         for client in sent
             .recipients

@@ -84,7 +84,7 @@ impl Fixture {
                 for (lookup, result) in &results {
                     lookups.extend(lookup.follow_up(result));
                 }
-                reads.extend(results);
+                reads.add(results, 0);
             }
         }
         reads
