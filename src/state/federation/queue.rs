@@ -166,7 +166,7 @@ impl Queues {
     }
 
     /// The current JID of the user or room that sent a stanza of these queues. `None` if the account
-    /// has been deleted.
+    /// has been deleted, or the stanza is no longer queued.
     pub fn sender(&self, link: &LinkId, id: u64) -> Option<&BareJid> {
         let queue = self.get(link)?;
         let queued = queue.items.get(queue.position(id).ok()?)?;
