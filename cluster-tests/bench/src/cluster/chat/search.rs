@@ -61,7 +61,7 @@ pub(crate) fn measure(plan: &Plan, table: &mut Table) {
     cluster.evict_page_cache();
     report(
         plan,
-        &format!("{what}, idle and uncached"),
+        &format!("{what}, idle, after evicting the page cache"),
         &clients,
         search,
         table,
