@@ -160,6 +160,12 @@ impl ArchiveIndex {
     /// The disk failed.
     pub fn remove(&self, entries: &[(IndexKey, u64)]) -> io::Result<()> {
         self.with_store(|store| store.remove(entries))
+            .inspect_err(|_| self.wake_indexer())
+    }
+
+    /// After a failure, the indexer must restore the store without waiting for the next message.
+    fn wake_indexer(&self) {
+        self.inner.archived.send_modify(|_| ());
     }
 
     /// Waits until the index is ready for readers. `false` on timeout, which means that it is being
@@ -215,7 +221,10 @@ impl ArchiveIndex {
         match &done {
             Ok(_) => {}
             Err(error) if store::is_transient(error) => self.reopen(),
-            Err(_) => self.rebuild()?,
+            Err(error) => {
+                tracing::warn!(%error, "the archive index is damaged and is being rebuilt");
+                self.rebuild()?;
+            }
         }
         done
     }
@@ -231,7 +240,8 @@ impl ArchiveIndex {
             (store.position().next >= end)
                 .then(|| read(store))
                 .transpose()
-        })?;
+        });
+        let found = found.inspect_err(|_| self.wake_indexer())?;
         found.ok_or_else(|| io::ErrorKind::WouldBlock.into())
     }
 

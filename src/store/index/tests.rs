@@ -177,6 +177,21 @@ async fn an_index_is_reused_after_a_restart() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_index_that_fails_a_query_recovers_without_new_messages() {
+    let (disk, dir) = (MemoryDisk::new(), tempfile::tempdir().unwrap());
+    let mut rng = SeededRng(3);
+    let mut archive = Archive::open(&disk, dir.path(), Vec::new());
+    archive.add(3000, &mut rng).await;
+    archive.wait_for_indexer().await;
+    for kind in [io::ErrorKind::InvalidData, io::ErrorKind::OutOfMemory] {
+        let failed = archive.index.read_store::<()>(1, |_| Err(kind.into()));
+        assert_eq!(failed.unwrap_err().kind(), kind);
+        archive.wait_for_indexer().await;
+        archive.check(&mut rng);
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_deleted_index_is_rebuilt() {
     assert_recovers_from(|dir| fs::remove_dir_all(dir.join("marks")).unwrap()).await;
 }
