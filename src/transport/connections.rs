@@ -185,14 +185,14 @@ struct HandshakeFailureLog {
 
 impl HandshakeFailureLog {
     fn log(&self, from: IpAddr, error: &io::Error) {
-        // The peer expects a different node at this address: this node has just joined, or its data
-        // directory was wiped.
-        let is_expected = matches!(
-            rustls_error(error),
-            Some(rustls::Error::AlertReceived(
-                rustls::AlertDescription::BadCertificate
-            ))
-        );
+        let is_expected = match rustls_error(error) {
+            // The peer only disconnected, like a stopping node or a TCP health check.
+            None => true,
+            // The peer expects a different node at this address: this node has just joined, or its
+            // data directory was wiped.
+            Some(rustls::Error::AlertReceived(rustls::AlertDescription::BadCertificate)) => true,
+            Some(_) => false,
+        };
         if !is_expected && self.is_due(from) {
             tracing::warn!(%from, %error, "a TLS handshake on the cluster port failed; do both nodes have the same secret?");
         } else {
@@ -327,6 +327,16 @@ mod tests {
     use uuid::Uuid;
 
     use super::*;
+
+    #[test]
+    fn a_rejected_certificate_is_a_warning_but_a_disconnect_is_not() {
+        let (failures, from) = (HandshakeFailureLog::default(), IpAddr::from([127, 0, 0, 1]));
+        failures.log(from, &io::ErrorKind::UnexpectedEof.into());
+        assert!(failures.logged.lock().unwrap().is_empty());
+        let rejected = rustls::Error::AlertReceived(rustls::AlertDescription::UnknownCA);
+        failures.log(from, &io::Error::other(rejected));
+        assert!(!failures.is_due(from));
+    }
 
     fn credentials(secret: &str) -> Arc<Credentials> {
         Credentials::derive(&Secret::new(secret.to_owned())).unwrap()
