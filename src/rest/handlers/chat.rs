@@ -117,6 +117,11 @@ pub(crate) fn chat_error(error: ServiceError) -> ApiError {
             return None;
         };
         let (exception, message, name) = match refusal {
+            Refusal::UserNotFound(jid) if jid.contains('@') => (
+                "UserNotFoundException",
+                "Could not get user: the JID must belong to an account on this server",
+                jid,
+            ),
             Refusal::UserNotFound(name) => return Some(unknown_user(name)),
             Refusal::GroupNotFound(name) => {
                 ("GroupNotFoundException", "Could not find group", name)
