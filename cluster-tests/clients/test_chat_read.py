@@ -115,6 +115,15 @@ def test_text_finds_the_bodies_with_all_words(nodes, owner):
     assert [one["body"] for page in found for one in page] == [TEXTS[4], TEXTS[0]]
 
 
+def test_text_ignores_strokes_but_keeps_syllables_apart(nodes):
+    ann = account(nodes[0])
+    matches = {"lodz": "Łódź", "TROMSØ": "tromso", "DIYARBAKIR": "Diyarbakır", "coeur": "cœur", "하": "하늘", "か": "かき"}
+    for one in (*matches.values(), "한국", "がき"):
+        send(nodes[0], ann, one)
+    for words, expected in matches.items():
+        assert bodies(archived(nodes[1], ann, text=words)) == [expected], words
+
+
 def search(client, words, room=""):
     """The results of a full-text search (XEP-0431), and its reply."""
     fields = f"<field var='FORM_TYPE'><value>urn:xmpp:mam:2</value></field><field var='{FULL_TEXT}'><value>{escape(words)}</value></field>"

@@ -33,7 +33,7 @@
 //! property_manager             changes to system properties
 //! quotas, audit, retention     per-account quotas; the audit log; the schedule for expiring old data
 //! cluster, backup              cluster administration, health checks and metrics; backups
-//! pagination                   filtering, sorting and pagination of lists
+//! pagination, folding          filtering, sorting and pagination of lists; case and accent folding
 //! date_time                    timestamps in JSON bodies
 //! ```
 
@@ -57,6 +57,7 @@ pub mod export;
 pub mod federation;
 pub mod feed;
 pub mod files;
+mod folding;
 pub mod groups;
 mod https;
 pub mod import;

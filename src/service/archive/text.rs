@@ -4,7 +4,7 @@ use hearth_state::messages::Archived;
 use unicode_normalization::UnicodeNormalization;
 
 use super::Content;
-use crate::Invalid;
+use crate::{Invalid, folding};
 
 /// The longest search text, in characters.
 const TEXT_MAX: usize = 200;
@@ -45,7 +45,6 @@ fn fold(text: &str) -> String {
     if text.is_ascii() {
         return text.to_ascii_lowercase();
     }
-    let is_accent = |letter: &char| ('\u{300}'..='\u{36f}').contains(letter);
-    let plain: String = text.nfd().filter(|one| !is_accent(one)).nfc().collect();
-    plain.to_lowercase().replace('ς', "σ").replace('ß', "ss")
+    // Recomposed, so that a Hangul syllable or a kana does not match a part of another one.
+    folding::fold(text.nfd()).nfc().collect()
 }

@@ -4,6 +4,7 @@ use serde_json::Value;
 use unicode_normalization::UnicodeNormalization;
 
 use super::field::{FieldError, FieldPath, FieldType, FieldValue};
+use crate::folding::fold;
 
 /// The first byte of a sort key. Missing values come first.
 const NULL: u8 = 0;
@@ -109,7 +110,7 @@ impl RowOrder {
                     CursorVersion::V2 if text.is_ascii() => {
                         push_text(text.bytes().map(|byte| byte.to_ascii_lowercase()), bytes);
                     }
-                    CursorVersion::V2 => push_text(fold(text).bytes(), bytes),
+                    CursorVersion::V2 => push_text(fold(text.nfkd()).bytes(), bytes),
                 }
                 push_text(text.bytes(), bytes);
             }
@@ -144,29 +145,6 @@ impl RowOrder {
 fn push_text(text: impl Iterator<Item = u8>, out: &mut Vec<u8>) {
     out.extend(text.map(|byte| byte.wrapping_add(1)));
     out.push(0);
-}
-
-/// Removes letter case and accents.
-fn fold(text: &str) -> String {
-    let mut folded = String::with_capacity(text.len());
-    for character in text.nfkd().flat_map(char::to_lowercase) {
-        match character {
-            // Only the block Combining Diacritical Marks: other scripts write vowels as marks.
-            '\u{300}'..='\u{36F}' => {}
-            // Unicode has no decomposition for these.
-            'ß' => folded.push_str("ss"),
-            'æ' => folded.push_str("ae"),
-            'œ' => folded.push_str("oe"),
-            'đ' | 'ð' => folded.push('d'),
-            'ħ' => folded.push('h'),
-            'ı' => folded.push('i'),
-            'ł' => folded.push('l'),
-            'ø' => folded.push('o'),
-            'ς' => folded.push('σ'),
-            character => folded.push(character),
-        }
-    }
-    folded
 }
 
 #[cfg(test)]
