@@ -296,6 +296,7 @@ impl<R: Replica> RaftStateMachine<TypeConfig> for StateMachine<R> {
             .growth
             .installed_snapshot(index, stored.file.size());
         self.deps.note_tables();
+        self.deps.index.wake_indexer();
         Ok(())
     }
 

@@ -43,7 +43,7 @@ pub trait FindByIndexKey: Send + Sync {
     /// the disk.
     ///
     /// # Errors
-    /// The disk failed, or the index is not ready.
+    /// The disk failed. [`io::ErrorKind::WouldBlock`] while the index is being rebuilt.
     fn find(
         &self,
         index_key: IndexKey,
@@ -136,8 +136,8 @@ impl ArchiveIndex {
         });
     }
 
-    /// Call before the archive's history may change. The index is checked against the archive
-    /// before it is used again.
+    /// Call before the archive's history may change, and [`Self::wake_indexer`] afterwards. The
+    /// index is checked against the archive before it is used again.
     pub fn invalidate(&self) {
         self.inner.indexed.send_modify(|indexed| {
             indexed.next = 0;
@@ -163,8 +163,8 @@ impl ArchiveIndex {
             .inspect_err(|_| self.wake_indexer())
     }
 
-    /// After a failure, the indexer must restore the store without waiting for the next message.
-    fn wake_indexer(&self) {
+    /// Makes the indexer restore an invalidated index without waiting for the next message.
+    pub fn wake_indexer(&self) {
         self.inner.archived.send_modify(|_| ());
     }
 
@@ -175,7 +175,7 @@ impl ArchiveIndex {
         let mut indexed = self.inner.indexed.subscribe();
         let near = indexed.wait_for(|indexed| {
             let next = indexed.next.max(archived.start);
-            archived.end.saturating_sub(next) <= UNINDEXED_MAX
+            check_scannable(&(next..archived.end)).is_ok()
         });
         tokio::time::timeout(READY_TIMEOUT, near).await.is_ok()
     }
@@ -191,9 +191,7 @@ impl ArchiveIndex {
         if ids.is_empty() || limit == 0 {
             return Ok(Vec::new());
         }
-        if ids.end - ids.start > UNINDEXED_MAX {
-            return Err(io::ErrorKind::WouldBlock.into());
-        }
+        check_scannable(&ids)?;
         let tables = &self.inner.tables;
         let mut found = Vec::new();
         for (id, stored) in tables.range(Keyspace::Archive, ids, order, usize::MAX)? {
@@ -241,8 +239,12 @@ impl ArchiveIndex {
                 .then(|| read(store))
                 .transpose()
         });
-        let found = found.inspect_err(|_| self.wake_indexer())?;
-        found.ok_or_else(|| io::ErrorKind::WouldBlock.into())
+        let found = found.unwrap_or_else(|error| {
+            tracing::warn!(%error, "cannot read the archive index");
+            self.wake_indexer();
+            None
+        });
+        found.ok_or_else(not_ready)
     }
 
     fn slot(&self) -> RwLockWriteGuard<'_, Slot> {
@@ -289,10 +291,23 @@ impl ArchiveIndex {
     }
 }
 
+fn not_ready() -> io::Error {
+    io::Error::new(io::ErrorKind::WouldBlock, "the archive index is not ready")
+}
+
+/// Fails if there are too many unindexed messages for a reader to scan.
+fn check_scannable(unindexed: &Range<u64>) -> io::Result<()> {
+    match unindexed.end.saturating_sub(unindexed.start) {
+        ..=UNINDEXED_MAX => Ok(()),
+        _ => Err(not_ready()),
+    }
+}
+
 impl FindByIndexKey for ArchiveIndex {
     fn keys(&self, range: Range<IndexKey>, limit: usize) -> io::Result<BTreeSet<IndexKey>> {
         let archived = self.inner.archived.borrow().clone();
         let boundary = self.indexed().next.max(archived.start);
+        check_scannable(&(boundary..archived.end))?;
         let mut found = match boundary > archived.start {
             true => self.read_store(boundary, |store| store.keys(range.clone(), limit))?,
             false => BTreeSet::new(),

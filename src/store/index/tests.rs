@@ -185,10 +185,21 @@ async fn an_index_that_fails_a_query_recovers_without_new_messages() {
     archive.wait_for_indexer().await;
     for kind in [io::ErrorKind::InvalidData, io::ErrorKind::OutOfMemory] {
         let failed = archive.index.read_store::<()>(1, |_| Err(kind.into()));
-        assert_eq!(failed.unwrap_err().kind(), kind);
+        assert_eq!(failed.unwrap_err().kind(), io::ErrorKind::WouldBlock);
         archive.wait_for_indexer().await;
         archive.check(&mut rng);
     }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_invalidated_index_returns_no_partial_list_of_keys() {
+    let (disk, dir) = (MemoryDisk::new(), tempfile::tempdir().unwrap());
+    let mut archive = Archive::open(&disk, dir.path(), Vec::new());
+    archive.indexer.abort();
+    archive.add(3 * UNINDEXED_MAX, &mut SeededRng(3)).await;
+    archive.index.invalidate();
+    let keys = archive.index.keys(index_key(0)..index_key(10), 10);
+    assert_eq!(keys.unwrap_err().kind(), io::ErrorKind::WouldBlock);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
