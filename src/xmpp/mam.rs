@@ -167,6 +167,7 @@ impl From<ArchiveError> for StanzaError {
         let condition = match &error {
             ArchiveError::Unknown => StanzaCondition::ItemNotFound,
             ArchiveError::TooMany => StanzaCondition::PolicyViolation,
+            ArchiveError::IndexNotReady => StanzaCondition::ResourceConstraint,
             ArchiveError::Damaged(reason) => {
                 tracing::error!(%reason, "cannot read a message archive");
                 return StanzaCondition::InternalServerError.into();

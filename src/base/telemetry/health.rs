@@ -53,6 +53,7 @@ checks! {
     Members = "members",
     ReplicationLag = "replication_lag",
     FileReplication = "file_replication",
+    ArchiveIndex = "archive_index",
     DiskSpace = "disk_space",
     Clock = "clock",
     Certificate = "certificate",

@@ -140,6 +140,7 @@ impl From<ArchiveError> for ServiceError {
                 "after is not the id of a message in this archive; it may have expired".to_owned()
             }
             ArchiveError::TooMany => error.to_string(),
+            ArchiveError::IndexNotReady => return Self::Temporary(error.to_string()),
             ArchiveError::Damaged(_) => return Self::internal(error),
         };
         Invalid::Request(rule).into()

@@ -98,7 +98,7 @@ impl Inbox {
         let cursor = cursor.transpose()?;
         let mut all = Vec::new();
         for key in self.keys()? {
-            let last = self.last_message(key).map_err(ServiceError::internal)?;
+            let last = self.last_message(key).map_err(ArchiveError::from)?;
             all.extend(last.map(|last| (self.rank(last.id), key, last.id)));
         }
         all.retain(|(rank, ..)| cursor.is_none_or(|cursor| *rank < self.rank(cursor)));
@@ -107,7 +107,7 @@ impl Inbox {
         all.truncate(limit);
         let mut conversations = Vec::new();
         for (_, key, id) in &all {
-            if let Some(last) = self.archive.get(*id).map_err(ServiceError::internal)? {
+            if let Some(last) = self.archive.get(*id).map_err(ArchiveError::from)? {
                 conversations.push(self.conversation(&ids, *key, &last)?);
             }
         }
@@ -128,7 +128,7 @@ impl Inbox {
         let state = &self.archive.state;
         let chats = state.messages.archives.conversation_keys(&self.user);
         let keys = self.archive.index.keys(chats, CONVERSATIONS_MAX + 1);
-        let mut keys = keys.map_err(ServiceError::internal)?;
+        let mut keys = keys.map_err(ArchiveError::from)?;
         let groups: Vec<Arc<str>> = state.groups.of(&self.jid).cloned().collect();
         let affiliates = groups.iter().map(|name| Affiliate::Group(name.to_string()));
         let affiliates: Vec<_> = affiliates
@@ -196,9 +196,7 @@ impl Inbox {
         Ok(Conversation {
             with: with.to_string(),
             last_message: ChatMessage::new(ids, last.id, &last.archived, &content),
-            unread: self
-                .unread(ids, key, synced)
-                .map_err(ServiceError::internal)?,
+            unread: self.unread(ids, key, synced).map_err(ArchiveError::from)?,
         })
     }
 

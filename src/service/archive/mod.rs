@@ -101,9 +101,20 @@ pub enum ArchiveError {
     Unknown,
     #[error("too many messages would have to be read; ask for a shorter time")]
     TooMany,
+    #[error("this node is still indexing the message archive; try again later")]
+    IndexNotReady,
     /// The disk failed, or the archive is damaged.
     #[error("the archive cannot be read: {0}")]
-    Damaged(#[from] io::Error),
+    Damaged(#[source] io::Error),
+}
+
+impl From<io::Error> for ArchiveError {
+    fn from(error: io::Error) -> Self {
+        match error.kind() {
+            io::ErrorKind::WouldBlock => Self::IndexNotReady,
+            _ => Self::Damaged(error),
+        }
+    }
 }
 
 /// Reads, verifies and purges the message archive.
@@ -149,11 +160,10 @@ impl ArchiveManager {
     ///
     /// # Errors
     /// The archive index is not ready.
-    pub async fn open(&self, state: Arc<State>) -> Result<Archive, ServiceError> {
+    pub async fn open(&self, state: Arc<State>) -> Result<Archive, ArchiveError> {
         let index = &self.backend.archive_index;
         if !index.is_ready().await {
-            let reason = "the index of the archive is being made";
-            return Err(ServiceError::Temporary(reason.into()));
+            return Err(ArchiveError::IndexNotReady);
         }
         let index = Arc::new(index.clone());
         Ok(Archive { index, state })
@@ -164,7 +174,10 @@ impl ArchiveManager {
         owner: Owner,
         read: impl FnOnce(Reader) -> Result<T, ArchiveError> + Send + 'static,
     ) -> Result<Result<T, ArchiveError>, ServiceError> {
-        let Archive { index, state } = self.open(self.backend.read().await?).await?;
+        let Archive { index, state } = match self.open(self.backend.read().await?).await {
+            Ok(archive) => archive,
+            Err(error) => return Ok(Err(error)),
+        };
         let _permit = QUERIES.acquire().await.map_err(ServiceError::internal)?;
         let reader = Reader {
             table: Arc::clone(&self.backend.tables),

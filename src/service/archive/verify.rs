@@ -12,7 +12,7 @@ use hearth_store::TableReader;
 
 use super::ArchiveManager;
 use super::timeline::Timeline;
-use super::{Archive, QUERIES};
+use super::{Archive, ArchiveError, QUERIES};
 use crate::ServiceError;
 
 /// A message that should be in the archive.
@@ -40,7 +40,7 @@ impl ArchiveManager {
         let archive = self.open(state).await?;
         let table = Arc::clone(&self.backend.tables);
         let _permit = QUERIES.acquire().await.map_err(ServiceError::internal)?;
-        let verify = move || -> io::Result<Vec<bool>> {
+        let verify = move || -> Result<Vec<bool>, ArchiveError> {
             remove_found(&archive, &*table, &mut expected)?;
             Ok(expected
                 .iter()
@@ -48,9 +48,7 @@ impl ArchiveManager {
                 .collect())
         };
         let verified = trace::spawn_blocking(verify).await;
-        verified
-            .map_err(ServiceError::internal)?
-            .map_err(ServiceError::internal)
+        Ok(verified.map_err(ServiceError::internal)??)
     }
 }
 

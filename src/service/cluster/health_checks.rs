@@ -33,9 +33,18 @@ impl ClusterManager {
                 let verdict = manager.verdict(&manager.overview(false).await);
                 let last = &manager.health.last_verdict;
                 *last.lock().unwrap_or_else(PoisonError::into_inner) = verdict;
+                manager.check_archive_index().await;
                 Ok(Next::Idle)
             },
         );
+    }
+
+    /// Waits as long as a query would, so a short lag raises no warning.
+    async fn check_archive_index(&self) {
+        let is_ready = self.backend.archive_index.is_ready().await;
+        let message = "archive queries fail until the message archive has been indexed";
+        let findings = self.backend.findings();
+        findings.set_warning(Check::ArchiveIndex, (!is_ready).then(|| message.to_owned()));
     }
 
     pub(crate) fn check_pending_restart(&self) {

@@ -25,6 +25,7 @@ use self::search::RetractionSearch;
 use self::version::Version;
 pub use self::version::repeatable;
 use super::MessageManager;
+use crate::archive::ArchiveError;
 use crate::rooms::HISTORY_LENGTH;
 use crate::rooms::occupant_id_secret;
 use crate::{AuditText, Caller, ServiceError};
@@ -77,7 +78,7 @@ pub enum RetractionError {
 
 impl From<io::Error> for RetractionError {
     fn from(error: io::Error) -> Self {
-        ServiceError::internal(error).into()
+        ServiceError::from(ArchiveError::from(error)).into()
     }
 }
 
@@ -211,7 +212,8 @@ impl MessageManager {
         find: impl FnOnce(&RetractionSearch) -> Result<Vec<Version>, RetractionError> + Send + 'static,
     ) -> Result<Vec<Tombstone>, RetractionError> {
         let _permit = SEARCHES.acquire().await.map_err(ServiceError::internal)?;
-        let archive = self.archive.open(self.backend.read().await?).await?;
+        let archive = self.archive.open(self.backend.read().await?).await;
+        let archive = archive.map_err(ServiceError::from)?;
         let search = RetractionSearch {
             domain: self.backend.domain().clone(),
             secret: occupant_id_secret(&archive.state),

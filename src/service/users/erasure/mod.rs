@@ -17,6 +17,7 @@ use self::search::ErasureSearch;
 use super::UserManager;
 use super::exists;
 use crate::Backend;
+use crate::archive::ArchiveError;
 use crate::{AuditText, Caller, ServiceError};
 
 /// Counts of the data stored for a user.
@@ -164,6 +165,6 @@ impl UserManager {
             on_batch(batch).await?;
         }
         let counted = searching.await.map_err(ServiceError::internal)?;
-        counted.map_err(ServiceError::internal)
+        Ok(counted.map_err(ArchiveError::from)?)
     }
 }
