@@ -247,6 +247,25 @@ def test_a_position_before_the_retained_archive_is_gone_and_names_where_to_conti
         node.kill()
 
 
+def test_a_webhook_gets_the_rest_of_a_batch_that_has_partly_expired(tmp_path):
+    receiver = Receiver(tmp_path)
+    receiver.answers = [500] * 100
+    node = Node(allowing(receiver) + "[xmpp]\narchive_messages = 2\n").serving()
+    try:
+        group = create_group(node, *(bot_account(node) for _ in range(5)))
+        assert call(node, "POST", "/webhooks", json={"url": receiver.url, "messages": {}}).status_code == 201
+        send(node, None, "hello", group=group)
+        batch = eventually(lambda: delivered(receiver), "the first attempt")
+        node.restart()
+        eventually(lambda: any(event["type"] == "changes.lost" for event in delivered(receiver)), "the report of the gap")
+        receiver.answers = []
+        eventually(lambda: json.loads(receiver.deliveries[-1][1])["events"] == batch[3:], "the retained messages")
+        assert "webhook events expired before delivery" in "".join(node.log)
+    finally:
+        node.kill()
+        receiver.server.shutdown()
+
+
 def test_the_feed_and_sending_need_store_format_3():
     node = Node("[cluster]\nformat = 2\n").serving()
     try:

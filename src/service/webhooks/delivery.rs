@@ -230,12 +230,18 @@ impl Delivery {
         let topic = Topic::from(&self.webhook.settings);
         let mut reader = match self.manager.feed.subscribe(&topic, Some(position)).await {
             Err(FollowError::PositionExpired(lost)) => {
-                // A retry keeps its id. Only the ids of other events have an event number.
-                let is_retry =
-                    |end: &Position| end.event.is_none() && end.order() >= lost.oldest.order();
+                // A retry of this event keeps its id. A pending batch is not one: it ends at an event
+                // number or, in the message feed, past the position from which to continue.
+                let gap_ends = lost.oldest.order()..=lost.now.order();
+                let is_retry = |end: &Position| {
+                    end.epoch == lost.now.epoch
+                        && end.event.is_none()
+                        && gap_ends.contains(&end.order())
+                };
                 let now = batch_end.filter(is_retry).unwrap_or(lost.now);
                 let lost = PositionExpired { now, ..lost };
                 self.commit_batch(now).await?;
+                tracing::warn!(webhook = self.id, %position, "webhook events expired before delivery; sending changes.lost");
                 let event = WebhookEvent::Lost(ChangesLostEvent::new(&lost, &position.to_string()));
                 let next = DeliveryStatus::at(lost.now);
                 let happened = Timestamp::now();
