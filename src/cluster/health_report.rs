@@ -83,7 +83,8 @@ impl Verdict {
                 continue;
             };
             versions.insert(version::without_commit(&report.version));
-            let problems = node_findings(report, now).map(|finding| Problem {
+            let findings = node_findings(report, now).chain(catching_up(member, report));
+            let problems = findings.map(|finding| Problem {
                 finding,
                 node: Some((member.id, name.clone())),
             });
@@ -253,6 +254,15 @@ fn node_findings(report: &NodeReport, now: Timestamp) -> impl Iterator<Item = Fi
         .chain(drained)
 }
 
+/// A node that was declared down serves nothing until it has caught up, however few entries it lacks.
+/// A larger lag is reported for every node.
+fn catching_up(member: &MemberStatus, report: &NodeReport) -> Option<Finding> {
+    let is_catching_up =
+        member.incarnation.is_none() && !report.draining && (1..=MAX_LAG).contains(&report.lag);
+    let message = "catching up with the cluster, and not serving yet";
+    is_catching_up.then(|| Finding::new(Check::ReplicationLag, Severity::Degraded, message))
+}
+
 /// The finding about a node's disk, if it is low on space.
 pub fn disk_space(report: &NodeReport) -> Option<Finding> {
     let percent = report.disk_free_percent();
@@ -352,7 +362,7 @@ mod tests {
             address: None,
             host: Some(format!("n{id}")),
             seniority: None,
-            incarnation: None,
+            incarnation: Some(id),
             joined: None,
             voter: true,
             report: Some(NodeReport {
@@ -416,6 +426,16 @@ mod tests {
         assert_eq!(
             headline(2, |all| all[1].report = None),
             "Critical: no quorum, this node reaches 1 of 2 voters."
+        );
+    }
+
+    #[test]
+    fn a_small_lag_matters_only_for_a_node_that_is_not_up_yet() {
+        assert_eq!(verdict(3, |all| second(all).lag = 5).problems, []);
+        let verdict = verdict(3, |all| (second(all).lag, all[1].incarnation) = (5, None));
+        assert_eq!(
+            verdict.headline(),
+            "Degraded: n2: catching up with the cluster, and not serving yet."
         );
     }
 
