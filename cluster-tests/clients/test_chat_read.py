@@ -115,9 +115,13 @@ def test_text_finds_the_bodies_with_all_words(nodes, owner):
     assert [one["body"] for page in found for one in page] == [TEXTS[4], TEXTS[0]]
 
 
-def test_text_ignores_strokes_but_keeps_syllables_apart(nodes):
+def test_text_ignores_spelling_variants_but_keeps_syllables_apart(nodes):
     ann = account(nodes[0])
     matches = {"lodz": "Łódź", "TROMSØ": "tromso", "DIYARBAKIR": "Diyarbakır", "coeur": "cœur", "하": "하늘", "か": "かき"}
+    matches |= {"don't": "don\u2019t", '"so"': "„so“", "データ": "ﾃﾞｰﾀ", "abc": "\uff21\uff22\uff23", "fin": "\ufb01n", "silbe": "Sil\u00adbe"}
+    matches["مرحب"] = "مَرْحَب"
+    matches["احمد"] = "أحـــمد"
+    matches["שלם"] = "שָׁלֵם"
     for one in (*matches.values(), "한국", "がき"):
         send(nodes[0], ann, one)
     for words, expected in matches.items():

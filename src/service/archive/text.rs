@@ -1,7 +1,9 @@
 //! Text search in archived messages. There is no index: a search reads one archive through.
 
 use hearth_state::messages::Archived;
+use stringprep::tables::commonly_mapped_to_nothing;
 use unicode_normalization::UnicodeNormalization;
+use unicode_normalization::char::decompose_compatible;
 
 use super::Content;
 use crate::{Invalid, folding};
@@ -40,11 +42,35 @@ impl TextFilter {
     }
 }
 
-/// Lower case and without accents, independent of the neighbouring characters.
+/// Removes case, accents and typographic variants, independent of the neighbouring characters.
 fn fold(text: &str) -> String {
     if text.is_ascii() {
         return text.to_ascii_lowercase();
     }
+    let mut plain = String::with_capacity(text.len());
+    for character in text.nfd().filter(|one| !is_optional(*one)) {
+        match character {
+            '‘' | '’' | 'ʼ' => plain.push('\''),
+            '“' | '”' | '„' => plain.push('"'),
+            // Latin ligatures and width variants. Full NFKD can make a text 18 times as long.
+            '\u{FB00}'..='\u{FB06}' | '\u{FF01}'..='\u{FFEE}' => {
+                decompose_compatible(character, |part| plain.push(part));
+            }
+            _ => plain.push(character),
+        }
+    }
     // Recomposed, so that a Hangul syllable or a kana does not match a part of another one.
-    folding::fold(text.nfd()).nfc().collect()
+    folding::fold(plain.chars()).nfc().collect()
+}
+
+/// Whether people usually omit a character when they type a word.
+fn is_optional(character: char) -> bool {
+    match character {
+        // Hebrew cantillation marks and vowel points.
+        '\u{591}'..='\u{5BD}' | '\u{5BF}' | '\u{5C1}' | '\u{5C2}' | '\u{5C7}' => true,
+        // Arabic tatweel, vowel marks and combining hamza.
+        '\u{640}' | '\u{64B}'..='\u{65F}' | '\u{670}' => true,
+        // Invisible characters, such as the soft hyphen.
+        _ => commonly_mapped_to_nothing(character),
+    }
 }
