@@ -44,6 +44,15 @@ impl ClusterManager {
         let is_ready = self.backend.archive_index.is_ready().await;
         let message = "archive queries fail until the message archive has been indexed";
         let findings = self.backend.findings();
+        let was_ready = !findings
+            .current()
+            .iter()
+            .any(|one| one.is(Check::ArchiveIndex));
+        match (was_ready, is_ready) {
+            (true, false) => tracing::warn!("{message}"),
+            (false, true) => tracing::info!("the archive index has caught up"),
+            _ => {}
+        }
         findings.set_warning(Check::ArchiveIndex, (!is_ready).then(|| message.to_owned()));
     }
 
