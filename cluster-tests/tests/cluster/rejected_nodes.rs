@@ -141,6 +141,7 @@ fn a_copy_of_a_members_data_is_refused() {
         assert!(copied.success());
         let copy = Launched::new(cluster.command(node), &cluster.data(node));
         await_log_line(&copy, &["another process runs as the same node"]);
+        assert!(!copy.log().contains("serving http"), "{}", copy.log());
     }
     wait_for("the originals to go on", WAIT_TIMEOUT, || {
         let now = incarnations(&cluster)?;

@@ -13,6 +13,8 @@ use hearth_transport::cluster::{JoinRequest, ProbeRequest, ProbeResponse, join_r
 use tokio::time::{Instant, sleep};
 use uuid::Uuid;
 
+use crate::openraft_group::OpenraftGroup;
+use crate::raft_group::{RaftClient, RaftMember};
 use crate::rpc::client::{seed, within};
 
 /// The timeout for probing a seed.
@@ -79,7 +81,7 @@ impl JoiningNode {
             .iter()
             .find(|(_, statuses)| *statuses == SeedStatus::SameNode)
         {
-            return BootstrapStep::Refuse(self.duplicate(*seed));
+            return BootstrapStep::Refuse(Self::duplicate(&self.seeds[*seed]));
         }
         let clusters = statuses.iter().filter_map(|(seed, statuses)| {
             if let SeedStatus::Member(cluster) = statuses {
@@ -183,11 +185,30 @@ impl JoiningNode {
         }
     }
 
-    fn duplicate(&self, seed: usize) -> String {
+    fn duplicate(address: &str) -> String {
         format!(
-            "another process runs as the same node at {}; a copy of a data directory cannot be used",
-            self.seeds[seed]
+            "another process runs as the same node at {address}; a copy of a data directory cannot be used"
         )
+    }
+
+    /// Checks that this node is not still running at its previous address, which need not be a seed.
+    /// A copy that won an election would displace the original, so none is started in the meantime.
+    pub async fn verify_previous_address(
+        &self,
+        dialer: &Dialer,
+        group: &OpenraftGroup,
+    ) -> Result<(), String> {
+        let recorded = group.address_of(group.me()).map(|own| own.host_port);
+        let Some(previous) = recorded.filter(|address| *address != self.advertise) else {
+            return Ok(());
+        };
+        let raft = group.node().raft();
+        raft.runtime_config().elect(false);
+        if self.probe(dialer, &previous, self.seeds.join(",")).await == SeedStatus::SameNode {
+            return Err(Self::duplicate(&previous));
+        }
+        raft.runtime_config().elect(true);
+        Ok(())
     }
 
     /// Checks that no seed belongs to a different cluster than this node's data, or is another
@@ -198,7 +219,7 @@ impl JoiningNode {
             .iter()
             .find(|(_, statuses)| *statuses == SeedStatus::SameNode)
         {
-            return Err(self.duplicate(*seed));
+            return Err(Self::duplicate(&self.seeds[*seed]));
         }
         let other = statuses.iter().find_map(|(seed, statuses)| {
             if let SeedStatus::Member(other) = statuses {

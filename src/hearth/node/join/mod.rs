@@ -102,6 +102,12 @@ pub(crate) async fn open(
         ));
     }
     rpc_server.publish_identity(&credentials, node.identity())?;
+    let peer_client = PeerClient::new(node.identity().cluster_id, dialer.clone());
+    let group = OpenraftGroup::clustered(node.clone(), peer_client);
+    if let Err(reason) = joining_node.verify_previous_address(&dialer, &group).await {
+        let _ = node.close().await; // the error below is the one to report
+        return Err(StartError::Join(reason));
+    }
     let mut own = LocalNode::new(
         &node,
         host_name(),
@@ -110,13 +116,7 @@ pub(crate) async fn open(
         &config.data_dir,
     );
     own.certificate_overrides = NodeCertificates::overrides(config);
-    let peer_client = PeerClient::new(node.identity().cluster_id, dialer);
-    let cluster = Cluster::new(
-        OpenraftGroup::clustered(node.clone(), peer_client),
-        views.clone(),
-        marks,
-        own,
-    );
+    let cluster = Cluster::new(group, views.clone(), marks, own);
     cluster.await_members(awaited);
     let _ = rpc_server.raft.set(node.clone()); // set here only
     let _ = rpc_server.cluster.set(cluster.clone());
