@@ -284,6 +284,9 @@ impl Delivery {
                 .manager
                 .webhook_caller(&self.webhook, &self.manager.backend.local());
             let Some(caller) = caller else {
+                // The dispatcher ends this task at its next run, unless access is restored before.
+                // Without this pause the task might never yield, and could not be aborted.
+                sleep(PROGRESS_INTERVAL).await;
                 return Ok(None);
             };
             let examined = reader.fill(&mut batch, &caller).await?;
