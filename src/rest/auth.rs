@@ -2,6 +2,7 @@
 
 use std::borrow::Cow;
 use std::net::{IpAddr, Ipv4Addr};
+use std::sync::Arc;
 
 use actix_web::HttpRequest;
 use actix_web::http::{StatusCode, header};
@@ -159,13 +160,14 @@ impl Identity {
     }
 }
 
-/// Authenticates the caller of a request.
+/// Authenticates the caller of a request. If the credentials are valid only in a newer state, that
+/// one replaces `state`.
 ///
 /// # Errors
 /// 401, 429 after many failures, or 503 if the keys to verify a JWT cannot be fetched.
 pub(crate) async fn authenticate(
     service: &Service,
-    state: &State,
+    state: &mut Arc<State>,
     request: &HttpRequest,
     address: IpAddr,
 ) -> Result<Identity> {
@@ -196,7 +198,7 @@ pub(crate) async fn authenticate(
 /// have changed the password a moment ago. Records a failure if they fail there too.
 async fn retry_or_refuse(
     service: &Service,
-    state: &State,
+    state: &mut Arc<State>,
     credentials: &Credentials<'_>,
     address: IpAddr,
     throttled: bool,
@@ -205,12 +207,12 @@ async fn retry_or_refuse(
     if let Ok(newer) = service.read().await
         && newer.index > state.index
     {
-        if let Some(key) = credentials.key(service, &newer, address) {
+        *state = newer;
+        if let Some(key) = credentials.key(service, state, address) {
             return Ok(Identity::Key(key));
         }
-        let kinds = accepted_kinds(&newer);
-        if let Some(found) = verify(service, &newer, kinds, credentials, address, throttled).await?
-        {
+        let kinds = accepted_kinds(state);
+        if let Some(found) = verify(service, state, kinds, credentials, address, throttled).await? {
             return Ok(found);
         }
     }

@@ -15,11 +15,12 @@ use hearth_base::telemetry::trace::http::HttpSpan;
 use hearth_base::telemetry::trace::{self, Phase};
 use hearth_http::HttpService;
 use hearth_http::reading::{self, BodyError};
+use hearth_service::feed::AuthSnapshot;
 use hearth_service::oidc::JwtKey;
 use hearth_service::{Caller, IdempotencyKey, Service};
 
 use super::conditions::Conditions;
-use super::dispatch::{Request, Target, dispatch, too_large};
+use super::dispatch::{Handled, Request, Target, dispatch, too_large};
 use super::respond::{RequestInfo, error_response, respond, with_headers};
 use super::{idempotency, position, request_metrics};
 use crate::auth::{self, Identity, allows_address, authenticate, client_address};
@@ -86,7 +87,7 @@ impl Api {
     ) -> Result<HttpResponse> {
         let path = &heads.path;
         let target = target?;
-        let caller = self.admit(request, path, target.access()).await?;
+        let (caller, snapshot) = self.admit(request, path, target.access()).await?;
         if let Some((route, _)) = &target.route
             && *request.method() == Method::OPTIONS
         {
@@ -94,13 +95,18 @@ impl Api {
                 .insert_header((header::ALLOW, route.allow()))
                 .finish());
         }
-        let incoming = Incoming {
-            request,
-            heads,
-            payload: Some(payload),
-            timeout: self.service.config().limits.request_timeout(),
-        };
-        let handled = dispatch(&self.service, target, caller, incoming, None).await?;
+        let incoming = self.incoming(request, heads, Some(payload));
+        // A write is authorised again when its log entry is applied.
+        let reader = snapshot
+            .filter(|_| matches!(*request.method(), Method::GET | Method::HEAD))
+            .map(|snapshot| (caller.clone(), snapshot));
+        let mut handled = dispatch(&self.service, target, caller, incoming, None).await;
+        if let Some((caller, snapshot)) = reader
+            && self.has_changed(&caller, &snapshot)
+        {
+            handled = Box::pin(self.reauthorize(request, heads, &caller, handled)).await;
+        }
+        let handled = handled?;
         let applied = handled.is_local_read.then(|| self.service.local().index);
         let mut response = respond(handled.response, applied, heads);
         for (name, value) in handled.headers.take() {
@@ -118,13 +124,65 @@ impl Api {
         Ok(response)
     }
 
-    /// Authenticates the request and returns its caller.
-    async fn admit(&self, request: &HttpRequest, path: &str, access: Access) -> Result<Caller> {
+    fn incoming<'r>(
+        &self,
+        request: &'r HttpRequest,
+        heads: &'r RequestInfo,
+        payload: Option<Payload>,
+    ) -> Incoming<'r> {
+        Incoming {
+            request,
+            heads,
+            payload,
+            timeout: self.service.config().limits.request_timeout(),
+        }
+    }
+
+    /// Whether the caller's access may have changed since they were authenticated. This node's state
+    /// is at least as new as any that a handler has read.
+    fn has_changed(&self, caller: &Caller, snapshot: &AuthSnapshot) -> bool {
+        let state = self.service.local();
+        self.service.feed.auth_snapshot(caller, &state) != *snapshot
+    }
+
+    /// Authenticates a reader again, because the read may reflect a revocation that a lagging node had
+    /// not applied when the request arrived. With other permissions, the read is repeated.
+    async fn reauthorize(
+        &self,
+        request: &HttpRequest,
+        heads: &RequestInfo,
+        before: &Caller,
+        handled: Result<Handled>,
+    ) -> Result<Handled> {
+        let path = &heads.path;
+        let not_found = || ApiError::plain(StatusCode::NOT_FOUND, path);
+        let target = Target::of(path).ok_or_else(not_found)??;
+        let (caller, snapshot) = self.admit(request, path, target.access()).await?;
+        if caller.permissions() == before.permissions() {
+            return handled;
+        }
+        drop(handled);
+        let incoming = self.incoming(request, heads, None);
+        let handled = dispatch(&self.service, target, caller.clone(), incoming, None).await;
+        if snapshot.is_some_and(|snapshot| self.has_changed(&caller, &snapshot)) {
+            return Err(ApiError::plain(StatusCode::SERVICE_UNAVAILABLE, path).retry_after(1));
+        }
+        handled
+    }
+
+    /// Authenticates the request. Returns its caller and, if it needs credentials, the state that
+    /// made them valid.
+    async fn admit(
+        &self,
+        request: &HttpRequest,
+        path: &str,
+        access: Access,
+    ) -> Result<(Caller, Option<AuthSnapshot>)> {
         if let Some(caller) = auth::local_caller(request)? {
-            return Ok(caller);
+            return Ok((caller, None));
         }
         let address = client_address(&self.service, request);
-        let anonymous = || Caller::new("", address, auth::VIA);
+        let anonymous = || (Caller::new("", address, auth::VIA), None);
         let is_open = match access {
             Access::Admin => false,
             Access::Public => true,
@@ -133,7 +191,7 @@ impl Api {
         if is_open {
             return Ok(anonymous());
         }
-        let state = self.service.local();
+        let mut state = self.service.local();
         if !self.service.auth.api_enabled(&state) {
             return Err(ApiError::plain(StatusCode::FORBIDDEN, path));
         }
@@ -144,11 +202,13 @@ impl Api {
             return Err(ApiError::plain(StatusCode::UNAUTHORIZED, path));
         }
         let _authentication = trace::phase(Phase::Authentication);
-        let identity = authenticate(&self.service, &state, request, address).await?;
+        let identity = authenticate(&self.service, &mut state, request, address).await?;
         if let Identity::Key(key) | Identity::Jwt(JwtKey { key, .. }) = &identity {
             self.service.api_keys.record_key_use(key);
         }
-        Ok(identity.caller(address))
+        let caller = identity.caller(address);
+        let snapshot = self.service.feed.auth_snapshot(&caller, &state);
+        Ok((caller, Some(snapshot)))
     }
 }
 

@@ -129,12 +129,15 @@ impl Caller {
         }
     }
 
-    /// Whether the caller has this scope. Only delegated administrators and API keys are
-    /// restricted.
-    pub fn has_scope(&self, scope: Scope) -> bool {
+    /// The permissions of an API key or a delegated administrator. Other callers are not restricted.
+    pub fn permissions(&self) -> Option<&Permissions> {
         let of_key = self.api_key.as_ref().map(|(_, key)| &key.permissions);
-        let permissions = of_key.or(self.delegated_permissions.as_deref());
-        permissions.is_none_or(|permissions| permissions.allows(scope))
+        of_key.or(self.delegated_permissions.as_deref())
+    }
+
+    pub fn has_scope(&self, scope: Scope) -> bool {
+        self.permissions()
+            .is_none_or(|permissions| permissions.allows(scope))
     }
 
     /// The caller for the `n`th action of a multi-action request.

@@ -1,5 +1,5 @@
-//! A snapshot of the state that a caller's authorization depends on. A stream is closed when it
-//! changes, and the client has to reconnect and authenticate again.
+//! A snapshot of the state that a caller's authorization depends on. When it changes, a read is
+//! authorised again, and a stream is closed so that its client has to reconnect.
 
 use std::sync::Arc;
 
@@ -45,8 +45,7 @@ impl Feed {
     /// Whether neither the caller's permissions nor their JWT have expired.
     pub fn has_unexpired_permissions(&self, caller: &Caller) -> bool {
         let now = Timestamp::now();
-        let key = caller.api_key.as_ref().map(|(_, key)| &key.permissions);
-        let permissions = key.or(caller.delegated_permissions.as_deref());
+        let permissions = caller.permissions();
         permissions.is_none_or(|permissions| !permissions.is_expired(now))
             && caller.token_expires.is_none_or(|expires| now < expires)
     }

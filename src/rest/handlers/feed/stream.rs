@@ -122,6 +122,8 @@ impl EventStream {
                     }
                     String::new()
                 }
+                // The batch may come from a newer state than the one that was checked above.
+                Ok(_) if !self.may_continue() => return None,
                 Ok(_) => batch
                     .events
                     .iter()
