@@ -10,6 +10,7 @@
 //! local           the Unix socket, authenticated by peer credentials
 //! connections     closes idle connections
 //! body, reading   request and response bodies; reading one within size and time limits
+//! body_budget     limits the sum of the bodies that are being read
 //! stream          rewrites bytes between the socket and the HTTP parser
 //! target          percent-encodes what clients leave unescaped in the request target
 //! refusal         explains the error responses that actix-http sends on its own
@@ -17,6 +18,7 @@
 //! ```
 
 mod body;
+mod body_budget;
 mod connections;
 mod encryption;
 pub mod local;
@@ -32,6 +34,7 @@ pub mod trust;
 
 use actix_web::web::Payload;
 use actix_web::{HttpRequest, HttpResponse};
+pub use body_budget::BodyBudget;
 pub use connections::Connections;
 pub use encryption::{CertificateSource, is_encrypted, is_secure};
 use futures_util::future::LocalBoxFuture;

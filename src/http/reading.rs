@@ -5,7 +5,6 @@ use std::time::Duration;
 use actix_web::HttpRequest;
 use actix_web::error::PayloadError;
 use actix_web::http::header;
-use actix_web::web::Payload;
 use bytes::{Bytes, BytesMut};
 use futures_util::{Stream, StreamExt};
 use hearth_base::telemetry::metrics::Bound;
@@ -16,7 +15,7 @@ use tokio::time::timeout;
 pub enum BodyError {
     TooLarge,
     TimedOut,
-    /// The client sent invalid HTTP, or closed the connection.
+    /// The client sent invalid HTTP or closed the connection, or a [`crate::BodyBudget`] is used up.
     Broken,
 }
 
@@ -26,7 +25,7 @@ pub enum BodyError {
 /// See [`BodyError`].
 pub async fn read(
     request: &HttpRequest,
-    payload: Payload,
+    payload: impl Stream<Item = Result<Bytes, PayloadError>> + Unpin,
     max_bytes: usize,
     time_limit: Duration,
 ) -> Result<Bytes, BodyError> {
@@ -44,7 +43,7 @@ pub async fn read(
 /// # Errors
 /// See [`BodyError`].
 pub async fn read_payload(
-    payload: Payload,
+    payload: impl Stream<Item = Result<Bytes, PayloadError>> + Unpin,
     max_bytes: usize,
     time_limit: Duration,
 ) -> Result<Bytes, BodyError> {

@@ -2,12 +2,13 @@
 
 use std::sync::{Arc, Mutex, PoisonError};
 
+use hearth_http::BodyBudget;
 use hearth_service::Service;
 use hearth_state::sessions::Activity;
 use tokio::runtime::Handle;
 use tokio::sync::{Notify, watch};
 
-use super::bosh::BoshSessions;
+use super::bosh::{self, BoshSessions};
 use super::components::Links;
 use super::connection::admission::Admission;
 use super::delivery::barrier::Barriers;
@@ -23,6 +24,7 @@ pub(crate) struct Server {
     pub service: Arc<Service>,
     pub clients: Arc<Clients>,
     pub bosh: BoshSessions,
+    pub bosh_bodies: BodyBudget,
     /// The components that are connected to this node.
     pub links: Links,
     pub federation: Federation,
@@ -64,6 +66,7 @@ impl Server {
             service,
             clients: Arc::default(),
             bosh: BoshSessions::default(),
+            bosh_bodies: bosh::body_budget(),
             links: Links::default(),
             barriers: Barriers::default(),
             directed: DirectedPresence::default(),

@@ -24,6 +24,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use hearth_base::ids;
 use hearth_base::telemetry::metrics::xmpp as metrics;
+use hearth_http::BodyBudget;
 use request::{Creation, Request, SessionId};
 pub(crate) use request::{MAX_BODY_BYTES, Security, Terminal};
 use serde::{Deserialize, Serialize};
@@ -40,6 +41,11 @@ const INBOX_CAPACITY: usize = 16;
 const CALL_TIMEOUT: Duration = Duration::from_secs(90);
 /// The release of a request is repeated, because it may overtake the request.
 const RELEASE_INTERVAL: Duration = Duration::from_millis(200);
+
+/// The budget of the request bodies that are being read. One address can use a quarter of it.
+pub(crate) fn body_budget() -> BodyBudget {
+    BodyBudget::new(64 * MAX_BODY_BYTES, 16 * MAX_BODY_BYTES)
+}
 
 /// The sessions of this node, by the secret part of their id.
 #[derive(Default)]
@@ -84,12 +90,14 @@ impl Server {
     /// can no longer get the response.
     pub(crate) async fn handle_bosh(
         self: &Arc<Self>,
-        body: &[u8],
+        body: Bytes,
         security: Security,
         connect: impl FnOnce(BoshChannels) -> bool,
         gone: impl Future<Output = ()>,
     ) -> Option<Bytes> {
-        let (id, request) = match Request::parse(body, security) {
+        let parsed = Request::parse(&body, security);
+        drop(body); // the request may be held for a minute
+        let (id, request) = match parsed {
             Ok((Ok(id), request)) => (Ok(id), request),
             Ok((Err(_), _)) if self.is_stopping() => return None,
             Ok((Err(creation), request)) => (self.create(&creation, &request, connect), request),

@@ -1,4 +1,4 @@
-//! The HTTP side of BOSH: methods, the size limit and CORS.
+//! The HTTP side of BOSH: methods, the size limits and CORS.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -36,6 +36,7 @@ pub(super) async fn handle(
                 .body("This is the BOSH endpoint of an XMPP server. Clients use POST.");
         }
     }
+    let payload = server.bosh_bodies.meter(origin.address(), payload);
     let body = match reading::read(request, payload, MAX_BODY_BYTES, BODY_TIMEOUT).await {
         Ok(body) => {
             let connect = |channels| {
@@ -48,7 +49,7 @@ pub(super) async fn handle(
                 (false, false) => Security::None,
             };
             server
-                .handle_bosh(&body, security, connect, hearth_http::disconnected(request))
+                .handle_bosh(body, security, connect, hearth_http::disconnected(request))
                 .await
         }
         Err(BodyError::TooLarge) => Some(Terminal::TooLarge.response()),

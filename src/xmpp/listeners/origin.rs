@@ -27,6 +27,10 @@ impl Origin {
         }
     }
 
+    pub(super) fn address(&self) -> IpAddr {
+        self.address
+    }
+
     /// Whether the request has used HTTPS, or has not left the machine.
     pub(super) fn is_private(&self) -> bool {
         self.is_secure || self.address.is_loopback()
