@@ -98,6 +98,18 @@ impl Session {
         stop: StreamEnd,
     ) -> Result<Box<Resumption>, StreamEnd> {
         let stop = match stop {
+            // A phone that falls asleep often leaves its connection open. No stream error is sent,
+            // because it would tell the client not to resume.
+            StreamEnd::Error(error)
+                if error.condition == StreamCondition::ConnectionTimeout
+                    && progress.is_resumable() =>
+            {
+                *connection = None;
+                StreamEnd::ConnectionLost
+            }
+            stop => stop,
+        };
+        let stop = match stop {
             StreamEnd::ConnectionLost => match self.wait_for_client(progress).await {
                 Ok(resumption) => return Ok(resumption),
                 Err(stop) => stop,
@@ -155,7 +167,7 @@ impl Session {
             }
             tokio::select! {
                 biased;
-                stop = outbox.ended() => return Err(stop),
+                stop = outbox.disconnected() => return Err(stop),
                 written = channel.flush() => written?,
             }
             if let written @ 1.. = std::mem::take(&mut progress.written) {
@@ -168,7 +180,7 @@ impl Session {
             let is_idle = progress.backlog.is_empty();
             tokio::select! {
                 biased;
-                stop = outbox.ended() => return Err(stop),
+                stop = outbox.disconnected() => return Err(stop),
                 resumption = outbox.resumed() => return Ok(resumption),
                 items = outbox.due_items(), if is_idle => progress.backlog.push_back(items),
                 part = outbox.next_chunk(&self.server.turns), if is_idle && progress.has_room() => {

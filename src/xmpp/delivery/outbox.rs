@@ -122,6 +122,8 @@ struct OutboxQueue {
     end: Option<End>,
     /// Whether the node is shutting down and the session has not noticed yet.
     is_stopping: bool,
+    /// Whether the client has not answered pings, and the session has not noticed yet.
+    is_timed_out: bool,
     /// Whether the queue has been drained for a handover to another node.
     is_handed_over: bool,
     resumption: Option<Box<Resumption>>,
@@ -248,6 +250,17 @@ impl Outbox {
         self.waker.wake();
     }
 
+    /// Notifies the session that its connection is dead.
+    pub(crate) fn time_out(&self) {
+        self.lock().is_timed_out = true;
+        self.waker.wake();
+    }
+
+    /// Forgets a timeout that was meant for the previous connection.
+    pub(crate) fn cancel_timeout(&self) {
+        self.lock().is_timed_out = false;
+    }
+
     /// Marks the session as moved to another node. The queue must still be handed over.
     pub(crate) fn move_away(&self) {
         self.lock().end.get_or_insert(End::Moved);
@@ -306,6 +319,11 @@ impl Outbox {
     /// Waits until the session ends on this node, and returns the reason.
     pub(crate) async fn ended(&self) -> StreamEnd {
         std::future::poll_fn(|cx| self.poll(cx, || self.lock().stop())).await
+    }
+
+    /// Like [`Outbox::ended`], but also returns when the connection has timed out.
+    pub(crate) async fn disconnected(&self) -> StreamEnd {
+        std::future::poll_fn(|cx| self.poll(cx, || self.lock().disconnect())).await
     }
 
     /// All waiters belong to the same task, so one waker is enough.
@@ -389,6 +407,13 @@ impl OutboxQueue {
             Some(End::Moved) => Some(StreamEnd::Moved),
             None => std::mem::take(&mut self.is_stopping).then_some(StreamEnd::ShuttingDown),
         }
+    }
+
+    fn disconnect(&mut self) -> Option<StreamEnd> {
+        self.stop().or_else(|| {
+            let error = StreamError::new(StreamCondition::ConnectionTimeout);
+            std::mem::take(&mut self.is_timed_out).then(|| error.with_text("ping timeout").into())
+        })
     }
 
     fn take_all(&mut self) -> (VecDeque<Item>, VecDeque<Items>) {

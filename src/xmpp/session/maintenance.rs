@@ -59,18 +59,28 @@ pub(crate) async fn report_activity(
 }
 
 /// Pings clients that have been idle for half the idle timeout, and disconnects those that do not
-/// respond.
+/// respond. A detached session cannot respond, and has a timeout of its own.
 fn disconnect_idle(service: &Service, clients: &[Arc<Client>]) {
-    let limit = properties::CLIENT_IDLE.get(&service.local());
+    let state = service.local();
+    let limit = properties::CLIENT_IDLE.get(&state);
+    let is_detached = |client: &Client| {
+        let session = client
+            .session
+            .get()
+            .and_then(|(jid, _)| state.sessions.get(jid));
+        session.is_some_and(|session| client.has(session) && session.detached.is_some())
+    };
     if limit <= 0 {
         return;
     }
     for client in clients {
         let idle = client.idle_millis();
+        if idle < limit / 2 || is_detached(client) {
+            continue;
+        }
         if idle >= limit {
-            let error = StreamError::new(StreamCondition::ConnectionTimeout);
-            client.outbox.end(error.with_text("ping timeout"));
-        } else if idle >= limit / 2 {
+            client.outbox.time_out();
+        } else {
             client
                 .outbox
                 .push(Outgoing::to_client(Arc::new(ping(service))));

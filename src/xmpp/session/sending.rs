@@ -50,7 +50,7 @@ impl Session {
                 // The flush may never finish, because the client may have resumed on another node.
                 tokio::select! {
                     biased;
-                    stop = self.client.outbox.ended() => return Err(stop),
+                    stop = self.client.outbox.disconnected() => return Err(stop),
                     flushed = channel.flush() => flushed?,
                 }
                 written = 0;

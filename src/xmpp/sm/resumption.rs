@@ -153,6 +153,8 @@ impl Session {
         progress: &mut InFlight,
         received: u32,
     ) -> Result<(), StreamError> {
+        self.client.touch();
+        self.client.outbox.cancel_timeout();
         // In-flight messages must count as handled, or the client would resend them.
         let finished = self.commit_pending_messages(progress).await;
         finished.map_err(|_| StreamCondition::InternalServerError)?;
