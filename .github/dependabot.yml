@@ -13,7 +13,7 @@ updates:
         exclude-patterns: [fjall, "openraft*", postcard, "prost*", sled, "tonic*"]
 
   - package-ecosystem: github-actions
-    directory: /
+    directories: [/, /.github/actions/*]
     schedule:
       interval: monthly
     commit-message:

@@ -13,26 +13,52 @@ concurrency:
   cancel-in-progress: ${{ github.event_name == 'pull_request' }}
 
 jobs:
+  # As a newcomer runs it: without root, and with nothing but what the README names.
   test:
-    name: Tests and upgrade test
+    name: make test
     runs-on: ubuntu-24.04
+    timeout-minutes: 45
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: ./.github/actions/rust
+      - uses: Swatinem/rust-cache@v2
+      - run: make test
+      - if: failure()
+        uses: actions/upload-artifact@v4
+        with:
+          name: output-test
+          path: target/test-output
+
+  # The rest of .ci/run. Network namespaces and loop devices need root and a privileged container. In it, Ubuntu's AppArmor
+  # profiles do not confine slapd, and Chromium runs without the sandbox that AppArmor would deny it.
+  extended:
+    name: make ${{ matrix.target }}
+    runs-on: ubuntu-24.04
+    container:
+      image: buildpack-deps:bookworm
+      options: --init --privileged --volume /dev:/dev
     timeout-minutes: 90
+    strategy:
+      fail-fast: false
+      matrix:
+        target: [lint, test-extended]
     steps:
       - uses: actions/checkout@v5
         with:
           # The upgrade test builds the last release from the history.
           fetch-depth: 0
           persist-credentials: false
-      # Ubuntu's AppArmor profile would keep slapd out of the temporary directories of the LDAP tests.
-      - name: Disable the AppArmor profile of slapd
-        run: |
-          sudo mkdir -p /etc/apparmor.d/disable
-          sudo ln -sf /etc/apparmor.d/usr.sbin.slapd /etc/apparmor.d/disable/
-      - run: .ci/run
+      - uses: ./.github/actions/test-tools
+      - uses: Swatinem/rust-cache@v2
+        with:
+          key: ${{ matrix.target }}
+      - run: make ${{ matrix.target }}
       - if: failure()
         uses: actions/upload-artifact@v4
         with:
-          name: test-output
+          name: output-${{ matrix.target }}
           path: target/test-output
 
   msrv:

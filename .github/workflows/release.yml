@@ -11,16 +11,30 @@ permissions:
 jobs:
   build:
     name: make ${{ matrix.target }}
-    # The Debian package needs at least the glibc version that it was built with, so this is an older image than CI uses.
-    runs-on: ubuntu-22.04
+    runs-on: ubuntu-24.04
+    container: ${{ matrix.container }}
+    defaults:
+      run:
+        shell: bash
     timeout-minutes: 90
     strategy:
       matrix:
-        target: [archive, deb, chart]
+        include:
+          - target: archive
+            rust-targets: x86_64-unknown-linux-musl
+          # The package needs at least the glibc version that it was built with, so it is built on an older system.
+          - target: deb
+            container: buildpack-deps:jammy
+          - target: chart
     steps:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
+      - uses: ./.github/actions/rust
+        with:
+          targets: ${{ matrix.rust-targets }}
+      - if: matrix.container
+        run: apt-get update -qq && apt-get install -qq -y --no-install-recommends jq python3
       - name: Check that the tag matches the version in Cargo.toml
         run: |
           version=$(cargo metadata --format-version 1 --no-deps | jq -er '.packages[] | select(.name == "hearth") | .version')
@@ -35,7 +49,6 @@ jobs:
         run: |
           sudo apt-get update -qq
           sudo apt-get install -qq -y --no-install-recommends musl-tools
-          rustup target add x86_64-unknown-linux-musl
           make archive
           mv target/hearth-*.tar.gz dist
           docker tag hearth "hearth:$VERSION"
@@ -52,7 +65,7 @@ jobs:
           # GitHub would rename the "~" of a pre-release after its checksum has been recorded.
           package=$(basename target/hearth_*.deb)
           mv "target/$package" "dist/${package//\~/-}"
-          sudo apt-get install -qq -y ./dist/hearth_*.deb
+          apt-get install -qq -y ./dist/hearth_*.deb
           hearth --version
       - name: Package the Helm chart
         if: matrix.target == 'chart'

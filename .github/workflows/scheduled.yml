@@ -10,27 +10,42 @@ permissions:
   contents: read
 
 jobs:
-  durability:
-    name: make ${{ matrix.target }}
+  # The container is that of the extended tests in ci.yml.
+  slow:
+    name: make test-slow
+    runs-on: ubuntu-24.04
+    container:
+      image: buildpack-deps:bookworm
+      options: --init --privileged --volume /dev:/dev
+    timeout-minutes: 300
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0
+          persist-credentials: false
+      - uses: ./.github/actions/test-tools
+      - uses: actions/setup-go@v6
+        with:
+          go-version-file: cluster-tests/otelcol/go.mod
+          cache-dependency-path: cluster-tests/otelcol/go.sum
+      - run: apt-get update -qq && apt-get install -qq -y --no-install-recommends default-jdk-headless maven
+      - run: make test-slow
+      - if: failure()
+        uses: actions/upload-artifact@v4
+        with:
+          name: output-test-slow
+          path: target/test-output
+
+  sim:
+    name: make sim
     runs-on: ubuntu-24.04
     timeout-minutes: 300
-    strategy:
-      fail-fast: false
-      matrix:
-        target: [power-cut, soak]
     steps:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
-      # Both targets simulate power cuts on loop devices, which needs root.
-      - run: sudo env "HOME=$HOME" "PATH=$PATH" make ${{ matrix.target }}
-      # A skipped Rust test counts as passed.
-      - name: Fail if a test was skipped
-        run: |
-          if [ -s target/skipped.txt ]; then
-            cat target/skipped.txt
-            exit 1
-          fi
+      - uses: ./.github/actions/rust
+      - run: make sim
 
   fuzz:
     name: make fuzz
@@ -40,6 +55,7 @@ jobs:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
+      - uses: ./.github/actions/rust
       # The fuzzer is a separate workspace. This makes it use the same dependency versions as the server.
       - run: cp Cargo.lock cluster-tests/fuzz/libfuzzer/Cargo.lock
       - run: make fuzz
@@ -48,26 +64,3 @@ jobs:
         with:
           name: fuzz-findings
           path: target/fuzz/findings
-
-  conformance:
-    name: make conformance
-    runs-on: ubuntu-24.04
-    timeout-minutes: 90
-    steps:
-      - uses: actions/checkout@v5
-        with:
-          persist-credentials: false
-      # Without these tools the target would skip the suite and succeed.
-      - name: Check for Java and Maven
-        run: for tool in java keytool mvn curl; do command -v "$tool"; done
-      - run: make conformance
-
-  collector:
-    name: make collector-test
-    runs-on: ubuntu-24.04
-    timeout-minutes: 60
-    steps:
-      - uses: actions/checkout@v5
-        with:
-          persist-credentials: false
-      - run: make collector-test

@@ -44,7 +44,7 @@ pub fn binary() -> PathBuf {
         .take(2)
         .map(|dir| dir.join("hearth"))
         .find(|built| built.exists());
-    built.expect("hearth is not built: run `make test`, or `cargo build` first")
+    built.expect("hearth is not built: run the test with `make test-one`")
 }
 
 /// A command that serves `data` on a free port, with the secrets of all tests.

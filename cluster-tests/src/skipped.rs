@@ -1,5 +1,5 @@
-//! Records tests that cannot run on this machine. They appear to pass, so `make test` lists them at
-//! the end.
+//! Records tests that cannot run on this machine. They appear to pass, so the Makefile's
+//! targets read the record and fail.
 
 use std::fmt::Display;
 use std::fs::OpenOptions;

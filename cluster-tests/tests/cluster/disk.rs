@@ -9,6 +9,7 @@ use crate::chaos::check;
 use crate::{CONFIG, WAIT_TIMEOUT};
 
 #[test]
+#[ignore = "needs root"]
 fn a_full_disk_stops_one_node_and_loses_nothing() {
     let mut rng = SeededRng::new("disk");
     let mut cluster = Cluster::planned(3, CONFIG, rng.split());

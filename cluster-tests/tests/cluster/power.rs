@@ -76,12 +76,13 @@ fn cut_or_skip(name: &str, times: u32) {
 }
 
 #[test]
+#[ignore = "needs root"]
 fn acknowledged_writes_survive_power_cuts_of_all_nodes_and_of_the_leader() {
     cut_or_skip("power", 2);
 }
 
 #[test]
-#[ignore = "takes minutes: make power-cut"]
+#[ignore = "slow"]
 fn acknowledged_writes_survive_many_power_cuts() {
     cut_or_skip("many power cuts", 30);
 }

@@ -83,7 +83,7 @@ fn mean(values: impl Iterator<Item = u64>) -> u64 {
 }
 
 #[test]
-#[ignore = "takes half an hour: make soak"]
+#[ignore = "slow"]
 fn soak() {
     let mut rng = SeededRng::new("soak");
     // `[store]` is the last section.

@@ -95,6 +95,7 @@ impl Drop for Balancer {
 }
 
 #[test]
+#[ignore = "needs HAProxy"]
 fn haproxy_accepts_the_configuration() {
     let Some(program) = haproxy() else { return };
     let mut command = Command::new(program);
@@ -115,6 +116,7 @@ fn haproxy_accepts_the_configuration() {
 
 /// The names are in `/etc/hosts` alone, or all name servers have failed.
 #[test]
+#[ignore = "needs HAProxy"]
 fn backends_stay_up_when_dns_does_not_resolve_them() {
     let Some(program) = haproxy() else { return };
     let silent = UdpSocket::bind("127.0.0.1:0").unwrap();
@@ -144,6 +146,7 @@ fn backends_stay_up_when_dns_does_not_resolve_them() {
 }
 
 #[test]
+#[ignore = "needs HAProxy"]
 fn killing_a_node_fails_no_read() {
     let Some(program) = haproxy() else { return };
     let mut nodes = [Node::start(), Node::start(), Node::start()].map(Some);
@@ -235,6 +238,7 @@ fn write_and_read(
 }
 
 #[test]
+#[ignore = "needs HAProxy"]
 fn a_rolling_restart_fails_no_request_and_no_read_is_stale() {
     let Some(program) = haproxy() else { return };
     let mut cluster = Cluster::start(3, "", SeededRng::new("balancer"));
@@ -284,6 +288,7 @@ fn a_rolling_restart_fails_no_request_and_no_read_is_stale() {
 }
 
 #[test]
+#[ignore = "needs HAProxy"]
 fn clients_of_the_balancer_cannot_read_metrics() {
     let Some(program) = haproxy() else { return };
     let node = Node::start();
@@ -383,6 +388,7 @@ fn delayed_body_status(balancer: &Balancer, bad: &FakeNode) -> u16 {
 }
 
 #[test]
+#[ignore = "needs HAProxy"]
 fn a_write_without_a_response_is_retried_at_another_node_with_the_same_key() {
     let Some(program) = haproxy() else { return };
     for bad in [Some(503), None] {

@@ -90,6 +90,7 @@ fn package(dir: &Path) -> PathBuf {
 }
 
 #[test]
+#[ignore = "needs root"]
 fn the_package_starts_nothing_and_keeps_edited_configuration_and_data() {
     if program("dpkg-deb", "dpkg").is_none() {
         return;

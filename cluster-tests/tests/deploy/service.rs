@@ -128,6 +128,7 @@ fn said(output: &Output) -> String {
 }
 
 #[test]
+#[ignore = "needs systemd"]
 fn systemd_accepts_every_setting_of_the_units() {
     let Some(analyze) = program("systemd-analyze", "systemd") else {
         return;
@@ -146,6 +147,7 @@ fn systemd_accepts_every_setting_of_the_units() {
 }
 
 #[test]
+#[ignore = "needs systemd"]
 fn the_services_have_no_unneeded_privileges() {
     let Some(analyze) = program("systemd-analyze", "systemd") else {
         return;

@@ -421,6 +421,7 @@ fn a_killed_node_leaves_a_socket_that_the_next_start_replaces() {
 
 /// The owner of the process and root alone may use the socket, whatever the mode of the file.
 #[test]
+#[ignore = "needs root"]
 fn the_socket_is_closed_to_other_users() {
     if fs::metadata("/proc/self").unwrap().uid() != 0 {
         return skip("only root can become another user");

@@ -69,7 +69,7 @@ fn the_space_of_purged_entries_is_reclaimed() {
 
 /// Cuts the power during a copy, and just after the copy has replaced the file.
 #[test]
-#[ignore = "takes long: make power-cut"]
+#[ignore = "slow"]
 fn power_cuts_while_the_file_is_replaced_lose_nothing() {
     let dir = tempfile::tempdir().unwrap();
     let data = dir.path().join("data");

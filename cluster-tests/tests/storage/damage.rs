@@ -218,7 +218,7 @@ fn damage_is_refused_or_harmless() {
 }
 
 #[test]
-#[ignore = "takes minutes: make damage"]
+#[ignore = "slow"]
 fn damage_is_refused_or_harmless_many_times() {
     damaged(1000);
 }

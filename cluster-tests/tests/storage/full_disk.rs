@@ -21,6 +21,7 @@ fn store(client: &Client, n: u32) -> bool {
 }
 
 #[test]
+#[ignore = "needs root"]
 fn starts_on_a_full_disk_lose_nothing() {
     let dir = tempfile::tempdir().unwrap();
     let data = dir.path().join("data");

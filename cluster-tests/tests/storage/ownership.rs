@@ -28,6 +28,7 @@ fn foreign(dir: &Path) -> Vec<String> {
 }
 
 #[test]
+#[ignore = "needs root"]
 fn files_created_by_root_belong_to_the_owner_of_the_directory() {
     let dir = tempfile::tempdir().unwrap();
     if let Err(why) = chown(dir.path(), Some(SERVICE_UID), Some(SERVICE_UID)) {

@@ -97,6 +97,7 @@ fn cut_a_large_request() -> Result<(), String> {
 }
 
 #[test]
+#[ignore = "needs root"]
 fn a_power_cut_during_a_large_request_loses_no_earlier_write() {
     if let Err(why) = cut_a_large_request() {
         skip(format!("no power can be cut here ({why})"));
@@ -104,12 +105,13 @@ fn a_power_cut_during_a_large_request_loses_no_earlier_write() {
 }
 
 #[test]
+#[ignore = "needs root"]
 fn acknowledged_writes_survive_two_power_cuts() {
     cut_or_skip(2, Duration::from_secs(1));
 }
 
 #[test]
-#[ignore = "takes minutes: make power-cut"]
+#[ignore = "slow"]
 fn acknowledged_writes_survive_many_power_cuts() {
     cut_or_skip(30, Duration::from_secs(3));
 }

@@ -73,8 +73,9 @@ fn seconds(since: Instant) -> f64 {
     since.elapsed().as_secs_f64()
 }
 
+/// A measurement that writes a gibibyte, or `HEARTH_LOG_MIB`.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "a measurement that writes a gibibyte"]
+#[ignore = "slow"]
 async fn time_to_start() {
     let mebibytes = std::env::var("HEARTH_LOG_MIB").map_or(1024, |text| text.parse().unwrap());
     let dir = tempfile::tempdir().unwrap();

@@ -72,8 +72,9 @@ fn page(tables: &Tables, index: &ArchiveIndex, messages: u64, rng: &mut SeededRn
         .count()
 }
 
+/// `HEARTH_ARCHIVE_MESSAGES` says how many.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "takes minutes; HEARTH_ARCHIVE_MESSAGES says how many"]
+#[ignore = "slow"]
 async fn an_archive_of_very_many_messages() {
     let number = |name, default| {
         let value = std::env::var(name).ok();

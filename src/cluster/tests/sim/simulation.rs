@@ -11,6 +11,8 @@ use super::run::simulate;
 
 /// How many seeds run by default.
 const SEEDS: u64 = 200;
+/// How many seeds run in `make test`.
+const FEW_SEEDS: u64 = 10;
 /// How many lines of the trace are printed after a failure.
 const TRACE_TAIL_LINES: usize = 80;
 
@@ -62,6 +64,12 @@ fn show(seed: u64, violations: &[String]) {
 }
 
 #[test]
+fn a_few_seeds() {
+    simulate_seeds(FEW_SEEDS);
+}
+
+#[test]
+#[ignore = "long"]
 fn hundreds_of_seeds() {
     if let Some(seed) = number("HEARTH_SIM_SEED") {
         let verdict = simulate(seed, true);
@@ -73,7 +81,10 @@ fn hundreds_of_seeds() {
         );
         return;
     }
-    let seeds = number("HEARTH_SIM_SEEDS").unwrap_or(SEEDS);
+    simulate_seeds(number("HEARTH_SIM_SEEDS").unwrap_or(SEEDS));
+}
+
+fn simulate_seeds(seeds: u64) {
     let (next, counts, bad) = (
         AtomicU64::new(0),
         Mutex::new(BTreeMap::<_, u64>::new()),
