@@ -5,7 +5,7 @@ import contextlib
 import pytest
 
 from conftest import DOMAIN, create_user, start_cluster
-from network import Network
+from harness.network import Network
 from stanzas import ask, change
 from test_xmpp_failover import leader
 from xmpp_client import Raw

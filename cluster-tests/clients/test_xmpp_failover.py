@@ -8,7 +8,7 @@ import requests
 
 from conftest import DOMAIN, PATIENCE, SECRET, create_user, eventually, start_cluster
 from conversation import Talker, check, check_archives, check_room, check_seats
-from network import Network
+from harness.network import Network
 from xmpp_client import Raw
 
 PEOPLE = 6

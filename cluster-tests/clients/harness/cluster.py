@@ -1,0 +1,37 @@
+"""Several nodes that form one cluster."""
+
+from collections.abc import Callable, Iterable
+
+from harness.network import Network
+from harness.node import Fault, Node, free_ports
+from harness.waiting import eventually
+
+
+def start_cluster(
+    size: int = 3,
+    network: Network | None = None,
+    config: str = "",
+    binary: str = "",
+    founder: str = "",
+    faults: Callable[[int], Iterable[Fault]] = lambda index: (),
+) -> list[Node]:
+    """Starts nodes that form one cluster, and waits until all are voters: before that it may not survive a failure.
+
+    `founder` is another binary for the first seed, which bootstraps the cluster. `faults` maps an index of the result to that node's faults."""
+    addresses = [(f"127.0.0.1:{port}",) * 2 for port in free_ports(size)]
+    if network:
+        addresses = [network.add(at, port) for at, port in enumerate(free_ports(size))]
+    common = ["--cluster-seeds", ",".join(seed for _, seed in addresses), "--cluster-bootstrap-expect", str(size)]
+    first = min(seed for _, seed in addresses)
+    nodes = [
+        Node(
+            config,
+            binary=(founder if seed == first else "") or binary,
+            options=["--cluster-listen", listens, "--cluster-advertise", seed, *common],
+            faults=faults(index),
+        )
+        for index, (listens, seed) in enumerate(addresses)
+    ]
+    nodes = [node.serving() for node in nodes]
+    eventually(lambda: len(nodes[0].voters()) == size, "the vote of every node")
+    return nodes

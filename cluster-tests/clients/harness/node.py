@@ -1,0 +1,171 @@
+"""One process of the real `hearth` binary, with its own data directory."""
+
+import contextlib
+import os
+import pathlib
+import random
+import re
+import socket
+import subprocess
+import tempfile
+import threading
+from collections.abc import Iterable, Mapping, Sequence
+from typing import Protocol
+
+import requests
+
+from harness.waiting import TIMEOUT
+
+PASSWORD = "test-password"
+SECRET = "test-secret-0123"
+CLUSTER_SECRET = "test-cluster-secret-0123"
+DOMAIN = "example.org"
+# The binary of the last release, for tests with `needs("release")`.
+OLD = os.environ.get("OLD")
+
+
+class Fault(Protocol):
+    """Changes how a node's process is started, to inject a fault."""
+
+    @property
+    def environment(self) -> Mapping[str, str]:
+        """Variables to set. The `LD_PRELOAD` values of several faults are joined."""
+
+    @property
+    def launcher(self) -> Sequence[str]:
+        """Arguments to put before the command. The launcher must `exec` it, so that signals reach the node."""
+
+
+def _with_faults(environment: Mapping[str, str], faults: Iterable[Fault]) -> dict[str, str]:
+    layers = [environment, *(fault.environment for fault in faults)]
+    merged = {name: value for layer in layers for name, value in layer.items()}
+    if preloaded := [library for layer in layers for library in layer.get("LD_PRELOAD", "").split(":") if library]:
+        merged["LD_PRELOAD"] = ":".join(dict.fromkeys(preloaded))
+    return merged
+
+
+class Node:
+    """A running node. Changes to `command`, `environment` and `faults` take effect at its next start."""
+
+    def __init__(
+        self,
+        config: str = "",
+        options: Sequence[str] = (),
+        environment: dict[str, str] | None = None,
+        start: bool = True,
+        binary: str = "",
+        faults: Iterable[Fault] = (),
+    ) -> None:
+        self.folder = tempfile.TemporaryDirectory(prefix="hearth-clients-")
+        data = pathlib.Path(self.folder.name) / "data"
+        self.data, self.certificate = data, data / "xmpp-cert.pem"
+        file = pathlib.Path(self.folder.name) / "hearth.toml"
+        file.write_text(config)
+        ports = [option for name in ("rest", "xmpp", "xmpps") for option in (f"--{name}-listen", "127.0.0.1:0")]
+        arguments = ["serve", *ports, "--domain", DOMAIN, "--data-dir", data, "--config", file, *options]
+        self.environment = {
+            **os.environ,
+            **(environment or {}),
+            "HEARTH_ADMIN_PASSWORD": PASSWORD,
+            "HEARTH_API_SECRET": SECRET,
+            "HEARTH_CLUSTER_SECRET": CLUSTER_SECRET,
+        }
+        self.environment.pop("HEARTH_LOG", None)
+        self.command = [binary or os.environ["HEARTH_BIN"], *arguments]
+        self.faults = list(faults)
+        self.log: list[str] = []
+        self.ports: dict[str, int] = {}
+        if start:
+            self._start()
+
+    def _start(self) -> None:
+        launchers = [argument for fault in self.faults for argument in fault.launcher]
+        environment = _with_faults(self.environment, self.faults)
+        self.process = subprocess.Popen([*launchers, *self.command], env=environment, stderr=subprocess.PIPE, text=True, encoding="utf-8")
+        self.told, self.url = threading.Event(), ""
+        self.follower = threading.Thread(target=self._follow, daemon=True)
+        self.follower.start()
+
+    def serving(self) -> "Node":
+        """Waits until the node serves."""
+        if not self.told.wait(TIMEOUT) or not self.url:
+            self.stop()
+            raise RuntimeError("hearth does not serve:\n" + "".join(self.log))
+        return self
+
+    def _follow(self) -> None:
+        for line in self.process.stderr:
+            self.log = [*self.log[-999:], line]
+            if "serving XMPP clients on " in line:
+                address, way = line.split("serving XMPP clients on ")[1].split(")")[0].split(" (")
+                self.ports[way] = int(address.rsplit(":", 1)[1])
+            if found := re.search(r"serving files on \S+:(\d+)", line):
+                self.ports["files"] = int(found[1])
+            if found := re.search(r"serving XMPP components on \S+:(\d+)", line):
+                self.ports["components"] = int(found[1])
+            if found := re.search(r"serving BOSH and WebSocket on \S+:(\d+) \((https?)\)", line):
+                self.ports[found[2]] = int(found[1])
+            if not self.url and "serving http://" in line:
+                self.url = "http://" + line.split("serving http://")[1].split("/")[0]
+                self.told.set()
+        self.told.set()
+
+    def api(self, method: str, path: str, **more) -> requests.Response:
+        """Calls the REST API with the secret."""
+        base = "/hearth/v1" if more.pop("own", False) else "/plugins/restapi/v1"
+        headers = {"Authorization": SECRET, "Accept": more.pop("accept", "application/json"), **more.pop("headers", {})}
+        return requests.request(method, self.url + base + path, headers=headers, timeout=TIMEOUT, **more)
+
+    def sessions(self) -> dict[str, dict]:
+        """The sessions that the API lists, by full JID."""
+        listed = self.api("GET", "/sessions").json()["sessions"]
+        return {session["sessionId"]: session for session in listed}
+
+    def voters(self) -> list[int]:
+        """The ids of the nodes that vote; empty while the node cannot say."""
+        answer = self.api("GET", "/cluster", own=True)
+        return answer.json()["voters"] if answer.status_code == 200 else []
+
+    def restart(self) -> None:
+        """Stops it, starts it again on the same data, and waits until it serves."""
+        self.halt()
+        self.resume()
+
+    def halt(self) -> None:
+        """Stops it, and keeps its data."""
+        self.process.terminate()
+        assert self.process.wait(TIMEOUT) == 0, "".join(self.log)
+        self.follower.join()
+
+    def resume(self, binary: str = "") -> None:
+        """Starts it again on the same data, with another binary if one is given, and waits until it serves."""
+        self.command[0] = binary or self.command[0]
+        self._start()
+        self.serving()
+
+    def kill(self) -> None:
+        """Kills it with SIGKILL, and deletes its data."""
+        self.process.kill()
+        self.process.wait(TIMEOUT)
+        self.folder.cleanup()
+
+    def stop(self) -> int:
+        """Stops it, deletes its data, and returns its exit code."""
+        self.process.terminate()
+        try:
+            return self.process.wait(TIMEOUT)
+        except subprocess.TimeoutExpired:
+            self.process.kill()
+            raise
+        finally:
+            self.folder.cleanup()
+
+
+def free_ports(count: int) -> list[int]:
+    """Unused ports. They are below the ephemeral range, so they stay free."""
+    ports: set[int] = set()
+    while len(ports) < count:
+        port = random.SystemRandom().randrange(10_000, 30_000)  # tests seed the other generator
+        with contextlib.suppress(OSError), socket.create_server(("127.0.0.1", port)):
+            ports.add(port)
+    return list(ports)
