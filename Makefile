@@ -193,7 +193,7 @@ conformance: server ## Run the published XMPP conformance suite (Java, Maven, po
 	cluster-tests/conformance/run $(SERVER)
 
 pictures: server venv ## Take the console screenshots for the documentation (Chromium)
-	$(CLIENTS)/bin/python -B cluster-tests/clients/pictures.py docs/console
+	PYTHONPATH=cluster-tests/clients $(CLIENTS)/bin/python -B cluster-tests/clients/tools/pictures.py docs/console
 
 venv: $(CLIENTS)/.installed
 
@@ -216,7 +216,7 @@ bench-cluster: ## Benchmark a three-node cluster against etcd, including failove
 
 bench-federation: venv ## Benchmark federation against Prosody (needs root, Prosody and dnsmasq)
 	$(CARGO) build --profile dist --locked --package hearth --package benchmarks --bins
-	HEARTH_BIN=$(TARGET)/dist/hearth $(CLIENTS)/bin/python -B cluster-tests/clients/bench_federation.py
+	HEARTH_BIN=$(TARGET)/dist/hearth PYTHONPATH=cluster-tests/clients $(CLIENTS)/bin/python -B cluster-tests/clients/tools/bench_federation.py
 
 clean: ## Remove the build output
 	$(CARGO) clean

@@ -1,24 +1,20 @@
-"""Fixtures and hooks of the Python tests."""
+"""Loads the plugins of the harness, and defines the fixtures that all subjects share."""
 
-import os
 import pathlib
 
 import pytest
 
+# Failed assertions in support code show their values, as those in tests do. This must precede its import.
+pytest.register_assert_rewrite(*(init.parent.name for init in pathlib.Path(__file__).parent.glob("*/__init__.py")))
+
+from harness import reports, tiers
 from harness.cluster import start_cluster
-from harness.libfaketime import on_day  # noqa: F401
-from harness.node import CLUSTER_SECRET, DOMAIN, PASSWORD, SECRET, Node, free_ports  # noqa: F401
-from harness.rest import create_user  # noqa: F401
-from harness.waiting import TIMEOUT, eventually  # noqa: F401
-
-PATIENCE = TIMEOUT
+from harness.node import Node
 
 
-def pytest_runtest_logreport(report):
-    """Notes which tests this machine cannot run: `make test` lists them at its end."""
-    if report.skipped and (file := os.environ.get("SKIPPED")) and isinstance(report.longrepr, tuple):
-        with open(file, "a") as skipped:
-            skipped.write(f"cluster-tests/clients/{pathlib.Path(report.location[0]).name}: {report.longrepr[2].removeprefix('Skipped: ')}\n")
+def pytest_configure(config):
+    config.pluginmanager.register(tiers)
+    config.pluginmanager.register(reports.Reports(config))
 
 
 @pytest.fixture(scope="session")

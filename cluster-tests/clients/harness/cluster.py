@@ -2,6 +2,7 @@
 
 from collections.abc import Callable, Iterable
 
+from harness.metrics import is_leader
 from harness.network import Network
 from harness.node import Fault, Node, free_ports
 from harness.waiting import eventually
@@ -35,3 +36,14 @@ def start_cluster(
     nodes = [node.serving() for node in nodes]
     eventually(lambda: len(nodes[0].voters()) == size, "the vote of every node")
     return nodes
+
+
+def leader(nodes: Iterable[Node]) -> Node:
+    """Waits until one of the nodes is the Raft leader."""
+    candidates = list(nodes)
+    return eventually(lambda: next(filter(is_leader, candidates), None), "a leader")
+
+
+def leader_and_follower(nodes: list[Node]) -> tuple[Node, Node]:
+    found = leader(nodes)
+    return found, next(node for node in nodes if node is not found)

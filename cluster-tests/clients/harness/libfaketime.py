@@ -2,12 +2,11 @@
 
 import pathlib
 
-import pytest
+from harness.needs import require
 
 
 def on_day(day: int) -> dict[str, str]:
-    """The environment of a node whose clock is so many days ahead."""
-    library = next(pathlib.Path("/usr/lib").glob("*/faketime/libfaketimeMT.so.1"), None)
-    if not library:
-        pytest.skip("needs libfaketime (Debian's package)")
+    """The environment of a process whose clock is this many days ahead."""
+    require("libfaketime")
+    library = next(pathlib.Path("/usr/lib").glob("*/faketime/libfaketimeMT.so.1"))
     return {"LD_PRELOAD": str(library), "FAKETIME": f"{day:+}d", "DONT_FAKE_MONOTONIC": "1"}

@@ -1,6 +1,6 @@
 //! Invitations to a chat room, and unread messages.
 //!
-//! `clients/test_invitations.py` checks who gets an invitation.
+//! `clients/api/test_invitations.py` checks who gets an invitation.
 
 use cluster_tests::{Client, Node, Response};
 

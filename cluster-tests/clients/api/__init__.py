@@ -1,0 +1,1 @@
+"""Tests of the REST API: its documents, lists, jobs, the change feed and webhooks."""

@@ -1,0 +1,79 @@
+"""A revocation holds on a follower that has not applied it yet when a request arrives."""
+
+import contextlib
+import http.client
+import json
+import signal
+
+import pytest
+
+from harness.chat_api import account, bearer, call, create_key, ready, send
+from harness.cluster import leader, start_cluster
+from harness.waiting import TIMEOUT
+
+# The follower may apply the revocation before it reads the request, so each case is repeated.
+ATTEMPTS = 5
+
+
+@pytest.fixture(scope="module")
+def nodes():
+    nodes = start_cluster()
+    yield ready(nodes)
+    for node in nodes:
+        node.kill()
+
+
+@contextlib.contextmanager
+def lagging_read(nodes, path, headers, change):
+    """The response of a follower that was frozen while `change` ran at the leader and the request arrived."""
+    first = leader(nodes)
+    follower = next(node for node in nodes if node is not first)
+    with contextlib.closing(http.client.HTTPConnection(follower.url.removeprefix("http://"), timeout=TIMEOUT)) as connection:
+        connection.request("GET", path, headers=headers | {"Accept": "application/json"})
+        before = connection.getresponse()
+        assert before.status == 200 and before.read()
+        follower.process.send_signal(signal.SIGSTOP)
+        try:
+            change(first)
+            connection.request("GET", path, headers=headers)
+        finally:
+            follower.process.send_signal(signal.SIGCONT)
+        yield connection.getresponse()
+
+
+@pytest.mark.smoke
+@pytest.mark.parametrize(
+    ("path", "accept"),
+    [("/messages", "text/event-stream"), ("/messages", "application/json"), ("/users/{}/messages", "application/json")],
+    ids=["stream", "poll", "archive"],
+)
+def test_a_deleted_key_reads_nothing_on_a_lagging_follower(nodes, path, accept):
+    ann = account(nodes[0])
+    for _ in range(ATTEMPTS):
+        name, key = create_key(nodes[0], "archive:read")
+
+        def revoke(node, name=name):
+            assert call(node, "DELETE", f"/keys/{name}").ok
+            send(node, ann, "confidential")
+
+        with lagging_read(nodes, "/hearth/v1" + path.format(ann), bearer(key) | {"Accept": accept}, revoke) as response:
+            # Repeated failures are throttled.
+            assert response.status in (401, 429)
+
+
+@pytest.mark.smoke
+def test_a_read_on_a_lagging_follower_is_limited_to_the_remaining_scopes(nodes):
+    for attempt in range(ATTEMPTS):
+        name, key = create_key(nodes[0], "users:read", "groups:read")
+        start = call(nodes[0], "GET", "/changes").json()["next"]
+
+        def restrict(node, name=name, attempt=attempt):
+            condition = {"If-Match": call(node, "GET", f"/keys/{name}").headers["ETag"]}
+            changed = call(node, "PUT", f"/keys/{name}", headers=condition, json={"scopes": ["groups:read"], "expires": None})
+            assert changed.ok, changed.text
+            account(node)
+            assert node.api("POST", "/groups", json={"name": f"team{attempt}"}).status_code == 201
+
+        with lagging_read(nodes, f"/hearth/v1/changes?after={start}", bearer(key), restrict) as response:
+            assert response.status == 200
+            assert [event["subject"] for event in json.load(response)["events"]] == [f"groups/team{attempt}"]

@@ -1,0 +1,1 @@
+"""Tests of logins, tokens, single sign-on and TLS."""

@@ -1,0 +1,1 @@
+"""Tests of the chat API, which sends and reads messages over REST."""

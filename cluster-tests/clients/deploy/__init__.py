@@ -1,0 +1,1 @@
+"""Tests of the shipped HAProxy configuration, packages, Helm chart and Kubernetes manifests."""

@@ -1,0 +1,272 @@
+"""The shipped HAProxy configuration spreads clients over the nodes, and closes connections only to a frozen node."""
+
+import contextlib
+import select
+import socket
+import ssl
+import time
+import types
+
+import pytest
+import requests
+
+from harness.certificates import Authority
+from harness.cluster import leader, start_cluster
+from harness.node import DOMAIN, SECRET, Node
+from harness.process import frozen
+from harness.rest import create_user
+from harness.servers.haproxy import TRUSTING, balanced
+from harness.servers.internet import STARTTLS_PORT, TLS_PORT, network_namespace
+from harness.uploads import LISTENER
+from harness.waiting import TIMEOUT, eventually
+from harness.xmpp.bosh import Session, body
+from harness.xmpp.client import Raw, WebSocket
+from harness.xmpp.stanzas import PING, ask
+
+pytestmark = pytest.mark.needs("haproxy")
+
+
+# The nodes never end a session in these tests, so only the balancer can.
+PORTS = '[web]\nlisten = "127.0.0.1:0"\n[components]\nlisten = "127.0.0.1:0"\n'
+CONFIG = TRUSTING + LISTENER + PORTS + "[cluster]\ndown_after_ms = 200000\ntransfer_after_ms = 600000\n"
+BACKENDS = ("xmpp", "xmpps", "files", "streams", "bosh", "web", "components")
+# Longer than the balancer needs to give up a node that does not answer.
+DRAIN_S = 18
+
+
+@pytest.fixture(scope="module")
+def nodes():
+    nodes = start_cluster(config=CONFIG)
+    yield nodes
+    for node in nodes:
+        node.kill()
+
+
+@pytest.fixture
+def balancer(nodes):
+    for node in nodes:
+        eventually(lambda node=node: node.api("GET", "/system/readiness").ok, "a ready node")
+    with balanced(nodes) as balancer:
+        for number in range(3):
+            wait_for_status(balancer, number, "UP")
+        yield balancer
+
+
+def wait_for_status(balancer, number, status):
+    eventually(lambda: all(balancer.server(backend, number).get("status") == status for backend in BACKENDS), f"status {status}")
+
+
+def sessions_per_node(balancer, backend):
+    return [int(balancer.server(backend, number)["stot"]) for number in range(3)]
+
+
+def connect_to(balancer, backend, number, connect):
+    """Opens connections until the balancer gives one to this node."""
+    others = []  # They stay open meanwhile, so that the node gets its turn.
+    for _ in range(10):
+        before = int(balancer.server(backend, number)["stot"])
+        client = connect()
+        if int(balancer.server(backend, number)["stot"]) > before:
+            return client
+        others.append(client)
+    raise AssertionError(f"{backend} sends nobody to node {number}")
+
+
+def new_user(node):
+    name = f"user{time.monotonic_ns()}"
+    create_user(node, name)
+    return name
+
+
+def connect_everything(balancer, nodes, number):
+    """XMPP clients on all three transports and an event stream, all at this node."""
+
+    def log_in(way):
+        client = WebSocket(balancer) if way == "websocket" else Raw(balancer, way)
+        return (client.start_tls() if way == "starttls" else client).login(new_user(nodes[number]))
+
+    def follow():
+        stream = socket.create_connection(("127.0.0.1", balancer.ports["rest"]), TIMEOUT)
+        headers = f"Host: localhost\r\nAuthorization: {SECRET}\r\nAccept: text/event-stream\r\n"
+        stream.sendall(f"GET /hearth/v1/changes HTTP/1.1\r\n{headers}\r\n".encode())
+        read_until(stream, b"retry:")
+        return stream
+
+    return types.SimpleNamespace(
+        starttls=connect_to(balancer, "xmpp", number, lambda: log_in("starttls")),
+        tls=connect_to(balancer, "xmpps", number, lambda: log_in("tls")),
+        websocket=connect_to(balancer, "streams", number, lambda: log_in("websocket")),
+        events=connect_to(balancer, "streams", number, follow),
+    )
+
+
+def read_until(stream, marker):
+    seen = b""
+    while marker not in seen:
+        came = stream.recv(65536)
+        assert came, f"the stream ended before {marker}: {seen}"
+        seen += came
+
+
+def assert_xmpp_works(clients):
+    for client in (clients.starttls, clients.tls):
+        assert ask(client, PING).get("type") == "result"
+    clients.websocket.send(f"<iq xmlns='jabber:client' type='get' id='alive'>{PING}</iq>").until("id='alive'")
+
+
+def assert_everything_works(clients, node):
+    assert_xmpp_works(clients)
+    read_until(clients.events, new_user(node).encode())
+
+
+def is_closed(connection):
+    """Whether the peer has closed or reset the connection, whatever it has sent before."""
+    poll = select.poll()
+    poll.register(connection, select.POLLRDHUP)
+    return bool(poll.poll(0))
+
+
+def test_a_frozen_leader_loses_its_connections_and_the_election_costs_no_others(nodes, balancer):
+    victim = nodes.index(leader(nodes))
+    survivor = (victim + 1) % 3
+    stuck, unaffected = (connect_everything(balancer, nodes, number) for number in (victim, survivor))
+
+    def open_download():
+        client = Raw(balancer, "files")
+        client.encrypt()
+        return client
+
+    download = connect_to(balancer, "files", victim, open_download)
+    connections = [stuck.starttls.socket, stuck.tls.socket, stuck.websocket.socket, stuck.events, download.socket]
+    assert not any(map(is_closed, connections))
+    with frozen(nodes[victim]):
+        start = time.monotonic()
+        eventually(lambda: all(map(is_closed, connections)), "the end of all connections to the frozen node")
+        assert time.monotonic() - start < 30
+        assert_everything_works(unaffected, nodes[survivor])
+        assert_xmpp_works(connect_everything(balancer, nodes, survivor))
+
+
+def test_a_short_pause_of_a_node_keeps_its_clients(nodes, balancer):
+    clients = connect_everything(balancer, nodes, 0)
+    with frozen(nodes[0]):
+        eventually(lambda: balancer.server("streams", 0)["check_status"].endswith("L7TOUT"), "a failed health check")
+    wait_for_status(balancer, 0, "UP")
+    assert_xmpp_works(clients)
+
+
+def test_a_loss_of_quorum_keeps_the_clients_of_the_remaining_node(nodes, balancer):
+    """Event streams are not checked: a node without a quorum ends those itself."""
+    clients = connect_everything(balancer, nodes, 0)
+    with frozen(*nodes[1:]):
+        wait_for_status(balancer, 0, "NOLB")
+        for number in (1, 2):
+            wait_for_status(balancer, number, "DOWN")
+    wait_for_status(balancer, 0, "UP")
+    assert_xmpp_works(clients)
+
+
+def test_a_drained_node_keeps_its_connections_and_gets_no_new_ones(nodes, balancer):
+    clients = connect_everything(balancer, nodes, 0)
+    assert nodes[0].api("POST", "/cluster/drain", own=True).ok
+    try:
+        wait_for_status(balancer, 0, "NOLB")
+        before = [balancer.server(backend, 0)["stot"] for backend in BACKENDS]
+        deadline = time.monotonic() + DRAIN_S
+        while time.monotonic() < deadline:
+            connect_everything(balancer, nodes, 1)
+            assert_everything_works(clients, nodes[1])
+            time.sleep(1)
+        assert [balancer.server(backend, 0)["stot"] for backend in BACKENDS] == before
+    finally:
+        nodes[0].api("DELETE", "/cluster/drain", own=True)
+    wait_for_status(balancer, 0, "UP")
+
+
+def test_a_browser_stays_on_one_node_while_api_requests_are_spread(balancer):
+    def nodes_used(path):
+        before = sessions_per_node(balancer, "nodes")
+        for _ in range(9):
+            assert requests.get(balancer.url + path, timeout=TIMEOUT).ok
+        return sum(now > then for now, then in zip(sessions_per_node(balancer, "nodes"), before, strict=True))
+
+    eventually(lambda: all(balancer.server("nodes", number)["status"] == "UP" for number in range(3)), "all nodes")
+    assert nodes_used("/console/login") == 1
+    assert nodes_used("/plugins/restapi/v1/system/readiness") == 3
+
+
+@pytest.mark.parametrize(("listener", "backend"), [("api", "bosh"), ("http", "web")])
+def test_the_requests_of_a_bosh_session_are_spread_over_the_nodes(balancer, listener, backend):
+    session = Session([balancer], listener=listener)
+    session.create(wait=0)
+    assert [session.post().terminal for _ in range(5)] == [None] * 5
+    assert sessions_per_node(balancer, backend) == [2, 2, 2]
+
+
+@pytest.mark.parametrize(("listener", "backend"), [("api", "bosh"), ("http", "web")])
+def test_an_aborted_bosh_request_reaches_its_node_and_swallows_no_message(nodes, balancer, listener, backend):
+    def open_requests():
+        return sum(int(balancer.server(backend, number)["scur"]) for number in range(3))
+
+    sender = Raw(nodes[0], "tls").login(new_user(nodes[0]))
+    session = Session([balancer], listener=listener, headers={"X-Forwarded-Proto": "https"}).login(new_user(nodes[0]), wait=5)
+    for number in range(3):
+        session.hold().connection.close()
+        start = time.monotonic()
+        eventually(lambda: open_requests() == 0, "the end of the request")
+        assert time.monotonic() - start < 3
+        ask(sender.send(f"<message to='{session.jid}' type='chat'><body>{number}</body></message>"), PING)
+        assert [stanza.body for stanza in session.post().stanzas] == [str(number)]
+        session.post(pause=60)  # a fourth request, so that the next round begins at the next node
+
+
+def test_the_https_port_for_browsers_counts_as_encrypted_and_has_no_api(nodes, tmp_path):
+    authority = Authority(tmp_path)
+    issued, both = authority.issue(), tmp_path / "balancer.pem"
+    both.write_text(issued.cert.read_text() + issued.key.read_text())
+    with balanced(nodes, both) as balancer:
+        wait_for_status(balancer, 0, "UP")
+        secure = f"https://127.0.0.1:{balancer.ports['https']}"
+        trust = {"verify": str(authority.root.cert), "timeout": TIMEOUT}
+        assert ">PLAIN<" in requests.post(f"{secure}/http-bind/", body(rid=1, to=DOMAIN), **trust).text
+        assert "PLAIN" not in Session([balancer]).mechanisms()
+        assert f"{secure}/http-bind/" in requests.get(f"{secure}/.well-known/host-meta", **trust).text
+        assert requests.get(f"{secure}/plugins/restapi/v1/users", headers={"Authorization": SECRET}, **trust).status_code == 404
+
+
+def test_components_reach_every_node_without_a_proxy_header(balancer):
+    for _ in range(3):
+        with socket.create_connection(("127.0.0.1", balancer.ports["components"]), TIMEOUT) as stream:
+            stream.sendall(f"<stream:stream xmlns='jabber:component:accept' xmlns:stream='http://etherx.jabber.org/streams' to='x.{DOMAIN}'>".encode())
+            read_until(stream, b"host-unknown")
+    assert sessions_per_node(balancer, "components") == [1, 1, 1]
+
+
+@pytest.fixture
+def federation_balancer(tmp_path):
+    """In front of one gateway, in a network of their own. The gateway admits one unauthenticated connection per address."""
+    listeners = f'listen = "127.0.0.1:{STARTTLS_PORT}"\ntls_listen = "127.0.0.1:{TLS_PORT}"\nca = "{Authority(tmp_path).root.cert}"\n'
+    with network_namespace():
+        node = Node(f"{TRUSTING}[xmpp]\nlogins_per_address = 1\n[federation]\n{listeners}")
+        try:
+            node.serving()
+            node.ports |= {"s2s": STARTTLS_PORT, "s2ss": TLS_PORT}
+            with balanced([node] * 3) as balancer:
+                eventually(lambda: all(balancer.server("s2s", number).get("status") == "UP" for number in range(3)), "the gateway")
+                yield balancer
+        finally:
+            node.kill()
+
+
+@pytest.mark.needs("namespaces")
+def test_other_servers_reach_both_federation_ports_with_their_own_addresses(federation_balancer):
+    header = f"<stream:stream xmlns='jabber:server' xmlns:stream='http://etherx.jabber.org/streams' to='{DOMAIN}' version='1.0'>"
+    tls = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    tls.check_hostname, tls.verify_mode = False, ssl.CERT_NONE
+    with contextlib.ExitStack() as streams:
+        for host, (port, feature) in enumerate([("s2s", b"<starttls"), ("s2ss", b"<dialback")] * 2, 2):
+            stream = socket.create_connection(("127.0.0.1", federation_balancer.ports[port]), TIMEOUT, (f"127.0.0.{host}", 0))
+            stream = streams.enter_context(tls.wrap_socket(stream) if port == "s2ss" else stream)
+            stream.sendall(header.encode())
+            read_until(stream, feature)
+    assert [sum(sessions_per_node(federation_balancer, port)) for port in ("s2s", "s2ss")] == [2, 2]

@@ -1,0 +1,1 @@
+"""Tests of LDAP, and of the console pages that configure it."""

@@ -1,0 +1,1 @@
+"""Tests of server-to-server XMPP and push notifications."""

@@ -1,0 +1,33 @@
+"""Reads the health checks through the API, the command line and the metrics."""
+
+from harness.cli import run_cli
+from harness.metrics import metric
+from harness.node import Node
+from harness.waiting import eventually
+
+LEVELS = {None: 0, "warning": 1, "degraded": 2, "critical": 3}
+
+
+def overview(node: Node) -> dict:
+    return node.api("GET", "/cluster", own=True).json()
+
+
+def finding(node: Node, check: str) -> dict:
+    return next((one for one in overview(node)["health"]["findings"] if one["check"] == check), {})
+
+
+def expect(node: Node, check: str, severity: str | None, words: str = "") -> None:
+    """Waits for a finding, or for its end, and compares the API, the metric, the command line and the readiness probe."""
+
+    def matches():
+        found = finding(node, check)
+        return found.get("severity") == severity and words in found.get("message", "")
+
+    eventually(matches, f"{check} is {severity}: {words}")
+    eventually(lambda: metric(node, f'hearth_health_check_severity{{check="{check}"}}') == LEVELS[severity], f"the metric of {check}")
+    status = run_cli(node, "cluster", "status", via="url")
+    is_healthy = LEVELS[severity] <= 1
+    assert status.returncode == (0 if is_healthy else 7), status
+    assert status.stdout.startswith("Healthy" if is_healthy else severity.capitalize()), status.stdout
+    assert (f"[{check}]" in status.stdout) == bool(severity) and words in status.stdout, status.stdout
+    assert node.api("GET", "/system/readiness").status_code == 200

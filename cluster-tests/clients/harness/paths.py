@@ -1,0 +1,7 @@
+"""Directories of the repository."""
+
+import pathlib
+
+SUITE = pathlib.Path(__file__).resolve().parents[1]
+ROOT = SUITE.parents[1]
+RELEASED = ROOT / "cluster-tests/released"

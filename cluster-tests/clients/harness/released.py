@@ -1,0 +1,66 @@
+"""Compares the responses of an earlier release with those of this one, and lists the intended differences."""
+
+
+import json
+import re
+
+ROOM_FORM_LABELS = {
+    "Name": "Room name",
+    "Description": "Room description",
+    "The most occupants": "Maximum number of occupants",
+    "The room stays when it is empty": "Make room persistent",
+    "The room is listed": "Make room publicly searchable",
+    "Only members can enter": "Make room members-only",
+    "Only those with voice can speak": "Make room moderated",
+    "A password is needed": "Make room password-protected",
+    "Everybody can change the subject": "Allow occupants to change the subject",
+    "Everybody can invite": "Allow occupants to invite others",
+    "Messages are archived": "Enable message archiving",
+    "Nicknames can be changed": "Allow occupants to change nicknames",
+    "Users can register": "Allow users to register with the room",
+    "Members have to use their nickname": "Require members to use their registered nickname",
+    "Who sees the JIDs of others": "Who may discover real JIDs",
+    "Whose presence is told": "Roles for which presence is broadcast",
+    "Who can send private messages": "Roles that may send private messages",
+    "Admins": "Room admins",
+    "Owners": "Room owners",
+}
+"""The labels of the room configuration form in 0.2.0, and since 0.3.0."""
+
+MEANT: list[tuple[int, str, str, str, str]] = [
+    (2, "archive of tea", r" to='[^']*'(?= type='groupchat')", "", "a room's archive has messages as the room got them, for nobody in particular"),
+    (2, "finds", r"(?<=</x>)<stanza-id [^>]*></stanza-id>(?=<delay)", "", "an invitation is in no archive, so it has no place there"),
+    (2, "configuration", r"(from='tea(\w+)@.*?)(<field label='Admins'.*?)?(?=</x></query></iq>)", r"\1<field label='Admins' type='jid-multi' var='muc#roomconfig_roomadmins'><value>cid\2@example.org</value></field><field label='Owners' type='jid-multi' var='muc#roomconfig_roomowners'><value>ann\2@example.org</value></field>", "the form of a room also has its people"),
+    (3, "configuration", "roomconfig_enablelogging", "roomconfig_enablearchiving", "enablelogging means public logging, which Monal turns off; it is still accepted"),
+    (3, "enters", "<status code='170'></status>", "", "status 170 announces public logging, and an archive is not public"),
+    *((3, "configuration", f"<field label='{old}'", f"<field label='{new}'", "labels follow XEP-0045") for old, new in ROOM_FORM_LABELS.items()),
+    (3, "configuration", "<title>Settings of the room<", "<title>Room configuration<", "titles follow XEP-0045"),
+    (3, "own nickname", "<title>Registration with the room<", "<title>Room registration<", "titles follow XEP-0045"),
+]
+"""Intended differences: the format whose release introduced it, the questions it applies to, the text in the old answer, its
+replacement, and the reason. The three in the middle are regular expressions for `re.sub`."""
+
+
+def expected(question: str, answer: object, store_format: int) -> object:
+    """The answer of the release of `store_format`, with the intended differences of all later releases applied."""
+    text = json.dumps(answer, ensure_ascii=False)
+    for since, asked, old, new, _ in MEANT:
+        if since > store_format and re.search(asked, question):
+            text = re.sub(old, new, text)
+    return json.loads(text)
+
+
+def holds(old: object, new: object) -> bool:
+    """Whether an answer has all that the old one had. Objects may have more fields than they had."""
+    if isinstance(old, dict) and isinstance(new, dict):
+        return all(name in new and holds(value, new[name]) for name, value in old.items())
+    if isinstance(old, list) and isinstance(new, list):
+        return len(old) == len(new) and all(map(holds, old, new))
+    if isinstance(old, str) and isinstance(new, str) and old.startswith("{") and new.startswith("{"):
+        return holds(json.loads(old), json.loads(new))
+    return old == new
+
+
+def differences(old: dict, new: dict) -> dict[str, tuple]:
+    """The questions with another answer, with both answers."""
+    return {question: (answer, new.get(question)) for question, answer in old.items() if not holds(answer, new.get(question))}

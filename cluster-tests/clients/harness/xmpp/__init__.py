@@ -1,0 +1,1 @@
+"""XMPP clients for the tests."""

@@ -1,0 +1,1 @@
+"""Tests of monitoring, repair, the command line and the manual."""

@@ -1,0 +1,60 @@
+"""The commands that follow the cluster, and that take lists."""
+
+import os
+import subprocess
+
+import pytest
+
+from harness.cli import cli_environment, run_cli
+
+
+@pytest.mark.smoke
+def test_watch_prints_the_people_that_a_list_brings(node, tmp_path):
+    begin = node.api("GET", "/changes?wait=0", own=True).json()["next"]
+    people = tmp_path / "people.csv"
+    people.write_bytes("Benutzername;Vollständiger Name\r\nw.mira;Mira Hölt\r\nw.jo;Jo Weiß\r\n".encode("cp1252"))
+    imported = ["user", "import", people, "--passwords", tmp_path / "passwords.csv"]
+
+    def run(*more):
+        run_cli(node, *imported, *more, check=True)
+
+    run("--dry-run")
+    assert node.api("GET", "/users/w.mira").status_code == 404
+    run("--yes")
+    assert node.api("GET", "/users/w.mira").json()["name"] == "Mira Hölt"
+    command = [os.environ["HEARTH_BIN"], "watch", "--types", "users", "--after", begin, "--quiet"]
+    with subprocess.Popen(command, env=cli_environment(node), stdout=subprocess.PIPE, text=True) as watch:
+        try:
+            assert {watch.stdout.readline().strip() for _ in range(2)} == {"users/w.mira", "users/w.jo"}
+        finally:
+            watch.kill()
+
+
+@pytest.mark.smoke
+def test_a_username_can_be_typed_without_its_escapes(node):
+    def user(*arguments):
+        run_cli(node, "user", *arguments, stdin="secret", check=True)
+
+    def delegates():
+        return [one["username"] for one in node.api("GET", "/rights", own=True).json()["rights"]]
+
+    user("create", "w.o'hara", "--password-file", "-")
+    user("grant", "w.o'hara", "--scope", "users:read")
+    assert r"w.o\27hara" in delegates()
+    user("revoke", "w.o'hara")
+    assert r"w.o\27hara" not in delegates()
+    assert node.api("DELETE", "/users/w.o%5C27hara").status_code == 200
+
+
+def test_advice_about_a_username_can_be_pasted_into_a_shell(node):
+    def user(line):
+        command = ["sh", "-c", f'"$HEARTH_BIN" user {line}']
+        return subprocess.run(command, env=cli_environment(node), check=False, capture_output=True, text=True, input="secret", timeout=60)
+
+    for line in ("show ann@corp.example", "edit ann@corp.example --name Ann", "create ann@corp.example --password-file -"):
+        escaped = user(line).stderr.partition("part of the username, type ")[2].strip()
+        assert escaped == r"'ann\40corp.example'"
+    for name in (escaped, '"q.o\'hara x"'):
+        assert user(f"create {name} --password-file -").returncode == 0
+        option = user(f"delete {name}").stderr.partition("add ")[2].strip()
+        assert user(f"delete {name} {option}").returncode == 0

@@ -1,0 +1,35 @@
+"""Leadership is only transferred to a node that is alive, because writes pause during a transfer."""
+
+import pytest
+
+from harness.cluster import start_cluster
+from harness.waiting import eventually
+
+# Leadership stays where the test puts it, and a dead node stays a member that is up.
+CONFIG = "[cluster]\ntransfer_after_ms = 3600000\nfence_after_ms = 50000\ndown_after_ms = 200000\n"
+
+
+def status(node):
+    return node.api("GET", "/cluster", own=True).json()
+
+
+@pytest.mark.parametrize("victim", [pytest.param(0, marks=pytest.mark.smoke), 1])
+def test_a_transfer_to_a_dead_node_is_refused_and_the_leader_stays(victim):
+    nodes = start_cluster(config=CONFIG)
+    try:
+        by_id = {status(node)["nodeId"]: node for node in nodes}
+        before = status(nodes[0])
+        leader = by_id.pop(before["leader"])
+        dead = sorted(by_id)[victim]
+        by_id.pop(dead).kill()
+        ((alive, follower),) = by_id.items()
+        # The first request comes while the last heartbeat is still recent.
+        for asked in (leader, follower):
+            answer = asked.api("POST", f"/cluster/transfer?to={dead}", own=True)
+            assert answer.status_code == 503 and f"node {dead}: it is not responding" in answer.text, answer.text
+        assert (status(leader)["leader"], status(leader)["term"]) == (before["leader"], before["term"])
+        answer = eventually(lambda: leader.api("POST", "/cluster/transfer", own=True), "a transfer to the remaining voter")
+        assert answer.json() == {"leader": alive}
+    finally:
+        for node in nodes:
+            node.kill()

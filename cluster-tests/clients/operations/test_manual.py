@@ -1,0 +1,298 @@
+"""Runs the shell examples in README.md and docs/ against a node, page by page, as a user at a terminal would.
+
+An example must either succeed or be listed in NOT_RUN. Only exit statuses are checked, not the output that a page shows."""
+
+import functools
+import gzip
+import os
+import pathlib
+import re
+import select
+import shlex
+import shutil
+import signal
+import subprocess
+import termios
+import time
+
+import pytest
+
+from harness import openfire
+from harness.node import PASSWORD, Node
+from harness.paths import ROOT
+from harness.rest import create_user
+from harness.uploads import LISTENER
+from harness.waiting import TIMEOUT
+from harness.xmpp.device import Device
+
+PAGES = {str(page.relative_to(ROOT)): page.read_text("utf-8") for page in [ROOT / "README.md", *sorted(ROOT.glob("docs/**/*.md"))]}
+BLOCK = re.compile(r"^ *```(\w*)\n(.*?)^ *```$", re.MULTILINE | re.DOTALL)
+# tests/rest/documentation.rs runs the curl blocks of these pages, and also compares their output.
+CURL_PAGES = ("README.md", "docs/api.md")
+
+# The start of a command, as a regular expression: why it is not run here, and the test in cluster-tests that covers it, if any.
+NOT_RUN = {
+    "export HEARTH_ADMIN_PASSWORD|make (run|test)|cargo (install|build|test)": ("builds Hearth, or runs its tests", None),
+    "make deb|apt install": ("installs on the host", "tests/deploy/package.rs"),
+    "install target/": ("installs on the host", None),
+    "systemctl|cat /var/lib/hearth/secrets.toml": ("needs systemd", "tests/deploy/service.rs"),
+    "journalctl": ("needs systemd", None),
+    "kubectl": ("needs Kubernetes", "clients/deploy/test_kubernetes.py"),
+    "helm": ("needs Kubernetes", "clients/deploy/test_helm_install.py"),
+    "npx openapi-typescript": ("downloads a package", "clients/api/test_typescript.py"),
+    "sudo (install -o (ejabberd|prosody)|ejabberdctl|prosody-migrator)": ("needs the other server", "clients/migration/test_export_targets.py"),
+    "ejabberdctl|prosody-migrator": ("needs the other server", None),
+    "keytool|openssl pkcs12|rm k.p12": ("needs Openfire's keystore", None),
+    "rsync": ("needs the disk of a lost node", None),
+    "HEARTH_BIN=|HEARTH_FORMAT=": ("rewrites the stores of a release", "clients/upgrade/test_released.py"),
+    "HEARTH_ARCHIVE_MESSAGES=": ("is a benchmark", None),
+    r"HEARTH_KEY=\S+ python3 docs/tutorial/": ("runs until it is stopped", "clients/chat/test_tutorial.py"),
+    "hearth serve": ("listens on the default ports", "tests/deploy/service.rs"),
+    r"HEARTH_API_SECRET=\S+ hearth serve .*--restore-access": ("listens on the default ports", "tests/rest/requests.rs"),
+    "hearth certificate (set|delete)|certbot|lego": ("needs a certificate for the domain", "clients/auth/test_tls.py"),
+    "hearth directory check": ("needs an LDAP server", "clients/directory/test_directory_identity.py"),
+    "hearth oidc check": ("needs an OpenID Connect provider", "clients/auth/test_oidc.py"),
+    "hearth federation check": ("needs another server", "clients/federation/test_federation_operation.py"),
+    "hearth cluster next": ("needs several nodes", "tests/storage/commands.rs"),
+    "hearth cluster (drain|remove)": ("needs several nodes", "tests/cluster/operations.rs"),
+    "hearth (log|recover)": ("needs a node that a log entry crashes", "clients/operations/test_crash_loop.py"),
+}
+# The programs that an example may start. `pass` and `ssh` are the stand-ins below.
+PROGRAMS = {"hearth", "curl", "age-keygen", "xargs", "export", "pass", "ssh"}
+PRELUDE = """set -e -o pipefail
+pass() { echo password-from-pass; }
+ssh() { sh -c "$2"; }
+curl() { command curl --fail "$@"; }
+"""
+FILES = {
+    "new-password": "password-from-a-file\n",
+    "secret": "secret-from-a-file-0123\n",
+    "people.csv": "Login;Name;E-Mail;Department\nmaren;Maren Vogt;;Sales\nmira;Mira Hölt;mira@mail.example;Night Shift\n",
+}
+DIRECTORIES = ("backup", "etc/hearth", "usr/share/bash-completion/completions", "usr/share/zsh/site-functions", "usr/share/fish/vendor_completions.d")
+
+
+def examples(page):
+    """The commands in a page's shell blocks, without prompts and comments."""
+    for language, block in BLOCK.findall(PAGES[page]):
+        if language == "console" and page in CURL_PAGES and "curl" in block:
+            continue
+        # In a block of any other kind, a line that starts like an example is one.
+        prompt = {"console": "[$#] ", "sh": "", "bash": ""}.get(language, r"(?:\$ )?(?=hearth |curl )")
+        for command in re.findall(rf"^ *{prompt}(\S.*)", block.replace("\\\n", ""), re.MULTILINE):
+            yield re.sub(r"\s+# .*", "", command)
+
+
+def runnable(page):
+    return [command for command in examples(page) if not any(re.match(start, command) for start in NOT_RUN)]
+
+
+def simple_commands(command):
+    """The words of each command in a pipeline or list, without leading variable assignments."""
+    lexer = shlex.shlex(command, posix=True, punctuation_chars="|&;()")
+    lexer.whitespace_split = True
+    commands = [[]]
+    for word in lexer:
+        if re.fullmatch("[|&;()]+", word):
+            commands.append([])
+        elif commands[-1] or not re.match(r"\w+=", word):
+            commands[-1].append(word)
+    return [words for words in commands if words]
+
+
+def localize(command, node, home):
+    """Points an example's hosts at the node and its paths into `home`, and fills in its placeholders."""
+    address = node.url.removeprefix("http://")
+    command = re.sub(r"(?<=[\s=@<>])/(?!dev/null)", f"{home}/", command)
+    command = re.sub(rf"{re.escape(str(home))}(/var/lib/hearth|/tmp/trial)\b", str(node.data), command)
+    # jabber.org only occurs in XML namespaces.
+    in_url = r"(?<=://)(?!jabber\.org/protocol/)[\w.:-]+"
+    bare = r"\b(([\w-]+\.)+example(\.org)?|localhost|\d+(\.\d+){3})(:\d+)?"
+    command = re.sub(f"{in_url}|{bare}", address, command)
+    if command.startswith(("hearth context", "curl")):
+        command = command.replace("https://", "http://")
+    return command.replace("correct-horse", PASSWORD).replace("age1…", "$(age-keygen -y backup-key.txt)")
+
+
+def run_on_terminal(script, node, home):
+    """Runs a script, confirming its question and typing the password whenever echo is off. Returns its status and output."""
+    environment = {"PATH": f"{home}/bin:{os.environ['PATH']}", "HOME": str(home), "HEARTH_DATA_DIR": str(node.data)}
+    keyboard, terminal = os.openpty()
+    os.write(keyboard, b"y\n")
+    streams = {"stdin": terminal, "stdout": terminal, "stderr": terminal}
+    shell = subprocess.Popen(["bash", "-c", PRELUDE + script], cwd=home, env=environment, start_new_session=True, **streams)
+    output, deadline = b"", time.monotonic() + TIMEOUT
+    try:
+        while time.monotonic() < deadline:
+            exited = shell.poll() is not None
+            if select.select([keyboard], [], [], 0 if exited else 0.02)[0]:
+                output += os.read(keyboard, 65536)
+            elif exited:
+                break
+            elif not termios.tcgetattr(terminal)[3] & termios.ECHO:
+                os.write(keyboard, f"{PASSWORD}\n".encode())
+    finally:
+        if shell.poll() is None:
+            os.killpg(shell.pid, signal.SIGKILL)
+        os.close(keyboard)
+        os.close(terminal)
+    return shell.wait(), output.decode(errors="replace")
+
+
+def prepare_users(node, home):
+    """The accounts, groups, device and PEP nodes that users.md refers to."""
+    create_user(node, "tobias")
+    for group in ("everyone", "helpdesk", "sales", "support"):
+        assert node.api("POST", "/groups", json={"name": group, "description": ""}).status_code == 201
+    phone = Device("mira")
+    phone.id = re.search(r"revoke-device mira (\S+)", PAGES["docs/operating/users.md"])[1]
+    client = phone.by_password(node)
+    for name, item, payload in [("urn:xmpp:bookmarks:1", "tea@conference.example.org", "conference"), ("http://jabber.org/protocol/mood", "1", "mood")]:
+        publish = f"<publish node='{name}'><item id='{item}'><{payload} xmlns='{name}'/></item></publish>"
+        client.send(f"<iq type='set' id='{payload}'><pubsub xmlns='http://jabber.org/protocol/pubsub'>{publish}</pubsub></iq>")
+        assert "type='result'" in client.expect("iq", id=payload)
+    client.socket.close()
+
+
+def prepare_dump(node, home):
+    dumps = openfire.DATA
+    (home / "openfire.sql").write_bytes(gzip.decompress((dumps / "openfire-pg_dump.sql.gz").read_bytes()))
+    shutil.copy(dumps / "security.xml", home)
+
+
+def prepare_backup(node, home):
+    status, output = run_on_terminal("hearth backup backup/hearth.backup", node, home)
+    assert status == 0, output
+
+
+def prepare_lockout(node, home):
+    for key, value in {"allowedIPs": "127.0.0.1", "httpAuth": "secret"}.items():
+        assert node.api("POST", "/system/properties", json={"key": f"plugin.restapi.{key}", "value": value}).status_code == 201
+
+
+def prepare_mira(node, home):
+    create_user(node, "mira")
+
+
+# What a page assumes to exist.
+SETUP = {
+    "docs/operating/files.md": [prepare_backup],
+    "docs/operating/migration.md": [prepare_dump],
+    "docs/operating/push.md": [prepare_mira],
+    "docs/operating/quotas.md": [prepare_mira],
+    "docs/operating/sso.md": [prepare_mira],
+    "docs/operating/troubleshooting.md": [prepare_lockout],
+    "docs/operating/users.md": [prepare_mira, prepare_users],
+}
+# These pages change accounts or access, so each gets its own node. The others share one.
+ISOLATED = {
+    *(f"docs/{name}.md" for name in ("chat", "command-line", "tutorial")),
+    *(f"docs/operating/{name}.md" for name in ("ldap", "migration", "push", "sso", "troubleshooting", "users")),
+}
+
+
+def serve():
+    node = Node(LISTENER + '[webhooks]\nallow = ["127.0.0.1"]\n').serving()
+    yield node
+    assert node.stop() == 0, "".join(node.log)
+
+
+@pytest.fixture(scope="module")
+def shared_node():
+    yield from serve()
+
+
+@pytest.fixture
+def own_node():
+    yield from serve()
+
+
+@pytest.fixture
+def home(tmp_path):
+    """The working directory, which also stands in for the root directory."""
+    for directory in ("bin", *DIRECTORIES):
+        (tmp_path / directory).mkdir(parents=True)
+    for name, text in FILES.items():
+        (tmp_path / name).write_text(text, "utf-8")
+    (tmp_path / "bin/hearth").symlink_to(pathlib.Path(os.environ["HEARTH_BIN"]).resolve())
+    return tmp_path
+
+
+def programs_of(page):
+    return {words[0] for command in runnable(page) for words in simple_commands(command)}
+
+
+def with_needs(page):
+    marks = [pytest.mark.needs(need) for program, need in (("curl", "curl"), ("age-keygen", "age")) if program in programs_of(page)]
+    return pytest.param(page, marks=marks)
+
+
+@pytest.mark.parametrize("page", [with_needs(page) for page in PAGES if runnable(page)])
+def test_the_examples_of_a_page_succeed(page, home, request):
+    commands, programs = runnable(page), programs_of(page)
+    assert programs <= PROGRAMS, f"add {programs - PROGRAMS} to PROGRAMS, or the example to NOT_RUN"
+    node = request.getfixturevalue("own_node" if page in ISOLATED else "shared_node")
+    for prepare in SETUP.get(page, []):
+        prepare(node, home)
+    variables = ""
+    for command in commands:
+        script = localize(command, node, home)
+        status, output = run_on_terminal(variables + script, node, home)
+        assert status == 0, f"{page}: {command}\n{output}"
+        if re.fullmatch(r"(export )?\w+=\S+", command):
+            variables += script + "\n"
+
+
+@pytest.mark.smoke
+def test_the_table_of_examples_that_are_not_run_is_current():
+    commands = [command for page in PAGES for command in examples(page)]
+    for start, (_, test) in NOT_RUN.items():
+        assert any(re.match(start, command) for command in commands), f"no example starts with {start}"
+        assert test is None or (ROOT / "cluster-tests" / test).is_file(), test
+
+
+@functools.cache
+def interface(*path):
+    """The subcommands and options in a command's help, which omits aliases."""
+    text = subprocess.check_output([os.environ["HEARTH_BIN"], *path, "-h"], encoding="utf-8", timeout=TIMEOUT)
+    listed = text.partition("\nCommands:\n")[2].partition("\n\n")[0]
+    options = re.findall(r"^ {2,6}(?:(-\w), )?(--[\w-]+)", text, re.MULTILINE)
+    return re.findall(r"^  (\S+)", listed, re.MULTILINE), {name for names in options for name in names}, "\nArguments:\n" in text
+
+
+def unknown_words(arguments):
+    """The arguments of `hearth` that are not current subcommands or options. Required ones may be missing."""
+    path = []
+    for word in arguments:
+        subcommands, _, takes_arguments = interface(*path)
+        if word in subcommands:
+            path.append(word)
+        elif subcommands and not takes_arguments and not word.startswith("-"):
+            return [word]
+        else:
+            break
+    options = [word.partition("=")[0] for word in arguments if re.match("--?[a-z]", word)]
+    return [option for option in options if option not in interface(*path)[1]]
+
+
+def test_aliases_and_misspellings_are_detected():
+    assert unknown_words(["user", "appoint", "mira"]) == ["appoint"]
+    assert unknown_words(["import", "a.sql", "--without=rooms", "--check"]) == ["--without"]
+    assert unknown_words(["backup", "verify", "a", "--keep", "7"]) == ["--keep"]
+
+
+@pytest.mark.smoke
+def test_the_manual_uses_the_current_names_of_commands_and_options():
+    checked, unknown = 0, []
+    for page, text in PAGES.items():
+        inline = [code for code in re.findall("`([^`]+)`", BLOCK.sub("", text)) if re.search(r"(^|\s)hearth\s", code)]
+        # A row of the command table lists the subcommands in its second column.
+        rows = re.findall(r"^\| `(hearth [a-z ]+)` \| ((?:`[a-z-]+` ?)+)", text.partition("## Aliases")[0], re.MULTILINE)
+        listed = [f"{command} {name.strip('`')}" for command, names in rows for name in names.split()]
+        for command in [*examples(page), *inline, *listed]:
+            for words in simple_commands(command):
+                if match := re.match(r"(sudo -u \S+ |xargs -r )?hearth (.*)", shlex.join(words)):
+                    checked += 1
+                    unknown += [f"{page}: {command}: {word}" for word in unknown_words(shlex.split(match[2]))]
+    assert not unknown, "\n".join(unknown)
+    assert checked > 200

@@ -1,0 +1,1 @@
+"""Scripts that use the harness. Run them with `PYTHONPATH=cluster-tests/clients`."""

@@ -1,0 +1,1 @@
+"""Tests with the binaries, stores and backups of earlier releases."""

@@ -1,0 +1,66 @@
+"""A data directory and a backup of the release 9f64f86 give the answers that the release gave.
+
+Unlike the stores of `test_released.py`, the sample has an uploaded file, a job and a delegated administrator. In `answers.json`,
+`key` is an API key, `file` is the path of the upload, and every other entry is a path with its status and body.
+"""
+
+import hashlib
+import json
+
+import pytest
+import requests
+
+from harness.cli import run_cli
+from harness.contents.run import KEEPING, unpack
+from harness.node import DOMAIN, Node
+from harness.paths import RELEASED
+from harness.released import differences
+from harness.uploads import LISTENER, https
+from harness.waiting import TIMEOUT
+
+SAMPLE = RELEASED / "2" / "sample"
+PROPERTIES, AUDIT_LOG = "/system/properties", "/logs/security?limit=1000"
+FILE_SHA256 = "c978508c732958bab419215f00a9186b0ead186679c664624c4ed6fd0ba3b68f"
+
+
+def open_store(node):
+    unpack(SAMPLE / "store.tar.xz", node.folder.name)
+
+
+def restore_backup(node):
+    run_cli(node, "restore", SAMPLE / "backup", via="data-dir", check=True)
+
+
+def get(node, path):
+    answer = node.api("GET", path.removeprefix("/hearth/v1"), own=path.startswith("/hearth/v1"), accept="application/json, application/xml")
+    return [answer.status_code, answer.text]
+
+
+def entries(answer):
+    """The entries of the only list in an answer."""
+    (listed,) = json.loads(answer[1]).values()
+    return listed
+
+
+@pytest.mark.smoke
+@pytest.mark.parametrize("load", [open_store, restore_backup])
+def test_the_sample_gives_the_answers_of_its_release(load):
+    recorded = json.loads((SAMPLE / "answers.json").read_text())
+    key, file = recorded.pop("key"), recorded.pop("file")
+    # The sample has an API secret of its own, which this option replaces with the one of the tests.
+    node = Node(KEEPING + LISTENER, ["--restore-access"], start=False)
+    load(node)
+    node.resume()
+    try:
+        found = {path: get(node, path) for path in recorded}
+        # Later releases know more properties, and a restore adds to the audit log.
+        for path in (PROPERTIES, AUDIT_LOG):
+            current = entries(found.pop(path))
+            assert [entry for entry in entries(recorded.pop(path)) if entry not in current] == []
+        assert differences(recorded, found) == {}
+        assert requests.get(f"{node.url}/plugins/restapi/v1/users/ann", headers={"Authorization": f"Bearer {key}"}, timeout=TIMEOUT).ok
+        download = https(node, "GET", f"https://{DOMAIN}{file}")
+        assert download.status == 200
+        assert hashlib.sha256(download.data).hexdigest() == FILE_SHA256
+    finally:
+        assert node.stop() == 0, "".join(node.log)

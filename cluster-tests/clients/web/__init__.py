@@ -1,0 +1,1 @@
+"""Tests of BOSH, WebSocket and JavaScript clients."""

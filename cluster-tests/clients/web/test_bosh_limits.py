@@ -1,0 +1,42 @@
+"""Unfinished BOSH requests, which need no login, have a limit on their sum."""
+
+import contextlib
+import socket
+
+import pytest
+
+from harness.node import DOMAIN, Node
+from harness.process import memory
+from harness.rest import create_user
+from harness.waiting import TIMEOUT, eventually
+from harness.xmpp.bosh import WEB, Request, Session, body, port_of
+
+MAX_BODY_BYTES = 512 << 10
+CONFIG = f'{WEB}allow_plain = true\n[proxies]\ntrusted = ["127.0.0.1"]\n'
+
+
+@pytest.mark.smoke
+def test_unfinished_requests_hold_bounded_memory_and_spare_other_clients():
+    node = Node(CONFIG).serving()
+    head = f"POST /http-bind/ HTTP/1.1\r\nHost: {DOMAIN}\r\nContent-Length: {MAX_BODY_BYTES}\r\n\r\n".encode()
+    large = body(" " * (MAX_BODY_BYTES - 1000), rid=1, to=DOMAIN, wait=0)
+    try:
+        create_user(node, "ann")
+        before = memory(node)
+        with contextlib.ExitStack() as unfinished:
+            for _ in range(600):
+                connection = unfinished.enter_context(socket.create_connection(("127.0.0.1", port_of(node, "http")), TIMEOUT))
+                with contextlib.suppress(ConnectionError):
+                    connection.sendall(head + b" " * (MAX_BODY_BYTES - 1))
+            # The same address can still log in, and another one can send the largest request.
+            Session([node]).login("ann")
+            assert Request(node, large, headers={"X-Forwarded-For": "192.0.2.7"}).response().get("sid")
+            assert memory(node) - before < 300 << 10
+
+        def is_accepted():
+            with contextlib.suppress(ConnectionError):
+                return Request(node, large).http().status == 200
+
+        eventually(is_accepted, "the release of the address's share")
+    finally:
+        node.kill()

@@ -1,0 +1,99 @@
+"""Converse.js in a real browser, on three nodes: bookmarks, avatars and OMEMO on two devices, though a node dies."""
+
+import base64
+import contextlib
+import functools
+import http.server
+import threading
+
+import pytest
+
+from harness import npm
+from harness.browser import WebBrowser
+from harness.cluster import start_cluster
+from harness.rest import create_user
+from harness.xmpp.client import wait_for_pubsub
+from harness.xmpp.pubsub import PICTURES
+from web.converse import JANE, POLICY, ConverseWindow, Page, websocket
+
+AVATARS = [base64.b64encode(picture).decode() for picture in PICTURES]
+
+
+@contextlib.contextmanager
+def site(folder, nodes):
+    """Serves the page, which may reach only itself and the nodes."""
+    with http.server.ThreadingHTTPServer(("127.0.0.1", 0), functools.partial(Page, directory=folder)) as server:
+        server.policy = POLICY.format(" ".join(map(websocket, nodes)))
+        threading.Thread(target=server.serve_forever, args=[0.05], daemon=True).start()
+        try:
+            yield f"http://127.0.0.1:{server.server_port}/"
+        finally:
+            server.shutdown()
+
+
+@pytest.fixture
+def browser():
+    with contextlib.closing(WebBrowser()) as browser:
+        yield browser
+
+
+@pytest.fixture
+def folder(tmp_path):
+    return npm.install("converse", tmp_path)
+
+
+@pytest.fixture
+def nodes():
+    nodes = start_cluster()
+    yield nodes
+    for node in nodes:
+        node.kill()
+
+
+@pytest.fixture
+def devices(browser, folder, nodes):
+    create_user(nodes[0], "jane")
+    for node in nodes:
+        wait_for_pubsub(node, "jane")
+    with site(folder, nodes) as one, site(folder, nodes) as other:
+        yield ConverseWindow(browser, one), ConverseWindow(browser, other)
+
+
+@pytest.mark.needs("chromium", "npm")
+def test_two_devices_share_bookmarks_avatars_and_keys_though_a_node_dies(devices, nodes):
+    laptop, phone = devices
+    laptop.arrive(nodes[0])
+    laptop.has([[laptop.do("id")]] * 2, "keys", JANE)
+    phone.arrive(nodes[1])
+    keys = [sorted(device.do("id") for device in devices)] * 2
+    for device in devices:
+        device.has(keys, "keys", JANE)
+
+    laptop.bookmark("tea")
+    phone.has(["tea"], "bookmarks")
+    laptop.do("setAvatar", JANE, AVATARS[0])
+    phone.has(AVATARS[0], "avatar", JANE)
+    laptop.write("The kettle is on.")
+    phone.has(["The kettle is on."], "decrypted", JANE)
+
+    nodes[0].kill()
+    laptop.has(False, "isConnected")
+    create_user(nodes[1], "john")  # the others take changes again
+    phone.bookmark("milk")
+    phone.has(True, "hasHeard", "milk@")
+    laptop.arrive(nodes[2])
+    for device in devices:
+        device.has(["milk", "tea"], "bookmarks")
+        device.has(AVATARS[0], "fetchAvatar", JANE)
+        device.has(keys, "keys", JANE)
+
+    laptop.bookmark("cake")
+    phone.has(["cake", "milk", "tea"], "bookmarks")
+    phone.bookmark("jam")
+    laptop.has(["cake", "jam", "milk", "tea"], "bookmarks")
+    phone.do("setAvatar", JANE, AVATARS[1])
+    laptop.has(AVATARS[1], "avatar", JANE)
+    phone.write("I bring cups.")
+    laptop.has(["The kettle is on.", "I bring cups."], "decrypted", JANE)
+    for device in devices:
+        assert device.do("foreign") == []

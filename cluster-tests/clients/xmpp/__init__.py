@@ -1,0 +1,1 @@
+"""Tests of XMPP sessions, messages, rooms, rosters, PubSub and components."""
