@@ -17,8 +17,9 @@ def pytest_configure(config):
     config.pluginmanager.register(reports.Reports(config))
 
 
-@pytest.fixture(scope="session")
+@pytest.fixture(scope="module")
 def node():
+    """Each file gets its own, so that no test depends on which files have run before it."""
     node = Node().serving()
     yield node
     assert node.stop() == 0, "".join(node.log)

@@ -32,7 +32,7 @@ def recorded(client):
     return client
 
 
-@pytest.fixture(scope="session")
+@pytest.fixture(scope="module")
 def api(node):
     return recorded(openfire_restapi.OpenfireRestApiClient(node.url, SECRET))
 

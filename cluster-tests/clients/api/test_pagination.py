@@ -59,7 +59,6 @@ def filled():
         one.stop()
 
 
-@pytest.mark.smoke
 def test_every_list_ends_at_limit_1_with_the_items_of_the_whole_list(filled):
     node, names = filled
     counts = {}
@@ -87,6 +86,7 @@ def test_a_sorted_list_has_both_sessions_of_an_occupant(filled, order):
     assert len({one["userAddress"] for one in found}) == len(found) == 3
 
 
+@pytest.mark.smoke
 def test_the_command_line_follows_all_pages():
     node = Node().serving()
     assert failures(node, submit(node, new_groups(2100))) == {}

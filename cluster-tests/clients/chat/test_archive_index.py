@@ -79,7 +79,6 @@ def test_queries_work_after_a_snapshot_without_new_messages(nodes, users):
     assert_recovers(nodes, f"/users/{users[0]}/messages")
 
 
-@pytest.mark.smoke
 def test_a_missing_index_is_reported_until_it_is_rebuilt(nodes, users):
     node, path = nodes[2], f"/users/{users[0]}/messages"
     node.halt()

@@ -8,9 +8,8 @@ import json
 import os
 import re
 import subprocess
-import tarfile
 import time
-import xml.etree.ElementTree
+import xml.etree.ElementTree as xml
 from datetime import datetime
 from urllib.parse import quote
 
@@ -19,6 +18,7 @@ import requests
 
 from harness.cli import cli_environment
 from harness.cluster import start_cluster
+from harness.contents.run import unpack
 from harness.node import DOMAIN, PASSWORD, Node
 from harness.openfire import DATA, DUMP, SECURITY, run_import
 from harness.waiting import eventually
@@ -37,8 +37,7 @@ def report(path, *arguments):
 @pytest.fixture(scope="module")
 def folders(tmp_path_factory):
     path = tmp_path_factory.mktemp("openfire")
-    with tarfile.open(DATA / "folders.tar.gz") as archive:
-        archive.extractall(path, filter="data")
+    unpack(DATA / "folders.tar.gz", path)
     return path
 
 
@@ -176,7 +175,6 @@ def test_everybody_logs_in_with_the_old_password(moved):
     asyncio.run(scram())
 
 
-@pytest.mark.smoke
 def test_messages_and_what_belongs_to_users_come_along(moved):
     passwords = {user["username"]: user["password"] for user in EXPECTED["users"]}
 

@@ -100,7 +100,7 @@ def divergence(node):
 
 @pytest.mark.parametrize(
     "release",
-    [pytest.param("this", marks=pytest.mark.smoke), pytest.param("old", marks=pytest.mark.needs("release"))],
+    ["this", pytest.param("old", marks=pytest.mark.needs("release"))],
     ids=["of this release", "of the last release"],
 )
 def test_the_leader_finds_a_node_with_another_state_without_being_asked(release):

@@ -71,7 +71,6 @@ def test_a_failing_background_task_is_a_warning_until_it_recovers(cleanup, tmp_p
     assert after["failingSinceDate"] is None and "cert.pem" in after["lastError"] and after["lastRunDate"] > after["lastErrorDate"]
 
 
-@pytest.mark.smoke
 def test_a_follower_reports_the_disabled_webhook_that_the_leader_found(cleanup, tmp_path):
     receiver = Receiver(tmp_path)
     cleanup.callback(receiver.server.shutdown)

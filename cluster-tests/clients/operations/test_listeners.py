@@ -71,7 +71,6 @@ def test_open_and_unconfigured_listeners_are_ready(start, config):
     assert {"components", "http", "https"} & node.ports.keys() == ({"components", "http", "https"} if LISTENER in config else set())
 
 
-@pytest.mark.smoke
 def test_a_full_client_port_fails_its_own_probe_only(start):
     node, probe = start("[xmpp]\nconnections = 2\n" + LISTENER)
     create_user(node, "ann")

@@ -239,7 +239,6 @@ def test_a_guest_cannot_register_with_a_room(nodes):
     assert guest.user not in nodes[0].api("GET", f"/chatrooms/{room.partition('@')[0]}").text
 
 
-@pytest.mark.smoke
 def test_a_group_shared_with_everybody_shows_a_guest_nobody(nodes, cleanup):
     member = online(nodes[0])
     group = {"name": "help", "shared": True, "sharedWithEverybody": True, "displayName": "Help Desk", "members": [member.user]}

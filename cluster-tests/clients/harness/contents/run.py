@@ -93,4 +93,6 @@ def pack(data, file):
 def unpack(file, folder):
     """The opposite of `pack`."""
     with tarfile.open(file) as store:
-        store.extractall(folder, filter="data")
+        # Debian 12 has Python 3.11.2, which lacks extraction filters.
+        store.extraction_filter = getattr(tarfile, "data_filter", None)
+        store.extractall(folder)
