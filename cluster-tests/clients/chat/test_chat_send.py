@@ -316,7 +316,10 @@ def test_the_command_line_sends_to_a_user_a_group_and_a_room(nodes):
     assert [(one["from"], one["nick"], one["body"]) for one in messages] == expected
 
 
-@pytest.mark.parametrize("fault", [pytest.param("the leader is killed", marks=pytest.mark.smoke), "the leader is frozen", "the serving follower is killed"])
+@pytest.mark.parametrize(
+    "fault",
+    [pytest.param("the leader is killed", marks=pytest.mark.smoke), "the leader is frozen", "the serving follower is killed"],
+)
 def test_retries_with_an_idempotency_key_deliver_once_when_a_node_fails(fault):
     texts = [f"number {number}" for number in range(80)]
     with contextlib.ExitStack() as cleanup:

@@ -37,7 +37,8 @@ def forbidden_imports(path: pathlib.PurePath, source: str) -> list[str]:
 
 
 @pytest.mark.parametrize(
-    "source", ["import test_feed", "from api import test_feed", "from .test_feed import Feed", "from conftest import node", "from xmpp import fixtures"]
+    "source",
+    ["import test_feed", "from api import test_feed", "from .test_feed import Feed", "from conftest import node", "from xmpp import fixtures"],
 )
 def test_a_forbidden_import_is_detected(source):
     assert forbidden_imports(pathlib.PurePath("api/test_other.py"), source)

@@ -322,7 +322,17 @@ def test_components_reach_each_other(nodes, gateway):
 
 
 @pytest.mark.parametrize("name", ["message", "presence", "iq"])
-@pytest.mark.parametrize("sender", ["ann@elsewhere.example", pytest.param(jid("admin"), marks=pytest.mark.smoke), DOMAIN, f"room@conference.{DOMAIN}", "bot@sub.{}", "{}@example.org"])
+@pytest.mark.parametrize(
+    "sender",
+    [
+        "ann@elsewhere.example",
+        pytest.param(jid("admin"), marks=pytest.mark.smoke),
+        DOMAIN,
+        f"room@conference.{DOMAIN}",
+        "bot@sub.{}",
+        "{}@example.org",
+    ],
+)
 def test_a_component_speaks_only_for_its_own_domain(nodes, gateway, name, sender):
     ann = online(nodes[2], "target")
     content = {"message": f"type='chat'>{body('forged')}", "presence": ">", "iq": f"type='get'>{PING}"}[name]
