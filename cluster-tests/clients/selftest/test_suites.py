@@ -1,4 +1,4 @@
-"""`make test` runs every suite although one fails, and ends with the names of what failed."""
+"""A tier runs every step although one fails, fails on a skipped test, and ends with a summary."""
 
 import os
 import subprocess
@@ -7,36 +7,69 @@ import pytest
 
 from harness.paths import ROOT
 
-SCRIPT = ROOT / ".ci/suites"
-STEPS = {"format", "lint", "deny", "build", "simulation", "clients", "crate-tests", "black-box"}
-# A stand-in for make that records its target, and fails for those in FAILING.
-MAKE = """#!/usr/bin/env bash
+pytestmark = pytest.mark.smoke
+
+QUICK = {"server", "smoke", "crate-tests", "black-box"}
+EXTENDED = {"server", "clients", "black-box-extended", "simulation", "release-binary", "upgrade-test"}
+LINT = {"format", "clippy", "rustdoc", "deny", "ruff", "shellcheck"}
+# A stand-in for make that records its target, reports as pytest and cargo do, and fails for the targets in FAILING.
+MAKE = r"""#!/usr/bin/env bash
 echo "$2" >>"$(dirname "$0")/ran"
+case $2 in
+smoke)
+    printf '3.0\ttest_fast.py\n50.0\ttest_slow.py\n' >>"$DURATIONS"
+    printf '86\tPython tests that need prosody\n' >>"$LEFT_OUT"
+    ;;
+black-box)
+    echo '     Running tests/storage/main.rs (target/debug/deps/storage-0123abcd)'
+    echo 'test power::cut ... ignored, needs root'
+    echo 'test result: ok. 1 passed; 0 failed; 1 ignored; 0 measured; 0 filtered out; finished in 20.10s'
+    ;;
+esac
+[[ " $SKIPPING " != *" $2 "* ]] || echo "a_test_of_$2: needs ejabberd" >>"$SKIPPED"
 [[ " $FAILING " != *" $2 "* ]] || { echo "FAILED a_test_of_$2"; exit 2; }
 """
 
 
-def run_suites(folder, failing):
+def run_suites(folder, tier, failing=(), skipping=""):
     """Returns the exit status, the lines of output and the steps that ran."""
     make = folder / "make"
     make.write_text(MAKE)
     make.chmod(0o755)
-    environment = {**os.environ, "MAKE": str(make), "FAILING": " ".join(failing), "SKIPPED": ""}
-    done = subprocess.run([SCRIPT, folder], env=environment, capture_output=True, text=True, check=False)
-    return done.returncode, done.stdout.splitlines(), set((folder / "ran").read_text().split())
+    environment = {**os.environ, "MAKE": str(make), "FAILING": " ".join(failing), "SKIPPING": skipping}
+    done = subprocess.run([ROOT / ".ci/suites", folder, tier], env=environment, capture_output=True, text=True, check=False)
+    return done.returncode, [" ".join(line.split()) for line in done.stdout.splitlines()], set((folder / "ran").read_text().split())
 
 
-def test_without_a_failure_it_succeeds(tmp_path):
-    assert run_suites(tmp_path, []) == (0, ["All steps passed."], STEPS)
+@pytest.mark.parametrize(("tier", "steps"), [("quick", QUICK), ("extended", EXTENDED), ("lint", LINT)], ids=["quick", "extended", "lint"])
+def test_without_a_failure_it_succeeds(tmp_path, tier, steps):
+    status, lines, ran = run_suites(tmp_path, tier)
+    assert (status, lines[-1], ran) == (0, "All steps passed.", steps)
 
 
-@pytest.mark.parametrize("failing", [["format"], ["simulation"], ["lint", "clients", "crate-tests", "black-box"]], ids="+".join)
-def test_a_failure_stops_no_other_suite_and_is_named_at_the_end(tmp_path, failing):
-    status, lines, ran = run_suites(tmp_path, failing)
-    summary = [line for step in failing for line in (f"FAILED: make {step} (output in {tmp_path}/{step}.txt)", f"    FAILED a_test_of_{step}")]
-    assert (status, lines[-len(summary) :], ran) == (1, summary, STEPS)
+@pytest.mark.parametrize(
+    ("tier", "steps", "failing"),
+    [("lint", LINT, ["format"]), ("extended", EXTENDED, ["simulation"]), ("quick", QUICK, ["smoke", "crate-tests", "black-box"])],
+    ids=["lint", "extended", "quick"],
+)
+def test_a_failure_stops_no_other_suite_and_is_named_at_the_end(tmp_path, tier, steps, failing):
+    status, lines, ran = run_suites(tmp_path, tier, failing)
+    summary = [line for step in failing for line in (f"FAILED: make {step} (output in {tmp_path}/{step}.txt)", f"FAILED a_test_of_{step}")]
+    assert (status, lines[-len(summary) :], ran) == (1, summary, steps)
 
 
 def test_no_tests_run_on_a_stale_binary(tmp_path):
-    status, _, ran = run_suites(tmp_path, ["build"])
-    assert (status, ran) == (1, {"format", "lint", "deny", "build"})
+    status, _, ran = run_suites(tmp_path, "quick", ["server"])
+    assert (status, ran) == (1, {"server"})
+
+
+def test_a_skipped_test_fails_its_tier(tmp_path):
+    status, lines, _ = run_suites(tmp_path, "extended", skipping="clients")
+    assert (status, lines[-1]) == (1, "a_test_of_clients: needs ejabberd")
+
+
+def test_the_last_lines_list_the_slowest_files_and_what_was_left_out(tmp_path):
+    _, lines, _ = run_suites(tmp_path, "quick")
+    summary = lines[lines.index("Slowest files:") + 1 :]
+    assert summary[:3] == ["50 s test_slow.py", "20 s cluster-tests/tests/storage", "3 s test_fast.py"]
+    assert summary[3].startswith("Left out") and summary[4:6] == ["86 Python tests that need prosody", "1 Rust tests: needs root"]
