@@ -1,9 +1,11 @@
 //! Primitives shared by all other crates. This crate depends on none of them.
 //!
+//! Every other crate waits for this one to compile, so code that needs actix-web belongs in `http`.
+//!
 //! ```text
 //! config                  the configuration of a node
 //! telemetry               logging, request tracing, metrics and health checks
-//! worker, system          background tasks; TCP listeners, uptime and threads
+//! worker, system          background tasks; TCP listeners and uptime
 //! jid, escape             JIDs (RFC 7622) and JID escaping (XEP-0106)
 //! groupjid, userref       references to groups and users
 //! guests                  the usernames of anonymous clients

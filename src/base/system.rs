@@ -1,12 +1,9 @@
-//! Operating system helpers: TCP listeners, uptime, and threads that run an actix system.
+//! Operating system helpers: TCP listeners, uptime, and the paths of the CA bundle.
 
 use std::io;
 use std::net::{SocketAddr, TcpListener};
-use std::sync::mpsc;
-use std::thread::{self, JoinHandle};
 use std::time::Duration;
 
-use actix_web::rt::System;
 use rustix::time::{ClockId, clock_gettime};
 
 /// The listen backlog. When a node dies, its clients reconnect to the others all at once. The
@@ -66,33 +63,6 @@ pub fn listen_optional(
             Ok(None)
         }
     }
-}
-
-/// Calls `start` on a new thread with an actix system, and runs the future that it returns. Returns
-/// the other value of `start`.
-///
-/// # Errors
-/// No thread can be started, or `start` fails.
-pub fn spawn<T: Send + 'static, F: Future<Output = io::Result<()>>>(
-    name: &'static str,
-    start: impl FnOnce() -> io::Result<(T, F)> + Send + 'static,
-) -> io::Result<(T, JoinHandle<()>)> {
-    let (started, starting) = mpsc::sync_channel(1);
-    let run = move || async move {
-        let (value, run) = match start() {
-            Ok(both) => both,
-            Err(error) => return drop(started.send(Err(error))),
-        };
-        let _ = started.send(Ok(value)); // it is awaited below
-        if let Err(error) = run.await {
-            tracing::error!(%error, "the {name} thread ended");
-        }
-    };
-    let thread = thread::Builder::new()
-        .name(name.to_owned())
-        .spawn(move || System::new().block_on(run()))?;
-    let value = starting.recv().map_err(io::Error::other)??;
-    Ok((value, thread))
 }
 
 #[cfg(test)]

@@ -5,6 +5,8 @@
 //!
 //! ```text
 //! server          listens, enforces limits, and routes each request to its service
+//! thread          the thread that runs the actix system of a server
+//! span            traces a request and echoes its id
 //! encryption      TLS handshakes; whether a request has come over HTTPS
 //! tls             the node's certificates: loading, reloading, precedence and expiry
 //! local           the Unix socket, authenticated by peer credentials
@@ -25,10 +27,12 @@ pub mod local;
 pub mod reading;
 mod refusal;
 mod server;
+mod span;
 mod stream;
 mod target;
 #[cfg(test)]
 mod tests;
+mod thread;
 pub mod tls;
 pub mod trust;
 
@@ -40,6 +44,7 @@ pub use encryption::{CertificateSource, is_encrypted, is_secure};
 use futures_util::future::LocalBoxFuture;
 pub use local::LocalUser;
 pub use server::{Listener, Server, Settings};
+pub use span::HttpSpan;
 pub use stream::disconnected;
 
 /// A service that handles some paths of a [`Server`].

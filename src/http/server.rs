@@ -21,7 +21,6 @@ use actix_web::dev::{
 use actix_web::rt::net::{TcpStream, UnixStream};
 use actix_web::web::Payload;
 use actix_web::{App, FromRequest, HttpRequest, HttpResponse};
-use hearth_base::system;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio_rustls::server::TlsStream;
 
@@ -125,7 +124,7 @@ impl Server {
             actix_web::rt::spawn(connections.close_idle(idle_timeout));
             Ok((server.handle(), server))
         };
-        let (handle, thread) = system::spawn(name, start)?;
+        let (handle, thread) = super::thread::spawn(name, start)?;
         Ok(Self { handle, thread })
     }
 

@@ -3,8 +3,7 @@
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
-use actix_web::http::Uri;
-use actix_web::http::header::{HeaderName, HeaderValue};
+use http::{HeaderName, HeaderValue, Uri};
 use serde::de::Error;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 

@@ -9,9 +9,8 @@ use actix_web::web::Payload;
 use actix_web::{HttpRequest, HttpResponse};
 use futures_util::future::LocalBoxFuture;
 use hearth_base::system;
-use hearth_base::telemetry::trace::http::HttpSpan;
 use hearth_base::telemetry::trace::{self, Phase};
-use hearth_http::{Connections, HttpService, Settings};
+use hearth_http::{Connections, HttpService, HttpSpan, Settings};
 use hearth_service::oidc::{CALLBACK_PAGE, LOGIN_PAGE, SELF_SERVICE_PAGE};
 
 use super::page_table::{self, Page};

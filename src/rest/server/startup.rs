@@ -12,7 +12,7 @@ use actix_web::http::StatusCode;
 use actix_web::web::Payload;
 use actix_web::{HttpRequest, HttpResponse};
 use futures_util::future::{LocalBoxFuture, ready};
-use hearth_base::telemetry::trace::http::HttpSpan;
+use hearth_http::HttpSpan;
 use hearth_http::{Connections, HttpService, Listener, Server, Settings};
 
 use super::respond::{RequestInfo, error_response, with_headers};

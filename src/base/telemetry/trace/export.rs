@@ -55,7 +55,7 @@ pub fn subscribe(sample_ratio: f64) -> Option<Receiver<FinishedSpan>> {
 }
 
 /// A random decision. It is not derived from the trace id, which a client can choose.
-pub(super) fn should_sample() -> bool {
+pub fn should_sample() -> bool {
     EXPORT.get().is_some_and(|export| {
         let random = Uuid::new_v4().as_u128() as u32;
         f64::from(random) < export.sample_ratio * (f64::from(u32::MAX) + 1.0)

@@ -4,7 +4,6 @@
 //! context   trace and request ids, and W3C Trace Context
 //! phase     the phases of a request and their timers
 //! span      the start and end of a request, and the slow request log
-//! http      traces an HTTP request and echoes its id
 //! export    sampling, and the queue that the exporter reads
 //! ```
 //!
@@ -15,7 +14,6 @@
 
 mod context;
 pub mod export;
-pub mod http;
 mod phase;
 mod span;
 #[cfg(test)]

@@ -83,8 +83,7 @@ pub struct RequestSpan {
     /// `None` until the request has an outcome.
     end: Option<Nanos>,
     outcome: Outcome,
-    /// Its duration depends on the client or on the amount of data, so it is never logged as slow.
-    pub(super) is_long_running: bool,
+    is_long_running: bool,
 }
 
 impl RequestSpan {
@@ -99,6 +98,27 @@ impl RequestSpan {
         }
     }
 
+    /// Starts the span of a client's request, with the ids that the client sent.
+    pub fn of_client(
+        operation: Operation,
+        traceparent: Option<&[u8]>,
+        request_id: Option<&[u8]>,
+        is_sampled: bool,
+    ) -> Self {
+        let needs_ids = traceparent.is_some() || request_id.is_some() || is_sampled;
+        let trace = is_enabled().then(|| Trace {
+            context: needs_ids.then(|| {
+                Context::of_client(
+                    traceparent.unwrap_or_default(),
+                    request_id.unwrap_or_default(),
+                    is_sampled,
+                )
+            }),
+            ..Trace::default()
+        });
+        Self::new(trace, operation, now())
+    }
+
     /// Starts the span of an RPC. `None` if the calling node made it outside a request, or if
     /// tracing is off.
     pub fn of_rpc(method: &'static str, from: &Propagated) -> Option<Self> {
@@ -106,7 +126,14 @@ impl RequestSpan {
         Some(Self::new(Some(trace), Operation::Rpc(method), now()))
     }
 
-    pub(super) fn request_id(&mut self) -> Option<String> {
+    /// The duration of a long-running request depends on the client or on the amount of data, so it
+    /// is never logged as slow.
+    pub fn set_long_running(&mut self, is_long_running: bool) {
+        self.is_long_running = is_long_running;
+    }
+
+    /// `None` if tracing is off.
+    pub fn request_id(&mut self) -> Option<String> {
         Some(self.trace.as_mut()?.context().request_id())
     }
 
@@ -123,7 +150,8 @@ impl RequestSpan {
         self.end = Some(now());
     }
 
-    pub(super) fn duration(&self) -> Duration {
+    /// The time from the start of the request to its outcome, or to now.
+    pub fn duration(&self) -> Duration {
         Duration::from_nanos(self.end.unwrap_or_else(now).saturating_sub(self.start))
     }
 

@@ -2,10 +2,6 @@
 
 use std::pin::pin;
 
-use actix_web::HttpResponse;
-use actix_web::test::TestRequest;
-
-use super::http::HttpSpan;
 use super::*;
 
 const TRACE_ID: &str = "4bf92f3577b34da6a3ce929d0e0e4736";
@@ -137,19 +133,4 @@ async fn requests_that_share_a_thread_keep_their_own_ids() {
     };
     let ids = tokio::join!(request("first"), request("second"));
     assert_eq!(ids, ("first".to_owned(), "second".to_owned()));
-}
-
-#[tokio::test]
-async fn only_a_caller_who_sent_an_id_gets_one_back() {
-    for (header, expected) in [
-        (("accept", "*/*"), None),
-        ((REQUEST_ID, "order-7"), Some("order-7")),
-        ((TRACEPARENT, PARENT), Some(TRACE_ID)),
-    ] {
-        let request = TestRequest::get().insert_header(header).to_http_request();
-        let handler = pin!(async { HttpResponse::NotFound().finish() });
-        let response = HttpSpan::start(&request, None).run(handler).await;
-        let id = response.headers().get(REQUEST_ID);
-        assert_eq!(id.map(|id| id.to_str().unwrap()), expected);
-    }
 }

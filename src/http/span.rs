@@ -6,11 +6,9 @@ use std::time::Duration;
 use actix_web::http::Method;
 use actix_web::http::header::{self, HeaderMap, HeaderName, HeaderValue};
 use actix_web::{HttpRequest, HttpResponse};
-
-use super::export::should_sample;
-use super::{
-    Context, Operation, Outcome, REQUEST_ID, RequestSpan, Route, TRACEPARENT, Trace, is_enabled,
-    now,
+use hearth_base::telemetry::trace::export::should_sample;
+use hearth_base::telemetry::trace::{
+    Operation, Outcome, REQUEST_ID, RequestSpan, Route, TRACEPARENT,
 };
 
 static TRACEPARENT_HEADER: HeaderName = HeaderName::from_static(TRACEPARENT);
@@ -44,30 +42,18 @@ impl HttpSpan {
             method: METHODS.into_iter().find(|known| *known == method),
             route,
         };
-        let (mut trace, mut has_sent_id) = (None, false);
-        if is_enabled() {
-            let traceparent = single_value(request.headers(), &TRACEPARENT_HEADER);
-            let request_id = single_value(request.headers(), &REQUEST_ID_HEADER);
-            has_sent_id = traceparent.is_some() || request_id.is_some();
-            trace = Some(match has_sent_id || is_sampled {
-                true => Trace::of(Context::of_client(
-                    traceparent.unwrap_or_default(),
-                    request_id.unwrap_or_default(),
-                    is_sampled,
-                )),
-                false => Trace::default(),
-            });
-        }
+        let traceparent = single_value(request.headers(), &TRACEPARENT_HEADER);
+        let request_id = single_value(request.headers(), &REQUEST_ID_HEADER);
         Self {
-            span: RequestSpan::new(trace, operation, now()),
-            has_sent_id,
+            span: RequestSpan::of_client(operation, traceparent, request_id, is_sampled),
+            has_sent_id: traceparent.is_some() || request_id.is_some(),
             is_preflight: *request.method() == Method::OPTIONS && asks_for_ids(request.headers()),
         }
     }
 
     /// Exempts a long poll, an upload or a download from the slow request log.
     pub fn long_running(mut self, is_long_running: bool) -> Self {
-        self.span.is_long_running = is_long_running;
+        self.span.set_long_running(is_long_running);
         self
     }
 
@@ -126,4 +112,32 @@ fn asks_for_ids(headers: &HeaderMap) -> bool {
         .flat_map(|names| names.split(','))
         .map(str::trim)
         .any(|name| name.eq_ignore_ascii_case(TRACEPARENT) || name.eq_ignore_ascii_case(REQUEST_ID))
+}
+
+#[cfg(test)]
+#[allow(clippy::unwrap_used)]
+mod tests {
+    use std::pin::pin;
+
+    use actix_web::test::TestRequest;
+
+    use super::*;
+
+    const TRACE_ID: &str = "4bf92f3577b34da6a3ce929d0e0e4736";
+    const PARENT: &str = "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01";
+
+    #[tokio::test]
+    async fn only_a_caller_who_sent_an_id_gets_one_back() {
+        for (header, expected) in [
+            (("accept", "*/*"), None),
+            ((REQUEST_ID, "order-7"), Some("order-7")),
+            ((TRACEPARENT, PARENT), Some(TRACE_ID)),
+        ] {
+            let request = TestRequest::get().insert_header(header).to_http_request();
+            let handler = pin!(async { HttpResponse::NotFound().finish() });
+            let response = HttpSpan::start(&request, None).run(handler).await;
+            let id = response.headers().get(REQUEST_ID);
+            assert_eq!(id.map(|id| id.to_str().unwrap()), expected);
+        }
+    }
 }
