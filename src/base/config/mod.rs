@@ -56,9 +56,6 @@ pub use xmpp::Xmpp;
 
 use crate::jid::Domain;
 
-/// The annotated example file: every key with its default.
-pub const EXAMPLE: &str = include_str!("hearth.example.toml");
-
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Config {

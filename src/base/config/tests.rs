@@ -8,6 +8,12 @@ fn read(text: &str) -> Result<Config, String> {
     Config::read(text, Path::new("h.toml")).map_err(|error| error.to_string())
 }
 
+/// Read at run time, so that editing the file does not rebuild this crate.
+fn example() -> String {
+    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("config/hearth.example.toml");
+    std::fs::read_to_string(path).unwrap()
+}
+
 /// The keys of a table and of the tables in it, as `table.key`.
 fn keys(table: &toml::Table) -> Vec<String> {
     let of_entry = |(key, value): (&String, &toml::Value)| match value {
@@ -22,15 +28,15 @@ fn keys(table: &toml::Table) -> Vec<String> {
 
 #[test]
 fn the_example_is_the_defaults_and_shows_every_key() {
-    assert_eq!(read(EXAMPLE).unwrap(), Config::default());
-    let shown = keys(&EXAMPLE.parse().unwrap());
+    assert_eq!(read(&example()).unwrap(), Config::default());
+    let shown = keys(&example().parse().unwrap());
     let known = keys(&toml::Table::try_from(Config::default()).unwrap());
     assert_eq!(shown, known);
 }
 
 #[test]
 fn keys_without_a_default_are_shown_as_comments() {
-    let text = EXAMPLE
+    let text = example()
         .replace("# domain =", "domain =")
         .replace("# listen =", "listen =");
     let config = read(&text).unwrap();
@@ -40,7 +46,8 @@ fn keys_without_a_default_are_shown_as_comments() {
 
 #[test]
 fn every_key_of_the_example_is_explained() {
-    let lines: Vec<&str> = EXAMPLE.lines().collect();
+    let text = example();
+    let lines: Vec<&str> = text.lines().collect();
     for pair in lines.windows(2) {
         assert!(
             !pair[1].contains(" = ") || pair[0].starts_with('#'),

@@ -4,11 +4,15 @@ use std::os::unix::fs::MetadataExt;
 use std::path::PathBuf;
 
 use clap::Subcommand;
-use hearth_base::config::{Config, EXAMPLE};
+use hearth_base::config::Config;
 use hearth_http::tls::{self, CertificateProblem};
 use hearth_http::{local, trust};
 
 use crate::cli::{Failure, print_stdout};
+
+/// The annotated example file: every key with its default. It is embedded here because every other
+/// crate would be rebuilt with `base`.
+const EXAMPLE: &str = include_str!("../../../base/config/hearth.example.toml");
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum Command {
